@@ -10,6 +10,7 @@ add_library(pl_model STATIC
   enforcement.c
   exceeded.c
   global.c
+  instance.c
   item.c
   key.c
   legacy.c

@@ -21,6 +21,7 @@ add_library(pl_node STATIC
   missing_modules.c
   node.c
   node_clock.c
+  node_instance.c
   placement.c
   probe.c
   reload.c

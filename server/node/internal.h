@@ -5,6 +5,7 @@
 #include "node/node.h"
 
 #include "base/trusted_clock.h"
+#include "model/instance.h"
 #include "node/clock_file.h"
 #include "node/host.h"
 #include "node/placement.h"
@@ -44,7 +45,8 @@ struct pl_node {
     struct pl_clock_file clock_file; /* as it is in the data directory */
     struct pl_disk disk;
     struct pl_datadir *dir;
-    char instance[16 + 1 + 16 + 1]; /* see pl_node_instance() */
+    struct pl_instance instance; /* under `lock`; with its age at `instance_ms`, which is monotonic */
+    uint64_t instance_ms;
     struct pl_script_log *script_log;
     struct pl_script_settings *script_settings; /* of all the node's scripts, on any thread; NULL: none */
     uint32_t partition_count;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 #include "node/node_clock.h"
+#include "node/node_instance.h"
 
 #include "base/machine.h"
 #include "node/stats.h"
@@ -127,26 +128,6 @@ static uint64_t default_memory_bytes(const struct pl_node_options *options)
     return bytes < most ? bytes : most;
 }
 
-/* The node's own random numbers may be repeatable. A directory in memory has no inode. */
-static void draw_instance(struct pl_node *node)
-{
-    struct pl_random random = pl_random_system();
-    uint64_t directory = 0;
-    struct stat facts;
-
-    if (pl_node_facts(node)->node != 0)
-        return;
-    if (stat(pl_datadir_path(node->dir), &facts) == 0)
-        directory = (uint64_t)facts.st_dev << 40 ^ (uint64_t)facts.st_ino;
-    snprintf(node->instance, sizeof node->instance, "%016" PRIx64 "-%016" PRIx64, directory,
-             pl_random_next(&random));
-}
-
-const char *pl_node_instance(const struct pl_node *node)
-{
-    return node->instance;
-}
-
 int pl_node_open(const struct pl_node_options *options, struct pl_node **out, struct pl_reason *why)
 {
     struct pl_node *node = calloc(1, sizeof *node);
@@ -176,7 +157,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
         pl_node_close(node);
         return rc;
     }
-    draw_instance(node);
+    if (pl_node_facts(node)->node == 0)
+        pl_node_begin_instance(node);
     *out = node;
     return 0;
 }

@@ -280,16 +280,6 @@ void pl_node_ring(struct pl_node *node, struct pl_buf *out);
 enum { PL_NODE_DATABASE_ID_LEN = 2 * PL_DATADIR_ID_BYTES };
 void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_ID_LEN + 1]);
 
-/**
- * A copy of a single server's directory has the same database id. Its *instance* tells it from the original:
- *
- *     directory "-" start            each in hexadecimal
- *
- * `directory` comes from the device and the inode, so it outlasts a restart. A cloned machine may have the same. `start` is
- * random. The text is empty for a member of a cluster, whose peers reject a copy of it.
- */
-const char *pl_node_instance(const struct pl_node *node);
-
 /** What the directory says of itself: as long as the node is open. */
 const struct pl_datadir_facts *pl_node_facts(const struct pl_node *node);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/connection.h"
+#include "node/node_instance.h"
 
 #include <stdlib.h>
 
@@ -21,10 +22,10 @@ const struct pl_datadir_facts *__wrap_pl_node_facts(const struct pl_node *node)
 }
 
 __typeof__(pl_node_instance) __wrap_pl_node_instance;
-const char *__wrap_pl_node_instance(const struct pl_node *node)
+void __wrap_pl_node_instance(struct pl_node *node, char out[PL_INSTANCE_TEXT_BYTES])
 {
     (void)node;
-    return "0-0";
+    pl_instance_format((struct pl_instance){ .start = 1 }, false, out);
 }
 
 static uint64_t next_random(void *state)

@@ -5,6 +5,7 @@
 #include "model/json/json.h"
 #include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
+#include "node/node_instance.h"
 #include "node/stats.h"
 #include "node/stream_reader.h"
 #include "node/worker/relay.h"
@@ -567,10 +568,10 @@ void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_I
     out[PL_NODE_DATABASE_ID_LEN] = '\0';
 }
 
-const char *pl_node_instance(const struct pl_node *node)
+void pl_node_instance(struct pl_node *node, char out[PL_INSTANCE_TEXT_BYTES])
 {
     (void)node;
-    return "";
+    out[0] = '\0';
 }
 
 struct pl_trusted_clock *pl_node_trust(struct pl_node *node)

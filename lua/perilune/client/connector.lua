@@ -1,6 +1,6 @@
 --- Provides connections to one database. It stays with a node until that fails, and then takes the next one.
 -- It refuses a node of another database than the first that it reached: an address can lead elsewhere after a restart.
--- It also refuses a copy of a single server.
+-- It also refuses a copy of that database, which has another instance (server/model/instance.h).
 local Connection = require "perilune.client.connection"
 local failure = require "perilune.client.failure"
 local handshake = require "perilune.client.handshake"
@@ -16,8 +16,10 @@ local values = require "perilune.values"
 ---@class perilune.connector.shared
 ---@field current integer  the node to try first
 ---@field identity string  the database that was last seen there, whose pool is worth a try
----@field instance? string that database's, if it is a single server
----@field led_there table<string, boolean> the addresses that have led to that server
+---@field instance? string the name of that database's instance
+---@field led_there table<string, boolean> the addresses that have led to it
+---@field heard_ms number  when it last answered
+---@field is_named boolean the last node that was greeted has named it
 ---@field login string     tells keys apart in the names of pools, which nginx may log
 
 ---@class perilune.connector
@@ -27,6 +29,8 @@ local values = require "perilune.values"
 ---@field identity? string
 local Connector = {}
 Connector.__index = Connector
+
+local LATE_MS, DRIFT = 500, 1.001 -- as in server/model/instance.c
 
 ---@type table<string, perilune.connector.shared>
 local shared_by_target = {}
@@ -41,6 +45,8 @@ function Connector.new(settings)
     current = 1,
     identity = "",
     led_there = {},
+    heard_ms = 0,
+    is_named = false,
     login = settings.user and values.hex(values.hmac_sha256(settings.secret, settings.user)) or "",
   }
   return setmetatable({
@@ -61,22 +67,29 @@ function Connector:pool_key(address, identity)
     .. (tls and " tls " .. (tls.name or "") or "")
 end
 
----A new instance is a restart only at an address that has led to the server before.
+---A new instance is a restart at an address that has led to the old one, unless it ran while that still answered.
 ---@param address perilune.address
 ---@param identity string
 ---@param instance string?
----@return boolean
+---@return boolean is_accepted
+---@return string? successor its name, if it may take the place of an instance that answers nowhere
 function Connector:accept_instance(address, identity, instance)
-  local shared = self.shared
+  local shared, now_ms = self.shared, transport.now_ms()
   if identity ~= shared.identity then shared.instance, shared.led_there = nil, {} end
-  if not instance then return true end
-  if instance ~= (shared.instance or instance) and not shared.led_there[address.text] then return false end
-  shared.instance, shared.led_there[address.text] = instance, true
+  local name, age_ms = (instance or ""):match "^([^/]*)/?(%d*)"
+  if name ~= "" and name ~= (shared.instance or name) then
+    local has_led_there, is_cluster = shared.led_there[address.text], age_ms ~= ""
+    local is_young = not is_cluster or tonumber(age_ms) <= (now_ms - shared.heard_ms) * DRIFT + LATE_MS
+    if not (has_led_there and is_young) then return false, (has_led_there or is_cluster and is_young) and name or nil end
+  end
+  shared.is_named = name ~= ""
+  if shared.is_named then shared.instance, shared.led_there[address.text], shared.heard_ms = name, true, now_ms end
   return true
 end
 
 ---@param connection perilune.connection
 ---@return perilune.failure? problem
+---@return string? successor as from accept_instance()
 function Connector:greet(connection)
   local identity, problem, instance = handshake.hello(connection)
   if not identity then return problem end
@@ -88,9 +101,10 @@ function Connector:greet(connection)
     return failure.new("WrongDatabaseException", "%s serves another database (%s) than this client's (%s)",
       connection.address.text, identity, self.identity)
   end
-  if not self:accept_instance(connection.address, identity, instance) then
+  local is_accepted, successor = self:accept_instance(connection.address, identity, instance)
+  if not is_accepted then
     return failure.new("WrongDatabaseException", "%s serves another copy of the database than this client has used",
-      connection.address.text)
+      connection.address.text), successor
   end
   self.identity, self.shared.identity = identity, identity
   return self.settings.user and handshake.authenticate(connection, self.settings.user, self.settings.secret)
@@ -100,6 +114,7 @@ end
 ---@param deadline_ms number
 ---@return perilune.connection?
 ---@return perilune.failure? problem
+---@return string? successor as from accept_instance()
 function Connector:open_at(address, deadline_ms)
   local identity = self.identity or self.shared.identity
   local timeout_ms = math.max(0, deadline_ms - transport.now_ms())
@@ -110,38 +125,54 @@ function Connector:open_at(address, deadline_ms)
     self.identity = identity
     return connection
   end
-  local problem = self:greet(connection) or connection:has_surplus() and connection:malformed "expected no more" or nil
+  local problem, successor = self:greet(connection)
+  problem = problem or connection:has_surplus() and connection:malformed "expected no more" or nil
   if not problem then return connection end
   socket:close()
-  return nil, problem
+  return nil, problem, successor
 end
 
 ---Tries each node once. A node that is silent gets only its share of the time, so that the others get a turn.
 ---@param deadline_ms number
 ---@return perilune.connection?
 ---@return perilune.failure? problem
-function Connector:open(deadline_ms)
-  local addresses, first, messages, code = self.settings.addresses, self.shared.current, {}, nil
+---@return string? successor as from accept_instance()
+function Connector:try_each(deadline_ms)
+  local addresses, first, messages, code, successor = self.settings.addresses, self.shared.current, {}, nil, nil
   local silence_ms = #addresses > 1 and self.settings.silence_ms or math.huge
   for tried = 0, #addresses - 1 do
     local place, now_ms = (first + tried - 1) % #addresses + 1, transport.now_ms()
     local share_ms = math.min((deadline_ms - now_ms) / (#addresses - tried), silence_ms)
-    local connection, problem = self:open_at(addresses[place], now_ms + share_ms)
+    local connection, problem, candidate = self:open_at(addresses[place], now_ms + share_ms)
     if connection then
       self.shared.current, connection.deadline_ms, connection.silence_ms = place, deadline_ms, silence_ms
       return connection
     end
     ---@cast problem -?
     if problem.code == "UnrecognizedClientException" then return nil, problem end -- all nodes have the same keys
-    messages[#messages + 1] = problem.message
+    messages[#messages + 1], successor = problem.message, successor or candidate
     if not code or code == "ConnectionException" then code = problem.code end -- any other code says more
   end
-  return nil, failure.new(code, "%s", table.concat(messages, "; "))
+  return nil, failure.new(code, "%s", table.concat(messages, "; ")), successor
+end
+
+---After all nodes of a cluster have restarted, the one that this client has used may never return.
+---@param deadline_ms number
+---@return perilune.connection?
+---@return perilune.failure? problem
+function Connector:open(deadline_ms)
+  local connection, problem, successor = self:try_each(deadline_ms)
+  if successor then
+    self.shared.instance = successor
+    connection, problem = self:try_each(deadline_ms)
+  end
+  return connection, problem
 end
 
 ---Takes back a connection on which every request has been answered.
 ---@param connection perilune.connection
 function Connector:release(connection)
+  if self.shared.is_named then self.shared.heard_ms = transport.now_ms() end
   if connection:has_surplus() then return connection.socket:close() end
   self.pool:keep(connection.socket, self:pool_key(connection.address, self.identity))
 end

@@ -27,7 +27,7 @@ end
 ---@param connection perilune.connection
 ---@return string? identity
 ---@return perilune.failure? problem
----@return string? instance of a single server. It differs in a copy of the server, and after a restart
+---@return string? instance which differs in a copy of the database, and after a restart
 function handshake.hello(connection)
   local identity, problem, object = ask(connection, "HELLO 2", "database")
   return identity, problem, object and type(object.instance) == "string" and object.instance or nil

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/client/connector.h"
 
+#include "model/instance.h"
 #include "model/json/tree.h"
 
 #include <stdio.h>
@@ -23,7 +24,30 @@ static bool differ(const char *known, const char *reported)
     return known[0] != '\0' && reported[0] != '\0' && strcmp(known, reported) != 0;
 }
 
-static int check_database(const struct pl_connector *connector, const struct pl_shell_client *client,
+static bool is_copy(struct pl_connector *connector, const struct pl_shell_client *client)
+{
+    struct pl_bytes instance = pl_str(client->instance);
+
+    if (!pl_instances_differ(pl_str(connector->instance), instance) ||
+        pl_address_equal(&client->address, &connector->instance_address))
+        return false;
+    if (!pl_instance_may_be_restart(instance, pl_shell_client_now_ms() - connector->heard_ms))
+        return true;
+    connector->has_met_restart = connector->seeks_instance;
+    return connector->seeks_instance;
+}
+
+static void note_instance(struct pl_connector *connector, struct pl_shell_client *client)
+{
+    if (client->instance[0] == '\0')
+        return;
+    memcpy(connector->instance, client->instance, sizeof connector->instance);
+    connector->instance_address = client->address;
+    connector->heard_ms = pl_shell_client_now_ms();
+    client->heard_ms = &connector->heard_ms;
+}
+
+static int check_database(struct pl_connector *connector, const struct pl_shell_client *client,
                           struct pl_reason *why)
 {
     char text[PL_ADDRESS_TEXT_MAX];
@@ -33,14 +57,13 @@ static int check_database(const struct pl_connector *connector, const struct pl_
         return pl_reason_set(why, PL_EMISMATCH,
                              "%s serves another database (%s) than this command began with (%s)", text,
                              client->database, connector->database);
-    if (differ(connector->instance, client->instance) &&
-        !pl_address_equal(&client->address, &connector->instance_address))
+    if (is_copy(connector, client))
         return pl_reason_set(why, PL_EMISMATCH,
                              "%s serves another copy of the database than this command began with", text);
     return 0;
 }
 
-static int greet(const struct pl_connector *connector, const struct pl_address *address, uint32_t timeout_ms,
+static int greet(struct pl_connector *connector, const struct pl_address *address, uint32_t timeout_ms,
                  struct pl_shell_client *client, struct pl_reason *why)
 {
     int rc = pl_shell_client_connect(client, address, connector->tls, why);
@@ -50,7 +73,9 @@ static int greet(const struct pl_connector *connector, const struct pl_address *
         rc = pl_shell_client_greet(client, timeout_ms, why);
     if (rc == 0)
         rc = check_database(connector, client, why);
-    if (rc != 0)
+    if (rc == 0)
+        note_instance(connector, client);
+    else
         pl_shell_client_close(client);
     return rc;
 }
@@ -74,14 +99,13 @@ int pl_connector_connect_to(struct pl_connector *connector, const struct pl_addr
         return rc;
     if (connector->database[0] == '\0')
         memcpy(connector->database, client->database, sizeof connector->database);
-    if (client->instance[0] != '\0') {
-        memcpy(connector->instance, client->instance, sizeof connector->instance);
-        connector->instance_address = client->address;
-    }
     return authenticate(connector, client, why);
 }
 
-/* Each node gets a short time first. Those that were silent then get the full time, because all may be busy. */
+/*
+ * Each node gets a short time first. Those that were silent then get the full time, because all may be busy. A cluster with a new
+ * instance waits for that second round too, because the old one may still run.
+ */
 int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client *client,
                          struct pl_reason *why)
 {
@@ -96,13 +120,18 @@ int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client 
 
         if (has_failed[node])
             continue;
+        connector->seeks_instance = i < count;
+        connector->has_met_restart = false;
         rc = pl_connector_connect_to(connector, &connector->nodes.each[node], timeout_ms, client, &failure);
+        connector->seeks_instance = false;
         if (rc == 0) {
             connector->current = node;
             return 0;
         }
         if (connector->gives_up != NULL && connector->gives_up())
             return pl_reason_set(why, PL_ECANCELLED, "interrupted");
+        if (connector->has_met_restart)
+            continue;
         if (rc == PL_ECONFIG || rc == PL_EMISMATCH)
             misdirected = failure;
         has_failed[node] = !client->timed_out;

@@ -9,7 +9,8 @@
 /**
  * Makes the connections of one command, to a server or to the nodes of a cluster. It remembers the identity of the
  * first database that it reaches, and refuses any other: an address can lead elsewhere after a restart, or on the
- * far side of a tunnel. It also refuses a copy of a single server. Only at the same address can that be a restart.
+ * far side of a tunnel. It also refuses a copy (model/instance.h). A new instance is a restart at the same address, and
+ * elsewhere only if it is a cluster's that is young enough.
  */
 struct pl_connector {
     struct pl_address_list nodes; /* for pl_connector_connect(), which needs at least one */
@@ -22,6 +23,9 @@ struct pl_connector {
     uint32_t current; /* the node to try first */
     char database[PL_SHELL_DATABASE_ID_MAX], instance[PL_SHELL_DATABASE_ID_MAX];
     struct pl_address instance_address; /* where that was last seen */
+    uint64_t heard_ms;                  /* and when */
+    bool seeks_instance;                /* no restart at another address is accepted yet */
+    bool has_met_restart;               /* the last attempt has failed only for that reason */
 };
 
 /** Set `user`, and load its secret and the authorities for TLS. Call pl_connector_deinit() after a failure too. */

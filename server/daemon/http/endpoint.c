@@ -6,6 +6,7 @@
 #include "daemon/http/local_endpoint.h"
 #include "daemon/loop/audit.h"
 #include "daemon/loop/client.h"
+#include "node/node_instance.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/listing.h"
 
@@ -299,9 +300,9 @@ static bool keep_head(struct pl_api_call *call)
 /* This tells a cache which database has answered, and that the node knows what a fill is. */
 static void write_database(struct pl_exchange *x)
 {
-    const char *instance = pl_node_instance(loop_of(x)->options.node);
-    char id[PL_NODE_DATABASE_ID_LEN + 1];
+    char id[PL_NODE_DATABASE_ID_LEN + 1], instance[PL_INSTANCE_TEXT_BYTES];
 
+    pl_node_instance(loop_of(x)->options.node, instance);
     pl_node_database_id(loop_of(x)->options.node, id);
     pl_buf_append_format(&x->more, "X-Perilune-Database: %s\r\n", id);
     if (instance[0] != '\0')
@@ -355,15 +356,15 @@ static bool is_from_cache(const struct pl_http_head *head)
 static bool refuses_other_database(struct pl_exchange *x)
 {
     static const struct pl_reason is_other = { "the request is for another database" };
-    struct pl_bytes wanted = find_field(&x->head, pl_str("x-perilune-database")), instance;
-    char id[PL_NODE_DATABASE_ID_LEN + 1];
+    struct pl_bytes wanted = find_field(&x->head, pl_str("x-perilune-database"));
+    char id[PL_NODE_DATABASE_ID_LEN + 1], instance[PL_INSTANCE_TEXT_BYTES];
 
     if (wanted.len == 0 || loop_of(x)->options.node == NULL)
         return false;
     pl_node_database_id(loop_of(x)->options.node, id);
-    instance = find_field(&x->head, pl_str("x-perilune-instance"));
+    pl_node_instance(loop_of(x)->options.node, instance);
     if (pl_bytes_equal(wanted, pl_str(id)) &&
-        (instance.len == 0 || pl_bytes_equal(instance, pl_str(pl_node_instance(loop_of(x)->options.node)))))
+        !pl_instances_differ(find_field(&x->head, pl_str("x-perilune-instance")), pl_str(instance)))
         return false;
     write_database(x);
     fail(x, PL_ECLOSED, &is_other);

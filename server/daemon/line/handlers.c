@@ -11,6 +11,7 @@
 #include "daemon/region/region_driver.h"
 #include "engine/execute/prepare.h"
 #include "node/backup/scrub.h"
+#include "node/node_instance.h"
 #include "node/stats.h"
 #include "protocol/line/line_authorize.h"
 
@@ -298,9 +299,10 @@ static int answer_hello(struct pl_line_control *control)
     struct pl_loop *loop = control->client->loop;
     const struct pl_datadir_facts *facts = pl_node_facts(loop->options.node);
     struct pl_bytes database = pl_bytes(facts->node != 0 ? facts->cluster : facts->id, PL_DATADIR_ID_BYTES);
+    char instance[PL_INSTANCE_TEXT_BYTES];
 
-    if (pl_line_write_hello(control->out, control->line, database, pl_node_instance(loop->options.node)) ==
-            2 &&
+    pl_node_instance(loop->options.node, instance);
+    if (pl_line_write_hello(control->out, control->line, database, instance) == 2 &&
         control->connection != NULL)
         control->connection->heartbeat_ms = uv_now(&loop->uv);
     return 0;

@@ -2,26 +2,51 @@
 #include "daemon/membership/clock_call.h"
 
 #include "node/node_clock.h"
+#include "node/node_instance.h"
 
-enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 8 };
+enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 8, NEWS_BYTES = HEAD_BYTES + 6 * 8 };
 
 void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     struct pl_gap_list gaps = pl_node_pending_gaps(neighbours->node);
-    uint8_t question[HEAD_BYTES + PL_GAP_LIST_BYTES_MAX] = { PL_ROLL_CALL_CLOCK_QUESTION };
-    size_t len = HEAD_BYTES + pl_gap_list_encode(&gaps, question + HEAD_BYTES);
+    struct pl_slow_spell spell = pl_node_slow_spell(neighbours->node);
+    struct pl_instance instance = pl_node_get_instance(neighbours->node);
+    const uint64_t numbers[] = { pl_clocks_now_ms(&neighbours->clocks),
+                                 instance.directory,
+                                 instance.start,
+                                 instance.age_ms,
+                                 (uint64_t)spell.after_ms,
+                                 (uint64_t)spell.until_ms,
+                                 (uint64_t)spell.lag_ms };
+    uint8_t question[NEWS_BYTES + PL_GAP_LIST_BYTES_MAX] = { PL_ROLL_CALL_CLOCK_QUESTION };
+    size_t len = NEWS_BYTES + pl_gap_list_encode(&gaps, question + NEWS_BYTES);
 
-    pl_put_le64(question + 1, pl_clocks_now_ms(&neighbours->clocks));
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        pl_put_le64(question + 1 + 8 * i, numbers[i]);
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++)
         if (to->connected && to->status.takes_roll_calls)
             (void)pl_peers_post(neighbours->peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(question, len));
 }
 
+static void hear_news(struct pl_node *node, uint16_t from, struct pl_bytes question)
+{
+    struct pl_gap_list gaps =
+        pl_gap_list_decode(pl_bytes(question.data + NEWS_BYTES, question.len - NEWS_BYTES));
+    const char *at = question.data + HEAD_BYTES;
+    struct pl_instance instance = { pl_get_le64(at), pl_get_le64(at + 8), pl_get_le64(at + 16) };
+    struct pl_slow_spell spell = { (int64_t)pl_get_le64(at + 24), (int64_t)pl_get_le64(at + 32),
+                                   (int64_t)pl_get_le64(at + 40) };
+
+    pl_node_hear_instance(node, instance, pl_role_leader(pl_node_role(node)).node == from);
+    if (spell.until_ms != 0)
+        pl_node_hear_slow_spell(node, spell);
+    if (gaps.count > 0)
+        pl_node_hear_gaps(node, &gaps);
+}
+
 /* A question that comes before the links are known here is repeated with the next status. */
 static void answer(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes question)
 {
-    struct pl_gap_list gaps =
-        pl_gap_list_decode(pl_bytes(question.data + HEAD_BYTES, question.len - HEAD_BYTES));
     struct pl_peers *peers = atomic_load(&neighbours->peers);
     uint8_t reply[ANSWER_BYTES] = { PL_ROLL_CALL_CLOCK_ANSWER };
 
@@ -30,13 +55,12 @@ static void answer(struct pl_neighbours *neighbours, uint16_t from, struct pl_by
     memcpy(reply + 1, question.data + 1, 8);
     pl_put_le64(reply + HEAD_BYTES, (uint64_t)pl_clock_wall_ms(&neighbours->clocks.machine));
     (void)pl_peers_post(peers, from, PL_FRAME_ROLL_CALL, 0, pl_bytes(reply, sizeof reply));
-    if (gaps.count > 0)
-        pl_node_hear_gaps(neighbours->node, &gaps);
+    hear_news(neighbours->node, from, question);
 }
 
 bool pl_clock_call_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload)
 {
-    if (payload.len >= HEAD_BYTES && payload.data[0] == PL_ROLL_CALL_CLOCK_QUESTION) {
+    if (payload.len >= NEWS_BYTES && payload.data[0] == PL_ROLL_CALL_CLOCK_QUESTION) {
         answer(neighbours, from, payload);
         return true;
     }

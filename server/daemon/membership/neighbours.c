@@ -11,6 +11,7 @@
 #include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
+#include "node/node_instance.h"
 
 #include <stdlib.h>
 
@@ -755,6 +756,8 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pl_roll_call_clear(&neighbours->roster);
     pthread_mutex_unlock(&neighbours->lock);
 
+    if (standing.leads || (pl_gate_is_only_member(&roster) && atomic_load(&neighbours->is_admitted)))
+        pl_node_begin_instance(neighbours->node);
     send_status(neighbours, &roster, reports, report_count);
     pl_clock_call_ask(neighbours, &roster);
     pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/proxy/identity.h"
 
+#include "model/instance.h"
+
 #include <stdio.h>
 
 enum {
@@ -26,21 +28,25 @@ static bool was_replaced(const struct pl_identity *identity, struct pl_identity_
 }
 
 static bool is_same_server(const struct pl_identity *identity, const struct pl_identity_address *at,
-                           struct pl_bytes instance)
+                           struct pl_bytes instance, bool may_be_restart)
 {
     struct pl_bytes known = pl_str(identity->instance);
     struct pl_bytes directory = pl_bytes(known.data, strcspn(known.data, "-"));
 
-    return known.len == 0 || instance.len == 0 || pl_bytes_equal(instance, known) ||
-           (at->has_led_to_origin && pl_bytes_has_prefix(instance, directory));
+    if (pl_instance_name(instance).len == instance.len)
+        may_be_restart = pl_bytes_has_prefix(instance, directory);
+    return !pl_instances_differ(instance, known) || (at->has_led_to_origin && may_be_restart);
 }
 
 static void accept_reply(struct pl_identity *identity, struct pl_identity_address *at, struct pl_bytes id,
                          struct pl_bytes instance, uint64_t now_ms)
 {
     snprintf(identity->id, sizeof identity->id, "%.*s", (int)id.len, id.data);
-    if (instance.len > 0)
+    instance = pl_instance_name(instance);
+    if (instance.len > 0) {
         snprintf(identity->instance, sizeof identity->instance, "%.*s", (int)instance.len, instance.data);
+        identity->named_ms = now_ms;
+    }
     identity->heard_ms = now_ms;
     *at = (struct pl_identity_address){ .was_tried = true, .has_led_to_origin = true };
 }
@@ -50,11 +56,15 @@ enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_
 {
     struct pl_identity_address *at = &identity->addresses[address];
     bool is_listed = address != PL_IDENTITY_UNLISTED, is_new = at->differs_since_ms == 0;
+    bool has_same_id, may_be_restart;
 
     id = pl_bytes_shortened(id, PL_IDENTITY_BYTES - 1);
     instance = pl_bytes_shortened(instance, PL_IDENTITY_BYTES - 1);
-    if (identity->id[0] == '\0' ||
-        (pl_bytes_equal(id, pl_str(identity->id)) && is_same_server(identity, at, instance))) {
+    has_same_id = pl_bytes_equal(id, pl_str(identity->id));
+    may_be_restart =
+        has_same_id &&
+        pl_instance_may_be_restart(instance, now_ms > identity->named_ms ? now_ms - identity->named_ms : 0);
+    if (identity->id[0] == '\0' || (has_same_id && is_same_server(identity, at, instance, may_be_restart))) {
         accept_reply(identity, at, id, instance, now_ms);
         return PL_IDENTITY_SAME;
     }
@@ -62,7 +72,7 @@ enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_
         return PL_IDENTITY_MISCONFIGURED;
     if (is_new)
         at->differs_since_ms = now_ms;
-    if (!is_listed || !at->has_led_to_origin || !was_replaced(identity, at, now_ms))
+    if (!is_listed || !(at->has_led_to_origin || may_be_restart) || !was_replaced(identity, at, now_ms))
         return is_new ? PL_IDENTITY_NEWLY_OTHER : PL_IDENTITY_STILL_OTHER;
     for (int i = 0; i <= PL_IDENTITY_UNLISTED; i++)
         identity->addresses[i] = (struct pl_identity_address){ .was_tried = true };

@@ -14,8 +14,9 @@
  *     it has, and the origin is still heard it is not used
  *     it has, and the origin stays silent   the database was replaced, and the new one becomes the origin
  *
- * A copy of a single server has the same ID, but another *instance* (pl_node_instance()), and counts as another database. A restart
- * changes the instance too. It is believed only of the same directory, at an address that has led to the origin.
+ * A copy has the same ID, but another *instance* (model/instance.h), and counts as another database. A restart changes the instance
+ * too. It is believed at an address that has led to the origin: of a single server with the same directory, and of a cluster that
+ * is young enough. Such a cluster may also replace a silent origin at other addresses, because its first node may never return.
  *
  * This has no lock and no clock. Times are monotonic, and above 0.
  */
@@ -30,7 +31,8 @@ enum {
 struct pl_identity {
     uint32_t address_count;           /* of both flags */
     char id[PL_IDENTITY_BYTES];       /* as in the reply to HELLO. Empty: no reply has named it yet */
-    char instance[PL_IDENTITY_BYTES]; /* empty: a cluster, or an older release */
+    char instance[PL_IDENTITY_BYTES]; /* its name; empty: no reply has had one yet */
+    uint64_t named_ms;                /* the last reply that had it */
     uint64_t heard_ms;                /* the origin's last reply, at any address. The caller may advance it */
     struct pl_identity_address {
         bool was_tried;

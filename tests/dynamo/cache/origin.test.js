@@ -37,10 +37,11 @@ async function startOrigin(t, ...flags) {
 /**
  * A server with the table Things, one on a copy of its directory, and a function that restarts the first.
  * @param {Test} t
+ * @param {...string} flags
  */
-async function startTwins(t) {
+async function startTwins(t, ...flags) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-twins-"));
-  const start = (name) => run(BINARY, ["serve", "--data", join(folder, name), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"]);
+  const start = (name) => run(BINARY, ["serve", "--data", join(folder, name), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...flags]);
   const first = await start("ours");
   await makeTable(first.client, "Things");
   await first.stop();
@@ -162,14 +163,16 @@ describe("a cache in front of Perilune", () => {
     assert.match(await ask(copy, "COUNT Things"), /"count":0/);
   });
 
-  it("does not start with a server and its copy", async (t) => {
-    const { ours, copy } = await startTwins(t);
-    const flags = ["--origin", `${ours.endpoint},${copy.endpoint}`, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
-    const env = { ...process.env, AWS_ACCESS_KEY_ID: "AKIDEXAMPLE", AWS_SECRET_ACCESS_KEY: "secret" };
-    const { status, stderr } = spawnSync(BINARY, ["cache", ...flags], { env, encoding: "utf8", timeout: 60_000 });
-    assert.match(stderr, /a copy of it, or its original/);
-    assert.equal(status, 78);
-  });
+  for (const [what, ...more] of [["server"], ["cluster", "--peer", "127.0.0.1:0"]]) {
+    it(`does not start with a ${what} and its copy`, async (t) => {
+      const { ours, copy } = await startTwins(t, ...more);
+      const flags = ["--origin", `${ours.endpoint},${copy.endpoint}`, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
+      const env = { ...process.env, AWS_ACCESS_KEY_ID: "AKIDEXAMPLE", AWS_SECRET_ACCESS_KEY: "secret" };
+      const { status, stderr } = spawnSync(BINARY, ["cache", ...flags], { env, encoding: "utf8", timeout: 60_000 });
+      assert.match(stderr, /a copy of it, or its original/);
+      assert.equal(status, 78);
+    });
+  }
 
   it("repeats a read whose connection breaks together with that of the check of identity", async (t) => {
     const origin = await startOrigin(t), relay = await own(t, startRelay(origin));

@@ -1,9 +1,11 @@
 --- Copies of directories that no position gives away: of one node, and of a whole cluster.
+local check = require "client.check"
 local cluster = require "cluster"
 local line_client = require "line_client"
+local perilune = require "perilune"
 local server = require "server"
 
-local start, stop, must = cluster.start, cluster.stop, cluster.must
+local start, stop, must, says = cluster.start, cluster.stop, cluster.must, cluster.says
 local folder, nodes
 
 before_each(function() folder, nodes = cluster.open() end)
@@ -109,5 +111,88 @@ describe("an old copy of a node", function()
     assert.are_not.equal(0, code, said)
     assert.are.equal(78, cluster.wait_for_end "n1")
     cluster.wait_for("n1", "n1 lacks what it has answered for")
+  end)
+end)
+
+describe("a client of a cluster", function()
+  local names = { "n1", "n2", "n3" }
+
+  ---@param name string
+  ---@return string?
+  local function instance_of(name) return nodes[name]:shell("-c", "HELLO 1"):match '"instance":"([%x-]+)/%d+"' end
+
+  ---@return string
+  local function common_instance()
+    cluster.wait_until("all have one instance", function()
+      return instance_of "n1" and instance_of "n1" == instance_of "n2" and instance_of "n1" == instance_of "n3"
+    end)
+    return assert(instance_of "n1")
+  end
+
+  --- A shell that has connected. The function sends it one more request, and returns all that it has said.
+  ---@param ... string addresses
+  ---@return fun(request: string): string
+  local function open_shell(...)
+    local shell = assert(io.popen(("%s shell --connect %s >%s/said 2>&1"):format(server.program,
+      table.concat({ ... }, ","), folder), "w"))
+    local function said() return (server.execute(("cat %s/said"):format(folder))) end
+    shell:write "PING\n":flush()
+    cluster.wait_until("the shell has connected", function() return said():find "OK" end)
+    return function(request)
+      shell:write(request, "\n"):close()
+      return said()
+    end
+  end
+
+  before_each(cluster.start_three)
+
+  it("sees one instance for as long as any node runs", function()
+    local instance = common_instance()
+    for _, name in ipairs(names) do
+      cluster.wait_until_safe(name)
+      stop(name)
+      start(name)
+      assert.are.equal(instance, common_instance())
+    end
+    for _, name in ipairs(names) do stop(name) end
+    for _, name in ipairs(names) do start(name) end
+    assert.are_not.equal(instance, common_instance())
+  end)
+
+  it("does not go on to a copy that has run beside the original", function()
+    common_instance()
+    for _, name in ipairs { "n2", "n3" } do
+      cluster.wait_until_safe(name)
+      stop(name)
+      server.execute(("cd %s && cp -r %s copy_%s && rm copy_%s/neighbours"):format(folder, name, name, name))
+      start(name)
+    end
+    start "copy_n2"
+    start("copy_n3", { "--join", nodes.copy_n2.peer })
+    cluster.wait_until("the copy has run for a while", function()
+      return (tonumber(nodes.copy_n2:shell("-c", "HELLO 1"):match '/(%d+)"') or 0) > 2000
+    end)
+    local db <close> = assert(perilune.connect { nodes.n1.address, nodes.copy_n2.address, timeout_ms = 120000,
+      silence_ms = 120000 })
+    local ask_shell = open_shell(nodes.n1.address, nodes.copy_n2.address)
+    cluster.kill "n1"
+    check.fails("WrongDatabaseException", "another copy of the database", db:get("Things", { P = "a" }))
+    check.fails("WrongDatabaseException", "another copy of the database", db:put("Things", { P = "a" }))
+    says(ask_shell 'PUT Things {"P":"b"}', "serves another copy of the database")
+    cluster.wait_for_items("copy_n2", 0)
+  end)
+
+  it("goes on after all nodes have restarted, although its own has not", function()
+    common_instance()
+    local addresses = { nodes.n1.address, cluster.free_address() }
+    local db <close> = assert(perilune.connect { addresses[1], addresses[2], timeout_ms = 120000 })
+    local ask_shell = open_shell(table.unpack(addresses))
+    for _, name in ipairs(names) do stop(name) end
+    start("n2", { "--listen", addresses[2] })
+    start "n3"
+    put_at("n2", "a")
+    cluster.wait_until("there is a new instance", function() return instance_of "n2" end)
+    assert.are.equal("a", assert(db:get("Things", { P = "a" }, { consistent = true })).P)
+    says(ask_shell "COUNT Things CONSISTENT", '"count":1')
   end)
 end)

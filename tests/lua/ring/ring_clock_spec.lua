@@ -169,3 +169,36 @@ it("refuses a restore that would omit the writes after a restore to a time in th
   end
   db.client:close()
 end)
+
+it("refuses the true times of slow writes, although the leader that saw the step stays down", function()
+  local folder, nodes = ring.open("--voters", "3", "--partitions", "2")
+  finally(ring.close)
+  local names = { "n1", "n2", "n3" }
+  ---@param ahead_s integer
+  local function set_clocks(ahead_s)
+    for _, name in ipairs(names) do surroundings.set_clock(("%s/%s.clock"):format(folder, name), ahead_s) end
+  end
+  set_clocks(0)
+  ring.start_in_zones(3)
+  ring.wait_for_balance("n1", 3)
+  ring.must("n1", 'CREATE Things {"partition_key":"Id:N","recovery_days":1}')
+  cluster.lead "n1"
+  ring.must("n1", 'PUT Things {"Id":1}')
+  set_clocks(-8)
+  for _, name in ipairs(names) do
+    cluster.wait_until(name .. " knows that the clock may be slow", function()
+      -- The file ends with the most by which it may be.
+      local file <close> = io.open(("%s/%s/clock"):format(folder, name), "rb")
+      local bytes = file and file:read "a" or ""
+      return #bytes > 24 and math.abs(string.unpack("<i8", bytes, #bytes - 7) - 8000) < 2000
+    end)
+  end
+  local at_ms = server.execute "date +%s%3N":match "%d+"
+  ring.must("n1", 'DEL Things {"Id":1}')
+  for _, name in ipairs(names) do cluster.kill(name) end
+  set_clocks(0)
+  ring.start "n2"
+  ring.start "n3"
+  ring.must("n2", 'GET Things {"Id":0} CONSISTENT')
+  assert.matches("InvalidRestoreTime", (nodes.n2:shell("-c", recovery.restore_request("Things", "Back", "AT " .. at_ms))))
+end)

@@ -114,6 +114,29 @@ static void a_restart_is_believed_at_once_where_the_origin_was(void)
     CHECK(runs(B, "d1-s2", 5) == PL_IDENTITY_SAME);
 }
 
+static void a_cluster_that_ran_beside_the_origin_is_a_copy(void)
+{
+    start(2);
+    identity.addresses[B].was_tried = true;
+    CHECK(runs(A, "d1-s1/5", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(A, "d1-s1/60003", LATER_MS) == PL_IDENTITY_SAME);
+    CHECK(runs(B, "d2-s2/1000", LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(A, "d2-s2/2000", LATER_MS + 1000) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d2-s2/61000", LATER_MS + 60000) == PL_IDENTITY_STILL_OTHER);
+}
+
+static void a_cluster_that_has_started_since_is_a_restart(void)
+{
+    start(2);
+    identity.addresses[B].was_tried = true;
+    CHECK(runs(A, "d1-s1/5", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(A, "", 3) == PL_IDENTITY_SAME);
+    CHECK(runs(A, "d2-s2/1000", LATER_MS) == PL_IDENTITY_SAME);
+    /* Its first node never returns. */
+    CHECK(runs(B, "d3-s3/1000", 2 * LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d3-s3/4000", 2 * LATER_MS + 3000) == PL_IDENTITY_REPLACED);
+}
+
 int main(void)
 {
     RUN(two_databases_at_the_start_are_a_mistake);
@@ -125,5 +148,7 @@ int main(void)
     RUN(a_sole_address_is_believed_at_once);
     RUN(a_copy_is_another_database);
     RUN(a_restart_is_believed_at_once_where_the_origin_was);
+    RUN(a_cluster_that_ran_beside_the_origin_is_a_copy);
+    RUN(a_cluster_that_has_started_since_is_a_restart);
     return test_summary();
 }

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/node_instance.h"
+
+#include "base/deadline.h"
+#include "node/internal.h"
+
+#include <sys/stat.h>
+
+static uint64_t now_ms(const struct pl_node *node)
+{
+    return pl_clock_monotonic_ns(&node->options.clock) / PL_MS_NS;
+}
+
+struct pl_instance pl_node_get_instance(struct pl_node *node)
+{
+    struct pl_instance instance;
+
+    pthread_mutex_lock(&node->lock);
+    instance = node->instance;
+    instance.age_ms += now_ms(node) - node->instance_ms;
+    pthread_mutex_unlock(&node->lock);
+    return instance;
+}
+
+void pl_node_instance(struct pl_node *node, char out[PL_INSTANCE_TEXT_BYTES])
+{
+    pl_instance_format(pl_node_get_instance(node), pl_node_facts(node)->node != 0, out);
+}
+
+void pl_node_hear_instance(struct pl_node *node, struct pl_instance told, bool is_from_leader)
+{
+    pthread_mutex_lock(&node->lock);
+    if (told.start != 0 && told.start != node->instance.start &&
+        (is_from_leader || node->instance.start == 0)) {
+        node->instance = told;
+        node->instance_ms = now_ms(node);
+    }
+    pthread_mutex_unlock(&node->lock);
+}
+
+/* The node's own random numbers may be repeatable. A directory in memory has no inode. */
+void pl_node_begin_instance(struct pl_node *node)
+{
+    struct pl_random random = pl_random_system();
+    struct pl_instance instance = { 0 };
+    struct stat facts;
+
+    if (pl_node_get_instance(node).start != 0)
+        return;
+    instance.start = pl_random_next(&random) | 1;
+    if (stat(pl_datadir_path(node->dir), &facts) == 0)
+        instance.directory = (uint64_t)facts.st_dev << 40 ^ (uint64_t)facts.st_ino;
+    pl_node_hear_instance(node, instance, false);
+}
