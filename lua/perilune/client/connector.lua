@@ -80,7 +80,8 @@ function Connector:accept_instance(address, identity, instance)
   if name ~= "" and name ~= (shared.instance or name) then
     local has_led_there, is_cluster = shared.led_there[address.text], age_ms ~= ""
     local is_young = not is_cluster or tonumber(age_ms) <= (now_ms - shared.heard_ms) * DRIFT + LATE_MS
-    if not (has_led_there and is_young) then return false, (has_led_there or is_cluster and is_young) and name or nil end
+    local may_succeed = has_led_there or is_cluster and is_young
+    if not (has_led_there and is_young) then return false, may_succeed and name or nil end
   end
   shared.is_named = name ~= ""
   if shared.is_named then shared.instance, shared.led_there[address.text], shared.heard_ms = name, true, now_ms end
@@ -95,11 +96,11 @@ function Connector:greet(connection)
   if not identity then return problem end
   if identity == "" then
     return failure.new("ServiceUnavailable", "%s is a cache that has not reached a Perilune origin",
-      connection.address.text)
+      connection.address.text), nil
   end
   if identity ~= (self.identity or identity) then
     return failure.new("WrongDatabaseException", "%s serves another database (%s) than this client's (%s)",
-      connection.address.text, identity, self.identity)
+      connection.address.text, identity, self.identity), nil
   end
   local is_accepted, successor = self:accept_instance(connection.address, identity, instance)
   if not is_accepted then
@@ -119,7 +120,7 @@ function Connector:open_at(address, deadline_ms)
   local identity = self.identity or self.shared.identity
   local timeout_ms = math.max(0, deadline_ms - transport.now_ms())
   local socket, refusal, is_reused = self.pool:open(address, self:pool_key(address, identity), timeout_ms)
-  if not socket then return nil, Connection.failure(address, refusal) end
+  if not socket then return nil, Connection.failure(address, refusal), nil end
   local connection = Connection.new(socket, address, deadline_ms)
   if is_reused then
     self.identity = identity

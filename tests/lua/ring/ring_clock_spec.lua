@@ -200,5 +200,6 @@ it("refuses the true times of slow writes, although the leader that saw the step
   ring.start "n2"
   ring.start "n3"
   ring.must("n2", 'GET Things {"Id":0} CONSISTENT')
-  assert.matches("InvalidRestoreTime", (nodes.n2:shell("-c", recovery.restore_request("Things", "Back", "AT " .. at_ms))))
+  local request = recovery.restore_request("Things", "Back", "AT " .. at_ms)
+  assert.matches("InvalidRestoreTime", (nodes.n2:shell("-c", request)))
 end)

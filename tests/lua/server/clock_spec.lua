@@ -234,8 +234,8 @@ describe("a server with a wrong clock", function()
         assert(db:delete("Things", { Id = 1 }))
         os.execute "kill -KILL $PPID"
       ]]):format(folder, folder)):flush()
-      local said = server.execute(('env %s "$PL_LUA" %s/program.lua'):format(surroundings.environment(folder .. "/clock"),
-        folder))
+      local environment = surroundings.environment(folder .. "/clock")
+      local said = server.execute(('env %s "$PL_LUA" %s/program.lua'):format(environment, folder))
       set_clock(0)
       db = nil
       serve()
