@@ -7,6 +7,7 @@
 
 /* A reply may be read late, and two clocks differ in their rates. lua/perilune/client/connector.lua has the same rule. */
 enum { LATE_MS = 500, DRIFT_DIVISOR = 1000 };
+enum { START_DIGITS = 16 };
 
 void pl_instance_format(struct pl_instance instance, bool is_cluster, char out[PL_INSTANCE_TEXT_BYTES])
 {
@@ -18,7 +19,9 @@ void pl_instance_format(struct pl_instance instance, bool is_cluster, char out[P
     len = snprintf(out, PL_INSTANCE_TEXT_BYTES, "%016" PRIx64 "-%016" PRIx64, instance.directory,
                    instance.start);
     if (is_cluster)
-        snprintf(out + len, PL_INSTANCE_TEXT_BYTES - (size_t)len, "/%" PRIu64, instance.age_ms);
+        len += snprintf(out + len, PL_INSTANCE_TEXT_BYTES - (size_t)len, "/%" PRIu64, instance.age_ms);
+    if (instance.former != 0)
+        snprintf(out + len, PL_INSTANCE_TEXT_BYTES - (size_t)len, "/%016" PRIx64, instance.former);
 }
 
 struct pl_bytes pl_instance_name(struct pl_bytes text)
@@ -28,9 +31,20 @@ struct pl_bytes pl_instance_name(struct pl_bytes text)
     return slash == NULL ? text : pl_bytes(text.data, (size_t)(slash - text.data));
 }
 
-bool pl_instances_differ(struct pl_bytes a, struct pl_bytes b)
+static bool has_former(struct pl_bytes text, struct pl_bytes name)
 {
-    return a.len > 0 && b.len > 0 && !pl_bytes_equal(pl_instance_name(a), pl_instance_name(b));
+    return name.len > START_DIGITS && text.len > START_DIGITS &&
+           text.data[text.len - START_DIGITS - 1] == '/' &&
+           memcmp(text.data + text.len - START_DIGITS, name.data + name.len - START_DIGITS, START_DIGITS) ==
+               0;
+}
+
+bool pl_instances_differ(struct pl_bytes known, struct pl_bytes reported)
+{
+    struct pl_bytes name = pl_instance_name(known);
+
+    return name.len > 0 && reported.len > 0 && !pl_bytes_equal(name, pl_instance_name(reported)) &&
+           !has_former(reported, name);
 }
 
 bool pl_instance_may_be_restart(struct pl_bytes text, uint64_t silent_ms)

@@ -32,9 +32,14 @@ void pl_node_hear_instance(struct pl_node *node, struct pl_instance told, bool i
     pthread_mutex_lock(&node->lock);
     if (told.start != 0 && told.start != node->instance.start &&
         (is_from_leader || node->instance.start == 0)) {
+        uint64_t former = node->instance.start;
+
         node->instance = told;
+        node->instance.former = former;
         node->instance_ms = now_ms(node);
     }
+    if (told.start == node->instance.start && told.former > node->instance.former)
+        node->instance.former = told.former; /* all nodes choose the same */
     pthread_mutex_unlock(&node->lock);
 }
 

@@ -76,8 +76,8 @@ end
 function Connector:accept_instance(address, identity, instance)
   local shared, now_ms = self.shared, transport.now_ms()
   if identity ~= shared.identity then shared.instance, shared.led_there = nil, {} end
-  local name, age_ms = (instance or ""):match "^([^/]*)/?(%d*)"
-  if name ~= "" and name ~= (shared.instance or name) then
+  local name, age_ms, former = (instance or ""):match "^([^/]*)/?(%d*)/?(%x*)"
+  if name ~= "" and name ~= (shared.instance or name) and shared.instance:match "%-(%x+)$" ~= former then
     local has_led_there, is_cluster = shared.led_there[address.text], age_ms ~= ""
     local is_young = not is_cluster or tonumber(age_ms) <= (now_ms - shared.heard_ms) * DRIFT + LATE_MS
     local may_succeed = has_led_there or is_cluster and is_young

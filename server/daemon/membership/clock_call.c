@@ -4,7 +4,7 @@
 #include "node/node_clock.h"
 #include "node/node_instance.h"
 
-enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 8, NEWS_BYTES = HEAD_BYTES + 6 * 8 };
+enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 8, NEWS_BYTES = HEAD_BYTES + 7 * 8 };
 
 void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
@@ -15,6 +15,7 @@ void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster 
                                  instance.directory,
                                  instance.start,
                                  instance.age_ms,
+                                 instance.former,
                                  (uint64_t)spell.after_ms,
                                  (uint64_t)spell.until_ms,
                                  (uint64_t)spell.lag_ms };
@@ -33,9 +34,10 @@ static void hear_news(struct pl_node *node, uint16_t from, struct pl_bytes quest
     struct pl_gap_list gaps =
         pl_gap_list_decode(pl_bytes(question.data + NEWS_BYTES, question.len - NEWS_BYTES));
     const char *at = question.data + HEAD_BYTES;
-    struct pl_instance instance = { pl_get_le64(at), pl_get_le64(at + 8), pl_get_le64(at + 16) };
-    struct pl_slow_spell spell = { (int64_t)pl_get_le64(at + 24), (int64_t)pl_get_le64(at + 32),
-                                   (int64_t)pl_get_le64(at + 40) };
+    struct pl_instance instance = { pl_get_le64(at), pl_get_le64(at + 8), pl_get_le64(at + 16),
+                                    pl_get_le64(at + 24) };
+    struct pl_slow_spell spell = { (int64_t)pl_get_le64(at + 32), (int64_t)pl_get_le64(at + 40),
+                                   (int64_t)pl_get_le64(at + 48) };
 
     pl_node_hear_instance(node, instance, pl_role_leader(pl_node_role(node)).node == from);
     if (spell.until_ms != 0)

@@ -35,7 +35,7 @@ static bool is_same_server(const struct pl_identity *identity, const struct pl_i
 
     if (pl_instance_name(instance).len == instance.len)
         may_be_restart = pl_bytes_has_prefix(instance, directory);
-    return !pl_instances_differ(instance, known) || (at->has_led_to_origin && may_be_restart);
+    return !pl_instances_differ(known, instance) || (at->has_led_to_origin && may_be_restart);
 }
 
 static void accept_reply(struct pl_identity *identity, struct pl_identity_address *at, struct pl_bytes id,

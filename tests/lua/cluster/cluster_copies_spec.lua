@@ -119,7 +119,7 @@ describe("a client of a cluster", function()
 
   ---@param name string
   ---@return string?
-  local function instance_of(name) return nodes[name]:shell("-c", "HELLO 1"):match '"instance":"([%x-]+)/%d+"' end
+  local function instance_of(name) return nodes[name]:shell("-c", "HELLO 1"):match '"instance":"([%x-]+)/%d+' end
 
   ---@return string
   local function common_instance()
@@ -129,15 +129,19 @@ describe("a client of a cluster", function()
     return assert(instance_of "n1")
   end
 
-  --- A shell that has connected. The function sends it one more request, and returns all that it has said.
+  --- A shell that has connected to n1. The function sends it one more request, and returns all that it has said.
   ---@param ... string addresses
   ---@return fun(request: string): string
   local function open_shell(...)
     local shell = assert(io.popen(("%s shell --connect %s >%s/said 2>&1"):format(server.program,
       table.concat({ ... }, ","), folder), "w"))
     local function said() return (server.execute(("cat %s/said"):format(folder))) end
-    shell:write "PING\n":flush()
-    cluster.wait_until("the shell has connected", function() return said():find "OK" end)
+    shell:write "NODES\n":flush()
+    cluster.wait_until("the shell has connected", function() return said():find '"node"' end)
+    if said():match '"node":"(%w+)"' ~= "n1" then -- It was too busy for the shell's first, short attempt.
+      shell:close()
+      return open_shell(...)
+    end
     return function(request)
       shell:write(request, "\n"):close()
       return said()
@@ -180,6 +184,27 @@ describe("a client of a cluster", function()
     check.fails("WrongDatabaseException", "another copy of the database", db:put("Things", { P = "a" }))
     says(ask_shell 'PUT Things {"P":"b"}', "serves another copy of the database")
     cluster.wait_for_items("copy_n2", 0)
+  end)
+
+  it("goes on after the others have restarted while its node was cut off", function()
+    local instance, addresses = common_instance(), { nodes.n1.address, cluster.free_address() }
+    local db <close> = assert(perilune.connect { addresses[1], addresses[2], timeout_ms = 120000, silence_ms = 120000 })
+    server.pause(nodes.n1.pid)
+    for _, name in ipairs { "n2", "n3" } do cluster.kill(name) end
+    start("n2", { "--listen", addresses[2] })
+    start "n3"
+    cluster.wait_until("the second instance has run for a while", function()
+      return (tonumber(nodes.n2:shell("-c", "HELLO 1"):match '/(%d+)"') or 0) > 1000
+    end)
+    server.execute("kill -CONT " .. nodes.n1.pid)
+    cluster.wait_until("all know of both", function()
+      return nodes.n2:shell("-c", "HELLO 1"):find("/" .. instance:match "%x+$" .. '"', 1, true)
+    end)
+    cluster.wait_until_safe "n1"
+    assert(db:tables())
+    cluster.kill "n1"
+    put_at("n2", "a")
+    assert.are.equal("a", assert(db:get("Things", { P = "a" }, { consistent = true })).P)
   end)
 
   it("goes on after all nodes have restarted, although its own has not", function()

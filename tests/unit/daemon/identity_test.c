@@ -137,6 +137,15 @@ static void a_cluster_that_has_started_since_is_a_restart(void)
     CHECK(runs(B, "d3-s3/4000", 2 * LATER_MS + 3000) == PL_IDENTITY_REPLACED);
 }
 
+static void a_cluster_stays_the_origin_when_two_instances_meet(void)
+{
+    start(2);
+    identity.addresses[B].was_tried = true;
+    CHECK(runs(A, "d1-00000000000000a1/5", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(B, "d2-00000000000000b1/9000/00000000000000c1", 3) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d2-00000000000000b1/9000/00000000000000a1", 3) == PL_IDENTITY_SAME);
+}
+
 int main(void)
 {
     RUN(two_databases_at_the_start_are_a_mistake);
@@ -150,5 +159,6 @@ int main(void)
     RUN(a_restart_is_believed_at_once_where_the_origin_was);
     RUN(a_cluster_that_ran_beside_the_origin_is_a_copy);
     RUN(a_cluster_that_has_started_since_is_a_restart);
+    RUN(a_cluster_stays_the_origin_when_two_instances_meet);
     return test_summary();
 }
