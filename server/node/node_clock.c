@@ -111,6 +111,11 @@ void pl_node_read_clock_file(struct pl_node *node)
         node->pending_gaps.added = write_at_once;
 }
 
+static bool suspects_times(const struct pl_clock_file *file)
+{
+    return file->spell.until_ms != 0 || file->gaps.count > 0;
+}
+
 /* After a failure the next tick tries again. A program leaves a server's doubt as it is. */
 void pl_node_write_clock_file(struct pl_node *node)
 {
@@ -118,8 +123,7 @@ void pl_node_write_clock_file(struct pl_node *node)
 
     if (node->options.threads)
         next.suspicion = pl_trusted_clock_suspicion(&node->trust);
-    else if (!node->options.read_only && (next.spell.until_ms != node->clock_file.spell.until_ms ||
-                                          next.gaps.count != node->clock_file.gaps.count))
+    else if (!node->options.read_only && (suspects_times(&next) || suspects_times(&node->clock_file)))
         next.suspicion = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir)).suspicion;
     else
         return;

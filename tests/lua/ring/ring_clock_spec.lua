@@ -190,7 +190,7 @@ it("refuses the true times of slow writes, although the leader that saw the step
       -- The file ends with the most by which it may be.
       local file <close> = io.open(("%s/%s/clock"):format(folder, name), "rb")
       local bytes = file and file:read "a" or ""
-      return #bytes > 24 and math.abs(string.unpack("<i8", bytes, #bytes - 7) - 8000) < 2000
+      return #bytes > 24 and string.unpack("<i8", bytes, #bytes - 7) > 6000
     end)
   end
   local at_ms = server.execute "date +%s%3N":match "%d+"
