@@ -394,7 +394,8 @@ static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
         cluster->member.name = pl_str(settings->node_name);
     if (facts.node != 0) {
         /* No member can be calling a port that the system has yet to choose. */
-        cluster->neighbours.admission.listen_ms = settings->peer.port == 0 ? 0 : PL_DISCOVERY_REDIAL_MS;
+        cluster->neighbours.admission.listen_ms =
+            settings->peer.port == 0 ? 0 : pl_discovery_listen_ms(&settings->peer);
         return 0;
     }
     choose_name(cluster);

@@ -9,8 +9,9 @@
 #include <stdatomic.h>
 
 enum {
-    LISTEN_MS = 9000, /* on a network a member's last attempt may first have to time out */
-    SETTLE_MS = 1500, /* for names to be resolved again, and for nodes to introduce each other */
+    LISTEN_LOOPBACK_MS = 2600, /* members dial again within 2.4 s of a refusal */
+    LISTEN_MS = 9000,          /* on a network their last attempt may first have to time out */
+    SETTLE_MS = 1500,          /* for names to be resolved again, and for nodes to introduce each other */
     FIRST_DRAWN_NUMBER = 2,
 };
 
@@ -158,7 +159,7 @@ static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *wh
 
 uint32_t pl_discovery_listen_ms(const struct pl_address *peer)
 {
-    return pl_address_is_loopback(peer) ? PL_DISCOVERY_REDIAL_MS : LISTEN_MS;
+    return pl_address_is_loopback(peer) ? LISTEN_LOOPBACK_MS : LISTEN_MS;
 }
 
 static int poll_callers(void *state, uint64_t elapsed_ms, struct pl_reason *why)

@@ -6,8 +6,6 @@
 
 #include <stdio.h>
 
-enum { PL_DISCOVERY_REDIAL_MS = 2600 }; /* members dial again within 2.4 s of a refusal */
-
 /**
  * A node with an empty directory cannot know whether it is new or has lost its disk. Before it creates the directory, it finds
  * out whether its cluster exists:

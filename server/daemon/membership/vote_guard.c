@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/vote_guard.h"
 
-#include "daemon/membership/health.h"
-
-enum { GUARD_MS = 10000 }; /* for a node that is heard and never stands, as when its disk hangs */
+enum { GUARD_MS = 10000 }; /* for a node that is connected and never stands, as when its disk hangs */
 
 size_t pl_vote_guard_encode(const struct pl_testimony *own, uint32_t count, char *out)
 {
@@ -69,8 +67,8 @@ bool pl_vote_guard_track(struct pl_vote_guard *guard, const struct pl_roster *ro
         const struct pl_roster_node *node = pl_roster_find(roster, guard->each[i].node);
         const struct pl_log_status *log = find_log(own, count, guard->each[i].group);
 
-        if (roster->now_ms >= guard->until_ms || node == NULL || !pl_health_is_heard(roster, node) ||
-            log == NULL || !pl_log_end_is_older(log->end, guard->each[i].end))
+        if (roster->now_ms >= guard->until_ms || node == NULL || !node->connected || log == NULL ||
+            !pl_log_end_is_older(log->end, guard->each[i].end))
             drop(guard, i);
     }
     return guard->count > 0;

@@ -24,8 +24,6 @@ static bool allows(uint64_t term, uint64_t index)
 
 static bool track(void)
 {
-    for (uint32_t i = 1; i < roster.count; i++)
-        roster.each[i].status_ms = roster.each[i].heard_ms = roster.now_ms;
     return pl_vote_guard_track(&guard, &roster, &own, 1);
 }
 
