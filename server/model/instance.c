@@ -47,13 +47,21 @@ bool pl_instances_differ(struct pl_bytes known, struct pl_bytes reported)
            !has_former(reported, name);
 }
 
-bool pl_instance_may_be_restart(struct pl_bytes text, uint64_t silent_ms)
+bool pl_instances_share_directory(struct pl_bytes known, struct pl_bytes reported)
 {
-    size_t at = pl_instance_name(text).len + 1;
+    const char *dash = known.len == 0 ? NULL : memchr(known.data, '-', known.len);
+
+    return dash != NULL &&
+           pl_bytes_has_prefix(reported, pl_bytes(known.data, (size_t)(dash - known.data) + 1));
+}
+
+bool pl_instance_may_be_restart(struct pl_bytes known, struct pl_bytes reported, uint64_t silent_ms)
+{
+    size_t at = pl_instance_name(reported).len + 1;
     char digits[PL_INSTANCE_TEXT_BYTES];
 
-    if (at > text.len)
+    if (at > reported.len || !pl_instances_share_directory(known, reported))
         return false;
-    snprintf(digits, sizeof digits, "%.*s", (int)(text.len - at), text.data + at);
+    snprintf(digits, sizeof digits, "%.*s", (int)(reported.len - at), reported.data + at);
     return strtoull(digits, NULL, 10) <= silent_ms + silent_ms / DRIFT_DIVISOR + LATE_MS;
 }

@@ -12,7 +12,8 @@
  *
  * `directory` comes from the device and the inode, so it outlasts a restart. A cloned machine may have the same. `start` is random.
  * A cluster has the name of its first leader, and keeps it for as long as any of its nodes runs. So a new name is a restart of
- * all nodes, or a copy. It counts as a copy if its age shows that it ran while the old one still answered.
+ * all nodes, or a copy. It counts as a copy if it has another `directory`, or if its age shows that it ran while the old one still
+ * answered.
  *
  * A majority that restarts while a node is cut off begins a second instance too. When they meet, that node gives up its own, and the
  * text gains "/" and the `start` of that *former* one, which clients may still know.
@@ -35,7 +36,9 @@ struct pl_bytes pl_instance_name(struct pl_bytes text);
 /** True if both have a name, and `reported` is neither `known` nor has it as its former one. */
 bool pl_instances_differ(struct pl_bytes known, struct pl_bytes reported);
 
-/** True if `text` is of a cluster that may have started since another instance last answered, `silent_ms` ago. */
-bool pl_instance_may_be_restart(struct pl_bytes text, uint64_t silent_ms);
+bool pl_instances_share_directory(struct pl_bytes known, struct pl_bytes reported);
+
+/** True if `reported` is of a cluster that may be a restart of `known`, which last answered `silent_ms` ago. */
+bool pl_instance_may_be_restart(struct pl_bytes known, struct pl_bytes reported, uint64_t silent_ms);
 
 #endif

@@ -185,8 +185,9 @@ uint32_t pl_node_testimonies(struct pl_node *node, struct pl_testimony out[PL_RI
     for (uint32_t i = 0; i < count; i++) {
         struct pl_shard_stats stats = pl_driver_stats(hosts[i]->replica->driver);
 
-        out[i] =
-            (struct pl_testimony){ .group = hosts[i]->group, .forgetful = stats.forgetful, .log = stats.log };
+        out[i] = (struct pl_testimony){
+            .group = hosts[i]->group, .forgetful = stats.forgetful, .forked = stats.forked, .log = stats.log
+        };
         memcpy(out[i].receipts, stats.receipts, sizeof stats.receipts);
         pl_host_release(hosts[i]);
     }

@@ -47,6 +47,7 @@ struct pl_node {
     struct pl_datadir *dir;
     struct pl_instance instance; /* under `lock`; with its age at `instance_ms`, which is monotonic */
     uint64_t instance_ms;
+    uint64_t device, inode; /* of the data directory */
     struct pl_script_log *script_log;
     struct pl_script_settings *script_settings; /* of all the node's scripts, on any thread; NULL: none */
     uint32_t partition_count;

@@ -157,8 +157,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
         pl_node_close(node);
         return rc;
     }
-    if (pl_node_facts(node)->node == 0)
-        pl_node_begin_instance(node);
+    pl_node_open_instance(node);
     *out = node;
     return 0;
 }

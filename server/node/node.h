@@ -210,6 +210,7 @@ struct pl_node_standing pl_node_standing(struct pl_node *node);
 struct pl_testimony {
     uint16_t group;
     uint16_t forgetful; /* see pl_consensus_forgetful() */
+    uint16_t forked;    /* see pl_consensus_forked() */
     struct pl_receipt receipts[PL_CONSENSUS_PEERS_MAX];
     struct pl_log_status log;
 };

@@ -43,17 +43,36 @@ void pl_node_hear_instance(struct pl_node *node, struct pl_instance told, bool i
     pthread_mutex_unlock(&node->lock);
 }
 
-/* The node's own random numbers may be repeatable. A directory in memory has no inode. */
-void pl_node_begin_instance(struct pl_node *node)
+struct pl_lineage pl_node_lineage(struct pl_node *node)
+{
+    uint64_t directory = pl_node_get_instance(node).directory;
+
+    return (struct pl_lineage){ directory, directory == 0 ? 0 : node->inode };
+}
+
+/* The node's own random numbers may be repeatable. */
+void pl_node_begin_instance(struct pl_node *node, struct pl_lineage stored)
 {
     struct pl_random random = pl_random_system();
-    struct pl_instance instance = { 0 };
-    struct stat facts;
+    struct pl_instance instance = { .directory = stored.directory };
 
     if (pl_node_get_instance(node).start != 0)
         return;
     instance.start = pl_random_next(&random) | 1;
-    if (stat(pl_datadir_path(node->dir), &facts) == 0)
-        instance.directory = (uint64_t)facts.st_dev << 40 ^ (uint64_t)facts.st_ino;
+    if (stored.directory == 0 || stored.inode != node->inode)
+        instance.directory = node->device << 40 ^ node->inode;
     pl_node_hear_instance(node, instance, false);
+}
+
+/* A directory in memory has no inode. */
+void pl_node_open_instance(struct pl_node *node)
+{
+    struct stat facts;
+
+    if (stat(pl_datadir_path(node->dir), &facts) == 0) {
+        node->device = facts.st_dev;
+        node->inode = facts.st_ino;
+    }
+    if (pl_node_facts(node)->node == 0)
+        pl_node_begin_instance(node, (struct pl_lineage){ 0 });
 }

@@ -456,6 +456,8 @@ static void take_testimonies(struct ring_node *node)
         testimony.forgetful = stats.forgetful;
         memcpy(testimony.receipts, stats.receipts, sizeof stats.receipts);
         testimony.log = stats.log;
+        if (stats.forked != 0)
+            RING_FAIL(ring_of(node->machine), "replica %u has another log than its leader", stats.forked);
         pl_roster_take_testimony(&node->roster, &testimony);
         node->testimonies[node->testimony_count++] = testimony;
     }

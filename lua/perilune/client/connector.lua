@@ -67,7 +67,7 @@ function Connector:pool_key(address, identity)
     .. (tls and " tls " .. (tls.name or "") or "")
 end
 
----A new instance is a restart at an address that has led to the old one, unless it ran while that still answered.
+---A new instance is a restart at an address that has led to the old one, unless it looks like a cluster's copy.
 ---@param address perilune.address
 ---@param identity string
 ---@param instance string?
@@ -78,10 +78,11 @@ function Connector:accept_instance(address, identity, instance)
   if identity ~= shared.identity then shared.instance, shared.led_there = nil, {} end
   local name, age_ms, former = (instance or ""):match "^([^/]*)/?(%d*)/?(%x*)"
   if name ~= "" and name ~= (shared.instance or name) and shared.instance:match "%-(%x+)$" ~= former then
-    local has_led_there, is_cluster = shared.led_there[address.text], age_ms ~= ""
-    local is_young = not is_cluster or tonumber(age_ms) <= (now_ms - shared.heard_ms) * DRIFT + LATE_MS
-    local may_succeed = has_led_there or is_cluster and is_young
-    if not (has_led_there and is_young) then return false, may_succeed and name or nil end
+    local has_led_there = shared.led_there[address.text]
+    local may_be_restart = age_ms ~= "" and name:match "^%x*" == shared.instance:match "^%x*"
+      and tonumber(age_ms) <= (now_ms - shared.heard_ms) * DRIFT + LATE_MS
+    if not has_led_there then return false, may_be_restart and name or nil end
+    if age_ms ~= "" and not may_be_restart then return false, name end
   end
   shared.is_named = name ~= ""
   if shared.is_named then shared.instance, shared.led_there[address.text], shared.heard_ms = name, true, now_ms end

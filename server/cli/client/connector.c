@@ -31,7 +31,8 @@ static bool is_copy(struct pl_connector *connector, const struct pl_shell_client
     if (!pl_instances_differ(pl_str(connector->instance), instance) ||
         pl_address_equal(&client->address, &connector->instance_address))
         return false;
-    if (!pl_instance_may_be_restart(instance, pl_shell_client_now_ms() - connector->heard_ms))
+    if (!pl_instance_may_be_restart(pl_str(connector->instance), instance,
+                                    pl_shell_client_now_ms() - connector->heard_ms))
         return true;
     connector->has_met_restart = connector->seeks_instance;
     return connector->seeks_instance;

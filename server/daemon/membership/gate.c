@@ -141,11 +141,12 @@ static bool has_left_ring(const struct pl_roster *roster, const struct pl_peer_s
 }
 
 /* The node may end before it dials this one again, because another has refused it first. */
-static void log_forgetful(const struct pl_neighbours *neighbours, const struct pl_hello *hello)
+static void log_refusal(const struct pl_neighbours *neighbours, const struct pl_hello *hello,
+                        enum pl_exclusion exclusion)
 {
     struct pl_reason why;
 
-    pl_exclusion_explain(PL_EXCLUDED_FORGETFUL, hello->name, &why);
+    pl_exclusion_explain(exclusion, hello->name, &why);
     pl_log(neighbours->options->logger, PL_LOG_WARN, "refused a node", "from %s: %s", hello->peer_address,
            why.text);
 }
@@ -162,15 +163,15 @@ void pl_gate_drop_excluded(struct pl_neighbours *neighbours, const struct pl_ros
         enum pl_exclusion exclusion = judge(roster, &link->hello);
         /* It may have connected just before a feature was enabled. */
         bool too_old = pl_gate_find_unsupported(&link->hello, roster->standing.features) != NULL;
+        bool has_wrong_log = exclusion == PL_EXCLUDED_FORGETFUL || exclusion == PL_EXCLUDED_FORKED;
 
-        if (exclusion == PL_EXCLUDED_FORGETFUL && link->connected)
-            log_forgetful(neighbours, &link->hello);
+        if (has_wrong_log && link->connected)
+            log_refusal(neighbours, &link->hello, exclusion);
         if (has_left_ring(roster, link))
             exclusion = PL_EXCLUDED_REMOVED;
         if (exclusion == PL_EXCLUDED_REMOVED && now - since < REMOVAL_MS)
             neighbours->removal_ms = since;
-        else if (exclusion == PL_EXCLUDED_REMOVED ||
-                 ((exclusion == PL_EXCLUDED_FORGETFUL || too_old) && link->connected))
+        else if (exclusion == PL_EXCLUDED_REMOVED || ((has_wrong_log || too_old) && link->connected))
             (void)pl_peers_forget(neighbours->peers, link->hello.node);
     }
 }

@@ -11,7 +11,6 @@
 #include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
-#include "node/node_instance.h"
 
 #include <stdlib.h>
 
@@ -711,6 +710,21 @@ static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_r
            "--ring counts only on the node that creates the cluster: run perilune ring on");
 }
 
+static void track_instance(struct pl_neighbours *neighbours, struct pl_roster *roster)
+{
+    struct pl_lineage lineage;
+
+    if (roster->standing.leads || (pl_gate_is_only_member(roster) && atomic_load(&neighbours->is_admitted)))
+        pl_node_begin_instance(neighbours->node, roster->lineage);
+    lineage = pl_node_lineage(neighbours->node);
+    if (lineage.directory == 0 || memcmp(&lineage, &roster->lineage, sizeof lineage) == 0)
+        return;
+    pthread_mutex_lock(&neighbours->lock);
+    roster->lineage = neighbours->roster.lineage = lineage;
+    pthread_mutex_unlock(&neighbours->lock);
+    neighbours->must_keep = true;
+}
+
 /* The next tick reports an exclusion. */
 static void end_admission(struct pl_neighbours *neighbours)
 {
@@ -756,8 +770,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pl_roll_call_clear(&neighbours->roster);
     pthread_mutex_unlock(&neighbours->lock);
 
-    if (standing.leads || (pl_gate_is_only_member(&roster) && atomic_load(&neighbours->is_admitted)))
-        pl_node_begin_instance(neighbours->node);
+    track_instance(neighbours, &roster);
     send_status(neighbours, &roster, reports, report_count);
     pl_clock_call_ask(neighbours, &roster);
     pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);

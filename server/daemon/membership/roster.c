@@ -322,7 +322,12 @@ static void take_receipt(struct pl_roster *roster, uint16_t group, const struct 
 void pl_roster_take_testimony(struct pl_roster *roster, const struct pl_testimony *testimony)
 {
     struct pl_roster_node *forgetful = find_member(roster, testimony->group, testimony->forgetful);
+    struct pl_roster_node *forked = find_member(roster, testimony->group, testimony->forked);
 
+    if (forked == roster->each)
+        roster->exclusion = PL_EXCLUDED_FORKED;
+    else if (forked != NULL && forked->connected)
+        forked->forked_run = forked->run;
     for (uint32_t i = 0; i < PL_CONSENSUS_PEERS_MAX; i++)
         if (testimony->receipts[i].member != 0)
             take_receipt(roster, testimony->group, &testimony->receipts[i]);
@@ -346,6 +351,8 @@ enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node,
 
     if (!pl_roster_is_ring(roster) && pl_members_has_removed(&roster->standing.members, node))
         return PL_EXCLUDED_REMOVED;
+    if (known != NULL && run != 0 && known->forked_run == run)
+        return PL_EXCLUDED_FORKED;
     if (known != NULL && run != 0 && known->forgetful_run == run)
         return PL_EXCLUDED_FORGETFUL;
     if (known != NULL && pl_mark_rejects(known->mark, run, start_entry))
@@ -365,6 +372,9 @@ static const struct {
                           "may lack what it has answered for, because the journal was cut in its directory" },
     [PL_EXCLUDED_DUPLICATE] = { "excluded duplicate", "is still a member of another cluster, but has created "
                                                       "a second one in its directory" },
+    [PL_EXCLUDED_FORKED] = { "excluded forked",
+                             "has writes that its cluster has lost, as if an old copy had been "
+                             "put in the place of another node's directory" },
 };
 
 int pl_exclusion_explain(enum pl_exclusion exclusion, const char *name, struct pl_reason *why)
@@ -372,9 +382,9 @@ int pl_exclusion_explain(enum pl_exclusion exclusion, const char *name, struct p
     if (exclusion == PL_NOT_EXCLUDED)
         return 0;
     return pl_reason_set(
-        why, PL_ECONFIG,
-        "%s %s: start it with an empty one, --join and --name %s, and keep the old one until it is up", name,
-        exclusions[exclusion].sentence, name);
+        why, PL_ECONFIG, "%s %s: start it with an empty one, --join and --name %s, and keep the old one %s",
+        name, exclusions[exclusion].sentence, name,
+        exclusion == PL_EXCLUDED_FORKED ? "to export those writes with --data" : "until it is up");
 }
 
 /* A ring lets a node go only when its replicas are elsewhere, so there is nothing to repair. */
@@ -422,6 +432,9 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
         pl_buf_append_format(out, "%s\n", exclusions[roster->exclusion].line);
     if (roster->has_adopted_data)
         pl_buf_append_format(out, ADOPTED_LINE "\n");
+    if (roster->lineage.directory != 0)
+        pl_buf_append_format(out, "lineage %" PRIx64 " %" PRIx64 "\n", roster->lineage.directory,
+                             roster->lineage.inode);
     print_marks(roster, out);
 }
 
@@ -442,6 +455,7 @@ static void parse_mark(struct pl_board *board, const char *line)
 static void parse_line(struct pl_roster *roster, const char *line)
 {
     struct pl_roster_node read = { 0 }, *node;
+    struct pl_lineage lineage;
     uint8_t is_partner = 0;
     int count;
 
@@ -449,6 +463,8 @@ static void parse_line(struct pl_roster *roster, const char *line)
         if (strcmp(line, exclusions[i].line) == 0)
             roster->exclusion = i;
     roster->has_adopted_data = roster->has_adopted_data || strcmp(line, ADOPTED_LINE) == 0;
+    if (sscanf(line, "lineage %16" SCNx64 " %16" SCNx64, &lineage.directory, &lineage.inode) == 2)
+        roster->lineage = lineage;
     count =
         sscanf(line, "%5" SCNu16 " %63s %271s %16" SCNx64 " %19" SCNu64 " %5" SCNu16 " %1" SCNu8, &read.node,
                read.name, read.address, &read.mark.run, &read.mark.entry, &read.replica, &is_partner);

@@ -4,6 +4,7 @@
 
 #include "daemon/membership/status.h"
 #include "daemon/peers/peers.h"
+#include "node/node_instance.h"
 
 /** Why a node has no place in its cluster any more. It can only join as a new one. */
 enum pl_exclusion {
@@ -12,6 +13,7 @@ enum pl_exclusion {
     PL_EXCLUDED_FORGETFUL, /* it lacks entries that it has answered for */
     PL_EXCLUDED_CUT,       /* it may: its journal was cut */
     PL_EXCLUDED_DUPLICATE, /* it lost its directory, and then created a second cluster */
+    PL_EXCLUDED_FORKED,    /* it has committed entries that the leader lacks */
     PL_EXCLUSIONS,
 };
 
@@ -30,6 +32,7 @@ struct pl_roster_node {
     uint64_t run, start_entry;
     uint64_t forgetful_run; /* in which a replica of another group lacked entries; 0: none */
     bool is_forgetful;      /* that was shown since its last status began */
+    uint64_t forked_run;    /* in which it had committed entries that a leader here lacks; 0: none */
     uint8_t directory[PL_HELLO_ID_BYTES];
     char zone[PL_HELLO_TEXT_MAX], release[PL_HELLO_TEXT_MAX];
     char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach it */
@@ -83,6 +86,7 @@ struct pl_roster {
     enum pl_exclusion exclusion; /* of this node */
     bool
         has_adopted_data; /* this node has created the cluster from a one-node database, such as a restored one */
+    struct pl_lineage lineage;
     uint32_t voters_wanted, partitions;
     uint64_t now_ms; /* monotonic: when this was brought up to date */
 };
@@ -150,8 +154,9 @@ int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason
  * pl_buf_status().
  *
  *     node name address run entry      and in a ring: replica partner
- *     excluded removed|forgetful|cut|duplicate
+ *     excluded removed|forgetful|cut|duplicate|forked
  *     adopted data
+ *     lineage directory inode          see struct pl_lineage
  *     mark group replica run entry     for the replicas of a ring's further groups
  */
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out);

@@ -31,10 +31,9 @@ static bool is_same_server(const struct pl_identity *identity, const struct pl_i
                            struct pl_bytes instance, bool may_be_restart)
 {
     struct pl_bytes known = pl_str(identity->instance);
-    struct pl_bytes directory = pl_bytes(known.data, strcspn(known.data, "-"));
 
     if (pl_instance_name(instance).len == instance.len)
-        may_be_restart = pl_bytes_has_prefix(instance, directory);
+        may_be_restart = pl_instances_share_directory(known, instance);
     return !pl_instances_differ(known, instance) || (at->has_led_to_origin && may_be_restart);
 }
 
@@ -61,9 +60,9 @@ enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_
     id = pl_bytes_shortened(id, PL_IDENTITY_BYTES - 1);
     instance = pl_bytes_shortened(instance, PL_IDENTITY_BYTES - 1);
     has_same_id = pl_bytes_equal(id, pl_str(identity->id));
-    may_be_restart =
-        has_same_id &&
-        pl_instance_may_be_restart(instance, now_ms > identity->named_ms ? now_ms - identity->named_ms : 0);
+    may_be_restart = has_same_id && pl_instance_may_be_restart(
+                                        pl_str(identity->instance), instance,
+                                        now_ms > identity->named_ms ? now_ms - identity->named_ms : 0);
     if (identity->id[0] == '\0' || (has_same_id && is_same_server(identity, at, instance, may_be_restart))) {
         accept_reply(identity, at, id, instance, now_ms);
         return PL_IDENTITY_SAME;

@@ -15,7 +15,7 @@
  *     it has, and the origin stays silent   the database was replaced, and the new one becomes the origin
  *
  * A copy has the same ID, but another *instance* (model/instance.h), and counts as another database. A restart changes the instance
- * too. It is believed at an address that has led to the origin: of a single server with the same directory, and of a cluster that
+ * too. It is believed at an address that has led to the origin: with the same directory, and of a cluster only if it
  * is young enough. Such a cluster may also replace a silent origin at other addresses, because its first node may never return.
  *
  * This has no lock and no clock. Times are monotonic, and above 0.

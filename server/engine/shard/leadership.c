@@ -430,6 +430,7 @@ void pl_shard_add_leadership_stats(const struct pl_shard *shard, struct pl_shard
     stats->safe_entry = pl_consensus_promised(consensus) != UINT64_MAX ? 0 : pl_shard_applied(shard)->entry;
     stats->lease_ns = pl_consensus_lease_ns(consensus);
     stats->forgetful = pl_consensus_forgetful(consensus);
+    stats->forked = pl_consensus_forked(consensus);
     memcpy(stats->receipts, shard->leadership->receipts.each, sizeof stats->receipts);
     stats->members = pl_shard_members(shard);
     stats->current_ns = shard->leadership->current_ns;

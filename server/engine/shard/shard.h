@@ -373,6 +373,7 @@ struct pl_shard_stats {
     uint64_t applied_entry, last_entry; /* of a cluster's log */
     uint16_t leader;                    /* of the cluster, as far as this node knows; 0: it does not */
     uint16_t forgetful;                 /* a leader's: see pl_consensus_forgetful() */
+    uint16_t forked;                    /* see pl_consensus_forked() */
     struct pl_receipt receipts[PL_CONSENSUS_PEERS_MAX];
     struct pl_log_status log;
     uint64_t term;

@@ -5,6 +5,7 @@ add_library(pl_storage_raft STATIC
   entries.c
   entry.c
   followers.c
+  fork.c
   group.c
   group_start.c
   leader_clock.c

@@ -674,6 +674,8 @@ void pl_consensus_receive(struct pl_consensus *c, uint64_t now_ns, const struct 
     } else if (message->term < c->term) {
         if (from_leader) /* it learns the term, and steps down */
             pl_consensus_send(c, PL_CONSENSUS_APPEND_REPLY, message->from);
+    } else if (pl_fork_notice(c, message)) {
+        return;
     } else if (message->kind == PL_CONSENSUS_APPEND) {
         receive_append(c, message);
     } else if (message->kind == PL_CONSENSUS_APPEND_REPLY) {

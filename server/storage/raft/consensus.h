@@ -186,6 +186,11 @@ uint16_t pl_consensus_leader(const struct pl_consensus *c); /* 0: not known */
  * now. It gets no entries from this leader.
  */
 uint16_t pl_consensus_forgetful(const struct pl_consensus *c);
+/**
+ * A member that has committed entries which the leader lacks; 0: none is heard now. It is this node, or a follower of it. That
+ * happens only if an old copy of a directory has voted. The two then ignore each other, so that neither loses its entries.
+ */
+uint16_t pl_consensus_forked(const struct pl_consensus *c);
 /** When a leader's next heartbeat is due, or another node's next election. 0: something else needs the usual ticks. */
 uint64_t pl_consensus_due_ns(const struct pl_consensus *c);
 uint64_t pl_consensus_commit(const struct pl_consensus *c);

@@ -10,6 +10,7 @@
  *
  *     consensus.c         the log of a leader and of its followers, leases, events
  *     election.c          who may stand, who gets a vote, who has won
+ *     fork.c              members whose committed entries are not the leader's
  *     consensus_status.c  what callers may ask about the present state
  */
 
@@ -56,6 +57,9 @@ struct pl_consensus {
     bool obstructs;
     bool reluctant;
 
+    uint16_t forked; /* see pl_consensus_forked() */
+    uint64_t forked_ns;
+
     /* A candidate's. */
     bool trial, transfer;
     uint16_t granted[PL_CONSENSUS_PEERS_MAX];
@@ -93,6 +97,11 @@ void pl_consensus_begin_term(struct pl_consensus *c, uint64_t term, uint16_t vot
 void pl_consensus_enter_term(struct pl_consensus *c, uint64_t term);
 /** The election is won. */
 void pl_consensus_lead(struct pl_consensus *c);
+
+/* ---- fork.c ---- */
+
+/** `message` is of the present term. True if it shows a fork, and must be ignored. */
+bool pl_fork_notice(struct pl_consensus *c, const struct pl_consensus_message *message);
 
 /* ---- election.c ---- */
 

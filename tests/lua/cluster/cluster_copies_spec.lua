@@ -80,6 +80,32 @@ describe("an old copy of a node", function()
     check_that_the_last_write_survives()
   end)
 
+  for what, count in pairs { shorter = 0, longer = 30 } do
+    it(("leads on with a %s log when the node returns that has the lost writes"):format(what), function()
+      cluster.start_three()
+      cluster.lead "n1"
+      put_at("n1", "first")
+      stop "n3"
+      copy_while_running "n1"
+      for i = 1, 10 do put_at("n1", "lost " .. i) end
+      cluster.wait_until("n2 has applied them", function()
+        return cluster.row("n2", "n2").applied >= cluster.row("n1", "n1").applied
+      end)
+      for _, name in ipairs { "n1", "n2" } do cluster.kill(name) end
+      put_back "n1"
+      start "n1"
+      start "n3"
+      for i = 0, count do put_at("n1", "new " .. i) end
+      -- Without its marks, as after a power loss.
+      server.execute(("sed -i -E 's/^([0-9]+ [^ ]+ [^ ]+) .*/\\1 0 0/' %s/n2/neighbours"):format(folder))
+      start "n2"
+      assert.are.equal(78, cluster.wait_for_end "n2")
+      cluster.wait_for("n2", "n2 has writes that its cluster has lost")
+      put_at("n3", "later")
+      says(server.run("export", "Things", "--data", folder .. "/n2"), "lost 1")
+    end)
+  end
+
   it("is refused if it is the only voter's, and another node has applied more", function()
     start("n1", { "--bootstrap-expect", "1", "--name", "n1", "--voters", "1" })
     must 'CREATE Things {"partition_key":"P:S"}'
@@ -163,28 +189,33 @@ describe("a client of a cluster", function()
     assert.are_not.equal(instance, common_instance())
   end)
 
-  it("does not go on to a copy that has run beside the original", function()
-    common_instance()
-    for _, name in ipairs { "n2", "n3" } do
-      cluster.wait_until_safe(name)
-      stop(name)
-      server.execute(("cd %s && cp -r %s copy_%s && rm copy_%s/neighbours"):format(folder, name, name, name))
-      start(name)
-    end
-    start "copy_n2"
-    start("copy_n3", { "--join", nodes.copy_n2.peer })
-    cluster.wait_until("the copy has run for a while", function()
-      return (tonumber(nodes.copy_n2:shell("-c", "HELLO 1"):match '/(%d+)"') or 0) > 2000
+  for what, age_ms in pairs { files = 0, machines = 2000 } do
+    it("does not go on to a copy of its " .. what, function()
+      common_instance()
+      for _, name in ipairs { "n2", "n3" } do
+        cluster.wait_until_safe(name)
+        stop(name)
+        server.execute(("cd %s && cp -r %s copy_%s"):format(folder, name, name))
+        local script = what == "files" and '"/^lineage/!d"' or
+          '-e "/^lineage/!d" -e "s/ [^ ]*$/ $(printf %x $(stat -c %i .))/"' -- A clone has the same inodes.
+        server.execute(("cd %s/copy_%s && sed -i %s neighbours"):format(folder, name, script))
+        start(name)
+      end
+      start "copy_n2"
+      start("copy_n3", { "--join", nodes.copy_n2.peer })
+      cluster.wait_until("the copy has run for a while", function()
+        return (tonumber(nodes.copy_n2:shell("-c", "HELLO 1"):match '/(%d+)"') or -1) >= age_ms
+      end)
+      local db <close> = assert(perilune.connect { nodes.n1.address, nodes.copy_n2.address, timeout_ms = 120000,
+        silence_ms = 120000 })
+      local ask_shell = open_shell(nodes.n1.address, nodes.copy_n2.address)
+      cluster.kill "n1"
+      check.fails("WrongDatabaseException", "another copy of the database", db:get("Things", { P = "a" }))
+      check.fails("WrongDatabaseException", "another copy of the database", db:put("Things", { P = "a" }))
+      says(ask_shell 'PUT Things {"P":"b"}', "serves another copy of the database")
+      cluster.wait_for_items("copy_n2", 0)
     end)
-    local db <close> = assert(perilune.connect { nodes.n1.address, nodes.copy_n2.address, timeout_ms = 120000,
-      silence_ms = 120000 })
-    local ask_shell = open_shell(nodes.n1.address, nodes.copy_n2.address)
-    cluster.kill "n1"
-    check.fails("WrongDatabaseException", "another copy of the database", db:get("Things", { P = "a" }))
-    check.fails("WrongDatabaseException", "another copy of the database", db:put("Things", { P = "a" }))
-    says(ask_shell 'PUT Things {"P":"b"}', "serves another copy of the database")
-    cluster.wait_for_items("copy_n2", 0)
-  end)
+  end
 
   it("goes on after the others have restarted while its node was cut off", function()
     local instance, addresses = common_instance(), { nodes.n1.address, cluster.free_address() }

@@ -120,9 +120,9 @@ static void a_cluster_that_ran_beside_the_origin_is_a_copy(void)
     identity.addresses[B].was_tried = true;
     CHECK(runs(A, "d1-s1/5", 2) == PL_IDENTITY_SAME);
     CHECK(runs(A, "d1-s1/60003", LATER_MS) == PL_IDENTITY_SAME);
-    CHECK(runs(B, "d2-s2/1000", LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
-    CHECK(runs(A, "d2-s2/2000", LATER_MS + 1000) == PL_IDENTITY_NEWLY_OTHER);
-    CHECK(runs(B, "d2-s2/61000", LATER_MS + 60000) == PL_IDENTITY_STILL_OTHER);
+    CHECK(runs(B, "d1-s2/1000", LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(A, "d1-s2/2000", LATER_MS + 1000) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d1-s2/61000", LATER_MS + 60000) == PL_IDENTITY_STILL_OTHER);
 }
 
 static void a_cluster_that_has_started_since_is_a_restart(void)
@@ -131,10 +131,19 @@ static void a_cluster_that_has_started_since_is_a_restart(void)
     identity.addresses[B].was_tried = true;
     CHECK(runs(A, "d1-s1/5", 2) == PL_IDENTITY_SAME);
     CHECK(runs(A, "", 3) == PL_IDENTITY_SAME);
-    CHECK(runs(A, "d2-s2/1000", LATER_MS) == PL_IDENTITY_SAME);
+    CHECK(runs(A, "d1-s2/1000", LATER_MS) == PL_IDENTITY_SAME);
     /* Its first node never returns. */
-    CHECK(runs(B, "d3-s3/1000", 2 * LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
-    CHECK(runs(B, "d3-s3/4000", 2 * LATER_MS + 3000) == PL_IDENTITY_REPLACED);
+    CHECK(runs(B, "d1-s3/1000", 2 * LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d1-s3/4000", 2 * LATER_MS + 3000) == PL_IDENTITY_REPLACED);
+}
+
+static void a_cluster_in_other_directories_is_a_copy(void)
+{
+    start(2);
+    identity.addresses[B].was_tried = true;
+    CHECK(runs(A, "d1-s1/5", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(B, "d10-s2/0", LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d10-s2/9000", 2 * LATER_MS) == PL_IDENTITY_STILL_OTHER);
 }
 
 static void a_cluster_stays_the_origin_when_two_instances_meet(void)
@@ -160,5 +169,6 @@ int main(void)
     RUN(a_cluster_that_ran_beside_the_origin_is_a_copy);
     RUN(a_cluster_that_has_started_since_is_a_restart);
     RUN(a_cluster_stays_the_origin_when_two_instances_meet);
+    RUN(a_cluster_in_other_directories_is_a_copy);
     return test_summary();
 }
