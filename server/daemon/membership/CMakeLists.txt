@@ -19,6 +19,7 @@ add_library(pl_daemon_membership STATIC
   roll_call.c
   roster.c
   status.c
+  status_pace.c
   vote_guard.c
   waiting.c)
 target_link_libraries(pl_daemon_membership PUBLIC pl_node pl_daemon_peers)

@@ -6,7 +6,18 @@
 
 enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 8, NEWS_BYTES = HEAD_BYTES + 7 * 8 };
 
-void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+static bool is_due(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                   const struct pl_roster_node *to)
+{
+    bool is_measured;
+
+    pthread_mutex_lock(&neighbours->lock);
+    is_measured = pl_clocks_is_measured(&neighbours->clocks, to);
+    pthread_mutex_unlock(&neighbours->lock);
+    return !is_measured || to->is_partner || !pl_roster_is_ring(roster);
+}
+
+void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster, bool is_for_all)
 {
     struct pl_gap_list gaps = pl_node_pending_gaps(neighbours->node);
     struct pl_slow_spell spell = pl_node_slow_spell(neighbours->node);
@@ -22,10 +33,11 @@ void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster 
     uint8_t question[NEWS_BYTES + PL_GAP_LIST_BYTES_MAX] = { PL_ROLL_CALL_CLOCK_QUESTION };
     size_t len = NEWS_BYTES + pl_gap_list_encode(&gaps, question + NEWS_BYTES);
 
+    is_for_all = is_for_all || gaps.count > 0 || spell.until_ms != 0;
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         pl_put_le64(question + 1 + 8 * i, numbers[i]);
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++)
-        if (to->connected && to->status.takes_roll_calls)
+        if (to->connected && to->status.takes_roll_calls && (is_for_all || is_due(neighbours, roster, to)))
             (void)pl_peers_post(neighbours->peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(question, len));
 }
 

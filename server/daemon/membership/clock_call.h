@@ -13,8 +13,8 @@
  *     CLOCK_ANSWER     that time u64 ▸ the wall clock of the answering machine in ms, u64
  */
 
-/** After each status. */
-void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster);
+/** After each status. Unless that was for all (status_pace.h), other groups' nodes are asked only if there is a reason. */
+void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster, bool is_for_all);
 
 /** On the peers thread. False: the payload is of another kind, or malformed. */
 bool pl_clock_call_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);

@@ -78,6 +78,14 @@ void pl_clocks_measure(struct pl_clocks *clocks, uint16_t node, int64_t wall_ms,
     *kept = span;
 }
 
+bool pl_clocks_is_measured(struct pl_clocks *clocks, const struct pl_roster_node *node)
+{
+    const struct pl_clock_span *span = find_span(clocks, node->node);
+
+    return span->node == node->node && node->clock_offset_ms >= span->low_ms - ROUNDING_MS &&
+           node->clock_offset_ms <= span->high_ms + ROUNDING_MS;
+}
+
 /* ---- comparing -------------------------------------------------------------------------------------- */
 
 /* Of the members that have been heard. */

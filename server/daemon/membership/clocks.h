@@ -62,6 +62,9 @@ void pl_clocks_note(const struct pl_clocks *clocks, struct pl_roster_node *node,
 /** The node's clock has shown this since `asked_ms`, which is monotonic. */
 void pl_clocks_measure(struct pl_clocks *clocks, uint16_t node, int64_t wall_ms, uint64_t asked_ms);
 
+/** True if the node's last status fits what was measured of its clock. A step or a delay makes it false. */
+bool pl_clocks_is_measured(struct pl_clocks *clocks, const struct pl_roster_node *node);
+
 /** Read this machine's clock, judge it, and renew the agreed time if there is one. One thread at a time. */
 enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster);
 

@@ -203,6 +203,7 @@ void pl_neighbours_deinit(struct pl_neighbours *neighbours)
     pl_disk_watch_deinit(&neighbours->disk_watch);
     pl_gossip_deinit(&neighbours->gossip);
     pl_buf_deinit(&neighbours->kept);
+    pl_buf_deinit(&neighbours->pace.said);
 }
 
 static void note_hello(struct pl_roster_node *node, const struct pl_hello *hello)
@@ -496,13 +497,15 @@ static void describe_role(struct pl_neighbours *neighbours, struct pl_ring_statu
     status->tables_digest = status->has_replica ? 0 : pl_gossip_tables_digest(neighbours->node);
 }
 
-/* What finds no memory is said with the next tick. */
-static void send_status(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+/* What finds no memory is said with the next tick. True if it was for all nodes. */
+static bool send_status(struct pl_neighbours *neighbours, const struct pl_roster *roster,
                         const struct pl_replica_report *reports, uint32_t report_count)
 {
     struct pl_status status = roster->each[0].status;
     struct pl_buf payload = { 0 };
     struct pl_marks marks;
+    size_t reports_at;
+    bool is_for_all;
 
     status.wall_ms = pl_clock_wall_ms(&neighbours->clocks.machine);
     status.takes_roll_calls = true;
@@ -512,13 +515,19 @@ static void send_status(struct pl_neighbours *neighbours, const struct pl_roster
     status.ring.misses_partner = pl_groups_misses_partner(roster);
     pl_roster_marks(roster, &marks);
     pl_status_encode(&status, &marks, &payload);
+    reports_at = payload.len;
     for (uint32_t i = 0; i < report_count; i++)
         pl_replica_report_encode(&reports[i], &payload);
+    is_for_all = pl_buf_status(&payload) == 0 &&
+                 pl_status_pace_is_for_all(&neighbours->pace, roster, status,
+                                           pl_bytes(payload.data + reports_at, payload.len - reports_at),
+                                           pl_node_get_instance(neighbours->node));
     for (uint32_t i = 1; i < roster->count && pl_buf_status(&payload) == 0; i++)
-        if (roster->each[i].connected)
+        if (roster->each[i].connected && (is_for_all || pl_status_pace_is_near(roster, &roster->each[i])))
             (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_STATUS, 0,
                                 pl_buf_view(&payload));
     pl_buf_deinit(&payload);
+    return is_for_all;
 }
 
 /* Without the ring, other nodes may run a release that does not know this frame. */
@@ -771,8 +780,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pthread_mutex_unlock(&neighbours->lock);
 
     track_instance(neighbours, &roster);
-    send_status(neighbours, &roster, reports, report_count);
-    pl_clock_call_ask(neighbours, &roster);
+    pl_clock_call_ask(neighbours, &roster, send_status(neighbours, &roster, reports, report_count));
     pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);
     if (!atomic_load(&neighbours->is_admitted)) {
         if (pl_roll_call_admit(&neighbours->admission, &roster, reports, report_count, links, count))

@@ -8,6 +8,7 @@
 #include "daemon/membership/disk_watch.h"
 #include "daemon/membership/gossip.h"
 #include "daemon/membership/roll_call.h"
+#include "daemon/membership/status_pace.h"
 
 /**
  * Keeps the roster current, and acts on it:
@@ -35,6 +36,7 @@ struct pl_neighbours {
     struct pl_vote_guard guard; /* under the lock */
     atomic_bool is_guarded;     /* false: that allows all. Any thread */
 
+    struct pl_status_pace pace;
     struct pl_digest_service digests;
     struct pl_disk_watch disk_watch;
     struct pl_gossip gossip;

@@ -7,6 +7,7 @@
 #include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/roll_call.h"
+#include "daemon/membership/status_pace.h"
 
 #include "failing_allocation.h"
 #include "test.h"
@@ -521,6 +522,37 @@ static void an_only_voter_listens_for_nodes_that_it_has_never_met(void)
     CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
 }
 
+static void far_nodes_get_news_at_once_and_the_rest_later(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_roster_node *n2 = pl_roster_find_or_add(roster, 2);
+    struct pl_status status = { .heard_count = 1 };
+    struct pl_status_pace pace = { 0 };
+    struct pl_instance instance = { 0 };
+    char report[] = "a";
+
+    for (int change = 0; change < 9; change++) {
+        status.full = change >= 1;
+        report[0] = change >= 2 ? 'b' : 'a';
+        instance.start = change >= 3;
+        roster->each[0].clock_offset_ms = change >= 4 ? 10 : 0;
+        n2->connected = true;
+        n2->run = change >= 5 ? 8 : 7;
+        n2->question_ms = change == 6;
+        n2->status_ms = change != 7;
+        roster->now_ms += change == 8 ? 500 : 1;
+        CHECK(pl_status_pace_is_for_all(&pace, roster, status, pl_str(report), instance));
+        n2->question_ms = 0;
+        n2->status_ms = 1;
+        roster->now_ms += 250;
+        status.wall_ms += 250;
+        status.disk_free_bytes++;
+        status.heard[0].age_ms++;
+        CHECK(!pl_status_pace_is_for_all(&pace, roster, status, pl_str(report), instance));
+    }
+    pl_buf_deinit(&pace.said);
+}
+
 static void a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again(void)
 {
     struct pl_roster *roster = ring_roster();
@@ -744,6 +776,7 @@ int main(void)
     RUN(a_node_votes_when_all_that_run_have_accepted_it);
     RUN(silent_nodes_delay_a_vote_only_for_a_while);
     RUN(an_only_voter_listens_for_nodes_that_it_has_never_met);
+    RUN(far_nodes_get_news_at_once_and_the_rest_later);
     RUN(a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again);
     RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
     RUN(a_copy_that_is_younger_than_the_last_status_gets_no_answer);
