@@ -318,6 +318,25 @@ local SECOND = [[
     "Key":{"Id":{"S":"a"}},"UpdateExpression":"ADD Euros :n","ExpressionAttributeValues":{":n":{"N":"10"}}}}]}
 ]]
 
+-- ---- a slow clock ----------------------------------------------------------------------------------------
+
+local function write_with_slow_clock(stage)
+  stage:serve(BEGIN_MS + 2 * HOUR_MS, "--partitions", "2")
+  tell(stage, 'CREATE Kept {"partition_key":"Id:N","recovery_days":7}')
+  stage:serve(BEGIN_MS + 3 * HOUR_MS)
+  tell(stage, 'PUT Kept {"Id":1}')
+  stage:serve(BEGIN_MS + 2 * HOUR_MS + MINUTE_MS, "--clock-settle-s", "300")
+  server.execute(("timeout 60 sh -c 'until test -s %s/data/clock; do sleep 0.1; done'"):format(stage.folder))
+  tell(stage, 'PUT Kept {"Id":2}')
+end
+
+local function ask_about_slow_write(say)
+  say.at(BEGIN_MS + 5 * HOUR_MS)
+  say("RECOVERY RESTORE Kept AS Within AT " .. BEGIN_MS + 4 * HOUR_MS)
+  say "SCAN Kept"
+  say "check"
+end
+
 -- ---------------------------------------------------------------------------------------------------------
 
 return {
@@ -900,6 +919,25 @@ return {
       say("RECOVERY RESTORE Kept AS After AT " .. BEGIN_MS + HOUR_MS)
       say.await("SCAN After", "^END")
       say "check"
+    end,
+  },
+  {
+    name = "slow_spell", format = 4, -- killed while its clock was an hour slow
+    make = function(stage)
+      write_with_slow_clock(stage)
+      stage:kill()
+    end,
+    ask = ask_about_slow_write,
+  },
+  {
+    name = "backup_gap", format = 4, -- a backup from that time
+    make = function(stage)
+      write_with_slow_clock(stage)
+      tell(stage, "backup")
+    end,
+    ask = function(say)
+      say "restore"
+      ask_about_slow_write(say)
     end,
   },
   {

@@ -49,7 +49,7 @@ local function make(directory, archive)
     local kept = directory.is_cluster and "backup data n2/data n2/scripts n3/data n3/scripts" or "data"
     local notes = directory.make(on) or {}
     run(("tar -C %s -S --hole-detection=raw --owner=0 --group=0 -cf - %s scripts | gzip -9n > %s")
-      :format(on.folder, directory.name == "backup" and "backup" or kept, archive))
+      :format(on.folder, directory.name:find "^backup" and "backup" or kept, archive))
     return notes
   end)
 end
