@@ -1,26 +1,25 @@
 // Measures what the scrub costs the clients of three nodes: node bench/scrub.mjs [--quick] [DIRECTORY]
 //
-// The nodes are restarted for each run, with a scrub that begins at once or with none. The scrub has its usual rate, and the
-// data is large enough to keep it reading until the run ends. A run in which it did not is an error.
+// The nodes scrub at the usual rate for some seconds, rest for as long, and begin again. Short runs of load follow each other all
+// the time. A pair is the runs of one scrub and those of the rest before it, so both meet the same processes and nearly the same machine.
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { Nodes, pause, PROGRAM, run } from "./nodes.mjs";
+import { Nodes, PROGRAM, run } from "./nodes.mjs";
 import { measurePairs } from "./pairs.mjs";
+
+/** @typedef {{ rate: number, share: number }} Run requests a second, and the scrub's share of a core on all nodes together */
 
 const quick = process.argv.includes("--quick");
 const directory = `${process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench"}/scrub`;
-const [KEYS, PAIRS, SECONDS] = quick ? [150000, 1, 0.3] : [400000, 7, 2];
+const [KEYS, REST_S, PAIRS] = [40000, 3, quick ? 1 : 41];
 const TARGET = 0.97;
-const BEGIN_MS = 2200; // a scrub that is due after a second has begun by then
+const LOOK_MS = 1000; // a scrub that is due begins within this time
+const CYCLE_MS_MAX = 60000;
 const NAMES = ["n1", "n2", "n3"];
-const nodes = new Nodes(directory, ["--scripts", "bench/tables", "--log-level", "error"]);
+const nodes = new Nodes(directory, ["--scripts", "bench/tables", "--log-level", "error", "--scrub-every-s", String(REST_S)]);
 
-/** @param {boolean} scrubs */
-async function restart(scrubs) {
-  await Promise.all([...nodes.running.values()].map((node) => node.stop()));
-  for (const name of NAMES) await nodes.start(name, { options: ["--scrub-every-s", scrubs ? "1" : "0"] });
-  return (await Promise.all([nodes.settled(), pause(BEGIN_MS)]))[0];
-}
+/** @param {number[]} numbers */
+const mean = (numbers) => numbers.reduce((a, b) => a + b, 0) / numbers.length;
 
 /** Requests per second. @param {string} name @param {...string} options */
 async function load(name, ...options) {
@@ -44,40 +43,53 @@ function scrubNs(name) {
   return readdirSync(tasks).reduce((sum, task) => sum + usedNs(task), 0);
 }
 
-/** A scrub that has ended pauses before the next one. @param {number[]} before scrubNs() of each node */
-async function checkThatAllRead(before) {
-  for (const [i, name] of NAMES.entries()) {
-    const stats = await nodes.ask(name, "STATS");
-    if (scrubNs(name) <= before[i] || stats.uptime_ms - stats.scrub_age_ms > BEGIN_MS)
-      throw new Error(`${name} did not scrub during the whole run`);
-  }
+/** @param {string} leader @param {string} operation @returns {Promise<Run>} */
+async function runOnce(leader, operation) {
+  const usedNs = () => NAMES.reduce((sum, name) => sum + scrubNs(name), 0);
+  const [before, begunMs] = [usedNs(), performance.now()];
+  const rate = await load(leader, "--operation", operation, "--pipeline", "16", "--seconds", "0.3", "--warmup", "0.03");
+  return { rate, share: (usedNs() - before) / 1e6 / (performance.now() - begunMs) };
 }
 
-/** The rates of gets, with the scrub and without. @type {number[][]} */
-const gets = [[], []];
+/**
+ * The runs during one rest, and those during the scrub that follows. A run that may have seen a part of both is left out.
+ * @param {string} leader @param {string} operation
+ * @returns {Promise<Run[]>} the means, with the scrub and without
+ */
+async function runCycle(leader, operation) {
+  const readAgeMs = async () => Number((await nodes.ask(leader, "STATS")).scrub_age_ms);
+  /** @type {Run[][]} */
+  const runs = [[], []];
+  for (let beforeMs = await readAgeMs(), afterMs; ; beforeMs = afterMs) {
+    const next = await runOnce(leader, operation);
+    if ((afterMs = await readAgeMs()) < beforeMs) break;
+    if (afterMs > CYCLE_MS_MAX) throw new Error("the scrub does not end");
+    if (beforeMs > 1000 * REST_S + LOOK_MS) runs[0].push(next);
+    if (afterMs < 1000 * REST_S) runs[1].push(next);
+  }
+  return runs.map((each) => ({ rate: mean(each.map(({ rate }) => rate)), share: mean(each.map(({ share }) => share)) }));
+}
 
-/** Measures gets too, because a restart takes as long as a run. @param {number} which 0: with the scrub */
-async function measurePuts(which) {
-  const leader = await restart(which === 0);
-  const before = NAMES.map(scrubNs);
-  const options = ["--pipeline", "16", "--seconds", String(SECONDS), "--warmup", "0.3"];
-  gets[which].push(await load(leader, "--operation", "get", ...options));
-  const puts = await load(leader, "--operation", "put", ...options);
-  if (which === 0) await checkThatAllRead(before);
-  return puts;
+/** @param {string} leader @param {string} operation */
+async function compare(leader, operation) {
+  /** @type {Run[][]} */
+  const phases = [[], []];
+  await runCycle(leader, operation); // until a rest begins
+  while (phases[0].length < PAIRS) (await runCycle(leader, operation)).forEach((phase, which) => phases[which].push(phase));
+  const [percent, restPercent] = phases.map((each) => 100 * mean(each.map(({ share }) => share)));
+  if (!(percent > 2 * restPercent)) throw new Error(`the scrub took ${percent} % of a core, and the rests ${restPercent} %`);
+  const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => Number(phases[which].shift()?.rate));
+  console.log(`${operation}: ${medians[0].toFixed(0)} with the scrub, which takes ${percent.toFixed(1)} % of a core, and ` +
+    `${medians[1].toFixed(0)} without; ratio ${ratio.toFixed(3)} (quartiles ${low.toFixed(3)} and ${high.toFixed(3)})   ` +
+    `${ratio >= TARGET ? "reached" : "NOT REACHED"}: ${TARGET}`);
 }
 
 try {
-  await load(await restart(false), "--load", "--operation", "put", "--pipeline", "64");
-  const results = {
-    put: await measurePairs(PAIRS, measurePuts),
-    get: await measurePairs(PAIRS, async (which) => Number(gets[which].shift())),
-  };
+  for (const name of NAMES) await nodes.start(name);
+  const leader = await nodes.settled();
+  await load(leader, "--load", "--operation", "put", "--pipeline", "64");
   console.log(`requests per second at the leader of three nodes, 64 x 16; medians of ${PAIRS} pairs`);
-  for (const [operation, { medians, ratio, low, high }] of Object.entries(results)) {
-    console.log(`${operation}: ${medians[0].toFixed(0)} with the scrub, ${medians[1].toFixed(0)} without; ratio ${ratio.toFixed(3)}` +
-      ` (quartiles ${low.toFixed(3)} and ${high.toFixed(3)})   ${ratio >= TARGET ? "reached" : "NOT REACHED"}: ${TARGET}`);
-  }
+  for (const operation of ["get", "put"]) await compare(leader, operation);
 } finally {
   await nodes.remove();
 }

@@ -14,7 +14,7 @@ enum {
     RECORD_BYTES_MIN = 256, /* a small record counts as this much */
     BYTES_PER_SECOND = 8 << 20,
     COMPARE_BYTES = 1 << 20, /* in one step of a comparison, which costs two round trips */
-    COMPARE_PAUSE_MS = 175,  /* the last record of a step can add 400 KB */
+    COMPARE_PAUSE_MS = 250,  /* the last record of a step can add 400 KB */
     CHECK_BYTES = 8 << 20,
     LOOK_MS = 1000,
     FIRST_MS_MAX = 3600 * 1000, /* a node that restarts every day must be scrubbed too */
