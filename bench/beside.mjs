@@ -32,6 +32,10 @@ async function load(server, ...options) {
 const lineRate = (operation, pipeline) => (server) => load(server, "--operation", operation, "--keys", String(KEYS),
   "--pipeline", String(pipeline), "--seconds", "0.25", "--warmup", "0.05");
 
+/** The inverse of a lone client's mean latency. */
+const loneRate = (server) => load(server, "--operation", "put", "--keys", String(KEYS), "--connections", "1", "--seconds", "0.25",
+  "--warmup", "0.05");
+
 const httpRate = (operation, keys) => async (server) => {
   const { stdout } = await run("wrk", ["-c", "32", "-t", "1", "-d", "1", "-s", "bench/http/calls.lua",
     `http://127.0.0.1:${server.http}/`, "--", operation, String(keys)]);
@@ -77,6 +81,7 @@ async function compareLine() {
       });
     }
   }
+  await compare("a lone client", (which) => loneRate(servers[which]));
   await Promise.all(servers.map((server) => server.stop()));
   await compare("start of a full directory, us", (which) => startTime(which, options));
 }
@@ -113,6 +118,7 @@ async function compareClusters() {
         return lineRate(operation, pipeline)(places[which][place]);
       });
     }
+    await compare(`3 nodes, ${place}: lone client`, (which) => loneRate(places[which][place]));
   }
   await Promise.all(clusters.map((nodes) => nodes.remove()));
 }
