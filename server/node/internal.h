@@ -23,6 +23,7 @@ struct pl_group_role {
  *
  *     node.c              opening and closing
  *     node_clock.c        the trusted clock, and pending gaps
+ *     node_instance.c     what tells the database from a copy of it
  *     host.c              a replica with its workers
  *     placement.c         opens and retires replicas as the ring metadata says
  *     ring_api.c          what the ring asks of the shards, and what they report

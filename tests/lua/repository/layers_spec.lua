@@ -73,7 +73,7 @@ local FOLDERS = {
     "daemon/forward" },
   { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "node/backup", "protocol/access",
     "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region" },
-  { "daemon/http", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
+  { "daemon/http", "node", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
     "daemon/local", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region", "daemon/line" },
   { "daemon/cache" },
   { "daemon/proxy", "engine/execute", "node/router", "protocol/net", "protocol/line", "protocol/http",
