@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/instance.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +10,8 @@
 enum { LATE_MS = 500, DRIFT_DIVISOR = 1000 };
 enum { START_DIGITS = 16 };
 
-void pl_instance_format(struct pl_instance instance, bool is_cluster, char out[PL_INSTANCE_TEXT_BYTES])
+void pl_instance_format(struct pl_instance instance, enum pl_instance_host host,
+                        char out[PL_INSTANCE_TEXT_BYTES])
 {
     int len;
 
@@ -18,8 +20,11 @@ void pl_instance_format(struct pl_instance instance, bool is_cluster, char out[P
         return;
     len = snprintf(out, PL_INSTANCE_TEXT_BYTES, "%016" PRIx64 "-%016" PRIx64, instance.directory,
                    instance.start);
-    if (is_cluster)
+    if (host == PL_INSTANCE_WITH_LEADER)
         len += snprintf(out + len, PL_INSTANCE_TEXT_BYTES - (size_t)len, "/%" PRIu64, instance.age_ms);
+    else if (host != PL_INSTANCE_OF_SERVER)
+        len += snprintf(out + len, PL_INSTANCE_TEXT_BYTES - (size_t)len,
+                        host == PL_INSTANCE_CUT_OFF ? "/cut" : "/");
     if (instance.former != 0)
         snprintf(out + len, PL_INSTANCE_TEXT_BYTES - (size_t)len, "/%016" PRIx64, instance.former);
 }
@@ -29,6 +34,20 @@ struct pl_bytes pl_instance_name(struct pl_bytes text)
     const char *slash = text.len == 0 ? NULL : memchr(text.data, '/', text.len);
 
     return slash == NULL ? text : pl_bytes(text.data, (size_t)(slash - text.data));
+}
+
+bool pl_instance_has_leader(struct pl_bytes text)
+{
+    size_t at = pl_instance_name(text).len + 1;
+
+    return at > text.len || (at < text.len && isdigit((unsigned char)text.data[at]));
+}
+
+bool pl_instance_is_cut_off(struct pl_bytes text)
+{
+    size_t at = pl_instance_name(text).len;
+
+    return at < text.len && pl_bytes_has_prefix(pl_bytes(text.data + at, text.len - at), pl_str("/cut"));
 }
 
 static bool has_former(struct pl_bytes text, struct pl_bytes name)

@@ -24,7 +24,15 @@ struct pl_instance pl_node_get_instance(struct pl_node *node)
 
 void pl_node_instance(struct pl_node *node, char out[PL_INSTANCE_TEXT_BYTES])
 {
-    pl_instance_format(pl_node_get_instance(node), pl_node_facts(node)->node != 0, out);
+    enum pl_instance_host host = PL_INSTANCE_WITH_LEADER;
+
+    if (pl_node_facts(node)->node == 0)
+        host = PL_INSTANCE_OF_SERVER;
+    else if (pl_role_is_isolated(&node->role))
+        host = PL_INSTANCE_CUT_OFF;
+    else if (pl_role_leader(&node->role).node == 0)
+        host = PL_INSTANCE_WITHOUT_LEADER;
+    pl_instance_format(pl_node_get_instance(node), host, out);
 }
 
 void pl_node_hear_instance(struct pl_node *node, struct pl_instance told, bool is_from_leader)

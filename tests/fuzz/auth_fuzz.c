@@ -25,7 +25,7 @@ __typeof__(pl_node_instance) __wrap_pl_node_instance;
 void __wrap_pl_node_instance(struct pl_node *node, char out[PL_INSTANCE_TEXT_BYTES])
 {
     (void)node;
-    pl_instance_format((struct pl_instance){ .start = 1 }, false, out);
+    pl_instance_format((struct pl_instance){ .start = 1 }, PL_INSTANCE_OF_SERVER, out);
 }
 
 static uint64_t next_random(void *state)

@@ -18,8 +18,7 @@ local values = require "perilune.values"
 ---@field identity string  the database that was last seen there, whose pool is worth a try
 ---@field instance? string the name of that database's instance
 ---@field led_there table<string, boolean> the addresses that have led to it
----@field heard_ms number  when it last answered
----@field is_named boolean the last node that was greeted has named it
+---@field led_ms number    when it was last seen with a leader
 ---@field login string     tells keys apart in the names of pools, which nginx may log
 
 ---@class perilune.connector
@@ -45,8 +44,7 @@ function Connector.new(settings)
     current = 1,
     identity = "",
     led_there = {},
-    heard_ms = 0,
-    is_named = false,
+    led_ms = 0,
     login = settings.user and values.hex(values.hmac_sha256(settings.secret, settings.user)) or "",
   }
   return setmetatable({
@@ -71,28 +69,32 @@ end
 ---@param address perilune.address
 ---@param identity string
 ---@param instance string?
+---@param pending string? a successor that was met before. A node that is cut off must not keep the client from it
 ---@return boolean is_accepted
----@return string? successor its name, if it may take the place of an instance that answers nowhere
-function Connector:accept_instance(address, identity, instance)
+---@return string? successor its name, if it may take the place of an instance that is gone or cut off
+function Connector:accept_instance(address, identity, instance, pending)
   local shared, now_ms = self.shared, transport.now_ms()
   if identity ~= shared.identity then shared.instance, shared.led_there = nil, {} end
-  local name, age_ms, former = (instance or ""):match "^([^/]*)/?(%d*)/?(%x*)"
-  if name ~= "" and name ~= (shared.instance or name) and shared.instance:match "%-(%x+)$" ~= former then
-    local has_led_there = shared.led_there[address.text]
-    local may_be_restart = age_ms ~= "" and name:match "^%x*" == shared.instance:match "^%x*"
-      and tonumber(age_ms) <= (now_ms - shared.heard_ms) * DRIFT + LATE_MS
-    if not has_led_there then return false, may_be_restart and name or nil end
-    if age_ms ~= "" and not may_be_restart then return false, name end
+  if not instance then return true end
+  local name, slash, state, former = instance:match "^([^/]*)(/?)([^/]*)/?(%x*)"
+  local is_cluster, age_ms = slash ~= "", tonumber(state)
+  if name ~= (shared.instance or name) and shared.instance:match "%-(%x+)$" ~= former then
+    local may_be_restart = is_cluster and name:match "^%x*" == shared.instance:match "^%x*"
+      and (age_ms or 0) <= (now_ms - shared.led_ms) * DRIFT + LATE_MS
+    if not shared.led_there[address.text] then return false, may_be_restart and name or nil end
+    if is_cluster and not may_be_restart then return false, name end
   end
-  shared.is_named = name ~= ""
-  if shared.is_named then shared.instance, shared.led_there[address.text], shared.heard_ms = name, true, now_ms end
+  if pending and state == "cut" then return false end
+  shared.instance, shared.led_there[address.text] = name, true
+  if age_ms or not is_cluster then shared.led_ms = now_ms end
   return true
 end
 
 ---@param connection perilune.connection
+---@param pending string? as for accept_instance()
 ---@return perilune.failure? problem
 ---@return string? successor as from accept_instance()
-function Connector:greet(connection)
+function Connector:greet(connection, pending)
   local identity, problem, instance = handshake.hello(connection)
   if not identity then return problem end
   if identity == "" then
@@ -103,7 +105,7 @@ function Connector:greet(connection)
     return failure.new("WrongDatabaseException", "%s serves another database (%s) than this client's (%s)",
       connection.address.text, identity, self.identity), nil
   end
-  local is_accepted, successor = self:accept_instance(connection.address, identity, instance)
+  local is_accepted, successor = self:accept_instance(connection.address, identity, instance, pending)
   if not is_accepted then
     return failure.new("WrongDatabaseException", "%s serves another copy of the database than this client has used",
       connection.address.text), successor
@@ -114,10 +116,11 @@ end
 
 ---@param address perilune.address
 ---@param deadline_ms number
+---@param pending string? as for accept_instance()
 ---@return perilune.connection?
 ---@return perilune.failure? problem
 ---@return string? successor as from accept_instance()
-function Connector:open_at(address, deadline_ms)
+function Connector:open_at(address, deadline_ms, pending)
   local identity = self.identity or self.shared.identity
   local timeout_ms = math.max(0, deadline_ms - transport.now_ms())
   local socket, refusal, is_reused = self.pool:open(address, self:pool_key(address, identity), timeout_ms)
@@ -127,7 +130,7 @@ function Connector:open_at(address, deadline_ms)
     self.identity = identity
     return connection
   end
-  local problem, successor = self:greet(connection)
+  local problem, successor = self:greet(connection, pending)
   problem = problem or connection:has_surplus() and connection:malformed "expected no more" or nil
   if not problem then return connection end
   socket:close()
@@ -145,7 +148,7 @@ function Connector:try_each(deadline_ms)
   for tried = 0, #addresses - 1 do
     local place, now_ms = (first + tried - 1) % #addresses + 1, transport.now_ms()
     local share_ms = math.min((deadline_ms - now_ms) / (#addresses - tried), silence_ms)
-    local connection, problem, candidate = self:open_at(addresses[place], now_ms + share_ms)
+    local connection, problem, candidate = self:open_at(addresses[place], now_ms + share_ms, successor)
     if connection then
       self.shared.current, connection.deadline_ms, connection.silence_ms = place, deadline_ms, silence_ms
       return connection
@@ -158,7 +161,7 @@ function Connector:try_each(deadline_ms)
   return nil, failure.new(code, "%s", table.concat(messages, "; ")), successor
 end
 
----After all nodes of a cluster have restarted, the one that this client has used may never return.
+---After a cluster has restarted, the node that this client has used may be cut off, or never return.
 ---@param deadline_ms number
 ---@return perilune.connection?
 ---@return perilune.failure? problem
@@ -174,7 +177,6 @@ end
 ---Takes back a connection on which every request has been answered.
 ---@param connection perilune.connection
 function Connector:release(connection)
-  if self.shared.is_named then self.shared.heard_ms = transport.now_ms() end
   if connection:has_surplus() then return connection.socket:close() end
   self.pool:keep(connection.socket, self:pool_key(connection.address, self.identity))
 end

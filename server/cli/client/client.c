@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/client/client.h"
 
-#include "base/clock.h"
 #include "cli/client/json_member.h"
 #include "protocol/access/access_key.h"
 
@@ -164,13 +163,6 @@ static int decrypt(struct pl_shell_client *client, struct pl_bytes wire, struct 
 
 enum { ENDED = 1 };
 
-uint64_t pl_shell_client_now_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / 1000000;
-}
-
 /* Returns 0, ENDED, or a failure of TLS. */
 static int read_some(struct pl_shell_client *client, struct pl_reason *why)
 {
@@ -191,8 +183,6 @@ static int read_some(struct pl_shell_client *client, struct pl_reason *why)
     else
         client->input.len += (size_t)len;
     client->silent_ms = 0;
-    if (client->heard_ms != NULL)
-        *client->heard_ms = pl_shell_client_now_ms();
     if (client->input.len - before > 1) /* a heartbeat is one byte */
         client->stalled_ms = 0;
     return rc;

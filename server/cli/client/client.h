@@ -32,9 +32,8 @@ struct pl_shell_client {
     struct pl_address address;
     char database[PL_SHELL_DATABASE_ID_MAX]; /* the server's identity; empty: it has not reported one */
     char instance[PL_SHELL_DATABASE_ID_MAX]; /* see model/instance.h */
-    uint64_t *heard_ms;  /* optional; gets pl_shell_client_now_ms() whenever bytes arrive */
-    uint32_t timeout_ms; /* 0: none, for a server in this process */
-    uint32_t silent_ms;  /* time spent waiting since the last sign of life */
+    uint32_t timeout_ms;                     /* 0: none, for a server in this process */
+    uint32_t silent_ms;                      /* time spent waiting since the last sign of life */
     uint32_t stalled_ms; /* time spent waiting without progress while gives_up() was true */
     bool needs_pings;
     bool timed_out; /* why it was closed; kept until it connects again */
@@ -47,9 +46,6 @@ struct pl_shell_client {
 int pl_shell_client_connect(struct pl_shell_client *client, const struct pl_address *address,
                             struct pl_tls_keys *tls, struct pl_reason *why);
 void pl_shell_client_close(struct pl_shell_client *client);
-
-/** Monotonic. */
-uint64_t pl_shell_client_now_ms(void);
 
 /**
  * Ask for heartbeats and the database's identity. The kernel accepts connections for a paused process, so the server

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/client/connector.h"
 
+#include "base/clock.h"
 #include "model/instance.h"
 #include "model/json/tree.h"
 
@@ -24,28 +25,37 @@ static bool differ(const char *known, const char *reported)
     return known[0] != '\0' && reported[0] != '\0' && strcmp(known, reported) != 0;
 }
 
-static bool is_copy(struct pl_connector *connector, const struct pl_shell_client *client)
+static uint64_t now_ms(void)
 {
-    struct pl_bytes instance = pl_str(client->instance);
+    struct pl_clock clock = pl_clock_system();
 
-    if (!pl_instances_differ(pl_str(connector->instance), instance) ||
-        pl_address_equal(&client->address, &connector->instance_address))
-        return false;
-    if (!pl_instance_may_be_restart(pl_str(connector->instance), instance,
-                                    pl_shell_client_now_ms() - connector->heard_ms))
+    return pl_clock_monotonic_ns(&clock) / 1000000;
+}
+
+/* A node that is cut off must not keep the command from a majority that has restarted. */
+static bool refuses_instance(struct pl_connector *connector, const struct pl_shell_client *client)
+{
+    struct pl_bytes known = pl_str(connector->instance), instance = pl_str(client->instance);
+
+    if (!pl_instances_differ(known, instance) ||
+        pl_address_equal(&client->address, &connector->instance_address)) {
+        if (connector->deferred_count == 0 || !pl_instance_is_cut_off(instance))
+            return false;
+    } else if (!pl_instance_may_be_restart(known, instance, now_ms() - connector->led_ms)) {
         return true;
-    connector->has_met_restart = connector->seeks_instance;
+    }
+    connector->deferred_count += connector->seeks_instance;
     return connector->seeks_instance;
 }
 
-static void note_instance(struct pl_connector *connector, struct pl_shell_client *client)
+static void note_instance(struct pl_connector *connector, const struct pl_shell_client *client)
 {
     if (client->instance[0] == '\0')
         return;
     memcpy(connector->instance, client->instance, sizeof connector->instance);
     connector->instance_address = client->address;
-    connector->heard_ms = pl_shell_client_now_ms();
-    client->heard_ms = &connector->heard_ms;
+    if (pl_instance_has_leader(pl_str(client->instance)))
+        connector->led_ms = now_ms();
 }
 
 static int check_database(struct pl_connector *connector, const struct pl_shell_client *client,
@@ -58,7 +68,7 @@ static int check_database(struct pl_connector *connector, const struct pl_shell_
         return pl_reason_set(why, PL_EMISMATCH,
                              "%s serves another database (%s) than this command began with (%s)", text,
                              client->database, connector->database);
-    if (is_copy(connector, client))
+    if (refuses_instance(connector, client))
         return pl_reason_set(why, PL_EMISMATCH,
                              "%s serves another copy of the database than this command began with", text);
     return 0;
@@ -116,13 +126,14 @@ int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client 
     int rc = PL_ECLOSED;
 
     PL_ASSERT(count > 0);
+    connector->deferred_count = 0;
     for (uint32_t i = 0; i < 2 * count && rc != PL_EAUTH; i++) {
         uint32_t node = (first + i) % count, timeout_ms = i < count ? PL_SHELL_PROBE_MS : PL_SHELL_SILENCE_MS;
+        uint32_t deferred_count = connector->deferred_count;
 
         if (has_failed[node])
             continue;
         connector->seeks_instance = i < count;
-        connector->has_met_restart = false;
         rc = pl_connector_connect_to(connector, &connector->nodes.each[node], timeout_ms, client, &failure);
         connector->seeks_instance = false;
         if (rc == 0) {
@@ -131,7 +142,7 @@ int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client 
         }
         if (connector->gives_up != NULL && connector->gives_up())
             return pl_reason_set(why, PL_ECANCELLED, "interrupted");
-        if (connector->has_met_restart)
+        if (connector->deferred_count > deferred_count)
             continue;
         if (rc == PL_ECONFIG || rc == PL_EMISMATCH)
             misdirected = failure;

@@ -23,9 +23,9 @@ struct pl_connector {
     uint32_t current; /* the node to try first */
     char database[PL_SHELL_DATABASE_ID_MAX], instance[PL_SHELL_DATABASE_ID_MAX];
     struct pl_address instance_address; /* where that was last seen */
-    uint64_t heard_ms;                  /* and when */
+    uint64_t led_ms;                    /* when it was last seen with a leader; monotonic */
     bool seeks_instance;                /* no restart at another address is accepted yet */
-    bool has_met_restart;               /* the last attempt has failed only for that reason */
+    uint32_t deferred_count;            /* attempts that have failed only for that reason */
 };
 
 /** Set `user`, and load its secret and the authorities for TLS. Call pl_connector_deinit() after a failure too. */

@@ -41,11 +41,11 @@ static void accept_reply(struct pl_identity *identity, struct pl_identity_addres
                          struct pl_bytes instance, uint64_t now_ms)
 {
     snprintf(identity->id, sizeof identity->id, "%.*s", (int)id.len, id.data);
-    instance = pl_instance_name(instance);
-    if (instance.len > 0) {
-        snprintf(identity->instance, sizeof identity->instance, "%.*s", (int)instance.len, instance.data);
+    if (instance.len > 0 && pl_instance_has_leader(instance))
         identity->named_ms = now_ms;
-    }
+    instance = pl_instance_name(instance);
+    if (instance.len > 0)
+        snprintf(identity->instance, sizeof identity->instance, "%.*s", (int)instance.len, instance.data);
     identity->heard_ms = now_ms;
     *at = (struct pl_identity_address){ .was_tried = true, .has_led_to_origin = true };
 }

@@ -32,7 +32,7 @@ struct pl_identity {
     uint32_t address_count;           /* of both flags */
     char id[PL_IDENTITY_BYTES];       /* as in the reply to HELLO. Empty: no reply has named it yet */
     char instance[PL_IDENTITY_BYTES]; /* its name; empty: no reply has had one yet */
-    uint64_t named_ms;                /* the last reply that had it */
+    uint64_t named_ms;                /* the last reply that had it, and a leader */
     uint64_t heard_ms;                /* the origin's last reply, at any address. The caller may advance it */
     struct pl_identity_address {
         bool was_tried;

@@ -238,6 +238,22 @@ describe("a client of a cluster", function()
     assert.are.equal("a", assert(db:get("Things", { P = "a" }, { consistent = true })).P)
   end)
 
+  it("leaves a node that stays cut off for the others, which have restarted", function()
+    common_instance()
+    local addresses = { nodes.n1.address, cluster.free_address() }
+    local db <close> = assert(perilune.connect { addresses[1], addresses[2], timeout_ms = 120000, silence_ms = 120000 })
+    for _, name in ipairs { "n2", "n3" } do cluster.kill(name) end
+    assert.are.equal(0, select(2, server.run("secret", folder .. "/secret")))
+    start("n2", { "--listen", addresses[2], "--cluster-secret", folder .. "/secret" })
+    start("n3", { "--cluster-secret", folder .. "/secret" })
+    put_at("n2", "a")
+    cluster.wait_until("the second instance has run for a while", function()
+      return (tonumber(nodes.n2:shell("-c", "HELLO 1"):match '/(%d+)"') or 0) > 1000
+    end)
+    db:get("Things", { P = "a" })
+    assert.are.equal("a", assert(db:get("Things", { P = "a" }, { consistent = true })).P)
+  end)
+
   it("goes on after all nodes have restarted, although its own has not", function()
     common_instance()
     local addresses = { nodes.n1.address, cluster.free_address() }
