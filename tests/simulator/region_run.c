@@ -254,6 +254,9 @@ static void start_clock(struct machine *machine)
     }
     if (world->is_time_true && may_step(region) && region_chance(world, 3) > 0)
         step_clock(region);
+    /* The clock may step again before pass_ms() looks at it. */
+    if (region->ring.machines.wall_ms > REGION_NEW_YEAR_MS + PL_CLOCK_STEP_MS)
+        region->wrong_until_ms = world->now_ms + 1;
     machine->trust = &region->nodes[machine->place].trust;
     pl_trusted_clock_init(machine->trust,
                           &(struct pl_trusted_clock_options){
