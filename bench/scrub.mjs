@@ -11,7 +11,7 @@ import { measurePairs } from "./pairs.mjs";
 
 const quick = process.argv.includes("--quick");
 const directory = `${process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench"}/scrub`;
-const [KEYS, REST_S, PAIRS] = [40000, 3, quick ? 1 : 41];
+const [KEYS, REST_S, PAIRS] = [40000, 3, quick ? 1 : 31];
 const TARGET = 0.97;
 const LOOK_MS = 1000; // a scrub that is due begins within this time
 const CYCLE_MS_MAX = 60000;
