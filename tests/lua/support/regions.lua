@@ -12,7 +12,7 @@ local server = require "server"
 local surroundings = require "surroundings"
 
 local regions = {}
-local folder, nodes, plans, links, wan, control
+local folder, nodes, plans, links, wan, control, last_asked
 
 ---@type table<string, string> another server than this build's, by the node's name. regions.open() resets it
 regions.programs = {}
@@ -142,13 +142,15 @@ function regions.delay(ms)
   for _, link in ipairs(links) do tell_wan("DELAY %s %d", link.port, ms) end
 end
 
---- Send one request to a node.
+--- Send one request to a node. It comes in a later millisecond than the last one to another node, so that its write would win.
 ---@param name string
 ---@param format string
 ---@param ... any
 ---@return string? line the last one of the reply
 ---@return string[] rows
 function regions.ask(name, format, ...)
+  if name ~= last_asked then os.execute "exec sleep 0.002" end
+  last_asked = name
   local client <close> = line_client.connect(nodes[name].address)
   return client:send(format, ...):reply()
 end
