@@ -278,11 +278,10 @@ static bool close_entry(struct pl_shard *shard)
 
     batch->term = pl_shard_lead_term(shard);
     if (batch->change_count > 0) {
-        bool is_crowded = batch->operation_count > 1 && batch->size_bytes < SMALL_BATCH_BYTES &&
-                          !pl_group_is_alone(shard->group);
+        bool is_crowded = shard->is_spread && batch->operation_count > 1 &&
+                          batch->size_bytes < SMALL_BATCH_BYTES && !pl_group_is_alone(shard->group);
 
-        /* With one group, the clients of a follower wait until it has applied their writes. */
-        pl_group_set_lazy(shard->group, is_crowded && shard->is_spread);
+        pl_group_set_lazy(shard->group, is_crowded);
         batch->entry = pl_group_close(shard->group, pl_shard_now_ns(shard));
         if (batch->entry == 0)
             return false;

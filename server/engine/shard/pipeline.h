@@ -13,10 +13,10 @@
  * While one batch is in flight on the sync worker, the next one gathers. An operation waits in its batch until that
  * is applied, so no client learns of a write that is not durable.
  *
- * In a cluster, an entry costs syncs and messages on every member, however few writes it has. An entry is *crowded* if it is small
- * and has several operations, which shows that many clients write a little each. After such an entry a small batch gathers until
- * that entry is applied, and in a ring with several groups one follower gets it late (pl_consensus_set_lazy()). The entries of a
- * lone client and large entries are not delayed.
+ * An entry costs syncs and messages on every member, however few writes it has. In a ring with several groups, an entry is *crowded*
+ * if it is small and has several operations, which shows that many clients write a little each. One follower gets it late
+ * (pl_consensus_set_lazy()), and the next small batch gathers until it is applied. The entries of a lone client and large entries are
+ * not delayed. Neither are those of an only group: its batches are large enough, and its followers' clients wait for their own node.
  */
 struct pl_pipeline;
 
