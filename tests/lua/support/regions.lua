@@ -142,7 +142,7 @@ function regions.delay(ms)
   for _, link in ipairs(links) do tell_wan("DELAY %s %d", link.port, ms) end
 end
 
---- Send one request to a node. It comes in a later millisecond than the last one to another node, so that its write would win.
+--- Send one request to a node. It comes in a later millisecond than the last one to another node, so its write wins.
 ---@param name string
 ---@param format string
 ---@param ... any
