@@ -538,6 +538,18 @@ static int poll_admission(void *state, uint64_t elapsed_ms, struct pl_reason *wh
                : 0;
 }
 
+/* A port that the system chose for the discovery has been free since, so it may have chosen it again for another socket. */
+static int start_peers(const struct pl_cluster *cluster, struct pl_peers_options *options,
+                       struct pl_peers **out, struct pl_reason *why)
+{
+    int rc = pl_peers_start(options, out, why);
+
+    if (rc != PL_EINUSE || cluster->options.settings.peer.port != 0)
+        return rc;
+    options->listen.port = 0;
+    return pl_peers_start(options, out, why);
+}
+
 int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const struct pl_address *clients,
                        struct pl_reason *why)
 {
@@ -556,7 +568,7 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
     pl_address_format(clients, self->address);
     rc = pl_neighbours_open(&cluster->neighbours, node, self, why);
     if (rc == 0)
-        rc = pl_peers_start(&options, &peers, why);
+        rc = start_peers(cluster, &options, &peers, why);
     pl_secrets_wipe(&cluster->secrets);
     if (rc != 0)
         return rc;

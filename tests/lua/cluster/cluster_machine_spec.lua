@@ -2,6 +2,8 @@
 local cluster = require "cluster"
 local mount = require "mount"
 local server = require "server"
+local socket = require "socket"
+local surroundings = require "surroundings"
 
 local must, says = cluster.must, cluster.says
 local folder, nodes
@@ -134,5 +136,26 @@ describe("a cluster with full disks", function()
     for _, disk in pairs(disks) do disk:execute("rm " .. disk.path .. "/filling") end
     for key = 2, 3 do put_until(key, "^OK") end
     for name in pairs(nodes) do cluster.wait_for_items(name, 2) end
+  end)
+end)
+
+describe("a node whose peer port the system chooses #direct", function()
+  after_each(cluster.close)
+
+  it("takes another one if that is lost while it makes its directory", function()
+    folder, nodes = cluster.open()
+    cluster.start "n1"
+    local disk, taker = folder .. "/n2.disk", assert(socket.tcp4())
+    surroundings.hang_disk(disk, true)
+    cluster.spawn("n2", ("exec env %s %s serve --listen 127.0.0.1:0 --http off --peer 127.0.0.1:0 --data %s/n2 --join %s")
+      :format(surroundings.environment(disk), server.program, folder, nodes.n1.peer))
+    finally(function() cluster.kill "n2" end)
+    cluster.wait_until("its first port is free", function()
+      local port = server.execute("cat " .. folder .. "/n1.log"):match "connected to a node: n2 at 127.0.0.1:(%d+)"
+      return port and taker:setoption("reuseaddr", true) and taker:bind("127.0.0.1", port) and taker:listen()
+    end)
+    surroundings.hang_disk(disk, false)
+    cluster.wait_for("n2", "ready in")
+    taker:close()
   end)
 end)
