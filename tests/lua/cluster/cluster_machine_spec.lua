@@ -147,8 +147,8 @@ describe("a node whose peer port the system chooses #direct", function()
     cluster.start "n1"
     local disk, taker = folder .. "/n2.disk", assert(socket.tcp4())
     surroundings.hang_disk(disk, true)
-    cluster.spawn("n2", ("exec env %s %s serve --listen 127.0.0.1:0 --http off --peer 127.0.0.1:0 --data %s/n2 --join %s")
-      :format(surroundings.environment(disk), server.program, folder, nodes.n1.peer))
+    local line = "exec env %s %s serve --listen 127.0.0.1:0 --http off --peer 127.0.0.1:0 --data %s/n2 --join %s"
+    cluster.spawn("n2", line:format(surroundings.environment(disk), server.program, folder, nodes.n1.peer))
     finally(function() cluster.kill "n2" end)
     cluster.wait_until("its first port is free", function()
       local port = server.execute("cat " .. folder .. "/n1.log"):match "connected to a node: n2 at 127.0.0.1:(%d+)"
