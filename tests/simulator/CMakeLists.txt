@@ -74,6 +74,12 @@ target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 add_test(NAME simulator/ring COMMAND ring_simulator)
 
+# In this seed a follower applies the first move before its node has the ring's metadata. The planted error shows that it still does.
+add_test(NAME simulator/ring_before_metadata COMMAND ring_simulator 1 700058)
+pl_mutant_program(metadata_decides ring_simulator $<TARGET_OBJECTS:planted_metadata_decides>)
+pl_must_fail(metadata_decides metadata_decides 1 700058)
+set_property(TEST simulator/ring_before_metadata mutant/metadata_decides APPEND PROPERTY ENVIRONMENT PL_GROUPS=default)
+
 # Each directory that an older version wrote founds a cluster.
 file(GLOB archives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/formats/2/*.tar.gz)
 foreach(archive ${archives})

@@ -81,7 +81,7 @@ void ring_server_opened(struct replica *replica)
     struct pl_router_replica parts = { pl_shard_state(shard), pl_shard_counters(shard),
                                        pl_shard_lease(shard), pl_shard_sequences(shard),
                                        replica->machine->dir, replica->group,
-                                       pl_shard_locks(shard) };
+                                       pl_shard_locks(shard), pl_shard_may_lack_partitions(shard) };
 
     if (pl_router_new(&options, &port->router) != 0 || pl_router_set_replica(port->router, &parts) != 0)
         abort();

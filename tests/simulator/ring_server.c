@@ -93,7 +93,8 @@ void ring_server_opened(struct replica *replica)
                                        .sequences = pl_shard_sequences(replica->shard),
                                        .dir = replica->machine->dir,
                                        .group = replica->group,
-                                       .locks = pl_shard_locks(replica->shard) };
+                                       .locks = pl_shard_locks(replica->shard),
+                                       .may_lack_partitions = pl_shard_may_lack_partitions(replica->shard) };
 
     if ((port->router == NULL && pl_router_new(&options, &port->router) != 0) ||
         pl_router_set_replica(port->router, &parts) != 0)

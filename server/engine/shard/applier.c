@@ -75,6 +75,8 @@ static int apply_change(struct pl_shard *shard, struct pending *pending, struct 
         if (effect.kind == PL_EFFECT_COUNT) {
             rc = pl_counters_add(shard->counters, effect.partition, effect.id, 0, 0);
         } else {
+            if (effect.key.len > 2 && effect.key.data[2] == PL_KIND_OWNER)
+                atomic_store(&shard->may_lack_partitions, true);
             pending->entries[pending->count++] = (struct pl_memtable_entry){
                 .key = effect.key, .value = effect.value, .tombstone = effect.kind == PL_EFFECT_DELETE
             };

@@ -143,6 +143,9 @@ int pl_shard_reload_catalog(struct pl_shard *shard, struct pl_reason *why)
         pl_catalog_deinit(&fresh);
         return rc;
     }
+    /* After a start or a state transfer. The catalog gets a version when the ring gets its second group. */
+    if (fresh.tables->catalog_version != 0)
+        atomic_store(&shard->may_lack_partitions, true);
     replace_catalog(shard, &fresh);
     shard->catalog_state->is_stale = false;
     return 0;

@@ -27,6 +27,8 @@ struct pl_shard {
     bool member;   /* of a cluster */
     bool is_meta;  /* it makes the catalog. Only the further groups of a ring do not */
 
+    atomic_bool may_lack_partitions; /* pl_shard_may_lack_partitions() */
+
     /* A leader's, in a ring. Each write looks at them. */
     bool is_spread;                    /* there are several groups (ring.c) */
     bool holds_writes;                 /* for this turn (rebalance.c) */

@@ -97,6 +97,11 @@ int pl_shard_load_ownership(struct pl_shard *shard)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+const atomic_bool *pl_shard_may_lack_partitions(const struct pl_shard *shard)
+{
+    return &shard->may_lack_partitions;
+}
+
 const uint32_t *pl_shard_own_epochs(const struct pl_shard *shard)
 {
     return shard->rebalance->mover.epochs;

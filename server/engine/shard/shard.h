@@ -119,6 +119,12 @@ struct pl_left_out *pl_shard_left_out(struct pl_shard *shard);
 struct pl_invalidations *pl_shard_invalidations(struct pl_shard *shard);  /* engine/execute/invalidations.h */
 const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard); /* NULL on a single server */
 
+/**
+ * Becomes true before readers can see that a partition has left, and stays so. The log may get that far before the node has stored the
+ * ring's metadata, which a full disk can delay for any time.
+ */
+const atomic_bool *pl_shard_may_lack_partitions(const struct pl_shard *shard);
+
 /** What recovery found. */
 struct pl_shard_start {
     uint64_t replayed_records;

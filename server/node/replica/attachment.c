@@ -111,7 +111,8 @@ static int use_replica(struct pl_attachment *attachment, struct pl_replica *repl
                                        replica->sequences,
                                        replica->lease == NULL ? NULL : replica->dir,
                                        replica->group,
-                                       replica->locks };
+                                       replica->locks,
+                                       replica->may_lack_partitions };
     int rc = pl_router_set_replica(attachment->router, &parts);
 
     if (rc == 0)

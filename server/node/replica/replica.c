@@ -150,6 +150,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .sequences = pl_shard_sequences(shard),
                                        .lease = pl_shard_lease(shard),
                                        .locks = pl_shard_locks(shard),
+                                       .may_lack_partitions = pl_shard_may_lack_partitions(shard),
                                        .role = options->role,
                                        .routing = options->routing,
                                        .dir = options->shard.dir,

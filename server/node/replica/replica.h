@@ -49,6 +49,7 @@ struct pl_replica {
     const struct pl_sequences *sequences;
     const struct pl_lease *lease; /* NULL on a single server, as is the next */
     const struct pl_lock_table *locks;
+    const atomic_bool *may_lack_partitions;
     struct pl_role *role;
     const struct pl_routing_table *routing;
     const struct pl_datadir *dir;

@@ -112,9 +112,15 @@ static int take_snapshot(struct pl_router *router)
 
 /* ---- ownership ---------------------------------------------------------------------------------------- */
 
+static bool may_lack_partitions(const struct pl_router *router)
+{
+    return router->replica.dir != NULL && atomic_load(router->replica.may_lack_partitions);
+}
+
 static bool is_in_ring(const struct pl_router *router)
 {
-    return router->replica.dir != NULL && (pl_datadir_features(router->replica.dir) & PL_FEATURE_RING) != 0;
+    return may_lack_partitions(router) ||
+           (router->replica.dir != NULL && (pl_datadir_features(router->replica.dir) & PL_FEATURE_RING) != 0);
 }
 
 static uint32_t asked_epoch(const struct pl_asked_run *run, uint32_t partition)
@@ -259,6 +265,17 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
     return refuse_without_lead(router, op);
 }
 
+/* Outside a ring. But a follower that catches up may apply the ring's first move during the read. */
+static int read_alone(struct pl_router *router, struct pl_operation *op)
+{
+    int rc = read_span(router, op);
+
+    if (!may_lack_partitions(router))
+        return rc;
+    op->reply.has_item = false;
+    return refuse_without_lead(router, op);
+}
+
 /* Its node knows of one group only. When the data has just gathered there, a follower may not own all of it yet. */
 static bool is_unrouted(const struct pl_operation *op, int rc)
 {
@@ -273,7 +290,7 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
     if (needs_lease(op) && !is_newest(router, term))
         return refuse_without_lead(router, op);
     rc = is_in_ring(router) ? read_owned(router, op, pl_read_span(op, router->options.partition_count))
-                            : pl_read(&router->read_context, op);
+                            : read_alone(router, op);
     if ((rc == PL_ECORRUPT || is_unrouted(op, rc)) && !is_newest(router, term))
         return refuse_without_lead(router, op); /* the leader has another copy */
     if (rc != 0 || !needs_lease(op) || is_newest(router, term))
@@ -440,7 +457,7 @@ static int read_records(struct pl_router *router, struct pl_operation *op)
     rc = take_snapshot(router);
     if (rc == 0 && is_in_ring(router) && partition < router->options.partition_count)
         return read_owned(router, op, (struct pl_span){ partition, partition });
-    return rc != 0 ? rc : read_span(router, op);
+    return rc != 0 ? rc : read_alone(router, op);
 }
 
 static bool park_cold_pull(struct pl_router *router, struct pl_operation *op)
@@ -475,7 +492,7 @@ static int read_region(struct pl_router *router, struct pl_operation *op)
     if (rc == 0 && park_cold_pull(router, op))
         return 0;
     if (rc == 0)
-        rc = is_in_ring(router) ? read_owned(router, op, span) : read_span(router, op);
+        rc = is_in_ring(router) ? read_owned(router, op, span) : read_alone(router, op);
     return is_newest(router, term) ? rc : refuse_without_lead(router, op);
 }
 
@@ -609,7 +626,7 @@ static int list_dead_letters(struct pl_router *router, struct pl_operation *op)
 
     if (rc == 0 && is_in_ring(router))
         return read_owned(router, op, pl_run_span(&op->asked.run, router->options.partition_count));
-    return rc != 0 ? rc : read_span(router, op);
+    return rc != 0 ? rc : read_alone(router, op);
 }
 
 static bool call(struct pl_router *router, struct pl_operation *op)

@@ -67,7 +67,8 @@ struct pl_router_replica {
     const struct pl_sequences *sequences; /* for RECORDS */
     const struct pl_datadir *dir;         /* says whether the ring is on; NULL on a single server */
     uint16_t group;
-    const struct pl_lock_table *locks; /* for consistent reads in a ring */
+    const struct pl_lock_table *locks;      /* for consistent reads in a ring */
+    const atomic_bool *may_lack_partitions; /* the shard's; only read if there is a `dir` */
 };
 
 /** It begins without a replica, and then fails all operations with PL_ENOTLEADER. */
