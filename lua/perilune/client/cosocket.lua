@@ -5,6 +5,7 @@ local ngx = require "ngx"
 local cosocket = {}
 
 local RECEIVE_BYTES = 65536
+local HANDSHAKES_MAX = 5 -- to learn why a certificate is refused
 
 function cosocket.now_ms()
   ngx.update_time()
@@ -63,18 +64,25 @@ local Pool = {}
 Pool.__index = Pool
 
 function Pool:open(address, key, timeout_ms)
-  local opened = setmetatable({ tcp = ngx.socket.tcp(), key = key }, Socket)
   local deadline_ms = cosocket.now_ms() + timeout_ms
-  opened:set_timeout(timeout_ms)
-  local is_connected, problem = opened.tcp:connect(address.host, address.port, { pool = key, pool_size = self.size })
-  if not is_connected then return nil, problem end
-  local is_reused = opened.tcp:getreusedtimes() > 0
-  if is_reused or not self.tls then return opened, nil, is_reused end
-  opened:set_timeout(deadline_ms - cosocket.now_ms())
-  local is_secured, refusal = opened.tcp:sslhandshake(false, self.tls.name or address.host, true)
-  if is_secured then return opened end
-  opened:close()
-  return nil, refusal == "timeout" and refusal or "the TLS handshake failed: " .. tostring(refusal)
+  for _ = 1, HANDSHAKES_MAX do
+    local opened = setmetatable({ tcp = ngx.socket.tcp(), key = key }, Socket)
+    opened:set_timeout(deadline_ms - cosocket.now_ms())
+    local is_connected, problem = opened.tcp:connect(address.host, address.port, { pool = key, pool_size = self.size })
+    if not is_connected then return nil, problem end
+    local is_reused = opened.tcp:getreusedtimes() > 0
+    if is_reused or not self.tls then return opened, nil, is_reused end
+    opened:set_timeout(deadline_ms - cosocket.now_ms())
+    local is_secured, refusal = opened.tcp:sslhandshake(false, self.tls.name or address.host, true)
+    if not is_secured then
+      opened:close()
+      return nil, refusal == "timeout" and refusal or "the TLS handshake failed: " .. tostring(refusal)
+    end
+    -- If a handshake never had to wait, nginx reports success for a certificate that it refused, and only closes the
+    -- socket: https://github.com/openresty/lua-nginx-module/pull/2506. That is rare, so another try gives the reason.
+    if opened.tcp:getreusedtimes() then return opened end
+  end
+  return nil, "the TLS handshake failed: nginx refused the certificate"
 end
 
 ---nginx can keep a connection only under the key with which it was opened.

@@ -101,6 +101,37 @@ describe("the client in nginx #long", function()
       (nginx.request "/-/test"))
   end)
 
+  it("reports a refused certificate although the handshake never waits #direct", function()
+    local keys = server.new_folder()
+    finally(function() server.remove(keys) end)
+    assert.are.equal(0, (select(2, server.execute("tests/certificates " .. keys))))
+    local expired <close> = rig.serve("--tls-cert", keys .. "/expired.pem", "--tls-key", keys .. "/expired.key")
+    local nginx <close> = start_nginx(expired.address, ([[
+      local ffi, new_socket, F_SETFL = require "ffi", ngx.socket.tcp, 4
+      ffi.cdef "int dup(int); int close(int); int fcntl(int, int, ...);"
+      local blocking
+      function ngx.socket.tcp() -- The handshakes of the next sockets block, so nginx sees them end at once.
+        local tcp, descriptor = new_socket(), ffi.C.dup(2)
+        local shake_hands = tcp.sslhandshake
+        ffi.C.close(descriptor) -- the lowest free number, which the connection gets
+        blocking = blocking - 1
+        if blocking < 0 then return tcp end
+        function tcp.sslhandshake(...)
+          assert(ffi.C.fcntl(descriptor, F_SETFL, ffi.new("int", 0)) == 0)
+          return shake_hands(...)
+        end
+        return tcp
+      end
+      for _, count in ipairs { 1, math.huge } do
+        blocking = count
+        ngx.say((select(2, require("perilune").connect { %q, user = %q, secret = %q, tls_name = "localhost",
+          timeout_ms = 120000 }):match "^[^ ]+ (.*)"))
+      end
+    ]]):format(expired.address, rig.USER, rig.SECRET), ("lua_ssl_trusted_certificate %s/ca.pem;"):format(keys))
+    assert.matches("^the TLS handshake failed: 10: certificate has expired\nthe TLS handshake failed: .*certificate",
+      (nginx.request "/-/test"))
+  end)
+
   it("lets light threads share a db, and keeps the pools of two keys apart", function()
     local served <close> = rig.serve()
     local nginx <close> = start_nginx(served.address, ([[
