@@ -17,6 +17,7 @@ add_library(pl_daemon STATIC
   cache_server.c
   config.c
   frontend.c
+  heap.c
   io_thread.c
   keyring.c
   regions.c

@@ -5,6 +5,7 @@
 #include "daemon/admin/port.h"
 #include "daemon/banner.h"
 #include "daemon/frontend.h"
+#include "daemon/heap.h"
 #include "daemon/io_thread.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/rebuild.h"
@@ -50,6 +51,7 @@ struct server {
     atomic_bool has_cluster_news;
     uv_signal_t terminate, interrupt, hangup;
     uv_timer_t watch;
+    struct pl_heap heap;
     uv_poll_t input; /* for --exit-with-stdin; open if its `data` is set */
     struct pl_attachment *attachment;
     struct pl_script_poller *poller; /* NULL: no --watch */
@@ -576,6 +578,7 @@ static void watched(uv_timer_t *timer)
     pl_node_tick_log(server->node);
     pl_node_tick_clock(server->node);
     pl_frontend_tick(&server->front);
+    pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);
     look_after_replica(server);
     look_after_node(server);
@@ -835,6 +838,7 @@ int pl_server_run(const struct pl_config *config, FILE *out)
     int rc, exit_code;
 
     pl_descriptors_raise_limit();
+    pl_heap_keep_freed_memory();
     rc = current.server.admin.host[0] == '\0'
              ? 0
              : pl_admin_port_open(&current.server.admin, config->http.origins, &admin, &why);
