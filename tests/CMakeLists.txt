@@ -10,6 +10,12 @@ if(PL_SANITIZE MATCHES address AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   target_link_options(perilune PRIVATE -no-pie -static-libasan -static-libubsan)
 endif()
 
+# pl_test_with_runs(NAME BYTES LABEL COMMAND...): the test NAME once more, with sorted runs from BYTES on, and so with tiny pieces.
+function(pl_test_with_runs name bytes label)
+  add_test(NAME ${name}_with_runs COMMAND ${ARGN})
+  set_tests_properties(${name}_with_runs PROPERTIES ENVIRONMENT PERILUNE_RUNS_AFTER_BYTES=${bytes} LABELS ${label})
+endfunction()
+
 add_subdirectory(unit)
 add_subdirectory(lua)
 add_subdirectory(formats)
@@ -45,6 +51,10 @@ foreach(spec ${specs})
   if(name MATCHES "/(ring|regions)/|cluster_(damage_|triggers_)?spec|upgrade|backup|cold|docs|examples|export|import|install|rocks|shell")
     set_tests_properties(${name} PROPERTIES COST 100)
   endif()
+endforeach()
+foreach(name model recovery_model)
+  pl_script_test(lua/data/${name}_spec_with_runs lua/run tests/lua/data/${name}_spec.lua)
+  set_property(TEST lua/data/${name}_spec_with_runs APPEND PROPERTY ENVIRONMENT PERILUNE_RUNS_AFTER_BYTES=4096)
 endforeach()
 
 file(GLOB sdk_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} dynamo/*/*.test.js)

@@ -24,7 +24,9 @@ enum {
     PL_KEY_BYTES_MAX = 511,
     PL_PARTITION_KEY_MAX = 2048, /* bytes of a value, as DynamoDB limits it */
     PL_SORT_KEY_MAX = 1024,
-    PL_KEY_PLAIN_PK_MAX = 128, /* a longer encoded pk is replaced by its digest */
+    PL_KEY_PLAIN_PK_MAX = 128,      /* a longer encoded pk is replaced by its digest */
+    PL_KEY_KIND_BYTES = 2 + 1,      /* what the keys of one kind in one partition share */
+    PL_KEY_SPACE_BYTES = 2 + 1 + 4, /* and those of one keyspace */
     PL_KEY_PREFIX_BYTES = 2 + 1 + 4 + 8,
     PL_KEY_HEAD_BYTES = PL_KEY_PREFIX_BYTES + 1, /* what stands before pk ▸ tail in a whole key */
     PL_KEY_COMPONENTS_MAX = 4, /* partition key attributes, and sort key attributes, of an index */

@@ -152,7 +152,7 @@ static struct pl_node_standing standing_of(struct pl_replica *replica)
 
     if (pl_store_room(replica->store, &room) == 0) {
         standing.disk_free_bytes = room.disk_free_bytes;
-        standing.store_bytes = room.used_bytes;
+        standing.store_bytes = room.disk_bytes;
     }
     return standing;
 }

@@ -226,13 +226,18 @@ static void read_store(struct pl_replica *replica, double *values)
 {
     struct pl_tables *tables = pl_replica_tables(replica);
     struct pl_store_room room = { 0 };
+    struct pl_store_runs runs = pl_store_runs(replica->store);
     struct pl_store_lag lag = { 0 };
 
     values[PL_METRIC_LARGEST_tables] = tables->count;
     read_recovery(tables, replica->counters, values);
     pl_tables_unref(tables);
     values[PL_METRIC_SUM_store_bytes] =
-        pl_store_room(replica->store, &room) == 0 ? (double)room.file_bytes : NAN;
+        pl_store_room(replica->store, &room) == 0 ? (double)room.disk_bytes : NAN;
+    values[PL_METRIC_LARGEST_sorted_runs] = runs.count;
+    values[PL_METRIC_SUM_unmerged_bytes] = (double)runs.unmerged_bytes;
+    values[PL_METRIC_SUM_run_bytes_written] = (double)runs.written_bytes;
+    values[PL_METRIC_SUM_merge_stalls] = (double)runs.forced_steps;
     pl_store_lag(replica->store, &lag);
     values[PL_METRIC_SUM_readers] = lag.reader_count;
     values[PL_METRIC_LARGEST_oldest_reader_lag] = (double)(lag.last_txn_id - lag.oldest_txn_id);

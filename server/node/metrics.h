@@ -41,7 +41,12 @@ struct pl_host;
     X(expiry_lag_ms, GAUGE, LARGEST, ALWAYS, "Time that the oldest expired item has waited for deletion.")   \
     X(chore, CHORE, LARGEST, ALWAYS, "1 for the current background task.")                                   \
     X(full, FLAG, LARGEST, ALWAYS, "1 while puts are rejected for lack of space.")                           \
-    X(store_bytes, GAUGE, SUM, ALWAYS, "Size of the store's file.")                                          \
+    X(store_bytes, GAUGE, SUM, ALWAYS, "Disk space of the store.")                                           \
+    X(sorted_runs, GAUGE, LARGEST, ALWAYS, "Sorted runs of the store.")                                      \
+    X(unmerged_bytes, GAUGE, SUM, ALWAYS, "Data that waits to be merged into the oldest run.")               \
+    X(run_bytes_written, COUNTER, SUM, ALWAYS, "Data that checkpoints and merges have written into runs.")   \
+    X(merge_stalls, COUNTER, SUM, ALWAYS,                                                                    \
+      "Merge steps for which a checkpoint has waited, which slows writes.")                                  \
     X(disk_free_bytes, GAUGE, NODE, ALWAYS, "Free space on the disk of the data directory.")                 \
     X(disk_bytes, GAUGE, NODE, SERVER, "Size of the disk of the data directory.")                            \
     X(history_bytes, GAUGE, SUM, ALWAYS, "Size of the histories for point-in-time recovery in the replica.") \

@@ -203,7 +203,7 @@ static struct pl_replica_report report_of(struct pl_host *host)
     report.health.run = host->node->cluster.run;
     report.health.start_entry = host->replica->opened_entry;
     if (pl_store_room(host->replica->store, &room) == 0) {
-        report.health.store_bytes = room.used_bytes;
+        report.health.store_bytes = room.disk_bytes;
         report.health.live_bytes = room.live_bytes;
     }
     return report;

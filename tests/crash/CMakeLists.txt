@@ -42,6 +42,19 @@ foreach(story images IN ZIP_LISTS stories image_counts)
   set_tests_properties(crash/story_${story} PROPERTIES LABELS crashes)
 endforeach()
 
+foreach(story alone together schema threads)
+  pl_test_with_runs(crash/story_${story} 4096 crashes engine_powerloss_test $<TARGET_FILE:recorder> ${story} 300)
+endforeach()
+
+add_executable(migration_powerloss_test migration_powerloss_test.c)
+target_include_directories(migration_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
+target_link_libraries(migration_powerloss_test PRIVATE pl_storage_store powerloss_replay)
+add_dependencies(migration_powerloss_test recorder)
+file(GLOB archives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/formats/[234]/*.tar.gz)
+list(FILTER archives EXCLUDE REGEX "/backup[^/]*$")
+add_test(NAME crash/migration_to_runs COMMAND migration_powerloss_test $<TARGET_FILE:recorder> 30 ${archives})
+set_tests_properties(crash/migration_to_runs PROPERTIES LABELS crashes)
+
 # The engine without one of its safeguards (see ../mutants.md). The test exits with 1 when it finds the bug, and with another
 # status when the workload could not run.
 function(pl_engine_must_fail name story images)
@@ -61,3 +74,7 @@ pl_engine_mutants(alone no_pin skip_sync no_directory_sync no_meta_restore no_jo
 pl_engine_mutants(triggers checkpoint_first letter_apart)
 pl_wrapping_program(engine_two_changes engine_powerloss_test ../unit/support/transact_mutant.c PL_MUTANT_TWO_CHANGES pl_shard_append)
 pl_engine_must_fail(two_changes together 1200)
+foreach(name runs_piece_unsynced runs_name_unsynced runs_pin_ignored)
+  pl_engine_mutants(alone ${name})
+  set_tests_properties(mutant/engine_${name} PROPERTIES ENVIRONMENT PERILUNE_RUNS_AFTER_BYTES=4096)
+endforeach()

@@ -2,6 +2,7 @@
 #include "engine.h"
 
 #include "model/json/json.h"
+#include "test.h"
 
 #include <stdio.h>
 
@@ -44,6 +45,7 @@ int engine_open(struct engine *engine, const struct story_telling *telling, bool
         .settings.path = path,
         .settings.scripts = telling->triggers ? PL_CRASH_TABLES : NULL,
         .settings.partitions = 4,
+        .settings.runs_after_bytes = test_runs_after_bytes(),
         .threads = threads,
         .checkpoint_journal_bytes = telling->checkpoint_bytes,
         .journal_segment_bytes = telling->segment_bytes,

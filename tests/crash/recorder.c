@@ -386,14 +386,36 @@ EXPORTED int ftruncate64(int fd, off64_t len)
     return ftruncate(fd, len);
 }
 
+/* A hole reads as zeros. */
+static int punched(int fd, int mode, off_t offset, off_t len)
+{
+    void *zeros = calloc(1, (size_t)len);
+    int rc;
+
+    if (zeros == NULL)
+        abort();
+    pthread_mutex_lock(&lock);
+    rc = real.fallocate(fd, mode, offset, len);
+    if (rc == 0)
+        record(
+            (struct trace_head){
+                .kind = TRACE_WRITE, .fd = fd, .offset = (uint64_t)offset, .data_len = (uint64_t)len },
+            "", zeros);
+    pthread_mutex_unlock(&lock);
+    free(zeros);
+    return rc;
+}
+
 /* Space that a file keeps without showing it has no event: it changes nothing that can be read. */
 EXPORTED int fallocate(int fd, int mode, off_t offset, off_t len)
 {
     ready();
+    if (watching(fd) && (mode & FALLOC_FL_PUNCH_HOLE) != 0)
+        return punched(fd, mode, offset, len);
     if (!watching(fd) || (mode & FALLOC_FL_KEEP_SIZE) != 0)
         return real.fallocate(fd, mode, offset, len);
     if (mode != 0)
-        abort(); /* punching holes and the like: nobody here does */
+        abort(); /* nobody here uses the other modes */
     pthread_mutex_lock(&lock);
     return sized(fd, TRACE_EXTEND, offset + len, real.fallocate(fd, mode, offset, len));
 }

@@ -46,6 +46,10 @@ target_include_directories(kill_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/supp
 target_link_libraries(kill_test PRIVATE ledger served Threads::Threads)
 add_test(NAME fault/kill_test COMMAND kill_test $<TARGET_FILE:perilune>)
 
+pl_test_with_runs(fault/kill_test 4096 runs kill_test $<TARGET_FILE:perilune>)
+pl_test_with_runs(fault/disk_calls_test 1024 runs disk_calls_test)
+pl_test_with_runs(fault/damage_test 16384 runs damage_test)
+
 add_executable(crowd_test crowd_test.c)
 target_include_directories(crowd_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(crowd_test PRIVATE pl_base served Threads::Threads)

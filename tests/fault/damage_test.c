@@ -280,7 +280,10 @@ static void damage(struct damage *d)
     for (int i = 0; i < count; i++) {
         uint64_t which = below(d, 20);
 
-        damage_file(d, which < 11 ? "data/*.mdb" : which < 19 ? "journal/0/*" : "format");
+        damage_file(d, which < 6 && test_runs_after_bytes() != 0 ? "data/*-piece-*"
+                       : which < 11                              ? "data/*.mdb"
+                       : which < 19                              ? "journal/0/*"
+                                                                 : "format");
     }
 }
 

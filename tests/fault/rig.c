@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "rig.h"
+#include "test.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -183,6 +184,7 @@ int rig_open(struct rig *rig)
     struct pl_node_options options = { .settings.path = rig->path,
                                        .settings.scripts = rig->scripts,
                                        .settings.partitions = rig->partitions,
+                                       .settings.runs_after_bytes = test_runs_after_bytes(),
                                        .settings.sync.mode = rig->sync,
                                        .threads = rig->threads,
                                        .cluster = rig->cluster,

@@ -116,6 +116,10 @@ target_link_libraries(region_simulator PRIVATE pl_daemon)
 add_test(NAME simulator/regions COMMAND region_simulator)
 add_test(NAME simulator/region_clocks COMMAND region_simulator --clocks)
 
+pl_test_with_runs(simulator/shards 4096 long shard_simulator 40 1)
+pl_test_with_runs(simulator/ring 4096 long ring_simulator 20 1)
+pl_test_with_runs(simulator/regions 4096 long region_simulator 100 1)
+
 # Errors in the replication of global tables.
 function(pl_region_simulator_mutant name)
   pl_mutant_program(regions_${name} region_simulator $<TARGET_OBJECTS:planted_${name}>)

@@ -227,6 +227,8 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
     };
     int rc = 0;
 
+    options.settings.runs = PL_RUNS_ON;
+    options.settings.runs_after_bytes = test_runs_after_bytes();
     replica->id = holding->wanted;
     if (replica->group == PL_META_GROUP) {
         options.founders = machines->founders;

@@ -326,7 +326,7 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
 {
     struct pl_bytes key, value;
     uint8_t first[KEY_BYTES];
-    int rc = pl_snapshot_seek(snapshot, catalog_key(first, 0), &key, &value);
+    int rc = pl_snapshot_seek_in(snapshot, catalog_key(first, 0), PL_KEY_KIND_BYTES, &key, &value);
 
     while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(first, 3))) {
         rc = pl_catalog_load_record(catalog, key, value, why);

@@ -78,7 +78,7 @@ static struct cursor first_record(struct pl_snapshot *snapshot)
 {
     struct cursor at = { .snapshot = snapshot };
 
-    at.rc = pl_snapshot_seek(snapshot, prefix(), &at.key, &at.value);
+    at.rc = pl_snapshot_seek_in(snapshot, prefix(), PL_KEY_KIND_BYTES, &at.key, &at.value);
     settle(&at);
     return at;
 }

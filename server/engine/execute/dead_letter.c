@@ -131,7 +131,7 @@ static int find_in(struct pl_snapshot *snapshot, uint32_t trigger_id, uint16_t p
     int rc;
 
     make_key(first, partition, trigger_id, sequence == 0 ? 1 : sequence);
-    rc = pl_snapshot_seek(snapshot, pl_bytes(first, sizeof first), &key, &value);
+    rc = pl_snapshot_seek_in(snapshot, pl_bytes(first, sizeof first), PL_KEY_KIND_BYTES, &key, &value);
     if (rc != 0)
         return rc;
     if (key.len < SEQUENCE_AT || memcmp(key.data, first, SEQUENCE_AT) != 0)

@@ -220,13 +220,13 @@ static int migrate_range(struct pl_writer *writer, const struct pl_table *table,
 {
     struct pl_snapshot *snapshot = writer->view->snapshot;
     struct pl_bytes key, record;
-    int rc = pl_snapshot_seek(snapshot, bounds->key, &key, &record);
+    int rc = pl_snapshot_seek_in(snapshot, bounds->key, PL_KEY_PREFIX_BYTES, &key, &record);
 
     while (rc == 0 && pl_bytes_compare(key, bounds->full) < 0 &&
            pl_bytes_has_prefix(key, pl_bytes(bounds->key.data, PL_KEY_PREFIX_BYTES))) {
         rc = migrate_record(writer, table, key, record, why);
         if (rc == 0) /* counting a collection may have used the snapshot's walk */
-            rc = pl_snapshot_seek(snapshot, key, &key, &record);
+            rc = pl_snapshot_seek_in(snapshot, key, PL_KEY_PREFIX_BYTES, &key, &record);
         if (rc == 0)
             rc = pl_snapshot_next(snapshot, &key, &record);
     }

@@ -293,16 +293,16 @@ static int seek_down(struct walk *walk, struct pl_bytes *key, struct pl_bytes *r
 
     pl_key_seek(&at, &walk->space, op->plan.pk, bound, prefix_len);
     if (bound.len > 0) {
-        rc = pl_snapshot_seek(snapshot, pl_key_view(&at), key, record);
+        rc = pl_snapshot_seek_in(snapshot, pl_key_view(&at), PL_KEY_PREFIX_BYTES, key, record);
         if ((rc == 0 && pl_bytes_equal(*key, pl_key_view(&at))) || (rc != 0 && rc != PL_ENOTFOUND))
             return rc;
-        return pl_snapshot_seek_before(snapshot, pl_key_view(&at), key, record);
+        return pl_snapshot_seek_before_in(snapshot, pl_key_view(&at), PL_KEY_PREFIX_BYTES, key, record);
     }
     if (!pl_key_successor(pl_bytes(at.bytes, *prefix_len), &after))
         return PL_ENOMEM; /* a partition number below FFFF always has a successor */
     rc = pl_buf_status(&after);
     if (rc == 0)
-        rc = pl_snapshot_seek_before(snapshot, pl_buf_view(&after), key, record);
+        rc = pl_snapshot_seek_before_in(snapshot, pl_buf_view(&after), PL_KEY_PREFIX_BYTES, key, record);
     pl_buf_deinit(&after);
     return rc;
 }
@@ -314,7 +314,7 @@ static int seek_up(struct walk *walk, struct pl_bytes *key, struct pl_bytes *rec
 
     pl_key_seek(&at, &walk->space, op->plan.pk,
                 walk->asked->has_start_key ? walk->plan->start_tail : walk->plan->low, prefix_len);
-    return pl_snapshot_seek(walk->context->snapshot, pl_key_view(&at), key, record);
+    return pl_snapshot_seek_in(walk->context->snapshot, pl_key_view(&at), PL_KEY_PREFIX_BYTES, key, record);
 }
 
 /* `range` is NULL outside a function transaction. */
@@ -398,7 +398,7 @@ static int scan_partition(struct walk *walk, struct pl_bytes from, const struct 
     struct pl_bytes key, record;
     uint16_t partition = pl_get_be16(from.data);
     uint64_t hash;
-    int rc = pl_snapshot_seek(snapshot, from, &key, &record);
+    int rc = pl_snapshot_seek_in(snapshot, from, PL_KEY_SPACE_BYTES, &key, &record);
 
     while (rc == 0 && pl_key_in_space(key, &walk->space, &hash) && pl_get_be16(key.data) == partition &&
            hash <= last) {

@@ -230,7 +230,7 @@ static int digest_range(struct entry entry, uint64_t seed, const struct pl_write
                         struct pl_digest *out)
 {
     struct pl_bytes key, record;
-    int rc = pl_snapshot_seek(view->snapshot, entry.first, &key, &record);
+    int rc = pl_snapshot_seek_in(view->snapshot, entry.first, PL_KEY_PREFIX_BYTES, &key, &record);
 
     for (; rc == 0 && contains(entry, key); rc = pl_snapshot_next(view->snapshot, &key, &record))
         add_to_digest(out, record, seed);

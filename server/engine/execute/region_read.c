@@ -412,7 +412,7 @@ static int scan(struct reader *r)
     int rc;
 
     find_scan_start(r->request, &space, &start);
-    rc = pl_snapshot_seek(r->source->snapshot, pl_key_view(&start), &key, &record);
+    rc = pl_snapshot_seek_in(r->source->snapshot, pl_key_view(&start), PL_KEY_SPACE_BYTES, &key, &record);
     while (rc == 0 && pl_key_in_partition(key, &space, r->list.partition)) {
         if (r->result.row_count >= SCAN_ROWS_MAX ||
             (r->result.row_count > 0 && read_bytes + r->rows.len >= PL_REGION_PAGE_BYTES)) {
@@ -461,7 +461,7 @@ static int find_locks(struct reader *r)
     struct pl_bytes first =
         pl_lock_record_key(bytes, PL_KIND_LOCK, r->list.partition, (struct pl_lock_id){ 0 });
     struct pl_bytes key, value;
-    int rc = pl_snapshot_seek(r->source->snapshot, first, &key, &value);
+    int rc = pl_snapshot_seek_in(r->source->snapshot, first, PL_KEY_KIND_BYTES, &key, &value);
 
     while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(bytes, ORDER_AT))) {
         rc = add_lock(r, key, value);
@@ -512,7 +512,7 @@ static int count_items(struct reader *r)
     int rc;
 
     pl_key_partition_start(&start, &space, r->list.partition, 0);
-    rc = pl_snapshot_seek(r->source->snapshot, pl_key_view(&start), &key, &record);
+    rc = pl_snapshot_seek_in(r->source->snapshot, pl_key_view(&start), PL_KEY_SPACE_BYTES, &key, &record);
     r->result.items = count_of(r, space.id);
     if (rc == 0 && r->result.items == 0)
         r->result.items = pl_key_in_partition(key, &space, r->list.partition);

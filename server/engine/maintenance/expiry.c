@@ -157,9 +157,9 @@ static int seek(struct step *step, struct pl_bytes *key, struct pl_bytes *record
     if (position.len == 0) {
         pl_key_partition_start(&start, &step->space, step->reaper->partition,
                                step->cursor->next > step->oldest_s ? step->cursor->next : step->oldest_s);
-        return pl_snapshot_seek(snapshot, pl_key_view(&start), key, record);
+        return pl_snapshot_seek_in(snapshot, pl_key_view(&start), PL_KEY_KIND_BYTES, key, record);
     }
-    rc = pl_snapshot_seek(snapshot, position, key, record);
+    rc = pl_snapshot_seek_in(snapshot, position, PL_KEY_KIND_BYTES, key, record);
     if (rc == 0 && pl_bytes_equal(*key, position))
         rc = pl_snapshot_next(snapshot, key, record);
     return rc;

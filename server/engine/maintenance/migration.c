@@ -61,7 +61,7 @@ static int check_locks(struct step *s)
     int rc;
 
     pl_key_partition_start(&first, &space, partition, 0);
-    rc = pl_snapshot_seek(snapshot, pl_key_view(&first), &key, &value);
+    rc = pl_snapshot_seek_in(snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
     while (rc == 0 && pl_key_in_partition(key, &space, partition)) {
         struct pl_lock_record lock = { 0 };
         struct pl_fields intents;

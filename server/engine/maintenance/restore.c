@@ -101,7 +101,7 @@ static int check_locks(const struct step *s)
     int rc;
 
     pl_key_partition_start(&first, &space, s->partition, 0);
-    rc = pl_snapshot_seek(snapshot, pl_key_view(&first), &key, &value);
+    rc = pl_snapshot_seek_in(snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
     while (rc == 0 && pl_key_in_partition(key, &space, s->partition)) {
         rc = check_lock(s, key, value);
         if (rc == 0)

@@ -15,9 +15,9 @@ int pl_walk_seek(const struct pl_walk *walk, struct pl_snapshot *snapshot, struc
 
     if (walk->last_key.len == 0) {
         pl_key_partition_start(&start, &walk->space, (uint16_t)walk->partition, 0);
-        return pl_snapshot_seek(snapshot, pl_key_view(&start), key, record);
+        return pl_snapshot_seek_in(snapshot, pl_key_view(&start), PL_KEY_SPACE_BYTES, key, record);
     }
-    rc = pl_snapshot_seek(snapshot, pl_buf_view(&walk->last_key), key, record);
+    rc = pl_snapshot_seek_in(snapshot, pl_buf_view(&walk->last_key), PL_KEY_SPACE_BYTES, key, record);
     if (rc == 0 && pl_bytes_equal(*key, pl_buf_view(&walk->last_key)))
         rc = pl_snapshot_next(snapshot, key, record);
     return rc;

@@ -97,8 +97,8 @@ int pl_mover_seek(struct pl_snapshot *snapshot, uint16_t partition, const struct
     int rc;
 
     pl_put_be16(first, partition);
-    rc = pl_snapshot_seek(snapshot, after->len == 0 ? pl_bytes(first, sizeof first) : pl_key_view(after), key,
-                          value);
+    rc = pl_snapshot_seek_in(snapshot, after->len == 0 ? pl_bytes(first, sizeof first) : pl_key_view(after),
+                             sizeof first, key, value);
     return rc == 0 && pl_bytes_equal(*key, pl_key_view(after)) ? pl_snapshot_next(snapshot, key, value) : rc;
 }
 

@@ -166,7 +166,8 @@ int pl_outbox_load(struct pl_outbox *outbox, const struct pl_leader_turn *turn, 
         uint8_t first[PL_OUTBOX_KEY_BYTES];
         struct pl_bytes key, value;
 
-        rc = pl_snapshot_seek(turn->writer.view->snapshot, pl_outbox_key(first, pair, 0), &key, &value);
+        rc = pl_snapshot_seek_in(turn->writer.view->snapshot, pl_outbox_key(first, pair, 0),
+                                 PL_KEY_KIND_BYTES, &key, &value);
         if (rc == 0 && (!pl_outbox_read_head_key(key, &pair) || pair.source != partition))
             break;
         if (rc == 0)

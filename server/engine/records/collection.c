@@ -126,8 +126,9 @@ static int walk_applied(struct range *range)
 {
     const struct pl_write_view *view = range->work->view;
     struct pl_bytes key, record, prefix = pl_bytes(range->key.bytes, range->prefix_len);
-    int rc = pl_snapshot_seek(view->snapshot, range->after.len > 0 ? range->after : pl_key_view(&range->key),
-                              &key, &record);
+    int rc =
+        pl_snapshot_seek_in(view->snapshot, range->after.len > 0 ? range->after : pl_key_view(&range->key),
+                            PL_KEY_PREFIX_BYTES, &key, &record);
 
     if (rc == 0 && pl_bytes_equal(key, range->after))
         rc = pl_snapshot_next(view->snapshot, &key, &record);

@@ -116,7 +116,8 @@ void pl_kept_set(const struct pl_version_work *work, struct pl_timestamp at, str
 static int seek_next(struct pl_kept_walk *walk, struct pl_snapshot *snapshot, struct pl_bytes prefix)
 {
     struct pl_bytes last = pl_bytes(walk->key, KEY_BYTES), key, value;
-    int rc = pl_snapshot_seek(snapshot, pl_bytes_has_prefix(last, prefix) ? last : prefix, &key, &value);
+    int rc = pl_snapshot_seek_in(snapshot, pl_bytes_has_prefix(last, prefix) ? last : prefix,
+                                 PL_KEY_KIND_BYTES, &key, &value);
 
     if (rc == 0 && pl_bytes_equal(key, last))
         rc = pl_snapshot_next(snapshot, &key, &value);

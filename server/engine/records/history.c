@@ -111,9 +111,9 @@ int pl_history_first(struct pl_history_walk *walk)
 {
     uint8_t key[KEY_BYTES];
 
-    return read_record(walk,
-                       pl_snapshot_seek(walk->snapshot, make_key(key, walk->partition, walk->history_id, 0),
-                                        &walk->key, &walk->value));
+    return read_record(walk, pl_snapshot_seek_in(walk->snapshot,
+                                                 make_key(key, walk->partition, walk->history_id, 0),
+                                                 PL_KEY_KIND_BYTES, &walk->key, &walk->value));
 }
 
 int pl_history_next(struct pl_history_walk *walk)
@@ -126,7 +126,8 @@ int pl_history_seek_before(struct pl_history_walk *walk, uint64_t sequence)
     uint8_t key[KEY_BYTES];
     struct pl_bytes below = make_key(key, walk->partition, walk->history_id, sequence);
 
-    return read_record(walk, pl_snapshot_seek_before(walk->snapshot, below, &walk->key, &walk->value));
+    return read_record(
+        walk, pl_snapshot_seek_before_in(walk->snapshot, below, PL_KEY_KIND_BYTES, &walk->key, &walk->value));
 }
 
 int pl_history_prev(struct pl_history_walk *walk)

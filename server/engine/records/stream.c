@@ -277,8 +277,8 @@ int pl_stream_seek(const struct pl_stream_walk *walk, uint64_t sequence, struct 
 
     if (sequence == 0)
         sequence = 1; /* the value there is no record */
-    rc = pl_snapshot_seek(walk->snapshot, pl_stream_key(bytes, walk->partition, walk->stream_id, sequence),
-                          &key, &value);
+    rc = pl_snapshot_seek_in(walk->snapshot, pl_stream_key(bytes, walk->partition, walk->stream_id, sequence),
+                             PL_KEY_KIND_BYTES, &key, &value);
     return arrive(walk, rc, key, value, out);
 }
 
@@ -315,8 +315,9 @@ int pl_stream_last(const struct pl_stream_walk *walk, uint64_t *out)
     uint8_t bytes[PL_STREAM_KEY_BYTES];
     struct pl_stream_record record;
     struct pl_bytes key, value;
-    int rc = pl_snapshot_seek_before(
-        walk->snapshot, pl_stream_key(bytes, walk->partition, walk->stream_id, UINT64_MAX), &key, &value);
+    int rc = pl_snapshot_seek_before_in(walk->snapshot,
+                                        pl_stream_key(bytes, walk->partition, walk->stream_id, UINT64_MAX),
+                                        PL_KEY_KIND_BYTES, &key, &value);
 
     if (rc == 0 && pl_bytes_equal(key, pl_stream_key(bytes, walk->partition, walk->stream_id, 0)))
         return pl_stream_trimmed(walk, out);

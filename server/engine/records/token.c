@@ -143,7 +143,7 @@ int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_
     int rc;
 
     make_key(&first, PL_KIND_TOKEN_AGE, partition, 0, pl_bytes(NULL, 0));
-    rc = pl_snapshot_seek(view->snapshot, view_of(&first), &key, &value);
+    rc = pl_snapshot_seek_in(view->snapshot, view_of(&first), PL_KEY_KIND_BYTES, &key, &value);
     for (int i = 0; rc == 0 && take_age(key, partition, &time_ms, &token); i++) {
         if (time_ms < *oldest_ms)
             *oldest_ms = time_ms;
@@ -165,7 +165,8 @@ int pl_token_forget(const struct pl_write_view *view, uint16_t partition, struct
     int rc;
 
     make_key(&first, PL_KIND_TOKEN_AGE, partition, 0, pl_bytes(NULL, 0));
-    rc = pl_snapshot_seek(view->snapshot, next->len > 0 ? pl_buf_view(next) : view_of(&first), &key, &value);
+    rc = pl_snapshot_seek_in(view->snapshot, next->len > 0 ? pl_buf_view(next) : view_of(&first),
+                             PL_KEY_KIND_BYTES, &key, &value);
     pl_buf_clear(next);
     for (int i = 0; rc == 0 && take_age(key, partition, &time_ms, &token); i++) {
         if (i == PL_TOKEN_STEP_RECORDS) {

@@ -318,8 +318,9 @@ int pl_changed_seek(const struct pl_stream_walk *walk, uint64_t sequence, struct
 {
     uint8_t first[PL_STREAM_KEY_BYTES];
     struct pl_bytes key = { 0 }, value = { 0 };
-    int rc = pl_snapshot_seek(
-        walk->snapshot, pl_changed_key(first, walk->partition, walk->stream_id, sequence), &key, &value);
+    int rc =
+        pl_snapshot_seek_in(walk->snapshot, pl_changed_key(first, walk->partition, walk->stream_id, sequence),
+                            PL_KEY_KIND_BYTES, &key, &value);
 
     return arrive(walk, rc, key, value, out);
 }
@@ -337,8 +338,9 @@ int pl_changed_last(const struct pl_stream_walk *walk, uint64_t *out)
     uint8_t end[PL_STREAM_KEY_BYTES];
     struct pl_bytes key = { 0 }, value = { 0 };
     struct pl_changed last = { 0 };
-    int rc = pl_snapshot_seek_before(
-        walk->snapshot, pl_changed_key(end, walk->partition, walk->stream_id, UINT64_MAX), &key, &value);
+    int rc = pl_snapshot_seek_before_in(walk->snapshot,
+                                        pl_changed_key(end, walk->partition, walk->stream_id, UINT64_MAX),
+                                        PL_KEY_KIND_BYTES, &key, &value);
 
     rc = arrive(walk, rc, key, value, &last);
     *out = last.sequence;

@@ -28,6 +28,7 @@ add_library(pl_engine_shard STATIC
   replay.c
   restores.c
   ring.c
+  run_gate.c
   shard.c
   state_receiver.c
   state_source.c

@@ -6,7 +6,9 @@
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/run_gate.h"
 #include "engine/shard/state_receiver.h"
+#include "storage/store/compaction.h"
 
 #include <stdlib.h>
 
@@ -14,6 +16,9 @@ enum {
     COPY_MS = 500,
     REPLAYED_BYTES = 1 << 20,
     BUSY_INTERVALS = 60, /* between the checkpoints of a large store whose writes never pause */
+    RUN_INTERVALS = 12,  /* the same with runs, where deletes free nothing before they are flushed */
+    PAUSE_INTERVALS = 2, /* without writes, before compaction does what can wait */
+    COMPACTION_RETRY_MS = 1000,
 };
 
 struct pl_checkpointer {
@@ -31,6 +36,14 @@ struct pl_checkpointer {
     uint64_t begun_ns, position, changes;
     /* The last tick that found new changes, and their count then. */
     uint64_t changed_ns, seen_changes;
+
+    uint64_t offered_ns; /* when offer_runs() last asked */
+    bool begins_runs;    /* before this flush */
+    bool compacts;       /* instead of a flush */
+    struct pl_compaction_conditions conditions;
+    bool has_compacted;  /* the step has changed the store; set by the worker */
+    uint64_t starved_ns; /* when a step last lacked space or memory; 0: never */
+    bool is_stopping;
 };
 
 struct pl_checkpointer *pl_checkpointer_new(void)
@@ -61,7 +74,12 @@ void pl_shard_start_checkpoints(struct pl_shard *shard)
 
 bool pl_shard_is_checkpointing(const struct pl_shard *shard)
 {
-    return shard->checkpointer->phase != CHECKPOINT_NONE;
+    return shard->checkpointer->phase != CHECKPOINT_NONE && !shard->checkpointer->compacts;
+}
+
+bool pl_shard_is_compacting(const struct pl_shard *shard)
+{
+    return shard->checkpointer->phase != CHECKPOINT_NONE && shard->checkpointer->compacts;
 }
 
 bool pl_shard_is_dirty(const struct pl_shard *shard)
@@ -191,7 +209,8 @@ static bool is_time(const struct pl_shard *shard, uint64_t now_ns)
     if (!shard->memory_limits.is_store_large)
         return pl_deadline_passed(now_ns, checkpointer->begun_ns, interval_ms);
     return pl_deadline_passed(now_ns, checkpointer->changed_ns, interval_ms) ||
-           pl_deadline_passed(now_ns, checkpointer->begun_ns, BUSY_INTERVALS * interval_ms);
+           pl_deadline_passed(now_ns, checkpointer->begun_ns,
+                              (shard->memory_limits.has_runs ? RUN_INTERVALS : BUSY_INTERVALS) * interval_ms);
 }
 
 static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
@@ -200,8 +219,7 @@ static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
     uint64_t behind = pl_shard_unflushed_bytes(shard);
 
     /* What is applied ends between two batches, unless memory was short within one. */
-    if (checkpointer->phase != CHECKPOINT_NONE || pl_shard_check_running(shard) != 0 ||
-        pl_shard_has_no_heads(shard))
+    if (pl_shard_check_running(shard) != 0 || pl_shard_has_no_heads(shard))
         return false;
     if (checkpointer->hooks_waiting != NULL || pl_shard_transfer_needs_checkpoint(shard))
         return true;
@@ -209,6 +227,39 @@ static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
         return false;
     return pl_shard_memory_needs_checkpoint(shard) || has_pages_to_keep(shard, now_ns) ||
            has_replayed_much(shard, behind) || is_time(shard, now_ns);
+}
+
+static void begin_compaction(struct pl_shard *shard, uint64_t now_ns)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    if ((!shard->memory_limits.has_runs && shard->room.unused_bytes == 0) || checkpointer->is_stopping ||
+        pl_shard_has_failed(shard) ||
+        (checkpointer->starved_ns != 0 &&
+         !pl_deadline_passed(now_ns, checkpointer->starved_ns, COMPACTION_RETRY_MS)))
+        return;
+    checkpointer->conditions = (struct pl_compaction_conditions){
+        .is_paused = pl_deadline_passed(now_ns, checkpointer->changed_ns,
+                                        PAUSE_INTERVALS * (uint64_t)shard->options.checkpoint_interval_ms),
+        .room = shard->room
+    };
+    if (!pl_compaction_is_due(shard->files.store, &checkpointer->conditions))
+        return;
+    checkpointer->phase = CHECKPOINT_BEGUN;
+    checkpointer->compacts = true;
+    pl_shard_pace_worker(shard);
+}
+
+/* A large store turns into runs even if nobody writes to it. */
+static void offer_runs(struct pl_shard *shard, uint64_t now_ns)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    if (!pl_deadline_passed(now_ns, checkpointer->offered_ns, shard->options.checkpoint_interval_ms))
+        return;
+    checkpointer->offered_ns = now_ns;
+    if (!checkpointer->is_stopping && pl_shard_should_begin_runs(shard))
+        pl_shard_mark_dirty(shard);
 }
 
 void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
@@ -223,8 +274,13 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
     }
     if (checkpointer->phase == CHECKPOINT_WAITING)
         checkpointer->phase = CHECKPOINT_BEGUN;
-    if (!checkpoint_is_due(shard, now_ns))
+    if (checkpointer->phase != CHECKPOINT_NONE)
         return;
+    if (!checkpoint_is_due(shard, now_ns)) {
+        offer_runs(shard, now_ns);
+        begin_compaction(shard, now_ns);
+        return;
+    }
     checkpointer->begun_ns = now_ns;
     rc = freeze(shard);
     if (rc != 0) {
@@ -236,6 +292,45 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
     checkpointer->phase = CHECKPOINT_BEGUN;
     checkpointer->position = pl_shard_applied(shard)->position;
     checkpointer->changes = pl_shard_applied(shard)->changes;
+    checkpointer->compacts = false;
+    checkpointer->begins_runs = !checkpointer->is_stopping && pl_shard_should_begin_runs(shard);
+    pl_shard_pace_worker(shard);
+}
+
+void pl_shard_start_pacing(struct pl_shard *shard)
+{
+    atomic_store(&pl_store_pacer(shard->files.store)->is_on, !pl_shard_syncs_at_once(shard));
+}
+
+/* A flush must not pause while writers may soon wait for its memory, and not when it is the only way to disk space. */
+static bool is_awaited(const struct pl_shard *shard)
+{
+    const struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    if (checkpointer->is_stopping || pl_shard_has_hooks(shard))
+        return true;
+    if (checkpointer->compacts)
+        return checkpoint_is_due(shard, pl_shard_now_ns(shard));
+    return !pl_shard_memory_has_slack(shard) || pl_shard_memory_needs_checkpoint(shard) ||
+           pl_shard_check_space(shard) != 0 || pl_shard_is_receiving(shard) ||
+           pl_shard_transfer_needs_checkpoint(shard);
+}
+
+void pl_shard_pace_worker(struct pl_shard *shard)
+{
+    struct pl_pacer *pacer;
+
+    if (shard->checkpointer->phase != CHECKPOINT_BEGUN)
+        return;
+    pacer = pl_store_pacer(shard->files.store);
+    atomic_store_explicit(&pacer->applied_bytes, pl_shard_applied(shard)->position, memory_order_relaxed);
+    atomic_store_explicit(&pacer->is_hurried, is_awaited(shard), memory_order_relaxed);
+}
+
+void pl_shard_stop_compaction(struct pl_shard *shard)
+{
+    shard->checkpointer->is_stopping = true;
+    pl_shard_pace_worker(shard);
 }
 
 bool pl_shard_wants_checkpoint(const struct pl_shard *shard)
@@ -243,19 +338,38 @@ bool pl_shard_wants_checkpoint(const struct pl_shard *shard)
     return shard->checkpointer->phase == CHECKPOINT_BEGUN;
 }
 
+static int sync_store(struct pl_shard *shard, struct pl_reason *why)
+{
+    int rc = pl_checkpoint_begin(shard->files.checkpoint, shard->checkpointer->position, why);
+
+    /* After a failed sync nobody knows what the disk has. */
+    return rc == 0 && pl_checkpoint_run(shard->files.checkpoint, why) != 0 ? PL_EIO : rc;
+}
+
+static int run_compaction(struct pl_shard *shard, struct pl_reason *why)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+    int rc =
+        pl_compaction_step(shard->files.store, &checkpointer->conditions, &checkpointer->has_compacted, why);
+
+    return rc == 0 && checkpointer->has_compacted ? sync_store(shard, why) : rc;
+}
+
 int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why)
 {
-    int rc = pl_state_flush(shard->state);
+    int rc;
 
-    if (rc != 0)
-        return pl_reason_set(why, rc, "what is in memory could not be put into the store");
-    rc = pl_checkpoint_begin(shard->files.checkpoint, shard->checkpointer->position, why);
+    if (shard->checkpointer->compacts)
+        return run_compaction(shard, why);
+    rc = shard->checkpointer->begins_runs ? pl_shard_begin_runs(shard, why) : 0;
     if (rc != 0)
         return rc;
-    rc = pl_checkpoint_run(shard->files.checkpoint, why);
-    /* After a failed sync nobody knows what the disk has. */
+    rc = pl_state_flush(shard->state);
     if (rc != 0)
-        return PL_EIO;
+        return pl_reason_set(why, rc, "what is in memory could not be put into the store");
+    rc = sync_store(shard, why);
+    if (rc != 0)
+        return rc;
     /* The next checkpoint will probably be as large as this one. */
     pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_frozen_bytes(shard->state));
     return 0;
@@ -313,10 +427,28 @@ static void record_checkpoint(struct pl_shard *shard)
     pl_shard_force_sync(shard);
 }
 
+/* Writes go on while a step lacks space, because it keeps nothing in memory. */
+static void end_compaction(struct pl_shard *shard, bool starved)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    pl_shard_drop_view(shard); /* it holds the pieces that were replaced */
+    checkpointer->phase = CHECKPOINT_NONE;
+    checkpointer->starved_ns = starved ? pl_shard_now_ns(shard) : 0;
+    if (checkpointer->has_compacted && starved)
+        pl_shard_mark_dirty(shard);
+    else if (checkpointer->has_compacted)
+        record_checkpoint(shard);
+}
+
 void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_reason *why)
 {
     bool starved = rc == PL_EFULL || rc == PL_ENOMEM;
 
+    if (shard->checkpointer->compacts && (rc == 0 || starved)) {
+        end_compaction(shard, starved);
+        return;
+    }
     pl_shard_set_starved(shard, starved ? rc : 0);
     if (starved) {
         wait_for_room(shard, rc);
@@ -328,6 +460,7 @@ void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_rea
     }
     pl_shard_drop_view(shard);
     pl_state_drop_frozen(shard->state);
+    pl_shard_measure_space(shard);
     pl_shard_tell_flushed(shard, 0);
     record_checkpoint(shard);
 }
@@ -343,8 +476,14 @@ void pl_shard_finish_checkpoint(struct pl_shard *shard)
     pl_checkpoint_finish(shard->files.checkpoint, &keep_from);
     pl_journal_trim(shard->files.journal, pl_group_keep_from(shard->group, keep_from));
     pl_group_trimmed(shard->group);
-    pl_shard_end_copy(shard);
     checkpointer->phase = CHECKPOINT_NONE;
+    if (checkpointer->compacts) {
+        /* Waiting for a tick between two steps would leave the worker idle for much of the time. */
+        if (!checkpoint_is_due(shard, pl_shard_now_ns(shard)))
+            begin_compaction(shard, pl_shard_now_ns(shard));
+        return;
+    }
+    pl_shard_end_copy(shard);
     shard->stats.checkpoints++;
 }
 
@@ -356,6 +495,7 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
     if (pl_shard_check_running(shard) != 0 || shard->checkpointer->phase != CHECKPOINT_NONE ||
         pl_shard_has_no_heads(shard) || !pl_shard_is_dirty(shard))
         return pl_shard_failed(shard, NULL);
+    atomic_store(&pl_store_pacer(shard->files.store)->is_on, false);
     rc = freeze(shard);
     if (rc == 0)
         rc = pl_state_flush(shard->state);

@@ -10,6 +10,9 @@
  *     none ─▸ begun ┄▸ recorded in the journal ┄▸ durable: the journal is trimmed ─▸ none
  *              ▴ ▾
  *            waiting for space or memory
+ *
+ * Between two checkpoints the same worker compacts the store (storage/store/compaction.h). Each step goes through these phases too, but
+ * freezes nothing, and its record repeats the journal position of the last one.
  */
 struct pl_checkpointer;
 
@@ -32,8 +35,15 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why);
 
 bool pl_shard_is_checkpointing(const struct pl_shard *shard);
 
-/** True while a checkpoint has frozen writes that are not all in the store. */
+/** True while a checkpoint has frozen writes that are not all in the store, or a step of compaction keeps one from beginning. */
 bool pl_shard_is_flushing(const struct pl_shard *shard);
+bool pl_shard_is_compacting(const struct pl_shard *shard);
+
+/** Tell the worker how fast it may write. Call it after each turn. */
+void pl_shard_pace_worker(struct pl_shard *shard);
+
+/** Begin no further compaction until the next start, and let the worker finish at full speed. */
+void pl_shard_stop_compaction(struct pl_shard *shard);
 
 /** True if the state has changed since the last checkpoint began. */
 bool pl_shard_is_dirty(const struct pl_shard *shard);

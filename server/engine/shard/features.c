@@ -22,7 +22,7 @@ int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, str
     return check->run(check->state, &members, added, why);
 }
 
-static int write_format(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
 {
     uint32_t added = features & ~pl_datadir_features(shard->options.dir);
     int rc = pl_datadir_add_features(shard->options.dir, added, why);
@@ -43,7 +43,7 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
     rc = pl_shard_check_features(shard, next->features, why);
     if (rc == 0)
         rc = pl_catalog_write_features(next, change);
-    return rc != 0 ? rc : write_format(shard, next->features, why);
+    return rc != 0 ? rc : pl_shard_write_features(shard, next->features, why);
 }
 
 bool pl_shard_request_features(struct pl_shard *shard, uint32_t features)
@@ -78,7 +78,7 @@ void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)
 void pl_shard_record_features(struct pl_shard *shard)
 {
     struct pl_reason why = { 0 };
-    int rc = write_format(shard, pl_shard_catalog(shard)->features, &why);
+    int rc = pl_shard_write_features(shard, pl_shard_catalog(shard)->features, &why);
 
     if (rc != 0)
         pl_log(shard->options.logger, PL_LOG_WARN, "could not record a feature", "%s",

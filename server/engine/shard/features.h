@@ -37,4 +37,7 @@ void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)
 /** Write the features of a newly loaded catalog to DIR/format. A failure is logged. */
 void pl_shard_record_features(struct pl_shard *shard);
 
+/** Add features to the directory's file `format`, and log the new ones. It waits for the disk. Any thread. */
+int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why);
+
 #endif

@@ -116,7 +116,7 @@ static void log_space(struct pl_shard *shard, bool full, bool full_here, uint64_
            "%llu bytes free%s", (unsigned long long)free_bytes, backlog.text);
 }
 
-static void measure_space(struct pl_shard *shard)
+void pl_shard_measure_space(struct pl_shard *shard)
 {
     struct pl_health *health = shard->health;
     struct pl_store_room room = { .low = true }; /* deleted files can keep nothing */
@@ -142,13 +142,13 @@ void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns)
     if (!pl_deadline_passed(now_ns, shard->health->space_ns, SPACE_INTERVAL_MS))
         return;
     shard->health->space_ns = now_ns;
-    measure_space(shard);
+    pl_shard_measure_space(shard);
 }
 
 void pl_shard_watch_growth(struct pl_shard *shard)
 {
     if (pl_shard_applied(shard)->position - shard->health->space_position >= SPACE_INTERVAL_BYTES)
-        measure_space(shard);
+        pl_shard_measure_space(shard);
 }
 
 void pl_shard_set_starved(struct pl_shard *shard, int rc)
@@ -157,7 +157,7 @@ void pl_shard_set_starved(struct pl_shard *shard, int rc)
 
     shard->health->starved = rc;
     if (changed)
-        measure_space(shard);
+        pl_shard_measure_space(shard);
 }
 
 bool pl_shard_is_starved(const struct pl_shard *shard)

@@ -54,6 +54,8 @@ int pl_shard_check_space(const struct pl_shard *shard);
 void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns);
 /** The same after each MiB of writes, because a fast client writes many between two ticks. Call it on each turn. */
 void pl_shard_watch_growth(struct pl_shard *shard);
+/** The same at once. */
+void pl_shard_measure_space(struct pl_shard *shard);
 
 /** Update a member's health, log a change, and tell the group. Call it on each tick. */
 void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns);

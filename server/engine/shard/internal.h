@@ -49,6 +49,8 @@ struct pl_shard {
     struct pl_left_out *left_out;
     struct pl_invalidations *invalidations;
     struct pl_memory_limits memory_limits; /* set by memory.c */
+    struct pl_store_room room;             /* from which they were computed */
+    bool has_suggested_runs;               /* run_gate.h */
 
     /* Working memory for evaluating writes. The view's snapshot belongs to the shard. */
     struct pl_evaluator evaluator;

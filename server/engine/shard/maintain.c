@@ -144,6 +144,7 @@ bool pl_shard_has_background_work(const struct pl_shard *shard)
 void pl_shard_stop_background_work(struct pl_shard *shard)
 {
     pl_maintenance_stop(shard->maintenance);
+    pl_shard_stop_compaction(shard);
     pl_shard_end_schema_waits(shard, true);
     pl_shard_stop_cross_group(shard);
     pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */

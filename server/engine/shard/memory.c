@@ -11,7 +11,9 @@ enum {
     STORE_DIVISOR =
         3, /* even if a checkpoint rewrites the whole store, that is only three times its journal */
     DISK_DIVISOR = 16, /* each small write may need a new page, while the last checkpoint keeps the old one */
-    ACTIVE_FACTOR_MAX = 2, /* times the journal bytes between two checkpoints */
+    ACTIVE_FACTOR_MAX = 2,     /* times the journal bytes between two checkpoints */
+    RUN_BYTES_MAX = 256 << 20, /* of journal for one run: a restart replays that in two seconds */
+    RUN_SHARE_DIVISOR = 4,
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -22,6 +24,17 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 static uint64_t frozen_bytes_max(const struct pl_memory_limits *limits)
 {
     return limits->share_bytes / 8 * 5;
+}
+
+/* A run costs the same for each record however many it has, so it need not be large. */
+static uint64_t run_bytes(const struct pl_shard *shard)
+{
+    uint64_t bytes = smaller(shard->memory_limits.share_bytes / RUN_SHARE_DIVISOR, RUN_BYTES_MAX);
+    uint64_t after_bytes = shard->options.settings.runs_after_bytes;
+
+    if (shard->room.disk_free_bytes / DISK_DIVISOR < bytes)
+        bytes = smaller(bytes, CHECKPOINT_BYTES_MIN);
+    return after_bytes != 0 ? smaller(bytes, after_bytes) : bytes;
 }
 
 void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_room *room)
@@ -35,7 +48,12 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
                           (options->shard_count == NULL ? 1 : atomic_load(options->shard_count));
     if (limits->share_bytes < SHARE_BYTES_MIN)
         limits->share_bytes = SHARE_BYTES_MIN;
-    limits->is_store_large = wanted > CHECKPOINT_BYTES_MIN && options->checkpoint_journal_bytes == 0;
+    shard->room = *room;
+    limits->has_runs = pl_store_runs(shard->files.store).is_used;
+    if (limits->has_runs)
+        wanted = run_bytes(shard);
+    limits->is_store_large =
+        (limits->has_runs || wanted > CHECKPOINT_BYTES_MIN) && options->checkpoint_journal_bytes == 0;
     if (!limits->is_store_large)
         wanted =
             options->checkpoint_journal_bytes != 0 ? options->checkpoint_journal_bytes : CHECKPOINT_BYTES_MIN;
@@ -57,6 +75,9 @@ static uint64_t active_bytes_max(const struct pl_shard *shard)
     uint64_t room = smaller(limits->share_bytes - frozen, ACTIVE_FACTOR_MAX * limits->checkpoint_bytes);
     double progress = pl_state_flush_progress(shard->state);
 
+    /* A step of compaction ends as soon as a checkpoint is due. Only a disk that hangs lets memory fill meanwhile. */
+    if (pl_shard_is_compacting(shard))
+        return limits->share_bytes;
     /* The last part is for the time of the checkpoint's sync. A starved flush does not advance, and only deletes can end that. */
     if (progress >= 1 || pl_shard_is_starved(shard))
         return room;

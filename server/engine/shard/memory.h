@@ -16,7 +16,8 @@
 struct pl_memory_limits {
     uint64_t share_bytes;
     uint64_t checkpoint_bytes; /* of journal between two checkpoints */
-    bool is_store_large;       /* a checkpoint of few writes would write a page for each of them */
+    bool is_store_large; /* a checkpoint of few writes would write a page for each of them, or a tiny run */
+    bool has_runs;
 };
 
 /** Compute the limits again, because the store, the free disk space and the number of shards change. */

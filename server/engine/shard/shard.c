@@ -14,8 +14,11 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 #include "engine/shard/replay.h"
+#include "engine/shard/run_gate.h"
 #include "engine/shard/state_receiver.h"
 #include "engine/shard/turn.h"
+#include "storage/disk/disk_memory.h"
+#include "storage/store/compaction.h"
 
 #include <stdlib.h>
 
@@ -218,6 +221,8 @@ int pl_shard_open(const struct pl_shard_options *options, struct pl_shard **out,
         shard->options.checkpoint_interval_ms = CHECKPOINT_INTERVAL_MS;
     if (shard->options.settings.memory_bytes == 0)
         shard->options.settings.memory_bytes = PL_SHARD_MEMORY_BYTES_DEFAULT;
+    shard->options.recovery.piece_bytes = pl_runs_piece_bytes(&options->settings);
+    shard->options.recovery.store.punches_holes = !pl_disk_is_memory(options->disk);
     if (options->shard_count != NULL)
         atomic_fetch_add(options->shard_count, 1);
     if (shard->options.member_id == 0)
@@ -333,6 +338,10 @@ static int close_cleanly(struct pl_shard *shard, struct pl_reason *why)
     if (shrinks && pl_journal_begin_small_segment(shard->files.journal))
         pl_shard_mark_dirty(shard);
     rc = pl_shard_last_checkpoint(shard, why);
+    if (rc == 0) {
+        pl_shard_drop_view(shard);
+        pl_compaction_collect(shard->files.store);
+    }
     if (shrinks && rc == 0)
         (void)pl_journal_remove_unused(shard->files.journal); /* the next start uses what is left */
     return rc;

@@ -33,7 +33,7 @@
  * and, from a worker while the shard goes on:
  *
  *     run_sync        when pl_shard_wants_sync(): write and sync the batch in flight
- *     run_checkpoint  when pl_shard_wants_checkpoint(): flush what is frozen into the store, and make that durable
+ *     run_checkpoint  when pl_shard_wants_checkpoint(): flush what is frozen into the store or compact it, and make that durable
  *     run_prepare     when pl_shard_wants_prepare(): the next journal segment
  *
  * A program with a single thread calls them in turn, as embedding programs and simulators do. The way of a
@@ -193,7 +193,10 @@ bool pl_shard_has_background_work(const struct pl_shard *shard);
 /** Stop background work until the next start, which continues it: closing must not wait for a large table. */
 void pl_shard_stop_background_work(struct pl_shard *shard);
 
-/** What was applied is frozen and waits for pl_shard_run_checkpoint(). */
+/** From now on pl_shard_run_checkpoint() may sleep, to leave the disk to the journal. Only if it has a thread of its own. */
+void pl_shard_start_pacing(struct pl_shard *shard);
+
+/** What was applied is frozen, or the store needs compaction. Either waits for pl_shard_run_checkpoint(). */
 bool pl_shard_wants_checkpoint(const struct pl_shard *shard);
 /** Writes wait for the running checkpoint to advance. Nothing signals that, so give the shard a turn each millisecond. */
 bool pl_shard_is_paced(const struct pl_shard *shard);

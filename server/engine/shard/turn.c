@@ -131,6 +131,7 @@ bool pl_shard_turn(struct pl_shard *shard)
             shard)) /* else the queued writes join the batch, or they would wait for another commit */
         pl_shard_seal(shard);
     pl_shard_watch_growth(shard);
+    pl_shard_pace_worker(shard);
     if (shard->member) {
         pl_shard_rebalance(shard);
         pl_shard_step_cross_group(shard);

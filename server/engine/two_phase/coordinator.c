@@ -666,7 +666,7 @@ int pl_coordinator_load(struct pl_coordinator *c, const struct pl_leader_turn *t
     int rc;
 
     pl_key_partition_start(&first, &space, partition, 0);
-    rc = pl_snapshot_seek(snapshot, pl_key_view(&first), &key, &value);
+    rc = pl_snapshot_seek_in(snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
     while (rc == 0 && pl_key_in_partition(key, &space, partition)) {
         rc = load_record(c, turn, key, value);
         if (rc == 0)

@@ -100,7 +100,7 @@ int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uin
     int rc;
 
     pl_key_partition_start(&first, &space, partition, 0);
-    rc = pl_snapshot_seek(snapshot, pl_key_view(&first), &key, &value);
+    rc = pl_snapshot_seek_in(snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
     while (rc == 0 && pl_key_in_partition(key, &space, partition)) {
         rc = add(holds, turn, key, value);
         if (rc == 0)

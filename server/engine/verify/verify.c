@@ -508,6 +508,15 @@ static int verify_tokens(struct pl_verify *verify, const struct pl_write_view *v
     return rc;
 }
 
+/* No record needs a piece's filter or index to be read, and a hidden record is not read at all. */
+static void verify_pieces(struct pl_verify *verify)
+{
+    struct pl_reason why;
+
+    if (pl_snapshot_verify_pieces(verify->snapshot, &why) != 0)
+        pl_verify_fault(verify, "%s", why.text);
+}
+
 int pl_verify(struct pl_verify *verify)
 {
     struct pl_arena arena = { 0 };
@@ -520,6 +529,7 @@ int pl_verify(struct pl_verify *verify)
     int rc = pl_inflight_new(0, &nothing);
 
     view.inflight = nothing;
+    verify_pieces(verify);
     if (rc == 0)
         rc = pl_verify_transit(verify);
     walk.has_all_entries =

@@ -41,8 +41,9 @@ static int walk_partition(struct walk *walk, uint16_t partition)
     uint8_t first[PL_PROGRESS_KEY_BYTES];
     size_t prefix = 2 + 1 + 4;
     struct pl_bytes key, value;
-    int rc = pl_snapshot_seek(walk->verify->snapshot, pl_progress_key(first, partition, walk->trigger->id, 0),
-                              &key, &value);
+    int rc =
+        pl_snapshot_seek_in(walk->verify->snapshot, pl_progress_key(first, partition, walk->trigger->id, 0),
+                            PL_KEY_KIND_BYTES, &key, &value);
 
     while (rc == 0 && key.len > prefix && memcmp(key.data, first, prefix) == 0) {
         if (!is_progress(key, value) && !is_letter(walk, key, value))
@@ -90,7 +91,7 @@ static int verify_jobs(struct pl_verify *verify, uint16_t partition)
     int rc;
 
     pl_put_be16(first, partition);
-    rc = pl_snapshot_seek(verify->snapshot, prefix, &key, &value);
+    rc = pl_snapshot_seek_in(verify->snapshot, prefix, PL_KEY_KIND_BYTES, &key, &value);
     while (rc == 0 && pl_bytes_has_prefix(key, prefix)) {
         if (pl_job_record_decode(value, &record) != 0)
             pl_verify_fault(verify, "partition %u: a job's record is malformed", partition);

@@ -71,7 +71,7 @@ static int count_versions(struct part *part)
     int rc;
 
     pl_key_partition_start(&start, &space, part->partition, 0);
-    rc = pl_snapshot_seek(part->verify->snapshot, pl_key_view(&start), &key, &record);
+    rc = pl_snapshot_seek_in(part->verify->snapshot, pl_key_view(&start), PL_KEY_SPACE_BYTES, &key, &record);
     while (rc == 0 && pl_key_in_partition(key, &space, part->partition)) {
         rc = pl_record_open(record, &cursor);
         while (rc == 0 && pl_record_next(&cursor, &entry))

@@ -26,7 +26,7 @@ static void pause_for_writers(struct pl_backup_pace *pace, struct pl_replica *re
 }
 
 /*
- * Writes make the store's file grow for as long as the snapshot is held. When that has taken a quarter of the
+ * Writes make the store grow for as long as the snapshot is held. When that has taken a quarter of the
  * free space there are no more pauses, and at three quarters the backup ends, so that writes can go on.
  */
 static int give_way(struct pl_backup_pace *pace, struct pl_replica *replica, struct pl_reason *why)
@@ -38,8 +38,8 @@ static int give_way(struct pl_backup_pace *pace, struct pl_replica *replica, str
     if (rc != 0)
         return rc;
     if (pace->first_file_bytes == 0)
-        pace->first_file_bytes = room.file_bytes;
-    grown_bytes = room.file_bytes - pace->first_file_bytes;
+        pace->first_file_bytes = room.disk_bytes;
+    grown_bytes = room.disk_bytes > pace->first_file_bytes ? room.disk_bytes - pace->first_file_bytes : 0;
     if (grown_bytes > 3 * room.disk_free_bytes)
         return pl_reason_set(
             why, PL_EFULL,

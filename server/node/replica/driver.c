@@ -630,6 +630,7 @@ static int start_threads(struct pl_driver *driver, struct pl_reason *why)
 {
     int rc = pl_shard_syncs_at_once(driver->shard) ? 0 : start_worker(driver, &driver->sync, "pl-sync");
 
+    pl_shard_start_pacing(driver->shard);
     if (rc == 0)
         rc = start_worker(driver, &driver->checkpointer, "pl-checkpoint");
     if (rc == 0)

@@ -72,7 +72,7 @@ static int walk_piece(struct pl_trigger_context *context, const struct pl_trigge
     uint8_t first[PL_STREAM_KEY_BYTES];
     struct pl_bytes start =
         pl_stream_key(first, at->partition, source->table->stream_id, at->lane.looked + 1);
-    int rc = pl_snapshot_seek(context->snapshot, start, &key, &value);
+    int rc = pl_snapshot_seek_in(context->snapshot, start, PL_KEY_KIND_BYTES, &key, &value);
 
     while (rc == 0) {
         if (key.len != start.len || memcmp(key.data, start.data, start.len - sizeof(uint64_t)) != 0)

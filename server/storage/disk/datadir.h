@@ -15,6 +15,7 @@
  *     DIR/inode         tells a copy from the original
  *     DIR/journal/N/    the journal of shard N
  *     DIR/data/N.mdb    the store of shard N, and N.mdb-lock beside it
+ *     DIR/data/N.mdb-piece-K   the pieces of its sorted runs, if it has any
  *     DIR/clock         only while the clock is in doubt (node/clock_file.h)
  *     DIR/neighbours    of a member of a cluster: where it has met others
  *     DIR/ring          of a node of a ring: the newest ring metadata that it knows (storage/ring/local.h)
@@ -99,6 +100,9 @@ int pl_datadir_sync(const struct pl_datadir *dir, struct pl_reason *why);
  */
 bool pl_datadir_is_copy(const struct pl_datadir *dir);
 void pl_datadir_mark_verified(const struct pl_datadir *dir);
+
+/** False if a release without sorted runs has made it. Its owner may then want to go back to that release. */
+bool pl_datadir_is_made_for_runs(const struct pl_datadir *dir);
 
 /**
  * Add features to `format`, so that releases without them refuse the directory. Waits for the disk, unless it has

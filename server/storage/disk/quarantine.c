@@ -10,7 +10,7 @@
 #define KEPT      PL_DATADIR_DAMAGED
 #define DISCARDED KEPT ".old"
 
-enum { NEW_JOURNAL_BYTES = 256 << 20, OPEN_FOLDERS_MAX = 4 };
+enum { NEW_JOURNAL_BYTES = 256 << 20, OPEN_FOLDERS_MAX = 4, STAT_BLOCK_BYTES = 512 };
 
 /* In the order in which they are moved. */
 static const struct {
@@ -37,15 +37,30 @@ static bool exists(const char *path, const char *name)
     return lstat(join(full, path, name), &info) == 0 || errno != ENOENT;
 }
 
+/* Of group 0. A store with sorted runs has holes where its items were. */
+static uint64_t store_bytes(const struct pl_disk *disk, const char *path)
+{
+    char folder[PATH_MAX], full[PATH_MAX];
+    struct pl_names names = { 0 };
+    uint64_t bytes = 0;
+    struct stat file;
+
+    (void)pl_disk_list(disk, join(folder, path, "data"), &names, NULL);
+    for (size_t i = 0; i < names.count; i++)
+        if (pl_bytes_has_prefix(pl_str(names.names[i]), pl_str("0.mdb-piece")) &&
+            stat(join(full, folder, names.names[i]), &file) == 0)
+            bytes += (uint64_t)file.st_size;
+    pl_names_deinit(&names);
+    if (stat(join(full, folder, "0.mdb"), &file) != 0)
+        return bytes;
+    return bytes + (uint64_t)(bytes > 0 ? file.st_blocks * STAT_BLOCK_BYTES : file.st_size);
+}
+
 static int check_space(const struct pl_disk *disk, const char *path, struct pl_reason *why)
 {
-    uint64_t needed_bytes = NEW_JOURNAL_BYTES, free_bytes;
-    char full[PATH_MAX];
-    struct stat store;
+    uint64_t needed_bytes = NEW_JOURNAL_BYTES + store_bytes(disk, path), free_bytes;
     int rc = pl_disk_free_bytes(disk, path, &free_bytes, why);
 
-    if (stat(join(full, path, "data/0.mdb"), &store) == 0)
-        needed_bytes += (uint64_t)store.st_size;
     if (rc != 0 || free_bytes >= needed_bytes)
         return rc;
     return pl_reason_set(why, PL_EFULL, "%s has too little disk space for a second copy of the data", path);

@@ -113,6 +113,13 @@ int pl_journal_verify(const struct pl_disk *disk, const char *dir, pl_journal_vi
  */
 int pl_journal_cut(const struct pl_disk *disk, const char *dir, uint64_t *end, struct pl_reason *why);
 
+/**
+ * Find the newest sound record of `kind`, also behind damage. Its payload is put into `payload`, and its position into `position`.
+ * PL_ENOTFOUND: there is none.
+ */
+int pl_journal_find_last(const struct pl_disk *disk, const char *dir, enum pl_journal_kind kind,
+                         struct pl_buf *payload, uint64_t *position, struct pl_reason *why);
+
 enum pl_journal_use {
     PL_JOURNAL_GROW,   /* does not use the reserve: puts */
     PL_JOURNAL_SHRINK, /* may use it: deletes, checkpoints */

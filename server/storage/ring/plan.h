@@ -97,8 +97,6 @@ uint64_t pl_plan_replica_bytes(const struct pl_plan *plan, const struct pl_plan_
 void pl_plan_reserve_replica(struct pl_plan *plan, const struct pl_plan_group *group,
                              struct pl_plan_node *node, uint64_t has_bytes);
 void pl_plan_reserve_move(struct pl_plan *plan, const struct pl_ring_move *move);
-/** Its file is large and mostly unused. */
-bool pl_plan_is_oversized(const struct pl_plan_replica *replica);
 
 /* ---- planner_nodes.c ---------------------------------------------------------------------------------- */
 
@@ -121,8 +119,6 @@ bool pl_plan_explain_groups(struct pl_plan *plan);
 bool pl_plan_retire_replicas(struct pl_plan *plan);
 bool pl_plan_place_replicas(struct pl_plan *plan);
 bool pl_plan_balance_replicas(struct pl_plan *plan);
-/** A nearly full node is about to give up an oversized replica. A new group could take the room that the copy needs. */
-bool pl_plan_is_relieving_disk(struct pl_plan *plan);
 bool pl_plan_explain_replicas(struct pl_plan *plan, const struct pl_plan_group *group);
 
 /* ---- planner_members.c -------------------------------------------------------------------------------- */

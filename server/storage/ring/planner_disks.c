@@ -4,7 +4,6 @@
 
 enum {
     JOURNAL_BYTES = 128 << 20, /* the least that a replica needs beside its store */
-    OVERSIZED_BYTES_MIN = 1 << 30,
 };
 
 static uint64_t with_margin(uint64_t bytes)
@@ -81,10 +80,4 @@ void pl_plan_measure_disks(struct pl_plan *plan)
     for (const struct pl_ring_move *move = ring->moves; move < ring->moves + ring->move_count; move++)
         if (move->state == PL_RING_MOVE_BEGUN)
             pl_plan_reserve_move(plan, move);
-}
-
-bool pl_plan_is_oversized(const struct pl_plan_replica *replica)
-{
-    return replica->health.store_bytes > OVERSIZED_BYTES_MIN &&
-           replica->health.store_bytes / 2 > replica->health.live_bytes;
 }

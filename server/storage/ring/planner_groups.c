@@ -285,7 +285,7 @@ static bool found_group(struct pl_plan *plan, const struct pl_ring_node *home)
 
 static bool may_found(struct pl_plan *plan)
 {
-    return !plan->ring->is_paused && !pl_plan_is_repair_paused(plan) && !pl_plan_is_relieving_disk(plan);
+    return !plan->ring->is_paused && !pl_plan_is_repair_paused(plan);
 }
 
 bool pl_plan_arrange_groups(struct pl_plan *plan)

@@ -76,8 +76,7 @@ bool pl_plan_retire_replicas(struct pl_plan *plan)
 static bool is_reliable(const struct pl_plan *plan, const struct pl_plan_replica *replica)
 {
     if (replica->is_up)
-        return (replica->is_voter || replica->is_fit) &&
-               !(replica->listed->is_leaving && pl_plan_is_oversized(replica));
+        return replica->is_voter || replica->is_fit;
     if (!replica->is_voter)
         return !pl_plan_is_stalled(plan, replica->node);
     return !replica->listed->is_leaving &&
@@ -279,18 +278,7 @@ static bool is_movable(const struct pl_plan *plan, const struct pl_plan_group *g
            !(replica->is_voter && group->voters == 1);
 }
 
-/*
- * Files never shrink, but a copy is compact. So an oversized replica moves to another node, and returns as a new one if its
- * group's home or the balance calls for that. One that has grown soon after it was copied would only grow again.
- */
-static bool needs_copy(const struct pl_plan *plan, const struct pl_plan_group *group,
-                       const struct pl_plan_replica *replica)
-{
-    return pl_plan_is_oversized(replica) && !pl_plan_is_recent(plan, replica->listed->added_s) &&
-           !(replica->is_voter && group->voters == 1);
-}
-
-/* The largest difference first, then the smallest group, and last the copies to the emptiest node. 0: no shift. */
+/* The largest difference first, and then the smallest group. 0: no shift. */
 static uint32_t rank_shift(const struct pl_plan *plan, const struct pl_plan_group *group,
                            const struct pl_plan_replica *from, const struct pl_plan_node *to)
 {
@@ -298,7 +286,7 @@ static uint32_t rank_shift(const struct pl_plan *plan, const struct pl_plan_grou
 
     if (from->node->load >= to->load + 2 && is_movable(plan, group, from))
         return (from->node->load - to->load) * PL_RING_PARTITIONS_MAX - owned;
-    return needs_copy(plan, group, from) ? PL_RING_HELD_MAX - to->load : 0;
+    return 0;
 }
 
 static void find_shift(struct pl_plan *plan, const struct pl_plan_group *group, const bool *is_receiving,
@@ -316,32 +304,6 @@ static void find_shift(struct pl_plan *plan, const struct pl_plan_group *group, 
                 *best = (struct shift){ .group = group->listed, .replica = i, .to = to, .score = score };
         }
     }
-}
-
-static bool can_be_copied(const struct pl_plan *plan, const struct pl_plan_group *group,
-                          const struct pl_plan_replica *from)
-{
-    for (const struct pl_plan_node *to = plan->nodes; to < plan->nodes + plan->ring->node_count; to++)
-        if (pl_plan_replica_on(group, to->listed->id) == NULL && keeps_zones(group, from, to) &&
-            pl_plan_can_take_replica(to, group->bytes))
-            return true;
-    return false;
-}
-
-bool pl_plan_is_relieving_disk(struct pl_plan *plan)
-{
-    struct pl_plan_group group;
-
-    for (uint32_t i = 0; i < plan->ring->group_count; i++) {
-        pl_plan_look(plan, &plan->ring->groups[i], &group);
-        if (!group.has_leader || group.listed->is_dissolving || pl_plan_find_missing_voter(&group, 0) != NULL)
-            continue;
-        for (const struct pl_plan_replica *at = group.replicas; at < group.replicas + group.count; at++)
-            if (needs_copy(plan, &group, at) && !pl_plan_has_room(at->node, group.bytes) &&
-                (group.count > PL_PLAN_REPLICAS || can_be_copied(plan, &group, at)))
-                return true;
-    }
-    return false;
 }
 
 /* Replicas are shifted last: by then the groups are smaller, and the new ones have their replicas. */
@@ -381,9 +343,8 @@ bool pl_plan_balance_replicas(struct pl_plan *plan)
     pl_plan_look(plan, shift.group, &group);
     return add_replica(plan, &group, shift.to) &&
            set_leaving(plan, &group, &group.replicas[shift.replica], true) &&
-           pl_plan_decide(plan, PL_PLAN_METADATA, group.listed, "moving the replica on %s to %s%s",
-                          group.replicas[shift.replica].name, shift.to->listed->name,
-                          pl_plan_is_oversized(&group.replicas[shift.replica]) ? ", to free disk space" : "");
+           pl_plan_decide(plan, PL_PLAN_METADATA, group.listed, "moving the replica on %s to %s",
+                          group.replicas[shift.replica].name, shift.to->listed->name);
 }
 
 /* ---- why nothing can be done -------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/feature.h"
 #include "storage/store/page.h"
 #include "storage/store/store_verifier.h"
 
@@ -53,24 +54,59 @@ static int open_journal(struct recovery *r)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+static int append_durably(struct pl_journal *journal, struct pl_bytes payload, struct pl_reason *why)
+{
+    struct pl_journal_record record = { .kind = PL_JOURNAL_CHECKPOINT, .payload = payload };
+    uint64_t end;
+    int rc = pl_journal_append(journal, &record, PL_JOURNAL_SHRINK, NULL, why);
+
+    if (rc != 0)
+        return rc;
+    if (!pl_journal_seal(journal, true, &end))
+        return PL_EREADONLY;
+    rc = pl_journal_run_sync(journal, why);
+    pl_journal_end_sync(journal, rc);
+    return rc;
+}
+
 static int append_checkpoint(struct pl_recovered *done, struct pl_buf *payload, struct pl_reason *why)
 {
-    struct pl_journal_record record = { .kind = PL_JOURNAL_CHECKPOINT };
-    uint64_t end;
     int rc;
 
     pl_checkpoint_payload(done->checkpoint, payload);
     rc = pl_buf_status(payload);
+    return rc != 0 ? rc : append_durably(done->journal, pl_buf_view(payload), why);
+}
+
+static int append_to_closed(const struct pl_disk *disk, const char *dir, struct pl_bytes payload,
+                            struct pl_reason *why)
+{
+    struct pl_journal *journal;
+    int rc = pl_journal_open(dir, &(struct pl_journal_options){ .disk = disk }, NULL, NULL, &journal, why);
+
     if (rc != 0)
         return rc;
-    record.payload = pl_buf_view(payload);
-    rc = pl_journal_append(done->journal, &record, PL_JOURNAL_SHRINK, NULL, why);
-    if (rc != 0)
-        return rc;
-    if (!pl_journal_seal(done->journal, true, &end))
-        return PL_EREADONLY;
-    rc = pl_journal_run_sync(done->journal, why);
-    pl_journal_end_sync(done->journal, rc);
+    rc = append_durably(journal, payload, why);
+    pl_journal_close(journal);
+    return rc;
+}
+
+int pl_recovery_cut_journal(const struct pl_disk *disk, const char *dir, uint64_t *end, struct pl_reason *why)
+{
+    struct pl_journal_extent extent;
+    struct pl_checkpoint_facts facts;
+    struct pl_buf last = { 0 };
+    uint64_t position = 0;
+    int rc = pl_journal_verify(disk, dir, NULL, NULL, &extent, NULL) != PL_ECORRUPT
+                 ? 0
+                 : pl_journal_find_last(disk, dir, PL_JOURNAL_CHECKPOINT, &last, &position, why);
+
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = pl_journal_cut(disk, dir, end, why);
+    if (rc == 0 && position >= *end && pl_checkpoint_read(pl_buf_view(&last), &facts, NULL) == 0 &&
+        facts.replay_from <= *end)
+        rc = append_to_closed(disk, dir, pl_buf_view(&last), why);
+    pl_buf_deinit(&last);
     return rc;
 }
 
@@ -356,12 +392,44 @@ static int check_identity(struct recovery *r)
     return rc;
 }
 
+static int verify_pieces(struct recovery *r)
+{
+    struct pl_reader *reader;
+    struct pl_txn *txn;
+    int rc = pl_reader_open(r->done.store, &reader);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_reader_renew(reader, &txn);
+    if (rc == 0)
+        rc = pl_txn_verify_pieces(txn, r->why);
+    pl_reader_close(reader);
+    return rc;
+}
+
+static int open_runs(struct recovery *r)
+{
+    char identity[IDENTITY_BYTES];
+    struct pl_store_run_options options = { .disk = r->disk,
+                                            .identity = pl_bytes(identity, sizeof identity),
+                                            .piece_bytes = r->options.piece_bytes,
+                                            .may_have_pieces =
+                                                (pl_datadir_features(r->dir) & PL_FEATURE_RUNS) != 0 };
+    int rc;
+
+    print_identity(r, identity);
+    rc = pl_store_open_runs(r->done.store, &options, r->why);
+    return rc == 0 && pl_datadir_is_copy(r->dir) ? verify_pieces(r) : rc;
+}
+
 static int open_store(struct recovery *r)
 {
     int rc = open_store_file(r, r->store_path, false, &r->done.store);
 
     if (rc == 0)
         rc = check_identity(r);
+    if (rc == 0)
+        rc = open_runs(r);
     if (rc == 0)
         rc = pl_checkpoint_open(r->disk, r->done.store, pl_datadir_facts(r->dir)->id, r->shard,
                                 &r->done.checkpoint, r->why);

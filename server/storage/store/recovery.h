@@ -15,7 +15,7 @@
  *     check the file     it is long enough, and belongs to this directory
  *     put meta back      both meta pages as of the checkpoint, and sync
  *     verify             as many pages as the options say; all, when the file is small or a copy
- *     open the store     and pin the checkpoint's state before the first write
+ *     open the store     with the pieces that it lists, and pin the checkpoint's state before the first write
  *     replay             the journal's records after the checkpoint, into the caller's memory
  *
  * It can be interrupted at any point without a loss: the next start takes the same path again.
@@ -37,6 +37,7 @@ struct pl_recovery_options {
     struct pl_store_options store;     /* `create` is not read */
     struct pl_journal_options journal; /* `disk` is not read */
     uint64_t verify_pages;    /* verify so many pages before LMDB reads them; 0: 4096; UINT64_MAX: all */
+    uint64_t piece_bytes;     /* see struct pl_store_run_options */
     uint64_t dirty_bytes_max; /* of one transaction of a flush; 0: 4 MiB */
     const struct pl_logger *logger; /* may be NULL */
     pl_journal_visit_fn
@@ -77,5 +78,12 @@ int pl_recovery_checkpoint(struct pl_recovered *recovered, struct pl_reason *why
 
 /** The same of a store that lacks what the journal has from `replay_from` on. */
 int pl_recovery_checkpoint_at(struct pl_recovered *recovered, uint64_t replay_from, struct pl_reason *why);
+
+/**
+ * As pl_journal_cut(), but the newest CHECKPOINT record survives if the store that it names has nothing from behind the cut. The pages
+ * and pieces of earlier ones may be gone.
+ */
+int pl_recovery_cut_journal(const struct pl_disk *disk, const char *dir, uint64_t *end,
+                            struct pl_reason *why);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/state.h"
 
-#include "storage/store/write_behind.h"
+#include "storage/store/flush.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -19,6 +19,7 @@ struct pl_state {
     struct pl_memtable *retired; /* flushed, and not yet freed; NULL: none */
     size_t reserved_bytes;       /* that the active table had when the other was frozen */
     atomic_size_t flushed_count; /* of the frozen table's keys */
+    bool is_flushed;             /* all of them: a second flush would add a second run */
     _Atomic uint64_t freezes;    /* how many there have been */
     _Atomic uint64_t published;  /* readers see the tables as of this version */
     uint64_t version;            /* what is set now belongs to this version: the published one, or the next */
@@ -119,6 +120,7 @@ int pl_state_freeze(struct pl_state *state)
     PL_ASSERT(atomic_load_explicit(&state->published, memory_order_relaxed) == state->version);
     pl_memtable_set_version(fresh, state->version);
     state->reserved_bytes = pl_memtable_size_bytes(fresh);
+    state->is_flushed = false;
     atomic_store_explicit(&state->flushed_count, 0, memory_order_relaxed);
     pthread_mutex_lock(&state->lock);
     state->frozen = state->active;
@@ -144,88 +146,22 @@ void pl_state_release_some(struct pl_state *state)
         state->retired = NULL;
 }
 
-/* ---- flushing --------------------------------------------------------------------------------------- */
-
-static int flush_entry(struct pl_txn *txn, const struct pl_memtable_node *node)
-{
-    struct pl_memtable_entry entry;
-    int rc;
-
-    pl_memtable_read(node, &entry);
-    if (!entry.tombstone)
-        return pl_txn_put(txn, entry.key, entry.value);
-    rc = pl_txn_delete(txn, entry.key);
-    return rc == PL_ENOTFOUND ? 0 : rc;
-}
-
-/* Read the pages for up to `count` keys from `*node` on, which then is the first that is left. True: some were not cached. */
-static bool fetch_pages(struct pl_txn *txn, const struct pl_memtable_node **node, size_t count)
-{
-    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
-    size_t n = 0;
-
-    for (; *node != NULL && n < count; *node = pl_memtable_next(*node))
-        ranges[n++] = (struct pl_store_range){ .key = pl_memtable_key(*node) };
-    return pl_txn_fetch(txn, ranges, n) > 0;
-}
-
-/* How far a flush has come. */
-struct flush {
-    const struct pl_memtable_node *node; /* the first that is left */
-    size_t count;                        /* of those before it */
-};
-
-/*
- * Flush one transaction's worth. Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are
- * prefetched. So are the store's pages, if a sample shows that they are not cached.
- */
-static int flush_some(struct pl_state *state, struct flush *flush)
-{
-    enum { AHEAD = 3, SAMPLE = 8 };
-    const struct pl_memtable_node *ahead = flush->node, *unfetched = flush->node;
-    struct pl_txn *txn;
-    bool is_cold;
-    int rc = pl_txn_begin(state->store, &txn);
-
-    if (rc != 0)
-        return rc;
-    is_cold = fetch_pages(txn, &unfetched, SAMPLE);
-    for (int i = 0; i < AHEAD; i++)
-        ahead = pl_memtable_next_ahead(ahead);
-    while (flush->node != NULL && rc == 0 && pl_txn_dirty_bytes(txn) < state->dirty_bytes_max) {
-        if (is_cold && flush->node == unfetched)
-            is_cold = fetch_pages(txn, &unfetched, PL_STORE_FETCH_MAX);
-        ahead = pl_memtable_next_ahead(ahead);
-        rc = flush_entry(txn, flush->node);
-        flush->node = pl_memtable_next(flush->node);
-        flush->count++;
-    }
-    if (rc != 0) {
-        pl_txn_abort(txn);
-        return rc;
-    }
-    return pl_txn_commit(txn);
-}
-
 int pl_state_flush(struct pl_state *state)
 {
-    struct flush flush = { .node = state->frozen == NULL ? NULL : pl_memtable_first(state->frozen) };
-    struct pl_write_behind behind;
-    int rc = 0;
+    int rc = state->frozen == NULL || state->is_flushed
+                 ? 0
+                 : pl_flush(state->store, state->frozen, state->dirty_bytes_max, &state->flushed_count);
 
-    pl_write_behind_init(&behind, state->store);
-    while (flush.node != NULL && (rc = flush_some(state, &flush)) == 0) {
-        atomic_store_explicit(&state->flushed_count, flush.count, memory_order_relaxed);
-        if (flush.node != NULL)
-            pl_write_behind_add(&behind);
-    }
-    return pl_write_behind_deinit(&behind) != 0 ? PL_EIO : rc;
+    state->is_flushed = rc == 0;
+    return rc;
 }
 
 /* ---- snapshots -------------------------------------------------------------------------------------- */
 
 /* The three places to look, newest first. */
 enum { ACTIVE, FROZEN, TABLES };
+
+enum { PREFIX_BYTES_MAX = 15 }; /* more would save no look into a run */
 
 struct pl_snapshot {
     struct pl_state *state;
@@ -239,6 +175,8 @@ struct pl_snapshot {
 
     /* The walk: each source stands on the next key that it has. */
     bool down;
+    size_t prefix_len; /* 0: it is not confined */
+    char prefix[PREFIX_BYTES_MAX];
     uint64_t version; /* of its begin */
     const struct pl_memtable_node *nodes[TABLES];
     bool stored; /* the store's cursor has a current key */
@@ -413,7 +351,12 @@ bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_ran
     struct pl_bytes unknown;
 
     return (range->prefix_len > 0 || unknown_of(snapshot, &range->key, &hash, 1, &unknown) > 0) &&
-           pl_txn_is_cold(snapshot->txn, range->key);
+           pl_txn_is_cold(snapshot->txn, range);
+}
+
+int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why)
+{
+    return pl_txn_verify_pieces(snapshot->txn, why);
 }
 
 /* ---- the walk --------------------------------------------------------------------------------------- */
@@ -506,6 +449,8 @@ static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_b
             *value = entry.value;
             return 0;
         }
+        if (!pl_bytes_has_prefix(entry.key, pl_bytes(s->prefix, s->prefix_len)))
+            break;
         rc = pass(s, entry.key);
         if (rc != 0)
             return rc;
@@ -513,36 +458,66 @@ static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_b
     return PL_ENOTFOUND;
 }
 
+static void confine(struct pl_snapshot *s, struct pl_bytes key, size_t prefix_len)
+{
+    prefix_len = prefix_len < key.len ? prefix_len : key.len;
+    s->prefix_len = prefix_len < sizeof s->prefix ? prefix_len : sizeof s->prefix;
+    if (s->prefix_len > 0)
+        memcpy(s->prefix, key.data, s->prefix_len);
+}
+
+static int begin_upwards(struct pl_snapshot *s, struct pl_bytes at_least, size_t prefix_len,
+                         struct pl_bytes *key, struct pl_bytes *value)
+{
+    int rc;
+
+    s->down = false;
+    confine(s, at_least, prefix_len);
+    for (int i = 0; i < TABLES; i++)
+        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek(s->tables[i], at_least));
+    rc = note_stored(s,
+                     pl_cursor_seek_in(s->cursor, at_least, s->prefix_len, &s->stored_key, &s->stored_value));
+    return rc != 0 ? rc : next_visible(s, key, value);
+}
+
+int pl_snapshot_seek_in(struct pl_snapshot *s, struct pl_bytes at_least, size_t prefix_len,
+                        struct pl_bytes *key, struct pl_bytes *value)
+{
+    s->version = published_version(s);
+    return begin_upwards(s, at_least, prefix_len, key, value);
+}
+
 int pl_snapshot_seek(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
                      struct pl_bytes *value)
 {
-    s->version = published_version(s);
-    return pl_snapshot_skip_to(s, at_least, key, value);
+    return pl_snapshot_seek_in(s, at_least, 0, key, value);
 }
 
 int pl_snapshot_skip_to(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
                         struct pl_bytes *value)
 {
+    return begin_upwards(s, at_least, 0, key, value);
+}
+
+int pl_snapshot_seek_before_in(struct pl_snapshot *s, struct pl_bytes below, size_t prefix_len,
+                               struct pl_bytes *key, struct pl_bytes *value)
+{
     int rc;
 
-    s->down = false;
+    s->down = true;
+    s->version = published_version(s);
+    confine(s, below, prefix_len);
     for (int i = 0; i < TABLES; i++)
-        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek(s->tables[i], at_least));
-    rc = note_stored(s, pl_cursor_seek(s->cursor, at_least, &s->stored_key, &s->stored_value));
+        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek_before(s->tables[i], below));
+    rc = note_stored(
+        s, pl_cursor_seek_before_in(s->cursor, below, s->prefix_len, &s->stored_key, &s->stored_value));
     return rc != 0 ? rc : next_visible(s, key, value);
 }
 
 int pl_snapshot_seek_before(struct pl_snapshot *s, struct pl_bytes below, struct pl_bytes *key,
                             struct pl_bytes *value)
 {
-    int rc;
-
-    s->down = true;
-    s->version = published_version(s);
-    for (int i = 0; i < TABLES; i++)
-        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek_before(s->tables[i], below));
-    rc = note_stored(s, pl_cursor_seek_before(s->cursor, below, &s->stored_key, &s->stored_value));
-    return rc != 0 ? rc : next_visible(s, key, value);
+    return pl_snapshot_seek_before_in(s, below, 0, key, value);
 }
 
 /* The tables have nothing more, so the key that was given last is the store's. */
@@ -580,7 +555,7 @@ int pl_snapshot_prev(struct pl_snapshot *s, struct pl_bytes *key, struct pl_byte
     int rc;
 
     if (!s->down)
-        return pl_snapshot_seek_before(s, s->key, key, value);
+        return pl_snapshot_seek_before_in(s, s->key, s->prefix_len, key, value);
     if (only_store_is_left(s))
         return next_stored(s, key, value);
     rc = pass(s, s->key);

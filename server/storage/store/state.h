@@ -58,8 +58,9 @@ double pl_state_flush_progress(const struct pl_state *state);
 int pl_state_freeze(struct pl_state *state);
 
 /**
- * Worker: put what is frozen into the store, in transactions of bounded size. After a failure it may be
- * called again, and repeats what was done with the same result. PL_EFULL, PL_ENOMEM: later; PL_EIO is final.
+ * Worker: put what is frozen into the store, in transactions of bounded size, at the pace of the store's pacer.
+ * After a failure it may be called again, and repeats what was done with the same result. PL_EFULL, PL_ENOMEM:
+ * later; PL_EIO is final.
  */
 int pl_state_flush(struct pl_state *state);
 
@@ -99,11 +100,19 @@ void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *k
 /** True if a read of `range` would have to wait for the disk. See pl_txn_is_cold(). */
 bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
 
+/** See pl_txn_verify_pieces(). */
+int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why);
+
 /* One walk at a time, up or down. As pl_cursor_seek() and the other steps, but `key` and `value` must not be NULL. */
 int pl_snapshot_seek(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
                      struct pl_bytes *value);
 int pl_snapshot_seek_before(struct pl_snapshot *snapshot, struct pl_bytes below, struct pl_bytes *key,
                             struct pl_bytes *value);
+/** The same for a walk within one prefix, which is much cheaper in a store with runs: see pl_cursor_seek_in(). */
+int pl_snapshot_seek_in(struct pl_snapshot *snapshot, struct pl_bytes at_least, size_t prefix_len,
+                        struct pl_bytes *key, struct pl_bytes *value);
+int pl_snapshot_seek_before_in(struct pl_snapshot *snapshot, struct pl_bytes below, size_t prefix_len,
+                               struct pl_bytes *key, struct pl_bytes *value);
 /** As pl_snapshot_seek(), within a walk that has begun: it goes on as of that beginning. */
 int pl_snapshot_skip_to(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
                         struct pl_bytes *value);

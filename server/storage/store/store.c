@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "base/owner.h"
 #include "storage/disk/xxh3.h"
+#include "storage/store/runs.h"
 
 #include <errno.h>
 #include <lmdb.h>
@@ -21,6 +22,8 @@
 #define GROW_AHEAD_BYTES  (UINT64_C(128) << 20) /* twice the largest sensible transaction */
 #define GROW_PATIENCE_NS  UINT64_C(50000000)
 #define READERS_DEFAULT   512
+
+enum { DELETE_KINDS_DIRTY_BYTES = 4 << 20 }; /* an estimate: emptied pages are not written */
 
 /*
  * Every open store of this process. This is file-level state because POSIX locks belong to a process and a
@@ -250,6 +253,7 @@ static int learn_inode(struct pl_store *store)
 
 static void free_store(struct pl_store *store)
 {
+    pl_runs_free(store->runs);
     if (store->env != NULL)
         mdb_env_close(store->env);
     pthread_cond_destroy(&store->gate_moved);
@@ -271,6 +275,7 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     store->writing = calloc(1, sizeof *store->writing);
     store->logger = options->logger;
     store->read_only = options->read_only;
+    store->punched_txn_id = options->punches_holes ? 0 : UINT64_MAX;
     store->map_bytes_max = options->map_bytes_max != 0 ? options->map_bytes_max : MAP_BYTES_DEFAULT;
     store->map_bytes = options->map_bytes != 0 ? options->map_bytes : store->map_bytes_max;
     store->disk_reserve_bytes = options->disk_reserve_bytes;
@@ -353,6 +358,11 @@ const char *pl_store_path(const struct pl_store *store)
 uint32_t pl_store_page_bytes(const struct pl_store *store)
 {
     return store->page_bytes;
+}
+
+struct pl_pacer *pl_store_pacer(struct pl_store *store)
+{
+    return &store->pacer;
 }
 
 int pl_store_usable(struct pl_store *store)
@@ -590,6 +600,11 @@ int pl_txn_put(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)
     return put(txn, key, value);
 }
 
+int pl_txn_put_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)
+{
+    return put(txn, key, value);
+}
+
 int pl_txn_put_identity(struct pl_txn *txn, struct pl_bytes identity)
 {
     return put(txn, pl_bytes(PL_STORE_IDENTITY_KEY, sizeof PL_STORE_IDENTITY_KEY - 1), identity);
@@ -609,6 +624,58 @@ int pl_txn_delete(struct pl_txn *txn, struct pl_bytes key)
         return write_failed(txn, rc);
     count_dirty(txn, 0);
     return 0;
+}
+
+struct pl_bytes pl_store_next_kind(struct pl_bytes key, char room[PL_STORE_KIND_AT + 2])
+{
+    size_t len = key.len <= PL_STORE_KIND_AT ? key.len : PL_STORE_KIND_AT + 1;
+
+    memcpy(room, key.data, len);
+    if (len <= PL_STORE_KIND_AT) {
+        room[len] = 0; /* a key without a kind: only itself is left out */
+        return pl_bytes(room, len + 1);
+    }
+    while (len > 1 && (uint8_t)room[len - 1] == 0xff)
+        len--;
+    room[len - 1] = (char)((uint8_t)room[len - 1] + 1);
+    return pl_bytes(room, len);
+}
+
+static int delete_kinds(MDB_cursor *cursor, const struct pl_run_list *list, struct pl_bytes from,
+                        const struct pl_bytes *to)
+{
+    MDB_val k = { .mv_size = from.len, .mv_data = (void *)(uintptr_t)from.data }, v;
+    char room[PL_STORE_KIND_AT + 2];
+    int rc = mdb_cursor_get(cursor, &k, &v, from.len == 0 ? MDB_FIRST : MDB_SET_RANGE);
+
+    while (rc == 0) {
+        struct pl_bytes key = pl_bytes(k.mv_data, k.mv_size);
+
+        if (pl_store_is_own_key(key) || (to != NULL && pl_bytes_compare(key, *to) >= 0))
+            return 0;
+        if (pl_run_list_takes(list, key)) {
+            rc = mdb_cursor_del(cursor, 0);
+            rc = rc != 0 ? rc : mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
+        } else {
+            k = (MDB_val){ .mv_size = pl_store_next_kind(key, room).len, .mv_data = room };
+            rc = mdb_cursor_get(cursor, &k, &v, MDB_SET_RANGE);
+        }
+    }
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+int pl_txn_delete_kinds(struct pl_txn *txn, const struct pl_run_list *list, struct pl_bytes from,
+                        const struct pl_bytes *to)
+{
+    MDB_cursor *cursor;
+    int rc = mdb_cursor_open(txn->mdb, txn->store->dbi, &cursor);
+
+    if (rc == 0) {
+        rc = delete_kinds(cursor, list, from, to);
+        mdb_cursor_close(cursor);
+    }
+    txn->dirty_bytes += DELETE_KINDS_DIRTY_BYTES;
+    return rc == 0 ? 0 : write_failed(txn, rc);
 }
 
 uint64_t pl_txn_dirty_bytes(const struct pl_txn *txn)

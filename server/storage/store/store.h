@@ -5,10 +5,13 @@
 #include "base/bytes.h"
 #include "base/error.h"
 #include "base/logger.h"
+#include "storage/disk/disk.h"
+#include "storage/store/pacer.h"
 
 /**
  * Ordered keys and their values on disk: one LMDB environment, one file, one writing thread, any number of
- * readers that never wait for it.
+ * readers that never wait for it. That file is the *tree*. A large store keeps some kinds of keys in *sorted
+ * runs* beside it (see below), and its readers see both as one.
  *
  * A store makes nothing durable by itself: a commit only reaches the operating system. After a crash the
  * journal has the data, and checkpoint.h connects the two. So only recovery.h opens the store of a data
@@ -32,6 +35,7 @@ struct pl_store_options {
     uint32_t readers_max;        /* readers open at once in this process; 0: 512 */
     bool create;                 /* make the file when there is none; else PL_ENOTFOUND */
     bool read_only;              /* refuse to write, as on a full disk; no other process may write either */
+    bool punches_holes;          /* the disk space of free pages may go back to the file system */
     const struct pl_logger *logger; /* may be NULL */
 };
 
@@ -52,9 +56,15 @@ void pl_store_close(struct pl_store *store);
 const char *pl_store_path(const struct pl_store *store);
 uint32_t pl_store_page_bytes(const struct pl_store *store);
 
+/** Paces the thread that writes. It lasts as long as the store, and is off at first. */
+struct pl_pacer *pl_store_pacer(struct pl_store *store);
+
 /* ---- writing: one thread at a time, and the same from begin to end ---- */
 
-/** What a transaction sees and, when writing, changes. A reader's transaction belongs to the reader. */
+/**
+ * What a transaction sees and, when writing, changes. A reader's transaction belongs to the reader. A write transaction
+ * knows only the tree, so in a store with runs only a flush (state.h) may write.
+ */
 struct pl_txn;
 
 /**
@@ -120,8 +130,8 @@ struct pl_store_range {
         walked_keys; /* if not 0, a fetch walks upwards over so many keys and their values, or over 1 MiB */
 };
 
-/** True if pl_txn_get() would have to wait for the disk. It takes a system call, and rarely waits itself. */
-bool pl_txn_is_cold(struct pl_txn *txn, struct pl_bytes key);
+/** True if a read of `range` would have to wait for the disk. It takes a system call, and rarely waits itself. */
+bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range);
 
 /**
  * Read the pages of these ranges into the page cache, all at the same time, and wait for them. Returns the number of reads
@@ -195,19 +205,77 @@ int pl_cursor_seek(struct pl_cursor *cursor, struct pl_bytes at_least, struct pl
 /** The greatest key less than `below`. */
 int pl_cursor_seek_before(struct pl_cursor *cursor, struct pl_bytes below, struct pl_bytes *key,
                           struct pl_bytes *value);
+/**
+ * The same for a caller that stops at the first key which does not begin with `prefix_len` bytes of the given one. The walk
+ * may end there by itself, and looks only into the runs that can have such keys.
+ */
+int pl_cursor_seek_in(struct pl_cursor *cursor, struct pl_bytes at_least, size_t prefix_len,
+                      struct pl_bytes *key, struct pl_bytes *value);
+int pl_cursor_seek_before_in(struct pl_cursor *cursor, struct pl_bytes below, size_t prefix_len,
+                             struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_next(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
+
+/*
+ * ---- sorted runs ----
+ *
+ * A flush of keys that are ordered by a hash rewrites nearly every page of a large tree. So it writes such keys into a new *run*
+ * instead, which consists of files that are never changed, its *pieces*. compaction.h merges the runs, and moves the keys that the
+ * tree has from before.
+ */
+
+enum { PL_STORE_KIND_AT = 2 }; /* the byte of a key that says whether it belongs in runs */
+
+struct pl_store_run_options {
+    const struct pl_disk *disk; /* outlives the store */
+    struct pl_bytes identity;   /* of the store, for the checksums of its pieces */
+    uint64_t piece_bytes;       /* at least; 0: 32 MiB. A store has about 512 pieces at most */
+    bool may_have_pieces;       /* even without runs, because a crash has undone their beginning */
+};
+
+/**
+ * Open the pieces that the tree lists, and delete all others. Call it once, before any reader or pin is opened. PL_ECORRUPT: one is
+ * missing, cut or foreign. After a failure, close the store.
+ */
+int pl_store_open_runs(struct pl_store *store, const struct pl_store_run_options *options,
+                       struct pl_reason *why);
+
+/**
+ * On the writing thread: from now on, flushes put a key into runs if `kinds` has the bit of its kind. This cannot be undone, and calling
+ * it again changes nothing. Failures are those of pl_txn_commit().
+ */
+int pl_store_begin_runs(struct pl_store *store, uint64_t kinds, struct pl_reason *why);
+
+struct pl_store_runs {
+    bool is_used;
+    uint32_t count;
+    uint64_t live_bytes;     /* of the pieces, less what is known to be deleted */
+    uint64_t disk_bytes;     /* of the pieces, with those that readers or a checkpoint still need */
+    uint64_t unmerged_bytes; /* that the next base merge has to add to the base */
+    uint64_t merge_bytes;    /* the free space that this merge needs */
+    uint64_t written_bytes;  /* of all pieces since the start */
+    uint64_t forced_steps;   /* of merges for which a flush has waited, since the start */
+};
+
+/** Zeroes without runs. Any thread. */
+struct pl_store_runs pl_store_runs(struct pl_store *store);
+
+/** Read every byte of a reader's pieces, also those that no read of a key needs. PL_ECORRUPT. */
+int pl_txn_verify_pieces(struct pl_txn *txn, struct pl_reason *why);
 
 /* ---- room and growth ---- */
 
 struct pl_store_room {
-    uint64_t map_bytes_max; /* the file can never be larger */
+    uint64_t map_bytes_max; /* the tree can never be larger */
     uint64_t used_bytes;    /* of it, pages in use (or about to be: free pages count only when it matters) */
-    uint64_t live_bytes;    /* the pages that have records: a copy of the store needs no more */
-    uint64_t file_bytes;    /* it never shrinks */
+    uint64_t live_bytes;    /* the pages and pieces that have records: a copy of the store needs no more */
+    uint64_t file_bytes;    /* the tree's length, which never shrinks */
+    uint64_t tree_disk_bytes; /* the same without its holes */
+    uint64_t unused_bytes;    /* of those, how many have no records and may become holes */
+    uint64_t disk_bytes;      /* of the tree and all pieces, without the headroom */
     uint64_t disk_free_bytes; /* usable by us, on the file's disk */
     uint64_t headroom_bytes;  /* allocated by pl_store_keep_headroom(), and so not free */
-    uint64_t reusable_bytes;  /* free pages in the file; 0 while there is room without them */
+    uint64_t reusable_bytes;  /* free pages that a flush can use; 0 while there is room without them */
     uint64_t spare_bytes;     /* that copies of tables may add, so that other writes still have room */
     bool low;                 /* stop puts now, so that deletes still find room */
 };

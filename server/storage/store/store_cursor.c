@@ -3,6 +3,8 @@
 
 #include "base/prefetch.h"
 #include "storage/store/page.h"
+#include "storage/store/run_list.h"
+#include "storage/store/run_walk.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -35,6 +37,9 @@ struct pl_cursor {
 
     struct pl_txn *txn;
     struct read_ahead leaves, values;
+
+    struct pl_run_walk *runs; /* made when it is first needed */
+    bool walks_runs;          /* since the last seek */
 };
 
 enum { READ_AHEAD_MIN = 4, READ_AHEAD_MAX = 128 };
@@ -180,6 +185,7 @@ int pl_cursor_open(struct pl_txn *txn, struct pl_cursor **out)
 int pl_cursor_renew(struct pl_cursor *cursor, struct pl_txn *txn)
 {
     cursor->txn = txn;
+    cursor->walks_runs = false;
     cursor->page = NULL;
     cursor->ahead = false;
     return pl_store_error_from_mdb(mdb_cursor_renew(txn->mdb, cursor->mdb));
@@ -189,6 +195,7 @@ void pl_cursor_close(struct pl_cursor *cursor)
 {
     if (cursor == NULL || atomic_load(&cursor->store->forked))
         return;
+    pl_run_walk_free(cursor->runs);
     mdb_cursor_close(cursor->mdb);
     free(cursor);
 }
@@ -220,7 +227,7 @@ static int arrive(struct pl_cursor *cursor, int rc, const MDB_val *k, const MDB_
     return give(cursor, pl_bytes(k->mv_data, k->mv_size), pl_bytes(v->mv_data, v->mv_size), key, value);
 }
 
-int pl_cursor_seek(struct pl_cursor *cursor, struct pl_bytes at_least, struct pl_bytes *key,
+static int seek_up(struct pl_cursor *cursor, struct pl_bytes at_least, struct pl_bytes *key,
                    struct pl_bytes *value)
 {
     MDB_val k = { .mv_size = at_least.len, .mv_data = (void *)(uintptr_t)at_least.data };
@@ -232,8 +239,8 @@ int pl_cursor_seek(struct pl_cursor *cursor, struct pl_bytes at_least, struct pl
                   &k, &v, key, value);
 }
 
-int pl_cursor_seek_before(struct pl_cursor *cursor, struct pl_bytes below, struct pl_bytes *key,
-                          struct pl_bytes *value)
+static int seek_down(struct pl_cursor *cursor, struct pl_bytes below, struct pl_bytes *key,
+                     struct pl_bytes *value)
 {
     MDB_val k = { .mv_size = below.len, .mv_data = (void *)(uintptr_t)below.data };
     MDB_val v;
@@ -247,6 +254,12 @@ int pl_cursor_seek_before(struct pl_cursor *cursor, struct pl_bytes below, struc
     while (rc == 0 && pl_store_is_own_key(pl_bytes(k.mv_data, k.mv_size)))
         rc = mdb_cursor_get(cursor->mdb, &k, &v, MDB_PREV);
     return arrive(cursor, rc, &k, &v, key, value);
+}
+
+int pl_cursor_seek_tree(struct pl_cursor *cursor, struct pl_bytes at, int by, struct pl_bytes *key,
+                        struct pl_bytes *value)
+{
+    return by > 0 ? seek_up(cursor, at, key, value) : seek_down(cursor, at, key, value);
 }
 
 /* LMDB's cursor comes to the node that the last step gave. It is in the same leaf, so that takes no search in the tree. */
@@ -263,7 +276,7 @@ static int catch_up(struct pl_cursor *cursor)
     return mdb_cursor_get(cursor->mdb, &k, &v, MDB_SET);
 }
 
-static int step(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct pl_bytes *value)
+int pl_cursor_step_tree(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct pl_bytes *value)
 {
     struct pl_bytes found, stored;
     MDB_val k, v;
@@ -281,12 +294,56 @@ static int step(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct p
     return arrive(cursor, rc, &k, &v, key, value);
 }
 
+/* ---- the tree alone, or with the runs ---- */
+
+static int seek(struct pl_cursor *cursor, struct pl_bytes at, size_t prefix_len, int by, struct pl_bytes *key,
+                struct pl_bytes *value)
+{
+    const struct pl_run_list *list = cursor->txn->runs;
+
+    cursor->walks_runs = false;
+    if (list == NULL || (prefix_len > PL_STORE_KIND_AT && !pl_run_list_takes(list, at)))
+        return pl_cursor_seek_tree(cursor, at, by, key, value);
+    if (cursor->runs == NULL)
+        cursor->runs = pl_run_walk_new(cursor);
+    if (cursor->runs == NULL)
+        return PL_ENOMEM;
+    cursor->walks_runs = true;
+    return pl_run_walk_seek(cursor->runs, cursor->txn, at, prefix_len, by, key, value);
+}
+
+int pl_cursor_seek(struct pl_cursor *cursor, struct pl_bytes at_least, struct pl_bytes *key,
+                   struct pl_bytes *value)
+{
+    return seek(cursor, at_least, 0, 1, key, value);
+}
+
+int pl_cursor_seek_before(struct pl_cursor *cursor, struct pl_bytes below, struct pl_bytes *key,
+                          struct pl_bytes *value)
+{
+    return seek(cursor, below, 0, -1, key, value);
+}
+
+int pl_cursor_seek_in(struct pl_cursor *cursor, struct pl_bytes at_least, size_t prefix_len,
+                      struct pl_bytes *key, struct pl_bytes *value)
+{
+    return seek(cursor, at_least, prefix_len, 1, key, value);
+}
+
+int pl_cursor_seek_before_in(struct pl_cursor *cursor, struct pl_bytes below, size_t prefix_len,
+                             struct pl_bytes *key, struct pl_bytes *value)
+{
+    return seek(cursor, below, prefix_len, -1, key, value);
+}
+
 int pl_cursor_next(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value)
 {
-    return step(cursor, 1, key, value);
+    return cursor->walks_runs ? pl_run_walk_step(cursor->runs, 1, key, value)
+                              : pl_cursor_step_tree(cursor, 1, key, value);
 }
 
 int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value)
 {
-    return step(cursor, -1, key, value);
+    return cursor->walks_runs ? pl_run_walk_step(cursor->runs, -1, key, value)
+                              : pl_cursor_step_tree(cursor, -1, key, value);
 }

@@ -2,8 +2,10 @@
 #include "storage/store/store_internal.h"
 
 #include "storage/store/page.h"
+#include "storage/store/run_lookup.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 /*
  * A page that is not in the page cache stops the thread that touches it, so one thread reads one page at a time. Here the
@@ -177,14 +179,69 @@ static bool descend_to_missing(struct pl_txn *txn, struct lookup *l, struct pl_b
     return l->next.count > 0;
 }
 
-bool pl_txn_is_cold(struct pl_txn *txn, struct pl_bytes key)
+/* ---- pieces ---- */
+
+/* Only its beginning counts, if it is very long. */
+static bool is_span_missing(struct pl_bytes span)
 {
+    unsigned char present[RUN_PAGES_MAX];
+    size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), before = (uintptr_t)span.data % page_bytes;
+    size_t count = (before + span.len + page_bytes - 1) / page_bytes;
+
+    count = count < RUN_PAGES_MAX ? count : RUN_PAGES_MAX;
+    if (mincore((void *)((uintptr_t)span.data - before), count * page_bytes, present) != 0)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        if ((present[i] & 1) == 0)
+            return true;
+    return false;
+}
+
+static bool check_span(void *arg, struct pl_bytes span)
+{
+    bool *is_cold = arg;
+
+    *is_cold = is_span_missing(span);
+    return !*is_cold;
+}
+
+/* Spans that are on their way from the disk. Any further ones are read too, but nobody waits for them. */
+struct spans {
+    struct pl_bytes at[2 * PL_STORE_FETCH_MAX];
+    size_t count;
+};
+
+static bool start_span(void *arg, struct pl_bytes span)
+{
+    struct spans *spans = arg;
+
+    if (!is_span_missing(span))
+        return true;
+    pl_piece_read_ahead(span);
+    if (spans->count < sizeof spans->at / sizeof spans->at[0])
+        spans->at[spans->count++] = span;
+    return true;
+}
+
+static void touch(struct pl_bytes bytes)
+{
+    for (size_t at = bytes.len; at > 0; at -= at < SYSTEM_PAGE_BYTES_MIN ? at : SYSTEM_PAGE_BYTES_MIN)
+        (void)*(const volatile char *)(bytes.data + at - 1);
+    if (bytes.len > 0)
+        (void)*(const volatile char *)bytes.data;
+}
+
+bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range)
+{
+    bool is_cold = false;
     struct lookup l;
 
+    if (txn->runs != NULL && (!pl_run_lookup_spans(txn->runs, range, check_span, &is_cold) || is_cold))
+        return is_cold;
     if (!pl_txn_find_tree(txn))
         return false;
     l = begin(&txn->tree);
-    return descend_to_missing(txn, &l, key);
+    return descend_to_missing(txn, &l, range->key);
 }
 
 /* ---- many look-ups ---- */
@@ -227,30 +284,21 @@ static void walk(struct pl_txn *txn, const struct pl_store_range *range)
 
     if (pl_cursor_open(txn, &cursor) != 0)
         return;
-    rc = pl_cursor_seek(cursor, range->key, &key, &value);
+    rc = pl_cursor_seek_in(cursor, range->key, prefix.len, &key, &value);
     for (uint32_t left = range->walked_keys;
          rc == 0 && left > 0 && bytes < WALKED_BYTES_MAX && pl_bytes_has_prefix(key, prefix); left--) {
-        for (size_t at = value.len; at > 0; at -= at < SYSTEM_PAGE_BYTES_MIN ? at : SYSTEM_PAGE_BYTES_MIN)
-            (void)*(const volatile char *)(value.data + at - 1);
+        touch(value);
         bytes += value.len;
         rc = pl_cursor_next(cursor, &key, &value);
     }
     pl_cursor_close(cursor);
 }
 
-size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+static size_t finish_lookups(struct pl_txn *txn, const struct pl_store_range *ranges, struct lookup *lookups,
+                             size_t count)
 {
     const struct pl_store_tree *tree = &txn->tree;
-    struct lookup lookups[PL_STORE_FETCH_MAX];
 
-    PL_ASSERT(count <= PL_STORE_FETCH_MAX);
-    if (!pl_txn_find_tree(txn))
-        return 0;
-    for (size_t i = 0; i < count; i++) {
-        lookups[i] = begin(tree);
-        if (ranges[i].walked_keys > 0)
-            walk(txn, &ranges[i]);
-    }
     for (size_t reads = 0, started;; reads += started) {
         started = 0;
         for (size_t i = 0; i < count; i++)
@@ -266,6 +314,29 @@ size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, siz
                 descend(tree, &lookups[i], ranges[i].key);
             }
     }
+}
+
+size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+{
+    struct lookup lookups[PL_STORE_FETCH_MAX];
+    struct spans spans;
+    size_t reads;
+
+    PL_ASSERT(count <= PL_STORE_FETCH_MAX);
+    if (!pl_txn_find_tree(txn))
+        return 0;
+    spans.count = 0;
+    for (size_t i = 0; i < count; i++) {
+        bool needs_tree = txn->runs == NULL || pl_run_lookup_spans(txn->runs, &ranges[i], start_span, &spans);
+
+        lookups[i] = needs_tree ? begin(&txn->tree) : (struct lookup){ 0 };
+        if (ranges[i].walked_keys > 0)
+            walk(txn, &ranges[i]);
+    }
+    reads = finish_lookups(txn, ranges, lookups, count);
+    for (size_t i = 0; i < spans.count; i++)
+        touch(spans.at[i]);
+    return reads + spans.count;
 }
 
 /* ---- ahead of a walk ---- */

@@ -28,7 +28,13 @@ struct pl_store {
     uint64_t map_bytes_max;
     uint64_t disk_reserve_bytes;
     bool read_only;
-    bool has_headroom; /* the writing thread's */
+    bool has_headroom;             /* the writing thread's */
+    _Atomic uint64_t headroom_end; /* the offset up to which pl_store_keep_headroom() has allocated */
+    uint64_t
+        punched_txn_id; /* what the commits up to this one have freed is punched; UINT64_MAX: no holes are made */
+    struct pl_pacer pacer;
+    struct pl_runs *runs; /* NULL: pl_store_open_runs() was not called */
+    atomic_bool has_runs;
 
     atomic_uint holders;
     atomic_bool growing;
@@ -71,6 +77,8 @@ struct pl_txn {
     bool writable;
     MDB_cursor *putting; /* a writer's, where it has put something last; NULL: nowhere */
 
+    struct pl_run_list *runs; /* that a reader holds; NULL: its commit has none */
+
     /* Of a reader's, for store_prefetch.c. */
     struct pl_store_tree tree;
     struct pl_store_place places[PL_STORE_PREFETCH_MAX]; /* in the order in which they were asked for */
@@ -90,6 +98,20 @@ struct pl_reader {
 /* The store's own keys begin with two bytes 0xff, and readers never see them. This one holds the identity. */
 #define PL_STORE_IDENTITY_KEY "\xff\xffidentity"
 bool pl_store_is_own_key(struct pl_bytes key);
+int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out);
+int pl_txn_put_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value);
+
+/* Only in the tree: `by` 1 is pl_cursor_seek() or pl_cursor_next(), and -1 their opposite. */
+int pl_cursor_seek_tree(struct pl_cursor *cursor, struct pl_bytes at, int by, struct pl_bytes *key,
+                        struct pl_bytes *value);
+int pl_cursor_step_tree(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct pl_bytes *value);
+
+/* Where a walk upwards goes on to leave out the keys of the same kind as `key`. The result is a view of `room`. */
+struct pl_bytes pl_store_next_kind(struct pl_bytes key, char room[PL_STORE_KIND_AT + 2]);
+
+/* Delete the tree's keys that belong in runs, from `from` up to `to`, which is excluded. NULL: to the end. */
+int pl_txn_delete_kinds(struct pl_txn *txn, const struct pl_run_list *list, struct pl_bytes from,
+                        const struct pl_bytes *to);
 
 /* The value behind the checksum that is stored with it. PL_ECORRUPT: it does not belong to that key, or has changed. */
 int pl_store_verify(struct pl_bytes key, struct pl_bytes stored, struct pl_bytes *out);
@@ -104,8 +126,18 @@ void pl_store_leave(struct pl_store *store);
 /* Of the file, up to its last page. Inside the gate, or on the writing thread. */
 uint64_t pl_store_used_bytes(struct pl_store *store);
 
+/* Of the tree's pages that have records. Any thread. */
+uint64_t pl_store_tree_bytes(struct pl_store *store);
+
 /* Give back what pl_store_keep_headroom() took. Nobody may be writing. */
 void pl_store_release_headroom(struct pl_store *store);
+/* The same for writes that do not go to the tree's end, but to pieces or into holes. This includes an earlier process's. */
+void pl_store_spend_headroom(struct pl_store *store);
+
+/* store_holes.c, on the writing thread. True if more pages may have become free since holes were last punched. */
+bool pl_store_has_new_free_pages(struct pl_store *store);
+/* It ends early when the pacer is hurried. What cannot be punched stays as it is. */
+void pl_store_punch_holes(struct pl_store *store);
 
 int pl_store_error_from_mdb(int rc);
 

@@ -2,6 +2,7 @@
 #include "storage/store/store_internal.h"
 
 #include "storage/store/page.h"
+#include "storage/store/run_lookup.h"
 
 #include <unistd.h>
 
@@ -141,27 +142,6 @@ static struct pl_bytes key_of(const uint8_t *node)
     return pl_bytes(node + PL_PAGE_NODE_HEADER_BYTES, pl_page_node_key_len(node));
 }
 
-/*
- * pl_bytes_compare() for the keys of a search. They begin with what their table has in common and go on with a
- * hash (model/key.h), so the first 16 bytes tell nearly all of them apart.
- */
-static inline int compare(struct pl_bytes a, struct pl_bytes b)
-{
-    uint64_t of_a, of_b;
-
-    if (a.len < 2 * sizeof of_a || b.len < 2 * sizeof of_b)
-        return pl_bytes_compare(a, b);
-    of_a = pl_get_be64(a.data);
-    of_b = pl_get_be64(b.data);
-    if (of_a == of_b) {
-        of_a = pl_get_be64(a.data + sizeof of_a);
-        of_b = pl_get_be64(b.data + sizeof of_b);
-    }
-    if (of_a == of_b)
-        return pl_bytes_compare(a, b);
-    return of_a < of_b ? -1 : 1;
-}
-
 static uint32_t middle(const struct descent *d)
 {
     return d->low + (d->high - d->low) / 2;
@@ -226,7 +206,7 @@ static bool step(const struct pl_store_tree *tree, struct descent *d)
         return false;
     if (d->low >= d->high)
         return leave_page(tree, d);
-    order = compare(key_of(d->node), d->key);
+    order = pl_run_compare(key_of(d->node), d->key);
     d->exact = order == 0;
     if (order > 0)
         d->high = middle(d);
@@ -249,6 +229,7 @@ static size_t fetch_keys(struct pl_txn *txn, const struct pl_bytes *keys, size_t
 size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)
 {
     struct descent descents[PL_STORE_PREFETCH_MAX], *going[PL_STORE_PREFETCH_MAX];
+    struct pl_bytes in_tree[PL_STORE_PREFETCH_MAX];
     size_t left = 0, found = 0;
 
     PL_ASSERT(count <= PL_STORE_PREFETCH_MAX && !txn->writable);
@@ -257,6 +238,10 @@ size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t c
         return 0;
     if (pl_cold_sampler_is_due(&txn->sampler))
         pl_cold_sampler_note(&txn->sampler, count, fetch_keys(txn, keys, count));
+    if (txn->runs != NULL) {
+        count = pl_run_lookup_prefetch(txn->runs, keys, count, in_tree);
+        keys = in_tree;
+    }
     for (size_t i = 0; i < count; i++) {
         descents[i] = (struct descent){ .key = keys[i] };
         if (go_to(&txn->tree, &descents[i], txn->tree.root))
@@ -280,8 +265,8 @@ size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t c
 
 static bool is_between(const struct pl_store_place *place, struct pl_bytes key)
 {
-    return place->above != NULL && compare(key_of(place->at), key) < 0 &&
-           compare(key, key_of(place->above)) < 0;
+    return place->above != NULL && pl_run_compare(key_of(place->at), key) < 0 &&
+           pl_run_compare(key, key_of(place->above)) < 0;
 }
 
 /* A long value has pages of its own: LMDB finds those. */
@@ -316,7 +301,7 @@ static bool search_page(const struct pl_store_tree *tree, struct descent *d)
 
         if (!go_to_node(tree, d, i) || !fits(tree, d))
             return false;
-        order = compare(key_of(d->node), d->key);
+        order = pl_run_compare(key_of(d->node), d->key);
         d->exact = order == 0;
         low = order > 0 ? low : i + 1;
         high = order > 0 ? i : order == 0 ? low : high;

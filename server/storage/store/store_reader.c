@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/store_internal.h"
 
+#include "storage/store/run_lookup.h"
+#include "storage/store/runs.h"
+
 #include <stdlib.h>
 
 int pl_store_verify(struct pl_bytes key, struct pl_bytes stored, struct pl_bytes *out)
@@ -34,12 +37,32 @@ static int get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
     return pl_store_verify(key, pl_bytes(v.mv_data, v.mv_size), out);
 }
 
+/* False: the tree has the answer. */
+static bool get_from_runs(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out, int *rc)
+{
+    struct pl_run_record record;
+
+    if (!pl_run_list_takes(txn->runs, key))
+        return false;
+    *rc = pl_store_note_read(txn->store, pl_run_lookup(txn->runs, key, &record));
+    if (*rc != 0)
+        return *rc != PL_ENOTFOUND || !txn->runs->tree_has_items;
+    if (record.is_tombstone)
+        *rc = PL_ENOTFOUND;
+    else if (out != NULL)
+        *out = record.value;
+    return true;
+}
+
 int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
     struct pl_bytes stored;
+    int rc;
 
     if (key.len == 0 || key.len > PL_STORE_KEY_MAX || pl_store_is_own_key(key))
         return PL_ENOTFOUND;
+    if (txn->runs != NULL && get_from_runs(txn, key, out, &rc))
+        return rc;
     switch (pl_txn_prefetched(txn, key, &stored)) {
     case PL_PREFETCHED_FOUND:
         return pl_store_note_read(txn->store, pl_store_verify(key, stored, out));
@@ -48,6 +71,11 @@ int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
     default:
         return pl_store_note_read(txn->store, get(txn, key, out));
     }
+}
+
+int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
+{
+    return get(txn, key, out);
 }
 
 int pl_txn_get_identity(struct pl_txn *txn, struct pl_bytes *out)
@@ -154,8 +182,14 @@ static int renew_undisturbed(struct pl_reader *reader)
 /* Past the gate. */
 static int renew(struct pl_reader *reader)
 {
+    struct pl_txn *txn = &reader->txn;
     int rc = renew_undisturbed(reader);
 
+    while (rc == 0 && atomic_load(&txn->store->has_runs) &&
+           !pl_runs_hold(txn->store->runs, mdb_txn_id(txn->mdb), &txn->runs)) {
+        mdb_txn_reset(txn->mdb);
+        rc = renew_undisturbed(reader);
+    }
     if (rc != 0)
         return pl_store_error_from_mdb(rc);
     reader->active = true;
@@ -213,6 +247,9 @@ void pl_reader_reset(struct pl_reader *reader)
     if (!reader->active || atomic_load_explicit(&store->forked, memory_order_relaxed))
         return;
     mdb_txn_reset(reader->txn.mdb);
+    if (reader->txn.runs != NULL)
+        pl_runs_release(reader->txn.runs);
+    reader->txn.runs = NULL;
     reader->active = false;
     atomic_store_explicit(&reader->txn_id, PL_STORE_NO_TXN, memory_order_relaxed);
     if (!reader->pin)

@@ -69,41 +69,75 @@ static uint64_t free_bytes_of(const struct statvfs *disk, uint64_t file_bytes)
     return disk->f_blocks != 0 ? (uint64_t)disk->f_bavail * disk->f_frsize : pl_disk_memory_room(file_bytes);
 }
 
+static uint64_t tree_bytes(struct pl_store *store)
+{
+    MDB_stat tree;
+
+    if (mdb_env_stat(store->env, &tree) != 0)
+        return 0;
+    return (tree.ms_branch_pages + tree.ms_leaf_pages + tree.ms_overflow_pages) * tree.ms_psize;
+}
+
+uint64_t pl_store_tree_bytes(struct pl_store *store)
+{
+    uint64_t bytes;
+
+    pl_store_enter(store);
+    bytes = tree_bytes(store);
+    pl_store_leave(store);
+    return bytes;
+}
+
+/* The count of blocks includes the headroom and leaves out the holes. Headroom of an earlier process can hide some holes. */
+static void measure_file(const struct pl_store *store, const struct stat *file, struct pl_store_room *room)
+{
+    uint64_t allocated = (uint64_t)file->st_blocks * STAT_BLOCK_BYTES;
+    uint64_t end = atomic_load_explicit(&store->headroom_end, memory_order_relaxed);
+
+    room->file_bytes = (uint64_t)file->st_size;
+    room->headroom_bytes = without(end > allocated ? end : allocated, room->file_bytes);
+    room->tree_disk_bytes = without(allocated, room->headroom_bytes);
+}
+
+/* Free pages count half as room, because readers may still hold some. Pieces cannot use them. */
+static void measure_tree(struct pl_store *store, uint64_t reserve, bool has_runs, struct pl_store_room *room)
+{
+    uint64_t most = store->map_bytes_max / 10 * 9, free_pages_bytes = 0, unused_bytes;
+
+    pl_store_enter(store);
+    room->used_bytes = pl_store_used_bytes(store);
+    room->live_bytes = tree_bytes(store);
+    if (room->used_bytes >= most || room->disk_free_bytes < reserve)
+        free_pages_bytes = free_list_bytes(store);
+    pl_store_leave(store);
+    room->used_bytes = without(room->used_bytes, free_pages_bytes);
+    room->reusable_bytes = has_runs ? 0 : without(free_pages_bytes, room->file_bytes - room->tree_disk_bytes);
+    room->low = room->used_bytes >= most || room->disk_free_bytes + room->reusable_bytes / 2 < reserve;
+    unused_bytes = without(room->tree_disk_bytes, room->live_bytes);
+    room->spare_bytes = smaller(without(room->disk_free_bytes + unused_bytes / 2, reserve + WRITERS_BYTES),
+                                without(most / 10 * 9, room->live_bytes));
+    /* On a disk that would stay nearly full, free pages are the only room that no other program can take from deletes. */
+    room->unused_bytes = has_runs || room->disk_free_bytes + unused_bytes >= 4 * reserve ? unused_bytes : 0;
+}
+
 int pl_store_room(struct pl_store *store, struct pl_store_room *out)
 {
     struct pl_store_room room = { .map_bytes_max = store->map_bytes_max };
+    struct pl_store_runs runs = pl_store_runs(store);
     struct statvfs disk;
     struct stat file;
-    MDB_stat tree;
     mdb_filehandle_t fd;
-    uint64_t most = store->map_bytes_max / 10 * 9;
-    uint64_t reserve, allocated;
     int rc = pl_store_usable(store);
 
     if (rc != 0)
         return rc;
     if (mdb_env_get_fd(store->env, &fd) != 0 || fstat(fd, &file) != 0 || fstatvfs(fd, &disk) != 0)
         return PL_EIO;
-    room.file_bytes = (uint64_t)file.st_size;
+    measure_file(store, &file, &room);
     room.disk_free_bytes = free_bytes_of(&disk, room.file_bytes);
-    allocated = (uint64_t)file.st_blocks * STAT_BLOCK_BYTES;
-    room.headroom_bytes = allocated - smaller(allocated, room.file_bytes);
-    reserve = reserve_bytes(store, &disk);
-    pl_store_enter(store);
-    room.used_bytes = pl_store_used_bytes(store);
-    if (mdb_env_stat(store->env, &tree) == 0)
-        room.live_bytes =
-            (tree.ms_branch_pages + tree.ms_leaf_pages + tree.ms_overflow_pages) * tree.ms_psize;
-    if (room.used_bytes >= most || room.disk_free_bytes < reserve) {
-        room.reusable_bytes = free_list_bytes(store);
-        room.used_bytes -= smaller(room.reusable_bytes, room.used_bytes);
-    }
-    pl_store_leave(store);
-    /* The file never shrinks, so its free pages are room too. They count half, because readers may still hold some. */
-    room.low = room.used_bytes >= most || room.disk_free_bytes + room.reusable_bytes / 2 < reserve;
-    room.spare_bytes = smaller(without(room.disk_free_bytes + without(room.file_bytes, room.live_bytes) / 2,
-                                       reserve + WRITERS_BYTES),
-                               without(most / 10 * 9, room.live_bytes));
+    measure_tree(store, reserve_bytes(store, &disk) + runs.merge_bytes, runs.is_used, &room);
+    room.live_bytes += runs.live_bytes;
+    room.disk_bytes = room.tree_disk_bytes + runs.disk_bytes;
     *out = room;
     return 0;
 }
@@ -116,6 +150,7 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
  */
 void pl_store_keep_headroom(struct pl_store *store, uint64_t expected_bytes)
 {
+    struct pl_store_runs runs = pl_store_runs(store);
     struct statvfs disk;
     struct stat file;
     mdb_filehandle_t fd;
@@ -124,7 +159,9 @@ void pl_store_keep_headroom(struct pl_store *store, uint64_t expected_bytes)
     if (pl_store_usable(store) != 0 || store->read_only || mdb_env_get_fd(store->env, &fd) != 0 ||
         fstat(fd, &file) != 0)
         return;
-    bytes = expected_bytes + smaller((uint64_t)file.st_size / DELETES_SHARE, DELETES_MAX_BYTES);
+    /* A run takes no more than its records, but deletes free nothing before a merge. */
+    bytes = runs.is_used ? expected_bytes / 2 + runs.merge_bytes : expected_bytes;
+    bytes += smaller((uint64_t)file.st_size / DELETES_SHARE, DELETES_MAX_BYTES);
     if (bytes < HEADROOM_MIN_BYTES || fstatvfs(fd, &disk) != 0)
         return;
     /* The journal needs space too, and the headroom must not be what makes the disk count as full. */
@@ -132,7 +169,10 @@ void pl_store_keep_headroom(struct pl_store *store, uint64_t expected_bytes)
     if (free_bytes < 2 * reserve_bytes(store, &disk))
         return;
     store->has_headroom = true; /* a call that fails may have allocated a part */
-    (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, file.st_size, (off_t)smaller(bytes, free_bytes / FREE_SHARE));
+    bytes = smaller(bytes, free_bytes / FREE_SHARE);
+    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, file.st_size, (off_t)bytes) == 0 &&
+        (uint64_t)file.st_size + bytes > atomic_load(&store->headroom_end))
+        atomic_store(&store->headroom_end, (uint64_t)file.st_size + bytes);
 }
 
 void pl_store_release_headroom(struct pl_store *store)
@@ -142,6 +182,14 @@ void pl_store_release_headroom(struct pl_store *store)
 
     if (store->has_headroom && mdb_env_get_fd(store->env, &fd) == 0 && fstat(fd, &file) == 0)
         store->has_headroom = ftruncate(fd, file.st_size) != 0;
+    if (!store->has_headroom)
+        atomic_store(&store->headroom_end, 0);
+}
+
+void pl_store_spend_headroom(struct pl_store *store)
+{
+    store->has_headroom = !store->read_only;
+    pl_store_release_headroom(store);
 }
 
 /* ---- readers ---------------------------------------------------------------------------------------- */

@@ -51,10 +51,11 @@ function mount:fill()
 end
 
 --- A server whose data lies on the disk.
-function mount:serve()
+---@param flags? string
+function mount:serve(flags)
   return server.start_by(self:command(
-    ("echo $$; exec %s serve --data %s/data --listen 127.0.0.1:0 --http off 2>>%s/log"):format(
-      server.quote(server.program), self.path, self.folder)))
+    ("echo $$; exec %s serve --data %s/data --listen 127.0.0.1:0 --http off %s 2>>%s/log"):format(
+      server.quote(server.program), self.path, flags or "", self.folder)))
 end
 
 function mount:log()

@@ -52,6 +52,7 @@ function scratch.open(options)
   options.path = options.path or not options.memory and scratch.directory() .. "/db" or nil
   options.sync = options.sync or "never"
   options.log = options.log or "off" -- what goes wrong here is meant to
+  options.runs_after_bytes = options.runs_after_bytes or tonumber(os.getenv "PERILUNE_RUNS_AFTER_BYTES" or "")
   local db = assert(perilune.open(options))
   opened[db] = true
   return db, options.path

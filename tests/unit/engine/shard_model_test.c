@@ -516,6 +516,7 @@ static void live(bool by_modules)
     r.options =
         (struct pl_shard_options){ .disk = &r.disk,
                                    .clock = { .monotonic_ns = rig_now, .wall_ms = rig_wall, .state = &r } };
+    r.options.settings.runs_after_bytes = test_runs_after_bytes();
     r.options.recovery.journal.random = pl_random_system();
     r.options.recovery.journal.first_segment_bytes = 256 << 10;
     r.options.recovery.journal.segment_bytes = 1 << 20;

@@ -222,17 +222,6 @@ static void a_pause_stops_balancing(void)
 
 /* ---- disk space --------------------------------------------------------------------------------------- */
 
-static uint32_t count_oversized(void)
-{
-    uint32_t count = 0;
-
-    for (const struct pl_ring_group *group = ring.groups; group < ring.groups + ring.group_count; group++)
-        for (uint32_t i = 0; i < group->replica_count; i++)
-            count +=
-                file_bytes[group->replicas[i].id] > measure(group->id).total[PL_USAGE_KIB] * UINT64_C(2048);
-    return count;
-}
-
 /* 64 GiB on three nodes, and then more nodes. */
 static void grow(const char *zones, uint64_t disk_bytes)
 {
@@ -246,32 +235,12 @@ static void grow(const char *zones, uint64_t disk_bytes)
     settle();
 }
 
-static void the_first_nodes_get_their_disk_space_back(void)
+static void a_large_ring_grows_without_a_wasted_group(void)
 {
     grow("abc", 1000 * GIB);
     check_balanced();
-    CHECK(count_oversized() == 0 && ring.group_count == 6 && ring.last_group == 5);
+    CHECK(ring.group_count == 6 && ring.last_group == 5);
     check_stays_at_rest();
-}
-
-static void a_copy_for_disk_space_never_costs_a_zone(void)
-{
-    grow("a", 1000 * GIB);
-    check_balanced();
-    CHECK(count_oversized() == 2 && pl_ring_replica_on(ring.groups, 2)->added_s == 1);
-}
-
-static void a_file_that_grows_again_is_copied_once_an_hour(void)
-{
-    uint16_t last_id;
-
-    grow("abc", 1000 * GIB);
-    last_id = ring.last_id;
-    file_bytes[ring.groups[0].replicas[0].id] = 100 * GIB;
-    rest_after(HOUR_MS - 1000);
-    CHECK(ring.last_id == last_id);
-    rest_after(1000);
-    CHECK(count_oversized() == 0);
 }
 
 /* The model checks that no disk gets fuller than nine tenths. */
@@ -279,7 +248,7 @@ static void nearly_full_nodes_are_relieved_by_new_ones(void)
 {
     grow("abcabc", 72 * GIB);
     check_balanced();
-    CHECK(count_oversized() == 0 && ring.group_count == 9);
+    CHECK(ring.group_count == 9);
 }
 
 static void one_new_node_beside_full_ones_waits_for_more(void)
@@ -291,7 +260,7 @@ static void one_new_node_beside_full_ones_waits_for_more(void)
     node(add_node('c'))->disk_bytes = 75 * GIB;
     settle();
     check_balanced();
-    CHECK(count_oversized() == 0 && ring.group_count == 6);
+    CHECK(ring.group_count == 6);
 }
 
 /* ---- at random ---------------------------------------------------------------------------------------- */
@@ -367,9 +336,7 @@ int main(void)
     RUN(hot_partitions_get_at_most_half_of_the_groups);
     RUN(with_two_groups_a_hot_partition_does_not_push_all_data_into_one);
     RUN(a_pause_stops_balancing);
-    RUN(the_first_nodes_get_their_disk_space_back);
-    RUN(a_copy_for_disk_space_never_costs_a_zone);
-    RUN(a_file_that_grows_again_is_copied_once_an_hour);
+    RUN(a_large_ring_grows_without_a_wasted_group);
     RUN(nearly_full_nodes_are_relieved_by_new_ones);
     RUN(one_new_node_beside_full_ones_waits_for_more);
     RUN(disturb);

@@ -18,6 +18,11 @@ struct fixture {
     struct pl_store_range ranges[PL_STORE_FETCH_MAX];
 };
 
+static bool is_cold(struct pl_txn *txn, struct pl_bytes key)
+{
+    return pl_txn_is_cold(txn, &(struct pl_store_range){ .key = key });
+}
+
 static const char value[LONG_BYTES];
 
 static struct pl_bytes key_of(uint32_t n, char text[16])
@@ -63,7 +68,7 @@ static bool gets_cached(struct fixture *f, uint32_t n)
     char key[16];
 
     for (int tries = 0; tries < 20000; tries++, usleep(1000))
-        if (!pl_txn_is_cold(f->txn, key_of(n, key)))
+        if (!is_cold(f->txn, key_of(n, key)))
             return true;
     return false;
 }
@@ -76,10 +81,10 @@ static void check_fetch(uint32_t count, size_t value_bytes)
     write_store(count, value_bytes);
     open_cold(&f, count);
     for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++)
-        CHECK(pl_txn_is_cold(f.txn, f.ranges[i].key));
+        CHECK(is_cold(f.txn, f.ranges[i].key));
     CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) >= PL_STORE_FETCH_MAX);
     for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++) {
-        CHECK(!pl_txn_is_cold(f.txn, f.ranges[i].key));
+        CHECK(!is_cold(f.txn, f.ranges[i].key));
         CHECK(pl_txn_get(f.txn, f.ranges[i].key, &found) == 0 && found.len == value_bytes);
     }
     CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) == 0);
@@ -103,7 +108,7 @@ static void a_fetch_for_a_walk_ends_with_its_prefix(void)
         f.ranges[0] = (struct pl_store_range){ key_of(down ? 5299 : 5200, f.keys[0]), 4, 64, down };
         CHECK(pl_txn_fetch(f.txn, f.ranges, 1) > 0);
         CHECK(gets_cached(&f, down ? 5200 : 5299));
-        CHECK(pl_txn_is_cold(f.txn, key_of(5170, key)) && pl_txn_is_cold(f.txn, key_of(5330, key)));
+        CHECK(is_cold(f.txn, key_of(5170, key)) && is_cold(f.txn, key_of(5330, key)));
         close_fixture(&f);
     }
 }
@@ -116,10 +121,10 @@ static void a_fetch_walks_over_keys_and_their_long_values(void)
     write_store(LONG_KEYS, LONG_BYTES);
     open_cold(&f, LONG_KEYS);
     f.ranges[0] = (struct pl_store_range){ key_of(200, f.keys[0]), 4, .walked_keys = 80 };
-    CHECK(pl_txn_is_cold(f.txn, key_of(279, key)));
+    CHECK(is_cold(f.txn, key_of(279, key)));
     pl_txn_fetch(f.txn, f.ranges, 1);
     for (uint32_t n = 200; n < 280; n++)
-        CHECK(!pl_txn_is_cold(f.txn, key_of(n, key)));
+        CHECK(!is_cold(f.txn, key_of(n, key)));
     close_fixture(&f);
 }
 
@@ -140,10 +145,10 @@ static void check_walk(uint32_t count, uint32_t ahead, int by)
         n += (uint32_t)by;
         CHECK(pl_bytes_equal(found, key_of(n, key)));
         usleep(100 * step); /* for the reads that are under way */
-        has_read_ahead = !pl_txn_is_cold(f.txn, key_of(n + (uint32_t)by * ahead, key));
+        has_read_ahead = !is_cold(f.txn, key_of(n + (uint32_t)by * ahead, key));
     }
     CHECK_MSG(has_read_ahead, "%u keys, by %d", count, by);
-    CHECK(pl_txn_is_cold(f.txn, key_of(count / 2 - (uint32_t)by * (count / 8), key)));
+    CHECK(is_cold(f.txn, key_of(count / 2 - (uint32_t)by * (count / 8), key)));
     pl_cursor_close(cursor);
     close_fixture(&f);
 }
@@ -168,7 +173,7 @@ static void a_write_transaction_fetches_between_its_writes(void)
     open_cold(&f, KEYS);
     CHECK(pl_txn_begin(f.store, &txn) == 0);
     for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++) {
-        CHECK(pl_txn_fetch(txn, &f.ranges[i], 1) > 0 && !pl_txn_is_cold(f.txn, f.ranges[i].key));
+        CHECK(pl_txn_fetch(txn, &f.ranges[i], 1) > 0 && !is_cold(f.txn, f.ranges[i].key));
         CHECK(pl_txn_put(txn, f.ranges[i].key, pl_str("new")) == 0);
     }
     CHECK(pl_txn_commit(txn) == 0);

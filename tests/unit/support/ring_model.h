@@ -35,7 +35,7 @@ static bool is_copying, are_moves_slow; /* new replicas do not become whole; tar
 static uint16_t true_owners[PARTITIONS];
 static uint32_t moved[IDS_MAX], received[IDS_MAX]; /* partitions, by the group that gave and took them */
 static uint32_t usage_of[PARTITIONS][PL_USAGE_KINDS];
-static uint64_t file_bytes[UINT16_MAX + 1]; /* by replica: the most that it has held */
+static uint64_t file_bytes[UINT16_MAX + 1]; /* by replica: as last reported */
 static uint64_t chance, seed;
 static uint8_t default_groups;
 static bool sets_groups; /* from the fourth node on, so that three nodes have one group */
@@ -97,8 +97,7 @@ static inline void hear(const struct pl_ring_group *listed, const struct pl_ring
                                                     .lacks_modules = lacks_modules[replica->node],
                                                     .live_bytes = live_bytes } };
 
-    if (live_bytes > file_bytes[replica->id])
-        file_bytes[replica->id] = live_bytes;
+    file_bytes[replica->id] = live_bytes;
     report.health.store_bytes = file_bytes[replica->id];
     pl_board_hear(&view.board, replica->node, &report, view.now_ms);
 }

@@ -81,6 +81,14 @@ static inline int test_count(int quick, int full)
     return getenv("PL_QUICK") != NULL ? quick : full;
 }
 
+/** The setting `runs_after_bytes`, which a server takes from the same variable. A small one gives runs with tiny pieces. */
+static inline uint64_t test_runs_after_bytes(void)
+{
+    const char *text = getenv("PERILUNE_RUNS_AFTER_BYTES");
+
+    return text != NULL ? strtoull(text, NULL, 0) : 0;
+}
+
 /** The seed of this run: PL_SEED when set, so that a failure can be repeated. */
 static inline uint64_t test_seed(void)
 {

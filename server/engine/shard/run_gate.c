@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/run_gate.h"
+
+#include "base/feature.h"
+#include "engine/shard/features.h"
+#include "engine/shard/internal.h"
+#include "storage/disk/disk_memory.h"
+
+enum { RUNS_AFTER_BYTES_MIN = 256 << 20, PIECES_AT_FIRST = 8 };
+
+#define BIT(kind) (UINT64_C(1) << (kind))
+
+/* The kinds that are ordered by a hash. Queues suit the tree, where their deletes leave no tombstones. */
+static const uint64_t run_kinds = BIT(PL_KIND_ITEM) | BIT(PL_KIND_LOCAL_INDEX) | BIT(PL_KIND_GLOBAL_INDEX) |
+                                  BIT(PL_KIND_INDEX_PLACE) | BIT(PL_KIND_COLLECTION) | BIT(PL_KIND_VERSION);
+
+uint64_t pl_runs_piece_bytes(const struct pl_engine_settings *settings)
+{
+    uint64_t bytes = settings->runs_after_bytes;
+
+    return bytes < RUNS_AFTER_BYTES_MIN ? (bytes + PIECES_AT_FIRST - 1) / PIECES_AT_FIRST : 0;
+}
+
+static bool is_large(const struct pl_shard *shard)
+{
+    uint64_t bytes = shard->options.settings.runs_after_bytes, share_bytes = shard->memory_limits.share_bytes;
+
+    if (bytes == 0)
+        bytes = share_bytes > RUNS_AFTER_BYTES_MIN ? share_bytes : RUNS_AFTER_BYTES_MIN;
+    return shard->room.live_bytes >= bytes;
+}
+
+static bool do_all_nodes_have_runs(const struct pl_shard *shard)
+{
+    const struct pl_feature_check *check = &shard->options.feature_check;
+    struct pl_members members;
+
+    if (!shard->member || check->run == NULL)
+        return true;
+    members = pl_shard_members(shard);
+    return check->run(check->state, &members, PL_FEATURE_RUNS, &(struct pl_reason){ 0 }) == 0;
+}
+
+/* While the disk is low, the tree's free pages are room that pieces could not use. */
+bool pl_shard_should_begin_runs(struct pl_shard *shard)
+{
+    const struct pl_shard_options *options = &shard->options;
+
+    if (!is_large(shard) || options->settings.runs == PL_RUNS_OFF || pl_disk_is_memory(options->disk) ||
+        pl_store_runs(shard->files.store).is_used || shard->room.reusable_bytes > 0 || shard->room.low)
+        return false;
+    if ((pl_datadir_features(options->dir) & PL_FEATURE_RUNS) != 0)
+        return true;
+    if (options->settings.runs == PL_RUNS_ON || pl_datadir_is_made_for_runs(options->dir))
+        return do_all_nodes_have_runs(shard);
+    if (!shard->has_suggested_runs)
+        pl_log(options->logger, PL_LOG_INFO, "sorted runs would make writes faster",
+               "%s is large: start with --runs on once you no longer need to go back to an earlier release",
+               pl_store_path(shard->files.store));
+    shard->has_suggested_runs = true;
+    return false;
+}
+
+int pl_shard_begin_runs(struct pl_shard *shard, struct pl_reason *why)
+{
+    int rc = pl_shard_write_features(shard, PL_FEATURE_RUNS, NULL) != 0
+                 ? 0
+                 : pl_store_begin_runs(shard->files.store, run_kinds, why);
+
+    return rc == PL_EIO ? rc : 0;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/compaction.h"
+
+#include "storage/store/merge.h"
+#include "storage/store/store_internal.h"
+
+/* While writes go on, up to two thirds of a tree are free pages that the next flushes will use. */
+static bool are_holes_due(struct pl_store *store, const struct pl_compaction_conditions *conditions)
+{
+    const struct pl_store_room *room = &conditions->room;
+    const struct pl_run_list *list = store->runs->current;
+    bool is_shrinking = conditions->is_paused || room->low || (list != NULL && list->tree_has_items);
+
+    return room->unused_bytes >= store->runs->piece_bytes_min / 2 &&
+           room->unused_bytes > room->tree_disk_bytes / 4 * (is_shrinking ? 1 : 3) &&
+           pl_store_has_new_free_pages(store);
+}
+
+static bool choose_merge(struct pl_store *store, const struct pl_compaction_conditions *conditions,
+                         struct pl_merge_plan *out)
+{
+    return pl_merge_choose(store->runs,
+                           (struct pl_merge_conditions){ .is_paused = conditions->is_paused,
+                                                         .is_disk_low = conditions->room.low },
+                           out);
+}
+
+bool pl_compaction_is_due(struct pl_store *store, const struct pl_compaction_conditions *conditions)
+{
+    struct pl_merge_plan plan;
+
+    if (store->read_only || pl_store_usable(store) != 0)
+        return false;
+    return are_holes_due(store, conditions) ||
+           (store->runs->current != NULL &&
+            (choose_merge(store, conditions, &plan) || pl_runs_have_garbage(store->runs)));
+}
+
+void pl_compaction_collect(struct pl_store *store)
+{
+    if (store->runs != NULL)
+        pl_runs_collect_garbage(store->runs);
+}
+
+int pl_compaction_step(struct pl_store *store, const struct pl_compaction_conditions *conditions,
+                       bool *has_committed, struct pl_reason *why)
+{
+    struct pl_merge_plan plan;
+    int rc;
+
+    *has_committed = false;
+    pl_compaction_collect(store);
+    if (are_holes_due(store, conditions))
+        pl_store_punch_holes(store);
+    if (!choose_merge(store, conditions, &plan))
+        return 0;
+    rc = pl_merge_step(store->runs, &plan, true, why);
+    *has_committed = rc == 0;
+    return rc == PL_ECORRUPT ? 0 : rc;
+}

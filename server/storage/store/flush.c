@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/flush.h"
+
+#include "storage/store/merge.h"
+#include "storage/store/run_writer.h"
+#include "storage/store/store_internal.h"
+#include "storage/store/write_behind.h"
+
+enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20 };
+
+struct flush {
+    struct pl_store *store;
+    uint64_t dirty_bytes_max;
+    const struct pl_memtable_node *node; /* the first that is left */
+    size_t count;                        /* of those before it */
+    struct pl_run_writer run;            /* its `runs` is NULL in a store without them */
+};
+
+/* One transaction, or as many keys for the run. */
+struct round {
+    struct pl_txn *txn; /* NULL: no key has needed the tree yet */
+    bool is_cold;
+    size_t fetched_count; /* of the next keys, whose pages were read */
+    uint64_t tree_bytes, run_bytes;
+};
+
+static bool is_for_run(const struct flush *flush, struct pl_bytes key)
+{
+    return flush->run.runs != NULL && pl_run_list_takes(flush->run.runs->current, key);
+}
+
+/* Read the tree's pages for the next `count` keys at most. */
+static void fetch_pages(const struct flush *flush, struct round *round, size_t count)
+{
+    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
+    size_t n = 0;
+
+    for (const struct pl_memtable_node *node = flush->node;
+         node != NULL && n < count && !is_for_run(flush, pl_memtable_key(node));
+         node = pl_memtable_next(node))
+        ranges[n++] = (struct pl_store_range){ .key = pl_memtable_key(node) };
+    round->is_cold = pl_txn_fetch(round->txn, ranges, n) > 0;
+    round->fetched_count = n;
+}
+
+/* The tree's pages are read ahead if a sample shows that they are not cached. */
+static int put_into_tree(const struct flush *flush, struct round *round,
+                         const struct pl_memtable_entry *entry)
+{
+    int rc;
+
+    if (round->txn == NULL) {
+        rc = pl_txn_begin(flush->store, &round->txn);
+        if (rc != 0)
+            return rc;
+        fetch_pages(flush, round, COLD_SAMPLE);
+    }
+    if (round->is_cold && round->fetched_count == 0)
+        fetch_pages(flush, round, PL_STORE_FETCH_MAX);
+    round->fetched_count -= round->fetched_count > 0;
+    round->tree_bytes += entry->key.len + entry->value.len;
+    rc = entry->tombstone ? pl_txn_delete(round->txn, entry->key)
+                          : pl_txn_put(round->txn, entry->key, entry->value);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int flush_node(struct flush *flush, struct round *round)
+{
+    struct pl_memtable_entry entry;
+
+    pl_memtable_read(flush->node, &entry);
+    if (!is_for_run(flush, entry.key))
+        return put_into_tree(flush, round, &entry);
+    round->run_bytes += entry.key.len + entry.value.len;
+    return pl_run_writer_add(&flush->run, &(struct pl_run_record){ entry.key, entry.value, entry.tombstone },
+                             NULL);
+}
+
+/* Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are prefetched. */
+static int flush_round(struct flush *flush, struct round *round)
+{
+    const struct pl_memtable_node *ahead = flush->node;
+    int rc = 0;
+
+    for (int i = 0; i < NODES_AHEAD; i++)
+        ahead = pl_memtable_next_ahead(ahead);
+    while (flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
+           (round->txn == NULL || pl_txn_dirty_bytes(round->txn) < flush->dirty_bytes_max)) {
+        ahead = pl_memtable_next_ahead(ahead);
+        rc = flush_node(flush, round);
+        flush->node = pl_memtable_next(flush->node);
+        flush->count++;
+    }
+    if (rc == 0)
+        return round->txn == NULL ? 0 : pl_txn_commit(round->txn);
+    pl_txn_abort(round->txn);
+    return rc;
+}
+
+static int flush_rounds(struct flush *flush, struct pl_write_behind *behind, atomic_size_t *done_count)
+{
+    while (flush->node != NULL) {
+        struct round round = { 0 };
+        int rc = flush_round(flush, &round);
+
+        if (rc == 0 && round.run_bytes > 0)
+            rc = pl_merge_catch_up(flush->run.runs, NULL);
+        if (rc != 0)
+            return rc;
+        atomic_store_explicit(done_count, flush->count, memory_order_relaxed);
+        if (flush->node != NULL && round.txn != NULL) {
+            pl_write_behind_add(behind);
+            pl_pacer_spend(&flush->store->pacer, round.tree_bytes);
+        }
+    }
+    return flush->run.runs == NULL ? 0 : pl_run_writer_commit(&flush->run, NULL);
+}
+
+static int flush_all(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
+                     atomic_size_t *done_count)
+{
+    struct flush flush = { .store = store,
+                           .dirty_bytes_max = dirty_bytes_max,
+                           .node = pl_memtable_first(table) };
+    struct pl_write_behind behind;
+    int rc;
+
+    if (store->runs != NULL && store->runs->current != NULL) {
+        pl_runs_collect_garbage(store->runs);
+        flush.run = (struct pl_run_writer){ .runs = store->runs, .piece_bytes = store->runs->piece_bytes };
+    }
+    pl_write_behind_init(&behind, store);
+    rc = flush_rounds(&flush, &behind, done_count);
+    if (flush.run.runs != NULL)
+        pl_run_writer_deinit(&flush.run);
+    return pl_write_behind_deinit(&behind) != 0 ? PL_EIO : rc;
+}
+
+/* The headroom lies behind the tree's end, where neither a piece nor a page in a hole can use it. */
+static bool needs_headroom_released(struct pl_store *store)
+{
+    struct pl_store_room room;
+
+    return pl_store_runs(store).is_used ||
+           (pl_store_room(store, &room) == 0 && room.tree_disk_bytes < room.file_bytes);
+}
+
+int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
+             atomic_size_t *done_count)
+{
+    int rc = pl_store_usable(store);
+
+    if (rc == 0)
+        rc = flush_all(store, table, dirty_bytes_max, done_count);
+    if (rc != PL_EFULL || !needs_headroom_released(store))
+        return rc;
+    pl_store_spend_headroom(store);
+    return flush_all(store, table, dirty_bytes_max, done_count);
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/piece_cursor.h"
+
+#include "base/prefetch.h"
+
+enum {
+    READ_AHEAD_AFTER_BLOCKS = 48, /* a shorter walk was fetched before, if it was cold (store_fetch.c) */
+    READ_AHEAD_BLOCKS_MAX = 1024,
+    SCRUB_BLOCKS = 64,
+};
+
+/* ---- the index ---- */
+
+struct pl_piece_search pl_piece_search_begin(const struct pl_piece *piece, struct pl_bytes key)
+{
+    return (struct pl_piece_search){ piece, key, pl_piece_hint_of(key), 0, piece->facts.block_count };
+}
+
+static bool is_tail_above(const struct pl_piece *piece, const uint8_t *entry, struct pl_bytes key)
+{
+    uint32_t from = pl_get_le32(entry + PL_PIECE_ENTRY_BYTES - 4);
+    uint32_t to = pl_get_le32(entry + 2 * PL_PIECE_ENTRY_BYTES - 4);
+
+    if (from >= to || to > piece->tails.len)
+        return false;
+    return key.len <= PL_PIECE_HINT_BYTES ||
+           pl_bytes_compare(pl_bytes(piece->tails.data + from, to - from),
+                            pl_bytes(key.data + PL_PIECE_HINT_BYTES, key.len - PL_PIECE_HINT_BYTES)) > 0;
+}
+
+static inline void halve(struct pl_piece_search *s)
+{
+    uint32_t half = s->count / 2;
+    const uint8_t *entry = pl_piece_entry(s->piece, s->block + half);
+    uint64_t high = pl_get_le64(entry), low = pl_get_le64(entry + 8);
+    bool is_above = (high > s->hint.high) | ((high == s->hint.high) & (low > s->hint.low));
+
+    if (low == s->hint.low && high == s->hint.high)
+        is_above = is_tail_above(s->piece, entry, s->key);
+    s->block += is_above ? 0 : half;
+    s->count -= half;
+}
+
+bool pl_piece_search_step(struct pl_piece_search *search)
+{
+    if (search->count <= 1)
+        return false;
+    halve(search);
+    __builtin_prefetch(pl_piece_entry(search->piece, search->block + search->count / 2));
+    return true;
+}
+
+uint32_t pl_piece_find_block(const struct pl_piece *piece, struct pl_bytes key)
+{
+    struct pl_piece_search search = pl_piece_search_begin(piece, key);
+
+    while (search.count > 1)
+        halve(&search);
+    return search.block;
+}
+
+/* ---- within a block ---- */
+
+static const char *end_of(struct pl_bytes bytes)
+{
+    return bytes.data + bytes.len;
+}
+
+static int read_record(struct pl_piece_cursor *cursor, const char *at)
+{
+    size_t left = (size_t)(end_of(cursor->records) - at), key_len, value_len;
+    struct pl_run_record *record = &cursor->record;
+
+    if (left < PL_PIECE_RECORD_HEAD_BYTES)
+        return PL_ECORRUPT;
+    key_len = pl_get_le16(at);
+    record->is_tombstone = pl_get_le32(at + 2) == PL_PIECE_TOMBSTONE;
+    value_len = record->is_tombstone ? 0 : pl_get_le32(at + 2);
+    if (key_len + value_len > left - PL_PIECE_RECORD_HEAD_BYTES)
+        return PL_ECORRUPT;
+    record->key = pl_bytes(at + PL_PIECE_RECORD_HEAD_BYTES, key_len);
+    record->value = pl_bytes(end_of(record->key), value_len);
+    return 0;
+}
+
+/* Records have no links backwards, but a block has few. */
+static int read_record_before(struct pl_piece_cursor *cursor, const char *end)
+{
+    int rc = read_record(cursor, cursor->records.data);
+
+    while (rc == 0 && end_of(cursor->record.value) < end)
+        rc = read_record(cursor, end_of(cursor->record.value));
+    return rc;
+}
+
+/* ---- from block to block ---- */
+
+static bool is_filter_intact_for(const struct pl_piece *piece, uint32_t block)
+{
+    uint64_t count = piece->filter.block_count,
+             end = (block + SCRUB_BLOCKS) * count / piece->facts.block_count;
+
+    return pl_filter_is_intact(&piece->filter, (uint32_t)(block * count / piece->facts.block_count),
+                               (uint32_t)(end < count ? end : count));
+}
+
+/* Come to the block's first record, or with `by` -1 to its last one. */
+static int enter_block(struct pl_piece_cursor *cursor, uint32_t block, int by)
+{
+    int rc = pl_piece_read_block(cursor->piece, block, &cursor->records);
+
+    if (rc == 0 && cursor->scrubs && block % SCRUB_BLOCKS == 0 && !is_filter_intact_for(cursor->piece, block))
+        rc = PL_ECORRUPT;
+    if (rc != 0)
+        return rc;
+    cursor->block = block;
+    return by > 0 ? read_record(cursor, cursor->records.data)
+                  : read_record_before(cursor, end_of(cursor->records));
+}
+
+/* Up to `count` blocks in the direction of the walk, from `block` on. */
+static struct pl_bytes blocks_from(const struct pl_piece *piece, uint32_t block, uint32_t count, int by)
+{
+    uint32_t left = by > 0 ? piece->facts.block_count - block : block + 1;
+
+    count = count < left ? count : left;
+    return by > 0 ? pl_piece_blocks(piece, block, block + count)
+                  : pl_piece_blocks(piece, block + 1 - count, block + 1);
+}
+
+/* The longer a walk lasts, the further it reads ahead. It asks again when half of that is left. */
+static int walk_to(struct pl_piece_cursor *cursor, uint32_t block, int by)
+{
+    uint32_t count =
+        cursor->walked_blocks < READ_AHEAD_BLOCKS_MAX ? ++cursor->walked_blocks : READ_AHEAD_BLOCKS_MAX;
+    struct pl_bytes near = blocks_from(cursor->piece, block, 2, by);
+
+    if (cursor->ahead_blocks > 0) {
+        cursor->ahead_blocks--;
+    } else if (count >= READ_AHEAD_AFTER_BLOCKS) {
+        pl_piece_read_ahead(blocks_from(cursor->piece, block, 2 * count, by));
+        cursor->ahead_blocks = count;
+    }
+    if (near.len <= 2 * PL_PIECE_BLOCK_BYTES)
+        pl_prefetch(by > 0 ? near.data + near.len / 2 : near.data, near.len / 2);
+    return enter_block(cursor, block, by);
+}
+
+int pl_piece_enter(struct pl_piece_cursor *cursor, const struct pl_piece *piece, int by)
+{
+    cursor->piece = piece;
+    cursor->ahead_blocks = 0;
+    return walk_to(cursor, by > 0 ? 0 : piece->facts.block_count - 1, by);
+}
+
+/* After PL_ENOTFOUND the cursor stays where it was. */
+int pl_piece_step(struct pl_piece_cursor *cursor, int by)
+{
+    const char *start = cursor->record.key.data - PL_PIECE_RECORD_HEAD_BYTES;
+    uint32_t block = cursor->block + (uint32_t)by; /* there is none below 0, which is a large number here */
+
+    if (by > 0 && end_of(cursor->record.value) < end_of(cursor->records))
+        return read_record(cursor, end_of(cursor->record.value));
+    if (by < 0 && start > cursor->records.data)
+        return read_record_before(cursor, start);
+    return block < cursor->piece->facts.block_count ? walk_to(cursor, block, by) : PL_ENOTFOUND;
+}
+
+/* The search goes on from a verified record that is not above the key, or from the first of all. So it can skip none. */
+int pl_piece_seek(struct pl_piece_cursor *cursor, const struct pl_piece *piece, struct pl_bytes at_least)
+{
+    int rc;
+
+    cursor->piece = piece;
+    cursor->walked_blocks = cursor->ahead_blocks = 0;
+    rc = enter_block(cursor, pl_piece_find_block(piece, at_least), 1);
+    while (rc == 0 && cursor->block > 0 && pl_run_compare(cursor->record.key, at_least) > 0)
+        rc = enter_block(cursor, cursor->block - 1, 1);
+    while (rc == 0 && pl_run_compare(cursor->record.key, at_least) < 0)
+        rc = pl_piece_step(cursor, 1);
+    return rc;
+}
+
+int pl_piece_seek_before(struct pl_piece_cursor *cursor, const struct pl_piece *piece, struct pl_bytes below)
+{
+    int rc = pl_piece_seek(cursor, piece, below);
+
+    if (rc == PL_ENOTFOUND)
+        return 0;
+    return rc != 0 ? rc : pl_piece_step(cursor, -1);
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/store_internal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+
+/*
+ * LMDB's file never shrinks. But its free list names the pages that each commit has given up, and those that no reader and no pin can
+ * see are not read again before they are written. Their disk space can go back to the file system.
+ */
+
+enum {
+    FREE_LIST_DBI = 0,
+    HOLE_COST_BYTES = 16 << 10 /* for the pacer, because each changes the file's metadata */
+};
+
+/* A line is `pid thread transaction`, with a dash for a reader that holds nothing. */
+static int note_reader(const char *line, void *arg)
+{
+    const char *last = strrchr(line, ' ');
+    uint64_t *oldest = arg, txn_id;
+
+    if (last == NULL || last[1] < '0' || last[1] > '9')
+        return 0;
+    txn_id = strtoull(last + 1, NULL, 10);
+    *oldest = txn_id < *oldest ? txn_id : *oldest;
+    return 0;
+}
+
+/* From LMDB's own table, which also has readers that are just beginning. 0: it is not known. */
+static uint64_t oldest_txn_id(struct pl_store *store)
+{
+    MDB_envinfo info;
+    uint64_t oldest;
+
+    if (mdb_env_info(store->env, &info) != 0)
+        return 0;
+    oldest = info.me_last_txnid;
+    return mdb_reader_list(store->env, note_reader, &oldest) < 0 ? 0 : oldest;
+}
+
+bool pl_store_has_new_free_pages(struct pl_store *store)
+{
+    return store->punched_txn_id != UINT64_MAX && pl_store_usable(store) == 0 &&
+           oldest_txn_id(store) > store->punched_txn_id;
+}
+
+struct pages {
+    uint64_t *bits;
+    uint64_t count;
+};
+
+static bool has_page(const struct pages *pages, uint64_t page)
+{
+    return page < pages->count && (pages->bits[page / 64] >> page % 64 & 1) != 0;
+}
+
+/* An entry is a count, and then that many pages, which descend. No checksum covers it, so all that can be checked is. */
+static bool add_entry(struct pages *pages, const MDB_val *entry)
+{
+    const char *numbers = entry->mv_data;
+    uint64_t count = entry->mv_size < 8 ? UINT64_MAX : pl_get_le64(numbers), before = pages->count;
+
+    if (count >= entry->mv_size / 8)
+        return false;
+    for (uint64_t i = 1; i <= count; i++) {
+        uint64_t page = pl_get_le64(numbers + 8 * i);
+
+        if (page < 2 || page >= before || has_page(pages, page))
+            return false;
+        pages->bits[page / 64] |= UINT64_C(1) << page % 64;
+        before = page;
+    }
+    return true;
+}
+
+/* What the commits up to `txn_id` have given up. */
+static bool find_free_pages(struct pl_store *store, uint64_t txn_id, struct pages *pages)
+{
+    MDB_cursor *cursor;
+    MDB_txn *txn;
+    MDB_val k, v;
+    bool is_sound;
+
+    if (mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
+        return false;
+    is_sound = mdb_cursor_open(txn, FREE_LIST_DBI, &cursor) == 0;
+    if (is_sound) {
+        while (is_sound && mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0)
+            is_sound = k.mv_size == 8 && (pl_get_le64(k.mv_data) > txn_id || add_entry(pages, &v));
+        mdb_cursor_close(cursor);
+    }
+    mdb_txn_abort(txn);
+    return is_sound;
+}
+
+/* Ranges that an earlier round has punched cost only a look. */
+static int punch(struct pl_store *store, int fd, uint64_t first, uint64_t end)
+{
+    off_t from = (off_t)(first * store->page_bytes), to = (off_t)(end * store->page_bytes);
+
+    if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, from, to - from) != 0)
+        return errno;
+    pl_pacer_spend(&store->pacer, HOLE_COST_BYTES);
+    return 0;
+}
+
+/* 0 or an errno. EINTR: the pacer is hurried. */
+static int punch_pages(struct pl_store *store, const struct pages *pages)
+{
+    mdb_filehandle_t fd;
+    int rc = mdb_env_get_fd(store->env, &fd);
+
+    for (uint64_t page = 0; page < pages->count && rc == 0; page++) {
+        uint64_t first = page;
+
+        while (has_page(pages, page))
+            page++;
+        if (page > first)
+            rc = pl_pacer_is_hurried(&store->pacer) ? EINTR : punch(store, fd, first, page);
+    }
+    return rc;
+}
+
+void pl_store_punch_holes(struct pl_store *store)
+{
+    uint64_t txn_id = oldest_txn_id(store);
+    struct pages pages = { .count = pl_store_used_bytes(store) / store->page_bytes };
+    int rc = 0;
+
+    pages.bits = calloc(pages.count / 64 + 1, sizeof *pages.bits);
+    if (pages.bits != NULL && find_free_pages(store, txn_id, &pages))
+        rc = punch_pages(store, &pages);
+    free(pages.bits);
+    pl_store_keep_headroom(store, 0); /* deletes can no longer count on the free pages */
+    if (rc != EINTR)
+        store->punched_txn_id = rc == EOPNOTSUPP || rc == ENOSYS ? UINT64_MAX : txn_id;
+}

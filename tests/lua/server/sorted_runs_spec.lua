@@ -1,0 +1,319 @@
+--- Stores with sorted runs, made small by --runs-after-bytes.
+local cluster = require "cluster"
+local line_client = require "line_client"
+local mount = require "mount"
+local perilune = require "perilune"
+local polling = require "polling"
+local server = require "server"
+
+local says = cluster.says
+local TINY = "65536"
+local CREATE = 'CREATE %s {"partition_key":"P:N","sort_key":"K:N"}'
+local folder, running, client
+
+local function start(...)
+  running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--runs-after-bytes", TINY, ...))
+  client = line_client.connect(running.address)
+end
+
+local function stop()
+  client:close()
+  assert.are.equal(0, running:stop())
+  running = nil
+end
+
+--- Send one request for each number, some at a time. Returns how many succeeded before the first error, and that error.
+local function each(from, to, request)
+  for first = from, to, 100 do
+    local last, refused, refusal = math.min(first + 99, to), nil, nil
+    for k = first, last do client:send("%s", request(k)) end
+    for k = first, last do
+      local line = client:reply()
+      if line ~= "OK" and not refused then refused, refusal = k, line end
+    end
+    if refused then return refused - from, refusal end
+  end
+  return to - from + 1
+end
+
+local function put(name, from, to, text)
+  return each(from, to, function(k)
+    return ('PUT %s {"P":%d,"K":%d,"Text":"%s"}'):format(name, k % 50, k, text or ("x"):rep(200))
+  end)
+end
+
+local function delete(name, from, to)
+  return each(from, to, function(k) return ('DEL %s {"P":%d,"K":%d}'):format(name, k % 50, k) end)
+end
+
+local function stat(name)
+  return tonumber(client:ask("STATS"):match('"' .. name .. '":(%d+)'))
+end
+
+local function await(what, is_so)
+  for _ in polling() do
+    if is_so() then return end
+  end
+  error(("it never came true: %s\n%s"):format(what, client:ask "STATS"), 2)
+end
+
+--- CHECK makes a checkpoint first.
+local function check()
+  says(client:ask "CHECK", '"ok":true')
+end
+
+local function await_base()
+  check()
+  await("there is only the base", function() return stat "sorted_runs" == 1 and stat "unmerged_bytes" == 0 end)
+end
+
+local function fill(name, count)
+  client:ask(CREATE, name)
+  assert.are.equal(count, put(name, 1, count))
+  check()
+  assert.are.equal(count, put(name, 1, count))
+end
+
+local function has_feature(path)
+  return server.execute(("cat %s/%s/format"):format(folder, path or "data")):find "\nfeature runs\n" ~= nil
+end
+
+local function count(name)
+  local total = 0
+  for p = 0, 49 do
+    local _, rows = client:send("QUERY %s WHERE P = %d LIMIT 10000 SELECT K", name, p):reply()
+    total = total + #rows
+  end
+  return total
+end
+
+describe("sorted runs #direct #threads", function()
+  before_each(function() folder = server.new_folder() end)
+
+  after_each(function()
+    if running then running:kill() end
+    running = nil
+    server.remove(folder)
+  end)
+
+  it("begin in a new directory, and keep writes and deletes through merges and kills", function()
+    start()
+    fill("Things", 2000)
+    assert.are.equal(500, delete("Things", 1, 500))
+    assert.are.equal(500, put("Things", 501, 1000, "newer"))
+    check()
+    await("runs are written", function() return stat "run_bytes_written" > 0 and stat "sorted_runs" > 0 end)
+    running:kill()
+    assert.is_true(has_feature())
+    start("--runs", "off") -- which cannot undo them
+    assert.are.equal(1500, count "Things")
+    says(client:ask 'GET Things {"P":1,"K":501}', "newer")
+    check()
+    stop()
+    says(server.run("check", folder .. "/data"), '"features":["runs"]')
+  end)
+
+  it("do not begin with --runs off, or in memory", function()
+    start("--runs", "off")
+    fill("Things", 1000)
+    check()
+    stop()
+    assert.is_false(has_feature())
+    running = assert(server.start(folder .. "/log", "--in-memory", "--runs-after-bytes", TINY))
+    client = line_client.connect(running.address)
+    fill("Things", 1000)
+    check()
+    assert.are.equal(0, stat "run_bytes_written")
+  end)
+
+  it("begin in a directory of an earlier release only with --runs on, and then without a write", function()
+    assert.are.equal(0, select(2, server.execute("tar -xzf tests/formats/2/clean_stop.tar.gz -C " .. folder)))
+    start("--scripts", folder .. "/scripts")
+    fill("More", 1000)
+    check()
+    stop()
+    assert.is_false(has_feature())
+    local _, hints = server.execute("cat " .. folder .. "/log"):gsub("sorted runs would make writes faster", "")
+    assert.are.equal(1, hints)
+    start("--scripts", folder .. "/scripts", "--runs", "on")
+    await("the store has runs", function() return stat "sorted_runs" > 0 end)
+    await_base()
+    assert.are.equal(1000, count "More")
+    assert.is_true(has_feature())
+  end)
+
+  it("give a dropped table's space back, and so does a store without them #long", function()
+    for _, runs in ipairs { "on", "off" } do
+      server.remove(folder .. "/data")
+      start("--runs", runs)
+      fill("Kept", 200)
+      fill("Dropped", 20000)
+      check()
+      local before = stat "store_bytes"
+      assert.are.equal("OK", client:ask "DROP Dropped")
+      await("the space is back", function() return stat "store_bytes" < before / 10 end)
+      assert.are.equal(200, count "Kept")
+      check()
+      stop()
+    end
+  end)
+
+  it("do not show in a backup, which restores into a directory that may get them", function()
+    start()
+    fill("Things", 1000)
+    await_base()
+    assert.are.equal(0, select(2, server.run("backup", "--connect", running.address, folder .. "/backup")))
+    stop()
+    says(server.execute("cat " .. folder .. "/backup/manifest.json"), '"format":1')
+    server.remove(folder .. "/data")
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/backup", folder .. "/data")))
+    assert.is_false(has_feature())
+    start()
+    await("the store has runs", function() return stat "sorted_runs" > 0 end)
+    assert.are.equal(1000, count "Things")
+  end)
+
+  it("are read by check, which names a damaged or missing piece", function()
+    start()
+    fill("Things", 1000)
+    await_base()
+    stop()
+    local piece = server.execute("ls -S " .. folder .. "/data/data/*-piece-*"):match "%S+"
+    local file = assert(io.open(piece, "r+b"))
+    file:seek("end", -20) -- in the index, which no read of a record needs there
+    file:write("spoilt"):close()
+    for _, sentence in ipairs { " is damaged", " is missing" } do
+      local said, code = server.run("check", folder .. "/data")
+      assert.are.equal(1, code, said)
+      says(said, piece .. sentence)
+      os.remove(piece)
+    end
+  end)
+
+  it("survive --cut-journal at a write that later merges have passed", function()
+    start("--runs-after-bytes", "8000000", "--runs", "off")
+    fill("Things", 30000)
+    stop()
+    start("--runs-after-bytes", "1000000")
+    await("the migration is under way", function() return stat "run_bytes_written" > 0 end)
+    assert.are.equal("OK", client:ask 'PUT Things {"P":1,"K":-1,"Text":"before the damage"}')
+    assert.are.equal("OK", client:ask 'PUT Things {"P":1,"K":-2,"Text":"the damaged one"}')
+    await("it has ended", function() return stat "unmerged_bytes" == 0 end)
+    assert.are.equal("OK", client:ask 'PUT Things {"P":1,"K":-3}')
+    running:kill()
+    server.execute(("sed -i 's/the damaged one/the damaged 0ne/' %s/data/journal/0/*.journal"):format(folder))
+    assert.are.equal(0, select(2, server.run("check", "--cut-journal", folder .. "/data")))
+    start()
+    says(client:ask 'GET Things {"P":1,"K":-1}', "before the damage")
+    assert.is_true(count "Things" >= 30001)
+    check()
+  end)
+
+  it("are merged by the writes of an embedded database", function()
+    local db = assert(perilune.open { path = folder .. "/data", runs_after_bytes = 16384, sync = "never" })
+    assert(db:create_table { table = "Things", partition_key = "P:N" })
+    for k = 1, 6000 do
+      assert(db:put("Things", { P = k % 500, K = k, Text = ("x"):rep(100) }))
+      if k == 500 or k == 501 then assert.is_true(db:check().ok) end
+    end
+    local stats = db:stats()
+    assert.is_true(stats.sorted_runs >= 1 and stats.sorted_runs < 20 and stats.run_bytes_written > 500000)
+    assert(db:close())
+    db = assert(perilune.open(folder .. "/data"))
+    for k = 5501, 6000 do assert.are.equal(k, db:get("Things", { P = k % 500 }).K) end
+    assert(db:close())
+  end)
+end)
+
+describe("sorted runs on a full disk #long #direct", function()
+  local disk
+
+  after_each(function()
+    if running then running:kill() end
+    if disk then disk:remove() end
+    running, disk = nil, nil
+  end)
+
+  local function start_on(kind)
+    local why
+    disk, why = mount.new(kind, 400)
+    if not disk then pending(why) end
+    running = assert(disk:serve "--runs-after-bytes 2000000")
+    client = line_client.connect(running.address)
+    fill("Things", 10000)
+    await_base()
+  end
+
+  local function delete_until_puts_go_on(stored)
+    assert.are.equal(stored, delete("Things", 1, stored))
+    await("puts go on", function() return put("Things", 1, 1) == 1 end)
+    check()
+  end
+
+  it("stop puts, and let deletes make room", function()
+    start_on "ext4"
+    local stored, refusal = put("Things", 1, 100000, ("x"):rep(20000))
+    says(refusal, "StorageFullException")
+    delete_until_puts_go_on(stored)
+  end)
+
+  it("let deletes make room after another program has taken the last byte", function()
+    start_on "tmpfs"
+    assert.are.equal(3000, put("Things", 1, 3000, ("x"):rep(20000)))
+    check()
+    disk:fill()
+    await("puts stop", function() return put("Things", 1, 1) == 0 end)
+    delete_until_puts_go_on(3000)
+  end)
+end)
+
+describe("sorted runs in a cluster #long #direct", function()
+  local nodes, programs
+
+  before_each(function()
+    programs = {}
+    folder, nodes = cluster.open(function(name, line)
+      if programs[name] then return "exec " .. programs[name] .. line:match " %S*serve.*" end
+      return ("exec env PERILUNE_RUNS_AFTER_BYTES=%s %s"):format(TINY, line)
+    end)
+  end)
+
+  after_each(cluster.close)
+
+  local function join(name, program)
+    programs[name] = program
+    cluster.start(name, name == "n1" and { "--bootstrap-expect", "1", "--name", name } or { "--join", nodes.n1.peer })
+  end
+
+  it("are copied to a newcomer as records", function()
+    join "n1"
+    client = line_client.connect(nodes.n1.address)
+    fill("Things", 3000)
+    assert.are.equal(1000, delete("Things", 1, 1000))
+    check()
+    join "n2"
+    join "n3"
+    cluster.wait_until_safe "n1"
+    check()
+    client = line_client.connect(nodes.n3.address)
+    await("the newcomer has runs", function() return stat "sorted_runs" > 0 end)
+    assert.are.equal(2000, count "Things")
+  end)
+
+  it("wait until all nodes have them", function()
+    local previous = os.getenv "PL_PREVIOUS_RING"
+    if not previous then return pending "it needs PL_PREVIOUS_RING" end
+    join "n1"
+    join("n2", previous)
+    join "n3"
+    cluster.wait_until_safe "n1"
+    cluster.lead "n1"
+    client = line_client.connect(nodes.n1.address)
+    fill("Things", 1000)
+    check()
+    assert.is_false(has_feature "n1")
+    cluster.stop "n2"
+    join "n2"
+    await("the store has runs", function() return stat "sorted_runs" > 0 end)
+  end)
+end)
