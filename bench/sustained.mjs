@@ -1,15 +1,16 @@
 // Long runs on large tables. Without --items or --nodes, it takes 0.5, 5 and 20 million items, each on one node and on three.
 //
-//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--seconds N] [--pairs N] [redis|puts|memory|cold|mixes]...
+//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--seconds N] [--pairs N] [PART]...
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
 import { coldReads } from "./sustained/cold.mjs";
 import { Database, ms, whole } from "./sustained/database.mjs";
+import { afterDrop, behindDeletes } from "./sustained/runs.mjs";
 import { besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
 
 /** @type {Record<string, (database: Database) => Promise<void>>} */
-const PARTS = { redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, mixes };
+const PARTS = { redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, deletes: behindDeletes, mixes, drop: afterDrop };
 
 const { values, positionals: [directory, ...wanted] } = parseArgs({
   allowPositionals: true,

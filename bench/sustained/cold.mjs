@@ -18,7 +18,7 @@ const COLD_SHARE = 40;
  * @returns {Promise<number>}
  */
 async function readDisk(database, seconds, ...options) {
-  const { stdout } = await run("fio", ["--name=disk", `--filename=${database.storeFiles()[0]}`, "--readonly", "--rw=randread", "--bs=4k", "--direct=1",
+  const { stdout } = await run("fio", ["--name=disk", `--filename=${database.storeFiles().at(-1)}`, "--readonly", "--rw=randread", "--bs=4k", "--direct=1",
     "--invalidate=0", "--ioengine=libaio", "--iodepth=64", "--time_based", `--runtime=${Math.ceil(seconds)}`, "--output-format=json", ...options]);
   return JSON.parse(stdout).jobs[0].read.iops;
 }

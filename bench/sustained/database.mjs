@@ -1,7 +1,7 @@
 // A large table on one node or three, which the parts of bench/sustained.mjs use in turn.
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { generate } from "../contenders.mjs";
-import { client, Nodes, PROGRAM, run, until } from "../nodes.mjs";
+import { client, Nodes, pause, PROGRAM, run, until } from "../nodes.mjs";
 import { startServer } from "../server.mjs";
 
 /**
@@ -84,10 +84,14 @@ export class Database {
     return generate(this, this.size.items, ...options);
   }
 
-  /** Waits until all that was written is in the stores, so that no checkpoint disturbs the next run. */
+  /** Waits until all that was written is in the stores and no merge goes on, so that nothing disturbs the next run. */
   async settle() {
     for (const { line } of this.servers) {
-      await until("the checkpoints have ended", async () => (await this.ask("STATS", line)).unflushed_bytes === 0, 600000);
+      await until("the checkpoints and merges have ended", async () => {
+        const before = await this.ask("STATS", line);
+        await pause(before.sorted_runs > 0 ? 1000 : 0);
+        return before.unflushed_bytes === 0 && (await this.ask("STATS", line)).run_bytes_written === before.run_bytes_written;
+      }, 1800000);
     }
   }
 
@@ -99,7 +103,7 @@ export class Database {
   /** @param {string} node */
   storeFiles(node = "n1") {
     const directory = `${this.directory}/${node}/data`;
-    return readdirSync(directory).filter((name) => name.endsWith(".mdb")).map((name) => `${directory}/${name}`);
+    return readdirSync(directory).filter((name) => /\.mdb(-piece-\d+)?$/.test(name)).map((name) => `${directory}/${name}`);
   }
 
   /** Restarts with nothing of the stores in the page cache. `dd` calls posix_fadvise(), which leaves mapped pages alone. */

@@ -55,7 +55,11 @@ export async function besideRedis(database) {
       whole(median(runs.map((each) => each.bytes)))]));
     savePlot(database, `redis-${pipeline}`, { Perilune: results[0][0], Redis: results[1][0] });
   }
-  const rate = Math.round(Math.min(...topRates) / 2);
+  await database.warm();
+  const gets = await measurePairs(pairs, async (which) =>
+    (await generate([database, redis][which], items, "--operation", "get", "--pipeline", 16, "--seconds", seconds / 10)).per_second);
+  console.log(`Pipelined gets: ${whole(gets.medians[0])}/s, and for Redis ${whole(gets.medians[1])}/s. The median ratio is ${gets.ratio.toFixed(2)}.`);
+  const rate = Math.round(topRates[0] / 4);
   const steady = await measurePairs(1, async (which) => {
     if (which === 0) await database.warm();
     const { windows } = await generate([database, redis][which], items, ...PUTS, "--pipeline", 16, "--rate", rate, "--seconds", seconds,
@@ -69,7 +73,7 @@ export async function besideRedis(database) {
 }
 
 /**
- * Puts as fast as they go, and then at half of that rate.
+ * Puts as fast as they go, and then at half and a quarter of that rate. The store's size is sampled every second.
  * @param {Database} database
  */
 export async function steadyPuts(database) {
@@ -78,17 +82,22 @@ export async function steadyPuts(database) {
   /** @type {Record<string, Result>} */
   const results = {};
   const rows = [];
-  for (const name of ["top rate", "half of it"]) {
+  for (const [name, share] of Object.entries({ "top rate": 0, "half of it": 0.5, "a quarter": 0.25 })) {
     await database.warm();
     const [bytesBefore, termBefore] = [writtenBytes(database.directory), await term()];
-    const rate = name === "top rate" ? [] : ["--rate", Math.round(results["top rate"].per_second / 2)];
+    const rate = share === 0 ? [] : ["--rate", Math.round(results["top rate"].per_second * share)];
+    let largest = 0;
+    const sampler = setInterval(() => database.ask("STATS").then((stats) => (largest = Math.max(largest, stats.store_bytes))), 1000);
     const { per_second: perSecond, windows, max_us: longest, requests } = results[name] = await database.load(...options, ...rate);
+    clearInterval(sampler);
     await database.settle();
     rows.push([name, `${whole(perSecond)}/s`, `${whole(Math.min(...windows.map((window) => window.per_second)))}/s`,
       ms(Math.max(...windows.map((window) => window.p99_us))), ms(longest),
-      whole((writtenBytes(database.directory) - bytesBefore) / requests / database.size.nodes), await term() - termBefore]);
+      whole((writtenBytes(database.directory) - bytesBefore) / requests / database.size.nodes), `${whole(largest / 1e6)} MB`,
+      await term() - termBefore]);
   }
-  printTable(["puts", "rate", "in the slowest window", "p99 in the worst window", "longest wait", "bytes for a put and node", "elections"], rows);
+  printTable(["puts", "rate", "in the slowest window", "p99 in the worst window", "longest wait", "bytes for a put and node", "largest store",
+    "elections"], rows);
   savePlot(database, "puts", results);
 }
 

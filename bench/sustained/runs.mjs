@@ -1,0 +1,67 @@
+// What is special about a store with sorted runs: walks behind deleted rows, and the space of a dropped table.
+import { rmSync } from "node:fs";
+import { client, pause, PROGRAM, until } from "../nodes.mjs";
+import { median, startServer } from "../server.mjs";
+import { ms, printTable, whole } from "./database.mjs";
+
+/** @typedef {import("./database.mjs").Database} Database */
+/** @typedef {(line: string) => Promise<string>} Ask */
+
+const BATCH = 500;
+
+/** @param {Ask} ask @param {number} count @param {(n: number) => string} line */
+async function writeMany(ask, count, line) {
+  for (let first = 0; first < count; first += BATCH) {
+    const replies = await Promise.all(Array.from({ length: Math.min(BATCH, count - first) }, (_, i) => ask(line(first + i))));
+    if (replies.some((reply) => reply !== "OK")) throw new Error(`a write failed: ${replies.find((reply) => reply !== "OK")}`);
+  }
+}
+
+/** In microseconds, from the fastest. @param {Ask} ask @param {string} line @param {number} count */
+async function latencies(ask, line, count) {
+  const times = [];
+  for (let i = 0; i < count; i++) {
+    const begun = performance.now();
+    const reply = await ask(line);
+    if (!reply.startsWith("END")) throw new Error(`${line}: ${reply}`);
+    times.push(1000 * (performance.now() - begun));
+  }
+  return times.sort((a, b) => a - b);
+}
+
+/**
+ * A queue of 200,000 rows in the large store, of which the first half is deleted. Both steps have reached a run before the next one.
+ * @param {Database} database
+ */
+export async function behindDeletes(database) {
+  const rows = Math.min(200000, database.size.items), { ask, close } = client(database.port);
+  await ask('CREATE Queue {"partition_key":"P:N","sort_key":"K:N"}');
+  await writeMany(ask, rows, (k) => `PUT Queue {"P":1,"K":${k},"V":"${"x".repeat(256)}"}`);
+  await database.settle();
+  await writeMany(ask, rows / 2, (k) => `DEL Queue {"P":1,"K":${k}}`);
+  await until("the deletes are flushed", async () => (await database.ask("STATS")).unflushed_bytes === 0);
+  // The filter drops the row, so that the reply has one line.
+  const times = await latencies(ask, "QUERY Queue WHERE P = 1 LIMIT 1 FILTER attribute_not_exists(V)", 1000);
+  await ask("DROP Queue");
+  close();
+  printTable(["query", "median", "p99", "longest"],
+    [[`of the first row behind ${whole(rows / 2)} deleted ones`, ms(median(times)), ms(times[989]), ms(times[999])]]);
+}
+
+/**
+ * The time until nine tenths of the large table's space is back. This ends the table, so it comes last.
+ * @param {Database} database
+ */
+export async function afterDrop(database) {
+  const before = (await database.ask("STATS")).store_bytes, data = `${database.directory}/n1`;
+  await database.stop();
+  const server = await startServer([PROGRAM], ["--data", data]); // without its module, so that the table can be dropped
+  const begun = performance.now();
+  await database.ask("DROP Bench", server.line);
+  while ((await database.ask("STATS", server.line)).store_bytes > before / 10 && performance.now() - begun < 600000) await pause(250);
+  const after = (await database.ask("STATS", server.line)).store_bytes;
+  printTable(["store before DROP", "afterwards", "time"],
+    [[`${whole(before / 1e6)} MB`, `${whole(after / 1e6)} MB`, `${whole((performance.now() - begun) / 1000)} s`]]);
+  await server.stop();
+  rmSync(data, { recursive: true });
+}
