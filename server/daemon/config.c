@@ -660,8 +660,8 @@ static const struct {
     { "Common", " scripts watch data in-memory seed listen http " },
     { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins console " },
     { "Monitoring", " log-format log-level slow-ms admin " },
-    { "Storage",
-      " partitions sync memory-mb scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
+    { "Storage", " partitions sync memory-mb runs runs-after-bytes"
+                 " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
     { "Connections", " io-threads max-connections max-line-bytes max-in-flight client-memory-mb idle-timeout "
                      "stall-timeout drain-timeout " },
     { "Lua", " script-time-ms script-memory-mb script-settings script-hosts script-ca trigger-threads "

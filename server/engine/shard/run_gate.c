@@ -5,6 +5,7 @@
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "storage/disk/disk_memory.h"
+#include "storage/disk/id_mark.h"
 
 enum { RUNS_AFTER_BYTES_MIN = 256 << 20, PIECES_AT_FIRST = 8 };
 
@@ -51,7 +52,7 @@ bool pl_shard_should_begin_runs(struct pl_shard *shard)
         return false;
     if ((pl_datadir_features(options->dir) & PL_FEATURE_RUNS) != 0)
         return true;
-    if (options->settings.runs == PL_RUNS_ON || pl_datadir_is_made_for_runs(options->dir))
+    if (options->settings.runs == PL_RUNS_ON || pl_id_has_mark(pl_datadir_facts(options->dir)->id))
         return do_all_nodes_have_runs(shard);
     if (!shard->has_suggested_runs)
         pl_log(options->logger, PL_LOG_INFO, "sorted runs would make writes faster",

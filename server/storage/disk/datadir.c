@@ -5,6 +5,7 @@
 #include "base/feature.h"
 #include "base/owner.h"
 #include "storage/disk/backup_block.h"
+#include "storage/disk/id_mark.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -662,22 +663,6 @@ static void draw_id(const struct pl_random *random, uint8_t id[PL_DATADIR_ID_BYT
     memcpy(id, drawn, sizeof drawn);
 }
 
-/*
- * A new directory's id ends with a hash of its beginning. Earlier releases drew all of it, and would refuse another line in `format`.
- * Unlike a file, this mark cannot get lost.
- */
-enum { ID_MARK_AT = PL_DATADIR_ID_BYTES - 4 };
-
-static uint32_t mark_of(const uint8_t id[PL_DATADIR_ID_BYTES])
-{
-    return (uint32_t)XXH3_64bits(id, ID_MARK_AT);
-}
-
-bool pl_datadir_is_made_for_runs(const struct pl_datadir *dir)
-{
-    return pl_get_le32(dir->facts.id + ID_MARK_AT) == mark_of(dir->facts.id);
-}
-
 /* The directory becomes a member's of a cluster. */
 static int plan_member(const struct pl_datadir_options *options, struct pl_datadir_facts *facts,
                        struct pl_reason *why)
@@ -710,7 +695,7 @@ static int plan(const struct pl_datadir_options *options, struct pl_datadir_fact
     facts->shard_count = options->shard_count != 0 ? options->shard_count : SHARDS_DEFAULT;
     facts->partition_count = options->partition_count != 0 ? options->partition_count : PARTITIONS_DEFAULT;
     draw_id(&options->random, facts->id);
-    pl_put_le32(facts->id + ID_MARK_AT, mark_of(facts->id));
+    pl_id_mark(facts->id);
     if (!counts_possible(facts->shard_count, facts->partition_count))
         return pl_reason_set(why, PL_ECONFIG,
                              "%" PRIu32 " shards with %" PRIu32

@@ -101,9 +101,6 @@ int pl_datadir_sync(const struct pl_datadir *dir, struct pl_reason *why);
 bool pl_datadir_is_copy(const struct pl_datadir *dir);
 void pl_datadir_mark_verified(const struct pl_datadir *dir);
 
-/** False if a release without sorted runs has made it. Its owner may then want to go back to that release. */
-bool pl_datadir_is_made_for_runs(const struct pl_datadir *dir);
-
 /**
  * Add features to `format`, so that releases without them refuse the directory. Waits for the disk, unless it has
  * them all already. After a failure the file has the old list or the new one. Any thread.

@@ -154,6 +154,8 @@ int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t d
         rc = flush_all(store, table, dirty_bytes_max, done_count);
     if (rc != PL_EFULL || !needs_headroom_released(store))
         return rc;
+    if (pl_store_runs(store).is_used && pl_store_has_new_free_pages(store))
+        pl_store_punch_holes(store);
     pl_store_spend_headroom(store);
     return flush_all(store, table, dirty_bytes_max, done_count);
 }

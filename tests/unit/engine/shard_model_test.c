@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/prepare.h"
+#include "engine/shard/memory.h"
 #include "engine/shard/shard.h"
 #include "engine/verify/verify.h"
 #include "model/json/json.h"
@@ -113,8 +114,16 @@ static void sync_all(struct rig *r)
         pl_shard_end_sync(r->shard, pl_shard_run_sync(r->shard, &r->why), &r->why);
 }
 
+static void checkpoint(struct rig *r)
+{
+    if (pl_shard_wants_checkpoint(r->shard))
+        pl_shard_end_checkpoint(r->shard, pl_shard_run_checkpoint(r->shard, &r->why), &r->why);
+}
+
+/* With tiny runs, writes and background work wait for checkpoints. */
 static void run_until_idle(struct rig *r)
 {
+    int rounds = 0;
     bool more;
 
     do {
@@ -123,8 +132,13 @@ static void run_until_idle(struct rig *r)
         more = more || pl_shard_wants_apply(r->shard);
         pl_shard_apply(r->shard);
         take_tables(r);
+        learn(r);
+        if (!more && !pl_shard_memory_has_slack(r->shard) && rounds++ < 1000) {
+            pl_shard_tick(r->shard);
+            checkpoint(r);
+            more = true;
+        }
     } while (more);
-    learn(r);
     CHECK(r->waiting == 0);
 }
 
@@ -134,12 +148,6 @@ static void rest(struct rig *r)
     run_until_idle(r);
     r->now_ns += 1000000000;
     run_until_idle(r);
-}
-
-static void checkpoint(struct rig *r)
-{
-    if (pl_shard_wants_checkpoint(r->shard))
-        pl_shard_end_checkpoint(r->shard, pl_shard_run_checkpoint(r->shard, &r->why), &r->why);
 }
 
 /* ---- what is asked of it ---------------------------------------------------------------------------- */
