@@ -989,4 +989,18 @@ return {
       look_at_features(say)
     end,
   },
+  {
+    name = "sorted_runs", format = 4, -- several runs with tombstones, and writes that only the journal has
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--runs-after-bytes", "16384")
+      tell(stage, THINGS)
+      put_things(stage, 1, 150)
+      tell(stage, "CHECK\nCHECK")
+      await(stage, "STATS", '"sorted_runs":1,"unmerged_bytes":0')
+      for k = 1, 3 do tell(stage, ('DEL Things {"P":"p%d","K":%d}\nCHECK'):format(k, 10 + k)) end
+      put_things(stage, 151, 153)
+      stage:kill()
+    end,
+    ask = go_on,
+  },
 }
