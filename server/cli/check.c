@@ -9,6 +9,7 @@
 #include "storage/journal/journal.h"
 #include "storage/ring/local.h"
 #include "storage/store/recovery.h"
+#include "storage/store/salvage.h"
 #include "storage/store/store_verifier.h"
 
 #include <errno.h>
@@ -376,7 +377,7 @@ int pl_check_cut_journal(const char *data_path, uint64_t *end, struct pl_reason 
             pl_journal_verify(&disk, journal, NULL, NULL, &extent, why) == PL_ECORRUPT)
             rc = exclude(dir, &exclusion, why);
         if (rc == 0)
-            rc = pl_recovery_cut_journal(&disk, journal, end, why);
+            rc = pl_salvage(&disk, journal, end, why);
     }
     if (rc == 0 && pl_exclusion_explain(exclusion, pl_datadir_facts(dir)->name, why) == 0)
         pl_reason_set(why, 0, "%s", "");

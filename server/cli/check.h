@@ -15,7 +15,7 @@ int pl_check_directory(const char *data_path, struct pl_buf *report, struct pl_r
 
 /**
  * The repair of last resort, for damage in the journal that no power loss can cause. It drops every record
- * from the damage on, so that the directory opens again. All later writes are lost. Damaged segments are kept
+ * from the damage on, so that the directory opens again. Later writes are lost, unless the store has them. Damaged segments are kept
  * as *.damaged. `*end` is the journal position that is left. Does nothing to a sound journal.
  *
  * A member of a cluster with other nodes does not start again after a cut. Then `why` says so, else it is empty on success.

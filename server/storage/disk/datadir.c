@@ -237,37 +237,14 @@ static int format_read(const struct pl_disk *disk, const char *path, struct pl_d
     return format_parse(text, path, out, why);
 }
 
-/* Written under another name first, so that the file is either complete or as it was. */
-static int replace_file(const struct pl_datadir *dir, const char *fresh_path, const char *path,
-                        struct pl_bytes text, struct pl_reason *why)
-{
-    const struct pl_disk *disk = dir->disk;
-    struct pl_file *file;
-    int rc;
-
-    rc = pl_disk_open(disk, fresh_path, PL_DISK_WRITE | PL_DISK_CREATE, &file, why);
-    if (rc != 0)
-        return rc;
-    rc = pl_disk_truncate(disk, file, 0, why);
-    if (rc == 0)
-        rc = pl_disk_write(disk, file, text.data, text.len, 0, why);
-    if (rc == 0)
-        rc = pl_disk_sync(disk, file, why);
-    pl_disk_close(disk, file);
-    if (rc == 0)
-        rc = pl_disk_rename(disk, fresh_path, path, why);
-    if (rc == 0)
-        rc = pl_disk_sync_dir(disk, dir->path, why);
-    return rc;
-}
-
 static int format_write(const struct pl_datadir *dir, const struct pl_datadir_facts *facts,
                         struct pl_reason *why)
 {
     char text[FORMAT_BYTES_MAX];
     size_t len = format_print(facts, text, sizeof text);
 
-    return replace_file(dir, dir->fresh_format_path, dir->format_path, pl_bytes(text, len), why);
+    return pl_disk_replace(dir->disk, dir->path, dir->fresh_format_path, dir->format_path,
+                           pl_bytes(text, len), why);
 }
 
 uint32_t pl_datadir_features(const struct pl_datadir *dir)
@@ -315,7 +292,7 @@ static int read_small_file(const struct pl_datadir *dir, const char *path, struc
 int pl_datadir_keep_neighbours(const struct pl_datadir *dir, struct pl_bytes text, struct pl_reason *why)
 {
     PL_ASSERT(text.len <= SMALL_FILE_BYTES_MAX);
-    return replace_file(dir, dir->fresh_neighbours_path, dir->neighbours_path, text, why);
+    return pl_disk_replace(dir->disk, dir->path, dir->fresh_neighbours_path, dir->neighbours_path, text, why);
 }
 
 int pl_datadir_neighbours(const struct pl_datadir *dir, struct pl_buf *out, struct pl_reason *why)
@@ -328,7 +305,7 @@ int pl_datadir_neighbours(const struct pl_datadir *dir, struct pl_buf *out, stru
 int pl_datadir_keep_ring(const struct pl_datadir *dir, struct pl_bytes bytes, struct pl_reason *why)
 {
     PL_ASSERT(bytes.len <= SMALL_FILE_BYTES_MAX);
-    return replace_file(dir, dir->fresh_ring_path, dir->ring_path, bytes, why);
+    return pl_disk_replace(dir->disk, dir->path, dir->fresh_ring_path, dir->ring_path, bytes, why);
 }
 
 int pl_datadir_ring(const struct pl_datadir *dir, struct pl_buf *out, struct pl_reason *why)

@@ -459,6 +459,25 @@ int pl_disk_sync_dir(const struct pl_disk *disk, const char *path, struct pl_rea
     return rc;
 }
 
+int pl_disk_replace(const struct pl_disk *disk, const char *folder, const char *fresh_path, const char *path,
+                    struct pl_bytes contents, struct pl_reason *why)
+{
+    struct pl_file *file;
+    int rc = pl_disk_open(disk, fresh_path, PL_DISK_WRITE | PL_DISK_CREATE, &file, why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_disk_truncate(disk, file, 0, why);
+    if (rc == 0)
+        rc = pl_disk_write(disk, file, contents.data, contents.len, 0, why);
+    if (rc == 0)
+        rc = pl_disk_sync(disk, file, why);
+    pl_disk_close(disk, file);
+    if (rc == 0)
+        rc = pl_disk_rename(disk, fresh_path, path, why);
+    return rc == 0 ? pl_disk_sync_dir(disk, folder, why) : rc;
+}
+
 int pl_disk_list(const struct pl_disk *disk, const char *path, struct pl_names *names, struct pl_reason *why)
 {
     return disk->list(disk->state, path, names, why);

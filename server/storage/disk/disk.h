@@ -2,6 +2,7 @@
 #ifndef PL_STORAGE_DISK_DISK_H
 #define PL_STORAGE_DISK_DISK_H
 
+#include "base/bytes.h"
 #include "base/error.h"
 
 /**
@@ -135,6 +136,10 @@ int pl_disk_sync_all(const struct pl_disk *disk, struct pl_file *dir, struct pl_
 
 /** pl_disk_open_dir(), pl_disk_sync_names() and pl_disk_close() in one call: for the start. */
 int pl_disk_sync_dir(const struct pl_disk *disk, const char *path, struct pl_reason *why);
+
+/** Write the file `path` in `folder` durably, by way of `fresh_path`. A crash leaves either all its old contents or all the new ones. */
+int pl_disk_replace(const struct pl_disk *disk, const char *folder, const char *fresh_path, const char *path,
+                    struct pl_bytes contents, struct pl_reason *why);
 
 /** The caller frees `names` with pl_names_deinit(). Unchanged on failure. */
 int pl_disk_list(const struct pl_disk *disk, const char *path, struct pl_names *names, struct pl_reason *why);

@@ -45,6 +45,9 @@ enum pl_journal_kind {
     PL_JOURNAL_BASE = 8,  /* the log begins after the entry `index` of `term` */
 };
 
+/** The `index` of a CHECKPOINT that was put back after a cut, so that its store may be ahead of the journal. Others have 0. */
+enum { PL_JOURNAL_SALVAGED = 1 };
+
 struct pl_journal_record {
     uint8_t kind;
     uint16_t partition;
@@ -114,11 +117,11 @@ int pl_journal_verify(const struct pl_disk *disk, const char *dir, pl_journal_vi
 int pl_journal_cut(const struct pl_disk *disk, const char *dir, uint64_t *end, struct pl_reason *why);
 
 /**
- * Find the newest sound record of `kind`, also behind damage. Its payload is put into `payload`, and its position into `position`.
+ * Find the newest sound record of `kind`, also behind damage. Its payload is put into `payload`.
  * PL_ENOTFOUND: there is none.
  */
 int pl_journal_find_last(const struct pl_disk *disk, const char *dir, enum pl_journal_kind kind,
-                         struct pl_buf *payload, uint64_t *position, struct pl_reason *why);
+                         struct pl_buf *payload, struct pl_reason *why);
 
 enum pl_journal_use {
     PL_JOURNAL_GROW,   /* does not use the reserve: puts */

@@ -141,7 +141,7 @@ static int search_segment(struct search *search, const char *dir, const char *na
 }
 
 int pl_journal_find_last(const struct pl_disk *disk, const char *dir, enum pl_journal_kind kind,
-                         struct pl_buf *payload, uint64_t *position, struct pl_reason *why)
+                         struct pl_buf *payload, struct pl_reason *why)
 {
     struct search search = { .reader.disk = disk, .kind = kind, .payload = payload, .why = why };
     struct pl_names names = { 0 };
@@ -153,8 +153,5 @@ int pl_journal_find_last(const struct pl_disk *disk, const char *dir, enum pl_jo
             rc = search_segment(&search, dir, names.names[i]);
     pl_names_deinit(&names);
     pl_journal_reader_deinit(&search.reader);
-    if (rc != 0 || search.found.kind == 0)
-        return rc != 0 ? rc : PL_ENOTFOUND;
-    *position = search.found.position;
-    return 0;
+    return rc == 0 && search.found.kind == 0 ? PL_ENOTFOUND : rc;
 }

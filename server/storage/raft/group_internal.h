@@ -30,6 +30,7 @@ struct pl_group_reading {
         struct pl_members members;
     } * members; /* what entries say about members, in order */
     uint32_t members_count;
+    bool is_salvaged; /* the last checkpoint is PL_JOURNAL_SALVAGED */
 };
 
 struct pl_group {

@@ -200,6 +200,9 @@ int pl_group_read(struct pl_group *group, const struct pl_journal_record *record
         return read_cut(group, record, why);
     case PL_JOURNAL_BASE:
         return read_base(group, record, why);
+    case PL_JOURNAL_CHECKPOINT:
+        group->reading.is_salvaged = record->index == PL_JOURNAL_SALVAGED;
+        return 0;
     default:
         return 0;
     }
@@ -404,6 +407,21 @@ static int begin_log(struct pl_group *group, struct pl_group_head *applied, stru
         "entries it holds. " PL_GROUP_WHAT_TO_DO);
 }
 
+/* The journal was cut before entries that the store holds, so the log begins anew behind them. */
+static int skip_to(struct pl_group *group, const struct pl_group_head *applied, struct pl_reason *why)
+{
+    uint8_t payload[PL_MEMBERS_BYTES_MAX];
+    struct pl_journal_record record = { .kind = PL_JOURNAL_BASE,
+                                        .partition = group->options.partition,
+                                        .index = applied->index,
+                                        .term = applied->term,
+                                        .payload = pl_bytes(payload,
+                                                            pl_members_encode(&applied->members, payload)) };
+    int rc = pl_journal_append(group->journal, &record, PL_JOURNAL_SHRINK, &record.position, why);
+
+    return rc != 0 ? rc : read_base(group, &record, why);
+}
+
 bool pl_group_has_log(const struct pl_group *group)
 {
     return group->reading.next != 0 || group->reading.term != 0;
@@ -423,6 +441,8 @@ int pl_group_start(struct pl_group *group, struct pl_journal *journal, uint64_t 
         group->lacks = true;
     } else if (!applied->known) {
         rc = begin_log(group, applied, why);
+    } else if (group->reading.is_salvaged && applied->index >= group->reading.next) {
+        rc = skip_to(group, applied, why);
     }
     if (rc == 0)
         rc = check_applied(group, applied, why);

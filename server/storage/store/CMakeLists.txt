@@ -17,6 +17,7 @@ add_library(pl_storage_store STATIC
   run_walk.c
   run_writer.c
   runs.c
+  salvage.c
   state.c
   store.c
   store_cursor.c

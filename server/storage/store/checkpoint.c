@@ -150,22 +150,42 @@ int pl_checkpoint_run(struct pl_checkpoint *checkpoint, struct pl_reason *why)
     return pl_disk_sync(checkpoint->disk, checkpoint->file, why);
 }
 
-void pl_checkpoint_payload(const struct pl_checkpoint *checkpoint, struct pl_buf *out)
+void pl_checkpoint_write(const struct pl_checkpoint_facts *facts, struct pl_buf *out)
 {
-    const struct pl_checkpoint_facts *next = &checkpoint->next;
     uint8_t bytes[PAYLOAD_BYTES] = { 0 };
 
-    PL_ASSERT(checkpoint->busy);
     pl_put_le32(bytes, PAYLOAD_MAGIC);
     pl_put_le16(bytes + 4, PAYLOAD_VERSION);
-    pl_put_le32(bytes + 8, next->shard);
-    pl_put_le32(bytes + 12, next->page_bytes);
-    pl_put_le64(bytes + 16, next->txn_id);
-    pl_put_le64(bytes + 24, next->last_page);
-    pl_put_le64(bytes + 32, next->replay_from);
-    memcpy(bytes + 40, next->id, sizeof next->id);
-    memcpy(bytes + 56, next->meta, sizeof next->meta);
+    pl_put_le32(bytes + 8, facts->shard);
+    pl_put_le32(bytes + 12, facts->page_bytes);
+    pl_put_le64(bytes + 16, facts->txn_id);
+    pl_put_le64(bytes + 24, facts->last_page);
+    pl_put_le64(bytes + 32, facts->replay_from);
+    memcpy(bytes + 40, facts->id, sizeof facts->id);
+    memcpy(bytes + 56, facts->meta, sizeof facts->meta);
     pl_buf_append(out, bytes, sizeof bytes);
+}
+
+void pl_checkpoint_payload(const struct pl_checkpoint *checkpoint, struct pl_buf *out)
+{
+    PL_ASSERT(checkpoint->busy);
+    pl_checkpoint_write(&checkpoint->next, out);
+}
+
+int pl_checkpoint_append(struct pl_journal *journal, struct pl_bytes payload, uint64_t index,
+                         struct pl_reason *why)
+{
+    struct pl_journal_record record = { .kind = PL_JOURNAL_CHECKPOINT, .index = index, .payload = payload };
+    uint64_t end;
+    int rc = pl_journal_append(journal, &record, PL_JOURNAL_SHRINK, NULL, why);
+
+    if (rc != 0)
+        return rc;
+    if (!pl_journal_seal(journal, true, &end))
+        return PL_EREADONLY;
+    rc = pl_journal_run_sync(journal, why);
+    pl_journal_end_sync(journal, rc);
+    return rc;
 }
 
 void pl_checkpoint_finish(struct pl_checkpoint *checkpoint, uint64_t *keep_from)

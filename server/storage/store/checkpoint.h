@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 
 #include "storage/disk/disk.h"
+#include "storage/journal/journal.h"
 #include "storage/store/store.h"
 
 /**
@@ -78,6 +79,13 @@ struct pl_checkpoint_facts {
     uint64_t replay_from;
     uint8_t meta[2][PL_CHECKPOINT_META_BYTES];
 };
+
+/** Append the payload that has these facts to `out`. */
+void pl_checkpoint_write(const struct pl_checkpoint_facts *facts, struct pl_buf *out);
+
+/** Append a CHECKPOINT record, and wait until it is durable. Only while no other thread uses the journal. */
+int pl_checkpoint_append(struct pl_journal *journal, struct pl_bytes payload, uint64_t index,
+                         struct pl_reason *why);
 
 /** PL_EFORMAT: written by a newer version. PL_ECORRUPT: no checkpoint at all, or one that contradicts itself. */
 int pl_checkpoint_read(struct pl_bytes payload, struct pl_checkpoint_facts *out, struct pl_reason *why);

@@ -8,6 +8,7 @@
 
 #include "base/feature.h"
 #include "storage/store/page.h"
+#include "storage/store/salvage.h"
 #include "storage/store/store_verifier.h"
 
 #define VERIFY_PAGES_DEFAULT 4096
@@ -54,60 +55,13 @@ static int open_journal(struct recovery *r)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-static int append_durably(struct pl_journal *journal, struct pl_bytes payload, struct pl_reason *why)
-{
-    struct pl_journal_record record = { .kind = PL_JOURNAL_CHECKPOINT, .payload = payload };
-    uint64_t end;
-    int rc = pl_journal_append(journal, &record, PL_JOURNAL_SHRINK, NULL, why);
-
-    if (rc != 0)
-        return rc;
-    if (!pl_journal_seal(journal, true, &end))
-        return PL_EREADONLY;
-    rc = pl_journal_run_sync(journal, why);
-    pl_journal_end_sync(journal, rc);
-    return rc;
-}
-
 static int append_checkpoint(struct pl_recovered *done, struct pl_buf *payload, struct pl_reason *why)
 {
     int rc;
 
     pl_checkpoint_payload(done->checkpoint, payload);
     rc = pl_buf_status(payload);
-    return rc != 0 ? rc : append_durably(done->journal, pl_buf_view(payload), why);
-}
-
-static int append_to_closed(const struct pl_disk *disk, const char *dir, struct pl_bytes payload,
-                            struct pl_reason *why)
-{
-    struct pl_journal *journal;
-    int rc = pl_journal_open(dir, &(struct pl_journal_options){ .disk = disk }, NULL, NULL, &journal, why);
-
-    if (rc != 0)
-        return rc;
-    rc = append_durably(journal, payload, why);
-    pl_journal_close(journal);
-    return rc;
-}
-
-int pl_recovery_cut_journal(const struct pl_disk *disk, const char *dir, uint64_t *end, struct pl_reason *why)
-{
-    struct pl_journal_extent extent;
-    struct pl_checkpoint_facts facts;
-    struct pl_buf last = { 0 };
-    uint64_t position = 0;
-    int rc = pl_journal_verify(disk, dir, NULL, NULL, &extent, NULL) != PL_ECORRUPT
-                 ? 0
-                 : pl_journal_find_last(disk, dir, PL_JOURNAL_CHECKPOINT, &last, &position, why);
-
-    if (rc == 0 || rc == PL_ENOTFOUND)
-        rc = pl_journal_cut(disk, dir, end, why);
-    if (rc == 0 && position >= *end && pl_checkpoint_read(pl_buf_view(&last), &facts, NULL) == 0 &&
-        facts.replay_from <= *end)
-        rc = append_to_closed(disk, dir, pl_buf_view(&last), why);
-    pl_buf_deinit(&last);
-    return rc;
+    return rc != 0 ? rc : pl_checkpoint_append(done->journal, pl_buf_view(payload), 0, why);
 }
 
 int pl_recovery_checkpoint(struct pl_recovered *recovered, struct pl_reason *why)
@@ -548,6 +502,8 @@ int pl_recovery_open(const struct pl_disk *disk, const struct pl_datadir *dir, u
     int rc = name_paths(&r) ? 0 : PL_ENOMEM;
 
     r.options.journal.disk = disk;
+    if (rc == 0)
+        rc = pl_salvage_finish(disk, r.journal_path, why);
     if (rc == 0)
         rc = open_journal(&r);
     if (rc == 0)

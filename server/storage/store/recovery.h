@@ -79,11 +79,4 @@ int pl_recovery_checkpoint(struct pl_recovered *recovered, struct pl_reason *why
 /** The same of a store that lacks what the journal has from `replay_from` on. */
 int pl_recovery_checkpoint_at(struct pl_recovered *recovered, uint64_t replay_from, struct pl_reason *why);
 
-/**
- * As pl_journal_cut(), but the newest CHECKPOINT record survives if the store that it names has nothing from behind the cut. The pages
- * and pieces of earlier ones may be gone.
- */
-int pl_recovery_cut_journal(const struct pl_disk *disk, const char *dir, uint64_t *end,
-                            struct pl_reason *why);
-
 #endif

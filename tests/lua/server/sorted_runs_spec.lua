@@ -209,6 +209,28 @@ describe("sorted runs #direct #threads", function()
     check()
   end)
 
+  for who, flags in pairs { server = {}, ["cluster's only node"] = { "--peer", "127.0.0.1:0" } } do
+    it("keep all writes of a " .. who .. " through --cut-journal at one that a checkpoint has", function()
+      start(table.unpack(flags))
+      fill("Things", 1000)
+      assert.are.equal("OK", client:ask 'PUT Things {"P":1,"K":-1,"Text":"the damaged one"}')
+      await_base()
+      put("Things", 1001, 2000)
+      stop()
+      server.execute(("sed -i 's/the damaged one/the damaged 0ne/' %s/data/journal/0/*.journal"):format(folder))
+      assert.are.equal(1, select(2, server.run("check", folder .. "/data")))
+      assert.are.equal(0, select(2, server.run("check", "--cut-journal", folder .. "/data")))
+      for round = 1, 3 do
+        if running then running:kill() end
+        start(table.unpack(flags))
+        assert.are.equal(1, put("Things", 2000 + round, 2000 + round))
+        says(client:ask 'GET Things {"P":1,"K":-1}', "the damaged one")
+        assert.are.equal(2001 + round, count "Things")
+      end
+      check()
+    end)
+  end
+
   it("are merged by the writes of an embedded database", function()
     local db = assert(perilune.open { path = folder .. "/data", runs_after_bytes = 16384, sync = "never" })
     assert(db:create_table { table = "Things", partition_key = "P:N" })

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/recovery.h"
 
+#include "storage/journal/journal_record.h"
+#include "storage/store/salvage.h"
 #include "storage/store/store_verifier.h"
 
 #include "fault_disk.h"
@@ -8,6 +10,8 @@
 #include "small_shard.h"
 #include "test.h"
 #include "wrapped_allocation.h"
+
+#include <glob.h>
 
 static struct pl_disk system_disk;
 
@@ -317,6 +321,55 @@ static void recovery_that_is_cut_off_begins_again(void)
     small_shard_close(&s);
 }
 
+static void damage_journal(const char *dir, uint64_t position)
+{
+    unsigned char *bytes;
+    glob_t segments;
+    size_t len;
+
+    CHECK(glob(scratch_path(dir, "journal/0/*.journal"), 0, NULL, &segments) == 0);
+    bytes = scratch_read(segments.gl_pathv[0], &len);
+    bytes[PL_JOURNAL_DATA_OFFSET + position] ^= 1;
+    scratch_write(segments.gl_pathv[0], bytes, len);
+    free(bytes);
+    globfree(&segments);
+}
+
+/* The store has all writes, and only the last checkpoint says so. */
+static void a_cut_before_the_last_checkpoint_loses_nothing_wherever_it_fails(void)
+{
+    struct small_shard s = shard_at(scratch_fresh("salvage"));
+    char image[PATH_MAX], journal[PATH_MAX];
+    struct fault_disk fault;
+    uint64_t position, end;
+    int rc = PL_EIO;
+
+    fault_disk_init(&fault, pl_disk_system());
+    CHECK(small_shard_open(&s) == 0);
+    position = pl_journal_end(s.open.journal);
+    for (int i = 0; i < 4; i++) {
+        CHECK(small_shard_write(&s, 10) == 0);
+        CHECK(pl_recovery_checkpoint(&s.open, &s.why) == 0);
+    }
+    small_shard_close(&s);
+    damage_journal(s.path, position + 8);
+    CHECK(small_shard_open(&s) == PL_ECORRUPT);
+    for (uint64_t n = 1; rc != 0; n++) {
+        struct pl_journal_extent extent;
+
+        CHECK(n < 1000);
+        snprintf(image, sizeof image, "%s", scratch_fresh("salvage-image"));
+        snprintf(journal, sizeof journal, "%s", scratch_path(image, "journal/0"));
+        scratch_copy(s.path, image);
+        fault_disk_fail(&fault, FAULT_ANY, n, true, PL_EIO);
+        rc = pl_salvage(&fault.disk, journal, &end, NULL);
+        CHECK(fault.open_files == 0);
+        if (pl_journal_verify(&system_disk, journal, NULL, NULL, &extent, NULL) == PL_ECORRUPT)
+            CHECK(pl_salvage(&system_disk, journal, &end, NULL) == 0);
+        CHECK_MSG(recovers_at(&s, image), "after call %d", (int)n);
+    }
+}
+
 static void a_birth_that_is_cut_off_is_made_good(void)
 {
     struct fault_disk fault;
@@ -584,6 +637,7 @@ int main(void)
     RUN(a_power_loss_in_the_store_loses_nothing);
     RUN(a_new_file_is_synced_before_it_gets_its_name);
     RUN(recovery_that_is_cut_off_begins_again);
+    RUN(a_cut_before_the_last_checkpoint_loses_nothing_wherever_it_fails);
     RUN(a_birth_that_is_cut_off_is_made_good);
     RUN(one_failed_call_of_the_disk_is_an_error_and_no_more);
     RUN(no_allocation_that_fails_does_harm);

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STORAGE_STORE_SALVAGE_H
+#define PL_STORAGE_STORE_SALVAGE_H
+
+#include "storage/disk/disk.h"
+
+/**
+ * As pl_journal_cut(), but the newest CHECKPOINT record survives, because the pages and pieces of earlier ones may be gone. So writes from
+ * behind the cut stay if the store has them already. The record waits in the file `kept-checkpoint` of the journal's folder meanwhile.
+ */
+int pl_salvage(const struct pl_disk *disk, const char *folder, uint64_t *end, struct pl_reason *why);
+
+/** If pl_salvage() was interrupted, put its record back. PL_ECORRUPT: the journal is still damaged. It must not be open. */
+int pl_salvage_finish(const struct pl_disk *disk, const char *folder, struct pl_reason *why);
+
+#endif
