@@ -363,7 +363,7 @@ static int verify_pieces(struct recovery *r)
 
 static int open_runs(struct recovery *r)
 {
-    char identity[IDENTITY_BYTES];
+    char identity[IDENTITY_BYTES] = { 0 };
     struct pl_store_run_options options = { .disk = r->disk,
                                             .identity = pl_bytes(identity, sizeof identity),
                                             .piece_bytes = r->options.piece_bytes,
