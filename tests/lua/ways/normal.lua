@@ -127,12 +127,12 @@ end
 
 --- A stream as text: the places of all its records, and for each key what happened to it, in order. The writes of a
 -- batch have no order among each other (in Lua they are given in none), so whose place is whose is not told.
-function normal.stream_text(records)
+function normal.stream_text(records, do_gaps_differ)
   local lines, stories = {}, {}
   table.sort(records, function(a, b) return a.place < b.place end)
   for i, record in ipairs(records) do
     -- Preparing a transaction across groups leaves gaps in the sequence numbers.
-    lines[i] = os.getenv "PL_RING" and record.place:match "%d+" or record.place
+    lines[i] = (do_gaps_differ or os.getenv "PL_RING") and record.place:match "%d+" or record.place
     stories[record.key] = (stories[record.key] or "") .. "\n  " .. record.event
   end
   for _, key in ipairs(json.names(stories)) do lines[#lines + 1] = key .. stories[key] end

@@ -133,7 +133,11 @@ function world:ask(operation)
   for i, way in ipairs(self.ways) do
     if i ~= 2 or can_say(operation) then answers[way.name] = ask(way, asked) end
     -- Only DynamoDB's API refuses a sum with too many digits, so the other ways would store another item.
-    if i == 1 and asked.mistake ~= "value" and normal.text(answers.HTTP):find "Number %a+flow" then return true, {} end
+    if i == 1 and asked.mistake ~= "value" and normal.text(answers.HTTP):find "Number %a+flow" then
+      -- The transaction's earlier writes have drawn sequence numbers, in this way alone.
+      self.do_gaps_differ = self.do_gaps_differ or asked.kind:find "^transact" ~= nil
+      return true, {}
+    end
   end
   reconcile(answers, operation)
   for name, answer in pairs(answers) do
@@ -149,9 +153,9 @@ end
 -- @treturn number how many records the embedded engine's has
 function world:streams(table_name)
   local records = self.ways[3]:records(table_name)
-  local texts = { embedded = normal.stream_text(records) }
+  local texts = { embedded = normal.stream_text(records, self.do_gaps_differ) }
   for i = 1, 2 do
-    texts[self.ways[i].name] = normal.stream_text(self.ways[i]:records(table_name, #records))
+    texts[self.ways[i].name] = normal.stream_text(self.ways[i]:records(table_name, #records), self.do_gaps_differ)
   end
   return texts, #records
 end
