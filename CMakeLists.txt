@@ -2,6 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(perilune VERSION 0.1.0 LANGUAGES C)
 
 set(PL_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined or thread")
+set(PL_PROFILE "" CACHE STRING "generate or use: the two steps of a profile-guided build with GCC")
 option(PL_SERVER "Build the server and its shell, not only the Lua module" ON)
 option(PL_TESTS "Build the unit tests and test tools" OFF)
 option(PL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
@@ -30,6 +31,15 @@ if(PL_SANITIZE)
   endif()
   # A module that stays loaded after lua_close() has names in a leak's stack.
   add_link_options(-fsanitize=${PL_SANITIZE} -Wl,-z,nodelete)
+endif()
+if(PL_PROFILE STREQUAL "generate")
+  add_compile_options(-fprofile-generate -fprofile-update=prefer-atomic)
+  add_link_options(-fprofile-generate)
+elseif(PL_PROFILE STREQUAL "use")
+  # What the training has not run is optimised as usual, and not for size. Warnings that depend on inlining come and go with the
+  # profile, and other builds report the real ones.
+  add_compile_options(-fprofile-use -fprofile-partial-training -Wno-missing-profile -Wno-error)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 endif()
 if(PL_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
