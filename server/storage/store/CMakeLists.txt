@@ -3,6 +3,7 @@ add_library(pl_storage_store STATIC
   compaction.c
   filter.c
   flush.c
+  leaf_filler.c
   memtable.c
   merge.c
   merge_plan.c

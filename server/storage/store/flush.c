@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/flush.h"
 
+#include "storage/store/leaf_filler.h"
 #include "storage/store/merge.h"
 #include "storage/store/run_writer.h"
 #include "storage/store/store_internal.h"
@@ -13,7 +14,8 @@ struct flush {
     uint64_t dirty_bytes_max;
     const struct pl_memtable_node *node; /* the first that is left */
     size_t count;                        /* of those before it */
-    struct pl_run_writer run;            /* its `runs` is NULL in a store without them */
+    struct pl_leaf_filler filler;
+    struct pl_run_writer run; /* its `runs` is NULL in a store without them */
 };
 
 /* One transaction, or as many keys for the run. */
@@ -44,8 +46,7 @@ static void fetch_pages(const struct flush *flush, struct round *round, size_t c
 }
 
 /* The tree's pages are read ahead if a sample shows that they are not cached. */
-static int put_into_tree(const struct flush *flush, struct round *round,
-                         const struct pl_memtable_entry *entry)
+static int put_into_tree(struct flush *flush, struct round *round, const struct pl_memtable_entry *entry)
 {
     int rc;
 
@@ -59,9 +60,8 @@ static int put_into_tree(const struct flush *flush, struct round *round,
         fetch_pages(flush, round, PL_STORE_FETCH_MAX);
     round->fetched_count -= round->fetched_count > 0;
     round->tree_bytes += entry->key.len + entry->value.len;
-    rc = entry->tombstone ? pl_txn_delete(round->txn, entry->key)
-                          : pl_txn_put(round->txn, entry->key, entry->value);
-    return rc == PL_ENOTFOUND ? 0 : rc;
+    return entry->tombstone ? pl_leaf_filler_delete(&flush->filler, round->txn, entry->key)
+                            : pl_leaf_filler_put(&flush->filler, round->txn, entry->key, entry->value);
 }
 
 static int flush_node(struct flush *flush, struct round *round)
@@ -91,6 +91,8 @@ static int flush_round(struct flush *flush, struct round *round)
         flush->node = pl_memtable_next(flush->node);
         flush->count++;
     }
+    if (rc == 0)
+        rc = pl_leaf_filler_restore(&flush->filler, round->txn);
     if (rc == 0)
         return round->txn == NULL ? 0 : pl_txn_commit(round->txn);
     pl_txn_abort(round->txn);
@@ -131,6 +133,7 @@ static int flush_all(struct pl_store *store, const struct pl_memtable *table, ui
     }
     pl_write_behind_init(&behind, store);
     rc = flush_rounds(&flush, &behind, done_count);
+    pl_leaf_filler_deinit(&flush.filler);
     if (flush.run.runs != NULL)
         pl_run_writer_deinit(&flush.run);
     return pl_write_behind_deinit(&behind) != 0 ? PL_EIO : rc;

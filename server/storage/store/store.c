@@ -502,7 +502,7 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out)
     return 0;
 }
 
-static void close_cursor(struct pl_txn *txn)
+void pl_txn_close_cursor(struct pl_txn *txn)
 {
     if (txn->putting != NULL)
         mdb_cursor_close(txn->putting);
@@ -522,7 +522,7 @@ int pl_txn_commit(struct pl_txn *txn)
         pl_txn_abort(txn);
         return rc;
     }
-    close_cursor(txn);
+    pl_txn_close_cursor(txn);
     txn->mdb = NULL; /* before the commit, which lets the next writer in */
     rc = mdb_txn_commit(mdb);
     if (rc == EIO && disk_is_full(store, dirty))
@@ -537,13 +537,13 @@ void pl_txn_abort(struct pl_txn *txn)
     if (txn == NULL || atomic_load_explicit(&txn->store->forked, memory_order_relaxed))
         return;
     PL_ASSERT(txn->writable && txn->mdb != NULL);
-    close_cursor(txn);
+    pl_txn_close_cursor(txn);
     mdb = txn->mdb;
     txn->mdb = NULL;
     mdb_txn_abort(mdb);
 }
 
-static int write_failed(struct pl_txn *txn, int rc)
+int pl_txn_write_failed(struct pl_txn *txn, int rc)
 {
     if (rc == EIO && disk_is_full(txn->store, txn->dirty_bytes))
         rc = ENOSPC;
@@ -583,7 +583,7 @@ static int put(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)
 
     rc = reserve(txn, &k, &v);
     if (rc != 0)
-        return write_failed(txn, rc);
+        return pl_txn_write_failed(txn, rc);
     pl_put_le64(v.mv_data, sum);
     if (value.len != 0)
         memcpy((char *)v.mv_data + PL_STORE_CHECKSUM_BYTES, value.data, value.len);
@@ -618,10 +618,10 @@ int pl_txn_delete(struct pl_txn *txn, struct pl_bytes key)
     PL_ASSERT(txn->writable);
     if (key.len == 0 || key.len > PL_STORE_KEY_MAX || pl_store_is_own_key(key))
         return PL_ENOTFOUND;
-    close_cursor(txn); /* what it stands on may go */
+    pl_txn_close_cursor(txn); /* what it stands on may go */
     rc = mdb_del(txn->mdb, txn->store->dbi, &k, NULL);
     if (rc != 0)
-        return write_failed(txn, rc);
+        return pl_txn_write_failed(txn, rc);
     count_dirty(txn, 0);
     return 0;
 }
@@ -675,7 +675,7 @@ int pl_txn_delete_kinds(struct pl_txn *txn, const struct pl_run_list *list, stru
         mdb_cursor_close(cursor);
     }
     txn->dirty_bytes += DELETE_KINDS_DIRTY_BYTES;
-    return rc == 0 ? 0 : write_failed(txn, rc);
+    return rc == 0 ? 0 : pl_txn_write_failed(txn, rc);
 }
 
 uint64_t pl_txn_dirty_bytes(const struct pl_txn *txn)

@@ -101,6 +101,11 @@ bool pl_store_is_own_key(struct pl_bytes key);
 int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out);
 int pl_txn_put_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value);
 
+/* Close `txn->putting`, before a write that may remove what it stands on. */
+void pl_txn_close_cursor(struct pl_txn *txn);
+/* Turn LMDB's error into ours. Unless that is PL_ENOTFOUND, the commit fails with it too. */
+int pl_txn_write_failed(struct pl_txn *txn, int rc);
+
 /* Only in the tree: `by` 1 is pl_cursor_seek() or pl_cursor_next(), and -1 their opposite. */
 int pl_cursor_seek_tree(struct pl_cursor *cursor, struct pl_bytes at, int by, struct pl_bytes *key,
                         struct pl_bytes *value);

@@ -351,6 +351,55 @@ static void a_walk_sees_what_was_shown_when_it_began(void)
     end(&f);
 }
 
+enum { GAPS = 8, GAP_KEYS = 1500, FOLLOWERS = 3 };
+
+/* The records behind each gap are kept, replaced and deleted by the flush that fills it. */
+static void ascending_keys_fill_their_leaves_and_leave_their_followers(void)
+{
+    static const char *const FOLLOWER_VALUES[FOLLOWERS] = { "old", "new", NULL };
+    char key[32], text[101];
+    struct pl_store_room room;
+    struct pl_bytes value;
+    struct fixture f;
+
+    start(&f, 0);
+    for (int i = 0; i < GAPS * FOLLOWERS; i++) {
+        snprintf(key, sizeof key, "%d-z%d", i / FOLLOWERS, i % FOLLOWERS);
+        put(&f, key, "old");
+    }
+    flush(&f);
+    for (int i = 0; i < GAPS * GAP_KEYS; i++) {
+        snprintf(key, sizeof key, "%d-%08d", i % GAPS, i);
+        snprintf(text, sizeof text, "%0100d", i);
+        put(&f, key, text);
+    }
+    for (int gap = 0; gap < GAPS; gap++) {
+        snprintf(key, sizeof key, "%d-z1", gap);
+        put(&f, key, "new");
+        snprintf(key, sizeof key, "%d-z2", gap);
+        erase(&f, key);
+    }
+    flush(&f);
+    CHECK(pl_snapshot_renew(f.snapshot) == 0);
+    for (int i = 0; i < GAPS * GAP_KEYS; i++) {
+        snprintf(key, sizeof key, "%d-%08d", i % GAPS, i);
+        snprintf(text, sizeof text, "%0100d", i);
+        CHECK(pl_snapshot_get(f.snapshot, pl_str(key), &value) == 0 && pl_bytes_equal(value, pl_str(text)));
+    }
+    for (int i = 0; i < GAPS * FOLLOWERS; i++) {
+        const char *expected = FOLLOWER_VALUES[i % FOLLOWERS];
+        int rc;
+
+        snprintf(key, sizeof key, "%d-z%d", i / FOLLOWERS, i % FOLLOWERS);
+        rc = pl_snapshot_get(f.snapshot, pl_str(key), &value);
+        CHECK(expected == NULL ? rc == PL_ENOTFOUND : rc == 0 && pl_bytes_equal(value, pl_str(expected)));
+    }
+    /* With its checksum and LMDB's header, a record takes 128 bytes. */
+    CHECK(pl_store_room(f.store, &room) == 0);
+    CHECK_MSG(room.live_bytes < GAPS * GAP_KEYS * 128 / 4 * 5, "%lu bytes", (unsigned long)room.live_bytes);
+    end(&f);
+}
+
 static void a_flush_of_many_small_transactions_is_whole(void)
 {
     struct fixture f;
@@ -683,6 +732,7 @@ int main(void)
     RUN(what_is_held_is_seen_all_at_once);
     RUN(what_is_held_may_be_set_again);
     RUN(a_walk_sees_what_was_shown_when_it_began);
+    RUN(ascending_keys_fill_their_leaves_and_leave_their_followers);
     RUN(a_flush_of_many_small_transactions_is_whole);
     RUN(random_operations_agree_with_a_naive_state);
     RUN(an_old_snapshot_shows_its_moment);
