@@ -11,7 +11,7 @@ if (!place) throw new Error("usage: headline.mjs DIRECTORY [--quick]");
 const directory = `${place}/headline`;
 const [KEYS, PAIRS, SECONDS] = quick ? [10000, 3, 0.1] : [200000, 15, 1];
 /** The operation, and the requests in flight on each connection. @type {[string, number][]} */
-const WORKLOADS = [["put", 1], ["put", 16], ["get", 1], ["get", 16], ["query", 1]];
+const WORKLOADS = [["put", 1], ["put", 16], ["get", 1], ["get", 16], ["query", 1], ["query", 16]];
 
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });

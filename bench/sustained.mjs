@@ -6,11 +6,13 @@ import { parseArgs } from "node:util";
 import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
 import { coldReads } from "./sustained/cold.mjs";
 import { Database, ms, whole } from "./sustained/database.mjs";
-import { afterDrop, behindDeletes } from "./sustained/runs.mjs";
+import { afterDrop, behindDeletes, queries } from "./sustained/runs.mjs";
 import { besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
 
 /** @type {Record<string, (database: Database) => Promise<void>>} */
-const PARTS = { redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, deletes: behindDeletes, mixes, drop: afterDrop };
+const PARTS = {
+  redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, queries, deletes: behindDeletes, mixes, drop: afterDrop,
+};
 
 const { values, positionals: [directory, ...wanted] } = parseArgs({
   allowPositionals: true,

@@ -1,6 +1,8 @@
-// What is special about a store with sorted runs: walks behind deleted rows, and the space of a dropped table.
+// What is special about a store with sorted runs: queries across them, walks behind deleted rows, and the space of a dropped table.
 import { rmSync } from "node:fs";
+import { generate, startRedis } from "../contenders.mjs";
 import { client, pause, PROGRAM, until } from "../nodes.mjs";
+import { measurePairs } from "../pairs.mjs";
 import { median, startServer } from "../server.mjs";
 import { ms, printTable, whole } from "./database.mjs";
 
@@ -8,6 +10,7 @@ import { ms, printTable, whole } from "./database.mjs";
 /** @typedef {(line: string) => Promise<string>} Ask */
 
 const BATCH = 500;
+const RUNS = 8;
 
 /** @param {Ask} ask @param {number} count @param {(n: number) => string} line */
 async function writeMany(ask, count, line) {
@@ -27,6 +30,36 @@ async function latencies(ask, line, count) {
     times.push(1000 * (performance.now() - begun));
   }
   return times.sort((a, b) => a - b);
+}
+
+/**
+ * Pipelined queries of 100 rows beside Redis. First all rows lie in one run. Then an eighth of them is rewritten in each of seven more.
+ * @param {Database} database
+ */
+export async function queries(database) {
+  const rows = Math.min(200000, database.size.items), { ask, close } = client(database.port);
+  const redis = await startRedis(database.directory), servers = [database, redis];
+  for (const server of servers) await generate(server, rows, "--load", "--operation", "query", "--pipeline", 64);
+  await database.settle();
+  const compare = async () => {
+    const { medians, ratio } = await measurePairs(3 * database.size.pairs, async (which) => {
+      await ask('PUT Bench {"K":"no pause"}'); // in a pause of the writes, the runs would be merged
+      return (await generate(servers[which], rows, "--operation", "query", "--pipeline", 16, "--seconds", database.size.seconds / 40)).per_second;
+    });
+    return [(await database.ask("STATS")).sorted_runs, ...medians.map((rate) => `${whole(rate)}/s`), ratio.toFixed(2)];
+  };
+  const results = [["one", ...await compare()]];
+  for (let run = 1; run < RUNS; run++) {
+    await writeMany(ask, rows / RUNS, (i) => {
+      const n = i * RUNS + run;
+      return `PUT BenchRange {"P":"p${String(Math.floor(n / 100)).padStart(7, "0")}","S":${100 + n % 100},"V":"${"x".repeat(256)}"}`;
+    });
+    await until("the rows are flushed", async () => (await database.ask("STATS")).unflushed_bytes === 0);
+  }
+  results.push(["eight", ...await compare()]);
+  close();
+  await redis.stop();
+  printTable(["runs with the rows", "runs of the store", "queries", "Redis", "median ratio"], results);
 }
 
 /**

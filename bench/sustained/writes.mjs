@@ -120,12 +120,13 @@ export async function mixes(database) {
 }
 
 /**
- * The heap under full load, and the restart after a kill at the worst moment: when the most is unflushed.
+ * The heap under full load, and the restart after a kill at the worst moment: when the most is unflushed. A twentieth of the budget
+ * stands for a table that is twenty times as large.
  * @param {Database} database
  */
 export async function withinBudget(database) {
   const rows = [];
-  for (const options of [["--memory-mb", "128"], []]) {
+  for (const options of [["--memory-mb", "51"], []]) {
     await database.stop();
     await database.start(...options);
     await database.warm();
@@ -135,8 +136,10 @@ export async function withinBudget(database) {
       heap = Math.max(heap, ...database.servers.map((server) => memory(server.pid, "RssAnon")));
       return (await database.ask("STATS")).unflushed_bytes;
     };
+    const bytesBefore = writtenBytes(database.directory);
     const measured = database.load(...PUTS, "--pipeline", 16, "--seconds", database.size.seconds).finally(() => (isOver = true));
     for (; !isOver; await new Promise((resolve) => setTimeout(resolve, 20))) most = Math.max(most, await sample());
+    const bytes = (writtenBytes(database.directory) - bytesBefore) / (await measured).requests;
     const cut = database.load(...PUTS, "--pipeline", 16, "--seconds", 2 * database.size.seconds).catch(() => {}).finally(() => (isOver = false));
     let unflushed = 0;
     while (isOver && (unflushed = await sample()) < 0.95 * most) await new Promise((resolve) => setTimeout(resolve, 20));
@@ -145,9 +148,10 @@ export async function withinBudget(database) {
     const begun = performance.now();
     await database.start(...options);
     await database.ask('PUT Bench {"K":"after the kill"}');
-    rows.push([`${whole(budget / 2 ** 20)} MiB`, `${whole((await measured).per_second)}/s`, ms((await measured).max_us), `${whole(heap / 2 ** 20)} MiB`,
-      `${whole(unflushed / 2 ** 20)} MiB`, `${((performance.now() - begun) / 1000).toFixed(1)} s`]);
+    rows.push([`${whole(budget / 2 ** 20)} MiB`, `${whole((await measured).per_second)}/s`, whole(bytes), ms((await measured).max_us),
+      `${whole(heap / 2 ** 20)} MiB`, `${whole(unflushed / 2 ** 20)} MiB`, `${((performance.now() - begun) / 1000).toFixed(1)} s`]);
     await database.settle();
   }
-  printTable(["budget", "puts", "longest wait", "largest heap", "unflushed at the kill", "restart, until a put is answered"], rows);
+  printTable(["budget", "puts", "bytes for a put", "longest wait", "largest heap", "unflushed at the kill",
+    "restart, until a put is answered"], rows);
 }
