@@ -109,8 +109,10 @@ uint64_t pl_node_timed_work_ms(struct pl_node *node)
 {
     const struct pl_engine_settings *settings = &node->options.settings;
     struct pl_shard_stats stats = pl_driver_stats(node->host->replica->driver);
-    uint64_t due_ms = has_ttl(node) ? settings->ttl_sweep_ms : UINT64_MAX;
+    uint64_t due_ms = pl_shard_compaction_wait_ms(visit_shard(node));
 
+    if (has_ttl(node) && settings->ttl_sweep_ms < due_ms)
+        due_ms = settings->ttl_sweep_ms;
     if (settings->sync.mode == PL_SYNC_INTERVAL && stats.journal_durable < stats.journal_end &&
         settings->sync.interval_ms < due_ms)
         return settings->sync.interval_ms;

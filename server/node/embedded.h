@@ -27,7 +27,7 @@ void pl_node_delete_expired(struct pl_node *node);
 /** How long an expired item may wait for that. */
 uint64_t pl_node_expiry_period_ms(const struct pl_node *node);
 
-/** Milliseconds until items may expire or the sync interval ends. UINT64_MAX: neither applies. */
+/** Milliseconds until items may expire, runs can be merged, or the sync interval ends. UINT64_MAX: none applies. */
 uint64_t pl_node_timed_work_ms(struct pl_node *node);
 
 /**

@@ -5,6 +5,7 @@
 #include "engine/shard/applier.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/maintain.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/run_gate.h"
 #include "engine/shard/state_receiver.h"
@@ -229,25 +230,50 @@ static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
            has_replayed_much(shard, behind) || is_time(shard, now_ns);
 }
 
+static bool is_compaction_starved(const struct pl_checkpointer *checkpointer, uint64_t now_ns)
+{
+    return checkpointer->starved_ns != 0 &&
+           !pl_deadline_passed(now_ns, checkpointer->starved_ns, COMPACTION_RETRY_MS);
+}
+
+static struct pl_compaction_conditions conditions_at(const struct pl_shard *shard, uint64_t now_ns)
+{
+    return (struct pl_compaction_conditions){
+        .is_paused = pl_deadline_passed(now_ns, shard->checkpointer->changed_ns,
+                                        PAUSE_INTERVALS * (uint64_t)shard->options.checkpoint_interval_ms),
+        .room = shard->room
+    };
+}
+
 static void begin_compaction(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
 
     if ((!shard->memory_limits.has_runs && shard->room.unused_bytes == 0) || checkpointer->is_stopping ||
-        pl_shard_has_failed(shard) ||
-        (checkpointer->starved_ns != 0 &&
-         !pl_deadline_passed(now_ns, checkpointer->starved_ns, COMPACTION_RETRY_MS)))
+        pl_shard_has_failed(shard) || is_compaction_starved(checkpointer, now_ns))
         return;
-    checkpointer->conditions = (struct pl_compaction_conditions){
-        .is_paused = pl_deadline_passed(now_ns, checkpointer->changed_ns,
-                                        PAUSE_INTERVALS * (uint64_t)shard->options.checkpoint_interval_ms),
-        .room = shard->room
-    };
+    checkpointer->conditions = conditions_at(shard, now_ns);
     if (!pl_compaction_is_due(shard->files.store, &checkpointer->conditions))
         return;
     checkpointer->phase = CHECKPOINT_BEGUN;
     checkpointer->compacts = true;
     pl_shard_pace_worker(shard);
+}
+
+uint64_t pl_shard_compaction_wait_ms(const struct pl_shard *shard)
+{
+    uint64_t now_ns = pl_shard_now_ns(shard), interval_ms = shard->options.checkpoint_interval_ms;
+    struct pl_compaction_conditions conditions = conditions_at(shard, now_ns);
+
+    if (!shard->memory_limits.has_runs || pl_shard_has_failed(shard))
+        return UINT64_MAX;
+    if (pl_shard_is_checkpointing(shard) || is_compaction_starved(shard->checkpointer, now_ns))
+        return COMPACTION_RETRY_MS;
+    if (pl_shard_is_compacting(shard) || pl_compaction_is_due(shard->files.store, &conditions))
+        return 0;
+    conditions.is_paused = true;
+    return pl_shard_is_dirty(shard) || pl_compaction_is_due(shard->files.store, &conditions) ? interval_ms
+                                                                                             : UINT64_MAX;
 }
 
 /* A large store turns into runs even if nobody writes to it. */

@@ -35,6 +35,7 @@ struct pl_health {
     uint64_t files_checked_ns;
     bool files_missing; /* the store or the journal was deleted while open */
     bool is_rejected;
+    bool has_reported_damage;
 };
 
 struct pl_health *pl_health_new(void)
@@ -241,6 +242,16 @@ void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns)
         pl_log(shard->options.logger, PL_LOG_INFO, "this node is healthy again", "%s", "");
     else
         pl_log(shard->options.logger, PL_LOG_ERROR, "this node is unhealthy", "%s", why.text);
+}
+
+void pl_shard_report_damage(struct pl_shard *shard)
+{
+    if (shard->health->has_reported_damage || !pl_store_is_corrupt(shard->files.store))
+        return;
+    shard->health->has_reported_damage = true;
+    pl_log(shard->options.logger, PL_LOG_ERROR, "the store is damaged",
+           "a read in %s failed its checksum: CHECK tells where, and a backup restores the data",
+           pl_datadir_path(shard->options.dir));
 }
 
 void pl_shard_reject_state(struct pl_shard *shard)

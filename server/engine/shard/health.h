@@ -59,6 +59,9 @@ void pl_shard_measure_space(struct pl_shard *shard);
 
 /** Update a member's health, log a change, and tell the group. Call it on each tick. */
 void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns);
+
+/** Each tick outside a cluster, where no other replica can help: log once that a read or a merge has met damage. */
+void pl_shard_report_damage(struct pl_shard *shard);
 enum pl_shard_health pl_shard_disk_health(const struct pl_shard *shard);
 
 /** A member's state differs from two other replicas that agree. It counts as corrupt until the next start. */

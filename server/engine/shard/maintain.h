@@ -16,4 +16,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard);
 /** Delete all request tokens, so that a repeated transaction is applied again. Only for a single server. */
 int pl_shard_forget_tokens(struct pl_shard *shard);
 
+/** Without threads, between two turns: how long until merging the store's runs needs a tick. UINT64_MAX: not before another write. */
+uint64_t pl_shard_compaction_wait_ms(const struct pl_shard *shard);
+
 #endif

@@ -31,35 +31,40 @@ static bool is_large(const struct pl_shard *shard)
     return shard->room.live_bytes >= bytes;
 }
 
-static bool do_all_nodes_have_runs(const struct pl_shard *shard)
+/* A node that replaces another has a new directory, but the cluster's owner may still want to go back. */
+static int check_permission(const struct pl_shard *shard, struct pl_reason *why)
 {
+    const struct pl_datadir_facts *facts = pl_datadir_facts(shard->options.dir);
     const struct pl_feature_check *check = &shard->options.feature_check;
     struct pl_members members;
 
+    if (shard->options.settings.runs != PL_RUNS_ON &&
+        !pl_id_has_mark(shard->member ? facts->cluster : facts->id))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "start with --runs on once you no longer need to go back to an earlier release");
     if (!shard->member || check->run == NULL)
-        return true;
+        return 0;
     members = pl_shard_members(shard);
-    return check->run(check->state, &members, PL_FEATURE_RUNS, &(struct pl_reason){ 0 }) == 0;
+    return check->run(check->state, &members, PL_FEATURE_RUNS, why);
 }
 
 /* While the disk is low, the tree's free pages are room that pieces could not use. */
 bool pl_shard_should_begin_runs(struct pl_shard *shard)
 {
     const struct pl_shard_options *options = &shard->options;
+    struct pl_reason why = { 0 };
+    int rc;
 
     if (!is_large(shard) || options->settings.runs == PL_RUNS_OFF || pl_disk_is_memory(options->disk) ||
         pl_store_runs(shard->files.store).is_used || shard->room.reusable_bytes > 0 || shard->room.low)
         return false;
-    if ((pl_datadir_features(options->dir) & PL_FEATURE_RUNS) != 0)
-        return true;
-    if (options->settings.runs == PL_RUNS_ON || pl_id_has_mark(pl_datadir_facts(options->dir)->id))
-        return do_all_nodes_have_runs(shard);
-    if (!shard->has_suggested_runs)
-        pl_log(options->logger, PL_LOG_INFO, "sorted runs would make writes faster",
-               "%s is large: start with --runs on once you no longer need to go back to an earlier release",
-               pl_store_path(shard->files.store));
-    shard->has_suggested_runs = true;
-    return false;
+    rc = (pl_datadir_features(options->dir) & PL_FEATURE_RUNS) != 0 ? 0 : check_permission(shard, &why);
+    if (rc != 0 && !shard->has_suggested_runs) {
+        pl_log(options->logger, PL_LOG_INFO, "sorted runs would make writes faster", "%s is large: %s",
+               pl_store_path(shard->files.store), pl_reason_text(&why, rc));
+        shard->has_suggested_runs = true;
+    }
+    return rc == 0;
 }
 
 int pl_shard_begin_runs(struct pl_shard *shard, struct pl_reason *why)

@@ -12,7 +12,7 @@
 /** The least size of a piece: an eighth of `runs_after_bytes`, or 0 for the store's default. */
 uint64_t pl_runs_piece_bytes(const struct pl_engine_settings *settings);
 
-/** True if the next flush should begin them. If only the directory's age prevents that, it logs a hint once. */
+/** True if the next flush should begin them. If only an earlier release prevents that, it logs the reason once. */
 bool pl_shard_should_begin_runs(struct pl_shard *shard);
 
 /** Worker, before that flush. Only PL_EIO is a failure: after others the flush goes into the tree, and the next one tries again. */

@@ -167,6 +167,8 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_shard_heed_group(shard);
         pl_shard_leave_without_modules(shard);
     }
+    if (!shard->member)
+        pl_shard_report_damage(shard);
     pl_shard_end_schema_waits(shard, false);
     pl_shard_watch_space(shard, now_ns);
     pl_shard_watch_history_gaps(shard, now_ns);

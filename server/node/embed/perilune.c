@@ -815,10 +815,9 @@ uint64_t pl_perilune_run_due(struct pl_perilune *db)
         end_snapshot(db);
         has_written = pl_node_run_timed_work(db->node);
         triggers_ms = pl_node_run_triggers(db->node, TRIGGERS_MS);
-        if (triggers_ms > 0 && !has_written) {
-            timed_ms = pl_node_timed_work_ms(db->node);
+        timed_ms = triggers_ms > 0 && !has_written ? pl_node_timed_work_ms(db->node) : 0;
+        if (timed_ms > 0)
             return triggers_ms < timed_ms ? triggers_ms : timed_ms;
-        }
     } while (!pl_deadline_passed(pl_clock_monotonic_ns(&db->clock), start_ns, DUE_MS_MAX));
     return 0;
 }

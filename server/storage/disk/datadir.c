@@ -652,6 +652,8 @@ static int plan_member(const struct pl_datadir_options *options, struct pl_datad
         memcpy(facts->cluster, options->cluster, sizeof facts->cluster);
     else
         draw_id(&options->random, facts->cluster);
+    if (options->cluster == NULL && pl_id_has_mark(facts->id))
+        pl_id_mark(facts->cluster);
     if (options->name.len == 0)
         snprintf(facts->name, sizeof facts->name, "n%" PRIu16, facts->node);
     else if (name_possible(options->name))

@@ -9,7 +9,7 @@
 /**
  * Tells a directory that a release with sorted runs has made from an older one, whose owner may want to go back. A new directory's id
  * ends with a hash of its beginning. Earlier releases drew all of it, and would refuse another line in `format`. Unlike a file, this mark
- * cannot get lost.
+ * cannot get lost. A cluster's id has it if its founder's has.
  */
 enum { PL_ID_MARK_AT = PL_DATADIR_ID_BYTES - 4 };
 

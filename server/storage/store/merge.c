@@ -183,8 +183,6 @@ static void note_damage(struct pl_runs *runs, const struct pl_merge_plan *plan)
     runs->has_damage = true;
     runs->damaged_count = runs->current->count - plan->first;
     pl_store_note_read(runs->store, PL_ECORRUPT);
-    pl_log(runs->store->logger, PL_LOG_ERROR, "a merge has found damage", "file=%s hint=\"perilune check\"",
-           runs->store->path);
 }
 
 int pl_merge_step(struct pl_runs *runs, const struct pl_merge_plan *plan, bool may_yield,

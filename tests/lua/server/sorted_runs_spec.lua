@@ -190,6 +190,18 @@ describe("sorted runs #direct #threads", function()
     end
   end)
 
+  it("log once that a read has met damage", function()
+    start()
+    fill("Things", 1000)
+    assert.are.equal(1, put("Things", 1, 1, "the damaged one"))
+    await_base()
+    stop()
+    server.execute(("sed -i 's/the damaged one/the damaged 0ne/' %s/data/data/*-piece-*"):format(folder))
+    start()
+    for _ = 1, 2 do says(client:ask 'GET Things {"P":1,"K":1}', "failed its checksum") end
+    await("it is logged", function() return server.execute("grep -c 'store is damaged' " .. folder .. "/log") == "1\n" end)
+  end)
+
   it("survive --cut-journal at a write that later merges have passed", function()
     start("--runs-after-bytes", "8000000", "--runs", "off")
     fill("Things", 30000)
@@ -243,6 +255,25 @@ describe("sorted runs #direct #threads", function()
     assert(db:close())
     db = assert(perilune.open(folder .. "/data"))
     for k = 5501, 6000 do assert.are.equal(k, db:get("Things", { P = k % 500 }).K) end
+    assert(db:close())
+  end)
+
+  it("are merged before run_due() says that nothing is pending #long", function()
+    local db = assert(perilune.open { path = folder .. "/data", runs_after_bytes = 262144, sync = "never" })
+    assert(db:create_table { table = "Things", partition_key = "P:N" })
+    for k = 1, 5000 do
+      assert(db:put("Things", { P = k, Text = ("x"):rep(1000) }))
+      if k == 500 or k == 501 or k == 5000 then assert.is_true(db:check().ok) end
+    end
+    assert.is_true(db:stats().sorted_runs > 0 and db:stats().store_bytes > 5000000)
+    assert(db:drop_table "Things")
+    for _ = 1, 10 do
+      local wait_ms = db:run_due()
+      if not wait_ms then break end
+      require("socket").sleep(wait_ms / 1000)
+    end
+    assert.is_nil(db:run_due())
+    assert.is_true(db:stats().store_bytes < 500000, db:stats().store_bytes)
     assert(db:close())
   end)
 end)
@@ -338,6 +369,22 @@ describe("sorted runs in a cluster #long #direct", function()
     client = line_client.connect(nodes.n3.address)
     await("the newcomer has runs", function() return stat "sorted_runs" > 0 end)
     assert.are.equal(2000, count "Things")
+  end)
+
+  it("wait for --runs on in a new node of an earlier release's cluster", function()
+    local previous = os.getenv "PL_PREVIOUS_RING"
+    if not previous then return pending "it needs PL_PREVIOUS_RING" end
+    join("n1", previous)
+    cluster.stop "n1"
+    join "n1"
+    join "n2"
+    client = line_client.connect(nodes.n1.address)
+    fill("Things", 1000)
+    check()
+    await("it asks for the setting", function()
+      return server.execute(("grep -rlas 'n2/data/0.mdb is large: start with --runs on' %s"):format(folder)) ~= ""
+    end)
+    assert.is_false(has_feature "n2")
   end)
 
   it("wait until all nodes have them", function()
