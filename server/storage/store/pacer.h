@@ -23,6 +23,9 @@ struct pl_pacer {
     uint64_t applied_ns;          /* when `applied_bytes` was last seen to grow */
 };
 
+/** The most disk space that one call gives back. A file system may tell the disk at once, and the journal's syncs wait for that. */
+enum { PL_PACER_FREE_BYTES = 1 << 20 };
+
 /** Worker: sleep until `bytes` more may be written. */
 void pl_pacer_spend(struct pl_pacer *pacer, uint64_t bytes);
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define ODD UINT64_C(0x9E3779B97F4A7C15)
@@ -53,11 +54,29 @@ const char *pl_piece_path(const struct pl_piece_folder *folder, uint64_t number,
     return path;
 }
 
+/* A file that still has a name belongs to somebody's copy of the directory. */
+static void shrink(const struct pl_piece_folder *folder, struct pl_file *file)
+{
+    struct stat status;
+
+    if (fstat(file->fd, &status) != 0 || status.st_nlink > 0)
+        return;
+    for (off_t bytes = status.st_size - PL_PACER_FREE_BYTES; bytes > 0; bytes -= PL_PACER_FREE_BYTES)
+        if (pl_disk_truncate(folder->disk, file, (uint64_t)bytes, NULL) != 0)
+            return;
+}
+
 void pl_piece_remove(const struct pl_piece_folder *folder, uint64_t number)
 {
+    struct pl_file *file = NULL;
     char path[PATH_MAX];
 
-    (void)pl_disk_remove(folder->disk, pl_piece_path(folder, number, path), NULL);
+    pl_piece_path(folder, number, path);
+    if (atomic_load_explicit(&folder->pacer->is_on, memory_order_relaxed))
+        (void)pl_disk_open(folder->disk, path, PL_DISK_WRITE, &file, NULL);
+    if (pl_disk_remove(folder->disk, path, NULL) == 0 && file != NULL)
+        shrink(folder, file);
+    pl_disk_close(folder->disk, file);
 }
 
 struct pl_piece *pl_piece_new(const struct pl_piece_facts *facts, struct pl_bytes last_key)

@@ -4,6 +4,7 @@
 
 #include "storage/disk/disk.h"
 #include "storage/store/filter.h"
+#include "storage/store/pacer.h"
 
 #include <limits.h>
 
@@ -58,6 +59,7 @@ struct pl_piece_folder {
     const struct pl_disk *disk;
     const char *store_path; /* piece 7 of `data/0.mdb` is `data/0.mdb-piece-7` */
     uint64_t seed;          /* differs between stores */
+    struct pl_pacer *pacer; /* of the store */
 };
 
 #define PL_PIECE_NAME_INFIX "-piece-"

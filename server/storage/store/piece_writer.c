@@ -12,7 +12,6 @@ enum { CHUNK_BYTES = 512 << 10, HASH_BYTES_MAX = 16 << 20, SYSTEM_PAGE_BYTES = 4
 
 struct pl_piece_writer {
     const struct pl_piece_folder *folder;
-    struct pl_pacer *pacer;
     struct pl_file *file;
     struct pl_piece_facts facts;
     uint64_t seed;
@@ -25,8 +24,8 @@ struct pl_piece_writer {
     char last_key[PL_STORE_KEY_MAX];
 };
 
-int pl_piece_writer_open(const struct pl_piece_folder *folder, uint64_t number, struct pl_pacer *pacer,
-                         struct pl_piece_writer **out, struct pl_reason *why)
+int pl_piece_writer_open(const struct pl_piece_folder *folder, uint64_t number, struct pl_piece_writer **out,
+                         struct pl_reason *why)
 {
     struct pl_piece_writer *writer = calloc(1, sizeof *writer);
     char path[PATH_MAX];
@@ -44,7 +43,6 @@ int pl_piece_writer_open(const struct pl_piece_folder *folder, uint64_t number, 
         return rc;
     }
     writer->folder = folder;
-    writer->pacer = pacer;
     writer->facts.number = number;
     writer->seed = pl_piece_seed(folder, number);
     *out = writer;
@@ -83,7 +81,7 @@ static int write_pending(struct pl_piece_writer *writer, size_t len, struct pl_r
         int rc;
 
         part = len - done < 2 * CHUNK_BYTES ? len - done : CHUNK_BYTES;
-        pl_pacer_spend(writer->pacer, part);
+        pl_pacer_spend(writer->folder->pacer, part);
         rc = pl_disk_write(writer->folder->disk, writer->file, writer->pending.data + done, part,
                            writer->written_bytes, why);
         if (rc == 0 && part >= CHUNK_BYTES)

@@ -2,7 +2,6 @@
 #ifndef PL_STORAGE_STORE_PIECE_WRITER_H
 #define PL_STORAGE_STORE_PIECE_WRITER_H
 
-#include "storage/store/pacer.h"
 #include "storage/store/piece_cursor.h"
 
 /**
@@ -11,9 +10,9 @@
  */
 struct pl_piece_writer;
 
-/** `folder` and `pacer` outlive the writer. A lack of descriptors is PL_ENOMEM. */
-int pl_piece_writer_open(const struct pl_piece_folder *folder, uint64_t number, struct pl_pacer *pacer,
-                         struct pl_piece_writer **out, struct pl_reason *why);
+/** `folder` outlives the writer. A lack of descriptors is PL_ENOMEM. */
+int pl_piece_writer_open(const struct pl_piece_folder *folder, uint64_t number, struct pl_piece_writer **out,
+                         struct pl_reason *why);
 
 /** Removes the file, unless it was finished. NULL is allowed. */
 void pl_piece_writer_close(struct pl_piece_writer *writer);

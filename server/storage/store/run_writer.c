@@ -37,8 +37,7 @@ int pl_run_writer_add(struct pl_run_writer *writer, const struct pl_run_record *
                                                                                record->key, &dead_bytes)))
         return 0;
     if (writer->piece == NULL)
-        rc = pl_piece_writer_open(&runs->folder, runs->next_number++, &runs->store->pacer, &writer->piece,
-                                  why);
+        rc = pl_piece_writer_open(&runs->folder, runs->next_number++, &writer->piece, why);
     if (rc == 0)
         rc = pl_piece_writer_add(writer->piece, record, dead_bytes, why);
     return rc == 0 && pl_piece_writer_is_full(writer->piece, writer->piece_bytes) ? finish_piece(writer, why)

@@ -338,7 +338,8 @@ static struct pl_runs *new_runs(struct pl_store *store, const struct pl_store_ru
         return NULL;
     pthread_mutex_init(&runs->lock, NULL);
     runs->store = store;
-    runs->folder = (struct pl_piece_folder){ options->disk, store->path, pl_filter_hash(options->identity) };
+    runs->folder = (struct pl_piece_folder){ options->disk, store->path, pl_filter_hash(options->identity),
+                                             &store->pacer };
     runs->folder_path = slash == NULL ? strdup(".") : strndup(store->path, (size_t)(slash - store->path));
     runs->piece_bytes_min = options->piece_bytes != 0 ? options->piece_bytes : PIECE_BYTES_DEFAULT;
     runs->first_txn_id = UINT64_MAX;

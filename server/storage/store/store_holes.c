@@ -95,7 +95,6 @@ static bool find_free_pages(struct pl_store *store, uint64_t txn_id, struct page
     return is_sound;
 }
 
-/* Ranges that an earlier round has punched cost only a look. */
 static int punch(struct pl_store *store, int fd, uint64_t first, uint64_t end)
 {
     off_t from = (off_t)(first * store->page_bytes), to = (off_t)(end * store->page_bytes);
@@ -112,12 +111,14 @@ static int punch_pages(struct pl_store *store, const struct pages *pages)
     mdb_filehandle_t fd;
     int rc = mdb_env_get_fd(store->env, &fd);
 
-    for (uint64_t page = 0; page < pages->count && rc == 0; page++) {
+    for (uint64_t page = 0; page < pages->count && rc == 0;) {
         uint64_t first = page;
 
-        while (has_page(pages, page))
+        while (has_page(pages, page) && (page - first) * store->page_bytes < PL_PACER_FREE_BYTES)
             page++;
-        if (page > first)
+        if (page == first)
+            page++;
+        else
             rc = pl_pacer_is_hurried(&store->pacer) ? EINTR : punch(store, fd, first, page);
     }
     return rc;
