@@ -36,8 +36,7 @@ if(PL_PROFILE STREQUAL "generate")
   add_compile_options(-fprofile-generate -fprofile-update=prefer-atomic)
   add_link_options(-fprofile-generate)
 elseif(PL_PROFILE STREQUAL "use")
-  # What the training has not run is optimised as usual, and not for size. Warnings that depend on inlining come and go with the
-  # profile, and other builds report the real ones.
+  # What the training has not run is optimised as usual, and not for size.
   add_compile_options(-fprofile-use -fprofile-partial-training -Wno-missing-profile)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 endif()

@@ -17,6 +17,7 @@ struct step {
     struct pl_runs *runs;
     const struct pl_merge_plan *plan;
     bool may_yield;
+    bool must_shrink; /* the disk is so full that the step counts only if it frees more than it writes */
     struct pl_run_writer writer;
     struct pl_run_key from, to; /* the first key of this step, and that of the next one */
     bool is_last;
@@ -49,13 +50,16 @@ static int choose_piece_bytes(struct step *step)
     if (rc != 0)
         return rc;
     step->writer.piece_bytes = free_bytes / 2 < wanted ? free_bytes / 2 : wanted;
-    return free_bytes / 2 < wanted && free_bytes / 2 < TIGHT_PIECE_BYTES_MIN ? PL_EFULL : 0;
+    step->must_shrink = free_bytes / 2 < wanted && free_bytes / 2 < TIGHT_PIECE_BYTES_MIN;
+    return step->must_shrink && step->plan->takes_tree ? PL_EFULL : 0;
 }
 
 static bool is_over(const struct step *step, uint64_t passed_bytes)
 {
-    return step->writer.finished.piece_count > 0 ||
-           passed_bytes >= READ_FACTOR_MAX * step->runs->piece_bytes ||
+    /* Each input frees something only when the step has passed a whole piece of it. */
+    uint64_t pieces_max = READ_FACTOR_MAX + (step->must_shrink ? step->plan->count : 0);
+
+    return step->writer.finished.piece_count > 0 || passed_bytes >= pieces_max * step->runs->piece_bytes ||
            (step->may_yield && passed_bytes >= PACE_BYTES && pl_pacer_is_hurried(&step->runs->store->pacer));
 }
 
@@ -168,12 +172,15 @@ static int commit(struct step *step)
         rc = pl_txn_begin(runs->store, &txn);
     if (rc == 0 && step->plan->takes_tree)
         rc = delete_from_tree(step, txn);
+    if (rc == 0)
+        advance(step, next);
+    if (rc == 0 && step->must_shrink && pl_run_list_bytes(next) > pl_run_list_bytes(runs->current))
+        rc = PL_EFULL;
     if (rc != 0) {
         pl_txn_abort(txn);
         pl_run_list_free(next, &runs->folder);
         return rc;
     }
-    advance(step, next);
     return pl_runs_commit(runs, txn, next, step->why);
 }
 

@@ -84,6 +84,15 @@ void pl_run_raise_from(struct pl_run *run, struct pl_bytes from)
 
 /* ---- the list ---- */
 
+uint64_t pl_run_list_bytes(const struct pl_run_list *list)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t r = 0; r < list->count; r++)
+        bytes += list->runs[r].bytes;
+    return bytes;
+}
+
 int pl_run_list_insert(struct pl_run_list *list, uint32_t index)
 {
     struct pl_run *runs = realloc(list->runs, (list->count + 1) * sizeof *runs);

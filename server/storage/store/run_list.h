@@ -84,6 +84,9 @@ struct pl_run_list *pl_run_list_copy(const struct pl_run_list *list);
 /** NULL is allowed. */
 void pl_run_list_free(struct pl_run_list *list, const struct pl_piece_folder *folder);
 
+/** Of all its pieces' files. */
+uint64_t pl_run_list_bytes(const struct pl_run_list *list);
+
 /** Insert an empty run before the one at `index`. */
 int pl_run_list_insert(struct pl_run_list *list, uint32_t index);
 /** Its pieces must be named by an older list too. */

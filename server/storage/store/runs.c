@@ -33,18 +33,9 @@ static uint64_t own_bytes(const struct pl_run_list *list)
     return bytes;
 }
 
-static uint64_t listed_bytes(const struct pl_run_list *list)
-{
-    uint64_t bytes = 0;
-
-    for (uint32_t r = 0; r < list->count; r++)
-        bytes += list->runs[r].bytes;
-    return bytes;
-}
-
 static void make_current(struct pl_runs *runs, struct pl_run_list *list, uint64_t added_bytes)
 {
-    uint64_t bytes = listed_bytes(list) + (list->tree_has_items ? pl_store_tree_bytes(runs->store) : 0);
+    uint64_t bytes = pl_run_list_bytes(list) + (list->tree_has_items ? pl_store_tree_bytes(runs->store) : 0);
 
     bytes = larger(runs->piece_bytes_min, bytes / PIECES_IN_A_STORE);
     pthread_mutex_lock(&runs->lock);
@@ -363,7 +354,7 @@ int pl_store_open_runs(struct pl_store *store, const struct pl_store_run_options
         return rc;
     store->runs->next_number = list->next_number;
     publish(store->runs, list, 0);
-    make_current(store->runs, list, listed_bytes(list));
+    make_current(store->runs, list, pl_run_list_bytes(list));
     rc = open_pieces(store->runs, why);
     return rc != 0 ? rc : remove_unlisted(store->runs, why);
 }

@@ -314,7 +314,9 @@ describe("sorted runs on a full disk #long #direct", function()
     start_on "tmpfs"
     assert.are.equal(3000, put("Things", 1, 3000, ("x"):rep(20000)))
     check()
+    server.pause(running.pid) -- or the filling would go on with the reserve that the server releases
     disk:fill()
+    server.execute("kill -CONT " .. running.pid)
     await("puts stop", function() return put("Things", 1, 1) == 0 end)
     delete_until_puts_go_on(3000)
   end)

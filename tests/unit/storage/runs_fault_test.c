@@ -214,7 +214,7 @@ static void a_merge_waits_for_space_and_begins_again_with_later_deletes(void)
     CHECK(compact_once(r, false) == PL_EFULL && pl_store_runs(r->store).written_bytes == bytes);
     set_all(r, true);
     flush(r);
-    r->fault.free_bytes = 2 * PIECE_BYTES;
+    r->fault.free_bytes = 1; /* a step that only drops records needs none */
     bytes = pl_store_runs(r->store).written_bytes;
     compact_all(r, false);
     CHECK(piece_bytes_on_disk(r) == 0 && pl_store_runs(r->store).written_bytes == bytes);
