@@ -74,7 +74,7 @@ pl_engine_mutants(alone no_pin skip_sync no_directory_sync no_meta_restore no_jo
 pl_engine_mutants(triggers checkpoint_first letter_apart)
 pl_wrapping_program(engine_two_changes engine_powerloss_test ../unit/support/transact_mutant.c PL_MUTANT_TWO_CHANGES pl_shard_append)
 pl_engine_must_fail(two_changes together 1200)
-foreach(name runs_piece_unsynced runs_name_unsynced runs_pin_ignored)
+foreach(name runs_piece_unsynced runs_name_unsynced)
   pl_engine_mutants(alone ${name})
   set_tests_properties(mutant/engine_${name} PROPERTIES ENVIRONMENT PERILUNE_RUNS_AFTER_BYTES=4096)
 endforeach()

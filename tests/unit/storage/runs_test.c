@@ -83,6 +83,25 @@ static void a_reader_keeps_its_values_and_their_pieces(void)
     end(r);
 }
 
+/* A crash leads back to the pinned commit, however many merges have followed it. */
+static void a_pin_keeps_the_pieces_of_its_list(void)
+{
+    struct pl_reader *pin;
+    uint64_t bytes, txn_id;
+
+    begin_with_runs(r, 3);
+    bytes = piece_bytes_on_disk(r);
+    CHECK(pl_pin_open(r->store, &pin) == 0 && pl_pin_take(pin, &txn_id) == 0);
+    set_all(r, true);
+    flush(r);
+    compact_all(r, false);
+    CHECK(pl_store_runs(r->store).count == 0 && piece_bytes_on_disk(r) == bytes);
+    pl_reader_close(pin);
+    compact_all(r, false);
+    CHECK(piece_bytes_on_disk(r) == 0);
+    end(r);
+}
+
 /* A reader asks for its list just after it has begun its transaction. Commits may come in between. */
 static void a_slow_reader_gets_the_list_of_its_own_commit_or_none(void)
 {
@@ -296,6 +315,7 @@ int main(void)
     RUN(flushes_merges_and_restarts_keep_every_value);
     RUN(the_tree_gives_up_its_items_and_keeps_the_rest);
     RUN(a_reader_keeps_its_values_and_their_pieces);
+    RUN(a_pin_keeps_the_pieces_of_its_list);
     RUN(a_slow_reader_gets_the_list_of_its_own_commit_or_none);
     RUN(a_walk_may_turn_round);
     RUN(a_long_gap_is_skipped_once_until_the_next_flush);
