@@ -32,5 +32,6 @@ function(pl_write_console_files output)
     string(APPEND rows "    { \"${path}\", ${name}, ${name}_end },\n")
   endforeach()
   file(CONFIGURE OUTPUT ${output} CONTENT "${text}\nconst struct pl_console_file pl_console_files[] = {\n${rows}    { 0 },\n};\n" @ONLY)
-  set_source_files_properties(${output} PROPERTIES OBJECT_DEPENDS "${sources}")
+  # Link-time optimisation could put the table into another object than the assembler's labels.
+  set_source_files_properties(${output} PROPERTIES OBJECT_DEPENDS "${sources}" COMPILE_OPTIONS -fno-lto)
 endfunction()
