@@ -11,7 +11,8 @@
 enum {
     PIECE_BYTES_DEFAULT = 32 << 20,
     PIECE_BYTES_MAX = 512 << 20,
-    PIECES_IN_A_STORE = 512, /* each takes two maps, and a line of the list that every step writes */
+    INDEX_BYTES_AHEAD = 128 << 20, /* at a start */
+    PIECES_IN_A_STORE = 512,       /* each takes two maps, and a line of the list that every step writes */
 };
 
 static uint64_t larger(uint64_t a, uint64_t b)
@@ -282,6 +283,22 @@ static int open_pieces(struct pl_runs *runs, struct pl_reason *why)
     return rc;
 }
 
+/* A request that needs a filter or an index stops its thread while they are read. Those of the newest runs are needed most. */
+static void read_indexes_ahead(const struct pl_run_list *list)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t r = 0; r < list->count; r++)
+        for (uint32_t i = 0; i < list->runs[r].piece_count && bytes < INDEX_BYTES_AHEAD; i++) {
+            const struct pl_piece *piece = list->runs[r].pieces[i];
+            struct pl_bytes index = pl_bytes(piece->map + piece->facts.data_bytes,
+                                             piece->facts.file_bytes - piece->facts.data_bytes);
+
+            pl_piece_read_ahead(index);
+            bytes += index.len;
+        }
+}
+
 static bool is_listed(const struct pl_run_list *list, uint64_t number)
 {
     for (uint32_t r = 0; list != NULL && r < list->count; r++)
@@ -356,7 +373,10 @@ int pl_store_open_runs(struct pl_store *store, const struct pl_store_run_options
     publish(store->runs, list, 0);
     make_current(store->runs, list, pl_run_list_bytes(list));
     rc = open_pieces(store->runs, why);
-    return rc != 0 ? rc : remove_unlisted(store->runs, why);
+    if (rc != 0)
+        return rc;
+    read_indexes_ahead(list);
+    return remove_unlisted(store->runs, why);
 }
 
 void pl_runs_free(struct pl_runs *runs)
