@@ -170,7 +170,7 @@ static void write_digits(char *out, uint32_t digits, uint64_t number)
         out[--digits] = (char)('0' + number % 10);
         number /= 10;
     }
-    out[0] = "0123456789abcdefghijklmnopqrstuvwxyz"[number % 36];
+    out[0] = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"[number % 62];
 }
 
 void request_write(const struct request *r, uint64_t key, uint64_t sort, uint64_t sequence, char *out)

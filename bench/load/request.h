@@ -26,7 +26,7 @@ enum operation {
 
 enum {
     KEY_DIGITS = 7,
-    KEYS_MAX = 36000000, /* numbered from 0 on. After 9, the first digit goes on with letters */
+    KEYS_MAX = 62000000, /* numbered from 0 on. After 9, the first digit goes on with letters */
     RANGE_ITEMS = 100,   /* items under one partition key of BenchRange, and the limit of a query */
     RANGE_FIRST = 100,   /* their sort keys: 100 to 199, so that all have three digits */
     VALUE_BYTES_MIN = 16,

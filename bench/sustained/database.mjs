@@ -109,7 +109,7 @@ export class Database {
   /** Restarts with nothing of the stores in the page cache. `dd` calls posix_fadvise(), which leaves mapped pages alone. */
   async evict() {
     await this.stop();
-    for (const file of readdirSync(this.directory).flatMap((node) => this.storeFiles(node))) {
+    for (const file of ["n1", "n2", "n3"].slice(0, this.size.nodes).flatMap((node) => this.storeFiles(node))) {
       await run("dd", [`if=${file}`, "iflag=nocache", "count=0"]);
     }
     await this.start();

@@ -33,7 +33,8 @@ async function latencies(ask, line, count) {
 }
 
 /**
- * Pipelined queries of 100 rows beside Redis. First all rows lie in one run. Then an eighth of them is rewritten in each of seven more.
+ * Pipelined queries of 100 rows beside Redis. First all rows lie in one run. Then a part of each query's rows is rewritten in each of seven
+ * more. The parts differ in size, because similar runs would be merged.
  * @param {Database} database
  */
 export async function queries(database) {
@@ -43,17 +44,16 @@ export async function queries(database) {
   await database.settle();
   const compare = async () => {
     const { medians, ratio } = await measurePairs(3 * database.size.pairs, async (which) => {
-      await ask('PUT Bench {"K":"no pause"}'); // in a pause of the writes, the runs would be merged
+      await ask(`PUT Bench {"K":"no pause","At":${Date.now()}}`); // in a pause of the writes, the runs would be merged
       return (await generate(servers[which], rows, "--operation", "query", "--pipeline", 16, "--seconds", database.size.seconds / 40)).per_second;
     });
     return [(await database.ask("STATS")).sorted_runs, ...medians.map((rate) => `${whole(rate)}/s`), ratio.toFixed(2)];
   };
   const results = [["one", ...await compare()]];
   for (let run = 1; run < RUNS; run++) {
-    await writeMany(ask, rows / RUNS, (i) => {
-      const n = i * RUNS + run;
-      return `PUT BenchRange {"P":"p${String(Math.floor(n / 100)).padStart(7, "0")}","S":${100 + n % 100},"V":"${"x".repeat(256)}"}`;
-    });
+    const count = run === 1 ? 6 : 12;
+    await writeMany(ask, rows / 100 * count, (i) =>
+      `PUT BenchRange {"P":"p${String(Math.floor(i / count)).padStart(7, "0")}","S":${100 + i % count * RUNS + run},"V":"${"x".repeat(256)}"}`);
     await until("the rows are flushed", async () => (await database.ask("STATS")).unflushed_bytes === 0);
   }
   results.push(["eight", ...await compare()]);
