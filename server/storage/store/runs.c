@@ -269,7 +269,9 @@ static int read_list(struct pl_store *store, struct pl_run_list **out, struct pl
     if (rc == 0)
         rc = pl_run_list_read(stored, out);
     pl_reader_close(reader);
-    return rc == PL_ECORRUPT ? pl_reason_set(why, rc, "%s has a damaged list of runs", store->path) : rc;
+    if (rc == PL_ECORRUPT)
+        pl_reason_set(why, rc, "%s has a damaged list of runs", store->path);
+    return rc;
 }
 
 static int open_pieces(struct pl_runs *runs, struct pl_reason *why)

@@ -87,7 +87,7 @@ static int put_back(const struct pl_disk *disk, const char *folder, struct pl_ch
 int pl_salvage_finish(const struct pl_disk *disk, const char *folder, struct pl_reason *why)
 {
     char *path = pl_disk_join(folder, KEPT_NAME);
-    struct pl_checkpoint_facts facts;
+    struct pl_checkpoint_facts facts = { 0 };
     int rc = path == NULL ? PL_ENOMEM : read_kept(disk, path, &facts, why);
 
     if (rc == 0)

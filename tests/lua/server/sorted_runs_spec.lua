@@ -199,7 +199,9 @@ describe("sorted runs #direct #threads", function()
     server.execute(("sed -i 's/the damaged one/the damaged 0ne/' %s/data/data/*-piece-*"):format(folder))
     start()
     for _ = 1, 2 do says(client:ask 'GET Things {"P":1,"K":1}', "failed its checksum") end
-    await("it is logged", function() return server.execute("grep -c 'store is damaged' " .. folder .. "/log") == "1\n" end)
+    await("it is logged", function()
+      return server.execute("grep -c 'store is damaged' " .. folder .. "/log") == "1\n"
+    end)
   end)
 
   it("survive --cut-journal at a write that later merges have passed", function()

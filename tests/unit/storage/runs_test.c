@@ -198,8 +198,8 @@ static void deleted_records_give_their_space_back_when_the_deleting_ends(void)
     for (uint32_t n = 0; n < 200; n++)
         set(r, n, true);
     flush(r);
-    CHECK(compact_once(r, false) == 0 && compact_once(r, false) == PL_ENOTFOUND &&
-          piece_bytes_on_disk(r) > bytes);
+    CHECK(compact_once(r, false) == 0);
+    CHECK(compact_once(r, false) == PL_ENOTFOUND && piece_bytes_on_disk(r) > bytes);
     set(r, KEYS - 1, false);
     flush(r);
     compact_all(r, false);
