@@ -126,12 +126,18 @@ static int check_pages(struct check *check, const char *path, cJSON *shard,
 static int check_shard(struct check *check, const struct pl_datadir *dir, uint32_t number, cJSON *shards)
 {
     struct last_checkpoint last = { .why = check->why };
+    const char *journal = pl_datadir_journal_path(dir, number);
     cJSON *shard = pl_json_add_object(shards, NULL);
+    struct pl_disk disk = pl_disk_system();
     int rc;
 
+    if (pl_salvage_is_unfinished(&disk, journal))
+        return pl_reason_set(check->why, PL_ECORRUPT,
+                             "the cut of %s was interrupted: run perilune check --cut-journal again",
+                             journal);
     if (check->has_groups)
         pl_json_add_number(shard, "group", number);
-    rc = check_journal(check, pl_datadir_journal_path(dir, number), shard, &last);
+    rc = check_journal(check, journal, shard, &last);
     if (rc == 0 && !check->faulty)
         rc = check_pages(check, pl_datadir_store_path(dir, number), shard, &last);
     return rc;

@@ -108,8 +108,8 @@ uint64_t pl_node_expiry_period_ms(const struct pl_node *node)
 uint64_t pl_node_timed_work_ms(struct pl_node *node)
 {
     const struct pl_engine_settings *settings = &node->options.settings;
-    struct pl_shard_stats stats = pl_driver_stats(node->host->replica->driver);
     uint64_t due_ms = pl_shard_compaction_wait_ms(visit_shard(node));
+    struct pl_shard_stats stats = pl_driver_stats(node->host->replica->driver);
 
     if (has_ttl(node) && settings->ttl_sweep_ms < due_ms)
         due_ms = settings->ttl_sweep_ms;

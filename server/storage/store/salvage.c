@@ -84,6 +84,17 @@ static int put_back(const struct pl_disk *disk, const char *folder, struct pl_ch
     return rc;
 }
 
+bool pl_salvage_is_unfinished(const struct pl_disk *disk, const char *folder)
+{
+    char *path = pl_disk_join(folder, KEPT_NAME);
+    struct pl_file *file = NULL;
+    bool is_kept = path != NULL && pl_disk_open(disk, path, PL_DISK_READ, &file, NULL) == 0;
+
+    pl_disk_close(disk, file);
+    free(path);
+    return is_kept;
+}
+
 int pl_salvage_finish(const struct pl_disk *disk, const char *folder, struct pl_reason *why)
 {
     char *path = pl_disk_join(folder, KEPT_NAME);

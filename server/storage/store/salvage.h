@@ -10,6 +10,8 @@
  */
 int pl_salvage(const struct pl_disk *disk, const char *folder, uint64_t *end, struct pl_reason *why);
 
+bool pl_salvage_is_unfinished(const struct pl_disk *disk, const char *folder);
+
 /** If pl_salvage() was interrupted, put its record back. PL_ECORRUPT: the journal is still damaged. It must not be open. */
 int pl_salvage_finish(const struct pl_disk *disk, const char *folder, struct pl_reason *why);
 
