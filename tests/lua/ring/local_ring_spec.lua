@@ -30,6 +30,11 @@ describe("tools/local-ring", function()
     assert.is_nil(io.open(said:match "The logs are in (%S+)%."))
   end)
 
+  it("is tested in another network than specs that start in the same second", function()
+    local draw = "\"$PL_LUA\" -e 'print(math.random(0))'"
+    assert.are_not.equal(server.execute(draw), (server.execute(draw)))
+  end)
+
   it("refuses a count that is none", function()
     for _, count in ipairs { "", "0", "129", "three" } do
       assert.are.same({ "expected the number of nodes, from 1 to 128\n", 2 }, { server.execute(script .. count) })

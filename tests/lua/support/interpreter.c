@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <lauxlib.h>
 #include <lua.h>
@@ -42,6 +43,10 @@ static int run(lua_State *L)
 
     lua_settop(L, 0);
     luaL_openlibs(L);
+    /* Lua's own seed is the time and an address, and tests run with fixed addresses. */
+    if (luaL_dostring(L, lua_pushfstring(L, "math.randomseed(os.time(), %d)", (int)getpid())) != LUA_OK)
+        return lua_error(L);
+    lua_settop(L, 0);
     while (script + 1 < argc && strcmp(argv[script], "-e") == 0) {
         if (luaL_dostring(L, argv[script + 1]) != LUA_OK)
             return lua_error(L);
