@@ -58,7 +58,7 @@ static int load_partition(const struct pl_heads *heads, struct pl_cursor *cursor
 {
     uint8_t first[KEY_BYTES];
     struct pl_bytes key, value;
-    int rc = pl_cursor_seek(cursor, head_key(first, partition, 0), &key, &value);
+    int rc = pl_cursor_seek_in(cursor, head_key(first, partition, 0), 3, &key, &value);
 
     while (rc == 0 && key.len == KEY_BYTES && memcmp(key.data, first, 3) == 0) {
         uint32_t id = pl_get_be32(key.data + 3);
@@ -93,7 +93,7 @@ static int load_group(const struct pl_heads *heads, struct pl_cursor *cursor)
 {
     struct pl_bytes key, value;
     uint8_t wanted[3];
-    int rc = pl_cursor_seek(cursor, group_key(wanted), &key, &value);
+    int rc = pl_cursor_seek_in(cursor, group_key(wanted), sizeof wanted, &key, &value);
 
     if (rc == PL_ENOTFOUND || (rc == 0 && !pl_bytes_equal(key, pl_bytes(wanted, sizeof wanted))))
         return 0;
