@@ -39,6 +39,7 @@ end
 
 local function wait_until_idle()
   wait_until(function() return figure("lag_records") == 0 end)
+  ask "SYNC" -- in a ring, this node may lack the trigger's writes
 end
 
 describe("triggers on a server #threads", function()

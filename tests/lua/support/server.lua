@@ -310,7 +310,10 @@ function server:wait_for_triggers(table_name)
   for _ in polling() do
     text, code = (os.getenv "PL_CACHE" and self:leader() or self):shell("-c", "STATS " .. table_name)
     assert(code == 0, text)
-    if not lags(text) then return end
+    if not lags(text) then
+      if self.is_in_ring or self.holders then self:shell("-c", "SYNC") end -- a follower may lack the triggers' writes
+      return
+    end
   end
   error("the triggers never came to an end: " .. text, 2)
 end
