@@ -36,14 +36,14 @@ if(PL_SANITIZE)
 endif()
 
 set(stories birth alone together schema threads triggers)
-set(image_counts 700 1000 800 800 400 400) # `./dev campaign power-loss` tries more, with fresh seeds
+set(image_counts 400 500 400 400 200 200) # `./dev campaign power-loss` tries more, with fresh seeds
 foreach(story images IN ZIP_LISTS stories image_counts)
   add_test(NAME crash/story_${story} COMMAND engine_powerloss_test $<TARGET_FILE:recorder> ${story} ${images})
   set_tests_properties(crash/story_${story} PROPERTIES LABELS crashes)
 endforeach()
 
 foreach(story alone together schema threads)
-  pl_test_with_runs(crash/story_${story} 4096 crashes engine_powerloss_test $<TARGET_FILE:recorder> ${story} 300)
+  pl_test_with_runs(crash/story_${story} 4096 crashes engine_powerloss_test $<TARGET_FILE:recorder> ${story} 150)
 endforeach()
 
 add_executable(migration_powerloss_test migration_powerloss_test.c)

@@ -94,7 +94,7 @@ local function count(name)
   return total
 end
 
-describe("sorted runs #direct #threads", function()
+describe("sorted runs #direct", function()
   before_each(function() folder = server.new_folder() end)
 
   after_each(function()
@@ -103,7 +103,7 @@ describe("sorted runs #direct #threads", function()
     server.remove(folder)
   end)
 
-  it("begin in a new directory, and keep writes and deletes through merges and kills", function()
+  it("begin in a new directory, and keep writes and deletes through merges and kills #threads", function()
     start()
     fill("Things", 2000)
     assert.are.equal(500, delete("Things", 1, 500))
@@ -133,7 +133,7 @@ describe("sorted runs #direct #threads", function()
     assert.are.equal(0, stat "run_bytes_written")
   end)
 
-  it("begin in a directory of an earlier release only with --runs on, and then without a write", function()
+  it("begin in a directory of an earlier release only with --runs on, and then without a write #threads", function()
     assert.are.equal(0, select(2, server.execute("tar -xzf tests/formats/2/clean_stop.tar.gz -C " .. folder)))
     start("--scripts", folder .. "/scripts")
     fill("More", 1000)
@@ -165,7 +165,7 @@ describe("sorted runs #direct #threads", function()
     end
   end)
 
-  it("do not show in a backup, which restores into a directory that may get them", function()
+  it("do not show in a backup, which restores into a directory that may get them #threads", function()
     start()
     fill("Things", 1000)
     merge_all()
@@ -208,7 +208,7 @@ describe("sorted runs #direct #threads", function()
     says(client:ask "CHECK", "is damaged")
   end)
 
-  it("log once that a read has met damage", function()
+  it("log once that a read has met damage #threads", function()
     start()
     fill("Things", 1000)
     assert.are.equal(1, put("Things", 1, 1, "the damaged one"))
