@@ -63,6 +63,9 @@ struct server {
     uint64_t corrupt_since_ms;      /* 0: no corruption was found while running */
     struct pl_reason obstacle;      /* to a rebuild, as last logged */
     enum { REBUILD_NO, REBUILD_IF_OTHERS_ANSWER, REBUILD_NOW } rebuild; /* after everything is closed */
+
+    /* A new node whose number is taken closes everything too, and starts with an empty directory. */
+    bool may_draw_again, draws_again;
 };
 
 /* --- opening --- */
@@ -286,6 +289,13 @@ static int start_scrubber(struct server *server)
     return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
 }
 
+static bool decide_to_draw_again(struct server *server, int rc)
+{
+    server->draws_again =
+        rc == PL_ECONFIG && server->may_draw_again && pl_cluster_drew_taken_number(server->cluster);
+    return server->draws_again;
+}
+
 /* The others are told where clients reach this server, so it listens for them already. */
 static int connect_to_cluster(struct server *server)
 {
@@ -294,7 +304,9 @@ static int connect_to_cluster(struct server *server)
                  ? 0
                  : pl_cluster_connect(server->cluster, server->node, &server->front.listener.address, &why);
 
-    return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
+    if (rc == 0 || rc == PL_ECLOSED || decide_to_draw_again(server, rc))
+        return rc;
+    return failed(server, "cannot start", rc, &why);
 }
 
 /* A node that joins knows the tables only now. */
@@ -503,7 +515,8 @@ static void look_after_cluster(struct server *server)
     if (rc == 0 || server->stopping)
         return;
     server->exit_code = PL_EXIT_CONFIG;
-    failed(server, "stopping: this node is no member any more", rc, &why);
+    if (!decide_to_draw_again(server, rc))
+        failed(server, "stopping: this node is no member any more", rc, &why);
     stop(server);
 }
 
@@ -788,6 +801,18 @@ static int begin_rebuild(struct server *server, FILE *out)
     return rc;
 }
 
+static int begin_anew(struct server *server)
+{
+    struct pl_disk disk = pl_disk_system();
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    signal(SIGHUP, SIG_IGN); /* as above */
+    pl_log(&server->logger, PL_LOG_WARN, "joining again", "%s", "another node has drawn the same number");
+    rc = pl_quarantine_erase(&disk, server->config->engine.path, &why);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
 /* A port that the system has chosen stays the same for the life of the process. */
 static void keep_port(struct pl_address *setting, const struct pl_listener *listener)
 {
@@ -798,9 +823,12 @@ static void keep_port(struct pl_address *setting, const struct pl_listener *list
 static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls, struct pl_keyring *keyring,
                              struct pl_admin_port *admin, FILE *out)
 {
-    for (;;) {
+    enum { DRAWS_MAX = 4 };
+
+    for (uint32_t draws = 1;;) {
         struct server server = {
             .config = current,
+            .may_draw_again = draws < DRAWS_MAX,
             .logger = pl_frontend_logger(current),
             .front = { .config = current,
                        .logger = &server.logger,
@@ -814,13 +842,14 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
 
         server.logger.quota = &server.log_quota;
         exit_code = serve(&server, out);
-        if (server.rebuild == REBUILD_NO) {
+        if (server.rebuild == REBUILD_NO && !server.draws_again) {
             if (exit_code == PL_EXIT_OK)
                 pl_log(&server.logger, PL_LOG_INFO, "stopped", "%s", "");
             return exit_code;
         }
-        if (begin_rebuild(&server, out) != 0)
+        if ((server.draws_again ? begin_anew(&server) : begin_rebuild(&server, out)) != 0)
             return PL_EXIT_FAILURE;
+        draws += server.draws_again;
         keep_port(&current->server.listen, &server.front.listener);
         keep_port(&current->server.http, &server.front.http_listener);
         keep_port(&current->server.dax, &server.front.dax_listener);

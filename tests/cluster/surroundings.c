@@ -6,7 +6,9 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -18,6 +20,7 @@
 
 EXPORTED int clock_gettime(clockid_t clock, struct timespec *out);
 EXPORTED int connect(int fd, const struct sockaddr *address, socklen_t len);
+EXPORTED ssize_t getrandom(void *bytes, size_t len, unsigned flags);
 EXPORTED ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at);
 EXPORTED ssize_t writev(int fd, const struct iovec *parts, int count);
 EXPORTED int fdatasync(int fd);
@@ -72,6 +75,19 @@ int connect(int fd, const struct sockaddr *address, socklen_t len)
     return (int)syscall(SYS_connect, fd, &to, len);
 }
 
+/* A node draws its number just before its first sync. The bound ends a search that must not find this number. */
+static atomic_int forced_draws_left = 1000;
+
+ssize_t getrandom(void *bytes, size_t len, unsigned flags)
+{
+    ssize_t count = syscall(SYS_getrandom, bytes, len, flags);
+    uint16_t number = around == NULL ? 0 : around->drawn_number;
+
+    if (number != 0 && count == sizeof(uint64_t) && atomic_fetch_sub(&forced_draws_left, 1) > 0)
+        memcpy(bytes, &number, sizeof number);
+    return count;
+}
+
 /* ---- the disk --------------------------------------------------------------------------------------- */
 
 static _Thread_local uint64_t unsynced_bytes;
@@ -108,6 +124,7 @@ static int sync_slowly(long call, int fd)
     usleep(atomic_load(&around->sync_us) +
            (useconds_t)(bytes_per_us == 0 ? 0 : unsynced_bytes / bytes_per_us));
     unsynced_bytes = 0;
+    forced_draws_left = 0;
     return (int)syscall(call, fd);
 }
 

@@ -22,6 +22,7 @@ struct surroundings {
         uint16_t from, to;
     } detours[SURROUNDINGS_DETOURS];
     _Atomic uint32_t disk_full; /* it reports no free space. Writes still succeed */
+    uint16_t drawn_number;      /* by a node that joins, the first time. Set before the start. */
 };
 
 #endif

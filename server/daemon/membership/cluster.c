@@ -602,6 +602,17 @@ int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why)
                : pl_neighbours_tick(&cluster->neighbours, why);
 }
 
+/* A directory that this process has made cannot be an old copy. */
+bool pl_cluster_drew_taken_number(struct pl_cluster *cluster)
+{
+    struct pl_roster roster;
+
+    if (!cluster->discovery.found || cluster->options.former != NULL || peers_of(cluster) == NULL)
+        return false;
+    pl_neighbours_look(&cluster->neighbours, &roster);
+    return roster.exclusion == PL_EXCLUDED_FORGETFUL && pl_gate_is_newcomer(&roster);
+}
+
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out)
 {
     pl_neighbours_look(&cluster->neighbours, out);

@@ -79,6 +79,12 @@ void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uin
  */
 int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why);
 
+/**
+ * After PL_ECONFIG from pl_cluster_connect() or pl_cluster_tick(): true if the cause is that this node has just drawn another
+ * node's number. Its directory then has no data.
+ */
+bool pl_cluster_drew_taken_number(struct pl_cluster *cluster);
+
 /** `wake` is not called once this has returned. NULL is allowed. */
 void pl_cluster_stop_waking(struct pl_cluster *cluster);
 

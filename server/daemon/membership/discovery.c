@@ -183,7 +183,7 @@ static int poll_callers(void *state, uint64_t elapsed_ms, struct pl_reason *why)
                          member->hello.name, address);
 }
 
-/* Numbers are drawn so that nobody has to hand them out. A node that draws its former one is excluded as forgetful. */
+/* Numbers are drawn so that nobody has to hand them out. A node that draws a taken one is excluded, and draws again. */
 uint16_t pl_discovery_draw_number(const uint16_t *taken, uint32_t count)
 {
     struct pl_random random = pl_random_system();

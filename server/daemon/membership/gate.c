@@ -134,6 +134,25 @@ void pl_gate_note_refusal(struct pl_roster *roster, const struct pl_reason *trou
     }
 }
 
+bool pl_gate_is_newcomer(const struct pl_roster *roster)
+{
+    return !pl_roster_is_member(roster, roster->each) && roster->standing.applied_entry == 0;
+}
+
+/* The two also refuse each other, so one refusal is not enough. */
+void pl_gate_check_number(struct pl_roster *roster, const struct pl_peer_status *links, uint32_t count)
+{
+    uint32_t accepted = 0, refused = 0;
+
+    for (const struct pl_peer_status *link = links; link < links + count; link++) {
+        accepted += link->connected;
+        refused += !link->connected && strstr(link->trouble.text, PL_PEERS_NUMBER_IN_USE) != NULL &&
+                   is_refusal(&link->trouble, roster->each[0].name);
+    }
+    if (refused > accepted && roster->exclusion == PL_NOT_EXCLUDED && pl_gate_is_newcomer(roster))
+        roster->exclusion = PL_EXCLUDED_FORGETFUL;
+}
+
 static bool has_left_ring(const struct pl_roster *roster, const struct pl_peer_status *link)
 {
     return pl_roster_is_ring(roster) && link->hello.node != 0 && !link->connected &&
@@ -201,7 +220,7 @@ int pl_gate_check_name(struct pl_neighbours *neighbours, const struct pl_roster 
                        const struct pl_peer_status *links, uint32_t count, struct pl_reason *why)
 {
     const struct pl_roster_node *self = roster->each;
-    bool is_newcomer = !pl_roster_is_member(roster, self) && roster->standing.applied_entry == 0;
+    bool is_newcomer = pl_gate_is_newcomer(roster);
     bool is_in_use = is_newcomer && pl_gate_is_name_refused(self->name, links, count);
 
     for (const struct pl_roster_node *node = self + 1; node < self + roster->count && is_newcomer; node++)

@@ -34,6 +34,12 @@ int pl_gate_limit_wait_for_name(uint64_t *deadline_ms, bool is_in_use, const cha
 /** Exclude this node if a link's trouble is a refusal that says so. */
 void pl_gate_note_refusal(struct pl_roster *roster, const struct pl_reason *trouble);
 
+/** True if this node is no member yet, and has copied nothing. */
+bool pl_gate_is_newcomer(const struct pl_roster *roster);
+
+/** Exclude a newcomer as forgetful if another node has its number. Of two such nodes, one that the cluster has accepted stays. */
+void pl_gate_check_number(struct pl_roster *roster, const struct pl_peer_status *links, uint32_t count);
+
 /** Close the links to nodes that are excluded. */
 void pl_gate_drop_excluded(struct pl_neighbours *neighbours, const struct pl_roster *roster,
                            const struct pl_peer_status *links, uint32_t count);

@@ -770,6 +770,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     note_own(neighbours, reports, report_count);
     note_links(neighbours, links, count);
     pl_roster_set_standing(&neighbours->roster, &standing);
+    pl_gate_check_number(&neighbours->roster, links, count);
     pl_health_track(&neighbours->roster, now_ms(neighbours));
     pl_reach_track(&neighbours->roster);
     if (pl_disk_watch_hangs(&neighbours->disk_watch))

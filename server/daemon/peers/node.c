@@ -215,8 +215,8 @@ static int check_names(const struct pl_peers_events *events, const struct pl_hel
         (events->may_share_name == NULL || !events->may_share_name(events->state, hello->node, other->node)))
         return pl_reason_set(why, PL_EINUSE, PL_PEERS_NAME_IN_USE, hello->name);
     if (hello->node != 0 && hello->node == other->node)
-        return pl_reason_set(why, PL_EINUSE, "%s and %s both are number %u of the cluster", hello->name,
-                             other->name, hello->node);
+        return pl_reason_set(why, PL_EINUSE, "%s and %s" PL_PEERS_NUMBER_IN_USE "%u of the cluster",
+                             hello->name, other->name, hello->node);
     return 0;
 }
 

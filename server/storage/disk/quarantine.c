@@ -173,3 +173,13 @@ int pl_quarantine_discard(const struct pl_disk *disk, const char *path, struct p
         rc = pl_disk_sync_dir(disk, path, why);
     return rc != 0 ? rc : remove_discarded(path, why);
 }
+
+int pl_quarantine_erase(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    char full[PATH_MAX];
+    int rc = exists(path, "neighbours") ? pl_disk_remove(disk, join(full, path, "neighbours"), why) : 0;
+
+    if (rc == 0)
+        rc = pl_quarantine_begin(disk, path, why);
+    return rc != 0 ? rc : pl_quarantine_discard(disk, path, why);
+}

@@ -30,4 +30,7 @@ int pl_quarantine_resume(const struct pl_disk *disk, const char *path, struct pl
 /** Delete the files that are set aside. The directory may be open. */
 int pl_quarantine_discard(const struct pl_disk *disk, const char *path, struct pl_reason *why);
 
+/** Delete the files of a member that has no data, so that the directory counts as new. It must be closed. */
+int pl_quarantine_erase(const struct pl_disk *disk, const char *path, struct pl_reason *why);
+
 #endif

@@ -29,6 +29,10 @@ function surroundings.hang_disk(path, hangs) write(path, 16, ("I4"):pack(hangs a
 ---@param to integer
 function surroundings.set_detour(path, from, to) write(path, 20, ("I2I2"):pack(from, to)) end
 
+---@param path string
+---@param number integer what a node that joins draws first
+function surroundings.set_drawn_number(path, number) write(path, 40, ("I2"):pack(number)) end
+
 --- The arguments of `env` for a server. They are empty if the file does not exist.
 ---@param path string
 ---@return string

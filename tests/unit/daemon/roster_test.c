@@ -648,6 +648,25 @@ static void a_newcomer_does_not_wait_for_the_name_of_a_running_member(void)
     CHECK(pl_gate_check_name(&neighbours, roster, NULL, 0, NULL) == 0);
 }
 
+static void of_two_newcomers_with_one_number_the_refused_one_gives_way(void)
+{
+    struct pl_peer_status links[2] = { { .connected = true } };
+    struct pl_roster *roster = ring_roster();
+
+    strcpy(roster->each[0].name, "n8");
+    roster->each[0].node = 9;
+    pl_reason_set(&links[1].trouble, 0, "it refuses this node: n8 and n9 both are number 9 of the cluster");
+    pl_gate_check_number(roster, links, 2);
+    CHECK(roster->exclusion == PL_NOT_EXCLUDED);
+    links[0] = links[1];
+    roster->each[0].node = 1; /* a member */
+    pl_gate_check_number(roster, links, 2);
+    CHECK(roster->exclusion == PL_NOT_EXCLUDED);
+    roster->each[0].node = 9;
+    pl_gate_check_number(roster, links, 2);
+    CHECK(roster->exclusion == PL_EXCLUDED_FORGETFUL);
+}
+
 static void the_marks_of_further_groups_outlive_a_restart(void)
 {
     struct pl_roster *roster = ring_roster();
@@ -782,6 +801,7 @@ int main(void)
     RUN(a_copy_that_is_younger_than_the_last_status_gets_no_answer);
     RUN(a_follower_that_has_lost_entries_of_a_further_group_is_excluded);
     RUN(a_newcomer_does_not_wait_for_the_name_of_a_running_member);
+    RUN(of_two_newcomers_with_one_number_the_refused_one_gives_way);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
     RUN(links_count_only_if_they_have_worked_since_the_question);
