@@ -23,4 +23,10 @@ struct pl_meter {
 void pl_meter_tick(struct pl_meter *meter, struct pl_shard *shard, const struct pl_mover *mover,
                    uint64_t window_ms);
 
+/** The change that was just made in the partition is no load. */
+static inline void pl_meter_leave_out(struct pl_meter *meter, uint16_t partition)
+{
+    meter->first_change[partition]++;
+}
+
 #endif

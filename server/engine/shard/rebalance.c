@@ -205,6 +205,15 @@ void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 
 /* ---- members, and the report -------------------------------------------------------------------------- */
 
+int pl_shard_append_placement(struct pl_shard *shard, struct pl_bytes change, struct pl_reason *why)
+{
+    int rc = pl_shard_append(shard, 0, change, PL_JOURNAL_SHRINK, why);
+
+    if (rc == 0)
+        pl_meter_leave_out(&shard->rebalance->meter, 0);
+    return rc;
+}
+
 int pl_shard_follow_members(struct pl_shard *shard, uint64_t version)
 {
     struct pl_rebalance *rebalance = shard->rebalance;
@@ -220,7 +229,7 @@ int pl_shard_follow_members(struct pl_shard *shard, uint64_t version)
     pl_change_put(&change, pl_owner_key(PL_OWNER_MEMBERS_VERSION), pl_bytes(value, sizeof value));
     rc = pl_buf_status(&change);
     if (rc == 0)
-        rc = pl_shard_append(shard, 0, pl_buf_view(&change), PL_JOURNAL_SHRINK, NULL);
+        rc = pl_shard_append_placement(shard, pl_buf_view(&change), NULL);
     pl_buf_deinit(&change);
     if (rc != 0)
         return rc;

@@ -28,6 +28,12 @@ const uint32_t *pl_shard_own_epochs(const struct pl_shard *shard);
 /** See pl_meter_tick(). The result appears in the report. */
 void pl_shard_measure(struct pl_shard *shard, uint64_t window_ms);
 
+/**
+ * pl_shard_append() for the ring's own records, which may use the journal's reserve. They do not count as load, or the steps of
+ * balancing would make partition 0 hot.
+ */
+int pl_shard_append_placement(struct pl_shard *shard, struct pl_bytes change, struct pl_reason *why);
+
 /** See pl_mover_follow(). */
 void pl_shard_follow_move(struct pl_shard *shard, const struct pl_ring_move *planned);
 

@@ -102,7 +102,7 @@ static int store(struct pl_shard *shard, struct pl_ring *ring, struct pl_reason 
     if (rc == 0 && is_spread && pl_shard_catalog(shard)->tables->catalog_version == 0)
         rc = give_catalog_version(shard, why);
     if (rc == 0)
-        rc = pl_shard_append(shard, 0, pl_buf_view(&change), PL_JOURNAL_SHRINK, why);
+        rc = pl_shard_append_placement(shard, pl_buf_view(&change), why);
     pl_buf_deinit(&change);
     if (rc != 0)
         return rc;

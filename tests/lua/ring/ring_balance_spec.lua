@@ -46,6 +46,23 @@ describe("a ring #long", function()
     assert.matches('"k' .. key .. '"', ring.must("n2", "STATS Things"))
   end)
 
+  it("does not take the changes of its own placement for load", function()
+    local _, nodes = ring.open("--partitions", "16", "--balance-window-s", "1", "--balance-min-writes", "3")
+    ring.start_in_zones(4)
+    local began = ring.wait_for_balance("n1", 4)
+    local client <close> = line_client.connect(nodes.n1.address)
+    local measured_s = os.time() + 3
+    repeat
+      client:ask "RING PAUSE"
+      client:ask "RING RESUME"
+    until os.time() > measured_s
+    ring.must("n1", "RING RESUME")
+    local now = ring.wait_for_balance("n1", 4)
+    assert.is_true(now.version > began.version)
+    assert.are.same({}, now.hot)
+    for i, group in ipairs(now.groups) do assert.are.same(began.groups[i].partitions, group.partitions) end
+  end)
+
   it("of six nodes loses a zone under writes, and gets it back without loss", function()
     ring.open("--partitions", "16", "--replace-after-s", "4")
     ring.start_in_zones(6)
