@@ -115,6 +115,7 @@ target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(region_simulator PRIVATE pl_daemon)
 add_test(NAME simulator/regions COMMAND region_simulator)
 add_test(NAME simulator/region_clocks COMMAND region_simulator --clocks)
+add_test(NAME simulator/region_unseen_tombstone COMMAND region_simulator --clocks 1 1798587429037483)
 
 pl_test_with_runs(simulator/shards 4096 long shard_simulator 40 1)
 pl_test_with_runs(simulator/ring 4096 long ring_simulator 20 1)

@@ -89,6 +89,7 @@ struct region {
     enum pl_global_state state;
     struct region_key keys[REGION_KEYS];
     uint64_t streamed[REGION_PARTITIONS_MAX];
+    bool is_removed[REGION_KEYS]; /* by the key's last record in the stream */
 
     uint64_t wrong_until_ms;       /* its clock was last more than 10 s ahead then */
     uint64_t seen_ms[REGION_KEYS]; /* when each key was last looked at */

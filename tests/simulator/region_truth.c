@@ -87,6 +87,9 @@ static void follow_stream(struct region *region, struct replica *replica, uint32
         if (!record.origin.is_remote && record.has_new && pl_item_find(record.new, pl_str("Id"), &value) &&
             pl_number_decode_natural(value.payload, &id))
             region->world->writes[id].incarnation = region->incarnation;
+        if (pl_item_find(record.has_new ? record.new : record.old, pl_str("Id"), &value) &&
+            pl_number_decode_natural(value.payload, &id))
+            region->is_removed[region->world->writes[id].key] = !record.has_new;
         check_record(region, &record);
         region->streamed[partition] = record.sequence;
     }
@@ -132,6 +135,17 @@ static void note_digest(struct region *region, uint32_t key, const struct pl_reg
     had->is_stored = has.is_stored;
 }
 
+/* A tombstone may be written and purged between two looks. It was at least as new as the item's expiry would have been. */
+static void note_unseen_tombstone(struct region *region, uint32_t key)
+{
+    struct region_key *had = &region->keys[key];
+
+    if (had->hash == 0 || had->is_stored || !region->is_removed[key])
+        return;
+    had->hash = 0;
+    had->at.is_expired = true;
+}
+
 /* False: its partition does not answer now. */
 static bool look_at_key(struct region *region, uint32_t key)
 {
@@ -153,6 +167,7 @@ static bool look_at_key(struct region *region, uint32_t key)
     if (is_answered) {
         note_digest(region, key, &digest);
         follow_stream(region, owner, region_table(region)->stream_id, request.partition);
+        note_unseen_tombstone(region, key);
     }
     pl_operation_deinit(&item);
     pl_operation_deinit(&op);
@@ -261,7 +276,7 @@ static const char *find_unrest_in(const struct region *region, const struct regi
         return "the lists of incarnations differ";
     for (uint32_t key = 0; key < REGION_KEYS; key++) {
         const struct region_key *has = &region->keys[key];
-        /* A tombstone may be written and purged while its partition does not answer. `has` then still names the item. */
+        /* `has` still names the item if its tombstone was not seen, and its stream record was trimmed. */
         uint64_t hash = has->is_stored ? has->hash : 0;
 
         if (hash != greatest[key].hash || (hash != 0 && pl_timestamp_compare(has->at, greatest[key].at) != 0))
