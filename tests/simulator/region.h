@@ -68,6 +68,7 @@ struct region_node {
     struct ring_node *ring_node;
     struct pl_regions *regions;    /* NULL: it is down */
     struct pl_trusted_clock trust; /* only with `steps_clocks` */
+    uint64_t old_token;            /* that its table had when it started */
 };
 
 struct region {

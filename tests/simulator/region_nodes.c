@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
 
+#include "engine/region/notes.h"
+
 enum { TICK_MS = 10, POLL_MS = 20, GIVE_UP_MS = 1500, LATE_MS = 1200 };
 
 /* A request to a node, and its reply. */
@@ -356,6 +358,18 @@ static struct region_exchange *post(struct region *to, struct region_node *from,
     return exchange;
 }
 
+/* The node could be a copy. With the token of its original, it would acknowledge what the original lacks. */
+static void check_token(const struct region_node *node, struct pl_bytes request)
+{
+    char old[48];
+    int len = snprintf(old, sizeof old, "\"token\":%llu", (unsigned long long)node->old_token);
+
+    if (node->old_token != 0 && pl_bytes_has_prefix(request, pl_str("PULL")) &&
+        memmem(request.data, request.len, old, (size_t)len) != NULL)
+        REGION_FAIL(node->region->world, "%s pulls with the token from before its start",
+                    node->region->name.data);
+}
+
 static void send_request(void *state, uint32_t index, struct pl_bytes request, uint32_t timeout_ms,
                          struct pl_region_call *call)
 {
@@ -364,6 +378,7 @@ static void send_request(void *state, uint32_t index, struct pl_bytes request, u
     struct region *to = &world->regions[node->region->others[index].data[0] - 'a'];
     struct region_exchange *exchange = post(to, node, request);
 
+    check_token(node, request);
     exchange->call = call;
     exchange->timeout_ms = world->now_ms + timeout_ms;
     travel(exchange);
@@ -496,6 +511,7 @@ static uint64_t next_random(void *state)
 void region_node_begin(struct region_node *node)
 {
     struct region *region = node->region;
+    const struct pl_table *table = region_table(region);
     struct pl_regions_options options = { region->name,
                                           region->others,
                                           region->world->count - 1,
@@ -507,6 +523,7 @@ void region_node_begin(struct region_node *node)
                                           .driver = { tables_of_node, leads, leads_meta, run, send_request,
                                                       ask_nodes, answer, node } };
 
+    node->old_token = table != NULL && table->global != NULL ? pl_region_notes_of(table->global).token : 0;
     ring_node_begin(node->ring_node);
     if (node->ring_node->machine->dir != NULL && pl_regions_new(&options, &node->regions) != 0)
         abort();

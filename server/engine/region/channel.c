@@ -247,7 +247,7 @@ static void pulled(struct pl_region_call *call)
     struct page last = { .to = channel->after };
 
     if (call->rc == 0 && channel->was_cut) /* this process may be a copy now: see identity.h */
-        channel->source->watch->has_token = false;
+        channel->source->watch->token_version = 0;
     channel->was_cut = call->rc != 0;
     if (call->rc != 0 || call->reply.is_malformed || !check_pages(arrival.pages, &last)) {
         fail(channel, call->rc != 0 ? pl_region_call_error(call) : "a page is malformed");
@@ -295,6 +295,7 @@ static void pull(struct channel *channel)
     struct pl_channel_source *source = channel->source;
     struct pl_regions *regions = source->regions;
     uint64_t now_ms = pl_regions_now_ms(regions);
+    bool has_token = pl_region_identity_is_renewed(source->watch);
     struct pl_buf request = { 0 };
     char mark[PL_REGION_MARK_BYTES];
 
@@ -307,10 +308,9 @@ static void pull(struct channel *channel)
     pl_message_put_binary(&request, "mark", pl_region_mark_encode(channel->mark, mark));
     pl_message_put_number(&request, "bytes", bytes_to_ask(channel));
     pl_message_put_flag(&request, "waits", channel->is_caught_up);
-    if (source->watch->has_token)
+    if (has_token)
         pl_region_identity_put(&request, source->watch->table);
-    if (source->watch->has_token && channel->position > channel->acknowledged &&
-        now_ms >= channel->acknowledge_ms) {
+    if (has_token && channel->position > channel->acknowledged && now_ms >= channel->acknowledge_ms) {
         pl_message_put_number(&request, "acknowledges", channel->position);
         channel->acknowledge_ms = now_ms + regions->options.limits.round_ms;
     }

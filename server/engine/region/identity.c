@@ -41,7 +41,9 @@ int pl_region_identity_complete(struct pl_flow *flow, struct pl_global *global)
 
 static void renewed(struct pl_flow *flow)
 {
-    flow->watch->has_token = true;
+    if (pl_region_duty_is_outdated(flow))
+        return;
+    flow->watch->token_version = flow->table->version;
     pl_flow_end(flow);
 }
 
@@ -64,6 +66,11 @@ static void renew(struct pl_flow *flow)
         pl_region_identity_renew(flow, renewed);
 }
 
+bool pl_region_identity_is_renewed(const struct pl_region_watch *watch)
+{
+    return watch->token_version != 0 && watch->table != NULL && watch->table->version >= watch->token_version;
+}
+
 void pl_region_identity_put(struct pl_buf *out, const struct pl_table *table)
 {
     pl_message_put_number(out, "token", token_of(table));
@@ -74,7 +81,8 @@ bool pl_region_identity_is_displaced(struct pl_flow *flow, const struct pl_regio
 {
     struct pl_region_peer *peer = pl_container_of(flow->duty, struct pl_region_peer, sync);
     uint64_t own = token_of(flow->table);
-    bool differs = flow->watch->has_token && own != 0 && view->your_token != 0 && view->your_token != own;
+    bool differs = pl_region_identity_is_renewed(flow->watch) && own != 0 && view->your_token != 0 &&
+                   view->your_token != own;
 
     peer->displaced_replies = differs ? peer->displaced_replies + 1 : 0;
     return peer->displaced_replies >= DISPLACED_REPLIES;
@@ -137,7 +145,7 @@ void pl_region_identity_tick(struct pl_regions *regions, struct pl_region_watch 
     if (global == NULL || global->own == 0 || global->state == PL_GLOBAL_DETACHED ||
         regions->options.name_count == 0)
         return;
-    if (!watch->has_token && pl_region_notes_of(global).hash != 0)
+    if (watch->token_version == 0 && pl_region_notes_of(global).hash != 0)
         pl_region_duty_begin(regions, watch, &watch->renew_token, pl_str(""), renew);
     for (uint32_t i = 0; i < regions->options.name_count; i++)
         if (watch->peers[i].wants_token)

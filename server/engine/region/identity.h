@@ -25,6 +25,9 @@ int pl_region_identity_complete(struct pl_flow *flow, struct pl_global *global);
 /** End a step by storing a new token, which no copy of this database has. */
 void pl_region_identity_renew(struct pl_flow *flow, pl_flow_step *step);
 
+/** Whether this node has renewed the token, and `watch->table` shows that. It can be a tick older than the catalog. */
+bool pl_region_identity_is_renewed(const struct pl_region_watch *watch);
+
 /** Append the member "token". Only after this node has renewed it. */
 void pl_region_identity_put(struct pl_buf *out, const struct pl_table *table);
 

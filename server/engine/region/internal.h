@@ -62,7 +62,7 @@ struct pl_region_watch {
     uint32_t percent;                     /* of the first copy here */
     char obstacle[PL_REGION_PROBLEM_MAX]; /* the last that was logged; see pl_region_find_obstacle() */
     struct pl_region_duty advance, renew_token;
-    bool has_token;                    /* this node has renewed it */
+    uint64_t token_version;            /* the table's first with this node's token; 0: it must be renewed */
     struct pl_channel_source *sources; /* see channel.h */
     struct pl_region_peer peers[];     /* as `options.names` */
 };
