@@ -286,8 +286,8 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
                              "perilune secret makes one");
     if (settings->cluster_secret == NULL && options->has_access_keys)
         return pl_reason_set(why, PL_ECONFIG,
-                             "access-keys: who joins copies all data without one, so the nodes need a "
-                             "--cluster-secret: perilune secret makes one");
+                             "access-keys: a key is asked only of clients. Anyone who joins copies all data "
+                             "without one, so the nodes need a --cluster-secret: perilune secret makes one");
     if (pl_cluster_count_groups(settings) < 0)
         return pl_reason_set(why, PL_ECONFIG, "groups: expected a number from 0 to %d", GROUPS_MAX);
     if (settings->zone != NULL && strlen(settings->zone) >= PL_HELLO_TEXT_MAX)

@@ -297,7 +297,8 @@ void pl_neighbours_print(struct pl_neighbours *neighbours, FILE *out)
         fprintf(out, "copies the state of its cluster: %u %%%s", roster.standing.copying.percent,
                 roster.count > 1 ? "; " : "");
     else if (roster.count == 1)
-        fprintf(out, "join with: perilune serve --join %s --peer HOST:PORT", roster.each[0].address);
+        fprintf(out, "join with: perilune serve --join %s --peer HOST:PORT%s", roster.each[0].address,
+                neighbours->options->settings.cluster_secret != NULL ? " --cluster-secret FILE" : "");
     /* A replacement does not look for the member whose name it has taken. */
     for (uint32_t i = 1, shown = 0; i < roster.count && i <= NAMES_SHOWN_MAX; i++)
         if (strcmp(roster.each[i].name, roster.each[0].name) != 0)

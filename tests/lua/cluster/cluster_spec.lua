@@ -182,7 +182,8 @@ describe("a cluster", function()
     for _, name in ipairs { "right", "wrong" } do
       assert.are.equal(0, select(2, server.run("secret", folder .. "/" .. name)))
     end
-    start("n1", { "--cluster-secret", folder .. "/right" })
+    says(table.concat(start("n1", { "--cluster-secret", folder .. "/right" }).lines),
+      "--join " .. nodes.n1.peer .. " --peer HOST:PORT --cluster-secret FILE")
     local address = { "--data", folder .. "/n2", "--peer", "127.0.0.1:0", "--join", nodes.n1.peer }
     says(words_of(table.unpack(address)), "waits for " .. nodes.n1.peer .. ", to join its cluster: ")
     address[#address + 1], address[#address + 2] = "--cluster-secret", folder .. "/wrong"
