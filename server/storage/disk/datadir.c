@@ -433,8 +433,8 @@ static struct pl_datadir *new_datadir(const struct pl_disk *disk, const char *pa
     dir->parent_path = parent_of(path);
     dir->format_path = pl_disk_join(path, "format");
     dir->fresh_format_path = pl_disk_join(path, "format.new");
-    dir->neighbours_path = pl_disk_join(path, "neighbours");
-    dir->fresh_neighbours_path = pl_disk_join(path, "neighbours.new");
+    dir->neighbours_path = pl_disk_join(path, PL_DATADIR_NEIGHBOURS);
+    dir->fresh_neighbours_path = pl_disk_join(path, PL_DATADIR_NEIGHBOURS ".new");
     dir->ring_path = pl_disk_join(path, "ring");
     dir->fresh_ring_path = pl_disk_join(path, "ring.new");
     dir->lock_path = pl_disk_join(path, "lock");
@@ -488,8 +488,8 @@ static int make_dir(const struct pl_disk *disk, const char *path, struct pl_reas
 
 static bool is_left_for_rebuild(const char *name)
 {
-    return strcmp(name, PL_DATADIR_DAMAGED) == 0 || strcmp(name, "neighbours") == 0 ||
-           strcmp(name, "neighbours.new") == 0 || strcmp(name, "ring.new") == 0 ||
+    return strcmp(name, PL_DATADIR_DAMAGED) == 0 || strcmp(name, PL_DATADIR_NEIGHBOURS) == 0 ||
+           strcmp(name, PL_DATADIR_NEIGHBOURS ".new") == 0 || strcmp(name, "ring.new") == 0 ||
            strcmp(name, PL_DATADIR_DAX_NAMES) == 0 || strcmp(name, PL_DATADIR_CLOCK) == 0;
 }
 

@@ -27,8 +27,9 @@
  */
 struct pl_datadir;
 
-#define PL_DATADIR_CLOCK   "clock"
-#define PL_DATADIR_DAMAGED "damaged"
+#define PL_DATADIR_CLOCK      "clock"
+#define PL_DATADIR_DAMAGED    "damaged"
+#define PL_DATADIR_NEIGHBOURS "neighbours"
 
 /** The server keeps the attribute lists of DAX clients in this file. It stays in place during a rebuild. */
 #define PL_DATADIR_DAX_NAMES "dax.names"

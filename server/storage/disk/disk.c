@@ -395,6 +395,11 @@ int pl_disk_sync(const struct pl_disk *disk, struct pl_file *file, struct pl_rea
     return disk->sync(disk->state, file, why);
 }
 
+bool pl_disk_write_back(int fd, unsigned flags)
+{
+    return sync_file_range(fd, 0, 0, flags) == 0 || errno == ENOSYS || errno == EINVAL || errno == ESPIPE;
+}
+
 int pl_disk_truncate(const struct pl_disk *disk, struct pl_file *file, uint64_t len, struct pl_reason *why)
 {
     return disk->truncate(disk->state, file, len, why);

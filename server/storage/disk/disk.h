@@ -94,6 +94,12 @@ int pl_disk_write(const struct pl_disk *disk, struct pl_file *file, const void *
  */
 int pl_disk_sync(const struct pl_disk *disk, struct pl_file *file, struct pl_reason *why);
 
+/**
+ * sync_file_range() with `flags` for all of a real file. It spreads the work of a later sync, and makes nothing durable. So a
+ * file system that lacks the call is no failure. False: see errno.
+ */
+bool pl_disk_write_back(int fd, unsigned flags);
+
 int pl_disk_truncate(const struct pl_disk *disk, struct pl_file *file, uint64_t len, struct pl_reason *why);
 
 /**

@@ -177,8 +177,10 @@ int pl_quarantine_discard(const struct pl_disk *disk, const char *path, struct p
 int pl_quarantine_erase(const struct pl_disk *disk, const char *path, struct pl_reason *why)
 {
     char full[PATH_MAX];
-    int rc = exists(path, "neighbours") ? pl_disk_remove(disk, join(full, path, "neighbours"), why) : 0;
+    int rc = 0;
 
+    if (exists(path, PL_DATADIR_NEIGHBOURS))
+        rc = pl_disk_remove(disk, join(full, path, PL_DATADIR_NEIGHBOURS), why);
     if (rc == 0)
         rc = pl_quarantine_begin(disk, path, why);
     return rc != 0 ? rc : pl_quarantine_discard(disk, path, why);

@@ -68,8 +68,7 @@ void pl_piece_writer_close(struct pl_piece_writer *writer)
 /* Wait for the chunk before, and start this one. So a sync of the journal finds at most one chunk in its way. */
 static int write_back(const struct pl_file *file, struct pl_reason *why)
 {
-    if (sync_file_range(file->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0 ||
-        errno == ENOSYS || errno == EINVAL || errno == ESPIPE)
+    if (pl_disk_write_back(file->fd, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE))
         return 0;
     return pl_reason_set(why, pl_error_from_errno(errno), "writing %s: %s", file->path, strerror(errno));
 }

@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "base/deadline.h"
+#include "storage/disk/disk.h"
 #include "storage/store/store_internal.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <time.h>
 
@@ -13,26 +13,20 @@ enum { LEAD_MAX = 4 };
 #define PAUSE_NS_MIN (10 * PL_MS_NS)
 #define PAUSE_NS_MAX (20 * PL_MS_NS)
 
-/* Where the file system lacks this call, the checkpoint's sync writes everything at once. */
-static bool sync_range(int fd, unsigned flags)
-{
-    return sync_file_range(fd, 0, 0, flags) == 0 || errno == ENOSYS || errno == EINVAL || errno == ESPIPE;
-}
-
 /* The journal's syncs wait for whatever the disk is doing. So it gets one round at a time, and a slow disk a pause in between. */
 static bool write_round(int fd)
 {
     struct pl_clock clock = pl_clock_system();
     uint64_t began_ns = pl_clock_monotonic_ns(&clock), waited_ns;
 
-    if (!sync_range(fd, SYNC_FILE_RANGE_WAIT_BEFORE))
+    if (!pl_disk_write_back(fd, SYNC_FILE_RANGE_WAIT_BEFORE))
         return false;
     waited_ns = pl_clock_monotonic_ns(&clock) - began_ns;
     if (waited_ns >= PAUSE_NS_MIN)
         nanosleep(
             &(struct timespec){ .tv_nsec = (long)(waited_ns < PAUSE_NS_MAX ? waited_ns : PAUSE_NS_MAX) },
             NULL);
-    return sync_range(fd, SYNC_FILE_RANGE_WRITE);
+    return pl_disk_write_back(fd, SYNC_FILE_RANGE_WRITE);
 }
 
 static void *run(void *arg)
