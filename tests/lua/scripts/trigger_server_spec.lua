@@ -1,5 +1,4 @@
 --- Triggers on a server: threads of their own, figures, dead letters over the line protocol, RELOAD, a stop.
-local polling = require "polling"
 local server = require "server"
 
 local folder, log, running
@@ -30,18 +29,6 @@ local function figure(name)
   return tonumber(ask("STATS Things"):match('"' .. name .. '":(%d+)'))
 end
 
-local function wait_until(holds)
-  for _ in polling() do
-    if holds() then return end
-  end
-  error("it never came to be: " .. ask("STATS Things"), 2)
-end
-
-local function wait_until_idle()
-  wait_until(function() return figure("lag_records") == 0 end)
-  ask "SYNC" -- in a ring, this node may lack the trigger's writes
-end
-
 describe("triggers on a server #threads", function()
   before_each(function()
     folder = server.new_folder()
@@ -60,7 +47,7 @@ describe("triggers on a server #threads", function()
     things [[ for _, r in ipairs(records) do db:put("Copies", r.new) end ]]
     start()
     for i = 1, 5 do ask(('PUT Things {"id":"k%d","n":%d}'):format(i, i)) end
-    wait_until_idle()
+    running:wait_for_triggers "Things"
     assert.are.equal('{"count":5,"scanned":5}\n', ask("COUNT Copies"))
     assert.are.equal(5, figure("records"))
     assert.are.equal(0, figure("failures"))
@@ -75,7 +62,7 @@ describe("triggers on a server #threads", function()
     for i = 1, 20 do assert.are.equal("OK\n", (ask(('PUT Things {"id":"k%d"}'):format(i)))) end
     assert.are.equal(20, figure("lag_records"))
     ask('PUT Copies {"id":"open"}')
-    wait_until_idle()
+    running:wait_for_triggers "Things"
     assert.are.equal('{"count":21,"scanned":21}\n', ask("COUNT Copies"))
   end)
 
@@ -87,7 +74,7 @@ describe("triggers on a server #threads", function()
     assert.are.equal(0, running:stop())
     things [[ for _, r in ipairs(records) do db:put("Copies", r.new) end ]]
     start()
-    wait_until_idle()
+    running:wait_for_triggers "Things"
     assert.are.equal('{"id":"k"}\n', ask('GET Copies {"id":"k"}'))
     assert.are.equal('{"count":0}\n', ask("DEADLETTERS Things/t"))
   end)
@@ -99,7 +86,7 @@ describe("triggers on a server #threads", function()
     start("--trigger-time-ms", "20", "--partitions", "1")
     ask('PUT Things {"id":"k","slow":true}')
     ask('PUT Things {"id":"l"}')
-    wait_until_idle()
+    running:wait_for_triggers "Things"
     assert.matches('"error":"things.lua:%d+: the function ran longer than 20 ms"', (ask("DEADLETTERS Things/t")))
     assert.are.equal('{"id":"after"}\n', ask('GET Copies {"id":"after"}'))
   end)
@@ -109,7 +96,7 @@ describe("triggers on a server #threads", function()
     things([[ error("not written yet") ]], "retries = 0,")
     start()
     for i = 1, 3 do ask(('PUT Things {"id":"k%d"}'):format(i)) end
-    wait_until_idle()
+    running:wait_for_triggers "Things"
     local letters = ask("DEADLETTERS Things/t")
     assert.matches('"error":"things.lua:%d+: not written yet"', letters)
     local id = letters:match('"id":"(%d+%-%d+)"')
@@ -130,7 +117,7 @@ describe("triggers on a server #threads", function()
     things [[ db:put("Copies", { id = "x" }) ]]
     start()
     ask('PUT Things {"id":"k"}')
-    wait_until_idle()
+    running:wait_for_triggers "Things"
     write("things.lua", [[ return { table = "Things", partition_key = "id:S", stream = "keys_only" } ]])
     assert.are.equal("OK\n", (ask("RELOAD")))
     assert.are.equal("ERR ResourceNotFoundException the table Things has no trigger t\n", (ask("DEADLETTERS Things/t")))

@@ -311,7 +311,10 @@ function server:wait_for_triggers(table_name)
     text, code = (os.getenv "PL_CACHE" and self:leader() or self):shell("-c", "STATS " .. table_name)
     assert(code == 0, text)
     if not lags(text) then
-      if self.is_in_ring or self.holders then self:shell("-c", "SYNC") end -- a follower may lack the triggers' writes
+      if self.is_in_ring or self.holders then -- a follower may lack the triggers' writes
+        text, code = self:shell("-c", "SYNC")
+        assert(code == 0, text)
+      end
       return
     end
   end
