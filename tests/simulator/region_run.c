@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
 
+#include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "unit/support/scratch_tree.h"
 #include "unit/support/test.h"
@@ -498,10 +499,25 @@ static bool has_both_settings(const struct pl_table *table)
            memmem(table->dynamodb.data, table->dynamodb.len, "cold", 4) != NULL;
 }
 
+/* A shard refuses changes until it has noticed that its disk has room again. */
+static void await_room(struct run *run, struct region *region)
+{
+    for (uint64_t until_ms = run->world.now_ms + SETTLE_MS / 10; !failed(run); pass_ms(run)) {
+        const struct replica *leader = region_find_owner(region, UINT16_MAX);
+
+        if (leader != NULL && pl_shard_check_space(leader->shard) == 0)
+            return;
+        if (run->world.now_ms > until_ms)
+            REGION_FAIL(&run->world, "a disk with room still counts as full");
+    }
+}
+
 static void change_two_settings(struct run *run, struct region *region)
 {
     struct region_world *world = &run->world;
 
+    await_room(run, region);
+    await_room(run, world->regions);
     region->cut_until_ms = world->now_ms + 3 * (uint64_t)REGION_HELLO_MS;
     region_submit(region, build_schema, ADD_LOCAL_INDEX);
     region_submit(world->regions, build_schema, SET_CLASS);
