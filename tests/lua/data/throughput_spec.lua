@@ -47,7 +47,7 @@ describe("a rate", function()
   end
 
   -- Does the table refuse some of twice as much as its rate keeps?
-  local function is_limit(name)
+  local function refuses_burst(name)
     local from, to = wire.connect(running.address)
     local refused = false
     for p = 1, 2 * BURST do to:write(('PUT %s {"P":%d}\n'):format(name, p)) end
@@ -60,6 +60,14 @@ describe("a rate", function()
     from:close()
     to:close()
     return refused
+  end
+
+  -- Each of a ring's six nodes may admit all that the rate keeps, until it hears what the others have used.
+  local function is_limit(name)
+    for _ = 1, running.is_in_ring and 6 or 1 do
+      if refuses_burst(name) then return true end
+    end
+    return false
   end
 
   it("of DynamoDB's API is no limit, after a restart neither", function()
