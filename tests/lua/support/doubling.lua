@@ -31,6 +31,7 @@ local PART = '{"update":"Numbers","key":{"Id":%d},"set":"ADD N 1, Adds 1"}'
 ---@field newest integer the last id of an item that was put later
 ---@field sure table<integer, integer> acknowledged additions, by id
 ---@field unsure table<integer, integer> those without an answer
+---@field deleted table<string, true> the ids of the gates that are gone
 local doubling = {}
 doubling.__index = doubling
 
@@ -39,7 +40,7 @@ doubling.__index = doubling
 ---@return Doubling
 function doubling.new(items, address)
   return setmetatable({ scripts = scratch.scripts { ["numbers.lua"] = MODULE:format "" }, address = address,
-    items = items, newest = items, sure = {}, unsure = {} }, doubling)
+    items = items, newest = items, sure = {}, unsure = {}, deleted = {} }, doubling)
 end
 
 --- Repeat a request until its reply matches, while the migration makes progress. Returns the pattern's capture.
@@ -84,11 +85,23 @@ function doubling:choose()
   return ("TRANSACT [%s,%s]"):format(PART:format(a), PART:format(b)), { a, b }
 end
 
+--- The id of a gate that stops the migration.
+-- A partition keeps the error of a deleted gate until the migration returns to it.
+---@return string
+function doubling:await_gate()
+  for _ in polling() do
+    local gate = self:await("STATS Numbers", 'fails for the item {\\"Id\\":(%-%d+)}')
+    if not self.deleted[gate] then return gate end
+  end
+  error "the migration still fails for a gate that was deleted"
+end
+
 --- Let the migration pass a gate, and call `disturb` while it runs and requests are under way.
 ---@param requests integer
 ---@param disturb fun()
 function doubling:round(requests, disturb)
-  local gate = self:await("STATS Numbers", 'fails for the item {\\"Id\\":(%-%d+)}')
+  local gate = self:await_gate()
+  self.deleted[gate] = true
   self.newest = self.newest + 1
   self:await(('PUT Numbers {"Id":%d,"N":1}'):format(self.newest), "^OK")
   self:await(('DEL Numbers {"Id":%s}'):format(gate), "^OK")
