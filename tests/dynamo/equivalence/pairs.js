@@ -63,6 +63,8 @@ class World {
       for (let pages = 0; page && pages < PAGES_MAX; pages++) {
         const reply = await this.#post(call, fault(call, page));
         if (reply.refused === "InternalServerError") throw new Error(`${call} ${JSON.stringify(page)}: ${JSON.stringify(reply.said)}`);
+        // A cache reports no capacity for a hit, and the other spelling may be a miss.
+        if (process.env.PL_CACHE && reply.ConsumedCapacity) reply.ConsumedCapacity = { CapacityUnits: 0 };
         this.asked++;
         this.accepted += !reply.refused;
         answers.push(sorted(this.answer(call, reply)));
