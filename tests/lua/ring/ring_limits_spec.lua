@@ -154,10 +154,16 @@ describe("the nodes of a ring #long", function()
         end
       end
     end
+    for _, units in ipairs { 290, 390 } do
+      assert.are.equal("OK", (ask("n1", "PUT Things %s", item_of(all[1].key, units))))
+    end
+    -- The other node admits writes until it hears of these. A large one would add to the debt.
     for _, place in ipairs(all) do
-      for _, units in ipairs { 290, 390, 1 } do
-        throttled = throttled + (ask("n1", "PUT Things %s", item_of(place.key, units)):find(THROTTLED) and 1 or 0)
-      end
+      cluster.wait_until("each group throttles", function()
+        local said = ask("n1", "PUT Things %s", item_of(place.key, 1))
+        return said:find(THROTTLED, 1, true), said
+      end)
+      throttled = throttled + 1
     end
     local writes = cluster.ask("n2", "STATS Things").throughput.write
     assert.are.same({ 1, throttled }, { writes.units, writes.throttled })
