@@ -28,6 +28,8 @@ const sorted = (value) =>
   : value && typeof value === "object" ? Object.fromEntries(Object.keys(value).sort().map((name) => [name, sorted(value[name])]))
   : value;
 const same = (one, other) => JSON.stringify(one) === JSON.stringify(other);
+const isEventualRead = (call, { ConsistentRead, Statement = "" }) =>
+  !ConsistentRead && (["GetItem", "Query", "Scan"].includes(call) || Statement.startsWith("SELECT"));
 
 /** The operations of a round. The first ones fill its tables. */
 function roundOf(make, seed, count) {
@@ -64,7 +66,7 @@ class World {
         const reply = await this.#post(call, fault(call, page));
         if (reply.refused === "InternalServerError") throw new Error(`${call} ${JSON.stringify(page)}: ${JSON.stringify(reply.said)}`);
         // A cache reports no capacity for a hit, and the other spelling may be a miss.
-        if (process.env.PL_CACHE && reply.ConsumedCapacity) reply.ConsumedCapacity = { CapacityUnits: 0 };
+        if (process.env.PL_CACHE && isEventualRead(call, page) && reply.ConsumedCapacity) reply.ConsumedCapacity = { CapacityUnits: 0 };
         this.asked++;
         this.accepted += !reply.refused;
         answers.push(sorted(this.answer(call, reply)));
