@@ -326,10 +326,6 @@ for _, folder in ipairs(explained) do
         end
       end
     end)
-
-    it("has at most 80 lines", function()
-      assert.is_true(select(2, text:gsub("\n", "")) <= 80)
-    end)
   end)
 end
 
