@@ -1,4 +1,4 @@
---- Each checker for new files finds a planted mistake, and leaves older files alone. Runs in a clone of the repository.
+--- Each checker for new files finds a planted mistake, and leaves older files alone. Runs in a copy of the repository.
 local server = require "server"
 
 -- The checker, a new file, its text, what makes the text right and wrong, and the expected complaint.
@@ -22,8 +22,7 @@ describe("tests/lint #long", function()
 
   setup(function()
     folder = server.new_folder()
-    server.execute((([[git clone -q --shared . DIR; mkdir -p DIR/build DIR/tests/dynamo
-      cp --parents tests/lint tests/baseline tests/old-files .clang-tidy .luarc.json DIR
+    server.execute((([[tests/source-files | tar --files-from=- -c | tar -x -C DIR; mkdir DIR/build
       ln -s "$PWD/build/tools" DIR/build; ln -s "$PWD/tests/dynamo/node_modules" DIR/tests/dynamo]])
       :gsub("DIR", folder)))
   end)

@@ -64,8 +64,8 @@ describe("LuaRocks #long", function()
 
   setup(function()
     folder, served = server.new_folder(), rig.serve()
-    run(("mkdir client perilune && (cd %s && git ls-files -z --cached --others --exclude-standard"
-      .. " | tar --null --files-from=- -c) | tar -x -C perilune"):format(rig.checkout))
+    run(("mkdir client perilune && (cd %s && tests/source-files | tar --files-from=- -c) | tar -x -C perilune")
+      :format(rig.checkout))
     run "cd perilune && git init -q && git add . && git -c user.name=test -c user.email=test@localhost commit -qm test"
     for _, name in ipairs { ENGINE, CLIENT } do
       run(([[sed "s|git+https://[^\"]*|git+file://$PWD/perilune|" perilune/rocks/%s >%s]]):format(name, name))
