@@ -192,7 +192,8 @@ describe("examples/", function()
     local found = {}
     for name in lfs.dir("examples") do
       -- client_nginx_spec.lua tests the example for nginx, and the one for regions has its own test above.
-      if not name:match("^%.") and name ~= "nginx" and name ~= "regions" then found[#found + 1] = name end
+      local elsewhere = name == "nginx" or name == "regions" or name == "local-ring" -- see local_ring_spec.lua
+      if not name:match("^%.") and not elsewhere then found[#found + 1] = name end
     end
     table.sort(found)
     assert.are.same(EXAMPLES, found)

@@ -2,9 +2,9 @@
 local server = require "server"
 
 local network = ("127.%d.%d"):format(math.random(1, 254), math.random(1, 254))
-local script = ("env PL_NETWORK=%s tools/local-ring %s "):format(network, server.quote(server.program))
+local script = ("env PL_NETWORK=%s examples/local-ring %s "):format(network, server.quote(server.program))
 
-describe("tools/local-ring", function()
+describe("examples/local-ring", function()
   it("starts nodes in three zones with the chat example, and leaves nothing behind", function()
     local pipe = assert(io.popen("echo $$; exec " .. script .. "4 2>&1"))
     local pid, said = pipe:read "l", ""
