@@ -1,4 +1,4 @@
-# Three real nodes, killed and cut off under their clients' hands. tests/cluster/run starts these.
+# Three real nodes, killed and cut off under their clients' hands.
 add_library(trio STATIC cables.c caller.c fault.c trio.c world.c)
 target_include_directories(trio PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(trio PUBLIC served Threads::Threads)
@@ -23,16 +23,26 @@ add_executable(moves_test moves_test.c auditor.c customers.c parties.c rivals.c 
 target_compile_definitions(moves_test PRIVATE BANK_MODULES="${CMAKE_CURRENT_SOURCE_DIR}/bank")
 target_link_libraries(moves_test PRIVATE trio bank recorded PkgConfig::CJSON)
 
-# Short runs for the quick tier.
-add_test(NAME cluster/kills COMMAND kills_test $<TARGET_FILE:perilune> $<TARGET_FILE:surroundings> leader)
-add_test(NAME cluster/histories COMMAND histories_test $<TARGET_FILE:perilune> $<TARGET_FILE:surroundings> items)
-set_tests_properties(cluster/kills cluster/histories PROPERTIES ENVIRONMENT "PL_KILLS=3;PL_REST_MS=200;PL_HISTORIES=24" COST 100)
+set(surroundings $<TARGET_FILE:surroundings>)
+set(nodes $<TARGET_FILE:perilune> ${surroundings})
+pl_test(cluster/few_kills kills_test ${nodes} leader ENV PL_KILLS=3 PL_REST_MS=200)
+pl_test(cluster/few_histories histories_test ${nodes} items ENV PL_HISTORIES=24)
+pl_test(cluster/kills kills_test ${nodes} ENV PL_KILLS=6)
+pl_test(cluster/order order_test ${nodes})
+pl_test(cluster/moves moves_test ${nodes})
+pl_test(cluster/histories_items histories_test ${nodes} items)
+pl_test(cluster/histories_transactions histories_test ${nodes} transactions)
 
-add_custom_target(cluster_programs)
-add_dependencies(cluster_programs kills_test order_test histories_test moves_test perilune_early_ack)
-
-# The server with a planted fault, which tests/cluster/run lets these tests find (see tests/mutants.md).
+# The server with a planted fault (see tests/mutants.md).
 foreach(name stored_is_committed consistent_ignored write_repeated last_sent_first own_write_unseen)
   pl_mutant_program(perilune_${name} perilune $<TARGET_OBJECTS:planted_${name}>)
-  add_dependencies(cluster_programs perilune_${name})
+endforeach()
+pl_test(mutant/cluster_stored_is_committed histories_test $<TARGET_FILE:perilune_stored_is_committed> ${surroundings} items refuses
+        ENV "PL_FAULT=cut off")
+pl_test(mutant/cluster_consistent_ignored histories_test $<TARGET_FILE:perilune_consistent_ignored> ${surroundings} items refuses)
+foreach(name early_ack write_repeated)
+  pl_must_fail(cluster_${name} kills_test $<TARGET_FILE:perilune_${name}> ${surroundings} leader)
+endforeach()
+foreach(name last_sent_first own_write_unseen)
+  pl_must_fail(cluster_${name} order_test $<TARGET_FILE:perilune_${name}> ${surroundings})
 endforeach()

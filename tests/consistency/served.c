@@ -25,7 +25,7 @@ static const char ready_words[] = "line protocol  127.0.0.1:";
 
 bool served_init(struct served *served, const char *program)
 {
-    const char *scratch = getenv("PL_SCRATCH");
+    const char *scratch = getenv("TMPDIR");
 
     *served = (struct served){ .program = program };
     snprintf(served->home, sizeof served->home, "%s/perilune-served-XXXXXX",

@@ -20,7 +20,7 @@ struct served {
     uint16_t port;
 };
 
-/** Makes the directory, in PL_SCRATCH or /tmp. `program` outlives the struct. */
+/** Makes the directory, in TMPDIR or /tmp. `program` outlives the struct. */
 bool served_init(struct served *served, const char *program);
 /** Before the start: the name of the data directory, in place of `data`. */
 void served_put_data(struct served *served, const char *name);

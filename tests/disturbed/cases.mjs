@@ -8,7 +8,8 @@ import { Writers } from "../../bench/writers.mjs";
 import { proxy } from "./proxy.mjs";
 import { Surrounded } from "./surrounded.mjs";
 
-const [library, place, ...only] = process.argv.slice(2);
+const [library, ...only] = process.argv.slice(2);
+const place = process.env.TMPDIR ?? "/tmp";
 const NAMES = ["n1", "n2", "n3"];
 const MIB = 1 << 20;
 const MINUTE_MS = 60000;

@@ -10,7 +10,7 @@ function(pl_fault_test name)
   add_executable(${name} ${name}.c)
   target_link_libraries(${name} PRIVATE fault_rig ${ARGN})
   target_compile_definitions(${name} PRIVATE ${FAULT_FOLDERS})
-  add_test(NAME fault/${name} COMMAND ${name})
+  pl_test(fault/${name} ${name})
 endfunction()
 
 # What may lack memory: our own calls, and the libraries' where we call them.
@@ -19,7 +19,6 @@ set(failing malloc calloc realloc mdb_env_create mdb_txn_begin mdb_cursor_open m
 list(TRANSFORM failing PREPEND -Wl,--wrap= OUTPUT_VARIABLE failing_options)
 pl_fault_test(allocation_test PkgConfig::LMDB PkgConfig::CJSON)
 target_link_options(allocation_test PRIVATE ${failing_options})
-set_tests_properties(fault/allocation_test PROPERTIES COST 270)
 pl_fault_test(triggers_test fault_disk PkgConfig::LMDB PkgConfig::CJSON)
 target_compile_definitions(triggers_test PRIVATE PL_TRIGGER_MODULES="${CMAKE_CURRENT_SOURCE_DIR}/triggers")
 target_link_options(triggers_test PRIVATE ${failing_options} -Wl,--wrap=pl_store_room)
@@ -44,16 +43,16 @@ target_include_directories(ledger PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 add_executable(kill_test kill_test.c)
 target_include_directories(kill_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(kill_test PRIVATE ledger served Threads::Threads)
-add_test(NAME fault/kill_test COMMAND kill_test $<TARGET_FILE:perilune>)
+pl_test(fault/kill_test kill_test $<TARGET_FILE:perilune>)
 
-pl_test_with_runs(fault/kill_test 4096 runs kill_test $<TARGET_FILE:perilune>)
-pl_test_with_runs(fault/disk_calls_test 1024 runs disk_calls_test)
-pl_test_with_runs(fault/damage_test 16384 runs damage_test)
+pl_test_with_runs(fault/kill_test 4096 kill_test $<TARGET_FILE:perilune>)
+pl_test_with_runs(fault/disk_calls_test 1024 disk_calls_test)
+pl_test_with_runs(fault/damage_test 16384 damage_test)
 
 add_executable(crowd_test crowd_test.c)
 target_include_directories(crowd_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(crowd_test PRIVATE pl_base served Threads::Threads)
-add_test(NAME fault/crowd_test COMMAND crowd_test $<TARGET_FILE:perilune>)
+pl_test(fault/crowd_test crowd_test $<TARGET_FILE:perilune>)
 
 # The engine with a planted fault, which the test must find out (see tests/mutants.md).
 function(pl_fault_mutant name test flag)
@@ -68,5 +67,4 @@ pl_fault_mutant(write_on disk_calls_test PL_MUTANT_WRITE_ON pl_shard_end_sync)
 pl_fault_mutant(unstarved triggers_test PL_MUTANT_UNSTARVED pl_sandbox_fail_memory)
 
 pl_wrapping_program(perilune_early_ack perilune mutant.c PL_MUTANT_EARLY_ACK pl_shard_finish_when_durable)
-add_test(NAME mutant/early_ack COMMAND sh -c "test -x \"$1\" && ! \"$0\" \"$1\" >/dev/null 2>&1"
-         $<TARGET_FILE:kill_test> $<TARGET_FILE:perilune_early_ack>)
+pl_must_fail(early_ack kill_test $<TARGET_FILE:perilune_early_ack>)

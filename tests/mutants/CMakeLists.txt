@@ -17,11 +17,9 @@ function(pl_wrapping_program name original source flag)
   target_link_options(${name} PRIVATE ${ARGN})
 endfunction()
 
-# pl_must_fail(NAME PROGRAM ARGUMENT...): the test mutant/NAME, which passes if PROGRAM exists and fails.
+# pl_must_fail(NAME PROGRAM ...): the test mutant/NAME, which passes if PROGRAM fails as `expected-failures` says.
 function(pl_must_fail name program)
-  add_test(NAME mutant/${name} COMMAND sh -c "test -x \"$0\" && ! \"$0\" \"$@\" >/dev/null 2>&1"
-                                       $<TARGET_FILE:${program}> ${ARGN})
-  set_tests_properties(mutant/${name} PROPERTIES ENVIRONMENT PL_FAIL_FAST=1)
+  pl_test(mutant/${name} tests/mutants/must-fail ${name} $<TARGET_FILE:${program}> ${ARGN})
 endfunction()
 
 # The C test must fail with NAME.patch.

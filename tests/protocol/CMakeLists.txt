@@ -3,13 +3,13 @@ function(pl_protocol_test name)
   add_executable(${name} ${name}.c standin.c)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
   target_link_libraries(${name} PRIVATE pl_daemon)
-  add_test(NAME protocol/${name} COMMAND ${name})
+  pl_test(protocol/${name} ${name})
 endfunction()
 
 add_executable(line_client_test line_client_test.c)
 target_include_directories(line_client_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(line_client_test PRIVATE pl_protocol_line)
-add_test(NAME protocol/line_client_test COMMAND line_client_test)
+pl_test(protocol/line_client_test line_client_test)
 
 pl_protocol_test(connection_test)
 pl_protocol_test(auth_test)
@@ -29,7 +29,3 @@ pl_mutant(open_to_all auth_test)
 pl_mutant(overtaken_repeated forwarding_test)
 pl_mutant(own_write_unseen forwarding_test)
 pl_mutant(any_term rpc_server_test)
-
-# What starts threads runs once more under ThreadSanitizer.
-set_tests_properties(protocol/http_connection_test protocol/migration_test protocol/forwarding_test
-                     protocol/rpc_server_test PROPERTIES LABELS threads)

@@ -19,7 +19,7 @@ function(pl_consensus_simulator name)
 endfunction()
 
 pl_consensus_simulator(consensus_simulator ${engine} $<TARGET_OBJECTS:consensus_cluster>)
-add_test(NAME simulator/consensus COMMAND consensus_simulator)
+pl_test(simulator/consensus consensus_simulator)
 
 # Rules of server/storage/raft/consensus.c, broken, are found within a thousand seeds.
 function(pl_consensus_mutant name source)
@@ -55,15 +55,14 @@ if(HAS_RAFT_STEP)
   pl_consensus_simulator(libraft_simulator libraft_core.c ${cluster})
   target_compile_definitions(libraft_simulator PRIVATE PL_LIBRAFT)
   target_link_libraries(libraft_simulator PRIVATE PkgConfig::RAFT)
-  add_test(NAME simulator/libraft COMMAND libraft_simulator 500 1)
+  pl_test(simulator/libraft libraft_simulator 500 1)
 endif()
 
 # Whole shards, with the libraries of the build: in a sanitized one, what they do is watched too.
 add_executable(shard_simulator shard_test.c shards.c machines.c lossy_disk.c)
 target_include_directories(shard_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(shard_simulator PRIVATE pl_engine_shard)
-add_test(NAME simulator/shards COMMAND shard_simulator)
-set_tests_properties(simulator/shards PROPERTIES COST 100)
+pl_test(simulator/shards shard_simulator)
 
 # A ring of them, with routers, rosters and the planner.
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
@@ -72,22 +71,19 @@ add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ri
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
-add_test(NAME simulator/ring COMMAND ring_simulator)
+pl_test(simulator/ring ring_simulator)
 
 # In this seed a follower applies the first move before its node has the ring's metadata. The planted error shows that it still does.
-add_test(NAME simulator/ring_before_metadata COMMAND ring_simulator 1 700058)
+pl_test(simulator/ring_before_metadata ring_simulator 1 700058 ENV PL_GROUPS=default)
 pl_mutant_program(metadata_decides ring_simulator $<TARGET_OBJECTS:planted_metadata_decides>)
-pl_must_fail(metadata_decides metadata_decides 1 700058)
-set_property(TEST simulator/ring_before_metadata mutant/metadata_decides APPEND PROPERTY ENVIRONMENT PL_GROUPS=default)
+pl_must_fail(metadata_decides metadata_decides 1 700058 ENV PL_GROUPS=default)
 
 # Each directory that an older version wrote founds a cluster.
 file(GLOB archives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/formats/2/*.tar.gz)
 foreach(archive ${archives})
   get_filename_component(name ${archive} NAME_WE)
-  add_test(NAME simulator/founded_by_${name}
-           COMMAND sh -c "folder=$(mktemp -d) && trap 'rm -r $folder' EXIT && tar -C $folder -xzf $1 && $0 5 0 $folder/data"
-                   $<TARGET_FILE:shard_simulator> ${archive})
-  set_tests_properties(simulator/founded_by_${name} PROPERTIES LABELS long)
+  pl_test(simulator/founded_by_${name} sh -c "tar -C $TMPDIR -xzf $1 && $0 5 0 $TMPDIR/data"
+          $<TARGET_FILE:shard_simulator> ${archive})
 endforeach()
 
 # Faults of the engine that need a whole cluster to show.
@@ -113,13 +109,13 @@ add_executable(region_simulator region_test.c region_run.c region_nodes.c region
                                 lossy_disk.c)
 target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(region_simulator PRIVATE pl_daemon)
-add_test(NAME simulator/regions COMMAND region_simulator)
-add_test(NAME simulator/region_clocks COMMAND region_simulator --clocks)
-add_test(NAME simulator/region_unseen_tombstone COMMAND region_simulator --clocks 1 1798587429037483)
+pl_test(simulator/regions region_simulator)
+pl_test(simulator/region_clocks region_simulator --clocks)
+pl_test(simulator/region_unseen_tombstone region_simulator --clocks 1 1798587429037483)
 
-pl_test_with_runs(simulator/shards 4096 long shard_simulator 40 1)
-pl_test_with_runs(simulator/ring 4096 long ring_simulator 20 1)
-pl_test_with_runs(simulator/regions 4096 long region_simulator 100 1)
+pl_test_with_runs(simulator/shards 4096 shard_simulator 40 1)
+pl_test_with_runs(simulator/ring 4096 ring_simulator 20 1)
+pl_test_with_runs(simulator/regions 4096 region_simulator 100 1)
 
 # Errors in the replication of global tables.
 function(pl_region_simulator_mutant name)

@@ -6,14 +6,7 @@ function(pl_unit_test name)
   cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME part)
   add_executable(${name} ${name}.c)
   target_link_libraries(${name} PRIVATE ${ARGN})
-  add_test(NAME unit/${part}/${name} COMMAND ${name})
-endfunction()
-
-# For the tests of the current part that start threads.
-function(pl_also_with_thread_sanitizer)
-  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME part)
-  list(TRANSFORM ARGN PREPEND unit/${part}/)
-  set_tests_properties(${ARGN} PROPERTIES LABELS threads)
+  pl_test(unit/${part}/${name} ${name})
 endfunction()
 
 # Link options: see support/failing_allocation.h.

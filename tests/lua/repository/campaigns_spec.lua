@@ -9,7 +9,7 @@ case $2 in
 esac
 ]]
 
-describe("tests/all-campaigns", function()
+describe("tests/campaigns", function()
   local folder, said, code
 
   local function output_of(line)
@@ -18,9 +18,9 @@ describe("tests/all-campaigns", function()
 
   setup(function()
     folder = server.new_folder()
-    server.execute(("cp --parents tests/all-campaigns %s"):format(folder))
+    server.execute(("cp --parents tests/campaigns %s"):format(folder))
     output_of(("printf %%s %s >dev && chmod +x dev"):format(server.quote(DEV)))
-    said, code = server.execute(("PL_DEADLINE_S=5 %s/tests/all-campaigns 0"):format(folder))
+    said, code = server.execute(("PL_DEADLINE_S=5 %s/tests/campaigns all 0"):format(folder))
   end)
 
   teardown(function() server.remove(folder) end)
@@ -42,15 +42,21 @@ describe("tests/all-campaigns", function()
 
   it("knows every campaign of ./dev", function()
     local ran, count = "\n" .. output_of "cat ran", 0
-    local cases = server.execute [[sed -n '/^campaign()/,/^}/s/^    \([a-z| -]*\)).*/\1/p' dev]]
-    for name in cases:gmatch "[%l-]+" do
-      assert(name == "all" or ran:find("\n" .. name .. "\n", 1, true), name .. " is missing")
+    local cases = server.execute "./dev campaign"
+    for name in cases:gmatch "\n  . ([%l-]+)" do
+      assert(ran:find("\n" .. name .. "\n", 1, true), name .. " is missing")
       count = count + 1
     end
     assert.is_true(count > 10, cases)
   end)
 
+  it("runs the marked campaigns for a release", function()
+    local marked = server.execute [[./dev campaign | awk '$1 == "*" { print $2 }']]
+    assert.matches("\nplanted\n", marked)
+    assert.are.equal(marked, output_of "rm ran && tests/campaigns release >/dev/null && cat ran")
+  end)
+
   it("refuses a time that is no number", function()
-    assert.are.equal(2, select(2, server.execute "tests/all-campaigns soon"))
+    assert.are.equal(2, select(2, server.execute "tests/campaigns all soon"))
   end)
 end)

@@ -8,5 +8,3 @@ pl_unit_test(sleeper_test pl_base Threads::Threads)
 pl_unit_test(text_test pl_base)
 pl_unit_test(trusted_clock_test pl_base Threads::Threads)
 pl_unit_test(wide_test pl_model)
-
-pl_also_with_thread_sanitizer(sleeper_test)

@@ -26,6 +26,4 @@ pl_unit_test(config_test pl_daemon)
 pl_unit_test(frontend_test pl_daemon)
 pl_unit_test(server_test pl_daemon)
 target_link_options(server_test PRIVATE -Wl,--wrap=pl_address_is_loopback)
-
-pl_also_with_thread_sanitizer(node_peers_test peers_test peers_strangers_test)
 pl_unit_test(vote_guard_test pl_daemon_membership)

@@ -30,5 +30,3 @@ target_link_options(wire_test PRIVATE ${FAILING_ALLOCATION})
 
 pl_mutant(no_cap allowance_test)
 pl_mutant(small_start allowance_test)
-
-pl_also_with_thread_sanitizer(allowance_test)

@@ -40,5 +40,3 @@ pl_mutant(checkpoint_first trigger_test)
 pl_mutant(letter_apart trigger_test)
 pl_mutant(any_slot trigger_test)
 pl_mutant(no_budget trigger_test)
-
-pl_also_with_thread_sanitizer(hot_keys_test node_member_test node_test node_threads_test replica_set_test)

@@ -61,5 +61,3 @@ pl_mutant(runs_foreign_piece runs_fault_test)
 pl_mutant(runs_filter_trusted runs_fault_test)
 pl_mutant(runs_index_trusted runs_fault_test)
 pl_mutant(runs_unfinished_kept runs_fault_test)
-
-pl_also_with_thread_sanitizer(store_test journal_threads_test state_threads_test)
