@@ -3,7 +3,7 @@ include(schedule.cmake)
 
 add_subdirectory(mutants)
 
-# Most test code runs once, so optimising it would take longer than it saves.
+# Most test code runs once, so optimising it would take longer than it saves. The simulators and models do compute much.
 if(PL_SANITIZE)
   add_compile_options(-O0)
 endif()
@@ -13,16 +13,18 @@ if(PL_SANITIZE MATCHES address AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   target_link_options(perilune PRIVATE -no-pie -static-libasan -static-libubsan)
 endif()
 
-add_subdirectory(unit)
 add_subdirectory(lua)
 add_subdirectory(formats)
 add_subdirectory(crash)
-add_subdirectory(protocol)
-add_subdirectory(fault)
 add_subdirectory(consistency)
 add_subdirectory(cluster)
 add_subdirectory(everything)
 add_subdirectory(simulator)
+
+add_compile_options(-O0)
+add_subdirectory(unit)
+add_subdirectory(protocol)
+add_subdirectory(fault)
 add_subdirectory(fuzz)
 
 foreach(checker bash clang-format clang-tidy eslint lua-language-server luacheck shellcheck tsc)
