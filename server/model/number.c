@@ -576,6 +576,42 @@ static int from_scientific(const char *text, struct pl_number *out, struct pl_re
     return finish_number(r.coefficient, exponent + r.zeros - r.scale, negative, overflow_text, out, why);
 }
 
+/* 5^31 has 72 bits, which leaves room in 128 bits for a double's 53, and for rounding. */
+enum { SCALE_MAX = 31 };
+
+static u128 power_of_five(int exponent)
+{
+    return tens[exponent] >> exponent;
+}
+
+/*
+ * Round a magnitude from 1e-15 to 1e14 to the first of 15, 16 and 17 digits that reads back as the same double.
+ * The result is the returned integer * 10^-scale. It has the digits of printf(), because all steps are exact:
+ *
+ *     magnitude * 10^scale = mantissa * 5^scale / 2^shift
+ *
+ * In that numerator, the next double is 5^scale away. Below a power of two it is half as far.
+ */
+static uint64_t round_to_digits(double magnitude, int *scale)
+{
+    int exponent;
+    uint64_t mantissa = (uint64_t)(frexp(magnitude, &exponent) * 0x1p53);
+
+    /* The estimate from log10(2) gives 14 or 15 digits. */
+    for (*scale = 13 - ((exponent - 1) * 1233 >> 12);; ++*scale) {
+        int shift = 53 - exponent - *scale;
+        u128 step = power_of_five(*scale), numerator = mantissa * step, one = (u128)1 << shift;
+        u128 rest = numerator & (one - 1);
+        uint64_t digits = (uint64_t)(numerator >> shift);
+        bool rounds_up = 2 * rest + digits % 2 > one; /* a tie goes to the even digit */
+        bool reads_back =
+            rounds_up ? 2 * (one - rest) < step : (mantissa == UINT64_C(1) << 52 ? 4 : 2) * rest < step;
+
+        if (digits >= tens[16] || (digits >= tens[14] && reads_back))
+            return digits + rounds_up;
+    }
+}
+
 int pl_number_from_double(double value, struct pl_number *out, struct pl_reason *why)
 {
     const double integers_end = 9007199254740992.0; /* 2^53: below it every integer is a double */
@@ -589,6 +625,12 @@ int pl_number_from_double(double value, struct pl_number *out, struct pl_reason 
     if (fabs(value) < integers_end && value == (double)(int64_t)value) {
         pl_number_from_int64((int64_t)value, out);
         return 0;
+    }
+    if (fabs(value) > 1e-15 && fabs(value) < 1e14) {
+        int scale;
+        uint64_t digits = round_to_digits(fabs(value), &scale);
+
+        return finish_number(digits, -scale, value < 0, overflow_text, out, why);
     }
     for (int decimals = 14; decimals <= 16; decimals++) {
         snprintf(text, sizeof text, "%.*e", decimals, value);
@@ -614,6 +656,19 @@ static bool quick_double(const struct pl_number *n, double *out)
     return true;
 }
 
+/* The quotient has at least 56 bits. Its lowest bit also stands for the remainder, so it is rounded correctly. */
+static bool divided_double(const struct pl_number *n, double *out)
+{
+    if (n->coefficient > UINT64_MAX || n->exponent >= 0 || n->exponent < -SCALE_MAX)
+        return false;
+
+    int shift = 64 + __builtin_clzll((uint64_t)n->coefficient);
+    u128 dividend = n->coefficient << shift, divisor = power_of_five(-n->exponent);
+
+    *out = ldexp((double)(dividend / divisor | (dividend % divisor != 0)), n->exponent - shift);
+    return true;
+}
+
 /* A double always keeps 15 digits, and never 18. */
 static bool survives(const struct pl_number *n, double value)
 {
@@ -631,7 +686,7 @@ double pl_number_to_double(const struct pl_number *number, bool *exact)
     double value;
     int count;
 
-    if (!quick_double(number, &value)) {
+    if (!quick_double(number, &value) && !divided_double(number, &value)) {
         count = digit_count(number->coefficient);
         write_digits(text, number->coefficient, count);
         snprintf(text + count, sizeof text - (size_t)count, "e%d", number->exponent);

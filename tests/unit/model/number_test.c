@@ -652,6 +652,52 @@ static void a_double_becomes_its_shortest_decimal(void)
     }
 }
 
+static void must_have_the_digits_of_printf(double value)
+{
+    struct pl_number number, expected;
+    char text[64];
+    bool exact;
+
+    for (int decimals = 14; decimals <= 16; decimals++) {
+        snprintf(text, sizeof text, "%.*e", decimals, value);
+        CHECK(pl_number_parse(pl_str(text), &expected, NULL) == 0);
+        CHECK_MSG(pl_number_to_double(&expected, &exact) == strtod(text, NULL), "%s", text);
+        if (strtod(text, NULL) == value)
+            break;
+    }
+    CHECK(pl_number_from_double(value, &number, NULL) == 0);
+    CHECK_MSG(pl_number_compare(&number, &expected) == 0 && exact, "%s", text);
+}
+
+static void must_agree_around(double value)
+{
+    uint64_t middle;
+
+    memcpy(&middle, &value, sizeof middle);
+    for (uint64_t bits = middle - 20; bits <= middle + 20; bits++) {
+        memcpy(&value, &bits, sizeof value);
+        must_have_the_digits_of_printf(value);
+    }
+}
+
+/* Stored keys depend on these digits. Short mantissas give the ties. */
+static void doubles_are_converted_as_by_the_c_library(void)
+{
+    uint64_t state = test_seed();
+    double power = 1e-20;
+
+    for (int exponent = -70; exponent < 60; exponent++)
+        must_agree_around(ldexp(1, exponent));
+    for (int i = 0; i < 40; i++, power *= 10)
+        must_agree_around(power);
+    for (int left = test_count(30000, 1000000); left > 0; left--) {
+        uint64_t mantissa = test_random(&state) >> (11 + (left % 2 == 0 ? 0 : test_random(&state) % 50));
+        double value = ldexp((double)mantissa, -(int)(test_random(&state) % 110));
+
+        must_have_the_digits_of_printf(left % 3 == 0 ? -value : value);
+    }
+}
+
 static void doubles_outside_the_range_are_refused(void)
 {
     double values[] = { NAN, INFINITY, -INFINITY, 1e126, -1e300, 1e-131, 5e-324, DBL_MAX };
@@ -751,6 +797,7 @@ int main(void)
     RUN(integers_come_back);
     RUN(what_is_no_int64_is_not_made_one);
     RUN(a_double_becomes_its_shortest_decimal);
+    RUN(doubles_are_converted_as_by_the_c_library);
     RUN(doubles_outside_the_range_are_refused);
     RUN(a_double_is_exact_only_when_it_leads_back);
     RUN(the_locale_changes_nothing);
