@@ -1,8 +1,9 @@
---- Upgrades under load from the first release with rings, regions and recovery, and that release's directories and
+--- Upgrades under load from a release with rings, regions and recovery, and that release's directories and
 -- backups. PL_PREVIOUS_RING is the path of its server.
 local cluster = require "cluster"
 local recovery = require "recovery"
 local regions = require "regions"
+local release = require "release"
 local ring = require "ring"
 local server = require "server"
 
@@ -11,6 +12,9 @@ local must, says = ring.must, cluster.says
 local folder, nodes
 
 if not PREVIOUS then return pending "upgrades need PL_PREVIOUS_RING #long" end
+
+-- The first release with rings makes a group for each node, and trusts every clock.
+local IS_FIRST = release.is_before(PREVIOUS, "0.1-console")
 
 --- Run a command of a server's program in the folder. It must succeed.
 ---@param program string
@@ -81,7 +85,7 @@ describe("nodes of the release with rings #long #direct", function()
       return all
     end
     local before = ring.wait_for_balance("n1", 6)
-    assert.are.equal(6, #before.groups)
+    assert.are.equal(IS_FIRST and 6 or 2, #before.groups)
     must("n1", 'CREATE Things {"partition_key":"P:S"}')
     upgrade_all(6, function(name) assert.are.same(partitions_of(before), partitions_of(cluster.ask(name, "RING"))) end)
     assert.are.same(partitions_of(before), partitions_of(ring.wait_for_balance("n1", 6)))
@@ -89,7 +93,7 @@ describe("nodes of the release with rings #long #direct", function()
 
   it("upgrade as a ring while partitions move, and keep their histories and backups", function()
     folder, nodes = ring.open("--partitions", "8")
-    start_previous(4, "--ring")
+    start_previous(4, "--ring", table.unpack(IS_FIRST and {} or { "--groups", "1" }))
     ring.wait_for_balance("n1", 4)
     must("n1", 'CREATE Things {"partition_key":"P:S","stream":"keys_only"}')
     must("n1", 'CREATE Notes {"partition_key":"Id:N","recovery_days":1,"indexes":{"ByTag":{"partition_key":"Tag:S"}}}')
@@ -318,7 +322,7 @@ describe("a global table beside the release with rings #long #direct", function(
     expire_early "us"
     restart("us", 0)
     regions.set_links("up", "ap", "us")
-    regions.wait_for("ap", "STATS Things", '"tombstones":2')
+    if IS_FIRST then regions.wait_for("ap", "STATS Things", '"tombstones":2') else wait_for_items(1, "ap") end
     regions.set_links("cut", "ap")
     regions.set_links("up", "eu", "us")
     regions.wait_for("us", 'GET Things {"Id":1}', "Until")
@@ -341,6 +345,7 @@ describe("a global table beside the release with rings #long #direct", function(
     wait_for_items(1, "us")
     regions.set_links("cut", "eu")
     restart("eu", 7200, PREVIOUS)
+    if not IS_FIRST then tell("eu", "NODE CONFIRM CLOCK") end
     wait_for_items(0, "eu")
     restart("eu", 0, PREVIOUS)
     regions.set_links("up", "eu")

@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local lfs = require "lfs"
 local polling = require "polling"
+local release = require "release"
 local server = require "server"
 local workbench = require "workbench"
 
@@ -11,6 +12,11 @@ local NAMES = { "n1", "n2", "n3" }
 local TOO_NEW = "format 4"
 
 if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
+
+-- The first release with clusters has none of the features below, and the newest release has them all.
+local HAS_FEATURES = not release.is_before(PREVIOUS, "0.1-rings")
+local it_with_features = HAS_FEATURES and it or function() end
+local it_without_features = HAS_FEATURES and function() end or it
 
 -- For each feature, a module that uses it.
 local MODULES = {
@@ -43,7 +49,7 @@ describe("a single server #long", function()
   before_each(function() at = workbench.open("--scripts", CHAT) end)
   after_each(function() at:close() end)
 
-  it("and its backups can go back until a feature is used", function()
+  it("and its backups can go back until a feature is used that the release lacks", function()
     assert.are.equal(0, select(2, at.server:shell("--file", CHAT .. "/seed.txt")))
     at:run("perilune backup $AT before && $PL_PREVIOUS restore before old && ls old/scripts", "users.lua")
     at:kill()
@@ -51,10 +57,12 @@ describe("a single server #long", function()
     at:serve "data"
     at:ask 'PUT Users {"UserID":"raw"} RAW'
     at:run("$PL_PREVIOUS export $AT Users", '"raw"')
-    at:fails("perilune backup $AT after && $PL_PREVIOUS restore after new", TOO_NEW)
-    at:fails("perilune restore after new && $PL_PREVIOUS check new", TOO_NEW)
+    local code, sentence = 1, TOO_NEW
+    if HAS_FEATURES then code, sentence = 0, nil end
+    at:expect(code, "perilune backup $AT after && $PL_PREVIOUS restore after by-old", sentence)
+    at:expect(code, "perilune restore after new && $PL_PREVIOUS check new", sentence)
     at:kill()
-    at:fails("$PL_PREVIOUS check data", TOO_NEW)
+    at:expect(code, "$PL_PREVIOUS check data", sentence)
   end)
 
   it("can go back during the rebuild of an index", function()
@@ -150,6 +158,37 @@ describe("a cluster of the previous release #long", function()
   end)
   after_each(cluster.close)
 
+  it("shows in each node's list which nodes are upgraded", function()
+    local old, new = release.version_of(PREVIOUS), release.version_of(server.program)
+    assert.are_not.equal(old, new)
+    local expected = { n1 = old, n2 = old, n3 = old }
+    for _, name in ipairs(NAMES) do
+      restart(name, true)
+      expected[name] = new
+      for _, node in pairs(nodes) do
+        local shown, said = {}, server.run("node", "list", "--connect", node.address)
+        for row, version in said:gmatch "(n%d) [^\n]- (%d+%.%d+%.%d+)%s" do shown[row] = version end
+        assert.are.same(expected, shown, said)
+      end
+    end
+  end)
+
+  it_with_features("enables the features that both releases have, and can still go back", function()
+    restart("n1", true)
+    cluster.lead "n1"
+    for feature in pairs(MODULES) do write_module(feature) end
+    assert.are.equal("OK\n", (nodes.n1:shell("-c", "RELOAD")))
+    cluster.must 'PUT Things {"P":"raw"} RAW'
+    for _, name in ipairs(NAMES) do
+      for feature in pairs(MODULES) do wait_for_feature(name, feature) end
+      wait_for_feature(name, "raw-writes")
+    end
+    restart("n1", false)
+    cluster.lead "n1"
+    cluster.wait_for_items("n1", 1)
+    assert.is_true(cluster.ask("n1", "CHECK").ok)
+  end)
+
   it("lets an import count replaced items, also through an upgraded follower", function()
     restart("n3", true)
     cluster.lead "n1"
@@ -184,7 +223,7 @@ describe("a cluster of the previous release #long", function()
     run(("sort -o sent sent && %s export --connect %s Things | sort | cmp - sent"):format(server.program, addresses))
   end)
 
-  it("enables a feature only when all nodes have it, and then refuses older nodes", function()
+  it_without_features("enables a feature only when all nodes have it, and then refuses older nodes", function()
     local raw = 'PUT Things {"P":"raw"} RAW'
     restart("n1", true)
     restart("n2", true)
@@ -214,7 +253,7 @@ describe("a cluster of the previous release #long", function()
     wait_for_feature("n4", "raw-writes")
   end)
 
-  it("refuses modules that an older node could not run, whichever node leads", function()
+  it_without_features("refuses modules that an older node could not run, whichever node leads", function()
     restart("n1", true)
     restart("n2", true)
     for _, leader in ipairs { "n1", "n3" } do
@@ -247,10 +286,10 @@ describe("a cluster of the previous release #long", function()
     await_marks("n2", "b", 100)
 
     cluster.lead "n2"
-    refused("n1", "RELOAD CHECK", "RELOAD expected nothing more")
+    if not HAS_FEATURES then refused("n1", "RELOAD CHECK", "RELOAD expected nothing more") end
     cluster.must 'PUT Marks {"Id":201}'
     await_marks("n2", "", 201)
-    assert.is_true(count_marks(nodes.n2, "a") > 0)
+    if not HAS_FEATURES then assert.is_true(count_marks(nodes.n2, "a") > 0) end -- only that release pauses the rebuild
 
     restart("n3", true)
     cluster.lead "n3"
@@ -263,7 +302,8 @@ describe("a cluster of the previous release #long", function()
     local at = " --connect " .. nodes.n1.address
     cluster.must 'PUT Things {"P":"a"}'
     run(server.program .. " backup b" .. at)
-    cluster.says(run(server.program .. " restore b --table Things --as First" .. at), "cannot rename a table")
+    local said = run(server.program .. " restore b --table Things --as First" .. at)
+    assert.are.equal(HAS_FEATURES, not said:find "cannot rename a table", said)
     restart("n1", true)
     cluster.lead "n1"
     run(server.program .. " restore b --table Things --as Second" .. at)

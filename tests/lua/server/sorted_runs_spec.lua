@@ -4,6 +4,7 @@ local line_client = require "line_client"
 local mount = require "mount"
 local perilune = require "perilune"
 local polling = require "polling"
+local release = require "release"
 local server = require "server"
 
 local says = cluster.says
@@ -396,6 +397,23 @@ describe("sorted runs in a cluster #long #direct", function()
     await("the newcomer has runs", function() return stat "sorted_runs" > 0 end)
     assert.are.equal(2000, count "Things")
   end)
+
+  local released = os.getenv "PL_PREVIOUS_RING"
+  if released and not release.is_before(released, "0.1-console") then
+    it("are read by a release that has them", function()
+      join "n1"
+      client = line_client.connect(nodes.n1.address)
+      fill("Things", 1000)
+      check()
+      await("the store has runs", function() return stat "sorted_runs" > 0 end)
+      cluster.stop "n1"
+      join("n1", released)
+      client = line_client.connect(nodes.n1.address)
+      check()
+      assert.are.equal(1000, count "Things")
+    end)
+    return -- the tests below need a release without sorted runs
+  end
 
   it("wait for --runs on in a new node of an earlier release's cluster", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
