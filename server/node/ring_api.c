@@ -3,7 +3,6 @@
 
 #include "base/deadline.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 
 enum { REPORT_MS = 100, BUSY_PERCENT = 70 };
@@ -341,33 +340,26 @@ void pl_node_visit_ring(struct pl_node *node, uint64_t known_version, const stru
 }
 
 struct question {
-    struct pl_driver_job job;
     struct pl_ring_request *request;
     struct pl_planner_step step;
-    int rc;
-    sem_t answered;
 };
 
-static void ask_shard(struct pl_shard *shard, struct pl_driver_job *job)
+static int ask_shard(struct pl_shard *shard, void *state)
 {
-    struct question *question = pl_container_of(job, struct question, job);
+    struct question *question = state;
 
-    question->rc = pl_shard_plan(shard, question->request, &question->step);
-    sem_post(&question->answered);
+    return pl_shard_plan(shard, question->request, &question->step);
 }
 
 int pl_node_ask_planner(struct pl_node *node, struct pl_ring_request *request, struct pl_reason *why)
 {
-    struct question question = { .job.body = ask_shard, .request = request };
+    struct question question = { .request = request };
     struct pl_host *host = pl_host_hold(node);
+    int rc;
 
     if (host == NULL)
         return PL_ENOTLEADER;
-    sem_init(&question.answered, 0, 0);
-    pl_driver_run(host->replica->driver, &question.job);
-    while (sem_wait(&question.answered) != 0)
-        continue; /* a signal */
-    sem_destroy(&question.answered);
+    rc = pl_driver_call(host->replica->driver, ask_shard, &question);
     pl_host_release(host);
-    return pl_reason_set(why, question.rc, "%s", question.step.text.text);
+    return pl_reason_set(why, rc, "%s", question.step.text.text);
 }

@@ -7,7 +7,6 @@
 #include "node/backup/offline_backup.h"
 #include "node/internal.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 
 enum { BACKUPS_MAX = 8 }; /* each takes one of the store's spare readers */
@@ -17,8 +16,6 @@ struct pl_node_backup {
     struct pl_host *host; /* held, so that its files stay under the snapshot; NULL: the node has no replica */
     struct pl_attachment *attachment;
     struct pl_attachment_job job;
-    struct pl_driver_job opening;
-    sem_t opened;
     bool allows_follower;
     struct pl_buf table, block;
     struct pl_backup *source;
@@ -32,17 +29,15 @@ struct pl_node_backup {
 /* ---- the moment ------------------------------------------------------------------------------------- */
 
 /* On the shard's thread. A directory at rest is read as it is. */
-static void open_source(struct pl_shard *shard, struct pl_driver_job *job)
+static int open_source(struct pl_shard *shard, void *state)
 {
-    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, opening);
+    struct pl_node_backup *backup = state;
     struct pl_node_backup_row *row = &backup->row;
 
     if (backup->node->options.no_background_work || backup->allows_follower ||
         pl_replica_is_newest(backup->host->replica))
-        row->rc = pl_backup_open(shard, pl_buf_view(&backup->table), &row->json, &backup->source, &row->why);
-    else
-        row->rc = PL_ENOTLEADER;
-    sem_post(&backup->opened);
+        return pl_backup_open(shard, pl_buf_view(&backup->table), &row->json, &backup->source, &row->why);
+    return PL_ENOTLEADER;
 }
 
 static int open_offline(struct pl_node_backup *backup)
@@ -62,11 +57,8 @@ static int read_manifest(struct pl_node_backup *backup)
         return pl_reason_set(&row->why, PL_EINVALID,
                              "this node holds no replica: use another node's directory");
     row->rc = PL_ENOTLEADER;
-    if (backup->host != NULL) {
-        pl_driver_run(backup->host->replica->driver, &backup->opening);
-        while (sem_wait(&backup->opened) != 0)
-            continue;
-    }
+    if (backup->host != NULL)
+        row->rc = pl_driver_call(backup->host->replica->driver, open_source, backup);
     if (row->rc == PL_EMOVED && backup->node->options.no_background_work)
         return open_offline(backup);
     if (row->rc != PL_ENOTLEADER)
@@ -128,10 +120,8 @@ int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table,
                                        .host = pl_host_hold(pl_attachment_node(attachment)),
                                        .attachment = attachment,
                                        .job = { .body = read_row, .done = deliver_row },
-                                       .opening.body = open_source,
                                        .done = done,
                                        .state = state };
-    sem_init(&backup->opened, 0, 0);
     pl_buf_append_bytes(&backup->table, table);
     rc = atomic_fetch_add(&backup->node->backups, 1) < BACKUPS_MAX ? pl_buf_status(&backup->table)
                                                                    : PL_EOVERLOAD;
@@ -161,7 +151,6 @@ void pl_node_backup_close(struct pl_node_backup *backup)
     pl_offline_backup_close(backup->offline);
     pl_host_release(backup->host);
     atomic_fetch_sub(&backup->node->backups, 1);
-    sem_destroy(&backup->opened);
     pl_buf_deinit(&backup->table);
     pl_buf_deinit(&backup->block);
     pl_buf_deinit(&backup->row.json);

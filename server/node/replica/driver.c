@@ -8,6 +8,7 @@
 #include "node/replica/lag.h"
 #include "node/replica/utilization.h"
 
+#include <semaphore.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -704,17 +705,18 @@ static bool has_left(struct pl_driver *driver)
     return left;
 }
 
-void pl_driver_leave(struct pl_driver *driver)
+bool pl_driver_leave(struct pl_driver *driver)
 {
     uint64_t began_ms = now_ms();
 
     if (!driver->member)
-        return;
+        return true;
     pthread_mutex_lock(&driver->lock);
     driver->leaves = true;
     pthread_mutex_unlock(&driver->lock);
     while (!has_left(driver) && now_ms() - began_ms < LEAVE_MS_MAX)
         nanosleep(&(struct timespec){ .tv_nsec = LEAVE_STEP_MS * PL_MS_NS }, NULL);
+    return has_left(driver);
 }
 
 int pl_driver_stop(struct pl_driver *driver, struct pl_reason *why)
@@ -785,6 +787,34 @@ void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)
         driver->jobs_last->next = job;
     driver->jobs_last = job;
     pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+}
+
+struct call {
+    struct pl_driver_job job;
+    int (*body)(struct pl_shard *shard, void *state);
+    void *state;
+    int rc;
+    sem_t done;
+};
+
+static void run_call(struct pl_shard *shard, struct pl_driver_job *job)
+{
+    struct call *call = pl_container_of(job, struct call, job);
+
+    call->rc = call->body(shard, call->state);
+    sem_post(&call->done);
+}
+
+int pl_driver_call(struct pl_driver *driver, int (*body)(struct pl_shard *shard, void *state), void *state)
+{
+    struct call call = { .job.body = run_call, .body = body, .state = state };
+
+    sem_init(&call.done, 0, 0);
+    pl_driver_run(driver, &call.job);
+    while (sem_wait(&call.done) != 0)
+        continue; /* a signal */
+    sem_destroy(&call.done);
+    return call.rc;
 }
 
 struct pl_shard_stats pl_driver_stats(struct pl_driver *driver)

@@ -50,8 +50,11 @@ struct pl_driver_callbacks {
 int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_driver_callbacks *callbacks,
                     struct pl_driver **out, struct pl_reason *why);
 
-/** Hand the lead over to another member, if there is one who takes it within a second. Waits, while messages come and go. */
-void pl_driver_leave(struct pl_driver *driver);
+/**
+ * Hand the lead over to another member, if there is one who takes it within a second. Waits, while messages come and go.
+ * Returns false if it was still waiting for a member after that second.
+ */
+bool pl_driver_leave(struct pl_driver *driver);
 
 /** Finish what was submitted, close the shard with a last checkpoint, end the threads. */
 int pl_driver_stop(struct pl_driver *driver, struct pl_reason *why);
@@ -74,6 +77,9 @@ struct pl_driver_job {
     struct pl_driver_job *next;
 };
 void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job);
+
+/** The same, but it waits for `body` and returns its result. Any thread but the shard's. */
+int pl_driver_call(struct pl_driver *driver, int (*body)(struct pl_shard *shard, void *state), void *state);
 
 /** As of the last turn. Any thread. */
 struct pl_shard_stats pl_driver_stats(struct pl_driver *driver);

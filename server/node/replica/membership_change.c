@@ -3,7 +3,6 @@
 
 #include "engine/shard/ring.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 
 /* ---- growing ---------------------------------------------------------------------------------------- */
@@ -161,34 +160,21 @@ void pl_membership_update(struct pl_replica *replica, const struct pl_connected_
 /* ---- changes on request ------------------------------------------------------------------------------ */
 
 struct change {
-    struct pl_driver_job job;
     const struct pl_members *from, *to;
-    bool begun;
-    sem_t done;
 };
 
-static void begin_change(struct pl_shard *shard, struct pl_driver_job *job)
+static int begin_change(struct pl_shard *shard, void *state)
 {
-    struct change *change = pl_container_of(job, struct change, job);
+    const struct change *change = state;
     struct pl_members members = pl_shard_members(shard);
 
-    if (change->to == NULL)
-        change->begun = pl_shard_change_members(shard, &members);
-    else
-        change->begun = pl_members_equal(&members, change->from) && !pl_shard_may_have_ring(shard) &&
-                        pl_shard_change_members(shard, change->to);
-    sem_post(&change->done);
+    if (change->to != NULL && (!pl_members_equal(&members, change->from) || pl_shard_may_have_ring(shard)))
+        return PL_EINUSE;
+    return pl_shard_change_members(shard, change->to != NULL ? change->to : &members) ? 0 : PL_EINUSE;
 }
 
 bool pl_membership_change(struct pl_replica *replica, const struct pl_members *from,
                           const struct pl_members *to)
 {
-    struct change change = { .job.body = begin_change, .from = from, .to = to };
-
-    sem_init(&change.done, 0, 0);
-    pl_driver_run(replica->driver, &change.job);
-    while (sem_wait(&change.done) != 0)
-        continue; /* a signal */
-    sem_destroy(&change.done);
-    return change.begun;
+    return pl_driver_call(replica->driver, begin_change, &(struct change){ from, to }) == 0;
 }
