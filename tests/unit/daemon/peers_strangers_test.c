@@ -283,15 +283,13 @@ static void silent_strangers_keep_nobody_away_for_long(void)
     enum { CROWD = 128 + 10 };
     struct stranger crowd[CROWD], node;
     struct stage stage;
-    uint64_t began_ns;
 
     stage_open(&stage);
     for (int i = 0; i < CROWD; i++)
         crowd[i] = come(&stage);
-    began_ns = uv_hrtime();
     node = introduced(&stage, 2, PL_LINK_CONSENSUS);
-    CHECK_MSG(uv_hrtime() - began_ns < 4000000000, "%llu ms",
-              (unsigned long long)(uv_hrtime() - began_ns) / 1000000);
+    wait_for_log(&stage, "it did not say who it is within 1 s");
+    CHECK(!hear(&crowd[0]));
     leave(&node);
     for (int i = 0; i < CROWD; i++)
         leave(&crowd[i]);

@@ -421,16 +421,16 @@ static void who_is_alone_does_not_wait_for_an_heir(void)
 {
     static struct cluster c = { 0 };
     struct member *m = &c.members[0];
-    uint64_t began_ms;
+    uint64_t until;
 
     member_init(&c, 1, NULL);
     m->options.founders = (struct pl_members){ .voters = { 1 }, .voter_count = 1 };
     member_up(m);
     while (rig_ask(&m->rig, "CREATE Things {\"partition_key\":\"P:S\"}") == PL_ENOTLEADER)
         pause_ms(5);
-    began_ms = now_ms();
-    pl_node_leave(m->rig.node);
-    CHECK_MSG(now_ms() - began_ms < 900, "%llu ms", (unsigned long long)(now_ms() - began_ms));
+    until = now_ms() + PATIENCE_MS;
+    while (!pl_driver_leave(m->rig.node->host->replica->driver))
+        CHECK_MSG(now_ms() < until, "it still waits for an heir");
     member_down(m);
     rig_deinit(&m->rig);
     pthread_mutex_destroy(&m->lock);
