@@ -10,7 +10,7 @@
  *
  *     GET                       directly from the replica here, if that may answer it without waiting. Otherwise:
  *     an item, QUERY, RECORDS   to one group
- *     a transaction             to one group, or it is refused
+ *     a transaction             to one group, which coordinates it if its items span several (engine/two_phase/)
  *     CALL                      to the group of its token. Without one to any group, and first to one that is led here
  *     a batch                   all children at once. Those of a group without a leader come back unprocessed
  *     SCAN                      runs of adjacent partitions in turn, until the page is full. It fails if any does

@@ -401,7 +401,7 @@ static void go_on(struct pl_participant *participant, struct pl_leader_turn *tur
         run_prepare(participant, turn, waiter);
 }
 
-/* Its function must run again in any case. On a hot item it would time out behind those that have reserved it. */
+/* A waiter with stale reads must rerun its function anyway, so it should not wait for the lock. */
 static bool has_stale_reads(const struct pl_leader_turn *turn, const struct waiter *waiter)
 {
     const struct pl_operation *op = waiter->op;
