@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import * as dynamodb from "@aws-sdk/client-dynamodb";
 import * as streams from "@aws-sdk/client-dynamodb-streams";
 import { openLine } from "./line.js";
@@ -64,8 +63,4 @@ export async function signIn(server, id, secret = secretOf(id)) {
   };
 }
 
-/** @param {() => unknown} holds */
-export async function until(holds) {
-  for (const deadline = Date.now() + 120_000; !(await holds()); await setTimeout(20))
-    assert.ok(Date.now() < deadline, `this never held: ${holds}`);
-}
+export { eventually as until } from "./wait.js";

@@ -5,7 +5,6 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { ask } from "./check.js";
 import { BINARY, run } from "./server.js";
@@ -41,7 +40,4 @@ export const clientOf = ({ endpoint }, accessKeyId, region = "us-east-1") =>
 /** @param {DynamoDBClient} client */
 export const tablesOf = async (client) => (await ask(client, "ListTables")).TableNames;
 
-/** @param {() => Promise<unknown>} holds */
-export async function until(holds) {
-  for (const deadline = Date.now() + 120_000; !(await holds()); await setTimeout(20)) assert.ok(Date.now() < deadline, `never: ${holds}`);
-}
+export { eventually as until } from "./wait.js";

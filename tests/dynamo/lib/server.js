@@ -8,6 +8,7 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreamsClient } from "@aws-sdk/client-dynamodb-streams";
+import { askNode, eventually, logs, settled } from "./wait.js";
 
 export const BINARY = process.env.PL_SERVER ?? join(process.env.PL_BUILD ?? "build/sanitize", "perilune");
 const MOVING_RING = fileURLToPath(new URL("../../moving-ring", import.meta.url));
@@ -56,17 +57,30 @@ async function startCluster(flags, zones, spareZone) {
     const joining = nodes.length === 0 ? ["--bootstrap-expect", "1"] : ["--join", nodes[0].peer];
     nodes.push(await startNode("--name", `n${nodes.length + 1}`, "--zone", zone, ...joining, ...more, ...member));
   };
-  for (const zone of zones) await add(zone);
-  if (spareZone) {
-    await waitForHolders(nodes[0], flags); // so no replica is left for the last node
-    await add(spareZone, ...PATIENT);
-    await waitForHolders(nodes.at(-1), flags);
-  }
-  rmSync(folder, { recursive: true });
-  for (const node of nodes) while (!(await fetch(node.endpoint, { method: "HEAD" })).ok) await setTimeout(50);
   const stop = () => nodes.reduceRight((stopped, node) => stopped.finally(() => node.stop()), Promise.resolve());
+  try {
+    for (const zone of zones) await add(zone);
+    if (spareZone) {
+      await waitForHolders(nodes[0], flags); // so no replica is left for the last node
+      await add(spareZone, ...PATIENT);
+      await waitForHolders(nodes.at(-1), flags);
+    }
+    for (const node of nodes) await waitUntilReady(node);
+    await settled(nodes, keyIn(flags));
+  } catch (error) {
+    await stop(); // nodes that run would keep the test from ending
+    throw error;
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
   return { ...nodes.at(-1), nodes, stop };
 }
+
+/** The id and secret of the first key in --access-keys. @param {string[]} flags */
+const keyIn = (flags) => (flags.includes("--access-keys") ? /^([^:]*):([^,]*)/.exec(flags[flags.indexOf("--access-keys") + 1]).slice(1) : undefined);
+
+/** @param {{ endpoint: string }} node */
+const waitUntilReady = ({ endpoint }) => eventually(async () => (await fetch(endpoint, { method: "HEAD" })).ok);
 
 /**
  * Wait until what a node says of the ring meets a condition.
@@ -74,12 +88,7 @@ async function startCluster(flags, zones, spareZone) {
  * @param {string[]} flags that it was started with
  * @param {(ring: any) => boolean} holds
  */
-async function waitForRing({ line }, flags, holds) {
-  const keys = flags.includes("--access-keys") ? flags[flags.indexOf("--access-keys") + 1] : undefined;
-  const words = ["ring", "--json", "--connect", line, ...(keys ? ["--user", keys.split(":")[0]] : [])];
-  const options = { env: { ...process.env, PERILUNE_ACCESS_KEYS: keys } };
-  while (!holds(JSON.parse(execFileSync(BINARY, words, options).toString()))) await setTimeout(100);
-}
+const waitForRing = (node, flags, holds) => eventually(() => askNode(node, "RING", keyIn(flags)), holds);
 
 /** @param {{ line: string }} node @param {string[]} flags */
 const waitForHolders = (node, flags) => waitForRing(node, flags, (ring) => ring.holders?.length === 3);
@@ -123,12 +132,10 @@ export const startNode = (...flags) => launch(BINARY, ["serve"], flags);
  */
 export async function startCache(origin, ...flags) {
   const nodes = [origin].flat(), lines = nodes.flatMap((node) => node.line ?? []);
-  const keys = flags.includes("--access-keys") ? flags[flags.indexOf("--access-keys") + 1] : "AKIDEXAMPLE:secret";
-  const [, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY] = /^([^:]*):([^,]*)/.exec(keys);
+  const [AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY] = keyIn(flags) ?? Object.values(CREDENTIALS);
   const words = ["cache", "--origin", nodes.map((node) => node.endpoint).join(), ...(lines.length > 0 ? ["--origin-line", lines.join()] : [])];
   const cache = await run(BINARY, [...words, ...ANY_PORTS, ...flags], CACHE_STARTED, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
-  for (const deadline = Date.now() + 120_000; !(await fetch(cache.endpoint, { method: "HEAD" })).ok; await setTimeout(20))
-    if (Date.now() > deadline) throw new Error(`the cache does not reach its origin:\n${cache.said.join("")}`);
+  await waitUntilReady(cache);
   return cache;
 }
 
@@ -159,6 +166,8 @@ export async function run(program, words, started = SERVER_STARTED, environment 
   running.add(child);
   child.once("exit", () => running.delete(child));
   const said = [];
+  logs.add(said);
+  child.once("exit", (code) => code === 0 && logs.delete(said));
   const { line, http } = await new Promise((resolve, reject) => {
     const take = (chunk) => {
       said.push(chunk);

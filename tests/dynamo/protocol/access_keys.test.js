@@ -27,15 +27,6 @@ async function askLine(server, key) {
   }
 }
 
-/** A new follower is ready before it has copied the tables, and cannot list them meanwhile. */
-async function waitForCopy(server, key) {
-  const line = await openLine(server.line), deadlineMs = Date.now() + 30000;
-  if (key) await line.authenticate(key.id, key.secret);
-  while (/"state":"(joining|copying)"/.test((await line.askAll("NODES")).join()) && Date.now() < deadlineMs)
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  line.close();
-}
-
 /** The same by DynamoDB's API. Its clients sign with something, so one without a key has made one up. */
 async function askHttp(server, key, sdk = dynamodb, name = "ListTablesCommand") {
   const client = new (sdk.DynamoDBClient ?? sdk.DynamoDBStreamsClient)({
@@ -91,7 +82,6 @@ for (const { what, flags, httpAsks = false, lineAsks = false, clients } of SERVE
     let server;
     before(async () => {
       server = await startServer(...flags);
-      if (process.env.PL_FOLLOWER) await waitForCopy(server, clients.find(([, , , line]) => line === "OK")?.[1]);
     });
     after(() => server?.stop());
 

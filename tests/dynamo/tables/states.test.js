@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 // What is refused while a table is shown as being created or updated (--table-delay-ms).
 import { before, describe, it } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { HASH, attribute, index, useServer } from "../lib/suite.js";
+import { eventually } from "../lib/wait.js";
 
 const IN_USE = "Attempt to change a resource which is still in use: ";
 const table = { TableName: "Slow", BillingMode: "PAY_PER_REQUEST", AttributeDefinitions: [attribute("p"), attribute("g")], KeySchema: [HASH("p")], GlobalSecondaryIndexes: [index("ByG", "g")] };
@@ -25,7 +25,7 @@ describe("a table that is being updated", () => {
   const db = useServer("--table-delay-ms", "10000");
   before(async () => {
     await db.ask("CreateTable", table);
-    while ((await db.ask("DescribeTable", { TableName: "Slow" })).Table.TableStatus !== "ACTIVE") await setTimeout(200);
+    await eventually(() => db.ask("DescribeTable", { TableName: "Slow" }), ({ Table }) => Table.TableStatus === "ACTIVE");
     await db.ask("UpdateTable", { TableName: "Slow", StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } });
   });
   const inUse = (call, more, sentence) => db.refuses(call, { TableName: "Slow", ...more }, "ResourceInUseException", IN_USE + sentence);

@@ -1,4 +1,5 @@
 --- `perilune restore --at`, and the verb RECOVERY.
+local eventually = require "eventually"
 local polling = require "polling"
 local workbench = require "workbench"
 
@@ -22,7 +23,7 @@ describe("recovery", function()
     then_ms = tonumber(at:run "date +%s%3N")
     at:run "sleep 0.05"
     at:ask 'PUT Things {"Id":1,"V":"second"}\nPUT Things {"Id":2}'
-    while latest_ms() < then_ms do at:run "sleep 0.05" end
+    eventually("that time can be restored", function() return latest_ms() >= then_ms end)
   end)
   teardown(function() at:close() end)
 

@@ -1,8 +1,8 @@
 --- The random operations of ways_spec.lua, asked of each node of a cluster and of the embedded engine.
 local line = require "ways.line"
 local operations = require "ways.operations"
-local polling = require "polling"
 local server = require "server"
+local settled = require "settled"
 local world = require "ways.world"
 
 local OPERATIONS = tonumber(os.getenv("PL_OPERATIONS")) or os.getenv("PL_QUICK") and 300 or 2500
@@ -19,18 +19,8 @@ local function start_cluster(folder, name)
       "--peer", "127.0.0.1:0", "--voters", "1", table.unpack(join)))
     join = { "--join", table.concat(nodes[1].lines, "\n"):match "other nodes%s+(%S+)" }
   end
+  settled(nodes, function() return nodes[1]:read_log() end)
   return nodes
-end
-
---- Wait until the node has the cluster's state, and knows the leader.
----@param node table
-local function wait_until_whole(node)
-  local said
-  for _ in polling() do
-    said = node:shell("-c", "NODES")
-    if said:find '"role":"leader"' and not said:find '"state":"copying"' then return end
-  end
-  error("a node never became whole: " .. said)
 end
 
 ---@param ways table as world.open() returns it
@@ -56,7 +46,6 @@ describe("the nodes of a cluster", function()
         local nodes = start_cluster(folder, name)
         local node = table.remove(nodes, asked)
         table.move(nodes, 1, #nodes, #others + 1, others)
-        wait_until_whole(node)
         return node
       end)
       finally(function()

@@ -1,8 +1,10 @@
 --- Servers of a cluster: processes of their own, on loopback, in one folder. For specs.
 local assert = require "luassert"
+local eventually = require "eventually"
 local json = require "ways.json"
 local polling = require "polling"
 local server = require "server"
+local settled = require "settled"
 
 local cluster = {}
 local folder, nodes, launch, is_this_build
@@ -95,24 +97,21 @@ end
 
 --- Wait until a node says so in its log.
 function cluster.wait_for(name, sentence)
-  for _ in polling() do
-    local said = server.execute(("grep -F -e %s %s/%s.log"):format(server.quote(sentence), folder, name))
-    if said ~= "" then return end
-  end
-  error(("%s never said %q:\n%s"):format(name, sentence, cluster.logs()))
+  cluster.wait_until(("%s says %q"):format(name, sentence), function()
+    return server.execute(("grep -F -e %s %s/%s.log"):format(server.quote(sentence), folder, name)) ~= ""
+  end)
 end
 
 --- Wait until `perilune node list` says so: who leads may change meanwhile, on a busy machine.
 function cluster.wait_for_list(sentence, plain)
-  local addresses, said = {}
+  local addresses = {}
   for _, node in pairs(nodes) do
     if not node.down then addresses[#addresses + 1] = node.address end
   end
-  for _ in polling() do
-    said = server.run("node", "list", "--connect", table.concat(addresses, ","))
-    if said:find(sentence, 1, plain ~= false) then return said end
-  end
-  error(("the list never said %q: %s%s"):format(sentence, said, cluster.logs()))
+  return cluster.wait_until(("the list says %q"):format(sentence), function()
+    local said = server.run("node", "list", "--connect", table.concat(addresses, ","))
+    return said:find(sentence, 1, plain ~= false) and said, said
+  end)
 end
 
 --- `perilune node wait` at a node.
@@ -124,12 +123,10 @@ end
 
 --- Wait until a node that need not lead has so many items.
 function cluster.wait_for_items(name, count)
-  local said
-  for _ in polling() do
-    said = nodes[name]:shell("-c", "COUNT Things")
-    if said:match '"count":(%d+)' == tostring(count) then return end
-  end
-  error(("%s has not %d items: %s\n%s"):format(name, count, said, cluster.logs()))
+  cluster.wait_until(("%s has %d items"):format(name, count), function()
+    local said = nodes[name]:shell("-c", "COUNT Things")
+    return said:match '"count":(%d+)' == tostring(count), said
+  end)
 end
 
 --- What a server says that never gets ready: it ends by itself, or is stopped once it reports that it waits.
@@ -156,12 +153,12 @@ end
 ---@param what string
 ---@param is_so fun(): any, string?
 function cluster.wait_until(what, is_so)
-  local so, said
-  for _ in polling() do
-    so, said = is_so()
-    if so then return end
-  end
-  error(("it never came true: %s\n%s\n%s"):format(what, said or "", cluster.logs()), 2)
+  return eventually(what, is_so, cluster.logs)
+end
+
+--- Wait until the nodes that are up have settled: see the module `settled`.
+function cluster.settled()
+  settled(nodes, cluster.logs)
 end
 
 --- Wait until a node has ended by itself.
@@ -192,6 +189,7 @@ function cluster.start_three()
   cluster.must 'CREATE Things {"partition_key":"P:S"}'
   for _, name in ipairs { "n2", "n3" } do cluster.start(name, { "--join", nodes.n1.peer }) end
   cluster.wait_for_list(cluster.ALL_VOTE)
+  cluster.settled()
 end
 
 --- Start one of three anew with an empty directory, and wait until it votes.

@@ -1,7 +1,7 @@
 --- A webhook receiver in its own process. receiver.py lists its paths.
 local assert = require "luassert"
 local json = require "dkjson"
-local polling = require "polling"
+local eventually = require "eventually"
 local server = require "server"
 
 local receiver = {}
@@ -52,11 +52,10 @@ end
 
 --- The same, once there are at least `count`.
 function receiver:await(path, count)
-  for _ in polling() do
+  return eventually(("%d requests have come to %s"):format(count, path), function()
     local requests = self:requests(path)
-    if #requests >= count then return requests end
-  end
-  error(("%d of %d requests came to %s"):format(#self:requests(path), count, path), 2)
+    return #requests >= count and requests, #requests
+  end)
 end
 
 --- Answer the requests to /hold/NAME, now and in future.

@@ -2,7 +2,7 @@
 local assert = require "luassert"
 local json = require "ways.json"
 local line_client = require "line_client"
-local polling = require "polling"
+local eventually = require "eventually"
 local server = require "server"
 local surroundings = require "surroundings"
 
@@ -55,12 +55,10 @@ end
 ---@param pattern string
 ---@return string reply
 function recovery:wait_for(request, pattern)
-  local said
-  for _ in polling() do
-    said = self:ask("%s", request)
-    if said:find(pattern) then return said end
-  end
-  error(("%s never matched %s: %s"):format(request:sub(1, 200), pattern, said), 2)
+  return eventually(("%s matches %s"):format(request:sub(1, 200), pattern), function()
+    local said = self:ask("%s", request)
+    return said:find(pattern) and said, said
+  end)
 end
 
 --- The first number with this name in a reply.

@@ -1,6 +1,6 @@
 --- The server of the build under test, as a process of its own, and the shell that talks to it.
 -- Nothing here waits for a time to pass: a server is ready when it has printed its start lines.
-local polling = require "polling"
+local eventually = require "eventually"
 
 local server = {}
 server.__index = server
@@ -41,10 +41,10 @@ end
 function server.pause(...)
   local pids = table.concat({ ... }, " ")
   server.execute("kill -STOP " .. pids)
-  for _ in polling() do
-    if server.execute("grep -sv ') [TZ] '" .. (" " .. pids):gsub("%d+", "/proc/%0/task/*/stat")) == "" then return end
-  end
-  error("these never stopped: " .. pids)
+  eventually("these have stopped: " .. pids, function()
+    local running = server.execute("grep -sv ') [TZ] '" .. (" " .. pids):gsub("%d+", "/proc/%0/task/*/stat"))
+    return running == "", running
+  end)
 end
 
 --- A fresh folder, to be removed by server.remove().
@@ -124,13 +124,11 @@ end
 ---@param node table
 ---@param words string[]
 local function wait_for_holders(node, words)
-  local said
-  for _ in polling() do
-    said = ask(node, words, "RING")
+  eventually("the replicas are placed", function()
+    local said = ask(node, words, "RING")
     local holders = said:match '"holders":(%b[])' or ""
-    if said:find '"leader":"n1"' and holders:find "n2" and holders:find "n3" and not holders:find "n4" then return end
-  end
-  error("the replicas were never placed: " .. said)
+    return said:find '"leader":"n1"' and holders:find "n2" and holders:find "n3" and not holders:find "n4", said
+  end, function() return node:read_log() end)
 end
 
 ---@param nodes table[] is emptied
@@ -226,10 +224,11 @@ function server.start_cache(log_path, origin, ...)
   self.address = assert(self.lines[2]:match "line protocol at ([^%s,]+)")
   self.http = self.lines[2]:match "API at ([^%s,]+)"
   if self.http and not self.http:find "://" then self.http = "http://" .. self.http end
-  for _ in polling() do
-    if not ask(self, { ... }, "TABLES"):find "ServiceUnavailable" then return self end
-  end
-  error("the cache does not reach its origin: " .. self:read_log())
+  local flags = { ... }
+  return eventually("the cache reaches its origin", function()
+    local said = ask(self, flags, "TABLES")
+    return not said:find "ServiceUnavailable" and self, said
+  end, function() return self:read_log() end)
 end
 
 local FOR_CLIENTS = { "--access-keys", "--keys-file", "--line-access", "--region", "--account", "--io-threads",
@@ -306,19 +305,15 @@ end
 
 --- Wait until the table's triggers have gone through all that was written.
 function server:wait_for_triggers(table_name)
-  local text, code
-  for _ in polling() do
-    text, code = (os.getenv "PL_CACHE" and self:leader() or self):shell("-c", "STATS " .. table_name)
+  eventually("the triggers have handled all records", function()
+    local text, code = (os.getenv "PL_CACHE" and self:leader() or self):shell("-c", "STATS " .. table_name)
     assert(code == 0, text)
-    if not lags(text) then
-      if self.is_in_ring or self.holders then -- a follower may lack the triggers' writes
-        text, code = self:shell("-c", "SYNC")
-        assert(code == 0, text)
-      end
-      return
-    end
+    return not lags(text), text
+  end)
+  if self.is_in_ring or self.holders then -- a follower may lack the triggers' writes
+    local text, code = self:shell("-c", "SYNC")
+    assert(code == 0, text)
   end
-  error("the triggers never came to an end: " .. text, 2)
 end
 
 --- Ask the server to end, and wait until it has. What it printed after its start lines is in `rest`,

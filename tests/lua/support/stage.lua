@@ -12,6 +12,7 @@ local cluster = require "cluster"
 local http = require "ways.http"
 local lfs = require "lfs"
 local line_client = require "line_client"
+local polling = require "polling"
 local server = require "server"
 local wire = require "wire"
 
@@ -132,16 +133,13 @@ function stage:cut_journal(text)
   file:close()
 end
 
-local PAUSE, PAUSES_MAX = "sleep 0.05", 1200
-
 --- Ask until `is_it(answer)`: nobody is told when work in the background is through.
 -- @treturn table the last answer, whether it is or not
 function stage:await(question, is_it)
   local answer
-  for _ = 1, PAUSES_MAX do
+  for _ in polling() do
     answer = self:ask(question)
     if is_it(answer) then return answer end
-    server.execute(PAUSE)
   end
   return answer
 end

@@ -7,7 +7,6 @@ local server = require "server"
 local wire = require "wire"
 
 local trio = { names = { "n1", "n2", "n3" } }
-local PATIENCE_S = 120
 local folder, nodes, words_of
 
 -- ---- connections ----------------------------------------------------------------------------------------
@@ -84,13 +83,7 @@ end
 ---@param look fun(): T?
 ---@return T
 function trio.await(what, look)
-  local began = os.time()
-  while os.time() - began < PATIENCE_S do
-    local found = look()
-    if found then return found end
-    server.execute "sleep 0.05"
-  end
-  error(("waited in vain for %s:\n%s"):format(what, cluster.logs()), 2)
+  return cluster.wait_until(what, look)
 end
 
 local function leads(name)
@@ -133,7 +126,7 @@ end
 function trio.ask(line, name)
   return trio.await(line, function()
     local reply = ask_once(name or trio.followers(), line)
-    return not trio.is_interrupted(reply) and reply
+    return not trio.is_interrupted(reply) and reply, reply.error
   end)
 end
 
@@ -211,6 +204,7 @@ function trio.open(modules, ...)
   trio.start("n2", { "--join", nodes.n1.peer, ... })
   trio.start("n3", { "--join", nodes.n1.peer, ... })
   cluster.wait_for_list "any one node may fail"
+  cluster.settled()
   return nodes
 end
 
