@@ -71,7 +71,7 @@ static int begin_update(struct pl_dynamo_request *request)
         return rc;
     if (days == table->recovery_days)
         return write_description(request, table);
-    if (pl_dynamo_table_state(table, request->context) == PL_DYNAMO_TABLE_CREATING)
+    if (pl_dynamo_table_state_for_change(table, request->context) == PL_DYNAMO_TABLE_CREATING)
         return pl_dynamo_error(request, "ContinuousBackupsUnavailableException",
                                "Backups are being enabled for the table: %.*s. Please retry later",
                                (int)table->name.len, table->name.data);

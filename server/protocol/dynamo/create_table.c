@@ -44,6 +44,29 @@ static bool is_provisioned(const struct pl_dynamo_node *request_input)
     return !pl_bytes_equal(pl_dynamo_get_text(request_input, "BillingMode"), pl_str("PAY_PER_REQUEST"));
 }
 
+static void drop_throughput(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure)
+{
+    const struct pl_dynamo_node *throughput = pl_dynamo_get(structure, "ProvisionedThroughput");
+
+    for (uint32_t i = 0; throughput != NULL && i < structure->shape->member_count; i++)
+        if (structure->members[i] == throughput &&
+            pl_dynamo_leniency_accepts(request->context->leniency, PL_DYNAMO_UNUSED_THROUGHPUT))
+            structure->members[i] = NULL;
+}
+
+/* A lenient server goes on as if a table on demand and its indexes had named no throughput. */
+static int drop_unused_throughput(struct pl_dynamo_request *request)
+{
+    const struct pl_dynamo_node *indexes = pl_dynamo_get(request->input, "GlobalSecondaryIndexes");
+
+    if (is_provisioned(request->input))
+        return 0;
+    drop_throughput(request, request->input);
+    for (const struct pl_dynamo_node *at = indexes == NULL ? NULL : indexes->first; at != NULL; at = at->next)
+        drop_throughput(request, at);
+    return 0;
+}
+
 static int check_throughput(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *throughput = pl_dynamo_get(request->input, "ProvisionedThroughput");
@@ -324,6 +347,7 @@ static int check(struct pl_dynamo_request *request)
 {
     static const pl_dynamo_check_fn checks[] = {
         check_far_too_many_indexes,
+        drop_unused_throughput,
         check_throughput,
         check_keys,
         check_index_keys,

@@ -3,6 +3,7 @@
 
 #include "model/json/json.h"
 #include "model/json/tree.h"
+#include "protocol/dynamo/leniency.h"
 #include "protocol/dynamo/metadata.h"
 #include "protocol/dynamo/replicas.h"
 #include "protocol/dynamo/stream_names.h"
@@ -44,6 +45,17 @@ enum pl_dynamo_table_state pl_dynamo_table_state(const struct pl_table *table,
         if (pl_index_fill_id(&table->indexes[i]) != 0)
             return PL_DYNAMO_TABLE_UPDATING;
     return PL_DYNAMO_TABLE_AS_IT_IS;
+}
+
+enum pl_dynamo_table_state pl_dynamo_table_state_for_change(const struct pl_table *table,
+                                                            const struct pl_dynamo_context *context)
+{
+    enum pl_dynamo_table_state shown = pl_dynamo_table_state(table, context);
+    enum pl_dynamo_table_state real =
+        pl_dynamo_table_state(table, &(struct pl_dynamo_context){ .table_delay_ms = 0 });
+
+    return shown != real && pl_dynamo_leniency_accepts(context->leniency, PL_DYNAMO_EARLY_CHANGE) ? real
+                                                                                                  : shown;
 }
 
 /* ---- single members --------------------------------------------------------------------------------- */
@@ -228,7 +240,8 @@ static void write_billing(const struct description *d)
 {
     int64_t ms = (int64_t)pl_json_get_number(d->metadata, "on_demand_ms", 0);
 
-    if (ms == 0 && !d->table->throughput.provisioned)
+    /* CreateTable reads the clock a little before the table is created. */
+    if (ms == 0 ? !d->table->throughput.provisioned : ms < d->table->created_ms)
         ms = d->table->created_ms;
     if (ms == 0)
         return;

@@ -55,4 +55,8 @@ void pl_dynamo_key_schema_write(struct pl_buf *out, const struct pl_key_schema *
 enum pl_dynamo_table_state pl_dynamo_table_state(const struct pl_table *table,
                                                  const struct pl_dynamo_context *context);
 
+/** The state that decides whether the table may be changed. A lenient server ignores a state that is only shown. */
+enum pl_dynamo_table_state pl_dynamo_table_state_for_change(const struct pl_table *table,
+                                                            const struct pl_dynamo_context *context);
+
 #endif

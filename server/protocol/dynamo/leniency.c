@@ -6,6 +6,8 @@ bool pl_dynamo_leniency_accepts(struct pl_dynamo_leniency *leniency, enum pl_dyn
     static const char *const names[PL_DYNAMO_MISTAKE_COUNT] = {
         [PL_DYNAMO_UNUSED_ATTRIBUTES] = "AttributeDefinitions that no key uses",
         [PL_DYNAMO_EMPTY_PARAMETERS] = "an empty list of Parameters",
+        [PL_DYNAMO_UNUSED_THROUGHPUT] = "a ProvisionedThroughput beside PAY_PER_REQUEST",
+        [PL_DYNAMO_EARLY_CHANGE] = "a change of a table that is still CREATING or UPDATING",
     };
 
     if (leniency == NULL)

@@ -7,7 +7,13 @@
 #include <stdatomic.h>
 
 /** Mistakes that AWS refuses and DynamoDB Local accepts, and that the set-up of many test suites relies on. */
-enum pl_dynamo_mistake { PL_DYNAMO_UNUSED_ATTRIBUTES, PL_DYNAMO_EMPTY_PARAMETERS, PL_DYNAMO_MISTAKE_COUNT };
+enum pl_dynamo_mistake {
+    PL_DYNAMO_UNUSED_ATTRIBUTES,
+    PL_DYNAMO_EMPTY_PARAMETERS,
+    PL_DYNAMO_UNUSED_THROUGHPUT,
+    PL_DYNAMO_EARLY_CHANGE,
+    PL_DYNAMO_MISTAKE_COUNT
+};
 
 /** Zeroes and a logger. All threads share it. */
 struct pl_dynamo_leniency {

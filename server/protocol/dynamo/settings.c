@@ -37,7 +37,7 @@ int pl_dynamo_alter(struct pl_dynamo_request *request, const struct pl_table *ta
 
 int pl_dynamo_check_idle(struct pl_dynamo_request *request, const struct pl_table *table)
 {
-    switch (pl_dynamo_table_state(table, request->context)) {
+    switch (pl_dynamo_table_state_for_change(table, request->context)) {
     case PL_DYNAMO_TABLE_CREATING:
         return pl_dynamo_error(
             request, "ResourceInUseException",

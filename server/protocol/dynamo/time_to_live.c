@@ -46,7 +46,7 @@ static int check_change(struct pl_dynamo_request *request, const struct pl_table
 
 static bool is_being_created(const struct pl_dynamo_request *request, const struct pl_table *table)
 {
-    return pl_dynamo_table_state(table, request->context) == PL_DYNAMO_TABLE_CREATING;
+    return pl_dynamo_table_state_for_change(table, request->context) == PL_DYNAMO_TABLE_CREATING;
 }
 
 static int begin_update(struct pl_dynamo_request *request)

@@ -269,7 +269,7 @@ static int check_request(struct pl_dynamo_request *request)
 static int check_changeable(struct pl_dynamo_request *request, const struct pl_table *table)
 {
     const struct pl_dynamo_node *updates = index_updates(request);
-    enum pl_dynamo_table_state state = pl_dynamo_table_state(table, request->context);
+    enum pl_dynamo_table_state state = pl_dynamo_table_state_for_change(table, request->context);
 
     if (updates != NULL && state == PL_DYNAMO_TABLE_UPDATING &&
         pl_dynamo_index_updates_give_up(table, updates))
