@@ -15,6 +15,7 @@ add_library(pl_cli_format STATIC
   json_file.c
   json_layout.c
   json_lines.c
+  json_mixed.c
   json_rows.c
   json_scan.c
   output.c

@@ -234,6 +234,7 @@ static int read_container(struct reader *reader)
     int rc;
 
     reader->found_source = reader->has_next_page = false;
+    reader->rows.is_model = reader->layout.kind == PL_LAYOUT_MODEL;
     rc = visit_each(reader, "{}", read_top_member);
     if (rc == 0 && !reader->found_source)
         return pl_reason_set(reader->why, PL_EINVALID, "%s has no table or array named %s",

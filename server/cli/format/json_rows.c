@@ -2,6 +2,7 @@
 #include "cli/format/json_rows.h"
 
 #include "cli/format/json_extended.h"
+#include "cli/format/json_mixed.h"
 #include "cli/format/json_scan.h"
 #include "model/json/json.h"
 
@@ -35,6 +36,11 @@ static int read_member(struct pl_json_rows *rows, struct pl_bytes text, const ch
     return rc != 0 || found ? rc : pl_reason_set(why, PL_ENOTFOUND, "the row has no member %s", wanted);
 }
 
+static struct pl_bytes key_name(const struct pl_json_rows *rows)
+{
+    return rows->job->table->keys.partition[0].name;
+}
+
 static int read_as(struct pl_json_rows *rows, enum form form, struct pl_bytes text, struct pl_item *out)
 {
     int rc;
@@ -46,14 +52,12 @@ static int read_as(struct pl_json_rows *rows, enum form form, struct pl_bytes te
         return read_member(rows, text, "Item", out);
     rc = pl_json_read_item(text, form == PLAIN ? PL_JSON_PLAIN : PL_JSON_TYPED, &rows->arena, &rows->item,
                            out, &rows->reason);
+    if (rc != 0 && form == TYPED && rows->is_model &&
+        pl_json_begins_with(pl_json_scan_find(text, key_name(rows)), '{'))
+        return pl_json_mixed_read_item(text, &rows->arena, &rows->item, out, &rows->reason);
     if (rc != 0 && form == PLAIN && memmem(text.data, text.len, "\"$", 2) != NULL)
         return pl_json_extended_read_item(text, &rows->arena, &rows->item, out, &rows->reason);
     return rc;
-}
-
-static struct pl_bytes key_name(const struct pl_json_rows *rows)
-{
-    return rows->job->table->keys.partition[0].name;
 }
 
 static bool read_in_any_form(struct pl_json_rows *rows, struct pl_bytes text, struct pl_item *out)

@@ -17,12 +17,13 @@
  *
  * A key is never a map, so only one of the forms gives an item that has the table's key.
  *
- * Set the first three members, and zero the others.
+ * Set the first four members, and zero the others.
  */
 struct pl_json_rows {
     const struct pl_read_job *job;
     struct pl_input *input;
     bool are_changes; /* the file is part of an incremental S3 export */
+    bool is_model;    /* of NoSQL Workbench: see json_mixed.h */
 
     uint64_t count; /* of rows so far, including rejected ones */
     unsigned form;  /* of the last valid row; it is tried first */
