@@ -3,7 +3,7 @@ local assert = require "luassert"
 local perilune = require "perilune"
 
 local DAY_S = 24 * 3600
-local KEY = { Project = "web", Id = "t1" }
+local KEY = { ProjectId = "web", Id = "t1" }
 
 describe("Tasks", function()
   ---@type perilune.database, number
@@ -12,20 +12,20 @@ describe("Tasks", function()
   before_each(function()
     now = 1800000000
     db = assert(perilune.open { memory = true, scripts = "tables", clock = function() return now end })
-    assert(db:put("Tasks", { Project = "web", Id = "t1", Title = "Add a login page" }))
+    assert(db:put("Tasks", { ProjectId = "web", Id = "t1", Title = "Add a login page" }))
   end)
 
   after_each(function() db:close() end)
 
   it("rejects a task without a title", function()
-    local _, message = db:put("Tasks", { Project = "web", Id = "t2" })
+    local _, message = db:put("Tasks", { ProjectId = "web", Id = "t2" })
     assert.are.equal("a task needs a Title", message)
   end)
 
   it("counts the tasks of each project", function()
-    assert(db:put("Tasks", { Project = "web", Id = "t2", Title = "Add dark mode" }))
+    assert(db:put("Tasks", { ProjectId = "web", Id = "t2", Title = "Add dark mode" }))
     db:run_due()
-    assert.are.same({ Name = "web", Created = 2 }, db:get("Projects", { Name = "web" }))
+    assert.are.same({ ProjectId = "web", Created = 2 }, db:get("Projects", { ProjectId = "web" }))
   end)
 
   it("finishes a task only once", function()

@@ -2,5 +2,5 @@
 ---@type perilune.table_definition
 return {
   table         = "Projects",
-  partition_key = "Name:S",
+  partition_key = "ProjectId:S",
 }

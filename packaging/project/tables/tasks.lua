@@ -6,7 +6,7 @@ local WEEK_S = 7 * 24 * 3600
 ---@type perilune.table_definition
 return {
   table         = "Tasks",
-  partition_key = "Project:S",
+  partition_key = "ProjectId:S",
   sort_key      = "Id:S",
   ttl           = "ExpiresAt",
   stream        = "new_image",
@@ -20,7 +20,7 @@ return {
   -- A procedure is one transaction, which clients call by name: CALL finish {"project":"web","id":"t1"}
   procedures = {
     finish = function(db, args)
-      local task = db:get("Tasks", { Project = args.project, Id = args.id })
+      local task = db:get("Tasks", { ProjectId = args.project, Id = args.id })
       if not task then return nil, "there is no such task" end
       if task.Done then return nil, "the task is finished already" end
       task.Done, task.ExpiresAt = true, math.floor(perilune.now()) + WEEK_S
@@ -35,7 +35,7 @@ return {
       on = { "insert" },
       run = function(records, db)
         for _, record in ipairs(records) do
-          db:update("Projects", { Name = record.new.Project }, "ADD Created 1")
+          db:update("Projects", { ProjectId = record.new.ProjectId }, "ADD Created 1")
         end
       end,
     },

@@ -36,7 +36,7 @@ describe("perilune new", function()
       said = running:shell("-c", line)
       assert.is_nil(said:find "ERR", said)
     end
-    assert.are.equal('{"Created":1,"Name":"web"}\n', said)
+    assert.are.equal('{"Created":1,"ProjectId":"web"}\n', said)
     assert.is_nil(run("cd p && git init -q && git status --short"):find "perilune.data")
   end)
 
