@@ -4,18 +4,23 @@ COPY . /src
 WORKDIR /src
 RUN ./dev package && cp build/package/*.deb /perilune.deb
 
-# The package brings the libraries that the program needs, and no tools.
+# The package brings the libraries that the program needs, and no tools. Health checks use curl.
 FROM docker.io/library/debian:trixie-slim
 # Kubernetes can verify runAsNonRoot only for a numeric user.
 RUN groupadd --system --gid 999 perilune && \
-    useradd --system --uid 999 --gid 999 --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune
+    useradd --system --uid 999 --gid 999 --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune && \
+    install -d -o 999 -g 999 /home/dynamodblocal /home/dynamodblocal/data
 RUN --mount=type=bind,from=build,source=/perilune.deb,target=/tmp/perilune.deb \
-    apt-get update && apt-get install -y --no-install-recommends /tmp/perilune.deb libcurl4t64 ca-certificates && \
+    apt-get update && apt-get install -y --no-install-recommends /tmp/perilune.deb libcurl4t64 ca-certificates curl && \
     rm -rf /var/lib/apt/lists/*
+COPY --from=build /src/packaging/container/healthcheck /usr/local/lib/perilune/healthcheck
 USER 999:999
+# Commands for amazon/dynamodb-local, such as "-jar DynamoDBLocal.jar -dbPath ./data", expect its working directory.
+WORKDIR /home/dynamodblocal
 VOLUME /var/lib/perilune
 EXPOSE 7890 8000
 # The container's own network decides who reaches the ports.
 ENV PERILUNE_CONFIG=/etc/perilune/perilune.conf PERILUNE_LISTEN=0.0.0.0:7890 PERILUNE_HTTP=0.0.0.0:8000
+HEALTHCHECK --interval=5s --timeout=25s --start-period=5m CMD ["bash", "/usr/local/lib/perilune/healthcheck"]
 ENTRYPOINT ["perilune"]
 CMD ["serve"]

@@ -337,6 +337,15 @@ static bool asks_for_help(int count, char **args)
     return false;
 }
 
+/* The image amazon/dynamodb-local has `java` as its entry point, so its commands are Java's arguments. */
+static bool is_for_java(int count, char **args)
+{
+    for (int i = 0; i < count && args[0][0] == '-'; i++)
+        if (strcmp(args[i], "-jar") == 0)
+            return true;
+    return false;
+}
+
 int main(int count, char **args)
 {
     const struct command *command;
@@ -349,6 +358,8 @@ int main(int count, char **args)
         print_commands(stderr);
         return PL_EXIT_USAGE;
     }
+    if (is_for_java(count - 1, args + 1))
+        return local(count - 1, args + 1);
     command = find_command(without_dashes(args[1]));
     if (command == NULL) {
         fprintf(stderr, "perilune: there is no command '%s'\n\n", pl_config_shown(args[1]));

@@ -5,6 +5,7 @@
 #include "cli/client/flag.h"
 #include "cli/format/file.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 
 enum {
@@ -82,6 +83,49 @@ static int read_own_flag(struct command_line *line, int count, char *const *args
     return rc;
 }
 
+/* True for a flag of the Java launcher. If its value is the next word, `*at` moves there. */
+static bool skip_java_flag(const char *word, int *at)
+{
+    static const char *const alone[] = { "-[DX]*",
+                                         "-server",
+                                         "-client",
+                                         "-[ed]a",
+                                         "-[ed]a:*",
+                                         "-[ed]sa",
+                                         "-enableassertions*",
+                                         "-disableassertions*",
+                                         "-verbose*",
+                                         "-javaagent:*",
+                                         "-agent*:*",
+                                         "-showversion",
+                                         "--show-version",
+                                         "--enable-preview" };
+    static const char *const with_value[] = { "--add-opens",
+                                              "--add-exports",
+                                              "--add-reads",
+                                              "--add-modules",
+                                              "--enable-native-access",
+                                              "--illegal-access",
+                                              "--illegal-native-access",
+                                              "--sun-misc-unsafe-memory-access",
+                                              "--module-path",
+                                              "--class-path",
+                                              "-classpath",
+                                              "-cp" };
+    size_t len = strcspn(word, "=");
+
+    for (size_t i = 0; i < sizeof alone / sizeof alone[0]; i++)
+        if (fnmatch(alone[i], word, 0) == 0)
+            return true;
+    for (size_t i = 0; i < sizeof with_value / sizeof with_value[0]; i++) {
+        if (pl_bytes_equal(pl_bytes(word, len), pl_str(with_value[i]))) {
+            *at += word[len] == '\0';
+            return true;
+        }
+    }
+    return false;
+}
+
 static int read_words(struct command_line *line, int count, char *const *args, struct pl_reason *why)
 {
     for (int i = 0; i < count; i++) {
@@ -90,7 +134,7 @@ static int read_words(struct command_line *line, int count, char *const *args, s
 
         if (rc != 0 && rc != PL_ENOTFOUND)
             return rc;
-        if (rc == 0 || strncmp(word, "-D", 2) == 0 || strncmp(word, "-X", 2) == 0)
+        if (rc == 0 || skip_java_flag(word, &i))
             continue;
         if (word[0] == '-' && word[1] != '-')
             return pl_reason_set(why, PL_EINVALID, "there is no flag %s: see perilune help local",
