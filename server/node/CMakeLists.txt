@@ -30,6 +30,7 @@ add_library(pl_node STATIC
   script_folder.c
   script_poller.c
   scripts.c
+  settle.c
   stats.c
   stream_reader.c
   tokens.c)

@@ -6,6 +6,7 @@
 #include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
 #include "node/node_instance.h"
+#include "node/settle.h"
 #include "node/stats.h"
 #include "node/stream_reader.h"
 #include "node/worker/relay.h"
@@ -668,6 +669,18 @@ void pl_attachment_post(struct pl_message *message)
 const struct pl_local_options *pl_local_options(const struct pl_local *local)
 {
     (void)local;
+    abort();
+}
+
+struct pl_faults *pl_local_faults(struct pl_local *local)
+{
+    (void)local;
+    abort();
+}
+
+int pl_node_check_settled(struct pl_attachment *attachment, struct pl_reason *why)
+{
+    (void)attachment, (void)why;
     abort();
 }
 

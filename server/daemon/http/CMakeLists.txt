@@ -13,6 +13,7 @@ add_library(pl_daemon_http STATIC
   http_connection.c
   http_shared.c
   local_endpoint.c
+  procedure_endpoint.c
   web_origin.c)
 target_link_libraries(pl_daemon_http PUBLIC pl_protocol_http pl_protocol_dax pl_daemon_local pl_daemon_region
   pl_daemon_line)

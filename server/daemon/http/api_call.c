@@ -2,9 +2,11 @@
 #include "daemon/http/api_call.h"
 
 #include "daemon/forward/forward.h"
+#include "daemon/local/local.h"
 #include "daemon/loop/audit.h"
 #include "daemon/region/region_driver.h"
 #include "protocol/dynamo/call.h"
+#include "protocol/dynamo/failure.h"
 
 static struct pl_router *router_of(const struct pl_api_call *call)
 {
@@ -62,6 +64,31 @@ static bool travels_whole(const struct pl_api_call *call)
 {
     return call->send == NULL || call->outcome != PL_OUTCOME_UNCHANGED ||
            call->dynamo.call == &pl_dynamo_batch_execute_statement;
+}
+
+/* --- in a server for tests --- */
+
+bool pl_api_call_inject_fault(struct pl_api_call *call)
+{
+    const struct pl_loop_options *options = &call->loop->options;
+
+    return call->fault.kind == PL_FAULT_NONE &&
+           pl_faults_inject(pl_local_faults(options->local),
+                            call->guest == NULL ? options->node : call->guest->node, &call->dynamo,
+                            &call->fault);
+}
+
+/* Some calls, such as ListTables, are answered without an operation. */
+static void inject_into_answer(struct pl_api_call *call)
+{
+    struct pl_dynamo_request *dynamo = &call->dynamo;
+
+    if (dynamo->step == 0 && dynamo->status == 200 && pl_api_call_inject_fault(call))
+        pl_dynamo_failure_write(dynamo, dynamo->op.reply.rc);
+    if (call->fault.kind == PL_FAULT_ERROR_AFTER_WRITE) {
+        pl_dynamo_request_reset(dynamo);
+        pl_dynamo_fail(dynamo, PL_EIO, &pl_fault_reason);
+    }
 }
 
 /* --- running --- */
@@ -150,6 +177,8 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
     for (; step != PL_DYNAMO_ANSWERED; step = advance(call)) {
         enum pl_forward_form form;
 
+        if (call->loop->options.local != NULL && pl_api_call_inject_fault(call))
+            continue;
         op->asked.deferrable = call->deferrable;
         if (call->asked.is_fill)
             mark_fill(op);
@@ -175,6 +204,8 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
             pl_operation_fail(op, PL_ENOTLEADER, NULL);
         }
     }
+    if (call->loop->options.local != NULL)
+        inject_into_answer(call);
     if (is_for_leader(call))
         call->outcome = PL_OUTCOME_REFUSED;
     call->done(call);

@@ -2,6 +2,7 @@
 #ifndef PL_DAEMON_HTTP_API_CALL_H
 #define PL_DAEMON_HTTP_API_CALL_H
 
+#include "daemon/local/faults.h"
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"
 #include "protocol/dynamo/dynamo.h"
@@ -25,6 +26,8 @@ struct pl_api_call {
     struct pl_bytes
         cached_body; /* if not empty, the answer instead of `dynamo.body`; good only during `done` */
 
+    struct pl_fault fault; /* that a test has asked for. The owner carries out a delay, and clears it */
+
     bool was_sent; /* one of its operations */
     enum pl_outcome outcome;
     struct pl_dynamo_request dynamo; /* fresh, or reset */
@@ -35,6 +38,9 @@ void pl_api_call_run(struct pl_api_call *call);
 
 /** The operation that was sent has its reply. */
 void pl_api_call_resume(struct pl_api_call *call);
+
+/** As pl_faults_inject(), unless the call has a fault already. Only for a loop with `options.local`. */
+bool pl_api_call_inject_fault(struct pl_api_call *call);
 
 /** Log a refusal or an administrative action. Only for a call whose verdict is decided. */
 void pl_api_call_audit(const struct pl_api_call *call);

@@ -4,7 +4,7 @@
 #include "daemon/forward/forward.h"
 #include "daemon/http/console.h"
 #include "daemon/http/local_endpoint.h"
-#include "daemon/loop/audit.h"
+#include "daemon/http/procedure_endpoint.h"
 #include "daemon/loop/client.h"
 #include "node/node_instance.h"
 #include "protocol/dynamo/call.h"
@@ -53,7 +53,7 @@ static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes conte
     x->reply.status = status;
     x->reply.content_type = content_type;
     x->answer = body;
-    x->answered(x);
+    pl_local_endpoint_answer(x);
 }
 
 /* --- browsers --- */
@@ -80,6 +80,19 @@ static void write_cors(struct pl_exchange *x)
     allow(x, "Access-Control-Allow-Headers: ", PL_HTTP_ACCESS_CONTROL_REQUEST_HEADERS);
     allow(x, "Access-Control-Allow-Methods: ", PL_HTTP_ACCESS_CONTROL_REQUEST_METHOD);
     pl_buf_append_bytes(&x->more, pl_str("Access-Control-Max-Age: 172800\r\n"));
+}
+
+/* Accept would not tell, because some health checks ask for HTML too. */
+static bool is_for_browser_window(const struct pl_exchange *x)
+{
+    return shared(x)->options->has_console &&
+           pl_bytes_equal(pl_http_find(&x->head, pl_str("sec-fetch-dest")), pl_str("document"));
+}
+
+static void redirect_to_console(struct pl_exchange *x)
+{
+    pl_buf_append_bytes(&x->more, pl_str("Location: console/\r\n"));
+    answer(x, pl_buf_status(&x->more) == 0 ? 302 : 503, pl_bytes(NULL, 0), pl_bytes(NULL, 0));
 }
 
 /* --- requests that are no call --- */
@@ -141,21 +154,10 @@ static void answer_health(struct pl_exchange *x)
 
 static const char amz_json[] = "application/x-amz-json-1.0", plain_json[] = "application/json";
 
-/* The body's content type, without parameters such as a character set. */
-static struct pl_bytes content_type(const struct pl_http_head *head)
-{
-    struct pl_bytes type = pl_http_value(head, PL_HTTP_CONTENT_TYPE);
-    const char *semicolon = memchr(type.data, ';', type.len);
-
-    if (semicolon != NULL)
-        type.len = (size_t)(semicolon - type.data);
-    return pl_bytes_trim(type);
-}
-
 /* The answer to a call has the same content type as the request. Empty: this is no call. */
 static struct pl_bytes type_of_answer(const struct pl_exchange *x, struct pl_bytes body)
 {
-    struct pl_bytes type = content_type(&x->head);
+    struct pl_bytes type = pl_http_content_type(&x->head);
 
     if (x->head.method != PL_HTTP_POST)
         return pl_bytes(NULL, 0);
@@ -336,27 +338,17 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
         fail(x, PL_ENOMEM, NULL);
 }
 
-/* The value of a field that only caches send; NULL data: there is none. */
-static struct pl_bytes find_field(const struct pl_http_head *head, struct pl_bytes name)
-{
-    for (uint16_t i = 0; i < head->field_count; i++)
-        if (head->fields[i].name.len == name.len &&
-            pl_http_word_equal(pl_http_text(head, head->fields[i].name), name))
-            return pl_http_text(head, head->fields[i].value);
-    return (struct pl_bytes){ 0 };
-}
-
 /* A cache that asks a cache could get old data for a fill, or its own request. */
 static bool is_from_cache(const struct pl_http_head *head)
 {
-    return find_field(head, pl_str("x-perilune-cache")).data != NULL;
+    return pl_http_find(head, pl_str("x-perilune-cache")).data != NULL;
 }
 
 /* A cache names its origin if it could not check the connection first. */
 static bool refuses_other_database(struct pl_exchange *x)
 {
     static const struct pl_reason is_other = { "the request is for another database" };
-    struct pl_bytes wanted = find_field(&x->head, pl_str("x-perilune-database"));
+    struct pl_bytes wanted = pl_http_find(&x->head, pl_str("x-perilune-database"));
     char id[PL_NODE_DATABASE_ID_LEN + 1], instance[PL_INSTANCE_TEXT_BYTES];
 
     if (wanted.len == 0 || loop_of(x)->options.node == NULL)
@@ -364,7 +356,7 @@ static bool refuses_other_database(struct pl_exchange *x)
     pl_node_database_id(loop_of(x)->options.node, id);
     pl_node_instance(loop_of(x)->options.node, instance);
     if (pl_bytes_equal(wanted, pl_str(id)) &&
-        !pl_instances_differ(find_field(&x->head, pl_str("x-perilune-instance")), pl_str(instance)))
+        !pl_instances_differ(pl_http_find(&x->head, pl_str("x-perilune-instance")), pl_str(instance)))
         return false;
     write_database(x);
     fail(x, PL_ECLOSED, &is_other);
@@ -375,10 +367,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
 {
     static const struct pl_reason is_cache = { "this is a cache, and cannot be the origin of a cache" };
     struct pl_bytes target = pl_http_value(&x->head, PL_HTTP_X_AMZ_TARGET);
-    struct pl_sigv4_request signature = { .head = &x->head,
-                                          .body = pl_buf_view(&x->body),
-                                          .now_ms = pl_http_shared_now_ms(shared(x)) };
-    struct pl_sigv4_refusal refusal = { 0 };
+    struct pl_sigv4_refusal refusal;
 
     if (loop_of(x)->options.meter != NULL) {
         x->began_ns = uv_hrtime();
@@ -388,10 +377,9 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
         fail(x, PL_ECLOSED, &is_cache);
         return;
     }
-    if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
+    if (pl_exchange_verify(x, &refusal)) {
         if (loop_of(x)->options.local != NULL && !pl_local_endpoint_route(x, body))
             return;
-        x->call.dynamo.access.key = shared(x)->sigv4.key;
         if (x->keys != loop_of(x)->keys) {
             pl_key_set_unref(x->keys);
             x->keys = pl_key_set_ref(loop_of(x)->keys);
@@ -400,8 +388,6 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
             run(x, target, body);
         return;
     }
-    if (refusal.key_id.len > 0)
-        pl_audit_wrong_key(loop_of(x), &x->client->link, refusal.key_id);
     pl_dynamo_refuse(&x->call.dynamo, target, body, refusal.type, refusal.sentence);
     conclude(x);
 }
@@ -419,7 +405,11 @@ void pl_endpoint_serve(struct pl_exchange *x, struct pl_bytes body)
         pl_endpoint_refuse(x, 503);
     } else if (x->head.method == PL_HTTP_OPTIONS && pl_http_has(&x->head, PL_HTTP_ORIGIN)) {
         answer(x, 200, pl_bytes(NULL, 0), pl_bytes(NULL, 0));
-    } else if (loop_of(x)->options.local != NULL && pl_local_endpoint_serve(x)) {
+    } else if (!root && pl_procedure_endpoint_is_for(x)) {
+        pl_procedure_endpoint_serve(x, body);
+    } else if (root && x->head.method == PL_HTTP_GET && is_for_browser_window(x)) {
+        redirect_to_console(x);
+    } else if (loop_of(x)->options.local != NULL && pl_local_endpoint_serve(x, body)) {
         return;
     } else if (root && (x->head.method == PL_HTTP_GET || x->head.method == PL_HTTP_HEAD)) {
         answer_health(x);

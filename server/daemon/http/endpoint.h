@@ -6,8 +6,8 @@
 
 /**
  * DynamoDB's endpoint: answers a request whose head and body are complete. It checks in this order: the console
- * (console.h), a health check (GET /), a browser's CORS request, 404 for other paths, the signature, the call itself
- * (protocol/dynamo).
+ * (console.h), a browser's CORS request, a procedure (procedure_endpoint.h), the routes for tests (local_endpoint.h),
+ * a health check (GET /), 404 for other paths, the signature, the call itself (protocol/dynamo).
  *
  * Ends with the exchange's `answered`, now or when the call's operations are back. Views of the head are
  * used before this returns; `body` must live until the answer.

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/http/exchange.h"
 
+#include "daemon/loop/audit.h"
+#include "daemon/loop/client.h"
 #include "protocol/access/key_set.h"
 
 #include <stdlib.h>
@@ -59,6 +61,7 @@ void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exch
     keep_small(&exchange->rpc_reply);
     exchange->client = NULL;
     exchange->call.guest = NULL;
+    exchange->call.fault.kind = PL_FAULT_NONE;
     exchange->head.text = pl_bytes(NULL, 0);
     exchange->reply = (struct pl_http_reply){ 0 };
     exchange->answer = pl_bytes(NULL, 0);
@@ -67,4 +70,22 @@ void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exch
     exchange->next = shared->spare;
     shared->spare = exchange;
     shared->spare_count++;
+}
+
+bool pl_exchange_verify(struct pl_exchange *exchange, struct pl_sigv4_refusal *refusal)
+{
+    struct pl_client *client = exchange->client;
+    struct pl_http_shared *shared = client->loop->http_shared;
+    struct pl_sigv4_request request = { .head = &exchange->head,
+                                        .body = pl_buf_view(&exchange->body),
+                                        .now_ms = pl_http_shared_now_ms(shared) };
+
+    *refusal = (struct pl_sigv4_refusal){ 0 };
+    if (pl_sigv4_verify(&shared->sigv4, &request, &shared->words, refusal)) {
+        exchange->call.dynamo.access.key = shared->sigv4.key;
+        return true;
+    }
+    if (refusal->key_id.len > 0)
+        pl_audit_wrong_key(client->loop, &client->link, refusal->key_id);
+    return false;
 }

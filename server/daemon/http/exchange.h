@@ -37,7 +37,7 @@ struct pl_exchange {
     struct pl_dynamo_listing *listing; /* while the call's answer is filtered; else NULL */
     struct pl_forward forward;         /* set when it is forwarded */
     struct pl_line_call *line_call;    /* while a line of the console runs; else NULL */
-    /* While an operation of the call is at another node. */
+    /* While an operation of the call is at another node. POST /call/NAME keeps its line in the first. */
     struct pl_buf rpc_request, rpc_reply;
     struct pl_tables *rpc_tables; /* a reference to those with which it was parsed */
 };
@@ -49,5 +49,8 @@ struct pl_exchange *pl_exchange_take(struct pl_http_shared *shared);
 void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exchange);
 
 void pl_exchange_free(struct pl_exchange *exchange);
+
+/** Check the request's signature, and leave its key in `call.dynamo.access`. False: `refusal` says why, and a wrong key is logged. */
+bool pl_exchange_verify(struct pl_exchange *exchange, struct pl_sigv4_refusal *refusal);
 
 #endif

@@ -4,6 +4,7 @@
 #include "daemon/http/console.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/http/exchange.h"
+#include "daemon/http/procedure_endpoint.h"
 #include "daemon/http/web_origin.h"
 #include "daemon/line/line_call.h"
 
@@ -179,6 +180,10 @@ static void refuse_page(struct pl_http_connection *c, struct pl_exchange *x)
 
     pl_log(c->client.loop->options.logger, PL_LOG_WARN, "refused a web page", "%.*s is not in --http-origins",
            (int)origin.len, origin.data);
+    if (pl_procedure_endpoint_is_for(x)) {
+        pl_procedure_endpoint_fail(x, PL_EDENIED, &why);
+        return;
+    }
     pl_dynamo_fail(&x->call.dynamo, PL_EDENIED, &why);
     x->reply.status = 403;
     x->reply.content_type = pl_str("application/x-amz-json-1.0");

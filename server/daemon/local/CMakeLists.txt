@@ -1,5 +1,7 @@
 add_library(pl_daemon_local STATIC
   database.c
+  controls.c
+  faults.c
   local.c
   seed.c
   session.c)

@@ -3,6 +3,7 @@
 
 #include "base/folder.h"
 #include "daemon/local/database.h"
+#include "node/settle.h"
 #include "node/tokens.h"
 #include "protocol/dynamo/leniency.h"
 
@@ -26,6 +27,7 @@ struct pl_local {
     struct pl_dynamo_leniency leniency;
     struct pl_seed seed;
     struct pl_local_database main;
+    struct pl_faults faults;
     pthread_mutex_t lock;   /* held while a pair is opened, reset or reloaded */
     atomic_uint pair_count; /* a pair is complete before it is counted, and never changes */
     struct pair pairs[PL_LOCAL_PAIRS_MAX];
@@ -66,10 +68,13 @@ static int reload(struct pl_local *local, struct pl_local_session *session, stru
 
 static int reset(struct pl_local *local, struct pl_local_session *session, struct pl_reason *why)
 {
+    struct pl_node *node = pl_attachment_node(session->attachment);
     int rc = pl_local_session_drop_all(session, why);
 
+    pl_faults_clear(&local->faults, node);
+    pl_node_forget_script_failures(node);
     if (rc == 0)
-        rc = pl_node_forget_tokens(pl_attachment_node(session->attachment));
+        rc = pl_node_forget_tokens(node);
     if (rc == 0)
         rc = reload(local, session, why);
     return rc != 0 ? rc : apply_seed(local, session, why);
@@ -179,6 +184,7 @@ int pl_local_open(const struct pl_local_options *options, struct pl_local **out,
                                                       .account = options->account,
                                                       .leniency = pl_local_leniency(local) };
     pthread_mutex_init(&local->lock, NULL);
+    pl_faults_init(&local->faults);
     rc = open_main(local, why);
     if (rc == 0)
         *out = local;
@@ -196,6 +202,7 @@ void pl_local_close(struct pl_local *local)
     pl_local_database_close(&local->main);
     pl_seed_deinit(&local->seed);
     pthread_mutex_destroy(&local->lock);
+    pl_faults_deinit(&local->faults);
     free(local);
 }
 
@@ -207,6 +214,11 @@ const struct pl_local_options *pl_local_options(const struct pl_local *local)
 struct pl_node *pl_local_main_node(const struct pl_local *local)
 {
     return local->main.node;
+}
+
+struct pl_faults *pl_local_faults(struct pl_local *local)
+{
+    return &local->faults;
 }
 
 struct pl_dynamo_leniency *pl_local_leniency(struct pl_local *local)

@@ -2,6 +2,7 @@
 #ifndef PL_DAEMON_LOCAL_LOCAL_H
 #define PL_DAEMON_LOCAL_LOCAL_H
 
+#include "daemon/local/faults.h"
 #include "daemon/local/seed.h"
 
 /**
@@ -46,6 +47,7 @@ void pl_local_close(struct pl_local *local);
 
 const struct pl_local_options *pl_local_options(const struct pl_local *local);
 struct pl_node *pl_local_main_node(const struct pl_local *local);
+struct pl_faults *pl_local_faults(struct pl_local *local);
 /** NULL: it is strict. */
 struct pl_dynamo_leniency *pl_local_leniency(struct pl_local *local);
 
@@ -57,7 +59,7 @@ struct pl_node *pl_local_find(const struct pl_local *local, struct pl_bytes pair
 /** Open the pair's node, unless it is open. Waits. PL_EINVALID: there are too many pairs. */
 int pl_local_admit(struct pl_local *local, struct pl_bytes pair, struct pl_reason *why);
 
-/** Drop the pair's tables, streams and backups, and create the tables of the modules and the seed again. Waits. */
+/** Drop the pair's tables, streams, backups and faults, and create the tables of the modules and the seed again. Waits. */
 int pl_local_reset(struct pl_local *local, struct pl_bytes pair, struct pl_reason *why);
 
 /** Load the modules again in the nodes of all pairs. Waits. Returns the first failure. */

@@ -186,6 +186,7 @@ void pl_script_log_failures(struct pl_script_log *log, struct pl_bytes table,
         const struct kind *kind = log->kinds[i];
         struct pl_script_failure failure = { .function = kind->function,
                                              .event = kind->event,
+                                             .level = kind->level,
                                              .count = kind->count,
                                              .last_ms = kind->last_ms,
                                              .sentence = kind->last.text };
@@ -278,6 +279,17 @@ void pl_script_log_tick(struct pl_script_log *log)
         return;
     pthread_mutex_lock(&log->lock);
     write_held_back(log, pl_clock_monotonic_ns(&log->clock));
+    pthread_mutex_unlock(&log->lock);
+}
+
+void pl_script_log_forget_failures(struct pl_script_log *log)
+{
+    if (log == NULL)
+        return;
+    pthread_mutex_lock(&log->lock);
+    for (uint32_t i = 0; i < log->kind_count; i++)
+        free(log->kinds[i]);
+    log->kind_count = 0;
     pthread_mutex_unlock(&log->lock);
 }
 

@@ -52,9 +52,13 @@ void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, c
 /** Write the counts that are due. Call this regularly. */
 void pl_script_log_tick(struct pl_script_log *log);
 
+/** Forget all failures, including the repeats that are not yet written. */
+void pl_script_log_forget_failures(struct pl_script_log *log);
+
 /** All failures of one kind. */
 struct pl_script_failure {
     const char *function, *event;
+    enum pl_log_level level;
     uint64_t count; /* since the start */
     int64_t last_ms;
     const char *sentence; /* of the last one */

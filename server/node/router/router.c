@@ -498,10 +498,16 @@ static int read_region(struct pl_router *router, struct pl_operation *op)
 
 /* ---- batches ---------------------------------------------------------------------------------------- */
 
+/* A test has asked that the child stays unprocessed (daemon/local/faults.h). At least one of a batch is not. */
+static bool is_skipped(const struct pl_operation *child)
+{
+    return child->reply.unprocessed != 0;
+}
+
 static int read_child(struct pl_router *router, struct pl_operation *batch, struct pl_operation *child,
                       uint64_t term, uint64_t *size_bytes)
 {
-    if (*size_bytes <= PL_BATCH_GET_BYTES_MAX) {
+    if (*size_bytes <= PL_BATCH_GET_BYTES_MAX && !is_skipped(child)) {
         child->reply.rc = read_since(router, child, term);
         pl_hot_keys_note(router->hot_keys, child);
     }
@@ -541,8 +547,12 @@ static bool write_children(struct pl_router *router, struct pl_operation *batch)
     if (batch->child_count == 0)
         return true;
     batch->pending = batch->child_count;
-    for (uint32_t i = 0; i < batch->child_count; i++)
-        submit(router, &batch->children[i]);
+    for (uint32_t i = 0; i < batch->child_count; i++) {
+        if (is_skipped(&batch->children[i]))
+            batch->pending--;
+        else
+            submit(router, &batch->children[i]);
+    }
     return false;
 }
 

@@ -152,6 +152,25 @@ bool pl_http_word_equal(struct pl_bytes a, struct pl_bytes b)
     return true;
 }
 
+struct pl_bytes pl_http_find(const struct pl_http_head *head, struct pl_bytes name)
+{
+    for (uint16_t i = 0; i < head->field_count; i++)
+        if (head->fields[i].name.len == name.len &&
+            pl_http_word_equal(pl_http_text(head, head->fields[i].name), name))
+            return pl_http_text(head, head->fields[i].value);
+    return (struct pl_bytes){ 0 };
+}
+
+struct pl_bytes pl_http_content_type(const struct pl_http_head *head)
+{
+    struct pl_bytes type = pl_http_value(head, PL_HTTP_CONTENT_TYPE);
+    const char *semicolon = memchr(type.data, ';', type.len);
+
+    if (semicolon != NULL)
+        type.len = (size_t)(semicolon - type.data);
+    return pl_bytes_trim(type);
+}
+
 struct pl_bytes pl_http_value(const struct pl_http_head *head, enum pl_http_field_name name)
 {
     return head->known[name] == 0 ? pl_bytes("", 0)

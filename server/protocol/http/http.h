@@ -100,6 +100,12 @@ static inline bool pl_http_has(const struct pl_http_head *head, enum pl_http_fie
 /** The value of a field; empty when it is not there. */
 struct pl_bytes pl_http_value(const struct pl_http_head *head, enum pl_http_field_name name);
 
+/** The same for the first field of any name, by a search. NULL data: there is none. */
+struct pl_bytes pl_http_find(const struct pl_http_head *head, struct pl_bytes name);
+
+/** The body's content type, without parameters such as a character set. */
+struct pl_bytes pl_http_content_type(const struct pl_http_head *head);
+
 /** Equal but for upper and lower case of ASCII letters. */
 bool pl_http_word_equal(struct pl_bytes a, struct pl_bytes b);
 

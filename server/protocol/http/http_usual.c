@@ -4,15 +4,15 @@
 /*
  * The usual head:
  *
- *     POST / HTTP/1.1
+ *     POST / HTTP/1.1        or a path of letters, digits, _ and /
  *     Name: value            one space, and a value with none at its ends
  *
  * It has a host, and a length that is a number. It stays connected. All that could change how the body is framed, or what
  * becomes of the connection, is for llhttp.
  */
-static const char usual_line[] = "POST / HTTP/1.1\r\n";
+static const char line_start[] = "POST /", version[] = " HTTP/1.1\r\n";
 
-enum { LINE_LEN = sizeof usual_line - 1, LENGTH_DIGITS_MAX = 18 };
+enum { START_LEN = sizeof line_start - 1, VERSION_LEN = sizeof version - 1, LENGTH_DIGITS_MAX = 18 };
 
 static bool is_white(char c)
 {
@@ -61,12 +61,30 @@ static bool read_length(struct pl_http_head *head)
     return digits.len <= LENGTH_DIGITS_MAX;
 }
 
+static bool is_in_path(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '/' && c <= '9') || c == '_';
+}
+
+/* The length of the request line, with its end. 0: it is not the usual one. */
+static size_t measure_line(struct pl_bytes text)
+{
+    size_t len = START_LEN;
+
+    if (text.len < START_LEN + VERSION_LEN || memcmp(text.data, line_start, START_LEN) != 0)
+        return 0;
+    while (len < text.len - VERSION_LEN && is_in_path(text.data[len]))
+        len++;
+    return memcmp(text.data + len, version, VERSION_LEN) == 0 ? len + VERSION_LEN : 0;
+}
+
 bool pl_http_head_read_usual(struct pl_http_head *head, struct pl_bytes text)
 {
-    const char *at = text.data + LINE_LEN,
+    size_t line_len = measure_line(text);
+    const char *at = text.data + line_len,
                *end = text.data + text.len - 2; /* of its last line, which is empty */
 
-    if (text.len <= LINE_LEN + 2 || memcmp(text.data, usual_line, LINE_LEN) != 0)
+    if (line_len == 0 || text.len <= line_len + 2)
         return false;
     pl_http_head_begin(head, text);
     while (at < end)
@@ -74,7 +92,7 @@ bool pl_http_head_read_usual(struct pl_http_head *head, struct pl_bytes text)
             return false;
     head->method = PL_HTTP_POST;
     head->method_word = (struct pl_http_span){ 0, 4 };
-    head->path = (struct pl_http_span){ 5, 1 };
+    head->path = (struct pl_http_span){ 5, (uint16_t)(line_len - VERSION_LEN - 5) };
     head->query = (struct pl_http_span){ 5, 0 };
     head->minor = 1;
     head->keep_alive = true;

@@ -11,12 +11,16 @@ static const char *phrase(unsigned status)
         return "Continue";
     case 200:
         return "OK";
+    case 302:
+        return "Found";
     case 304:
         return "Not Modified";
     case 308:
         return "Permanent Redirect";
     case 400:
         return "Bad Request";
+    case 401:
+        return "Unauthorized";
     case 403:
         return "Forbidden";
     case 404:
@@ -25,12 +29,18 @@ static const char *phrase(unsigned status)
         return "Method Not Allowed";
     case 408:
         return "Request Timeout";
+    case 409:
+        return "Conflict";
     case 413:
         return "Payload Too Large";
     case 415:
         return "Unsupported Media Type";
     case 417:
         return "Expectation Failed";
+    case 422:
+        return "Unprocessable Content";
+    case 429:
+        return "Too Many Requests";
     case 500:
         return "Internal Server Error";
     case 501:
@@ -39,6 +49,8 @@ static const char *phrase(unsigned status)
         return "Service Unavailable";
     case 505:
         return "HTTP Version Not Supported";
+    case 507:
+        return "Insufficient Storage";
     default:
         return "Unknown";
     }

@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/http/procedure_endpoint.h"
+
+#include "daemon/http/local_endpoint.h"
+#include "daemon/line/line_call.h"
+#include "daemon/loop/audit.h"
+#include "model/json/json.h"
+#include "model/transaction.h"
+#include "protocol/line/line_reply.h"
+
+#include <ctype.h>
+
+#define ROOT "/call/"
+#define JSON "application/json"
+
+static struct pl_loop *loop_of(const struct pl_exchange *x)
+{
+    return x->client->loop;
+}
+
+/* --- answers --- */
+
+/* A reply from another node has only a code, so each row stands for all errors with the same code. */
+static unsigned status_of(struct pl_bytes code)
+{
+    static const struct {
+        int rc;
+        unsigned status;
+    } rows[] = {
+        { PL_EAUTH, 401 },      { PL_ENEEDAUTH, 401 }, { PL_EDENIED, 403 },     { PL_ENOTFOUND, 404 },
+        { PL_ECONDITION, 409 }, { PL_ECONFLICT, 409 }, { PL_ECANCELLED, 409 },  { PL_EINPROGRESS, 409 },
+        { PL_EREJECTED, 422 },  { PL_EMISMATCH, 422 }, { PL_ETHROUGHPUT, 429 }, { PL_EOVERLOAD, 429 },
+        { PL_ESCRIPT, 500 },    { PL_EIO, 500 },       { PL_ECLOSED, 503 },     { PL_ENOTLEADER, 503 },
+        { PL_EFULL, 507 },
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (pl_bytes_equal(code, pl_str(pl_error_code(rows[i].rc))))
+            return rows[i].status;
+    return 400;
+}
+
+/* The body is in `call.dynamo.body`. */
+static void answer(struct pl_exchange *x, unsigned status)
+{
+    struct pl_buf *body = &x->call.dynamo.body;
+
+    /* A challenge for Basic would make a browser ask for a secret, and later send it by itself. */
+    if (status == 401)
+        pl_buf_append_bytes(&x->more, pl_str("WWW-Authenticate: AWS4-HMAC-SHA256\r\n"));
+    if (status == 405)
+        pl_buf_append_bytes(&x->more, pl_str("Allow: POST\r\n"));
+    if (status == 503) /* behind a balancer, the next connection may reach a healthy node */
+        x->keep_alive = false;
+    if (pl_buf_status(body) != 0 || pl_buf_status(&x->more) != 0) {
+        pl_buf_clear(body);
+        pl_buf_clear(&x->more);
+        status = 500;
+    }
+    x->reply.status = status;
+    x->reply.content_type = pl_str(JSON);
+    x->answer = pl_buf_view(body);
+    pl_local_endpoint_answer(x);
+}
+
+static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes code,
+                         struct pl_bytes message)
+{
+    struct pl_buf *body = &x->call.dynamo.body;
+
+    pl_buf_append_bytes(body, pl_str("{\"code\":"));
+    pl_json_write_string(body, code);
+    pl_buf_append_bytes(body, pl_str(",\"message\":"));
+    pl_json_write_string(body, message);
+    pl_buf_append_byte(body, '}');
+    answer(x, status);
+}
+
+static void refuse(struct pl_exchange *x, unsigned status, int rc, const char *message)
+{
+    answer_error(x, status, pl_str(pl_error_code(rc)), pl_str(message));
+}
+
+void pl_procedure_endpoint_fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
+{
+    refuse(x, status_of(pl_str(pl_error_code(rc))), rc, pl_reason_text(why, rc));
+}
+
+/* --- who calls --- */
+
+/* `pair` is ID:SECRET. Comparing proofs takes the same time whatever is wrong. */
+static bool check_secret(struct pl_exchange *x, struct pl_bytes pair)
+{
+    const char *colon = pair.len == 0 ? NULL : memchr(pair.data, ':', pair.len);
+    struct pl_bytes id, nonce = pl_str("Basic");
+    char proof[PL_ACCESS_PROOF_LEN];
+
+    if (colon == NULL)
+        return false;
+    id = pl_bytes(pair.data, (size_t)(colon - pair.data));
+    pl_access_proof_make(pl_bytes(colon + 1, pair.len - id.len - 1), nonce, proof);
+    if (pl_access_proof_verify(loop_of(x)->http_shared->sigv4.keys, id, nonce, pl_bytes(proof, sizeof proof),
+                               &x->call.dynamo.access.key) == 0)
+        return true;
+    pl_audit_wrong_key(loop_of(x), &x->client->link, id);
+    return false;
+}
+
+static bool verify_basic(struct pl_exchange *x, struct pl_bytes encoded)
+{
+    struct pl_buf *pair = &loop_of(x)->http_shared->words;
+    bool is_right;
+
+    if (x->client->tls == NULL) {
+        refuse(x, 401, PL_ENEEDAUTH,
+               "Basic authentication needs TLS, because it sends the secret: sign the request instead");
+        return false;
+    }
+    pl_buf_clear(pair);
+    is_right = pl_base64_read(encoded, pair) && check_secret(x, pl_buf_view(pair));
+    if (pair->len > 0)
+        explicit_bzero(pair->data, pair->len);
+    if (!is_right)
+        refuse(x, 401, PL_EAUTH, "there is no such access key, or the secret is wrong");
+    return is_right;
+}
+
+static bool verify_signature(struct pl_exchange *x)
+{
+    struct pl_sigv4_refusal refusal;
+
+    if (pl_exchange_verify(x, &refusal))
+        return true;
+    answer_error(x, 401, pl_str(refusal.type), pl_str(refusal.sentence));
+    return false;
+}
+
+/* Leaves the key in `call.dynamo.access`. False: the request was refused. */
+static bool authenticate(struct pl_exchange *x)
+{
+    struct pl_bytes field = pl_http_value(&x->head, PL_HTTP_AUTHORIZATION), basic = pl_str("Basic ");
+
+    if (loop_of(x)->http_shared->sigv4.keys == NULL)
+        return true;
+    if (field.len > basic.len && pl_http_word_equal(pl_bytes(field.data, basic.len), basic))
+        return verify_basic(x, pl_bytes_trim(pl_bytes(field.data + basic.len, field.len - basic.len)));
+    return verify_signature(x);
+}
+
+/* --- the line. Each part is checked, so that none can pass for another. --- */
+
+static int append_name(struct pl_buf *line, struct pl_bytes path, struct pl_reason *why)
+{
+    struct pl_bytes name = pl_bytes(path.data + strlen(ROOT), path.len - strlen(ROOT));
+    size_t len = 0;
+
+    while (len < name.len && (isalnum((unsigned char)name.data[len]) || name.data[len] == '_'))
+        len++;
+    if (len == 0 || len < name.len)
+        return pl_reason_set(why, PL_ENOTFOUND,
+                             "the path must be " ROOT "NAME, where NAME has only letters, digits and _");
+    pl_buf_append_bytes(line, pl_str("CALL "));
+    pl_buf_append_bytes(line, name);
+    pl_buf_append_byte(line, ' ');
+    return 0;
+}
+
+static int append_arguments(struct pl_buf *line, struct pl_bytes body, struct pl_arena *arena,
+                            struct pl_reason *why)
+{
+    struct pl_json_reader reader;
+    size_t start = line->len;
+    int rc;
+
+    if (body.len == 0)
+        body = pl_str("{}");
+    pl_json_reader_init(&reader, body, arena);
+    if (pl_json_peek(&reader) != PL_JSON_OBJECT)
+        return pl_reason_set(why, PL_ESYNTAX, "the body must be a JSON object with the arguments");
+    rc = pl_json_skip(&reader, why);
+    if (rc == 0)
+        rc = pl_json_take_end(&reader, why);
+    if (rc != 0)
+        return rc;
+    pl_buf_append_bytes(line, body);
+    /* In valid JSON, a line break can only be white space. */
+    for (char *at = line->data + start, *end = line->data + line->len; at < end; at++)
+        if (*at == '\n' || *at == '\r')
+            *at = ' ';
+    return 0;
+}
+
+/* Some clients put the key in quotes, as a structured field. */
+static int append_token(struct pl_buf *line, const struct pl_http_head *head, struct pl_reason *why)
+{
+    struct pl_bytes token = pl_http_find(head, pl_str("idempotency-key"));
+
+    if (token.data == NULL)
+        return 0;
+    if (token.len >= 2 && token.data[0] == '"' && token.data[token.len - 1] == '"')
+        token = pl_bytes(token.data + 1, token.len - 2);
+    if (!pl_bytes_is_utf8(token) || pl_transaction_check_token(token, NULL) != 0)
+        return pl_reason_set(why, PL_EINVALID, "Idempotency-Key must have 1 to %d characters",
+                             PL_TRANSACTION_TOKEN_MAX);
+    pl_buf_append_bytes(line, pl_str(" TOKEN "));
+    pl_json_write_string(line, token);
+    return 0;
+}
+
+static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf *line, struct pl_reason *why)
+{
+    int rc = append_name(line, pl_http_text(&x->head, x->head.path), why);
+
+    if (rc == 0)
+        rc = pl_buf_status(line);
+    if (rc == 0)
+        rc = append_arguments(line, body, &x->call.dynamo.arena, why);
+    if (rc == 0)
+        rc = append_token(line, &x->head, why);
+    return rc != 0 ? rc : pl_buf_status(line);
+}
+
+/* --- the call --- */
+
+/* It lives in the exchange's arena, which ends with the answer. */
+struct running_call {
+    struct pl_line_call call;
+    struct pl_exchange *exchange;
+};
+
+static void answer_reply(struct pl_exchange *x, struct pl_reply_line reply)
+{
+    if (reply.kind == PL_REPLY_OK) {
+        pl_buf_append_bytes(&x->call.dynamo.body, reply.text.len > 0 ? reply.text : pl_str("null"));
+        answer(x, 200);
+    } else if (reply.kind == PL_REPLY_ERR) {
+        answer_error(x, status_of(reply.code), reply.code, reply.message);
+    } else {
+        pl_procedure_endpoint_fail(x, PL_EUNSURE, NULL);
+    }
+}
+
+static void called(struct pl_line_call *call)
+{
+    struct pl_exchange *x = pl_container_of(call, struct running_call, call)->exchange;
+    struct pl_buf reply = call->reply;
+
+    call->reply = (struct pl_buf){ 0 };
+    pl_line_call_deinit(call);
+    if (x->call.fault.kind == PL_FAULT_ERROR_AFTER_WRITE)
+        pl_procedure_endpoint_fail(x, PL_EIO, &pl_fault_reason);
+    else if (pl_buf_status(&reply) != 0)
+        pl_procedure_endpoint_fail(x, PL_EUNSURE, NULL);
+    else
+        answer_reply(x, pl_reply_line_read_last(pl_buf_view(&reply)));
+    pl_buf_deinit(&reply);
+}
+
+static void run(struct pl_exchange *x, struct pl_bytes line)
+{
+    struct running_call *running = pl_arena_zalloc(&x->call.dynamo.arena, 1, sizeof *running);
+
+    if (running == NULL) {
+        pl_procedure_endpoint_fail(x, PL_ENOMEM, NULL);
+        return;
+    }
+    running->exchange = x;
+    running->call.auth.client = x->client;
+    running->call.auth.key = x->call.dynamo.access.key;
+    running->call.auth.keys = pl_key_set_ref(loop_of(x)->keys);
+    running->call.guest = x->call.guest;
+    running->call.eval = PL_EVAL_OFF;
+    running->call.done = called;
+    pl_line_call_run(&running->call, line);
+}
+
+static void call(struct pl_exchange *x, struct pl_bytes body)
+{
+    size_t bytes_max = loop_of(x)->options.settings.line_bytes_max;
+    struct pl_operation *op = &x->call.dynamo.op; /* only for faults: the line gets one of its own */
+    struct pl_buf *line = &x->rpc_request;
+    struct pl_reason why;
+    int rc;
+
+    why.text[0] = '\0';
+    rc = write_line(x, body, line, &why);
+    x->call.loop = loop_of(x);
+    op->name = PL_OP_CALL;
+    if (rc != 0) {
+        pl_procedure_endpoint_fail(x, rc, &why);
+    } else if (line->len > bytes_max) {
+        pl_reason_set(&why, PL_ELIMIT, "the call is longer than the %zu bytes of --max-line-bytes",
+                      bytes_max);
+        refuse(x, 413, PL_ELIMIT, why.text);
+    } else if (loop_of(x)->options.local != NULL && pl_api_call_inject_fault(&x->call)) {
+        pl_procedure_endpoint_fail(x, op->reply.rc, op->reply.why);
+    } else {
+        run(x, pl_buf_view(line));
+    }
+}
+
+bool pl_procedure_endpoint_is_for(const struct pl_exchange *x)
+{
+    return pl_bytes_has_prefix(pl_http_text(&x->head, x->head.path), pl_str(ROOT));
+}
+
+/* No form can send this content type, so a browser always asks first whether another page may call. */
+void pl_procedure_endpoint_serve(struct pl_exchange *x, struct pl_bytes body)
+{
+    if (x->head.method != PL_HTTP_POST)
+        refuse(x, 405, PL_EUNKNOWN, "call a procedure with POST");
+    else if (!pl_http_word_equal(pl_http_content_type(&x->head), pl_str(JSON)))
+        refuse(x, 415, PL_ESYNTAX, "send the arguments with Content-Type: " JSON);
+    else if (authenticate(x) && (loop_of(x)->options.local == NULL || pl_local_endpoint_route(x, body)))
+        call(x, body);
+}

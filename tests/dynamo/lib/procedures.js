@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: MIT
+// POST /call/NAME, and the tests of it that hold at every kind of node.
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, it } from "node:test";
+import { send } from "./console.js";
+import { makeFolder, signIn, until } from "./keys.js";
+
+export const COUNTERS = `return { table = "Counters", partition_key = "p:S", procedures = {
+  echo = function(_, args) return args.value end,
+  nothing = function() end,
+  add = function(db, args)
+    local counter = db:get("Counters", { p = args.p }) or { p = args.p, n = 0 }
+    counter.n = counter.n + 1
+    db:put("Counters", counter)
+    return counter.n
+  end,
+  refuse = function() return nil, 'sold "out"' end,
+  crash = function() error("broken") end,
+} }`;
+
+/** A POST of JSON, or of a string as it is. The options are those of `send`. */
+export async function postJson(server, path, input = "", options = {}) {
+  const response = await send(server, path, typeof input === "string" ? input : JSON.stringify(input),
+    { ...options, headers: { origin: null, "content-type": "application/json", ...options.headers } });
+  return { ...response, json: JSON.parse(response.body) };
+}
+
+/** Such as "404 ResourceNotFoundException". */
+export const outcome = ({ status, json }) => `${status} ${json?.code ?? json?.__type?.split("#")[1] ?? "OK"}`;
+
+/** A folder of `makeFolder`, with the module above. */
+export function makeCountersFolder() {
+  const folder = makeFolder({ caller: "call=echo", writer: "read=* write=*" });
+  writeFileSync(join(folder.path, "tables", "counters.lua"), COUNTERS);
+  return folder;
+}
+
+/** @param {(flags: string[]) => Promise<any>} start */
+export function itCallsProcedures(start) {
+  let folder, server;
+  const call = (name, input, options) => postJson(server, `/call/${name}`, input, { id: "root", ...options });
+  before(async () => {
+    folder = makeCountersFolder();
+    server = await start(folder.flags);
+    await until(async () => (await call("add", { p: "first" })).status === 200);
+  });
+  after(async () => {
+    await server?.stop();
+    folder.remove();
+  });
+
+  it("answers with the result as it is", async () => {
+    for (const value of [1.5, "é\n\"", [false], null, { result: 1 }, { $set: ["a"] }, "x".repeat(100_000)]) {
+      const { status, headers, json } = await call("echo", JSON.stringify({ value }, null, "\r\t"));
+      assert.deepEqual([status, headers["content-type"], json], [200, "application/json", value]);
+    }
+    assert.equal((await call("echo", '{"value":12345678901234567890.123}')).body, "12345678901234567890.123");
+    assert.equal((await call("nothing")).body, "null");
+  });
+
+  it("gives each error its status, code and message", async () => {
+    const [refused, crashed] = [await call("refuse"), await call("crash")];
+    assert.deepEqual([refused.status, refused.json], [422, { code: "WriteRejectedException", message: 'sold "out"' }]);
+    assert.equal(outcome(crashed), "500 ScriptErrorException");
+    assert.match(crashed.json.message, /counters.lua:11: broken/);
+    assert.equal(outcome(await call("absent")), "404 ResourceNotFoundException");
+  });
+
+  it("writes once for each Idempotency-Key, and the next read sees that", async (t) => {
+    const client = await signIn(server, "writer");
+    t.after(() => client.close());
+    const add = (key, p = "a") => call("add", { p }, { headers: { "idempotency-key": key } });
+    for (const [key, n] of [["one", 1], ["one", 1], ['"one"', 1], ['t"w\\o', 2], [null, 3]]) {
+      assert.equal((await add(key)).json, n);
+      assert.equal(await client.ask('GET Counters {"p":"a"}'), `OK {"n":${n},"p":"a"}`);
+    }
+    assert.equal(outcome(await add("one", "b")), "422 IdempotentParameterMismatchException");
+  });
+
+  it("needs a key that may call the procedure", async () => {
+    assert.equal(outcome(await call("echo", {}, { id: "caller" })), "200 OK");
+    for (const id of ["caller", "writer"]) assert.equal(outcome(await call("nothing", {}, { id })), "403 AccessDeniedException");
+    assert.equal(outcome(await call("echo", {}, { secret: "wrong" })), "401 InvalidSignatureException");
+    assert.equal(outcome(await call("echo", {}, { id: undefined })), "401 MissingAuthenticationTokenException");
+  });
+  return () => server;
+}
