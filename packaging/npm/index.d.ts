@@ -9,6 +9,35 @@ export interface Options {
   flags?: string[];
   /** Another `perilune` than the one in this package. */
   program?: string;
+  /** Do not print the server's warnings and errors, nor what Lua prints. `log()` still has them. */
+  quiet?: boolean;
+}
+
+/** The member `perilune` of a package.json, for `perilune/jest` and `perilune/vitest`. Paths begin at that file. */
+export interface ProjectOptions extends Options {
+  /** Unset `AWS_PROFILE`, so that the AWS SDK needs no login. */
+  ignoreProfile?: boolean;
+}
+
+export interface SettleOptions {
+  /** 30,000 by default. */
+  timeout_ms?: number;
+  /** Keep waiting while a failed trigger or migration is retried. */
+  retries?: boolean;
+}
+
+export interface Failure {
+  kind: "throttling" | "unprocessed" | "conflict" | "error" | "error_after_write" | "delay";
+  /** Such as `PutItem`, or `CALL` for procedures. By default, any call that reads or writes items. */
+  operation?: string;
+  /** Only calls that name this table. */
+  table?: string;
+  /** How many calls fail: 1 by default. Each retry of an SDK is a call. */
+  times?: number;
+  /** For `unprocessed`: how many items of a batch, by default half. */
+  items?: number;
+  /** For `delay`: how long the answer is held back. */
+  delay_ms?: number;
 }
 
 export interface Server {
@@ -16,7 +45,15 @@ export interface Server {
   endpoint: string;
   /** The argument for `new DynamoDBClient()`. */
   config: { endpoint: string; region: string; credentials: { accessKeyId: string; secretAccessKey: string } };
-  /** Put the tables back to the seed. */
+  /** Call a procedure, and resolve to its result. An error has the server's `code` and `message`, and the HTTP `status`. */
+  call<Result = any>(name: string, args?: object): Promise<Result>;
+  /** Wait until triggers, indexes and migrations have caught up. Rejects with the error of a trigger that waits for a retry. */
+  settle(options?: SettleOptions): Promise<void>;
+  /** Make the next matching calls fail. */
+  failNext(failure: Failure): Promise<void>;
+  /** The server's log since the last reset, up to its last million characters. It is complete after `settle()`. */
+  log(): string;
+  /** Put the tables back to the seed, and clear the log and the failures that were asked for. */
   reset(): Promise<void>;
   /** Resolves when the server has ended. */
   stop(): Promise<void>;
@@ -27,6 +64,18 @@ export function start(options?: Options): Promise<Server>;
 
 /** Reset the server that was started last and is still running, such as that of `perilune/jest` or `perilune/vitest`. */
 export function reset(): Promise<void>;
+
+/** Call a procedure of that server. */
+export const call: Server["call"];
+
+/** Wait until that server's triggers, indexes and migrations have caught up. */
+export const settle: Server["settle"];
+
+/** Make the next matching calls of that server fail. */
+export const failNext: Server["failNext"];
+
+/** That server's log since the last reset. */
+export const log: Server["log"];
 
 /** Stop that server, if there is one. */
 export function stop(): Promise<void>;

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: MIT
-// For Jest's setupFilesAfterEnv: each test file gets a server of its own.
+// For Jest's setupFilesAfterEnv: each test file gets a server of its own. Applications make their clients while their modules
+// load, and Jest 29 awaits nothing before that. So the start blocks.
 /* global require */
-const { startForProject } = require("./setup.js");
+const { startServerSync } = require("./server.js");
+const { findProject, pointSdkAt, serversOfSandbox } = require("./setup.js");
 
-const { beforeAll, afterAll } = /** @type {any} */ (globalThis);
-/** @type {import("./index.d.ts").Server | undefined} */
-let server;
+const { beforeAll, afterAll, expect } = /** @type {any} */ (globalThis);
+const { folder, options } = findProject(expect?.getState().testPath);
+const { server, failure } = startServerSync(options, folder);
 
-// Jest runs the tests even if this hook fails. They must then fail too, and not reach AWS.
-process.env.AWS_ENDPOINT_URL_DYNAMODB = process.env.AWS_ENDPOINT_URL_DYNAMODB_STREAMS = "http://127.0.0.1:0";
+if (server) serversOfSandbox().set(folder, server);
+// Jest loads the test file even without a server. Its requests must then fail, and not reach AWS.
+pointSdkAt(server?.endpoint ?? "http://127.0.0.1:1", options);
 
 beforeAll(async () => {
-  server = await startForProject();
+  if (failure) throw await failure;
 }, 60_000);
 afterAll(() => server?.stop());

@@ -2,17 +2,59 @@
 // What the set-ups for Jest and Vitest share.
 /* global module, require */
 const { existsSync, readFileSync } = require("node:fs");
-const { start } = require("./index.js");
+const { dirname, join } = require("node:path");
 
-/** Start a server with the options under "perilune" in the project's package.json, and point the AWS SDK at it. */
-async function startForProject() {
-  const server = await start(existsSync("package.json") ? JSON.parse(readFileSync("package.json", "utf8")).perilune : {});
-  const { region, credentials } = server.config;
-  process.env.AWS_ENDPOINT_URL_DYNAMODB = process.env.AWS_ENDPOINT_URL_DYNAMODB_STREAMS = server.endpoint;
-  process.env.AWS_REGION ??= region;
-  process.env.AWS_ACCESS_KEY_ID ??= credentials.accessKeyId;
-  process.env.AWS_SECRET_ACCESS_KEY ??= credentials.secretAccessKey;
-  return server;
+/** @typedef {import("./index.d.ts").Server} Server */
+/** @typedef {{ folder: string, options: import("./index.d.ts").ProjectOptions }} Project */
+
+const SERVERS = Symbol.for("perilune.projects");
+
+/**
+ * @param {string} folder
+ * @returns {Project | undefined}
+ */
+function readProject(folder) {
+  const path = join(folder, "package.json");
+  const options = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")).perilune : undefined;
+  return options && { folder, options };
 }
 
-module.exports = { startForProject };
+/**
+ * The nearest package.json above a test file that has options, or else that of the working directory.
+ * @param {string} [testPath]
+ * @returns {Project}
+ */
+function findProject(testPath) {
+  const root = process.cwd();
+  for (let folder = testPath ? dirname(testPath) : root; folder !== root && folder !== dirname(folder); folder = dirname(folder)) {
+    const project = readProject(folder);
+    if (project) return project;
+  }
+  return readProject(root) ?? { folder: root, options: {} };
+}
+
+/**
+ * The servers that the test file's modules may know, by project folder. It stops those of the worker's previous sandbox, because no
+ * hook runs for a file whose tests are all skipped. Sandboxes share only the modules of Node.js itself.
+ * @returns {Map<string, Server>}
+ */
+function serversOfSandbox() {
+  const servers = (/** @type {any} */ (globalThis)[SERVERS] ??= new Map());
+  const worker = /** @type {any} */ (require("node:child_process"));
+  if (worker[SERVERS] !== servers) for (const server of worker[SERVERS]?.values() ?? []) server.stop();
+  return (worker[SERVERS] = servers);
+}
+
+/**
+ * @param {string} endpoint
+ * @param {Project["options"]} options
+ */
+function pointSdkAt(endpoint, { ignoreProfile }) {
+  process.env.AWS_ENDPOINT_URL_DYNAMODB = process.env.AWS_ENDPOINT_URL_DYNAMODB_STREAMS = endpoint;
+  process.env.AWS_REGION ??= "us-east-1";
+  process.env.AWS_ACCESS_KEY_ID ??= "local";
+  process.env.AWS_SECRET_ACCESS_KEY ??= "local";
+  if (ignoreProfile) delete process.env.AWS_PROFILE;
+}
+
+module.exports = { findProject, pointSdkAt, serversOfSandbox };

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: MIT
+// settle(), log() and call() of the npm package
+import assert from "node:assert/strict";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import { after, before, beforeEach, describe, it } from "node:test";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
+import { makeTable } from "../lib/check.js";
+import { folderWith } from "../lib/local.js";
+import { BINARY } from "../lib/server.js";
+import { attribute, index } from "../lib/suite.js";
+
+const { start, call, settle, failNext, log, reset, stop } = createRequire(import.meta.url)(resolve("packaging/npm/index.js"));
+
+const table = (name, fields, body = "") => `return { table = "${name}", partition_key = "p:S", stream = "new_image",
+  triggers = { work = { ${fields} run = function(records, db) for _, record in ipairs(records) do ${body} end end } } }`;
+const passTo = (name) => `if record.new.n < 10 then db:put("${name}", { p = record.new.p, n = record.new.n + 1 }) end`;
+const scripts = folderWith({
+  "ping.lua": table("Ping", "", passTo("Pong")),
+  "pong.lua": table("Pong", "", passTo("Ping")),
+  "paused.lua": table("Paused", "paused = true,"),
+  "slow.lua": table("Slow", "batch_window_ms = 300000,"),
+  "picky.lua": table("Picky", "", 'assert(db:get("Paused", record.keys), "no address")'),
+  "dead.lua": table("Dead", "retries = 0,", 'error("given up")'),
+  "items.lua": `return { procedures = {
+    put = function(db, args) for i = args.from or 1, args.to or 1 do db:put(args.table, { p = "k" .. i, n = 0, g = "x" }) end end,
+    get = function(db, args) return db:get(args.table, { p = "k1" }) end } }`,
+});
+
+describe("settle()", () => {
+  let server;
+  before(async () => {
+    process.env.PERILUNE_ACCESS_KEYS = "ops:meant-for-another-server";
+    server = await start({ program: resolve(BINARY), scripts, quiet: true, flags: ["--partitions", "4"] });
+  });
+  beforeEach(reset);
+  after(stop);
+
+  it("waits for triggers that fire each other, but not for one that is paused", async () => {
+    await call("put", { table: "Paused" });
+    for (let i = 0; i < 20; i++) {
+      await call("put", { table: "Ping" });
+      await settle();
+      assert.equal((await call("get", { table: "Ping" })).n, 10);
+    }
+  });
+
+  it("waits for a new index", async () => {
+    const db = new DynamoDB(server.config), TableName = await makeTable(db, "Many");
+    for (let from = 0; from < 3000; from += 100) await call("put", { table: TableName, from, to: from + 99 });
+    await db.updateTable({ TableName, AttributeDefinitions: [attribute("g")], GlobalSecondaryIndexUpdates: [{ Create: index("ByG", "g") }] });
+    await settle();
+    assert.equal((await db.scan({ TableName, IndexName: "ByG", Select: "COUNT" })).Count, 3000);
+  });
+
+  it("reports a trigger's error, or waits for its retries", async () => {
+    await call("put", { table: "Picky" });
+    await assert.rejects(settle(), { code: "ScriptErrorException", message: /Picky\/work has failed: .*no address/ });
+    await Promise.all([settle({ retries: true }), call("put", { table: "Paused" })]);
+  });
+
+  it("leaves an error in the log of each test that causes it", async () => {
+    for (let i = 0; i < 3; i++) {
+      assert.doesNotMatch(log(), /given up/);
+      await call("put", { table: "Dead" });
+      await settle();
+      assert.match(log(), /dead.lua:2: given up/);
+      await reset();
+    }
+  });
+
+  it("names what is unfinished at its deadline", async () => {
+    await call("put", { table: "Slow" });
+    await assert.rejects(settle({ timeout_ms: 50 }), { code: "ResourceInUseException", message: /Slow\/work has records left/ });
+  });
+
+  it("rejects with the server's code, like call() and failNext()", async () => {
+    await assert.rejects(settle({ retries: 1 }), { code: "ValidationException" });
+    await assert.rejects(failNext({ kind: "slow" }), { code: "ValidationException" });
+    await failNext({ kind: "conflict" });
+    await assert.rejects(call("get"), { status: 409, code: "TransactionConflictException" });
+  });
+});
