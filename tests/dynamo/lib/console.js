@@ -32,12 +32,12 @@ function sign(host, path, body, { id, secret = secretOf(id), region = "us-east-1
  * @param {{ endpoint: string }} server @param {string} path @param {string} [body] @param {Options} [options]
  */
 export async function send({ endpoint }, path, body = "", options = {}) {
-  const { host, protocol } = new URL(endpoint);
+  const { host, hostname, port, protocol } = new URL(endpoint);
   const named = options.headers?.host ?? host;
   const all = { host, origin: `${protocol}//${named}`, ...(options.id && sign(named, path, body, options)), ...options.headers };
   const headers = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== null));
-  const request = (protocol === "https:" ? https : http).request(endpoint,
-    { path, headers, method: options.method ?? "POST", ca: options.ca, servername: "localhost", agent: false });
+  const request = (protocol === "https:" ? https : http).request(
+    { hostname, port, path, headers, method: options.method ?? "POST", ca: options.ca, servername: "localhost", agent: false });
   const [response] = await once(request.end(body), "response");
   return { status: response.statusCode, headers: response.headers, body: await text(response) };
 }
