@@ -12,6 +12,8 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { until } from "../lib/keys.js";
 import { openLine } from "../lib/line.js";
+import { folderWith, startLocal } from "../lib/local.js";
+import { COUNTERS, postJson } from "../lib/procedures.js";
 import { startNode } from "../lib/server.js";
 
 const NOBODY = 65534;
@@ -124,6 +126,45 @@ describe("at a server without keys", () => {
 describe("with --http-origins '*'", () => {
   const visit = useDatabase("--http-origins", "*");
   it("a page of another origin reads and writes", async () => assert.deepEqual(await visit("foreign.test"), SERVED));
+});
+
+describe("at the routes for procedures and tests", () => {
+  let server;
+  before(async () => void (server = await startLocal("-inMemory", "-sharedDb", "--scripts", folderWith({ "counters.lua": COUNTERS }))));
+  after(() => server?.stop());
+
+  /** Runs in the page. A browser sends text/plain without asking the server first. */
+  function useRoutes(/** @type {string} */ api) {
+    const bodies = { "/call/add": '{"p":"a"}', "/settle": "{}", "/fail": '{"kind":"error"}' };
+    document.body.textContent = Object.entries(bodies).flatMap(([path, body]) => ["application/json", "text/plain"].map((type) => {
+      const request = new XMLHttpRequest();
+      request.open("POST", api + path, false);
+      request.setRequestHeader("Content-Type", type);
+      try {
+        request.send(body);
+      } catch {
+        // The browser hides the answer, and the status stays 0.
+      }
+      return request.status;
+    })).join();
+  }
+
+  async function visit(/** @type {string} */ host, { api = server.endpoint, header = "" } = {}) {
+    await postJson(server, "/reset");
+    const site = await serveSite(`${header}\r\n<body><script>(${useRoutes})("${api}")</script>`, Number(new URL(server.endpoint).port));
+    const statuses = await browse(`http://${host}:${site.address().port}/page`).finally(() => site.close());
+    const add = () => postJson(server, "/call/add", { p: "a" });
+    const hasFaults = (await add()).status === 500 && (await add()).status === 500;
+    return { statuses, hasFaults, calls: (await add()).json - (hasFaults ? 1 : 2) };
+  }
+  const refused = (/** @type {number} */ status) => ({ statuses: Array(6).fill(status).join(), hasFaults: false, calls: 0 });
+
+  it("a page on localhost uses them", async () =>
+    assert.deepEqual(await visit("localhost"), { statuses: "200,415,200,200,200,200", hasFaults: true, calls: 1 }));
+  it("a page of another origin does not", async () => assert.deepEqual(await visit("foreign.test"), refused(0)));
+  it("nor does one whose name has come to point at the server", async () => assert.deepEqual(await visit("foreign.test", { api: "" }), refused(403)));
+  it("nor does one whose origin is null", async () =>
+    assert.deepEqual(await visit("foreign.test", { header: "Content-Security-Policy: sandbox allow-scripts\r\n" }), refused(0)));
 });
 
 describe("at the admin port", () => {

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
 // settle(), log() and call() of the npm package
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { makeTable } from "../lib/check.js";
+import { ask } from "../lib/console.js";
 import { folderWith } from "../lib/local.js";
 import { BINARY } from "../lib/server.js";
 import { attribute, index } from "../lib/suite.js";
@@ -15,6 +17,7 @@ const { start, call, settle, failNext, log, reset, stop } = createRequire(import
 const table = (name, fields, body = "") => `return { table = "${name}", partition_key = "p:S", stream = "new_image",
   triggers = { work = { ${fields} run = function(records, db) for _, record in ipairs(records) do ${body} end end } } }`;
 const passTo = (name) => `if record.new.n < 10 then db:put("${name}", { p = record.new.p, n = record.new.n + 1 }) end`;
+const plain = (migration) => `return { table = "Plain", partition_key = "p:S", ${migration && `migrations = { { name = "one", run = ${migration} } }`} }`;
 const scripts = folderWith({
   "ping.lua": table("Ping", "", passTo("Pong")),
   "pong.lua": table("Pong", "", passTo("Ping")),
@@ -22,6 +25,7 @@ const scripts = folderWith({
   "slow.lua": table("Slow", "batch_window_ms = 300000,"),
   "picky.lua": table("Picky", "", 'assert(db:get("Paused", record.keys), "no address")'),
   "dead.lua": table("Dead", "retries = 0,", 'error("given up")'),
+  "plain.lua": plain(""),
   "items.lua": `return { procedures = {
     put = function(db, args) for i = args.from or 1, args.to or 1 do db:put(args.table, { p = "k" .. i, n = 0, g = "x" }) end end,
     get = function(db, args) return db:get(args.table, { p = "k1" }) end } }`,
@@ -57,6 +61,16 @@ describe("settle()", () => {
     await call("put", { table: "Picky" });
     await assert.rejects(settle(), { code: "ScriptErrorException", message: /Picky\/work has failed: .*no address/ });
     await Promise.all([settle({ retries: true }), call("put", { table: "Paused" })]);
+  });
+
+  it("does the same for a migration", async () => {
+    const migrate = (run) => (writeFileSync(join(scripts, "plain.lua"), plain(run)), ask(server, "RELOAD"));
+    await call("put", { table: "Plain" });
+    await migrate('function() error("no price") end');
+    await assert.rejects(settle(), { code: "ScriptErrorException", message: /migration.*no price/ });
+    await migrate("function(item) return { p = item.p } end");
+    await settle({ retries: true });
+    assert.doesNotMatch((await ask(server, "STATS Plain"))[0], /"migration":/);
   });
 
   it("leaves an error in the log of each test that causes it", async () => {

@@ -74,7 +74,7 @@ local FOLDERS = {
   { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "node/backup", "protocol/access",
     "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region" },
   { "daemon/http", "node", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
-    "daemon/local", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region", "daemon/line" },
+    "protocol/line", "daemon/local", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region", "daemon/line" },
   { "daemon/cache" },
   { "daemon/proxy", "engine/execute", "node/router", "protocol/net", "protocol/line", "protocol/http",
     "protocol/dynamo", "daemon/loop", "daemon/line", "daemon/http", "daemon/cache" },
