@@ -5,6 +5,11 @@ local OPERATIONS = {
   get = { "GetItem", '{"TableName":"Bench","Key":{"K":{"S":"key#%d"}}}' },
   query = { "Query", '{"TableName":"BenchRange","KeyConditionExpression":"P = :p",'
     .. '"ExpressionAttributeValues":{":p":{"S":"key#%d"}}}' },
+  -- The procedure of bench/procedures, in both ways.
+  partiql = { "ExecuteStatement", '{"Statement":"CALL write_two(?)",'
+    .. '"Parameters":[{"M":{"k":{"S":"key#%d"},"v":{"S":"' .. ("v"):rep(256) .. '"}}}]}' },
+  call = { "", '{"k":"key#%d","v":"' .. ("v"):rep(256) .. '"}',
+    path = "/call/write_two", headers = { ["Content-Type"] = "application/json" } },
 }
 
 -- Signed in form only: neither server has been told of keys, so neither looks further.
@@ -22,7 +27,8 @@ function init(args)
   local operation, keys, prepared, n = OPERATIONS[args[1]], tonumber(args[2]), {}, 0
   HEADERS["X-Amz-Target"] = "DynamoDB_20120810." .. operation[1]
   for i = 1, PREPARED do
-    prepared[i] = wrk.format("POST", "/", HEADERS, operation[2]:format(math.random(keys)))
+    prepared[i] = wrk.format("POST", operation.path or "/", operation.headers or HEADERS,
+      operation[2]:format(math.random(keys)))
   end
   request = function()
     n = n % PREPARED + 1
