@@ -8,8 +8,10 @@
 enum {
     READING_NS = 200000, /* a reading that takes longer was interrupted */
     READINGS_MAX = 8,
-    NOISE_MS = 5,         /* two readings of two clocks, each in whole milliseconds */
-    MEMBER_NOISE_MS = 10, /* the agreed time of a cluster is measured over the network too */
+    NOISE_MS = 5,             /* two readings of two clocks, each in whole milliseconds */
+    MEMBER_NOISE_MS = 10,     /* the agreed time of a cluster is measured over the network too */
+    UNNOTICED_MS = 5 * 60000, /* a machine that wakes may serve for so long before its clock is set */
+    LEAP_GRAIN_MS = 60000,    /* a leap grows in such steps, because each change is written to the disk */
 };
 
 struct pl_clock_reading pl_clock_read(const struct pl_clock *clock)
@@ -131,6 +133,26 @@ static void believe_source(struct pl_trusted_clock *trust)
     trust->continues_step = false;
 }
 
+static void add_leap(struct pl_trusted_clock *trust, struct pl_clock_leap leap)
+{
+    pl_clock_leaps_add(&trust->leaps, leap, trust->boot_ms + trust->offset_ms);
+    atomic_store(&trust->has_leaps, true);
+}
+
+/* The leap is noted before the step is believed, because another node or the next run may believe it first. */
+static void note_leap(struct pl_trusted_clock *trust)
+{
+    int64_t offset_ms = atomic_load(&trust->trusted_offset_ms), now_ms = trust->boot_ms + offset_ms;
+
+    if (!atomic_load(&trust->is_in_doubt))
+        trust->doubted_since_ms = trust->boot_ms;
+    if (step_ms(trust) > PL_CLOCK_STEP_MS && trust->options.settle_ms != 0)
+        add_leap(trust,
+                 (struct pl_clock_leap){ .first_ms = trust->doubted_since_ms + offset_ms - UNNOTICED_MS,
+                                         .last_ms = (now_ms / LEAP_GRAIN_MS + 2) * LEAP_GRAIN_MS,
+                                         .size_ms = step_ms(trust) });
+}
+
 /* Take the lock, and look at the source. */
 static void enter(struct pl_trusted_clock *trust)
 {
@@ -146,6 +168,7 @@ static void enter(struct pl_trusted_clock *trust)
         trust->steady_since_ms = trust->boot_ms;
         trust->has_lead = false;
     }
+    note_leap(trust);
     /* Until a member has heard the others, a step of its source is their correction. */
     if (are_near(step_ms(trust), 0) ||
         (trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED && !trust->continues_step))
@@ -190,7 +213,7 @@ void pl_trusted_clock_init(struct pl_trusted_clock *trust, const struct pl_trust
     for (int witness = 0; witness < PL_WITNESSES; witness++)
         if (options->has_witness[witness])
             trust->comparisons[witness] = PL_COMPARISON_AWAITED;
-    trust->started_ms = trust->steady_since_ms = boot_ms(trust);
+    trust->started_ms = trust->steady_since_ms = trust->doubted_since_ms = boot_ms(trust);
     trust->offset_ms = offset_of(pl_clock_read(&options->source));
     atomic_init(&trust->trusted_offset_ms, trust->offset_ms);
     atomic_init(&trust->is_in_doubt, options->has_witness[PL_WITNESS_NODES]);
@@ -396,6 +419,47 @@ enum pl_clock_pause pl_trusted_clock_explain(struct pl_trusted_clock *trust,
         }
     leave(trust);
     return out[0] != '\0' ? pause : PL_PAUSES_NOTHING;
+}
+
+/* ---- ages --------------------------------------------------------------------------------------------- */
+
+int64_t pl_trusted_clock_age_ms(struct pl_trusted_clock *trust, int64_t stamp_ms, int64_t now_ms)
+{
+    int64_t age_ms;
+
+    if (stamp_ms < 0) /* only in a damaged record, and it could overflow */
+        stamp_ms = 0;
+    if (trust == NULL || !atomic_load(&trust->has_leaps))
+        return now_ms - stamp_ms;
+    pthread_mutex_lock(&trust->lock);
+    age_ms = pl_clock_leaps_age_ms(&trust->leaps, stamp_ms, now_ms);
+    pthread_mutex_unlock(&trust->lock);
+    return age_ms;
+}
+
+struct pl_clock_leaps pl_trusted_clock_leaps(struct pl_trusted_clock *trust)
+{
+    struct pl_clock_leaps leaps = { 0 };
+
+    if (!atomic_load(&trust->has_leaps))
+        return leaps;
+    enter(trust);
+    if (!has_cause_for_doubt(trust) && !atomic_load(&trust->is_in_doubt))
+        pl_clock_leaps_prune(&trust->leaps, trust->boot_ms + trust->offset_ms);
+    leaps = trust->leaps;
+    atomic_store(&trust->has_leaps, leaps.count > 0);
+    leave(trust);
+    return leaps;
+}
+
+void pl_trusted_clock_add_leaps(struct pl_trusted_clock *trust, const struct pl_clock_leaps *leaps)
+{
+    if (leaps->count == 0)
+        return;
+    enter(trust);
+    for (uint32_t i = 0; i < leaps->count; i++)
+        add_leap(trust, leaps->each[i]);
+    leave(trust);
 }
 
 /* ---- what others say ---------------------------------------------------------------------------------- */

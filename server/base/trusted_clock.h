@@ -3,6 +3,7 @@
 #define PL_BASE_TRUSTED_CLOCK_H
 
 #include "base/clock.h"
+#include "base/clock_leaps.h"
 #include "base/logger.h"
 
 #include <stdatomic.h>
@@ -71,6 +72,7 @@ struct pl_trusted_clock {
     _Atomic int64_t trusted_offset_ms;
     atomic_bool is_in_doubt;
     atomic_uint confirmations;
+    atomic_bool has_leaps;
 
     pthread_mutex_t lock;       /* of the rest, and of changes to the above */
     int64_t boot_ms, offset_ms; /* of the source, when it was last looked at */
@@ -88,6 +90,8 @@ struct pl_trusted_clock {
     bool was_logged;            /* the current doubt */
     bool is_waiting[PL_GUARDED_WORKS];
     enum pl_comparison comparisons[PL_WITNESSES];
+    int64_t doubted_since_ms; /* by the boot clock, while `is_in_doubt` */
+    struct pl_clock_leaps leaps;
 };
 
 /** Both times of a clock at one moment, even if the thread is interrupted between the two. */
@@ -112,6 +116,16 @@ int64_t pl_trusted_clock_step_ms(struct pl_trusted_clock *trust);
 
 /** True while nothing may be deleted because of its age. Cheap, unless it is true. */
 bool pl_trusted_clock_is_in_doubt(struct pl_trusted_clock *trust);
+
+/**
+ * The age of something that was stamped by the view of this or another node. `now_ms` is the view's time. Whatever ends because of its
+ * age must ask this and not subtract, because a stamp from a time of doubt may be too early (clock_leaps.h).
+ */
+int64_t pl_trusted_clock_age_ms(struct pl_trusted_clock *trust, int64_t stamp_ms, int64_t now_ms);
+
+/** The leaps to store and to tell other nodes, and those of an earlier run or another node. `trust` is not NULL. */
+struct pl_clock_leaps pl_trusted_clock_leaps(struct pl_trusted_clock *trust);
+void pl_trusted_clock_add_leaps(struct pl_trusted_clock *trust, const struct pl_clock_leaps *leaps);
 
 /** Ask this only when the work is due: a refusal is logged, and appears in pl_trusted_clock_explain(). */
 bool pl_trusted_clock_allows(struct pl_trusted_clock *trust, enum pl_guarded_work work);

@@ -9,7 +9,8 @@ enum {
     STEP_AT = PL_WITNESSES + 8,
     GAPS_AT = STEP_AT + 4 * 8,
     SPELL_AT = GAPS_AT + PL_GAP_LIST_BYTES_MAX,
-    FILE_BYTES = SPELL_AT + 3 * 8,
+    LEAPS_AT = SPELL_AT + 3 * 8,
+    FILE_BYTES = LEAPS_AT + PL_CLOCK_LEAPS_BYTES_MAX,
 };
 
 struct encoded {
@@ -32,6 +33,7 @@ static struct encoded encode(const struct pl_clock_file *content)
     pl_put_le64(out.bytes + SPELL_AT, (uint64_t)content->spell.after_ms);
     pl_put_le64(out.bytes + SPELL_AT + 8, (uint64_t)content->spell.until_ms);
     pl_put_le64(out.bytes + SPELL_AT + 16, (uint64_t)content->spell.lag_ms);
+    pl_clock_leaps_encode(&content->leaps, out.bytes + LEAPS_AT);
     return out;
 }
 
@@ -47,6 +49,7 @@ static struct pl_clock_file decode(const uint8_t bytes[FILE_BYTES])
         .spell = { .after_ms = (int64_t)pl_get_le64(bytes + SPELL_AT),
                    .until_ms = (int64_t)pl_get_le64(bytes + SPELL_AT + 8),
                    .lag_ms = (int64_t)pl_get_le64(bytes + SPELL_AT + 16) },
+        .leaps = pl_clock_leaps_decode(pl_bytes(bytes + LEAPS_AT, PL_CLOCK_LEAPS_BYTES_MAX)),
     };
 
     for (int witness = 0; witness < PL_WITNESSES; witness++)
@@ -78,8 +81,9 @@ struct pl_clock_file pl_clock_file_read(const struct pl_disk *disk, const char *
     return decode(bytes);
 }
 
-/* In place: it is less than a sector, and an empty file means doubt too. */
-static int write_file(const struct pl_disk *disk, const char *path, const struct pl_clock_file *content)
+/* In place: only leaps lie beyond the first sector, and a wrong leap deletes nothing. An empty file means doubt too. */
+static int write_file(const struct pl_disk *disk, const char *path, const struct pl_clock_file *content,
+                      size_t len)
 {
     struct encoded encoded = encode(content);
     struct pl_file *file;
@@ -87,7 +91,7 @@ static int write_file(const struct pl_disk *disk, const char *path, const struct
 
     if (rc != 0)
         return rc;
-    rc = pl_disk_write(disk, file, encoded.bytes, FILE_BYTES, 0, NULL);
+    rc = pl_disk_write(disk, file, encoded.bytes, len, 0, NULL);
     if (rc == 0)
         rc = pl_disk_sync(disk, file, NULL);
     pl_disk_close(disk, file);
@@ -97,6 +101,7 @@ static int write_file(const struct pl_disk *disk, const char *path, const struct
 int pl_clock_file_update(const struct pl_disk *disk, const char *dir, const struct pl_clock_file *next,
                          struct pl_clock_file *stored)
 {
+    size_t len = next->leaps.count > 0 || stored->leaps.count > 0 ? FILE_BYTES : LEAPS_AT;
     char *path;
     int rc;
 
@@ -106,7 +111,7 @@ int pl_clock_file_update(const struct pl_disk *disk, const char *dir, const stru
     if (path == NULL)
         return PL_ENOMEM;
     rc = is_same(next, &(struct pl_clock_file){ 0 }) ? pl_disk_remove(disk, path, NULL)
-                                                     : write_file(disk, path, next);
+                                                     : write_file(disk, path, next, len);
     free(path);
     if (rc == 0 || rc == PL_ENOTFOUND)
         rc = pl_disk_sync_dir(disk, dir, NULL);

@@ -101,10 +101,11 @@ void pl_node_read_clock_file(struct pl_node *node)
     struct pl_clock_file file = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
 
     pl_pending_gaps_update(&node->pending_gaps, &file.gaps, NULL);
-    if (inherits || file.spell.until_ms != 0 || !node->options.threads)
+    if (inherits || file.spell.until_ms != 0 || file.leaps.count > 0 || !node->options.threads)
         node->clock_file = file;
     if (inherits)
         pl_trusted_clock_inherit(&node->trust, file.suspicion);
+    pl_trusted_clock_add_leaps(&node->trust, &file.leaps);
     if (file.spell.until_ms != 0)
         pl_pending_gaps_inherit_spell(&node->pending_gaps, file.spell, pl_node_wall_ms(node));
     if (!node->options.threads)
@@ -113,13 +114,15 @@ void pl_node_read_clock_file(struct pl_node *node)
 
 static bool suspects_times(const struct pl_clock_file *file)
 {
-    return file->spell.until_ms != 0 || file->gaps.count > 0;
+    return file->spell.until_ms != 0 || file->gaps.count > 0 || file->leaps.count > 0;
 }
 
 /* After a failure the next tick tries again. A program leaves a server's doubt as it is. */
 void pl_node_write_clock_file(struct pl_node *node)
 {
-    struct pl_clock_file next = { .gaps = pl_node_pending_gaps(node), .spell = pl_node_slow_spell(node) };
+    struct pl_clock_file next = { .gaps = pl_node_pending_gaps(node),
+                                  .spell = pl_node_slow_spell(node),
+                                  .leaps = pl_trusted_clock_leaps(&node->trust) };
 
     if (node->options.threads)
         next.suspicion = pl_trusted_clock_suspicion(&node->trust);

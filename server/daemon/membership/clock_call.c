@@ -22,6 +22,7 @@ void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster 
     struct pl_gap_list gaps = pl_node_pending_gaps(neighbours->node);
     struct pl_slow_spell spell = pl_node_slow_spell(neighbours->node);
     struct pl_instance instance = pl_node_get_instance(neighbours->node);
+    struct pl_clock_leaps leaps = pl_trusted_clock_leaps(pl_node_trust(neighbours->node));
     const uint64_t numbers[] = { pl_clocks_now_ms(&neighbours->clocks),
                                  instance.directory,
                                  instance.start,
@@ -30,15 +31,31 @@ void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster 
                                  (uint64_t)spell.after_ms,
                                  (uint64_t)spell.until_ms,
                                  (uint64_t)spell.lag_ms };
-    uint8_t question[NEWS_BYTES + PL_GAP_LIST_BYTES_MAX] = { PL_ROLL_CALL_CLOCK_QUESTION };
+    uint8_t question[NEWS_BYTES + PL_GAP_LIST_BYTES_MAX + PL_CLOCK_LEAPS_BYTES_MAX] = {
+        PL_ROLL_CALL_CLOCK_QUESTION
+    };
     size_t len = NEWS_BYTES + pl_gap_list_encode(&gaps, question + NEWS_BYTES);
 
+    len += pl_clock_leaps_encode(&leaps, question + len);
     is_for_all = is_for_all || gaps.count > 0 || spell.until_ms != 0;
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         pl_put_le64(question + 1 + 8 * i, numbers[i]);
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++)
         if (to->connected && to->status.takes_roll_calls && (is_for_all || is_due(neighbours, roster, to)))
             (void)pl_peers_post(neighbours->peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(question, len));
+}
+
+/* A question of an older release ends after its gaps. */
+static void hear_leaps(struct pl_node *node, struct pl_bytes question, const struct pl_gap_list *gaps)
+{
+    uint8_t encoded[PL_GAP_LIST_BYTES_MAX];
+    size_t at = NEWS_BYTES + pl_gap_list_encode(gaps, encoded);
+    struct pl_clock_leaps leaps;
+
+    if (question.len <= at)
+        return;
+    leaps = pl_clock_leaps_decode(pl_bytes(question.data + at, question.len - at));
+    pl_trusted_clock_add_leaps(pl_node_trust(node), &leaps);
 }
 
 static void hear_news(struct pl_node *node, uint16_t from, struct pl_bytes question)
@@ -56,6 +73,7 @@ static void hear_news(struct pl_node *node, uint16_t from, struct pl_bytes quest
         pl_node_hear_slow_spell(node, spell);
     if (gaps.count > 0)
         pl_node_hear_gaps(node, &gaps);
+    hear_leaps(node, question, &gaps);
 }
 
 /* A question that comes before the links are known here is repeated with the next status. */

@@ -9,7 +9,7 @@
  * once, because each delay makes the measurement less exact. The question also spreads the cluster's instance (model/instance.h),
  * and the slow spell and the pending gaps (model/pending_gaps.h). The first two are their numbers, u64 each.
  *
- *     CLOCK_QUESTION   the monotonic time at the asking node in ms, u64 ▸ instance ▸ spell ▸ gaps
+ *     CLOCK_QUESTION   the monotonic time at the asking node in ms, u64 ▸ instance ▸ spell ▸ gaps ▸ leaps (base/clock_leaps.h)
  *     CLOCK_ANSWER     that time u64 ▸ the wall clock of the answering machine in ms, u64
  */
 

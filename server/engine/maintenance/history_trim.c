@@ -39,10 +39,27 @@ static int64_t proven_ms(const struct pl_writer *writer, int64_t now_ms)
     return newest_ms;
 }
 
+/* A table that was dropped while the clock was in doubt has too early an expiry. Ageing stops short of that until it is really due. */
+static int64_t spare_young_backups(const struct pl_writer *writer, int64_t now_ms)
+{
+    const struct pl_tables *tables = writer->catalog->tables;
+    int64_t until_ms = now_ms;
+
+    for (uint32_t i = 0; i < tables->backup_count; i++) {
+        const struct pl_table_backup *backup = &tables->backups[i]->backup;
+
+        if (backup->kind == PL_BACKUP_SYSTEM && backup->expires_ms <= until_ms &&
+            pl_trusted_clock_age_ms(writer->trust, backup->created_ms, now_ms) <
+                backup->expires_ms - backup->created_ms)
+            until_ms = backup->expires_ms - 1;
+    }
+    return until_ms;
+}
+
 /* The time by which histories and system backups are to be aged now. 0: they are not. */
 static int64_t ageing_ms(const struct pl_writer *writer)
 {
-    int64_t now_ms = pl_clock_wall_ms(writer->clock);
+    int64_t now_ms = spare_young_backups(writer, pl_clock_wall_ms(writer->clock));
 
     if (writer->copies_catalog || !pl_schema_recovery_is_due(writer->catalog->tables, now_ms))
         return 0;

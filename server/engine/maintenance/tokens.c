@@ -15,7 +15,8 @@ static uint64_t wall_ms(const struct pl_writer *writer)
 /* 1: some were forgotten, and there may be more. */
 static int forget_in(struct pl_token_sweeper *sweeper, struct pl_writer *writer, struct pl_buf *change)
 {
-    int rc = pl_token_sweep(writer->view, sweeper->partition, wall_ms(writer), change, &sweeper->oldest_ms);
+    int rc = pl_token_sweep(writer->view, sweeper->partition, writer->trust, wall_ms(writer), change,
+                            &sweeper->oldest_ms);
 
     if (rc != 0 || change->len == 0)
         return rc;
@@ -32,7 +33,7 @@ static bool is_any_due(const struct pl_token_sweeper *sweeper, const struct pl_w
     uint64_t now_ms = wall_ms(writer);
 
     return sweeper->partition != 0 || now_ms < sweeper->oldest_ms ||
-           !pl_token_is_alive(sweeper->oldest_ms, now_ms);
+           !pl_token_is_alive(writer->trust, sweeper->oldest_ms, now_ms);
 }
 
 /* A few partitions at a time, all of them in turn. A damaged partition does not affect the others. */

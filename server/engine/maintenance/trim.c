@@ -37,16 +37,17 @@ static bool round_is_due(const struct pl_trim *trim, const struct pl_writer *wri
 /* The next change of a partition. */
 struct trimming {
     const struct pl_stream_walk *walk;
-    int64_t before_ms;                /* earlier records are past the retention */
-    uint64_t sequences[STEP_RECORDS]; /* of the partition's first such records */
+    struct pl_trusted_clock *trust;
+    int64_t now_ms, retention_ms;
+    uint64_t sequences[STEP_RECORDS]; /* of the partition's first records that are past the retention */
     uint32_t count;                   /* of those that are deleted */
     uint32_t hidden;                  /* records that stay, and that `mark` now passes */
     uint64_t mark;                    /* how far the partition is trimmed for readers */
 };
 
-static bool is_old(const struct pl_stream_record *record, int64_t before_ms)
+static bool is_old(const struct trimming *t, const struct pl_stream_record *record)
 {
-    return record->at_ms < before_ms;
+    return pl_trusted_clock_age_ms(t->trust, record->at_ms, t->now_ms) > t->retention_ms;
 }
 
 static int collect(struct trimming *t, uint32_t most)
@@ -54,7 +55,7 @@ static int collect(struct trimming *t, uint32_t most)
     struct pl_stream_record record;
     int rc = pl_stream_seek(t->walk, 1, &record);
 
-    while (rc == 0 && is_old(&record, t->before_ms) && t->count < most) {
+    while (rc == 0 && is_old(t, &record) && t->count < most) {
         t->sequences[t->count++] = record.sequence;
         rc = pl_stream_next(t->walk, &record);
     }
@@ -96,7 +97,7 @@ static int hide(struct trimming *t, uint32_t most)
     struct pl_stream_record record;
     int rc = pl_stream_seek(t->walk, t->mark + 1, &record);
 
-    while (rc == 0 && is_old(&record, t->before_ms) && t->hidden < most) {
+    while (rc == 0 && is_old(t, &record) && t->hidden < most) {
         t->mark = record.sequence;
         t->hidden++;
         rc = pl_stream_next(t->walk, &record);
@@ -140,7 +141,10 @@ static int commit(struct pl_writer *writer, const struct trimming *t)
 static int trim_partition(struct pl_trim *trim, struct pl_writer *writer, const struct pl_stream_walk *walk,
                           uint32_t most, uint32_t *count)
 {
-    struct trimming t = { .walk = walk, .before_ms = pl_clock_wall_ms(writer->clock) - trim->retention_ms };
+    struct trimming t = { .walk = walk,
+                          .trust = writer->trust,
+                          .now_ms = pl_clock_wall_ms(writer->clock),
+                          .retention_ms = trim->retention_ms };
     int rc = collect(&t, most);
     uint32_t old_count = t.count;
 
@@ -201,7 +205,9 @@ static int forget_when_old(const struct pl_trim *trim, struct pl_writer *writer)
 {
     uint32_t stream_id = trim->stream_id;
     const struct pl_closed_stream *closed = pl_tables_find_closed(writer->catalog->tables, stream_id);
-    int64_t age_ms = closed == NULL ? 0 : pl_clock_wall_ms(writer->clock) - closed->closed_ms;
+    int64_t age_ms = closed == NULL ? 0
+                                    : pl_trusted_clock_age_ms(writer->trust, closed->closed_ms,
+                                                              pl_clock_wall_ms(writer->clock));
     struct pl_catalog next;
     struct pl_buf change = { 0 };
     int rc;

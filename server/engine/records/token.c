@@ -34,9 +34,10 @@ static void make_key(struct key *key, enum pl_key_kind kind, uint16_t partition,
     key->len = HEAD_BYTES + token.len;
 }
 
-bool pl_token_is_alive(uint64_t time_ms, uint64_t now_ms)
+bool pl_token_is_alive(struct pl_trusted_clock *trust, uint64_t time_ms, uint64_t now_ms)
 {
-    return now_ms < time_ms || now_ms - time_ms < PL_TOKEN_LIFE_MS;
+    return now_ms < time_ms ||
+           pl_trusted_clock_age_ms(trust, (int64_t)time_ms, (int64_t)now_ms) < PL_TOKEN_LIFE_MS;
 }
 
 static int decode(struct pl_bytes value, struct pl_token *out)
@@ -56,7 +57,7 @@ static int decode(struct pl_bytes value, struct pl_token *out)
 }
 
 int pl_token_find(const struct pl_write_view *view, struct pl_bytes token, uint16_t partition,
-                  uint64_t now_ms, struct pl_token *out)
+                  struct pl_token *out)
 {
     struct pl_bytes value;
     struct key key;
@@ -67,10 +68,7 @@ int pl_token_find(const struct pl_write_view *view, struct pl_bytes token, uint1
     *out = (struct pl_token){ .known = rc == 0 };
     if (rc == 0)
         rc = decode(value, out);
-    if (rc == PL_ENOTFOUND)
-        return 0;
-    out->alive = rc == 0 && pl_token_is_alive(out->time_ms, now_ms);
-    return rc;
+    return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
 void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_token *known,
@@ -117,11 +115,11 @@ static bool take_age(struct pl_bytes key, uint16_t partition, uint64_t *time_ms,
  * used last, and it must not prevent the removal of others.
  */
 static int forget(const struct pl_write_view *view, uint16_t partition, uint64_t time_ms,
-                  struct pl_bytes token, uint64_t now_ms, struct pl_buf *change)
+                  struct pl_bytes token, struct pl_buf *change)
 {
     struct pl_token now;
     struct key key;
-    int rc = pl_token_find(view, token, partition, now_ms, &now);
+    int rc = pl_token_find(view, token, partition, &now);
 
     if (rc != 0 && rc != PL_ECORRUPT)
         return rc;
@@ -134,8 +132,8 @@ static int forget(const struct pl_write_view *view, uint16_t partition, uint64_t
     return 0;
 }
 
-int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_t now_ms,
-                   struct pl_buf *change, uint64_t *oldest_ms)
+int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, struct pl_trusted_clock *trust,
+                   uint64_t now_ms, struct pl_buf *change, uint64_t *oldest_ms)
 {
     struct pl_bytes key, value, token;
     struct key first;
@@ -147,9 +145,9 @@ int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_
     for (int i = 0; rc == 0 && take_age(key, partition, &time_ms, &token); i++) {
         if (time_ms < *oldest_ms)
             *oldest_ms = time_ms;
-        if (i == PL_TOKEN_STEP_RECORDS || pl_token_is_alive(time_ms, now_ms))
+        if (i == PL_TOKEN_STEP_RECORDS || pl_token_is_alive(trust, time_ms, now_ms))
             break;
-        rc = forget(view, partition, time_ms, token, now_ms, change);
+        rc = forget(view, partition, time_ms, token, change);
         if (rc == 0)
             rc = pl_snapshot_next(view->snapshot, &key, &value);
     }
@@ -174,7 +172,7 @@ int pl_token_forget(const struct pl_write_view *view, uint16_t partition, struct
             rc = pl_buf_status(next);
             break;
         }
-        rc = forget(view, partition, time_ms, token, 0, change);
+        rc = forget(view, partition, time_ms, token, change);
         if (rc == 0)
             rc = pl_snapshot_next(view->snapshot, &key, &value);
     }
@@ -215,7 +213,7 @@ static int find_twin(const struct pl_write_view *view, struct pl_bytes key, stru
         make_key(&twin, PL_KIND_TOKEN_AGE, partition, pl_get_le64(value.data + 1), token);
         return pl_write_view_get(view, view_of(&twin), &value);
     }
-    rc = pl_token_find(view, token, partition, 0, &record);
+    rc = pl_token_find(view, token, partition, &record);
     if (rc == 0 && (!record.known || record.time_ms != pl_get_be64(key.data + 7)))
         rc = PL_ENOTFOUND;
     return rc;

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_RECORDS_TOKEN_H
 #define PL_ENGINE_RECORDS_TOKEN_H
 
+#include "base/trusted_clock.h"
 #include "engine/records/write_view.h"
 #include "model/operation.h"
 
@@ -21,7 +22,6 @@ enum { PL_TOKEN_LIFE_MS = 10 * 60 * 1000, PL_TOKEN_STEP_RECORDS = 256 };
 
 struct pl_token {
     bool known; /* there is a record, perhaps an old one */
-    bool alive;
     uint64_t time_ms;
     struct pl_digest digest;
     struct pl_bytes result; /* a view; empty: none */
@@ -29,7 +29,7 @@ struct pl_token {
 
 /** Look up `token`. PL_ECORRUPT: its record is damaged. */
 int pl_token_find(const struct pl_write_view *view, struct pl_bytes token, uint16_t partition,
-                  uint64_t now_ms, struct pl_token *out);
+                  struct pl_token *out);
 
 /** Append the records of a token that is used now, with `known->result`. They replace its old ones. */
 void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_token *known,
@@ -40,8 +40,8 @@ void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_tok
  * PL_TOKEN_STEP_RECORDS. Nothing is appended when there is none. `*oldest_ms` is lowered to the time of the
  * partition's oldest token.
  */
-int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_t now_ms,
-                   struct pl_buf *change, uint64_t *oldest_ms);
+int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, struct pl_trusted_clock *trust,
+                   uint64_t now_ms, struct pl_buf *change, uint64_t *oldest_ms);
 
 /**
  * Append the removal of at most PL_TOKEN_STEP_RECORDS tokens of the partition, of any age. `next` is empty for the first call.
@@ -50,8 +50,8 @@ int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_
 int pl_token_forget(const struct pl_write_view *view, uint16_t partition, struct pl_buf *next,
                     struct pl_buf *change);
 
-/** Is a token of that time still remembered? */
-bool pl_token_is_alive(uint64_t time_ms, uint64_t now_ms);
+/** Is a token of that time still remembered? `trust` may be NULL. */
+bool pl_token_is_alive(struct pl_trusted_clock *trust, uint64_t time_ms, uint64_t now_ms);
 
 /** True for the key of a token's record, of either kind. */
 bool pl_token_is_in(struct pl_bytes key);

@@ -66,19 +66,23 @@ static int repeat(struct pl_shard *shard, struct pl_operation *op, const struct 
     return 0;
 }
 
+static bool is_remembered(struct pl_shard *shard, const struct pl_token *token)
+{
+    return token->known && (pl_shard_doubts_clock(shard) ||
+                            pl_token_is_alive(shard->options.trust, token->time_ms, wall_ms(shard)));
+}
+
 /* 1: the token is known, and the reply is complete. */
 static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
 {
-    bool doubts_clock = pl_shard_doubts_clock(shard);
     int rc = 0;
 
     *token = (struct pl_token){ 0 };
     if (op->asked.token.data != NULL)
-        rc =
-            pl_token_find(&shard->evaluator.view, op->asked.token, op->plan.partition, wall_ms(shard), token);
+        rc = pl_token_find(&shard->evaluator.view, op->asked.token, op->plan.partition, token);
     if (rc != 0)
         return rc;
-    if (!token->alive && !(token->known && doubts_clock))
+    if (!is_remembered(shard, token))
         return pl_shard_check_room(shard, op);
     if (token->digest.high != op->plan.digest.high || token->digest.low != op->plan.digest.low)
         return PL_EMISMATCH;

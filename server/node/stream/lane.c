@@ -163,7 +163,7 @@ static bool is_too_old(const struct pl_lane *lane, const struct pl_stream_record
 {
     int64_t max_age_s = lane->rules->max_age_s;
 
-    return max_age_s >= 0 && wall_ms - record->at_ms > max_age_s * 1000;
+    return max_age_s >= 0 && pl_trusted_clock_age_ms(lane->trust, record->at_ms, wall_ms) > max_age_s * 1000;
 }
 
 static bool may_be_delivered_twice(const struct pl_lane *lane, const struct pl_stream_record *record)
@@ -341,7 +341,7 @@ static void fail_alone(struct pl_lane *lane, const struct pl_reason *why, uint64
         lane->failing_since_ms = wall_ms;
     pl_reason_set(keep_error(lane), 0, "%s", why->text);
     if ((retries >= 0 && lane->attempts > retries) || is_too_old(lane, record, wall_ms) ||
-        wall_ms - lane->failing_since_ms >= retention_ms ||
+        pl_trusted_clock_age_ms(lane->trust, lane->failing_since_ms, wall_ms) >= retention_ms ||
         (record->origin.is_from_rejoin && strcmp(why->text, PL_STREAM_REJOIN_ERROR) == 0))
         lane->lost = 1;
     else

@@ -2,7 +2,7 @@
 #ifndef PL_NODE_STREAM_LANE_H
 #define PL_NODE_STREAM_LANE_H
 
-#include "base/clock.h"
+#include "base/trusted_clock.h"
 #include "engine/records/backlog.h"
 #include "model/table.h"
 
@@ -40,6 +40,7 @@ struct pl_lane_record {
 
 struct pl_lane {
     const struct pl_trigger *rules; /* outlive the lane */
+    struct pl_trusted_clock *trust; /* gives the ages of records; may be NULL */
     uint64_t saved, position, looked;
     bool must_save;   /* the checkpoint is moved for the skipped records, however few they are */
     uint64_t skipped; /* records since `saved` that were passed without being run */

@@ -281,10 +281,11 @@ static int cut_anew(struct pl_trigger_context *context, const struct pl_trigger_
     return pl_trigger_move(context, partition, &progress_update, NULL);
 }
 
-static void start_lane(const struct pl_trigger_source *source, struct pl_trigger_lane *at,
-                       const struct pl_progress *checkpoint)
+static void start_lane(const struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                       struct pl_trigger_lane *at, const struct pl_progress *checkpoint)
 {
     pl_lane_init(&at->lane, &source->trigger, checkpoint->sequence);
+    at->lane.trust = context->trust;
     if (at->passed > checkpoint->sequence)
         pl_lane_looked(&at->lane, at->passed, 1);
     else
@@ -308,7 +309,7 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
     for (uint8_t i = 0; rc == 0 && i < parallel; i++) {
         lanes[i].partition = partition;
         lanes[i].slot = i;
-        start_lane(source, &lanes[i], &slots[i]);
+        start_lane(context, source, &lanes[i], &slots[i]);
     }
     return rc;
 }
@@ -323,7 +324,7 @@ static int load_again(struct pl_trigger_context *context, const struct pl_trigge
     if (rc != 0)
         return rc;
     pl_lane_deinit(&at->lane);
-    start_lane(source, at, &slots[at->slot]);
+    start_lane(context, source, at, &slots[at->slot]);
     return 0;
 }
 

@@ -10,3 +10,4 @@ pl_unit_test(trusted_clock_test pl_base Threads::Threads)
 pl_unit_test(wide_test pl_model)
 
 pl_also_with_thread_sanitizer(sleeper_test)
+pl_unit_test(clock_leaps_test pl_base)

@@ -285,6 +285,21 @@ static void a_start_in_doubt_is_taken_to_be_ahead_only_with_evidence(void)
     pl_trusted_clock_deinit(&m.trust);
 }
 
+static void what_a_slow_member_wrote_in_a_long_dispute_keeps_its_age(void)
+{
+    begin(true, false);
+    restart(-INT64_C(24) * HOUR_MS);
+    pl_trusted_clock_compare(&m.trust, PL_WITNESS_NODES, PL_COMPARISON_DIFFERS, 0);
+    CHECK(doubts_after(HOUR_MS));
+    m.ahead_ms = 0;
+    pl_trusted_clock_compare(&m.trust, PL_WITNESS_NODES, PL_COMPARISON_AGREES, NOON_MS + HOUR_MS);
+    CHECK(error_ms() == 0);
+    CHECK(pl_trusted_clock_age_ms(&m.trust, NOON_MS - INT64_C(24) * HOUR_MS, NOON_MS + HOUR_MS) == HOUR_MS);
+    CHECK(pl_trusted_clock_age_ms(&m.trust, NOON_MS - INT64_C(25) * HOUR_MS, NOON_MS + HOUR_MS) ==
+          INT64_C(26) * HOUR_MS);
+    pl_trusted_clock_deinit(&m.trust);
+}
+
 int main(void)
 {
     RUN(a_step_is_not_used_until_it_has_held);
@@ -299,5 +314,6 @@ int main(void)
     RUN(recovery_waits_until_the_clock_has_held_since_the_start);
     RUN(global_tables_wait_for_the_regions);
     RUN(a_start_in_doubt_is_taken_to_be_ahead_only_with_evidence);
+    RUN(what_a_slow_member_wrote_in_a_long_dispute_keeps_its_age);
     return test_summary();
 }

@@ -748,7 +748,7 @@ static void a_token_used_anew_is_not_forgotten(void)
     pl_shard_turn(r.shard);
     CHECK(pl_shard_wants_sync(r.shard));
     CHECK(pl_shard_renew_view(r.shard) == 0);
-    CHECK(pl_token_sweep(&r.shard->evaluator.view, op.plan.partition, (uint64_t)r.wall_ms, &change,
+    CHECK(pl_token_sweep(&r.shard->evaluator.view, op.plan.partition, NULL, (uint64_t)r.wall_ms, &change,
                          &oldest_ms) == 0);
     CHECK(change.len > 0);
     CHECK(pl_shard_append(r.shard, op.plan.partition, pl_buf_view(&change), PL_JOURNAL_SHRINK, &r.why) == 0);
