@@ -45,6 +45,7 @@ struct pl_ring_snapshot {
     enum pl_part_step round;
     uint64_t begun_ms, blocked_ms, resume_ms, pause_ms;
     bool has_lag;  /* a queue of index entries has not caught up */
+    bool is_slow;  /* an attempt has taken longer than a short block lasts */
     bool is_asked; /* for a row */
     uint64_t chain;
     struct pl_node_backup_row row;
@@ -91,7 +92,8 @@ static void ask(struct part *part, enum pl_part_step step)
     part->row = NULL;
     part->is_busy = part->rc == 0;
     if (part->is_busy)
-        pl_remote_part_run(part->remote, step, part->snapshot->has_lag);
+        pl_remote_part_run(part->remote, step,
+                           step == PL_PART_BLOCK ? part->snapshot->is_slow : part->snapshot->has_lag);
 }
 
 static int begin_round(struct pl_ring_snapshot *s, enum pl_part_step step)
@@ -319,9 +321,10 @@ static int give_up(struct pl_ring_snapshot *s)
 /* Closing the parts unblocks their groups. */
 static void pause_attempts(struct pl_ring_snapshot *s)
 {
-    uint64_t ms =
-        s->pause_ms + (s->round == PL_PART_PROBE ? 0 : PAUSE_PER_BLOCK * (now_ms(s) - s->blocked_ms));
+    uint64_t block_ms = s->round == PL_PART_PROBE ? 0 : now_ms(s) - s->blocked_ms;
+    uint64_t ms = s->pause_ms + PAUSE_PER_BLOCK * block_ms;
 
+    s->is_slow = s->is_slow || block_ms >= PL_PART_BLOCK_MS;
     remove_parts(s);
     s->round = PL_PART_PROBE;
     s->pause_ms = 2 * s->pause_ms < PAUSE_MS_MAX ? 2 * s->pause_ms : PAUSE_MS_MAX;

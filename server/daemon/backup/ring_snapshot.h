@@ -17,7 +17,7 @@
  *
  * The snapshots count if their catalogs are equal, and each partition has exactly one owner. Otherwise the barrier is
  * repeated, for up to 30 s. A queue that lags is not waited for: then a backup marks the global indexes for rebuilding, and
- * CHECK skips them.
+ * CHECK skips them. If the links or disks are too slow for a short block, the next attempts ask for a long one.
  *
  * The rows are those of node/backup/backup.h, or the report of CHECK. All functions belong to the loop's thread.
  */

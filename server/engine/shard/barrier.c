@@ -12,8 +12,6 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/state_receiver.h"
 
-enum { BLOCK_MS = 500 };
-
 static uint64_t catalog_version(const struct pl_shard *shard)
 {
     return pl_shard_catalog(shard)->tables->catalog_version;
@@ -24,6 +22,7 @@ int pl_shard_block(struct pl_shard *shard, struct pl_shard_barrier *barrier)
     if (!pl_shard_leads(shard) || pl_shard_has_failed(shard))
         return PL_ENOTLEADER;
     *barrier = (struct pl_shard_barrier){ .ready = barrier->ready,
+                                          .is_long = barrier->is_long,
                                           .next = shard->barriers,
                                           .term = pl_shard_lead_term(shard),
                                           .since_ns = pl_shard_now_ns(shard),
@@ -77,7 +76,9 @@ bool pl_shard_keep_barriers(struct pl_shard *shard)
 {
     for (struct pl_shard_barrier **at = &shard->barriers, *barrier; (barrier = *at) != NULL;) {
         barrier->failure = check_unchanged(shard, barrier);
-        if (barrier->failure == 0 && pl_deadline_passed(pl_shard_now_ns(shard), barrier->since_ns, BLOCK_MS))
+        if (barrier->failure == 0 &&
+            pl_deadline_passed(pl_shard_now_ns(shard), barrier->since_ns,
+                               barrier->is_long ? PL_BARRIER_LONG_MS : PL_BARRIER_MS))
             barrier->failure = PL_ECLOSED;
         if (barrier->failure != 0)
             *at = barrier->next;

@@ -15,13 +15,20 @@
  *
  * While it is blocked, the shard evaluates no write, prepares and commits no transaction, runs no maintenance, and neither
  * hands off nor gains a partition. Reads, resolves and the delivery of index entries go on. The block ends by itself after
- * 500 ms, with the leadership, or if the catalog changes after the first `ready`.
+ * 500 ms (3 s if `is_long`), with the leadership, or if the catalog changes after the first `ready`.
  *
  * All functions belong to the shard's thread.
  */
+enum {
+    PL_BARRIER_MS = 500,
+    PL_BARRIER_LONG_MS =
+        3000, /* under load the rounds take about nine round trips, and the lease allows 270 ms for each */
+};
+
 struct pl_shard_barrier {
     /** Called exactly once for each of the first two rounds, in a later turn. Fails as pl_shard_unblock(). */
     void (*ready)(struct pl_shard *shard, struct pl_shard_barrier *barrier, int rc);
+    bool is_long; /* set by the caller, with `ready` */
     bool
         is_lagging; /* after catching up: the snapshots of other groups may lack entries of this group's items */
 

@@ -2,7 +2,6 @@
 #include "node/backup/snapshot_part.h"
 
 #include "engine/shard/backup.h"
-#include "engine/shard/barrier.h"
 #include "node/backup/backup_pace.h"
 #include "node/backup/verification.h"
 #include "node/internal.h"
@@ -224,6 +223,8 @@ int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step, 
         return PL_EINVALID;
     part->step = step;
     part->has_lag = has_lag;
+    if (step == PL_PART_BLOCK)
+        part->barrier.is_long = has_lag;
     return pl_attachment_start_job(part->attachment, &part->job);
 }
 

@@ -2,6 +2,7 @@
 #ifndef PL_NODE_BACKUP_SNAPSHOT_PART_H
 #define PL_NODE_BACKUP_SNAPSHOT_PART_H
 
+#include "engine/shard/barrier.h"
 #include "node/backup/backup.h"
 
 /**
@@ -21,6 +22,8 @@ enum pl_part_step {
     PL_PART_KEEP,    /* between two reads: fails if the snapshot has become too costly for the disk */
 };
 
+enum { PL_PART_BLOCK_MS = PL_BARRIER_MS }; /* a block ends by itself after this, unless it is a long one */
+
 struct pl_part_options {
     uint16_t group;
     bool is_check;
@@ -33,7 +36,10 @@ struct pl_snapshot_part;
 int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part_options *options,
                           pl_node_backup_fn done, void *state, struct pl_snapshot_part **out);
 
-/** `has_lag`: a queue of any group lags. 0: `done` is called once. PL_EINVALID: this step is not due. */
+/**
+ * `has_lag` asks PL_PART_BLOCK for a long block, which older releases ignore. In later steps it says that a queue of any group lags.
+ * 0: `done` is called once. PL_EINVALID: this step is not due.
+ */
 int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step, bool has_lag);
 
 /** Also unblocks. No step may be under way. NULL is allowed. */
