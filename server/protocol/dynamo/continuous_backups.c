@@ -24,6 +24,17 @@ static const struct pl_dynamo_member update_members[] = {
 static const struct pl_dynamo_shape update_input =
     PL_DYNAMO_STRUCTURE_OF("UpdateContinuousBackupsInput", update_members);
 
+/*
+ * The AWS CLI and boto3 cut RestoreDateTime to whole seconds, so a later time would promise writes that their restore lacks. A restore
+ * takes the window's first second to mean its first moment.
+ */
+static int64_t latest_whole_second_ms(struct pl_recovery_window window)
+{
+    int64_t whole_ms = window.latest_ms - window.latest_ms % 1000;
+
+    return whole_ms > window.earliest_ms ? whole_ms : window.earliest_ms;
+}
+
 static int write_description(struct pl_dynamo_request *request, const struct pl_table *table)
 {
     struct pl_buf *out = &request->body;
@@ -39,7 +50,7 @@ static int write_description(struct pl_dynamo_request *request, const struct pl_
             out, ",\"RecoveryPeriodInDays\":%u,\"EarliestRestorableDateTime\":", table->recovery_days);
         pl_dynamo_time_write(out, window.earliest_ms);
         pl_buf_append_bytes(out, pl_str(",\"LatestRestorableDateTime\":"));
-        pl_dynamo_time_write(out, window.latest_ms);
+        pl_dynamo_time_write(out, latest_whole_second_ms(window));
     }
     pl_buf_append_bytes(out, pl_str("}}}"));
     return 0;

@@ -100,6 +100,18 @@ describe("recovery", () => {
     }
   });
 
+  it("has all writes up to the latest restorable time, if that is sent back in whole seconds", async () => {
+    await db.makeTable("Recent", "S");
+    await turn("Recent", true);
+    await put("Recent", "a", 1);
+    await restorable("Recent", await moment());
+    const RestoreDateTime = (await windowOf("Recent")).LatestRestorableDateTime;
+    RestoreDateTime.setMilliseconds(0);
+    await db.ask("RestoreTableToPointInTime", { SourceTableName: "Recent", TargetTableName: "RecentAgain", RestoreDateTime });
+    await active("RecentAgain");
+    assert.deepEqual(await contents("RecentAgain"), ["a1"]);
+  });
+
   it("restores the latest time", async () => {
     await db.ask("RestoreTableToPointInTime", { SourceTableArn: arn("Orders"), TargetTableName: "Latest", UseLatestRestorableTime: true });
     await active("Latest");
