@@ -19,6 +19,9 @@
  *
  * A majority that restarts while a node is cut off begins a second instance too. When they meet, that node gives up its own, and the
  * text gains "/" and the `start` of that *former* one, which clients may still know.
+ *
+ * A server that founds a cluster gets a new ID, because two clusters that were founded from copies must never accept each other's
+ * nodes. The founder reports its earlier ID as `founded_from`. A client follows it if the address and `directory` are the same too.
  */
 enum { PL_INSTANCE_TEXT_BYTES = 64 };
 

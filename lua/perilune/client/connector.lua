@@ -17,6 +17,7 @@ local values = require "perilune.values"
 ---@field current integer  the node to try first
 ---@field identity string  the database that was last seen there, whose pool is worth a try
 ---@field instance? string the name of that database's instance
+---@field became table<string, string> the identities of single servers, and those of the clusters that they founded
 ---@field led_there table<string, boolean> the addresses that have led to it
 ---@field led_ms number    when it was last seen with a leader
 ---@field login string     tells keys apart in the names of pools, which nginx may log
@@ -43,6 +44,7 @@ function Connector.new(settings)
   shared_by_target[target] = shared_by_target[target] or {
     current = 1,
     identity = "",
+    became = {},
     led_there = {},
     led_ms = 0,
     login = settings.user and values.hex(values.hmac_sha256(settings.secret, settings.user)) or "",
@@ -51,7 +53,7 @@ function Connector.new(settings)
     settings = settings,
     pool = transport.new_pool(settings.pool_size, settings.pool_idle_ms, settings.tls),
     shared = shared_by_target[target],
-    identity = settings.database,
+    identity = shared_by_target[target].became[settings.database] or settings.database,
   }, Connector)
 end
 
@@ -90,17 +92,35 @@ function Connector:accept_instance(address, identity, instance, pending)
   return true
 end
 
+---A server that founds a cluster gets a new identity. Its address and directory show that it is no copy.
+---@param address perilune.address
+---@param identity string
+---@param instance string?
+---@param founded_from string?
+function Connector:follow_founder(address, identity, instance, founded_from)
+  local shared = self.shared
+  if founded_from == shared.identity and shared.led_there[address.text]
+    and instance and instance:match "^%x*" == shared.instance:match "^%x*" then
+    shared.became[shared.identity] = identity
+  end
+  self.identity = shared.became[self.identity] or self.identity
+end
+
 ---@param connection perilune.connection
 ---@param pending string? as for accept_instance()
 ---@return perilune.failure? problem
 ---@return string? successor as from accept_instance()
 function Connector:greet(connection, pending)
-  local identity, problem, instance = handshake.hello(connection)
+  local identity, problem, instance, founded_from = handshake.hello(connection)
   if not identity then return problem end
   if identity == "" then
     return failure.new("ServiceUnavailable", "%s is a cache that has not reached a Perilune origin",
       connection.address.text), nil
   end
+  if founded_from and founded_from == self.identity and not instance then
+    return failure.new("ServiceUnavailable", "%s is still founding its cluster", connection.address.text), nil
+  end
+  self:follow_founder(connection.address, identity, instance, founded_from)
   if identity ~= (self.identity or identity) then
     return failure.new("WrongDatabaseException", "%s serves another database (%s) than this client's (%s)",
       connection.address.text, identity, self.identity), nil

@@ -28,9 +28,12 @@ end
 ---@return string? identity
 ---@return perilune.failure? problem
 ---@return string? instance which differs in a copy of the database, and after a restart
+---@return string? founded_from the identity that the node had before it founded its cluster
 function handshake.hello(connection)
   local identity, problem, object = ask(connection, "HELLO 2", "database")
-  return identity, problem, object and type(object.instance) == "string" and object.instance or nil
+  if not object then return nil, problem end
+  return identity, nil, type(object.instance) == "string" and object.instance or nil,
+    type(object.founded_from) == "string" and object.founded_from or nil
 end
 
 ---@param connection perilune.connection

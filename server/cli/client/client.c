@@ -395,6 +395,7 @@ int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, s
     if (line.kind == PL_REPLY_OK) {
         note_id(line.text, "database", client->database);
         note_id(line.text, "instance", client->instance);
+        note_id(line.text, "founded_from", client->founded_from);
     } else if (pl_reply_line_has_code(&line, PL_EINVALID)) {
         client->needs_pings = true; /* it knows only version 1 */
     } else {

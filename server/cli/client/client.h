@@ -32,8 +32,9 @@ struct pl_shell_client {
     struct pl_address address;
     char database[PL_SHELL_DATABASE_ID_MAX]; /* the server's identity; empty: it has not reported one */
     char instance[PL_SHELL_DATABASE_ID_MAX]; /* see model/instance.h */
-    uint32_t timeout_ms;                     /* 0: none, for a server in this process */
-    uint32_t silent_ms;                      /* time spent waiting since the last sign of life */
+    char founded_from[PL_SHELL_DATABASE_ID_MAX];
+    uint32_t timeout_ms; /* 0: none, for a server in this process */
+    uint32_t silent_ms;  /* time spent waiting since the last sign of life */
     uint32_t stalled_ms; /* time spent waiting without progress while gives_up() was true */
     bool needs_pings;
     bool timed_out; /* why it was closed; kept until it connects again */

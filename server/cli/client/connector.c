@@ -58,12 +58,21 @@ static void note_instance(struct pl_connector *connector, const struct pl_shell_
         connector->led_ms = now_ms();
 }
 
+static bool has_become_cluster(const struct pl_connector *connector, const struct pl_shell_client *client)
+{
+    return strcmp(connector->database, client->founded_from) == 0 &&
+           pl_address_equal(&client->address, &connector->instance_address) &&
+           pl_instances_share_directory(pl_str(connector->instance), pl_str(client->instance));
+}
+
 static int check_database(struct pl_connector *connector, const struct pl_shell_client *client,
                           struct pl_reason *why)
 {
     char text[PL_ADDRESS_TEXT_MAX];
 
     pl_address_format(&client->address, text);
+    if (has_become_cluster(connector, client))
+        memcpy(connector->database, client->database, sizeof connector->database);
     if (differ(connector->database, client->database))
         return pl_reason_set(why, PL_EMISMATCH,
                              "%s serves another database (%s) than this command began with (%s)", text,

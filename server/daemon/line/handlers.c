@@ -299,10 +299,12 @@ static int answer_hello(struct pl_line_control *control)
     struct pl_loop *loop = control->client->loop;
     const struct pl_datadir_facts *facts = pl_node_facts(loop->options.node);
     struct pl_bytes database = pl_bytes(facts->node != 0 ? facts->cluster : facts->id, PL_DATADIR_ID_BYTES);
+    struct pl_bytes founded_from =
+        pl_bytes(facts->id, facts->node != 0 && !facts->joined ? PL_DATADIR_ID_BYTES : 0);
     char instance[PL_INSTANCE_TEXT_BYTES];
 
     pl_node_instance(loop->options.node, instance);
-    if (pl_line_write_hello(control->out, control->line, database, instance) == 2 &&
+    if (pl_line_write_hello(control->out, control->line, database, founded_from, instance) == 2 &&
         control->connection != NULL)
         control->connection->heartbeat_ms = uv_now(&loop->uv);
     return 0;

@@ -94,7 +94,7 @@ static void write_hello(struct pl_request *request, struct pl_bytes database)
 {
     struct pl_connection *c = request->owner;
 
-    if (pl_line_write_hello(&request->reply, &request->line, database, "") == 2)
+    if (pl_line_write_hello(&request->reply, &request->line, database, pl_str(""), "") == 2)
         c->heartbeat_ms = uv_now(&request->loop->uv);
 }
 

@@ -101,10 +101,11 @@ void pl_line_write_row_of(struct pl_buf *out, struct pl_bytes tag, struct pl_byt
 void pl_line_write_end_of(struct pl_buf *out, struct pl_bytes tag, struct pl_bytes json);
 /**
  * `database` is its identity, in binary. `instance` may be empty. It is left out of a HELLO without a version, whose reply is the
- * same after a restart. Returns the protocol version that was agreed on, or 0 after an ERR.
+ * same after a restart. So is `founded_from` (model/instance.h), which is binary and may be empty too.
+ * Returns the protocol version that was agreed on, or 0 after an ERR.
  */
 int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct pl_bytes database,
-                        const char *instance);
+                        struct pl_bytes founded_from, const char *instance);
 void pl_line_write_help(struct pl_buf *out, const struct pl_line *line);
 void pl_line_write_tables(struct pl_buf *out, struct pl_bytes tag, const struct pl_tables *tables);
 

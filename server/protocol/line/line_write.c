@@ -370,8 +370,14 @@ void pl_line_write_end_of(struct pl_buf *out, struct pl_bytes tag, struct pl_byt
     end(out);
 }
 
+static void append_hex(struct pl_buf *out, struct pl_bytes bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++)
+        pl_buf_append_format(out, "%02x", (uint8_t)bytes.data[i]);
+}
+
 int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct pl_bytes database,
-                        const char *instance)
+                        struct pl_bytes founded_from, const char *instance)
 {
     struct pl_reason why = { .text = "this server speaks version 1 of the protocol: HELLO 1" };
     int protocol = pl_bytes_equal(line->word, pl_str("2")) ? 2 : 1;
@@ -383,8 +389,11 @@ int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct p
     }
     pl_buf_append_format(&json, "{\"server\":\"perilune\",\"version\":\"%s\",\"protocol\":%d,\"database\":\"",
                          PL_VERSION, protocol);
-    for (size_t i = 0; i < database.len; i++)
-        pl_buf_append_format(&json, "%02x", (uint8_t)database.data[i]);
+    append_hex(&json, database);
+    if (founded_from.len > 0 && line->word.len > 0) {
+        pl_buf_append_bytes(&json, pl_str("\",\"founded_from\":\""));
+        append_hex(&json, founded_from);
+    }
     if (instance[0] != '\0' && line->word.len > 0)
         pl_buf_append_format(&json, "\",\"instance\":\"%s", instance);
     pl_buf_append_bytes(&json, pl_str("\"}"));

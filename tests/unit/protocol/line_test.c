@@ -601,10 +601,10 @@ static void hello_knows_its_protocol(void)
     struct request r = read_line("HELLO 1"), other = read_line("HELLO 9");
     struct pl_buf out = { 0 };
 
-    CHECK(pl_line_write_hello(&out, &r.line, pl_str("id"), "") == 1);
+    CHECK(pl_line_write_hello(&out, &r.line, pl_str("id"), pl_str(""), "") == 1);
     CHECK(strncmp(out.data, "OK {\"server\":\"perilune\",\"version\":\"", 35) == 0);
     pl_buf_clear(&out);
-    CHECK(pl_line_write_hello(&out, &other.line, pl_str("id"), "") == 0);
+    CHECK(pl_line_write_hello(&out, &other.line, pl_str("id"), pl_str(""), "") == 0);
     CHECK(strncmp(out.data, "ERR ValidationException ", 24) == 0);
     pl_buf_deinit(&out);
 }
