@@ -53,6 +53,17 @@ static int describe_table(const struct pl_backup *backup, const struct pl_table 
     return 0;
 }
 
+/* packaging/nightly-backup tells the backups of different databases apart by this. */
+static void write_database_id(const struct pl_shard *shard, struct pl_buf *out)
+{
+    const struct pl_datadir_facts *facts = pl_datadir_facts(shard->options.dir);
+
+    pl_buf_append_bytes(out, pl_str("\"database\":\""));
+    for (int i = 0; i < PL_DATADIR_ID_BYTES; i++)
+        pl_buf_append_format(out, "%02x", facts->node != 0 ? facts->cluster[i] : facts->id[i]);
+    pl_buf_append_bytes(out, pl_str("\","));
+}
+
 static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard,
                           struct pl_table *const *tables, uint32_t count, uint32_t features,
                           struct pl_buf *out)
@@ -63,6 +74,7 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
     pl_buf_append_format(out, "{\"format\":%d,\"version\":\"%s\",\"at_ms\":%lld,\"partitions\":%u,",
                          features != 0 ? PL_BACKUP_FORMAT_FEATURES : PL_BACKUP_FORMAT, PL_VERSION,
                          (long long)pl_clock_wall_ms(&shard->options.clock), shard->partition_count);
+    write_database_id(shard, out);
     if (features != 0) {
         pl_buf_append_bytes(out, pl_str("\"features\":"));
         pl_features_write_json(features, out);
