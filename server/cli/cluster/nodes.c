@@ -225,6 +225,10 @@ static void print_text(const cJSON *all)
     if (is_spread(all) && pl_verdict_count_zones(all) > 1)
         printf(" in %d zones", pl_verdict_count_zones(all));
     printf(": %s.\n", text);
+    if (pl_verdict_lacks_majority(all))
+        puts("  If the missing nodes are lost for good, new ones cannot replace them. Keep the remaining "
+             "directories,\n"
+             "  and follow \"Restoring a cluster\" in backup.md of the manual.");
     print_advice(all, "  ");
 }
 

@@ -535,6 +535,17 @@ static void wait_for_own_disk(const struct pl_roster *roster, struct pl_planner_
         self->name);
 }
 
+/* A full disk can hold up any step, such as a copy or a change of voters, while the planner sees only that the step is not done. */
+static void mention_full_disks(const struct pl_roster *roster, struct pl_reason *text)
+{
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        struct pl_reason before = *text;
+
+        if (node->status.full && pl_health_is_heard(roster, node))
+            pl_reason_set(text, 0, "%s; the disk of %s is full", before.text, node->name);
+    }
+}
+
 static void add_plan(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
     struct pl_ring next = roster->ring;
@@ -546,6 +557,8 @@ static void add_plan(cJSON *ring, const struct pl_roster *roster, const struct p
         wait_for_nodes(roster, &step);
     wait_for_own_disk(roster, &step);
     pl_report_progress(roster, &step.text);
+    if (step.action != PL_PLAN_NOTHING && !step.is_stuck)
+        mention_full_disks(roster, &step.text);
     pl_json_add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view));
     pl_json_add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING);
     if (step.action != PL_PLAN_NOTHING)

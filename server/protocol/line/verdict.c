@@ -159,6 +159,13 @@ static struct tally find_weakest(const cJSON *all)
     return weakest;
 }
 
+bool pl_verdict_lacks_majority(const cJSON *all)
+{
+    struct tally tally = find_weakest(all);
+
+    return tally.voters > 0 && tally.up * 2 <= tally.voters;
+}
+
 /* Older releases report no `problem`, only some of its causes. With several groups, a node may copy one while it votes in others. */
 static void add_problem(const cJSON *row, char *text, size_t size)
 {

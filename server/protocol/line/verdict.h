@@ -15,6 +15,9 @@ void pl_verdict_sort(struct cJSON *all);
 /** What a write survives, as a sentence about the weakest group. True: any one node may fail. */
 bool pl_verdict_judge(const struct cJSON *all, char *out, size_t size);
 
+/** True if so many voters of a group are missing that it cannot write. */
+bool pl_verdict_lacks_majority(const struct cJSON *all);
+
 /** 0 unless every node that counts has a zone. */
 int pl_verdict_count_zones(const struct cJSON *all);
 

@@ -90,6 +90,11 @@ enum pl_plan_readiness pl_plan_check_target(struct pl_plan *plan, const struct p
     uninformed = readiness == PL_PLAN_READY ? find_uninformed(plan) : NULL;
     if (uninformed == NULL)
         return readiness;
+    if (!uninformed->now->is_fit)
+        return pl_reason_set(why, PL_PLAN_STUCK,
+                             "g%u is not ready: %s has not stored the list of groups yet, because it has a "
+                             "full or damaged disk",
+                             target->listed->id, uninformed->listed->name);
     return pl_reason_set(why, PL_PLAN_SOON, "g%u is not ready: %s has not stored the list of groups yet",
                          target->listed->id, uninformed->listed->name);
 }
