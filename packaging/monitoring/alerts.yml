@@ -101,6 +101,25 @@ groups:
           summary: "Group {{ $labels.group }} keeps changing its leader"
           description: Check the network and the disks, or raise --election-timeout-ms.
 
+      - alert: PeriluneNoNodeMayStop
+        expr: min by (job) (perilune_any_node_may_stop) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The failure of one more node can stop writes in {{ $labels.job }}"
+          description: Do not restart or replace a healthy node now. `perilune node list` names the problem.
+
+      # A node forgets its last backup when it restarts, so the rule looks back. The last line spares a new database.
+      - alert: PeriluneBackupOld
+        expr: >-
+          time() - max by (job) (max_over_time(perilune_last_backup_timestamp_seconds[26h])) > 26 * 3600
+          and on (job) max_over_time(perilune_last_backup_timestamp_seconds[1d] offset 26h)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has not been backed up for 26 hours"
+          description: Run `perilune backup`. If the nightly backup has failed, `journalctl -u perilune-backup` says why.
+
       - alert: PeriluneClockInDoubt
         expr: perilune_clock_in_doubt == 1
         for: 1m

@@ -441,6 +441,7 @@ static void show_at_admin_port(struct server *server)
 {
     struct pl_admin_subject subject = {
         .node = server->node,
+        .cluster = server->cluster,
         .loops = server->front.loops,
         .loop_count = server->front.loop_count,
         .requests = server->front.requests,
@@ -461,6 +462,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
     show_at_admin_port(server);
     reload_keys(server);
     if (server->cluster != NULL) {
+        pl_cluster_warn_of_changed_secret(server->cluster);
         pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
                "SIGHUP does not change them; RELOAD does");
         return;

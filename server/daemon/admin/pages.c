@@ -5,6 +5,7 @@
 #include "base/prometheus.h"
 #include "daemon/cache/cache.h"
 #include "daemon/http/endpoint.h"
+#include "daemon/membership/cluster.h"
 #include "node/exposition.h"
 
 #include <time.h>
@@ -24,17 +25,30 @@ static bool is_ready(const struct pl_admin_subject *subject)
            pl_endpoint_is_healthy(subject->loops[0]);
 }
 
-static unsigned write_readiness(const struct pl_admin_subject *subject, struct pl_buf *out)
+/* Its value is ignored, because some probes rewrite `name` as `name=`. */
+static bool has_parameter(struct pl_bytes query, struct pl_bytes name)
+{
+    for (size_t at = 0, end = name.len; end <= query.len; at++, end++)
+        if ((at == 0 || query.data[at - 1] == '&') && memcmp(query.data + at, name.data, name.len) == 0 &&
+            (end == query.len || query.data[end] == '&' || query.data[end] == '='))
+            return true;
+    return false;
+}
+
+static unsigned write_readiness(const struct pl_admin_subject *subject, bool needs_replicas,
+                                struct pl_buf *out)
 {
     struct pl_reason why = { "the server is starting or stopping" };
+    bool lacks_replicas =
+        needs_replicas && subject->cluster != NULL && !pl_cluster_has_ready_replicas(subject->cluster, &why);
 
-    if (is_ready(subject)) {
+    if (!lacks_replicas && is_ready(subject)) {
         pl_buf_append_bytes(out, pl_str("ready\n"));
         return 200;
     }
     if (subject->cache != NULL)
         (void)check_cache(subject, &why);
-    else if (subject->node != NULL && pl_node_failed(subject->node) == 0)
+    else if (!lacks_replicas && subject->node != NULL && pl_node_failed(subject->node) == 0)
         pl_node_tell_leader(subject->node, &why);
     pl_buf_append_format(out, "not ready: %s\n", why.text);
     return 503;
@@ -117,6 +131,20 @@ static void write_client_memory(const struct pl_admin_subject *subject, struct p
                  (double)largest_bytes);
 }
 
+static void write_last_backup(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    int64_t newest_s = 0;
+
+    for (uint32_t i = 0; i < subject->loop_count; i++) {
+        int64_t sent_s = atomic_load(&subject->loops[i]->backup_sent_s);
+
+        newest_s = sent_s > newest_s ? sent_s : newest_s;
+    }
+    write_single(out, "perilune_last_backup_timestamp_seconds", "gauge",
+                 "When this node last sent a complete backup, or 0 if it has sent none since its start.",
+                 (double)newest_s);
+}
+
 static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf *out)
 {
     uint64_t connections = 0;
@@ -134,6 +162,8 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
         write_single(out, "perilune_tls_expiry_timestamp_seconds", "gauge",
                      "When the certificate of the client ports expires.",
                      (double)subject->certificate_expiry);
+    if (subject->node != NULL)
+        write_last_backup(subject, out);
     pl_request_metrics_write(subject->requests, out);
     if (subject->cache != NULL)
         write_cache(subject->cache, out);
@@ -141,10 +171,11 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
         pl_exposition_write(subject->node, out);
 }
 
-unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_bytes path, struct pl_buf *out)
+unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_bytes path,
+                             struct pl_bytes query, struct pl_buf *out)
 {
     if (pl_bytes_equal(path, pl_str("/readyz")))
-        return write_readiness(subject, out);
+        return write_readiness(subject, has_parameter(query, pl_str("replicas")), out);
     if (pl_bytes_equal(path, pl_str("/livez"))) {
         pl_buf_append_bytes(out, pl_str("alive\n"));
         return 200;

@@ -5,10 +5,12 @@
 #include "daemon/loop/loop.h"
 
 struct pl_cache;
+struct pl_cluster;
 
 /** What the admin port reports on. Zeroes: the server is starting or stopping. */
 struct pl_admin_subject {
     struct pl_node *node;
+    struct pl_cluster *cluster;   /* NULL: the node is in none */
     struct pl_cache *cache;       /* of `perilune cache`, which has no node */
     struct pl_loop *const *loops; /* at least one */
     uint32_t loop_count;
@@ -18,6 +20,6 @@ struct pl_admin_subject {
 
 /** Append the body of /livez, /readyz or /metrics, and return the HTTP status. Failures show in pl_buf_status(). Any thread. */
 unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_bytes path,
-                             struct pl_buf *out);
+                             struct pl_bytes query, struct pl_buf *out);
 
 #endif

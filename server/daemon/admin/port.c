@@ -119,7 +119,8 @@ static void serve(struct connection *c, const struct pl_http_head *head)
     unsigned status;
 
     pthread_mutex_lock(&admin->lock);
-    status = pl_admin_write_page(&admin->subject, pl_http_text(head, head->path), &page);
+    status = pl_admin_write_page(&admin->subject, pl_http_text(head, head->path),
+                                 pl_http_text(head, head->query), &page);
     pthread_mutex_unlock(&admin->lock);
     if (pl_buf_status(&page) == 0)
         answer(c, status, pl_buf_view(&page), head->method == PL_HTTP_GET);

@@ -7,6 +7,7 @@
 #include "daemon/line/connection.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 struct pl_backup_sender {
     struct pl_connection *connection;
@@ -93,6 +94,8 @@ static void send_row(void *state, const struct pl_node_backup_row *row)
     pl_line_write_row_of(pl_client_out(client), pl_buf_view(&sender->tag), pl_buf_view(&row->json));
     sender->row_count++;
     pl_client_mark_dirty(client);
+    if (row->last && sender->table.len == 0)
+        atomic_store(&client->loop->backup_sent_s, time(NULL));
     if (row->last)
         end(sender, 0, NULL);
 }

@@ -145,6 +145,7 @@ struct pl_loop {
     uv_idle_t idle; /* running while there is deferred work, so that the loop does not sleep */
     uv_timer_t tick, poll_timer;
     struct pl_peer_scratch *scratch;
+    _Atomic int64_t backup_sent_s; /* wall time of the last complete BACKUP of all tables. Any thread */
 
     struct pl_client *clients;              /* all of them */
     struct pl_client *dirty;                /* have output to send this turn */

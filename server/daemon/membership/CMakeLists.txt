@@ -13,6 +13,7 @@ add_library(pl_daemon_membership STATIC
   health.c
   neighbours.c
   reach.c
+  readiness.c
   rebuild.c
   report.c
   ring_view.c

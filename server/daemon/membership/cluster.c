@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 #include <sys/utsname.h>
+#include <xxhash.h>
 
 enum { GROUPS_MAX = 16, CORES_FOR_A_GROUP = 8 };
 enum { QUIET_WAIT_MS = 5000 };     /* a shorter wait for the voters is not reported */
@@ -19,6 +20,7 @@ enum { ADMISSION_WAIT_MS = 1000 }; /* then a silent node delays only the vote, a
 struct pl_cluster {
     struct pl_cluster_options options;
     struct pl_secrets secrets;
+    uint64_t secrets_hash; /* shows a change of the file after `secrets` are wiped */
     struct pl_address listen;
     struct pl_node_cluster member;
     struct pl_discovery discovery; /* zeroes unless the directory was empty */
@@ -415,6 +417,15 @@ static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
     return rc;
 }
 
+static uint64_t hash_secrets(const struct pl_secrets *secrets)
+{
+    uint64_t hash = 0;
+
+    for (uint32_t i = 0; i < secrets->count; i++)
+        hash = XXH3_64bits_withSeed(secrets->each[i].text, secrets->each[i].len, hash);
+    return hash;
+}
+
 int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster **out, struct pl_reason *why)
 {
     struct pl_cluster *cluster = calloc(1, sizeof *cluster);
@@ -439,6 +450,7 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
     pl_neighbours_init(&cluster->neighbours, &cluster->options, &cluster->member);
     if (options->settings.cluster_secret != NULL)
         rc = pl_secrets_read(options->settings.cluster_secret, &cluster->secrets, why);
+    cluster->secrets_hash = hash_secrets(&cluster->secrets);
     if (rc == 0)
         rc = choose_identity(cluster, why);
     if (rc != 0) {
@@ -616,6 +628,40 @@ bool pl_cluster_drew_taken_number(struct pl_cluster *cluster)
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out)
 {
     pl_neighbours_look(&cluster->neighbours, out);
+}
+
+bool pl_cluster_has_ready_replicas(struct pl_cluster *cluster, struct pl_reason *why_not)
+{
+    struct pl_neighbours *neighbours = &cluster->neighbours;
+    bool is_ready;
+
+    pthread_mutex_lock(&neighbours->lock);
+    is_ready = neighbours->readiness.is_ready;
+    if (!is_ready)
+        *why_not = neighbours->readiness.why_not;
+    pthread_mutex_unlock(&neighbours->lock);
+    return is_ready;
+}
+
+void pl_cluster_warn_of_changed_secret(const struct pl_cluster *cluster)
+{
+    const char *path = cluster->options.settings.cluster_secret;
+    struct pl_secrets secrets = { 0 };
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    if (path == NULL)
+        return;
+    rc = pl_secrets_read(path, &secrets, &why);
+    if (rc == 0 && hash_secrets(&secrets) != cluster->secrets_hash)
+        rc = pl_reason_set(
+            &why, PL_ECONFIG,
+            "%s has changed, but only a restart reads it: cluster-secret.md in the manual has the steps",
+            path);
+    if (rc != 0)
+        pl_log(cluster->options.logger, PL_LOG_WARN, "kept the old cluster secret", "%s",
+               pl_reason_text(&why, rc));
+    pl_secrets_wipe(&secrets);
 }
 
 const struct pl_ring *pl_cluster_ring(const struct pl_cluster *cluster)

@@ -92,6 +92,12 @@ struct pl_roster;
 /** A copy of what this node knows of the others. Only after pl_cluster_connect(). */
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out);
 
+/** The verdict of readiness.h as of the last tick. False fills `why_not`. Any thread, after pl_cluster_connect(). */
+bool pl_cluster_has_ready_replicas(struct pl_cluster *cluster, struct pl_reason *why_not);
+
+/** For a reload: log a warning if the file of the secret has changed, because only a start reads it. */
+void pl_cluster_warn_of_changed_secret(const struct pl_cluster *cluster);
+
 /** The ring metadata as of the last tick, without waiting for a disk. Good until the next tick. */
 const struct pl_ring *pl_cluster_ring(const struct pl_cluster *cluster);
 

@@ -777,6 +777,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     if (pl_disk_watch_hangs(&neighbours->disk_watch))
         neighbours->roster.each[0].hang_ms = neighbours->roster.now_ms;
     verdict = pl_clocks_report(&neighbours->clocks, &neighbours->roster, pl_node_trust(neighbours->node));
+    pl_readiness_update(&neighbours->readiness, &neighbours->roster, atomic_load(&neighbours->is_admitted));
     roster = neighbours->roster;
     pl_roll_call_clear(&neighbours->roster);
     pthread_mutex_unlock(&neighbours->lock);

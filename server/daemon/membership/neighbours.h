@@ -7,6 +7,7 @@
 #include "daemon/membership/digest_service.h"
 #include "daemon/membership/disk_watch.h"
 #include "daemon/membership/gossip.h"
+#include "daemon/membership/readiness.h"
 #include "daemon/membership/roll_call.h"
 #include "daemon/membership/status_pace.h"
 
@@ -30,6 +31,7 @@ struct pl_neighbours {
 
     pthread_mutex_t lock; /* of the roster. Neither the engine nor the links are called under it */
     struct pl_roster roster;
+    struct pl_readiness readiness; /* as of the last tick, under the lock */
 
     struct pl_roll_call_admission admission;
     atomic_bool is_admitted;    /* that has ended. Any thread */

@@ -1,0 +1,39 @@
+--- The alerts for unattended operation, evaluated by promtool over days of samples.
+local lfs = require "lfs"
+local server = require "server"
+
+local PROMTOOL = "build/debian-prometheus/usr/bin/promtool" -- where ./dev unpacks Debian's package
+
+-- There are 12 samples in an hour. "restarted" made a backup after 20 hours, and has forgotten it since.
+local TEST = [[
+rule_files: [%s/packaging/monitoring/alerts.yml]
+evaluation_interval: 5m
+tests:
+  - interval: 5m
+    input_series:
+      - { series: 'perilune_last_backup_timestamp_seconds{job="stopped"}', values: 0x12 3600x400 }
+      - { series: 'perilune_last_backup_timestamp_seconds{job="never"}', values: 0x400 }
+      - { series: 'perilune_last_backup_timestamp_seconds{job="new"}', values: _x200 0x200 }
+      - { series: 'perilune_last_backup_timestamp_seconds{job="restarted"}', values: 0x240 72000x10 0x150 }
+      - { series: 'perilune_last_backup_timestamp_seconds{job="ring",instance="a"}', values: 0x400 }
+      - { series: 'perilune_last_backup_timestamp_seconds{job="ring",instance="b"}', values: 0x240 72000x160 }
+      - { series: 'perilune_any_node_may_stop{job="degraded"}', values: 1 0 0 0 0 0 }
+      - { series: 'perilune_any_node_may_stop{job="upgraded"}', values: 1 0 1 0 1 0 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="PeriluneBackupOld",alertstate="firing"})
+        eval_time: 30h
+        exp_samples: [{ labels: '{job="stopped"}', value: 1 }, { labels: '{job="never"}', value: 1 }]
+      - expr: count by (job) (ALERTS{alertname="PeriluneNoNodeMayStop",alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{job="degraded"}', value: 1 }]
+]]
+
+describe("the alerts #long #direct", function()
+  it("fire when backups stop, and when no node may stop for long", function()
+    local folder = server.new_folder()
+    finally(function() server.remove(folder) end)
+    assert(io.open(folder .. "/test.yml", "w")):write(TEST:format(lfs.currentdir())):close()
+    local said, code = server.execute(("%s test rules %s/test.yml"):format(PROMTOOL, folder))
+    assert.are.equal(0, code, said)
+  end)
+end)
