@@ -542,7 +542,7 @@ static void mention_full_disks(const struct pl_roster *roster, struct pl_reason 
         struct pl_reason before = *text;
 
         if (node->status.full && pl_health_is_heard(roster, node))
-            pl_reason_set(text, 0, "%s; the disk of %s is full", before.text, node->name);
+            pl_reason_set(text, 0, "%s; %s is out of disk space or memory", before.text, node->name);
     }
 }
 
