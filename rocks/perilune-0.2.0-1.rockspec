@@ -9,6 +9,7 @@ Tables, items, secondary indexes, conditional writes, in a directory of your pro
 the whole engine runs in your process. The rock includes the client, perilune.connect, which needs LuaSocket.
 What the build needs comes from Debian with: apt-get install gcc libc6-dev
 cmake ninja-build pkg-config liblua5.4-dev libuv1-dev liblmdb-dev libcjson-dev libxxhash-dev nettle-dev
+libutf8proc-dev
 libcurl4-openssl-dev]],
   license = "MIT",
 }
@@ -18,6 +19,7 @@ external_dependencies = {
   LMDB = { header = "lmdb.h" },
   CJSON = { header = "cjson/cJSON.h" },
   NETTLE = { header = "nettle/hmac.h" },
+  UTF8PROC = { header = "utf8proc.h" },
   XXHASH = { header = "xxhash.h" },
 }
 build = {

@@ -128,6 +128,23 @@ function perilune.base64(data) end
 ---@return string
 function perilune.unbase64(text) end
 
+---Unicode text in lower case, and in its composed form (NFC). Raises an error for invalid UTF-8.
+---@param text string
+---@return string
+function perilune.lower(text) end
+---The runs of letters and digits in perilune.lower(text).
+---@param text string
+---@return string[]
+function perilune.words(text) end
+
+---Where the write comes from. Only while before_write runs.
+---@return "client"|"procedure"|"trigger"|"migration"
+function perilune.writer() end
+---Refuse the running write or call with this message.
+---@param message string
+---@return any never it raises, so it can follow `or`
+function perilune.refuse(message) end
+
 perilune.json = {}
 ---Keeps all digits, null, sets, binaries, and empty lists and maps. Members are sorted by name.
 ---@param value perilune.value?
@@ -421,7 +438,7 @@ function database:tail(table, options) end
 ---@class perilune.index_definition
 ---@field partition_key? string|string[]   "Name:S"; absent: a local index
 ---@field sort_key? string|string[]
----@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): perilune.item?
+---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): (perilune.item|perilune.item[])?
 ---@field version? integer                 with a project function: the index is rebuilt only when this changes
 ---@field throughput? { read: integer, write: integer }
 
@@ -447,6 +464,10 @@ function database:tail(table, options) end
 ---@class perilune.http
 ---@field request fun(request: perilune.http_request): perilune.http_response?, string?, perilune.http_response?
 ---@field escape fun(text: string): string percent-encoding
+
+---@class perilune.procedure_definition
+---@field args table<string, string>  types such as "S", or "L?" for an optional list
+---@field run perilune.procedure
 
 ---@class perilune.job_definition
 ---@field cron string                  such as "0 3 * * *", in UTC
@@ -482,12 +503,13 @@ function database:tail(table, options) end
 ---@field recovery_days? integer|false 1 to 35: the period to which the table can be restored. If omitted, it is kept
 ---@field regions? string[]           makes it a global table on servers with --regions
 ---@field dynamodb? table<string, perilune.value> kept for DynamoDB's API and returned unchanged
+---@field attributes? table<string, string> types such as "S", or "L?" for an optional list
 ---@field indexes? table<string, perilune.index_definition>
 ---@field migrations? { name: string, run: fun(item: perilune.item): perilune.item? }[] each changes all items once
 ---@field before_write? fun(old: perilune.item?, new: perilune.item?): perilune.item?, string?
 ---@field conditions? table<string, fun(old: perilune.item?, new: perilune.item?, args: perilune.value): boolean>
 ---@field triggers? table<string, perilune.trigger_definition>
----@field procedures? table<string, perilune.procedure>
+---@field procedures? table<string, perilune.procedure|perilune.procedure_definition>
 ---@field jobs? table<string, perilune.job_definition>
 
 ---Records that a trigger could not handle, as items with id, error and attempts; the oldest first in each partition.
@@ -530,7 +552,7 @@ function database:run_triggers() end
 function database:run_due() end
 
 ---@class perilune.routines           a definition without a table
----@field procedures? table<string, perilune.procedure>
+---@field procedures? table<string, perilune.procedure|perilune.procedure_definition>
 ---@field jobs? table<string, perilune.job_definition>
 
 ---Create or update a table, procedures and jobs, whose functions are closures. Only for an embedded database.

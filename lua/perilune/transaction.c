@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
+#include "engine/script/bind_refusal.h"
 #include "engine/script/call.h"
 
 #include <lauxlib.h>
@@ -8,14 +9,14 @@
 /* db:transact(function). The stack has the arguments, and then the function's results or its error. */
 enum { DB = 1, FUNCTION, RESULT, MESSAGE };
 
-/* A function refuses as a procedure does: with false, or with nil and a message. */
+/* A function refuses as a procedure does: with false, with nil and a message, or by perilune.refuse(). */
 static int call_function(lua_State *L, struct pl_reason *why)
 {
     lua_settop(L, FUNCTION);
     lua_pushvalue(L, FUNCTION);
     lua_pushvalue(L, DB);
     if (lua_pcall(L, 1, LUA_MULTRET, 0) != LUA_OK)
-        return PL_ESCRIPT;
+        return pl_refusal_read(L, -1, why) ? PL_EREJECTED : PL_ESCRIPT;
     if (lua_toboolean(L, RESULT) || (lua_isnoneornil(L, RESULT) && lua_isnoneornil(L, MESSAGE)))
         return 0;
     return pl_reason_set(why, PL_EREJECTED, "%s",

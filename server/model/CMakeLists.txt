@@ -4,6 +4,7 @@ add_library(pl_model STATIC
   builder.c
   capacity.c
   cron.c
+  declared_types.c
   definition_fields.c
   definition_indexes.c
   definition_triggers.c

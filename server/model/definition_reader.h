@@ -11,6 +11,7 @@
  *     table_json.c            the table, field by field
  *     definition_indexes.c    keys, throughput and indexes
  *     definition_triggers.c   triggers
+ *     declared_types.c        the types of attributes and arguments
  *     definition_fields.c     names, numbers, functions; the sentence about a mistake
  *
  * Each function is told the place at which it reads. It returns 0; PL_ENOMEM; or PL_EINVALID with
@@ -86,6 +87,10 @@ int pl_definition_take_throughput(const struct pl_definition_reader *l,
 /** The whole fields "indexes" and "triggers"; `json` may be NULL. The table's keys and stream are read before. */
 int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON *json);
 int pl_definition_take_triggers(const struct pl_definition_reader *l, const cJSON *json);
+
+/** The field "attributes", or a procedure's "args", with its memory in `arena`. Without `json` (NULL) `*out` stays as it is. */
+int pl_definition_take_types(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                             const cJSON *json, struct pl_arena *arena, struct pl_declared_types *out);
 
 /** The end of the message that refuses a migration, after the table's name. */
 #define PL_MIGRATION_IN_REGIONS                                                                              \

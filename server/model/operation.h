@@ -74,10 +74,32 @@ enum pl_actor {
     PL_ACTOR_EXPIRY,
     PL_ACTOR_RAW, /* a client's write that skips before_write and triggers; needs PL_FEATURE_RAW_WRITES */
     PL_ACTOR_MIGRATION, /* no request has it */
+
+    /* A procedure that a client or a task has called. They are never stored, and need PL_FEATURE_LIBRARY_2 to be sent. */
+    PL_ACTOR_CLIENT_PROCEDURE = 16,
+    PL_ACTOR_TRIGGER_PROCEDURE,
 };
 
 /** "client", "trigger", "expiry", "migration". */
 const char *pl_actor_name(enum pl_actor actor);
+
+static inline enum pl_actor pl_actor_in_procedure(enum pl_actor caller)
+{
+    return caller == PL_ACTOR_TRIGGER ? PL_ACTOR_TRIGGER_PROCEDURE : PL_ACTOR_CLIENT_PROCEDURE;
+}
+
+static inline bool pl_actor_is_procedure(enum pl_actor actor)
+{
+    return actor >= PL_ACTOR_CLIENT_PROCEDURE;
+}
+
+/** The actor as records have it, where a procedure's write counts as its caller's. */
+static inline enum pl_actor pl_actor_stored(enum pl_actor actor)
+{
+    if (!pl_actor_is_procedure(actor))
+        return actor;
+    return actor == PL_ACTOR_TRIGGER_PROCEDURE ? PL_ACTOR_TRIGGER : PL_ACTOR_CLIENT;
+}
 
 enum pl_select {
     PL_SELECT_DEFAULT,
@@ -285,7 +307,9 @@ struct pl_reply_reads {
 struct pl_reply {
     int rc;                /* 0 or the failure */
     struct pl_reason *why; /* a failure's own sentence; NULL: the general one of `rc` */
-    bool has_item; /* GET found one; a write returns attributes; a failed condition shows the old item */
+    bool
+        is_verbatim; /* `why` comes from perilune.refuse(), so a procedure passes it on without its own line */
+    bool has_item;   /* GET found one; a write returns attributes; a failed condition shows the old item */
     struct pl_item item;
     uint64_t count;   /* QUERY, SCAN: rows given, or that would have been (COUNT) */
     uint64_t scanned; /* evaluated, before the filter */

@@ -137,3 +137,10 @@ void pl_record_write_bucket(struct pl_buf *out, struct pl_bytes record, struct p
         append_entry(out, full_key, item);
     pl_buf_append_bytes(out, after);
 }
+
+void pl_record_extend_bucket(struct pl_buf *out, struct pl_bytes full_key, const struct pl_item *item)
+{
+    if (out->len == 0)
+        pl_buf_append_byte(out, BUCKET);
+    append_entry(out, full_key, item);
+}

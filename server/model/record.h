@@ -44,4 +44,7 @@ void pl_record_write_single(struct pl_buf *out, struct pl_item item);
 void pl_record_write_bucket(struct pl_buf *out, struct pl_bytes record, struct pl_bytes full_key,
                             const struct pl_item *item);
 
+/** Append an entry to the bucket that is all of `out`, or begin one if `out` is empty. Keys must come in their order. */
+void pl_record_extend_bucket(struct pl_buf *out, struct pl_bytes full_key, const struct pl_item *item);
+
 #endif

@@ -109,6 +109,16 @@ const struct pl_trigger *pl_table_trigger_by_id(const struct pl_table *table, ui
     return NULL;
 }
 
+const struct pl_key_attribute *pl_table_find_key(const struct pl_table *table, struct pl_bytes name)
+{
+    const struct pl_key_attribute *key = pl_key_schema_find(&table->keys, name);
+
+    for (uint32_t i = 0; key == NULL && i < table->index_count; i++)
+        if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
+            key = pl_key_schema_find(&table->indexes[i].keys, name);
+    return key;
+}
+
 bool pl_table_needs_module(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)

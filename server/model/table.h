@@ -3,6 +3,7 @@
 #define PL_MODEL_TABLE_H
 
 #include "model/allowance.h"
+#include "model/declared_types.h"
 #include "model/global.h"
 #include "model/item.h"
 #include "model/key.h"
@@ -149,6 +150,7 @@ struct pl_table {
     struct pl_bytes *conditions; /* names of the conditions a client may name */
     uint32_t condition_count;
     bool has_before_write;
+    struct pl_declared_types attributes;
     struct pl_bytes module;   /* file name of the Lua module that defines it; empty: made by CREATE */
     struct pl_bytes dynamodb; /* JSON, as it was given: see pl_table_from_json(); empty: none */
 
@@ -199,6 +201,7 @@ enum {
  *       "indexes": { "ByUser": { "partition_key": "UserID:S", "sort_key": "ChatID:S",
  *                                "project": "all" | "keys_only" | ["a","b"] | {"$function":true},
  *                                "version": 2, "throughput": {...} } },
+ *       "attributes": { "Text": "S", "Likes": "N?" },
  *       "before_write": {"$function":true},
  *       "conditions": { "author": {"$function":true} },
  *       "migrations": [ { "name": "cents", "run": {"$function":true} } ],
@@ -251,7 +254,8 @@ int pl_table_from_json(const struct cJSON *definition, bool functions, struct pl
     X("dynamodb", SHARED, SET_AFTER_RESTORE)                                                                 \
     X("regions", OF_ONE_REGION, NOT_RESTORED) /* old items must not reach other regions by accident */       \
     X("migrations", OF_ONE_REGION, SET_BEFORE_RESTORE)                                                       \
-    X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)
+    X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)                                                     \
+    X("attributes", SHARED, SET_AFTER_RESTORE)
 
 enum pl_table_field_trait {
     PL_TABLE_FIELD_FIXED = 1 << 0,         /* sent to a new region, and never changed */
@@ -306,6 +310,9 @@ void pl_table_provision(const struct pl_table *table, bool all_enforced, uint64_
 
 /** NULL when there is none. */
 const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_bytes name);
+
+/** The key attribute of that name in the table, or in an index that no function computes. NULL when there is none. */
+const struct pl_key_attribute *pl_table_find_key(const struct pl_table *table, struct pl_bytes name);
 
 /** NULL when there is none, or `table` is NULL. */
 const struct pl_trigger *pl_table_trigger_by_id(const struct pl_table *table, uint32_t id);

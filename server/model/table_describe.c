@@ -172,6 +172,8 @@ static void add_table(cJSON *json, const struct pl_table *table)
     pl_json_add_if_true(json, "deletion_protection", table->deletion_protection);
     if (table->recovery_days != 0)
         pl_json_add_number(json, "recovery_days", table->recovery_days);
+    if (table->attributes.count > 0)
+        pl_declared_types_describe(table->attributes, json, "attributes");
     add_indexes(json, table);
     if (table->has_before_write)
         add_function(json, pl_str("before_write"));

@@ -107,6 +107,24 @@ static int take_before_write(const struct pl_definition_reader *l, const cJSON *
     return pl_definition_check_function(l, &at, json);
 }
 
+static int take_attributes(const struct pl_definition_reader *l, const cJSON *json)
+{
+    struct pl_definition_place at = { .name = "attributes" };
+    struct pl_table *table = l->table;
+    int rc = pl_definition_take_types(l, &at, json, &table->arena, &table->attributes);
+
+    for (uint32_t i = 0; i < table->attributes.count && rc == 0; i++) {
+        const struct pl_declared_type *declared = &table->attributes.all[i];
+        const struct pl_key_attribute *key = pl_table_find_key(table, declared->name);
+
+        if (key != NULL && key->type != declared->type)
+            rc = pl_definition_wrong(l, &at, "%.*s is declared as %s, but it is a key of type %s",
+                                     (int)key->name.len, key->name.data, pl_type_name(declared->type),
+                                     pl_type_name(key->type));
+    }
+    return rc;
+}
+
 static int take_dynamodb(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place at = { .name = "dynamodb" };
@@ -234,6 +252,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
         rc = take_recovery_days(l, json);
     if (rc == 0)
         rc = pl_definition_take_indexes(l, pl_json_get(json, "indexes"));
+    if (rc == 0)
+        rc = take_attributes(l, pl_json_get(json, "attributes"));
     if (rc == 0)
         rc = take_before_write(l, pl_json_get(json, "before_write"));
     if (rc == 0)

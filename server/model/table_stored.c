@@ -31,6 +31,8 @@
  * PL_FEATURE_MIGRATIONS adds 16, and after those: count ▸ for each migration: name ▸ id u32 ▸ begun_ms u64 ▸ ended_ms u64.
  * If one of them has a code_hash, the format has 32 more, and each ends with code_hash u32.
  *
+ * PL_FEATURE_DECLARED_TYPES adds 128, and right after `dynamodb`: count ▸ for each attribute: name ▸ type u8 ▸ is_optional u8.
+ *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
 enum {
@@ -39,7 +41,8 @@ enum {
     WITH_RECOVERY = 2,
     WITH_GAPS = 8,
     WITH_MIGRATIONS = 16,
-    WITH_HASHES = 32
+    WITH_HASHES = 32,
+    WITH_TYPES = 128
 };
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
@@ -80,6 +83,8 @@ uint32_t pl_table_features(const struct pl_table *table)
 {
     uint32_t features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
 
+    if (table->attributes.count > 0)
+        features |= PL_FEATURE_DECLARED_TYPES;
     if (uses_recovery(table))
         features |= PL_FEATURE_RECOVERY;
     if (table->history.gap_count > 0)
@@ -208,6 +213,16 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u32(out, trigger->parallel);
 }
 
+static void put_types(struct pl_buf *out, struct pl_declared_types types)
+{
+    pl_buf_append_varint(out, types.count);
+    for (uint32_t i = 0; i < types.count; i++) {
+        put_text(out, types.all[i].name);
+        pl_buf_append_byte(out, (uint8_t)types.all[i].type);
+        pl_buf_append_byte(out, types.all[i].is_optional);
+    }
+}
+
 static void put_regions(struct pl_buf *out, const struct pl_table *table)
 {
     size_t begun;
@@ -277,6 +292,7 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
     pl_buf_append_byte(
         out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) | (uses_recovery(table) ? WITH_RECOVERY : 0) |
                  (table->history.gap_count > 0 ? WITH_GAPS : 0) |
+                 (table->attributes.count > 0 ? WITH_TYPES : 0) |
                  (table->migration_count > 0 ? WITH_MIGRATIONS : 0) | (has_hashes(table) ? WITH_HASHES : 0));
     put_text(out, table->name);
     put_u32(out, table->id);
@@ -303,6 +319,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
         put_trigger(out, &table->triggers[i]);
     put_texts(out, table->conditions, table->condition_count);
     put_text(out, table->dynamodb);
+    if (table->attributes.count > 0)
+        put_types(out, table->attributes);
     if (uses_regions(table))
         put_regions(out, table);
     if (uses_recovery(table))
@@ -559,6 +577,27 @@ static void take_builds(struct decoder *d, struct pl_table *table)
         fail(d, PL_ECORRUPT);
 }
 
+static void take_types(struct decoder *d, struct pl_declared_types *types)
+{
+    uint32_t count = take_count(d);
+
+    if (count == 0 || count > PL_DECLARED_TYPES_MAX)
+        fail(d, PL_ECORRUPT);
+    types->all = take_room(d, count, sizeof *types->all);
+    while (d->rc == 0 && types->count < count) {
+        struct pl_declared_type *declared = &types->all[types->count++];
+
+        declared->name = take_name(d);
+        declared->type = take_u8(d, PL_TYPE_BS);
+        declared->is_optional = take_u8(d, 1);
+        if (declared->type == 0 || declared->type == PL_TYPE_NULL ||
+            declared->name.len > PL_KEY_ATTRIBUTE_NAME_MAX)
+            fail(d, PL_ECORRUPT);
+        if (types->count > 1)
+            check_order(d, declared[-1].name, declared->name);
+    }
+}
+
 static void take_global(struct decoder *d, struct pl_table *table)
 {
     struct pl_bytes bytes;
@@ -653,10 +692,10 @@ static void take_migrations(struct decoder *d, struct pl_table *table, bool with
 
 static void take_table(struct decoder *d, struct pl_table *table)
 {
-    uint8_t format =
-        take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS | WITH_HASHES);
+    enum { OPTIONS = WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS | WITH_HASHES | WITH_TYPES };
+    uint8_t format = take_u8(d, UINT8_MAX);
 
-    if ((format & FORMAT) == 0)
+    if ((format & ~OPTIONS) != FORMAT)
         fail(d, PL_ECORRUPT);
     table->name = take_text(d);
     table->id = take_u32(d);
@@ -679,6 +718,8 @@ static void take_table(struct decoder *d, struct pl_table *table)
     take_triggers(d, table);
     table->conditions = take_texts(d, &table->condition_count);
     table->dynamodb = take_text(d);
+    if ((format & WITH_TYPES) != 0)
+        take_types(d, &table->attributes);
     if ((format & WITH_REGIONS) != 0)
         take_regions(d, table);
     if ((format & WITH_RECOVERY) != 0)

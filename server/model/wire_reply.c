@@ -254,6 +254,7 @@ static const struct pl_wire_field result_fields[] = {
       .operations = OP(DESCRIBE) | OP(CALL) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
+    { MEMBER(reply.is_verbatim), .max = 1 }, /* only with PL_FEATURE_LIBRARY_2 */
 };
 static const struct pl_wire_layout result_layout = { result_fields,
                                                      sizeof result_fields / sizeof result_fields[0] };

@@ -179,7 +179,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.failure_costs_old), .max = 1 },
     { MEMBER(asked.condition_name), PL_WIRE_TEXT },
     { MEMBER(asked.condition_args), PL_WIRE_VALUE },
-    { MEMBER(asked.actor), .max = PL_ACTOR_RAW },
+    { MEMBER(asked.actor), .max = PL_ACTOR_TRIGGER_PROCEDURE },
     { MEMBER(asked.cascade_depth), .max = UINT8_MAX },
     { MEMBER(asked.unvalidated), .max = 1 },
     { MEMBER(features), .max = UINT32_MAX },
@@ -322,6 +322,7 @@ static const struct kind *take_operation(struct pl_wire_reader *r, uint64_t allo
     pl_wire_take_fields(r, &layout, op->name, op, previous);
     pl_wire_require(r, (op->features & ~pl_features_supported()) == 0,
                     "it needs a feature that this release does not have");
+    pl_wire_require(r, pl_actor_stored(op->asked.actor) <= PL_ACTOR_RAW, "its actor is unknown");
     pl_wire_require(r, op->asked.actor != PL_ACTOR_RAW || (op->features & PL_FEATURE_RAW_WRITES) != 0,
                     "a raw write does not name its feature");
     pl_wire_require(r, op->asked.run.epochs.len % PL_RUN_EPOCH_BYTES == 0, "its partitions are malformed");

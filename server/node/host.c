@@ -135,6 +135,7 @@ static void free_host(struct pl_host *host)
     pl_procedures_free(host->procedures);
     pl_run_lock_deinit(&host->run_lock);
     pl_buf_deinit(&host->defined);
+    pl_buf_deinit(&host->defined_procedures);
     pl_tables_unref(host->compared);
     pthread_mutex_destroy(&host->start_lock);
     pthread_mutex_destroy(&host->lock);

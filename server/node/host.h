@@ -31,6 +31,7 @@ struct pl_host {
     pthread_mutex_t lock;                    /* of the next two */
     struct pl_replica_report report;         /* in a ring: as of the last few turns */
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */
+    struct pl_buf defined_procedures;        /* the same */
     uint64_t announced_version;              /* of the ring metadata, by the shard's thread */
     uint64_t report_ns;                      /* when the shard's thread made the report */
     atomic_uint_fast64_t scrubbed_ns; /* when its last scrub ended (node/backup/scrub.h); 0: none has */

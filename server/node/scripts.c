@@ -2,6 +2,7 @@
 #include "node/scripts.h"
 
 #include "engine/script/pack.h"
+#include "model/json/tree.h"
 #include "node/discarded.h"
 #include "node/internal.h"
 #include "node/script_folder.h"
@@ -53,6 +54,25 @@ static int name_tables(struct pl_scripts *scripts)
     return pl_buf_status(&scripts->tables);
 }
 
+static int describe_procedures(struct pl_scripts *scripts)
+{
+    const struct pl_routine *procedure;
+    cJSON *all;
+
+    if (pl_script_routine(scripts->script, PL_ROUTINE_PROCEDURE, 0) == NULL)
+        return 0;
+    all = cJSON_CreateObject();
+    for (uint32_t i = 0; (procedure = pl_script_routine(scripts->script, PL_ROUTINE_PROCEDURE, i)) != NULL;
+         i++) {
+        cJSON *json = pl_json_add_object(all, procedure->name);
+
+        pl_json_add_text(json, "module", procedure->file);
+        if (procedure->args.all != NULL)
+            pl_declared_types_describe(procedure->args, json, "args");
+    }
+    return pl_json_print_and_delete(all, &scripts->procedures);
+}
+
 bool pl_scripts_define(struct pl_bytes tables, struct pl_bytes table)
 {
     while (tables.len > 0) {
@@ -85,6 +105,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     if (rc == 0)
         rc = name_tables(scripts);
     if (rc == 0)
+        rc = describe_procedures(scripts);
+    if (rc == 0)
         rc = pl_tasks_load(host->tasks, scripts->script, &scripts->task_modules, why);
     if (rc == 0)
         rc = pl_procedures_load(host->procedures, scripts->script, &scripts->procedure_scripts, why);
@@ -99,8 +121,11 @@ void pl_scripts_switch(struct pl_scripts *scripts, struct pl_host *host)
     pthread_mutex_lock(&host->lock);
     before = host->defined;
     host->defined = scripts->tables;
+    pl_buf_deinit(&host->defined_procedures);
+    host->defined_procedures = scripts->procedures;
     pthread_mutex_unlock(&host->lock);
     scripts->tables = before;
+    scripts->procedures = (struct pl_buf){ 0 };
     pl_tasks_switch(host->tasks, &scripts->task_modules);
     pl_procedures_switch(host->procedures, &scripts->procedure_scripts);
     pl_triggers_switch(host->triggers, &scripts->trigger_scripts);
@@ -131,6 +156,7 @@ void pl_scripts_deinit(struct pl_scripts *scripts)
     pl_worker_scripts_deinit(&scripts->procedure_scripts);
     pl_worker_scripts_deinit(&scripts->trigger_scripts);
     pl_buf_deinit(&scripts->tables);
+    pl_buf_deinit(&scripts->procedures);
     pl_script_settings_free(scripts->settings);
     *scripts = (struct pl_scripts){ 0 };
 }

@@ -58,6 +58,14 @@ void pl_node_count_order_wait(struct pl_node *node)
     atomic_fetch_add_explicit(&node->order_waits, 1, memory_order_relaxed);
 }
 
+static void add_defined_procedures(cJSON *json, struct pl_host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    if (host->defined_procedures.len > 0)
+        pl_json_add_raw(json, "defined_procedures", &host->defined_procedures);
+    pthread_mutex_unlock(&host->lock);
+}
+
 static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
 {
     struct pl_host *host = replica == NULL ? NULL : replica->owner;
@@ -67,6 +75,8 @@ static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *
     add_metrics(json, node);
     if (pl_node_explain_clock(node, paused) != PL_PAUSES_NOTHING)
         cJSON_AddStringToObject(json, "clock_problem", paused);
+    if (host != NULL)
+        add_defined_procedures(json, host);
     rc = host == NULL ? 0 : pl_tasks_stats(host->tasks, json);
     return rc != 0 ? rc : pl_procedures_stats(&node->procedure_counts, json);
 }

@@ -203,12 +203,23 @@ static void show_problem(struct pl_buf *out, const struct pl_column *column, uns
 
 static enum pl_column_type key_type(const struct pl_table *table, struct pl_bytes name)
 {
-    const struct pl_key_attribute *key = pl_key_schema_find(&table->keys, name);
+    const struct pl_key_attribute *key = pl_table_find_key(table, name);
 
-    for (uint32_t i = 0; key == NULL && i < table->index_count; i++)
-        if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
-            key = pl_key_schema_find(&table->indexes[i].keys, name);
     return key == NULL ? PL_COLUMN_UNKNOWN : pl_column_type_of(key->type);
+}
+
+/* Lists and maps may be in plain JSON, or in DynamoDB's. */
+void pl_column_take_table_type(struct pl_column *column, const struct pl_table *table)
+{
+    const struct pl_declared_type *declared = pl_declared_types_find(table->attributes, column->name);
+
+    if (declared == NULL || column->declared != PL_COLUMN_UNKNOWN)
+        return;
+    column->is_declared_by_table = true;
+    column->declared = pl_column_type_named(pl_str(pl_type_name(declared->type)));
+    if ((declared->type == PL_TYPE_L || declared->type == PL_TYPE_M) &&
+        count_of(column, PRESENT & ~DOCUMENTS) > 0)
+        column->declared = PL_COLUMN_JSON;
 }
 
 static enum pl_column_type infer_document_type(const struct pl_column *column, struct pl_buf *problems)
@@ -347,9 +358,10 @@ static enum pl_date_order infer_dates(const struct pl_column *column, enum pl_da
 {
     static const char advice[] = "day or month first? Add --dates dmy, --dates mdy or --dates text";
     bool dmy = count_of(column, KIND(DMY)) > 0, mdy = count_of(column, KIND(MDY)) > 0;
+    bool is_kept =
+        column->is_declared_by_table ? given == PL_DATES_UNKNOWN : column->declared != PL_COLUMN_UNKNOWN;
 
-    if (column->type != PL_COLUMN_S || column->declared != PL_COLUMN_UNKNOWN ||
-        2 * count_of(column, DATES) <= count_of(column, ALL))
+    if (column->type != PL_COLUMN_S || is_kept || 2 * count_of(column, DATES) <= count_of(column, ALL))
         return PL_DATES_TEXT;
     if (given != PL_DATES_UNKNOWN)
         return given;

@@ -5,8 +5,9 @@
 #include "cli/format/csv_cell.h"
 
 /**
- * The types of a CSV file's columns. A type is declared (Zip:S, in the header or by --type), or it is that of a
- * key attribute, or it is inferred from all of the column's cells. An export declares a type wherever the
+ * The types of a CSV file's columns. A type is declared (Zip:S, in the header or by --type, or else in the
+ * table's `attributes`), or it is that of a key attribute,
+ * or it is inferred from all of the column's cells. An export declares a type wherever the
  * inference would give another.
  */
 enum pl_column_type {
@@ -33,6 +34,7 @@ enum { PL_COLUMNS_MAX = 16384, PL_COLUMN_SAMPLE_BYTES = 32 };
 struct pl_column {
     struct pl_bytes name;
     enum pl_column_type declared;
+    bool is_declared_by_table;
     bool is_escaped;
     bool is_skipped;
     bool keeps_typed_json;   /* as text, unless a type is declared */
@@ -77,6 +79,9 @@ bool pl_column_has_only(const struct pl_column *column, enum pl_cell_kind kind);
 
 /** Count a cell that is not empty. */
 void pl_column_observe(struct pl_column *column, struct pl_bytes text, uint64_t line);
+
+/** After all cells are observed: declare the type that the table has for the column, unless the file or a flag has given one. */
+void pl_column_take_table_type(struct pl_column *column, const struct pl_table *table);
 
 /** `options` have the file's delimiter. PL_EINVALID: `why` names each ambiguous column, and the flag for it. */
 int pl_columns_resolve(struct pl_column *columns, size_t count, const struct pl_table *table,

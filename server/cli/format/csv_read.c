@@ -181,6 +181,8 @@ static bool has_value(const struct reader *reader, const struct pl_column *colum
 {
     if (pl_cell_is_empty(cell))
         return cell->quoted && !reader->header.is_console &&
+               (!column->is_declared_by_table ||
+                pl_table_find_key(reader->job->table, column->name) == NULL) &&
                (column->declared == PL_COLUMN_S || column->declared == PL_COLUMN_B);
     return !column->is_skipped && !is_null(reader, cell) &&
            !(omits_missing(column) && pl_cell_kind(cell->text) == PL_CELL_MISSING);
@@ -322,6 +324,8 @@ static int find_columns(struct reader *reader)
         rc = visit_rows(reader, observe_row);
     if (rc != 0)
         return rc;
+    for (size_t i = 0; i < reader->header.column_count; i++)
+        pl_column_take_table_type(&reader->header.columns[i], reader->job->table);
     first = reader->header.columns;
     first->is_skipped = reader->header.has_row_names && first->declared == PL_COLUMN_UNKNOWN &&
                         pl_column_has_only(first, PL_CELL_INTEGER);

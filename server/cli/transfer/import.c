@@ -29,10 +29,11 @@ struct importer {
     struct pl_progress_meter meter;
 };
 
-/* Of all that DESCRIBE says, formats need the key attributes. */
+/* Of all that DESCRIBE says, formats need the key attributes and the declared types. */
 static int read_description(struct importer *importer, struct pl_bytes text, struct pl_reason *why)
 {
-    static const char *const members[] = { "table", "partition_key", "sort_key", "indexes", "throughput" };
+    static const char *const members[] = { "table",   "partition_key", "sort_key",
+                                           "indexes", "throughput",    "attributes" };
     cJSON *description = cJSON_ParseWithLength(text.data, text.len), *definition = cJSON_CreateObject();
     uint64_t created_ms, item_count;
     int rc = PL_ENOMEM;

@@ -1,6 +1,8 @@
 add_library(pl_engine_execute STATIC
   admission.c
   commit.c
+  computed_entries.c
+  computed_index.c
   dead_letter.c
   evaluate.c
   expiry.c

@@ -46,6 +46,8 @@ int pl_commit_explain(const struct pl_operation *request, struct pl_call_site si
         request->plan.table != NULL ? request->plan.table->name : request->asked.table_name;
     char at[PL_REASON_MAX] = "";
 
+    if (request->reply.is_verbatim)
+        return pl_reason_set(why, rc, "%s", pl_reason_text(request->reply.why, rc));
     if (site.line > 0)
         snprintf(at, sizeof at, "%.*s:%u: ", (int)site.file.len, site.file.data, site.line);
     return pl_reason_set(why, rc, "%s%s%.*s%s%s", at, action_of(request->name), (int)table.len,

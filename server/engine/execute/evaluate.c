@@ -30,8 +30,8 @@ void pl_evaluator_deinit(struct pl_evaluator *evaluator)
 /*
  * A write, in the order of judge():
  *
- *     admit ─▸ find_old ─▸ test_condition ─▸ make_new ─▸ test_named_condition ─▸ run_before_write ─▸ check_size
- *                                                            write_effects ◂─ return_values ◂─┘
+ *     admit ─▸ find_old ─▸ test_condition ─▸ make_new ─▸ test_named_condition ─▸ run_before_write ─▸ check_types
+ *                                                         write_effects ◂─ return_values ◂─ check_size ◂─┘
  *
  * Each step returns 0 or the reason for a refusal, which ends the write with an empty change. The effects are the
  * item, its count, index entries, the size of its collection, its expiry, its history, its version and the stream record,
@@ -236,9 +236,15 @@ static int check_key_kept(struct write *w)
                : pl_reason_set(&w->evaluator->why, PL_ESCRIPT, "before_write must not change the item's key");
 }
 
+static const char *writer_name(enum pl_actor actor)
+{
+    return pl_actor_is_procedure(actor) ? "procedure" : pl_actor_name(actor);
+}
+
 static int run_before_write(struct write *w)
 {
     struct pl_evaluator *e = w->evaluator;
+    struct pl_write_context context;
     bool unchanged = true;
     int rc;
 
@@ -252,11 +258,21 @@ static int run_before_write(struct write *w)
         return pl_sentence_name_table(&e->why, w->table);
     }
     pl_buf_clear(&e->script_bytes);
-    rc = pl_script_before_write(w->script, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL,
+    context = (struct pl_write_context){ .writer = writer_name(w->op->asked.actor) };
+    rc = pl_script_before_write(w->script, &context, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL,
                                 &e->arena, &e->script_bytes, &w->new, &unchanged, &w->evaluator->why);
+    w->op->reply.is_verbatim = context.has_called_refuse;
     if (rc != 0 || unchanged)
         return rc;
     return check_key_kept(w);
+}
+
+static int check_types(struct write *w)
+{
+    if (w->table->attributes.count == 0 || !w->has_new)
+        return 0;
+    return pl_declared_types_check_item(w->table->attributes, w->table->name, w->new,
+                                        w->has_old ? &w->old : NULL, &w->evaluator->why);
 }
 
 static int refuse_size(struct write *w)
@@ -312,7 +328,7 @@ static void tell_stream(struct write *w, struct pl_stream_origin origin)
                                      .partition = w->op->plan.partition,
                                      .old = w->has_old ? &w->old : NULL,
                                      .new = w->has_new ? &w->new : NULL,
-                                     .actor = w->op->asked.actor,
+                                     .actor = pl_actor_stored(w->op->asked.actor),
                                      .cascade_depth = w->op->asked.cascade_depth,
                                      .origin = origin };
 
@@ -406,7 +422,7 @@ static int write_version(struct write *w)
 {
     const struct received_write *received = w->received;
     struct pl_version version = { .is_deleted = !w->has_new,
-                                  .actor = w->op->asked.actor,
+                                  .actor = pl_actor_stored(w->op->asked.actor),
                                   .cascade_depth = w->op->asked.cascade_depth };
     struct pl_stored_version stored;
     const struct pl_stored_version *before;
@@ -512,6 +528,7 @@ static int write_effects(struct write *w)
                                   .scratch = &e->scratch,
                                   .change = &e->change,
                                   .capacity = &w->used,
+                                  .gate = e->gate,
                                   .routes = e->routes,
                                   .partition = w->op->plan.partition,
                                   .results = e->intents,
@@ -635,6 +652,8 @@ static int judge(struct write *w)
     if (rc != 0 || w->op->name == PL_OP_CONDITION_CHECK)
         return rc;
     rc = run_before_write(w);
+    if (rc == 0)
+        rc = check_types(w);
     if (rc == 0)
         rc = check_size(w);
     if (rc == 0)

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/logger.h"
+#include "engine/execute/feature_gate.h"
 #include "engine/execute/lock.h"
 #include "engine/records/history_clock.h"
 #include "engine/records/outbox.h"
@@ -29,6 +30,7 @@ struct pl_evaluator {
     struct pl_clock clock;                 /* for the expiry of items and the capacity of the table */
     uint64_t collection_bytes_max;         /* engine/records/collection.h */
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
+    struct pl_feature_gate *gate;          /* may be NULL */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
     struct pl_history_clock history;       /* gives writes their times */
     struct pl_trusted_clock *trust;        /* of which `clock` is the view; NULL: all regions are believed */

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/index.h"
 
+#include "engine/execute/computed_index.h"
 #include "engine/execute/prepare.h"
 #include "engine/records/change.h"
-#include "engine/script/sentence.h"
 
 /* ---- what an entry holds ---------------------------------------------------------------------------- */
+
+static bool is_computed(const struct pl_index *index)
+{
+    return index->projection == PL_PROJECT_FUNCTION;
+}
 
 static bool is_projected(const struct pl_table *table, const struct pl_index *index, struct pl_bytes name)
 {
@@ -68,79 +73,6 @@ uint64_t pl_index_local_bytes_of(const struct pl_table *table, struct pl_item it
     return bytes;
 }
 
-/*
- * The item from the function's result. The item's own key replaces what the function returned for it. Index
- * keys that the function did not compute come from the item.
- */
-static void add_computed(struct pl_builder *b, const struct pl_index_work *work, const struct pl_index *index,
-                         struct pl_item item, struct pl_item computed)
-{
-    struct pl_bytes in = computed.bytes, name;
-    struct pl_value value, unused;
-
-    while (pl_attribute_take(&in, &name, &value)) {
-        if (pl_key_schema_has(&work->table->keys, name))
-            continue;
-        pl_builder_name(b, name);
-        pl_builder_value(b, value);
-    }
-    in = item.bytes;
-    while (pl_attribute_take(&in, &name, &value)) {
-        if (!pl_key_schema_has(&work->table->keys, name) &&
-            (!pl_key_schema_has(&index->keys, name) || pl_item_find(computed, name, &unused)))
-            continue;
-        pl_builder_name(b, name);
-        pl_builder_value(b, value);
-    }
-}
-
-static int call_function(const struct pl_index_work *work, const struct pl_index *index,
-                         const struct pl_item *item, struct pl_buf *buf, struct pl_item *out,
-                         struct pl_reason *why)
-{
-    const struct pl_table *definition;
-    bool skipped;
-    int rc;
-
-    if (work->script == NULL) {
-        pl_reason_set(why, PL_ESCRIPT, "indexes.%.*s: the module with its project function is not loaded",
-                      (int)index->name.len, index->name.data);
-        return pl_sentence_name_table(why, work->table);
-    }
-    definition = pl_table_script_definition(work->script);
-    for (uint32_t i = 0; i < definition->index_count; i++) {
-        if (!pl_bytes_equal(definition->indexes[i].name, index->name))
-            continue;
-        rc = pl_script_project(work->script, i, item, work->arena, buf, out, &skipped, why);
-        return rc == 0 && skipped ? PL_ENOTFOUND : rc;
-    }
-    return pl_reason_set(why, PL_ESCRIPT, "indexes.%.*s: the loaded module has no project function for it",
-                         (int)index->name.len, index->name.data);
-}
-
-/* PL_ENOTFOUND: the function gives the item no entry. A result from before the latest rebuild is not used. */
-static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
-                   struct pl_buf *buf, struct pl_item *out, struct pl_reason *why)
-{
-    struct pl_fields known = { .rest = work->resolved != NULL ? *work->resolved : pl_str("") };
-    uint32_t function_id = index->rebuild_id != 0 ? index->rebuild_id : index->id;
-    int rc;
-
-    while (pl_fields_remain(&known)) {
-        uint32_t id = pl_fields_take_u32(&known);
-        bool has_entry = pl_item_field_take(&known, out);
-
-        if (id == function_id && !known.failed)
-            return has_entry ? 0 : PL_ENOTFOUND;
-    }
-    rc = known.failed ? PL_ECORRUPT : call_function(work, index, item, buf, out, why);
-    if (work->results != NULL) {
-        pl_fields_put(work->results, function_id, 4);
-        pl_item_field_put(work->results, rc == 0 ? out : NULL);
-    }
-    return rc;
-}
-
 /* Copy the bytes of a built item into the arena, which lives as long as the evaluation. */
 static int finish_entry(struct pl_builder *b, struct pl_buf *buf, struct pl_arena *arena, struct pl_item *out,
                         struct pl_reason *why)
@@ -162,10 +94,8 @@ static int finish_entry(struct pl_builder *b, struct pl_buf *buf, struct pl_aren
 static int entry_item(const struct pl_index_work *work, const struct pl_index *index,
                       const struct pl_item *item, struct pl_item *out, struct pl_reason *why)
 {
-    struct pl_buf buf = { 0 }, computed_bytes = { 0 };
-    struct pl_item computed;
+    struct pl_buf buf = { 0 };
     struct pl_builder b;
-    int rc;
 
     if (index->projection == PL_PROJECT_ALL) {
         *out = *item;
@@ -173,19 +103,8 @@ static int entry_item(const struct pl_index_work *work, const struct pl_index *i
     }
     pl_builder_init(&b, &buf, work->arena);
     pl_builder_begin_item(&b);
-    if (index->projection == PL_PROJECT_FUNCTION) {
-        rc = compute(work, index, item, &computed_bytes, &computed, why);
-        if (rc != 0) {
-            pl_buf_deinit(&computed_bytes);
-            pl_buf_deinit(&buf);
-            return rc;
-        }
-        add_computed(&b, work, index, *item, computed);
-    } else {
-        add_named(&b, work, index, *item);
-    }
+    add_named(&b, work, index, *item);
     pl_builder_end(&b);
-    pl_buf_deinit(&computed_bytes);
     return finish_entry(&b, &buf, work->arena, out, why);
 }
 
@@ -217,11 +136,6 @@ static int key_failure(const struct pl_index_work *work, const struct pl_index *
                        enum pl_key_found found, const struct pl_key_attribute *bad, struct pl_item entry,
                        struct pl_reason *why)
 {
-    if (index->projection == PL_PROJECT_FUNCTION)
-        return pl_reason_set(why, PL_ESCRIPT,
-                             "indexes.%.*s.project: %.*s must be a non-empty %s within the key limits",
-                             (int)index->name.len, index->name.data, (int)bad->name.len, bad->name.data,
-                             pl_type_name(bad->type));
     if (work->by_update)
         return pl_index_update_failure(found, bad, why);
     return pl_prepare_index_key_failure(found, index, bad, entry, why);
@@ -248,13 +162,27 @@ static int encode_place(const struct pl_index_work *work, const struct pl_index 
     return pl_place_make(out, &space, pl_buf_view(pk), pl_buf_view(tail), work->arena);
 }
 
+static int first_computed(const struct pl_index_work *work, const struct pl_index *index,
+                          const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why)
+{
+    struct pl_computed_entries entries;
+    int rc = pl_computed_entries_of(work, index, item, &entries, why);
+
+    if (rc != 0 || entries.count == 0)
+        return rc != 0 ? rc : PL_ENOTFOUND;
+    out->item = entries.all[0].item;
+    return pl_computed_entry_place(work, index, &entries, &entries.all[0], &out->place);
+}
+
 int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *index,
                       const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why)
 {
     struct pl_buf pk = { 0 }, tail = { 0 }, base = { 0 };
-    int rc = entry_item(work, index, item, &out->item, why);
+    int rc;
 
-    out->has_only_keys = false;
+    if (is_computed(index))
+        return first_computed(work, index, item, out, why);
+    rc = entry_item(work, index, item, &out->item, why);
     if (rc == 0)
         rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, why);
     pl_buf_deinit(&pk);
@@ -263,96 +191,10 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
     return rc;
 }
 
-/* ---- stored places of functions' entries ------------------------------------------------------------ */
-
-static bool is_computed(const struct pl_index *index)
-{
-    return index->projection == PL_PROJECT_FUNCTION;
-}
-
-/* The place where the entry's position is stored. `item` is the item or its entry, because both have the item's key. */
-static int memory_of(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
-                     struct pl_place *out)
-{
-    struct pl_keyspace space = { PL_KIND_INDEX_PLACE, index->id, work->partition_count };
-    struct pl_buf pk = { 0 }, tail = { 0 };
-    int rc = PL_ECORRUPT; /* an item in the table has its key */
-
-    if (pl_key_schema_encode(&work->table->keys, item, &pk, &tail, NULL) == PL_KEY_WHOLE)
-        rc = pl_buf_status(&pk) != 0 || pl_buf_status(&tail) != 0
-                 ? PL_ENOMEM
-                 : pl_place_make(out, &space, pl_buf_view(&pk), pl_buf_view(&tail), work->arena);
-    pl_buf_deinit(&pk);
-    pl_buf_deinit(&tail);
-    return rc;
-}
-
-/* The key attributes of an entry, which determine its place. */
-static int keys_of(const struct pl_index_work *work, const struct pl_index *index, struct pl_item entry,
-                   struct pl_item *out)
-{
-    struct pl_buf buf = { 0 };
-    struct pl_bytes in = entry.bytes, name;
-    struct pl_value value;
-    struct pl_builder b;
-
-    pl_builder_init(&b, &buf, work->arena);
-    pl_builder_begin_item(&b);
-    while (pl_attribute_take(&in, &name, &value)) {
-        if (!pl_key_schema_has(&index->keys, name) && !pl_key_schema_has(&work->table->keys, name))
-            continue;
-        pl_builder_name(&b, name);
-        pl_builder_value(&b, value);
-    }
-    pl_builder_end(&b);
-    return finish_entry(&b, &buf, work->arena, out, NULL);
-}
-
-static int remember(const struct pl_index_work *work, const struct pl_index *index, struct pl_item entry)
-{
-    struct pl_place memory;
-    struct pl_item keys;
-    int rc = memory_of(work, index, entry, &memory);
-
-    if (rc == 0)
-        rc = keys_of(work, index, entry, &keys);
-    return rc != 0 ? rc : pl_place_set(&memory, work->view, &keys, work->scratch, work->change);
-}
-
-static int forget(const struct pl_index_work *work, const struct pl_index *index, struct pl_item entry)
-{
-    struct pl_place memory;
-    int rc = memory_of(work, index, entry, &memory);
-
-    return rc != 0 ? rc : pl_place_set(&memory, work->view, NULL, work->scratch, work->change);
-}
-
-/* Gives the entry's place and keys. PL_ENOTFOUND: the function has no entry for this item. */
-static int recall(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
-                  struct pl_index_entry *out)
-{
-    struct pl_buf pk = { 0 }, tail = { 0 }, base = { 0 };
-    struct pl_place memory;
-    int rc = memory_of(work, index, item, &memory);
-
-    if (rc == 0)
-        rc = pl_place_get(&memory, work->view, &out->item);
-    if (rc == 0) {
-        rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, NULL);
-        if (rc == PL_ENOTFOUND || rc == PL_ESCRIPT)
-            rc = PL_ECORRUPT;
-    }
-    pl_buf_deinit(&pk);
-    pl_buf_deinit(&tail);
-    pl_buf_deinit(&base);
-    return rc;
-}
-
 /* ---- the effects ------------------------------------------------------------------------------------ */
 
-/* 1 if the entry is not written or read here, but queued. A dry run may evaluate an item of another group. */
-static int is_queued(const struct pl_index_work *work, const struct pl_index *index,
-                     const struct pl_place *place)
+int pl_index_is_queued(const struct pl_index_work *work, const struct pl_index *index,
+                       const struct pl_place *place)
 {
     struct pl_outbox_pair pair = { work->partition, pl_get_be16(place->key.data) };
 
@@ -363,50 +205,53 @@ static int is_queued(const struct pl_index_work *work, const struct pl_index *in
     return index->global ? pl_outbox_is_needed(work->routes, work->view, pair) : 0;
 }
 
+int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index *index,
+                         const struct pl_place *place, const struct pl_item *before,
+                         const struct pl_item *after)
+{
+    uint32_t old_bytes = before != NULL ? before->size_bytes : 0,
+             new_bytes = after != NULL ? after->size_bytes : 0;
+    int queued = pl_index_is_queued(work, index, place);
+
+    if (queued < 0)
+        return queued;
+    if (queued)
+        pl_outbox_put_entry(work->queued, place, after);
+    else
+        pl_change_count(work->change, pl_get_be16(place->key.data), index->id,
+                        (after != NULL) - (before != NULL), (int64_t)new_bytes - old_bytes);
+    pl_capacity_add_index(work->capacity, index->name, index->global,
+                          pl_capacity_write(old_bytes, new_bytes));
+    return !queued;
+}
+
 /* Either entry may be NULL. If neither is, they have the same place. */
 static int set_entry(const struct pl_index_work *work, const struct pl_index *index,
                      const struct pl_index_entry *before, const struct pl_index_entry *after)
 {
     const struct pl_place *place = after != NULL ? &after->place : &before->place;
     const struct pl_item *item = after != NULL ? &after->item : NULL;
-    uint32_t old_bytes = before != NULL ? before->item.size_bytes : 0,
-             new_bytes = item != NULL ? item->size_bytes : 0;
-    int queued = is_queued(work, index, place), rc = 0;
+    int rc = pl_index_route_entry(work, index, place, before != NULL ? &before->item : NULL, item);
 
-    if (queued < 0)
-        return queued;
-    if (!queued)
-        pl_change_count(work->change, pl_get_be16(place->key.data), index->id,
-                        (after != NULL) - (before != NULL), (int64_t)new_bytes - old_bytes);
-    pl_capacity_add_index(work->capacity, index->name, index->global,
-                          pl_capacity_write(old_bytes, new_bytes));
-    if (is_computed(index) && (before == NULL || after == NULL))
-        rc = after != NULL ? remember(work, index, after->item) : forget(work, index, before->item);
-    if (rc != 0 || !queued)
-        return rc != 0 ? rc : pl_place_set(place, work->view, item, work->scratch, work->change);
-    pl_outbox_put_entry(work->queued, place, item);
-    return 0;
+    return rc == 1 ? pl_place_set(place, work->view, item, work->scratch, work->change) : rc;
 }
 
-/* A queued entry is assumed to be there: deleting one that is not does no harm. */
-int pl_index_entry_stored(const struct pl_index_work *work, const struct pl_index *index,
-                          const struct pl_item *item, struct pl_index_entry *out)
+/* PL_ENOTFOUND: there is none. A queued entry is assumed to be there: deleting one that is not does no harm. */
+static int stored_entry(const struct pl_index_work *work, const struct pl_index *index,
+                        const struct pl_item *item, struct pl_index_entry *out)
 {
     struct pl_reason unheard;
-    int rc = is_computed(index) ? recall(work, index, *item, out)
-                                : pl_index_entry_of(work, index, item, out, &unheard);
+    int rc = pl_index_entry_of(work, index, item, out, &unheard);
 
-    if (rc == PL_EINVALID && !is_computed(index))
+    if (rc == PL_EINVALID)
         return PL_ENOTFOUND; /* written before the index existed, which could not take it when it was filled */
     /* While an index is being filled, an entry may still be missing: only what is stored counts. */
-    if (rc != 0 || (!is_computed(index) && index->state != PL_INDEX_BACKFILLING))
+    if (rc != 0 || index->state != PL_INDEX_BACKFILLING)
         return rc;
-    rc = is_queued(work, index, &out->place);
-    out->has_only_keys = rc == 1 && is_computed(index);
+    rc = pl_index_is_queued(work, index, &out->place);
     if (rc != 0)
         return rc == 1 ? 0 : rc;
-    rc = pl_place_get(&out->place, work->view, &out->item);
-    return rc == PL_ENOTFOUND && is_computed(index) ? PL_ECORRUPT : rc;
+    return pl_place_get(&out->place, work->view, &out->item);
 }
 
 /*
@@ -463,31 +308,41 @@ static bool stays(const struct pl_index_work *work, const struct pl_index *index
 {
     const struct pl_key_schema *keys = &index->keys;
 
-    return before != NULL && after != NULL && !is_computed(index) && index->state == PL_INDEX_ACTIVE &&
+    return before != NULL && after != NULL && index->state == PL_INDEX_ACTIVE &&
            share(work->table, keys->partition, keys->partition_count, *before, *after) &&
            share(work->table, keys->sort, keys->sort_count, *before, *after);
 }
 
-static int update_one(const struct pl_index_work *work, const struct pl_index *index,
-                      const struct pl_item *before, const struct pl_item *after,
-                      struct pl_index_local_bytes *local, struct pl_reason *why)
+/*
+ * After a prepare this happens if the index was defined later, and its backfill does the same. Locks cannot wait for a node's
+ * upgrade either.
+ */
+bool pl_index_leaves_out(const struct pl_index_work *work, int rc)
+{
+    if (work->resolved != NULL)
+        return pl_index_cannot_take(rc) || rc == PL_EINUSE;
+    if (work->left_out == NULL || !pl_index_cannot_take(rc))
+        return false;
+    ++*work->left_out;
+    return true;
+}
+
+static int update_plain(const struct pl_index_work *work, const struct pl_index *index,
+                        const struct pl_item *before, const struct pl_item *after,
+                        struct pl_index_local_bytes *local, struct pl_reason *why)
 {
     struct pl_index_entry old, new;
     int has = after == NULL ? PL_ENOTFOUND : pl_index_entry_of(work, index, after, &new, why), had, rc;
 
     if (has == PL_ENOTFOUND && after != NULL && work->lacks_entry != NULL)
         *work->lacks_entry = true;
-    /* After a prepare this happens if the index was defined later, and its backfill does the same. */
-    if ((has == PL_EINVALID || has == PL_ESCRIPT) && (work->resolved != NULL || work->left_out != NULL)) {
+    if (has == PL_EINVALID && pl_index_leaves_out(work, has))
         has = PL_ENOTFOUND;
-        if (work->left_out != NULL)
-            ++*work->left_out;
-    }
     if (has == 0 && stays(work, index, before, after)) {
         old = new;
         had = entry_item(work, index, before, &old.item, why);
     } else {
-        had = before == NULL ? PL_ENOTFOUND : pl_index_entry_stored(work, index, before, &old);
+        had = before == NULL ? PL_ENOTFOUND : stored_entry(work, index, before, &old);
     }
     if (had != 0 && had != PL_ENOTFOUND)
         return had;
@@ -502,13 +357,19 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
     if (has != 0)
         return set_entry(work, index, &old, NULL);
     if (pl_place_equal(&old.place, &new.place))
-        return !old.has_only_keys && pl_bytes_equal(old.item.bytes, new.item.bytes)
-                   ? 0
-                   : set_entry(work, index, &old, &new);
+        return pl_bytes_equal(old.item.bytes, new.item.bytes) ? 0 : set_entry(work, index, &old, &new);
     if (pl_bytes_equal(old.place.key, new.place.key))
         return move_in_bucket(work, index, &old, &new);
     rc = set_entry(work, index, &old, NULL);
     return rc != 0 ? rc : set_entry(work, index, NULL, &new);
+}
+
+static int update_one(const struct pl_index_work *work, const struct pl_index *index,
+                      const struct pl_item *before, const struct pl_item *after,
+                      struct pl_index_local_bytes *local, struct pl_reason *why)
+{
+    return is_computed(index) ? pl_computed_index_update(work, index, before, after, local, why)
+                              : update_plain(work, index, before, after, local, why);
 }
 
 /* Deletes and resolves are never throttled. Frees `work->queued`. */
@@ -555,6 +416,18 @@ int pl_index_update(const struct pl_index_work *work, const struct pl_item *befo
                        update_all(&routed, before, after, local, why), why);
 }
 
+static int fill_computed(const struct pl_index_work *work, const struct pl_index *index,
+                         const struct pl_item *item, struct pl_reason *why)
+{
+    struct pl_index_local_bytes unused = { 0 };
+    struct pl_computed_entries stored;
+    int rc = pl_computed_index_recall(work, index, *item, &stored);
+
+    if (rc != 0 || stored.count > 0)
+        return rc; /* a write has filled it already */
+    return pl_computed_index_update(work, index, NULL, item, &unused, why);
+}
+
 static int fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
                 struct pl_reason *why)
 {
@@ -562,15 +435,12 @@ static int fill(const struct pl_index_work *work, const struct pl_index *index, 
     struct pl_item there;
     int rc;
 
-    if (is_computed(index)) {
-        rc = recall(work, index, *item, &entry);
-        if (rc != PL_ENOTFOUND)
-            return rc; /* a write has filled it already */
-    }
+    if (is_computed(index))
+        return fill_computed(work, index, item, why);
     rc = pl_index_entry_of(work, index, item, &entry, why);
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
-    rc = is_queued(work, index, &entry.place);
+    rc = pl_index_is_queued(work, index, &entry.place);
     if (rc == 0)
         rc = pl_place_get(&entry.place, work->view, &there);
     return rc == 1 || rc == PL_ENOTFOUND ? set_entry(work, index, NULL, &entry) : rc;

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_EXECUTE_INDEX_H
 #define PL_ENGINE_EXECUTE_INDEX_H
 
+#include "engine/execute/feature_gate.h"
 #include "engine/records/outbox.h"
 #include "engine/script/script.h"
 #include "model/operation.h"
@@ -14,9 +15,7 @@
  *                                  ├──▸ nothing, put, delete, or delete and put
  *     item after  ──▸ entry after  ┘
  *
- * A Lua function that projects is called once, when the item is written: a second call may give another
- * result, or fail. So the place of its entry is stored under the item's own key (kind INDEX_PLACE), as an
- * item of the index's and the table's key attributes.
+ * computed_index.h does the same for the entries of a Lua function, of which an item can have several.
  */
 struct pl_index_work {
     const struct pl_write_view *view;
@@ -29,6 +28,7 @@ struct pl_index_work {
     struct pl_buf *scratch;
     struct pl_buf *change;        /* receives the effects */
     struct pl_capacity *capacity; /* the sum that receives what they cost */
+    struct pl_feature_gate *gate; /* for lists of entries; may be NULL */
 
     /* In a ring. Zeroes: every entry is written directly, and every function is called. */
     const struct pl_outbox_routes *routes;
@@ -54,16 +54,19 @@ int pl_index_update(const struct pl_index_work *work, const struct pl_item *befo
 /** The size of the entries that `item` would have in the local indexes of `table` that no function computes. */
 uint64_t pl_index_local_bytes_of(const struct pl_table *table, struct pl_item item);
 
-/**
- * One index's entry for an existing item, for a backfill: put unless it is there already. PL_EINVALID,
- * PL_ESCRIPT: the index cannot take the item, and `why` gives the reason.
- */
+/** True for the failures which say that an index cannot take an item. They come with a reason. */
+static inline bool pl_index_cannot_take(int rc)
+{
+    return rc == PL_EINVALID || rc == PL_ESCRIPT || rc == PL_EREJECTED;
+}
+
+/** One index's entries for an existing item, for a backfill: put unless they are there already. */
 int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
                   struct pl_reason *why);
 
 /**
- * For a rebuild: replace the item's stored entry by the one that the function computes now, or remove it if `is_left_out`.
- * Fails as pl_index_fill(), and then has added no effects.
+ * For a rebuild: replace the item's stored entries by those that the function computes now, or remove them if `is_left_out`.
+ * If the index cannot take the item, no effects were added.
  */
 int pl_index_replace(const struct pl_index_work *work, const struct pl_index *index,
                      const struct pl_item *item, bool is_left_out, struct pl_reason *why);
@@ -72,25 +75,34 @@ int pl_index_replace(const struct pl_index_work *work, const struct pl_index *in
 struct pl_index_entry {
     struct pl_place place;
     struct pl_item item;
-    bool has_only_keys; /* a function has made it, and the rest is in another group */
 };
 
 /**
  * The entry that `item` has in `index`. 0, PL_ENOTFOUND when it has none, or why it cannot
- * have one. Everything in `out` lives in `work->arena`.
+ * have one. Everything in `out` lives in `work->arena`. Of a list, this is only the first: see computed_entries.h.
  */
 int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *index,
                       const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why);
 
-/**
- * The entry that is stored in `index` for `item`. PL_ENOTFOUND when there is none. PL_ECORRUPT: its place is
- * stored, but it is not there.
- */
-int pl_index_entry_stored(const struct pl_index_work *work, const struct pl_index *index,
-                          const struct pl_item *item, struct pl_index_entry *out);
-
 /** The message for an update that gives an index's key attribute a value that cannot be a key. Returns PL_EINVALID. */
 int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribute *bad,
                             struct pl_reason *why);
+
+/* ---- for computed_index.c --------------------------------------------------------------------------- */
+
+/** 1 if the entry is not written or read here, but queued, and else 0 or a failure. A dry run may evaluate an item of another group. */
+int pl_index_is_queued(const struct pl_index_work *work, const struct pl_index *index,
+                       const struct pl_place *place);
+
+/**
+ * Charge for the change of one entry, and queue or count it. Either item may be NULL, and `before` needs only its size. 1: the
+ * caller must store the change. 0: it is queued. PL_ECORRUPT, PL_EIO.
+ */
+int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index *index,
+                         const struct pl_place *place, const struct pl_item *before,
+                         const struct pl_item *after);
+
+/** Making the entries has failed with `rc`. True if the write cannot be refused any more, and goes on without them. */
+bool pl_index_leaves_out(const struct pl_index_work *work, int rc);
 
 #endif

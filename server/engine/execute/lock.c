@@ -119,7 +119,8 @@ size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write,
     pl_fields_put(intents, write->plan.partition, 2);
     begun = pl_fields_begin_sized(intents);
     pl_fields_put(intents, table->id, 4);
-    pl_fields_put(intents, write->asked.actor | (table->history.id != 0 ? HAS_VERSION : 0), 1);
+    pl_fields_put(intents, pl_actor_stored(write->asked.actor) | (table->history.id != 0 ? HAS_VERSION : 0),
+                  1);
     pl_fields_put(intents, write->asked.cascade_depth, 1);
     if (table->history.id != 0)
         pl_fields_put(intents, table->version, 8);

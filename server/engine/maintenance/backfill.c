@@ -170,7 +170,13 @@ static int fill_index(struct pl_backfill *job, const struct pl_index_work *work,
     why.text[0] = '\0';
     rc = is_rebuild ? pl_index_replace(work, index, &item, false, &why)
                     : pl_index_fill(work, index, &item, &why);
-    is_left_out = rc == PL_ESCRIPT || rc == PL_EINVALID;
+    if (rc == PL_EMOVED)
+        return PL_ETHROUGHPUT; /* a feature is on its way from another group, so wait as for capacity */
+    is_left_out = pl_index_cannot_take(rc);
+    if (rc == PL_EINUSE)
+        pl_log(job->options.logger, PL_LOG_WARN, "an index waits for a feature", "%.*s/%.*s: %s",
+               (int)work->table->name.len, work->table->name.data, (int)index->name.len, index->name.data,
+               why.text);
     if (is_left_out && !is_rebuild)
         return leave_out(job, work, index, item, &why);
     if (is_left_out)
@@ -312,7 +318,7 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
             rc = 0;
         if (rc == 0)
             rc = pl_walk_advance(&job->walk, key);
-        size_bytes += record.len;
+        size_bytes += record.len > work->change->len ? record.len : work->change->len;
         pl_arena_reset(work->arena);
         if (rc == 0)
             rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key,
@@ -336,6 +342,7 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
                                   .scratch = &scratch,
                                   .change = &change,
                                   .capacity = &capacity,
+                                  .gate = writer->evaluator->gate,
                                   .routes = writer->evaluator->routes,
                                   .partition = (uint16_t)job->walk.partition };
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);

@@ -2,6 +2,7 @@
 #include "engine/outbox/receiver.h"
 
 #include "engine/catalog/catalog.h"
+#include "engine/records/bucket.h"
 #include "engine/records/change.h"
 
 enum { KIND_AT = 2, ID_AT = 3 };
@@ -15,6 +16,14 @@ static bool has_index(const struct pl_table *table, uint32_t id)
 }
 
 /* The source does not know what is here, so the counts are derived from that. */
+static void count(struct pl_buf *change, uint16_t target, const struct pl_outbox_entry *entry,
+                  const struct pl_item *old)
+{
+    pl_change_count(
+        change, target, pl_get_be32(entry->place.key.data + ID_AT), entry->has_item - (old != NULL),
+        (int64_t)(entry->has_item ? entry->item.size_bytes : 0) - (old != NULL ? old->size_bytes : 0));
+}
+
 static int write_entry(struct pl_writer *writer, uint16_t target, const struct pl_outbox_entry *entry,
                        struct pl_buf *change)
 {
@@ -24,9 +33,29 @@ static int write_entry(struct pl_writer *writer, uint16_t target, const struct p
 
     if (rc != 0 && (rc != PL_ENOTFOUND || item == NULL))
         return rc == PL_ENOTFOUND ? 0 : rc;
-    pl_change_count(change, target, pl_get_be32(entry->place.key.data + ID_AT), (item != NULL) - (rc == 0),
-                    (int64_t)(item != NULL ? item->size_bytes : 0) - (rc == 0 ? old.size_bytes : 0));
+    count(change, target, entry, rc == 0 ? &old : NULL);
     return pl_place_set(&entry->place, writer->view, item, &writer->evaluator->scratch, change);
+}
+
+/* An item may have a thousand entries in one bucket. So those that follow `entry` in `in` are taken too, and it is written once. */
+static int write_bucket(struct pl_writer *writer, uint16_t target, struct pl_outbox_entry entry,
+                        struct pl_fields *in, bool *grows, struct pl_buf *change)
+{
+    struct pl_fields ahead = *in;
+    struct pl_bucket bucket;
+    struct pl_item old;
+    int rc = pl_bucket_open(&bucket, entry.place.key, writer->view, &writer->evaluator->scratch);
+
+    if (rc != 0)
+        return rc;
+    do {
+        bool had = pl_bucket_set(&bucket, &entry.place, entry.has_item ? &entry.item : NULL, &old);
+
+        count(change, target, &entry, had ? &old : NULL);
+        *grows = *grows || entry.has_item;
+        *in = ahead;
+    } while (pl_outbox_take_entry(&ahead, &entry) && pl_bucket_takes(&bucket, &entry.place));
+    return pl_bucket_close(&bucket, change);
 }
 
 static int append(struct pl_leader_turn *turn, uint16_t target, bool grows, struct pl_buf *change)
@@ -63,9 +92,11 @@ int pl_outbox_apply(struct pl_leader_turn *turn, struct pl_outbox_pair pair, uin
         rc = append(turn, pair.target, grows, change);
         if (rc == 0)
             rc = entry.has_item ? turn->space_error : 0;
-        if (rc == 0)
-            rc = write_entry(&turn->writer, pair.target, &entry, change);
         grows = entry.has_item;
+        if (rc == 0)
+            rc = entry.place.full.len == 0
+                     ? write_entry(&turn->writer, pair.target, &entry, change)
+                     : write_bucket(&turn->writer, pair.target, entry, &in, &grows, change);
     }
     if (rc != 0 || in.failed)
         return rc != 0 ? rc : PL_ECORRUPT;

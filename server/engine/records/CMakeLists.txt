@@ -1,5 +1,6 @@
 add_library(pl_engine_records STATIC
   backlog.c
+  bucket.c
   change.c
   collection.c
   counters.c

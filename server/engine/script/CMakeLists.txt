@@ -6,9 +6,11 @@ add_library(pl_engine_script STATIC
   bind_log.c
   bind_number.c
   bind_record.c
+  bind_refusal.c
   bind_rows.c
   bind_string.c
   bind_table.c
+  bind_unicode.c
   bind_utf8.c
   bind_value.c
   call.c
@@ -45,4 +47,4 @@ add_library(pl_engine_script STATIC
   source.c
   spelling.c)
 target_link_libraries(pl_engine_script PUBLIC pl_model ${CMAKE_DL_LIBS} PkgConfig::LUA PkgConfig::NETTLE
-  Threads::Threads)
+  Threads::Threads PRIVATE PkgConfig::UTF8PROC)

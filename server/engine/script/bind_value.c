@@ -232,8 +232,7 @@ void pl_item_push_copy(lua_State *L, struct pl_item item)
     push_map_copy(L, item.bytes);
 }
 
-/* Replace the view at `arg`, if there is one, by a table. */
-static void unview(lua_State *L, int arg)
+void pl_value_unview(lua_State *L, int arg)
 {
     const struct pl_item_view *view = pl_item_view_test(L, arg);
 
@@ -253,7 +252,7 @@ static int mark_table(lua_State *L, const char *mark)
         lua_newtable(L);
         lua_replace(L, 1);
     }
-    unview(L, 1);
+    pl_value_unview(L, 1);
     luaL_checktype(L, 1, LUA_TTABLE);
     if (!pl_record_is_guarded(L, 1) && lua_getmetatable(L, 1)) {
         lua_pop(L, 1);
@@ -279,7 +278,7 @@ static int new_set(lua_State *L)
     lua_Integer count;
 
     lua_settop(L, 1);
-    unview(L, 1);
+    pl_value_unview(L, 1);
     luaL_checktype(L, 1, LUA_TTABLE);
     count = (lua_Integer)lua_rawlen(L, 1);
     pl_sandbox_charge(L, (size_t)count * ELEMENT_STEP_BYTES);

@@ -35,6 +35,9 @@ bool pl_binary_is(lua_State *L, int index, struct pl_bytes *out);
 void pl_item_push_copy(lua_State *L, struct pl_item item);
 void pl_value_push_copy(lua_State *L, struct pl_value value);
 
+/** Replace the view at the positive index `arg`, if there is one, by such a copy. May raise. */
+void pl_value_unview(lua_State *L, int arg);
+
 /** The bytes of an argument that is a string or a perilune.binary. Raises for other types. */
 struct pl_bytes pl_bytes_check(lua_State *L, int arg);
 

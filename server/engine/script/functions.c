@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/functions.h"
 
+#include "base/fields.h"
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_record.h"
 #include "engine/script/bind_value.h"
@@ -24,11 +25,14 @@ struct call {
     const struct pl_item *old;
     const struct pl_item *new;
     const struct pl_value *args;
+    const char *writer;        /* of before_write */
+    bool allows_list, is_list; /* of a projection */
 
     struct pl_script_batch *batch; /* of a trigger */
     int filter;                    /* its filter, or LUA_NOREF */
 
     struct pl_routine_call *routine;
+    struct pl_declared_types declared_args;
     struct pl_db *db; /* a routine's first argument */
 
     struct pl_arena *arena;
@@ -44,10 +48,13 @@ static int run_closure(struct call *call, lua_CFunction body)
 {
     const struct pl_db *db = call->batch != NULL ? call->batch->db : call->db;
     struct pl_program *program = call->functions->definition->program;
+    const char *outer_writer = program->writer;
     int rc;
 
+    program->writer = call->writer;
     program->log = call->functions->log;
     rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
+    program->writer = outer_writer;
     if (rc == PL_ESCRIPT)
         pl_diagnostics_log_traceback(program->log, call->what, &program->traceback);
     return rc != 0 ? rc : call->rc;
@@ -76,6 +83,7 @@ static int run(struct call *call, lua_CFunction body)
         return pl_reason_set(call->why, PL_ESCRIPT, "%s: there is no function %s", f->file, call->what);
     if (f->definition != NULL)
         return run_closure(call, body);
+    f->loan->writer = call->writer;
     rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
     if (rc != PL_ESCRIPT)
         return rc != 0 ? rc : call->rc;
@@ -211,13 +219,14 @@ static int before_write_body(lua_State *L)
     return 0;
 }
 
-int pl_functions_before_write(const struct pl_functions *functions, const struct pl_item *old,
-                              const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
-                              struct pl_item *out, bool *unchanged, struct pl_reason *why)
+int pl_functions_before_write(const struct pl_functions *functions, struct pl_write_context *context,
+                              const struct pl_item *old, const struct pl_item *new, struct pl_arena *arena,
+                              struct pl_buf *buf, struct pl_item *out, bool *unchanged, struct pl_reason *why)
 {
     struct call call = { .functions = functions,
                          .what = "before_write",
                          .function = functions->before_write,
+                         .writer = context->writer,
                          .old = old,
                          .new = new,
                          .arena = arena,
@@ -225,6 +234,7 @@ int pl_functions_before_write(const struct pl_functions *functions, const struct
                          .why = why };
     int rc = run(&call, before_write_body);
 
+    context->has_called_refuse = rc == PL_EREJECTED && call.rc == 0;
     if (rc != 0)
         return rc;
     *unchanged = call.same || (new != NULL &&pl_bytes_equal(call.item.bytes, new->bytes));
@@ -272,6 +282,58 @@ int pl_functions_condition(const struct pl_functions *functions, uint32_t i, con
     return 0;
 }
 
+/* The index checks its own limits, after it has dropped repeated keys. These only bound the work until then. */
+enum { LIST_ELEMENTS_MAX = 100000, LIST_BYTES_MAX = 16 << 20 };
+
+/* The length of the table at 1, or -1 if it has a key that a loop up to that length would miss. */
+static lua_Integer measure_list(lua_State *L)
+{
+    lua_Integer length = (lua_Integer)lua_rawlen(L, 1);
+
+    for (lua_pushnil(L); lua_next(L, 1) != 0; lua_pop(L, 1))
+        if (!lua_isinteger(L, -2) || lua_tointeger(L, -2) < 1 || lua_tointeger(L, -2) > length)
+            return -1;
+    return length;
+}
+
+/* The list is at 1. */
+static void take_list(lua_State *L, struct call *call)
+{
+    size_t start = call->buf->len;
+    lua_Integer length;
+
+    pl_value_unview(L, 1);
+    length = measure_list(L);
+    if (length < 0)
+        nonsense(L, call, "a list of entries cannot have holes or names");
+    for (lua_Integer i = 1; i <= length && call->rc == 0; i++) {
+        size_t begun = pl_fields_begin_sized(call->buf);
+
+        lua_rawgeti(L, 1, i);
+        take_item(L, call, 2);
+        lua_settop(L, 1);
+        pl_fields_end_sized(call->buf, begun);
+        pl_sandbox_charge(L, call->item.bytes.len);
+        if (length > LIST_ELEMENTS_MAX || call->buf->len > start + LIST_BYTES_MAX)
+            call->rc = PL_EINVALID;
+    }
+    call->is_list = true;
+    call->same = length == 0;
+    if (call->rc == 0 && length > 0)
+        call->item = (struct pl_item){ .bytes = pl_bytes(call->buf->data + start, call->buf->len - start) };
+}
+
+/* Most results are plain tables of names, which the first two tests rule out cheaply. */
+static bool is_list(lua_State *L, int index)
+{
+    if (lua_rawlen(L, index) == 0) {
+        if (!lua_getmetatable(L, index))
+            return false;
+        lua_pop(L, 1);
+    }
+    return pl_value_type_of(L, index) == PL_TYPE_L;
+}
+
 static int project_body(lua_State *L)
 {
     struct call *call = lua_touserdata(L, 1);
@@ -284,17 +346,20 @@ static int project_body(lua_State *L)
         call->same = true;
     else if (is_view_of(L, 1, call->new))
         call->item = *call->new;
+    else if (call->allows_list && is_list(L, 1))
+        take_list(L, call);
     else
         take_item(L, call, 1);
     return 0;
 }
 
-int pl_functions_project(const struct pl_functions *functions, uint32_t i, const struct pl_item *item,
-                         struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
-                         struct pl_reason *why)
+int pl_functions_project(const struct pl_functions *functions, uint32_t i, bool allows_list,
+                         const struct pl_item *item, struct pl_arena *arena, struct pl_buf *buf,
+                         struct pl_item *out, enum pl_projected *kind, struct pl_reason *why)
 {
     struct call call = { .functions = functions,
                          .what = "project",
+                         .allows_list = allows_list,
                          .function = i < functions->project_count ? functions->projects[i] : LUA_NOREF,
                          .new = item,
                          .arena = arena,
@@ -304,7 +369,7 @@ int pl_functions_project(const struct pl_functions *functions, uint32_t i, const
 
     if (rc != 0)
         return rc;
-    *skipped = call.same;
+    *kind = call.same ? PL_PROJECTED_NOTHING : call.is_list ? PL_PROJECTED_LIST : PL_PROJECTED_ITEM;
     if (!call.same)
         *out = call.item;
     return 0;
@@ -343,7 +408,7 @@ int pl_functions_migrate(const struct pl_functions *functions, int function, con
     int rc = run(&call, migrate_body);
 
     if (rc != 0)
-        return rc;
+        return rc == PL_EREJECTED ? PL_ESCRIPT : rc;
     *is_kept = call.same;
     if (!call.same)
         *out = call.item;
@@ -578,6 +643,34 @@ static void take_result(lua_State *L, struct call *call)
                              push_position(L, call), call->what, pl_reason_text(&why, rc));
 }
 
+/* The arguments have been checked. Only one that is not declared can be a misspelling. */
+static void push_arguments(lua_State *L, struct pl_item args, struct pl_declared_types types)
+{
+    bool may_be_misspelt = types.all == NULL;
+    struct pl_value value;
+    struct pl_bytes name;
+
+    pl_item_push_copy(L, args);
+    while (types.all != NULL && pl_attribute_take(&args.bytes, &name, &value)) {
+        const struct pl_declared_type *declared = pl_declared_types_find(types, name);
+
+        pl_sandbox_charge(L, types.count);
+        may_be_misspelt |= declared == NULL;
+        if (declared == NULL || declared->type == value.type)
+            continue;
+        lua_pushlstring(L, name.data, name.len);
+        if (value.type == PL_TYPE_NULL) {
+            lua_pushnil(L);
+        } else {
+            lua_newtable(L);
+            pl_table_mark_list(L, -1);
+        }
+        lua_rawset(L, -3);
+    }
+    if (may_be_misspelt)
+        pl_spelling_watch_arguments(L);
+}
+
 static int routine_body(lua_State *L)
 {
     struct call *call = lua_touserdata(L, 1);
@@ -590,8 +683,7 @@ static int routine_body(lua_State *L)
         push_http(L, call, http);
         lua_pushinteger(L, call->routine->due_s);
     } else {
-        pl_item_push_copy(L, call->routine->args);
-        pl_spelling_watch_arguments(L);
+        push_arguments(L, call->routine->args, call->declared_args);
     }
     lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
     /* A procedure that returns nil, as from a get that found nothing, has a result. */
@@ -622,8 +714,12 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          .what = routine->name,
                          .function = routine->function,
                          .routine = arguments,
+                         .declared_args = routine->args,
                          .db = db,
                          .why = why };
 
-    return run(&call, routine_body);
+    arguments->has_wrong_args =
+        routine->args.count > 0 &&
+        pl_declared_types_check_args(routine->args, pl_str(routine->name), arguments->args, why) != 0;
+    return arguments->has_wrong_args ? PL_EINVALID : run(&call, routine_body);
 }

@@ -50,6 +50,19 @@ struct pl_script_record {
     struct pl_item new, old;
 };
 
+/** What a write and its before_write tell each other, apart from the items. */
+struct pl_write_context {
+    const char *writer;     /* the result of perilune.writer() */
+    bool has_called_refuse; /* out */
+};
+
+/** What a `project` function has returned. The numbers are stored in locks. */
+enum pl_projected {
+    PL_PROJECTED_NOTHING,
+    PL_PROJECTED_ITEM,
+    PL_PROJECTED_LIST, /* the result's bytes are, for each element: length u32 ▸ item */
+};
+
 /** Makes the `http` argument of a `deliver` function or a job. `push` pushes one value, and may raise. */
 struct pl_script_http {
     void (*push)(lua_State *L, struct pl_loan *loan, void *state);
@@ -64,6 +77,7 @@ struct pl_routine_call {
     struct pl_arena *arena; /* scratch memory for building the result */
     struct pl_buf *buf;     /* receives the result's bytes */
     struct pl_value result; /* out: `whole` is empty if it returned nothing */
+    bool has_wrong_args;    /* out: they do not have the declared types, so it has not run */
 
     /* A job. */
     const struct pl_script_http *http;
@@ -89,15 +103,16 @@ struct pl_script_batch {
 };
 
 /* As in script.h. */
-int pl_functions_before_write(const struct pl_functions *functions, const struct pl_item *old,
-                              const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
-                              struct pl_item *out, bool *unchanged, struct pl_reason *why);
+int pl_functions_before_write(const struct pl_functions *functions, struct pl_write_context *context,
+                              const struct pl_item *old, const struct pl_item *new, struct pl_arena *arena,
+                              struct pl_buf *buf, struct pl_item *out, bool *unchanged,
+                              struct pl_reason *why);
 int pl_functions_condition(const struct pl_functions *functions, uint32_t i, const struct pl_item *old,
                            const struct pl_item *new, const struct pl_value *args, bool *holds,
                            struct pl_reason *why);
-int pl_functions_project(const struct pl_functions *functions, uint32_t i, const struct pl_item *item,
-                         struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
-                         struct pl_reason *why);
+int pl_functions_project(const struct pl_functions *functions, uint32_t i, bool allows_list,
+                         const struct pl_item *item, struct pl_arena *arena, struct pl_buf *buf,
+                         struct pl_item *out, enum pl_projected *kind, struct pl_reason *why);
 /** `function` is a reference from pl_module.migrations. */
 int pl_functions_migrate(const struct pl_functions *functions, int function, const struct pl_item *item,
                          struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/imports.h"
 
+#include "base/feature.h"
 #include "engine/script/library.h"
 #include "engine/script/source.h"
 
@@ -62,13 +63,13 @@ static bool literal_argument(const struct window *w, struct pl_bytes *out)
 }
 
 /* The token is a name for the table `perilune`. */
-static bool reads_gated_member(const struct window *w)
+static uint32_t feature_of_member(const struct window *w)
 {
     struct pl_bytes member;
 
     if (is(w->after[0], "["))
-        return unquote(w->after[1], &member) && pl_library_is_gated(member);
-    return is(w->after[0], ".") && pl_library_is_gated(w->after[1]);
+        return unquote(w->after[1], &member) ? pl_library_feature(member) : 0;
+    return is(w->after[0], ".") ? pl_library_feature(w->after[1]) : 0;
 }
 
 /* Strings have a method "format" too, but that takes values, not a literal such as "%.2f". */
@@ -83,12 +84,27 @@ static bool calls_gated_method(const struct window *w)
     return is(w->token, "div") || is(w->token, "round");
 }
 
-static bool uses_gated_library(struct pl_bytes text)
+/* If the token begins require("perilune"), move to the last token of the call, as if all of it were one name. */
+static bool skip_require_of_library(struct window *w)
+{
+    struct window start = *w;
+    struct pl_bytes name;
+
+    if (!is(w->token, "require") || !literal_argument(w, &name) || !is(name, "perilune"))
+        return false;
+    for (int tokens = is(w->after[0], "(") ? 3 : 1; tokens > 0; tokens--)
+        slide(w);
+    memcpy(w->before, start.before, sizeof w->before);
+    return true;
+}
+
+static uint32_t library_features(struct pl_bytes text)
 {
     struct pl_bytes aliases[ALIASES_MAX] = { pl_str("perilune") };
     struct window w = { .text = text };
     bool has_decimal = false, has_method = false;
     size_t count = 1;
+    uint32_t features = 0;
 
     while (slide(&w)) {
         size_t i = 0;
@@ -97,14 +113,13 @@ static bool uses_gated_library(struct pl_bytes text)
         has_method |= calls_gated_method(&w);
         while (i < count && !pl_bytes_equal(aliases[i], w.token))
             i++;
-        if (i == count || !reads_variable(&w))
+        if ((i == count && !skip_require_of_library(&w)) || !reads_variable(&w))
             continue;
-        if (reads_gated_member(&w))
-            return true;
+        features |= feature_of_member(&w);
         if (is(w.before[0], "=") && !is(w.after[0], ".") && !is(w.after[0], "[") && count < ALIASES_MAX)
             aliases[count++] = w.before[1];
     }
-    return has_decimal && has_method;
+    return features | (has_decimal && has_method ? PL_FEATURE_LIBRARY : 0);
 }
 
 bool pl_imports_is_standard(struct pl_bytes name)
@@ -115,7 +130,9 @@ bool pl_imports_is_standard(struct pl_bytes name)
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state)
 {
-    struct pl_imports imports = { .needs_feature = uses_gated_library(text) };
+    uint32_t features = library_features(text);
+    struct pl_imports imports = { .needs_feature = (features & PL_FEATURE_LIBRARY) != 0,
+                                  .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0 };
     struct window w = { .text = text };
     struct pl_bytes name;
 

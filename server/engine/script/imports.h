@@ -13,6 +13,7 @@ struct pl_imports {
     bool requires_files;    /* something other than "perilune" */
     bool computes_names;    /* it may require any file */
     bool uses_standard_lua; /* PL_FEATURE_STANDARD_LUA: it names _ENV, or requires a standard library */
+    bool uses_library_2;    /* PL_FEATURE_LIBRARY_2 */
 };
 
 /** Calls `found`, unless it is NULL, with each file name that `text` requires as a plain string literal. */

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/library.h"
 
+#include "base/feature.h"
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_json.h"
 #include "engine/script/bind_number.h"
+#include "engine/script/bind_refusal.h"
+#include "engine/script/bind_unicode.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/call_keys.h"
 #include "engine/script/program.h"
@@ -185,6 +188,19 @@ static int unbase64(lua_State *L)
     return 1;
 }
 
+/* ---- writes ------------------------------------------------------------------------------------------ */
+
+static int writer(lua_State *L)
+{
+    struct pl_sandbox *sandbox = pl_sandbox_of(L);
+    const char *name = sandbox != NULL ? pl_sandbox_loan(sandbox)->writer : pl_program_running_writer(L);
+
+    if (name == NULL)
+        return luaL_error(L, "perilune.writer can only be called while before_write runs");
+    lua_pushstring(L, name);
+    return 1;
+}
+
 /* ---- the table --------------------------------------------------------------------------------------- */
 
 /* pl_library_push() fills in the entries without a function. */
@@ -204,17 +220,34 @@ static const luaL_Reg members[] = {
     { NULL, NULL },
 };
 
-bool pl_library_is_gated(struct pl_bytes name)
+/* These need PL_FEATURE_LIBRARY_2. */
+static const luaL_Reg later_members[] = {
+    { "writer", writer },
+    { "refuse", pl_refusal_raise },
+    { "lower", pl_unicode_lower },
+    { "words", pl_unicode_words },
+    { NULL, NULL },
+};
+
+static bool is_among(const luaL_Reg *list, struct pl_bytes name)
 {
-    for (const luaL_Reg *member = members; member->name != NULL; member++)
+    for (const luaL_Reg *member = list; member->name != NULL; member++)
         if (pl_bytes_equal(name, pl_str(member->name)))
             return true;
     return false;
 }
 
+uint32_t pl_library_feature(struct pl_bytes name)
+{
+    return is_among(members, name)         ? PL_FEATURE_LIBRARY
+           : is_among(later_members, name) ? PL_FEATURE_LIBRARY_2
+                                           : 0;
+}
+
 void pl_library_push(lua_State *L, lua_CFunction setting)
 {
     luaL_newlib(L, members);
+    luaL_setfuncs(L, later_members, 0);
     pl_bind_number_open(L);
     pl_bind_item_open(L);
     pl_bind_value_open(L);

@@ -12,7 +12,7 @@
  */
 void pl_library_push(lua_State *L, lua_CFunction setting);
 
-/** Does a script that uses perilune.`name` need PL_FEATURE_LIBRARY (base/feature.h)? */
-bool pl_library_is_gated(struct pl_bytes name);
+/** The feature (base/feature.h) that a script needs if it uses perilune.`name`, or 0. */
+uint32_t pl_library_feature(struct pl_bytes name);
 
 #endif

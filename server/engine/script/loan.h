@@ -10,7 +10,8 @@
  * outlive the Lua state, so it belongs to the owner of the state.
  */
 struct pl_loan {
-    uint64_t call; /* grows when a call begins and when it ends */
+    uint64_t call;      /* grows when a call begins and when it ends */
+    const char *writer; /* the result of perilune.writer() in this call; NULL outside before_write */
 };
 
 #endif

@@ -327,7 +327,7 @@ static void find_routine(lua_State *L, const struct run *run, struct pl_routine 
     routine->line = pl_source_line_of_field(run->file->text, pl_str(path));
     push_field(L, -1, pl_str(field));
     push_field(L, -1, pl_str(routine->name));
-    if (routine->kind == PL_ROUTINE_JOB)
+    if (lua_istable(L, -1))
         push_field(L, -1, pl_str("run"));
     routine->function = take_function(L);
     lua_settop(L, top);
@@ -424,7 +424,7 @@ int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const st
     struct run run = { .module = module, .file = file, .values_left = DEFINITION_VALUES_MAX, .why = why };
     int rc = pl_sandbox_call(sandbox, pl_sandbox_limits(sandbox)->load_time_ms, body, &run, why);
 
-    if (rc == PL_ESCRIPT) {
+    if (rc == PL_ESCRIPT || rc == PL_EREJECTED) {
         rc = PL_ECONFIG; /* the sentence is the script's own, and has its line */
         pl_sentence_name_file(why, file->name);
     }
@@ -460,6 +460,7 @@ void pl_module_deinit(struct pl_module *module)
     if (module->table != NULL)
         pl_table_unref(module->table);
     free(module->routines.all);
+    pl_arena_deinit(&module->routines.arena);
     free(module->conditions);
     free(module->projects);
     free(module->migrations);

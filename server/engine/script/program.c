@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/program.h"
 
+#include "engine/script/bind_refusal.h"
 #include "engine/script/closure_hash.h"
 #include "engine/script/sentence.h"
 
@@ -108,6 +109,13 @@ const struct pl_clock *pl_program_running_clock(lua_State *L)
     return program == NULL ? NULL : &program->clock;
 }
 
+const char *pl_program_running_writer(lua_State *L)
+{
+    const struct pl_program *program = running_program(L);
+
+    return program == NULL ? NULL : program->writer;
+}
+
 struct pl_script_log *pl_program_running_log(lua_State *L)
 {
     const struct pl_program *program = running_program(L);
@@ -120,6 +128,8 @@ static int describe_error(lua_State *L)
 {
     struct pl_traceback *traceback = &running_program(L)->traceback;
 
+    if (pl_refusal_read(L, 1, NULL))
+        return 1;
     if (lua_type(L, 1) != LUA_TSTRING && luaL_callmeta(L, 1, "__tostring") && lua_type(L, -1) == LUA_TSTRING)
         return 1;
     pl_diagnostics_describe_error(L, traceback);
@@ -154,6 +164,8 @@ int pl_program_call(struct pl_program *program, lua_CFunction body, void *arg,
     set_running_program(L, outer);
     if (status == LUA_ERRMEM)
         rc = pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    else if (status != LUA_OK && pl_refusal_read(L, -1, why))
+        rc = PL_EREJECTED;
     else if (status != LUA_OK)
         rc = pl_sentence_set(why, PL_ESCRIPT, pl_bytes(lua_tostring(L, -1), lua_rawlen(L, -1)));
     lua_settop(L, top);

@@ -43,6 +43,8 @@ struct pl_program {
     struct pl_script_log *log;     /* for warnings about those functions; may be NULL */
     struct pl_traceback traceback; /* of the last error that one has raised */
 
+    const char *writer; /* as in loan.h */
+
     uint32_t depth;                          /* how many of them are running */
     const struct pl_db_callbacks *callbacks; /* for the innermost one's requests; NULL: it may make none */
 
@@ -61,7 +63,7 @@ void pl_program_deinit(struct pl_program *program);
 
 /**
  * Call `body` with `arg` as a light userdata, protected, on the program's runner. It cannot yield. PL_ESCRIPT with the
- * error's text, or PL_ENOMEM.
+ * error's text, PL_EREJECTED after perilune.refuse(), or PL_ENOMEM.
  */
 int pl_program_call(struct pl_program *program, lua_CFunction body, void *arg,
                     const struct pl_db_callbacks *callbacks, struct pl_reason *why);
@@ -75,7 +77,8 @@ void pl_program_lend(const struct pl_program *program, lua_State *L);
 
 /** The clock of the program whose function is running in this state, or NULL. */
 const struct pl_clock *pl_program_running_clock(lua_State *L);
-/** The same for its `log`. */
+/** The same for its `writer` and its `log`. */
+const char *pl_program_running_writer(lua_State *L);
 struct pl_script_log *pl_program_running_log(lua_State *L);
 
 /**

@@ -79,8 +79,30 @@ static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *
     return 0;
 }
 
-static int read_routine(const cJSON *value, enum pl_routine_kind kind, struct pl_routine *out,
-                        struct pl_reason *why)
+static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct pl_routine *out,
+                          struct pl_reason *why)
+{
+    static const char *const known[] = { "args", "run", NULL };
+    struct pl_definition_reader reader = { .functions = true, .why = why };
+    struct pl_definition_place all = { .name = "procedures" }, at = { .outer = &all, .name = out->name },
+                               args = { .outer = &at, .name = "args" }, run = { .outer = &at, .name = "run" };
+    int rc;
+
+    if (is_function(procedure))
+        return 0;
+    if (pl_json_get(procedure, "args") == NULL)
+        return pl_definition_wrong(&reader, &at, "expected a function%s",
+                                   cJSON_IsObject(procedure) ? ", or a table with args and run" : "");
+    rc = pl_definition_check_fields(&reader, &at, procedure, known);
+    if (rc == 0)
+        rc = pl_definition_check_function(&reader, &run, pl_json_get(procedure, "run"));
+    return rc != 0
+               ? rc
+               : pl_definition_take_types(&reader, &args, pl_json_get(procedure, "args"), arena, &out->args);
+}
+
+static int read_routine(const cJSON *value, enum pl_routine_kind kind, struct pl_arena *arena,
+                        struct pl_routine *out, struct pl_reason *why)
 {
     *out = (struct pl_routine){ .kind = kind };
     if (!is_identifier(value->string))
@@ -90,11 +112,7 @@ static int read_routine(const cJSON *value, enum pl_routine_kind kind, struct pl
             "begin with a digit",
             pl_routine_field(kind), value->string, PL_ROUTINE_NAME_MAX);
     snprintf(out->name, sizeof out->name, "%s", value->string);
-    if (kind == PL_ROUTINE_JOB)
-        return read_job(value, out, why);
-    return is_function(value)
-               ? 0
-               : pl_reason_set(why, PL_EINVALID, "procedures.%s: expected a function", out->name);
+    return kind == PL_ROUTINE_JOB ? read_job(value, out, why) : read_procedure(value, arena, out, why);
 }
 
 static int take_kind(cJSON *definition, enum pl_routine_kind kind, struct pl_routines *routines,
@@ -114,7 +132,7 @@ static int take_kind(cJSON *definition, enum pl_routine_kind kind, struct pl_rou
         return PL_ENOMEM;
     routines->all = all;
     for (const cJSON *value = named->child; value != NULL && rc == 0; value = value->next)
-        rc = read_routine(value, kind, &all[routines->count++], why);
+        rc = read_routine(value, kind, &routines->arena, &all[routines->count++], why);
     cJSON_DeleteItemFromObjectCaseSensitive(definition, field);
     return rc;
 }

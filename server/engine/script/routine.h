@@ -3,6 +3,7 @@
 #define PL_ENGINE_SCRIPT_ROUTINE_H
 
 #include "model/cron.h"
+#include "model/declared_types.h"
 #include "model/global.h"
 
 struct cJSON;
@@ -15,6 +16,7 @@ enum { PL_ROUTINE_NAME_MAX = 64 };
 struct pl_routine {
     enum pl_routine_kind kind;
     char name[PL_ROUTINE_NAME_MAX + 1];
+    struct pl_declared_types args;       /* of a procedure; `all` is NULL if it is a plain function */
     struct pl_cron cron;                 /* the schedule of a job */
     uint32_t retries;                    /* how often a job's failed run is repeated */
     bool paused;                         /* the job runs only on request */
@@ -25,10 +27,11 @@ struct pl_routine {
     const struct pl_program_definition *definition; /* not NULL: the reference is that one's (program.h) */
 };
 
-/** The routines of one module. Zeroed memory is an empty list; the owner frees `all`. */
+/** The routines of one module. Zeroed memory is an empty list; the owner frees `all` and `arena`. */
 struct pl_routines {
     struct pl_routine *all;
     uint32_t count;
+    struct pl_arena arena; /* for their `args` */
 };
 
 /** The field of a module that holds routines of this kind: "procedures" or "jobs". */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox.h"
 
+#include "engine/script/bind_refusal.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/sentence.h"
 #include "engine/script/settings.h"
@@ -308,7 +309,8 @@ static int report_message(const struct pl_sandbox *s, struct pl_reason *why)
 
 static int handle_error(lua_State *L)
 {
-    pl_diagnostics_describe_error(L, &pl_sandbox_of(L)->traceback);
+    if (!pl_refusal_read(L, 1, NULL))
+        pl_diagnostics_describe_error(L, &pl_sandbox_of(L)->traceback);
     return 1;
 }
 
@@ -326,6 +328,8 @@ static int fail(struct pl_sandbox *s, int status, struct pl_reason *why)
         return pl_reason_set(why, PL_ESCRIPT, "%s%s", s->where, ending_sentence(s, text));
     if (status == LUA_ERRMEM)
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    if (pl_refusal_read(L, -1, why))
+        return PL_EREJECTED;
     if (lua_type(L, -1) == LUA_TSTRING)
         return report_message(s, why);
     return pl_reason_set(why, PL_ESCRIPT, "the function raised an error that is a %s, not a string",

@@ -39,8 +39,8 @@ const struct pl_clock *pl_sandbox_clock(const struct pl_sandbox *sandbox);
 
 /**
  * Call `body(L)` with `arg` as a light userdata, protected and within the limits (`time_ms` for this call).
- * PL_ESCRIPT with the error's text, or PL_ENOMEM. What `body` leaves on the stack is dropped: it returns
- * results through `arg`.
+ * PL_ESCRIPT with the error's text, PL_EREJECTED after perilune.refuse(), or PL_ENOMEM. What `body` leaves on
+ * the stack is dropped: it returns results through `arg`.
  */
 int pl_sandbox_call(struct pl_sandbox *sandbox, uint32_t time_ms, lua_CFunction body, void *arg,
                     struct pl_reason *why);

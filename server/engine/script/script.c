@@ -326,9 +326,14 @@ uint32_t pl_script_features(const struct pl_script *script)
             features |= PL_FEATURE_MIGRATIONS; /* even if the list is empty */
         if (script->tables[i].file->imports.needs_feature)
             features |= PL_FEATURE_LIBRARY;
-        for (uint32_t j = 0; j < routines->count; j++)
+        if (script->tables[i].module.table != NULL && script->tables[i].module.table->attributes.all != NULL)
+            features |= PL_FEATURE_DECLARED_TYPES; /* even if there are none */
+        for (uint32_t j = 0; j < routines->count; j++) {
             if (routines->all[j].region[0] != '\0')
                 features |= PL_FEATURE_GLOBAL_TABLES;
+            if (routines->all[j].args.all != NULL)
+                features |= PL_FEATURE_DECLARED_TYPES;
+        }
         if (routines->all != NULL && routines->count == 0)
             features |= PL_FEATURE_PROCEDURES; /* an older release refuses even an empty field */
     }
@@ -337,6 +342,8 @@ uint32_t pl_script_features(const struct pl_script *script)
 
         if (file->imports.uses_standard_lua && (file->is_top_level || file->is_required))
             features |= PL_FEATURE_STANDARD_LUA;
+        if (file->imports.uses_library_2)
+            features |= PL_FEATURE_LIBRARY_2;
     }
     return features;
 }
@@ -371,15 +378,15 @@ static int tell(const struct pl_table_script *table, const char *kind, struct pl
     return rc;
 }
 
-int pl_script_before_write(struct pl_table_script *table, const struct pl_item *old,
-                           const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
-                           struct pl_item *out, bool *unchanged, struct pl_reason *why)
+int pl_script_before_write(struct pl_table_script *table, struct pl_write_context *context,
+                           const struct pl_item *old, const struct pl_item *new, struct pl_arena *arena,
+                           struct pl_buf *buf, struct pl_item *out, bool *unchanged, struct pl_reason *why)
 {
     int rc = refresh(table->script, why);
 
     if (rc != 0)
         return rc;
-    rc = pl_functions_before_write(&table->functions, old, new, arena, buf, out, unchanged, why);
+    rc = pl_functions_before_write(&table->functions, context, old, new, arena, buf, out, unchanged, why);
     return tell(table, "before_write", pl_str(""), rc, why);
 }
 
@@ -409,14 +416,15 @@ int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes nam
 }
 
 int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
-                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
-                      struct pl_reason *why)
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
+                      enum pl_projected *kind, struct pl_reason *why)
 {
     int rc = refresh(table->script, why);
 
     if (rc != 0)
         return rc;
-    rc = pl_functions_project(&table->functions, i, item, arena, buf, out, skipped, why);
+    rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, arena, buf,
+                              out, kind, why);
     return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
 }
 

@@ -68,6 +68,7 @@ uint32_t pl_script_features(const struct pl_script *script);
  * PL_ESCRIPT: the function raised an error, ran out of instructions, time or memory, or returned a value that
  * is no item. The sentence names the file and, where Lua knows it, the line. PL_ENOMEM: the machine has no
  * memory left. Calling a function that the definition does not have is PL_ESCRIPT too.
+ * PL_EREJECTED: the function has called perilune.refuse().
  */
 
 /**
@@ -85,9 +86,9 @@ uint32_t pl_script_features(const struct pl_script *script);
  * `*unchanged` is true when `new` is to be stored (or deleted) as it was. The write itself checks the result
  * against the table's keys and PL_ITEM_SIZE_MAX.
  */
-int pl_script_before_write(struct pl_table_script *table, const struct pl_item *old,
-                           const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
-                           struct pl_item *out, bool *unchanged, struct pl_reason *why);
+int pl_script_before_write(struct pl_table_script *table, struct pl_write_context *context,
+                           const struct pl_item *old, const struct pl_item *new, struct pl_arena *arena,
+                           struct pl_buf *buf, struct pl_item *out, bool *unchanged, struct pl_reason *why);
 
 /** conditions[i](old, new, args), `i` counting pl_table.conditions. `args` is NULL when none were given. */
 int pl_script_condition(struct pl_table_script *table, uint32_t i, const struct pl_item *old,
@@ -100,12 +101,12 @@ int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes nam
                               struct pl_reason *why);
 
 /**
- * indexes[i].project(item), `i` counting pl_table.indexes. When it returns nil or false, `*skipped` is true:
- * the item has no entry.
+ * indexes[i].project(item), `i` counting pl_table.indexes. `*kind` says what `out` is. Only the function of a global index
+ * may return a list. PL_EINVALID: the list is far beyond the limits of an index.
  */
 int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
-                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
-                      struct pl_reason *why);
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
+                      enum pl_projected *kind, struct pl_reason *why);
 
 /** run(item) of the migration `name`. When it returns nothing or the item itself, `*is_kept` is true. A refusal is PL_ESCRIPT too. */
 int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *item,

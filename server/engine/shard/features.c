@@ -10,16 +10,21 @@ uint32_t pl_shard_features(const struct pl_shard *shard)
     return pl_shard_catalog(shard)->features | pl_datadir_features(shard->options.dir);
 }
 
-int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+static int check_nodes(const struct pl_shard *shard, uint32_t features, struct pl_reason *why)
 {
     const struct pl_feature_check *check = &shard->options.feature_check;
     uint32_t added = features & ~pl_shard_catalog(shard)->features;
     struct pl_members members;
 
-    if (added == 0 || check->run == NULL || !shard->is_meta)
+    if (added == 0 || check->run == NULL)
         return 0;
     members = pl_shard_members(shard);
     return check->run(check->state, &members, added, why);
+}
+
+int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+{
+    return shard->is_meta ? check_nodes(shard, features, why) : 0;
 }
 
 int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
@@ -46,23 +51,45 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
     return rc != 0 ? rc : pl_shard_write_features(shard, next->features, why);
 }
 
-bool pl_shard_request_features(struct pl_shard *shard, uint32_t features)
+/* PL_EMOVED: another group, or the next leader, has to enable them. */
+static int request(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
 {
     struct pl_buf out = { 0 };
     struct pl_catalog next;
 
     if ((features & ~pl_shard_catalog(shard)->features) == 0)
-        return true;
+        return 0;
     if (!shard->is_meta) {
         pl_group_rpc_write_head(&out, PL_GROUP_RPC_FEATURES, (uint16_t)shard->options.number);
         pl_fields_put(&out, features, 4);
         pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &out);
-        return false;
+        return PL_EMOVED;
     }
-    if (shard->holds_writes || pl_catalog_copy(pl_shard_catalog(shard), &next) != 0)
-        return false;
+    if (shard->holds_writes)
+        return PL_EMOVED;
+    if (pl_catalog_copy(pl_shard_catalog(shard), &next) != 0)
+        return PL_ENOMEM;
     next.features |= features;
-    return pl_shard_adopt_catalog(shard, 0, &next, &out, PL_JOURNAL_SHRINK, &(struct pl_reason){ 0 }) == 0;
+    return pl_shard_adopt_catalog(shard, 0, &next, &out, PL_JOURNAL_SHRINK, why);
+}
+
+bool pl_shard_request_features(struct pl_shard *shard, uint32_t features)
+{
+    return request(shard, features, &(struct pl_reason){ 0 }) == 0;
+}
+
+int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, uint32_t features, struct pl_reason *why)
+{
+    struct pl_shard *shard = pl_container_of(gate, struct pl_shard, feature_gate);
+    int rc;
+
+    if ((features & ~pl_shard_catalog(shard)->features) == 0)
+        return 0;
+    pl_shard_pin_tables(shard);
+    rc = check_nodes(shard, features, why);
+    if (rc == 0)
+        rc = request(shard, features, why);
+    return rc == PL_EINVALID ? PL_EINUSE : rc;
 }
 
 void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)

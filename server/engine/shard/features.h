@@ -3,6 +3,7 @@
 #define PL_ENGINE_SHARD_FEATURES_H
 
 #include "engine/catalog/catalog.h"
+#include "engine/execute/feature_gate.h"
 #include "engine/shard/shard.h"
 
 /*
@@ -33,6 +34,9 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
  */
 bool pl_shard_request_features(struct pl_shard *shard, uint32_t features);
 void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body);
+
+/** The function of the shard's own `feature_gate`. */
+int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, uint32_t features, struct pl_reason *why);
 
 /** Write the features of a newly loaded catalog to DIR/format. A failure is logged. */
 void pl_shard_record_features(struct pl_shard *shard);

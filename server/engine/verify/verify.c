@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/verify/verify.h"
 
+#include "engine/execute/computed_index.h"
 #include "engine/execute/expiry.h"
 #include "engine/records/collection.h"
 #include "engine/records/token.h"
@@ -91,23 +92,9 @@ static uint32_t hash_entry(const struct pl_index *index, struct pl_place place, 
                       3 * pl_key_hash(has_no_function(index) ? entry.bytes : place.full));
 }
 
-static int add_expected(struct walk *walk, const struct pl_index *index, const struct pl_item *item)
+static void add_to_sums(struct walk *walk, const struct pl_index *index, const struct pl_index_entry *entry)
 {
-    static const uint32_t no_epoch;
-    static const struct pl_outbox_routes elsewhere = { .epochs =
-                                                           &no_epoch }; /* so the entry is not looked up */
-    struct pl_index_work work = *walk->work;
-    uint32_t *sums = sums_of(walk, index);
-    struct pl_index_entry entry;
-    int rc;
-
-    if (sums == NULL)
-        return 0;
-    work.routes = &elsewhere;
-    rc = pl_index_entry_stored(&work, index, item, &entry);
-    if (rc == 0)
-        sums[pl_get_be16(entry.place.key.data)] += hash_entry(index, entry.place, entry.item);
-    return rc == PL_ENOTFOUND ? 0 : rc;
+    sums_of(walk, index)[pl_get_be16(entry->place.key.data)] += hash_entry(index, entry->place, entry->item);
 }
 
 static int subtract_found(struct walk *walk, struct pl_bytes key, const struct pl_record_entry *entry)
@@ -122,33 +109,70 @@ static int subtract_found(struct walk *walk, struct pl_bytes key, const struct p
 
 /* ---- an item ---------------------------------------------------------------------------------------- */
 
-static int check_entry(struct walk *walk, const struct pl_index *index, const struct pl_item *item)
+static void index_fault(struct walk *walk, const struct pl_index *index, const char *text)
+{
+    pl_verify_fault(walk->verify, "%.*s/%.*s: %s", (int)walk->table->name.len, walk->table->name.data,
+                    (int)index->name.len, index->name.data, text);
+}
+
+static bool has_entries_here(const struct walk *walk, const struct pl_index *index)
+{
+    return walk->has_all_entries || !index->global;
+}
+
+/* An entry of a function has no bytes to compare. One in a list has a `hash` of them, which is otherwise NULL. */
+static int check_entry(struct walk *walk, const struct pl_index *index, const struct pl_index_entry *entry,
+                       const uint64_t *hash)
+{
+    struct pl_item there;
+    int rc;
+
+    if (!has_entries_here(walk, index)) {
+        add_to_sums(walk, index, entry);
+        return 0;
+    }
+    rc = pl_place_get(&entry->place, walk->work->view, &there);
+    if (rc == 0 && (has_no_function(index) ? !pl_bytes_equal(there.bytes, entry->item.bytes)
+                                           : hash != NULL && *hash != pl_key_hash(there.bytes)))
+        index_fault(walk, index, "an entry differs from its item");
+    return rc;
+}
+
+static int check_computed_entries(struct walk *walk, const struct pl_index *index, const struct pl_item *item)
+{
+    struct pl_computed_entries entries;
+    struct pl_index_entry entry = { 0 };
+    int rc = pl_computed_index_recall(walk->work, index, *item, &entries);
+
+    for (uint32_t i = 0; rc == 0 && i < entries.count; i++) {
+        rc = pl_computed_entry_place(walk->work, index, &entries, &entries.all[i], &entry.place);
+        if (rc == 0)
+            rc = check_entry(walk, index, &entry, entries.is_list ? &entries.all[i].hash : NULL);
+    }
+    if (rc != PL_ENOTFOUND && rc != PL_ECORRUPT)
+        return rc;
+    index_fault(walk, index, "an item's entry is not where it was put");
+    return 0;
+}
+
+static int check_entries(struct walk *walk, const struct pl_index *index, const struct pl_item *item)
 {
     struct pl_index_entry entry;
-    struct pl_item there;
-    int rc = has_no_function(index) ? pl_index_entry_of(walk->work, index, item, &entry, NULL)
-                                    : pl_index_entry_stored(walk->work, index, item, &entry);
+    int rc;
 
+    if (index->state != PL_INDEX_ACTIVE || (!has_entries_here(walk, index) && sums_of(walk, index) == NULL))
+        return 0;
+    if (!has_no_function(index))
+        return check_computed_entries(walk, index, item);
+    rc = pl_index_entry_of(walk->work, index, item, &entry, NULL);
     if (rc == PL_ENOTFOUND || rc == PL_EINVALID)
         return 0; /* it has none */
-    if (rc == PL_ECORRUPT && !has_no_function(index)) {
-        pl_verify_fault(walk->verify, "%.*s/%.*s: an item's entry is not where it was put",
-                        (int)walk->table->name.len, walk->table->name.data, (int)index->name.len,
-                        index->name.data);
-        return 0;
-    }
-    if (rc != 0)
+    if (rc == 0)
+        rc = check_entry(walk, index, &entry, NULL);
+    if (rc != PL_ENOTFOUND)
         return rc;
-    rc = pl_place_get(&entry.place, walk->work->view, &there);
-    if (rc == PL_ENOTFOUND) {
-        pl_verify_fault(walk->verify, "%.*s/%.*s: an item has no entry", (int)walk->table->name.len,
-                        walk->table->name.data, (int)index->name.len, index->name.data);
-        return 0;
-    }
-    if (rc == 0 && !pl_bytes_equal(there.bytes, entry.item.bytes))
-        pl_verify_fault(walk->verify, "%.*s/%.*s: an entry differs from its item", (int)walk->table->name.len,
-                        walk->table->name.data, (int)index->name.len, index->name.data);
-    return rc;
+    index_fault(walk, index, "an item has no entry");
+    return 0;
 }
 
 /* The entry for the second in which the item expires, if it does. */
@@ -193,10 +217,7 @@ static int check_item(struct walk *walk, struct pl_bytes key, struct pl_item ite
             pl_verify_fault(walk->verify, "%.*s: an item stands in another's place",
                             (int)walk->table->name.len, walk->table->name.data);
         for (uint32_t i = 0; i < walk->table->index_count && rc == 0; i++)
-            if (walk->table->indexes[i].state == PL_INDEX_ACTIVE)
-                rc = walk->has_all_entries || !walk->table->indexes[i].global
-                         ? check_entry(walk, &walk->table->indexes[i], &item)
-                         : add_expected(walk, &walk->table->indexes[i], &item);
+            rc = check_entries(walk, &walk->table->indexes[i], &item);
         if (rc == 0 && walk->table->expiry_id != 0 && !walk->table->expiry_filling)
             rc = check_expiry(walk, &item);
     }
@@ -208,20 +229,22 @@ static int check_item(struct walk *walk, struct pl_bytes key, struct pl_item ite
 /* ---- an entry --------------------------------------------------------------------------------------- */
 
 /* The place that is stored for a function's entry must be the entry's own: nothing else leads to it. */
-static int check_is_remembered(struct walk *walk, struct pl_bytes key, struct pl_item entry,
-                               struct pl_item item)
+static int check_is_remembered(struct walk *walk, struct pl_place place, struct pl_item entry)
 {
-    struct pl_index_entry stored;
-    int rc = pl_index_entry_stored(walk->work, walk->index, &item, &stored);
+    struct pl_computed_entry found = { .item = entry };
+    struct pl_computed_entries remembered;
+    struct pl_place own;
+    uint32_t at;
+    int rc = pl_computed_index_recall(walk->work, walk->index, entry, &remembered);
 
-    /* One record may hold several entries of an item. Then their bytes differ. */
-    if (rc == 0 && pl_bytes_equal(stored.place.key, key) && pl_bytes_equal(stored.item.bytes, entry.bytes))
-        return 0;
-    if (rc != 0 && rc != PL_ENOTFOUND && rc != PL_ECORRUPT)
+    if (rc == 0)
+        rc = pl_computed_entry_encode(walk->work, walk->index, &found, NULL);
+    if (rc == 0)
+        rc = pl_computed_entry_place(walk->work, walk->index, &remembered, &found, &own);
+    if (rc != 0 && rc != PL_ENOTFOUND && rc != PL_ESCRIPT && rc != PL_ECORRUPT)
         return rc;
-    pl_verify_fault(walk->verify, "%.*s/%.*s: an entry that its item does not know",
-                    (int)walk->table->name.len, walk->table->name.data, (int)walk->index->name.len,
-                    walk->index->name.data);
+    if (rc != 0 || !pl_place_equal(&own, &place) || !pl_computed_entries_find(&remembered, found.key, &at))
+        index_fault(walk, walk->index, "an entry that its item does not know");
     return 0;
 }
 
@@ -242,17 +265,16 @@ static int find_item(struct walk *walk, struct pl_item like, struct pl_item *out
     return rc;
 }
 
-static int check_entry_item(struct walk *walk, struct pl_bytes key, struct pl_item entry)
+static int check_entry_item(struct walk *walk, struct pl_bytes key, const struct pl_record_entry *entry)
 {
     struct pl_item item;
-    int rc = find_item(walk, entry, &item);
+    int rc = find_item(walk, entry->item, &item);
 
     if (rc == 0 && !has_no_function(walk->index))
-        return check_is_remembered(walk, key, entry, item);
+        return check_is_remembered(walk, (struct pl_place){ key, entry->full_key }, entry->item);
     if (rc != PL_ENOTFOUND)
         return rc;
-    pl_verify_fault(walk->verify, "%.*s/%.*s: an entry has no item", (int)walk->table->name.len,
-                    walk->table->name.data, (int)walk->index->name.len, walk->index->name.data);
+    index_fault(walk, walk->index, "an entry has no item");
     return 0;
 }
 
@@ -283,9 +305,7 @@ static int check_place_item(struct walk *walk, struct pl_item remembered)
 
     if (rc != PL_ENOTFOUND)
         return rc;
-    pl_verify_fault(walk->verify, "%.*s/%.*s: an entry's place is remembered for an item that is not there",
-                    (int)walk->table->name.len, walk->table->name.data, (int)walk->index->name.len,
-                    walk->index->name.data);
+    index_fault(walk, walk->index, "an entry's place is remembered for an item that is not there");
     return 0;
 }
 
@@ -322,10 +342,9 @@ static int check_one(struct walk *walk, struct pl_bytes key, const struct pl_rec
     case PL_KIND_EXPIRY:
         return check_expiry_item(walk, key, entry->item);
     case PL_KIND_GLOBAL_INDEX:
-        return walk->has_all_entries ? check_entry_item(walk, key, entry->item)
-                                     : subtract_found(walk, key, entry);
+        return walk->has_all_entries ? check_entry_item(walk, key, entry) : subtract_found(walk, key, entry);
     default:
-        return check_entry_item(walk, key, entry->item);
+        return check_entry_item(walk, key, entry);
     }
 }
 

@@ -61,6 +61,7 @@ static int call_function(struct pl_operation *op, struct pl_script *script,
     pl_buf_clear(scratch);
     rc = pl_operation_is_eval(op) ? pl_eval(eval, op->asked.lua_source, &arguments, db, &op->reply.text, why)
                                   : call_named(op, script, &arguments, db, why);
+    pl_procedure_call_of(op)->has_wrong_args = arguments.has_wrong_args;
     if (rc != 0)
         return rc;
     bytes = pl_arena_copy(&op->arena, arguments.result.whole);
@@ -74,7 +75,9 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                      struct pl_runner *runner, struct pl_buf *scratch)
 {
     struct pl_runner_options options = { .arena = &op->arena,
-                                         .actor = op->asked.actor,
+                                         .actor = pl_operation_is_eval(op)
+                                                      ? op->asked.actor
+                                                      : pl_actor_in_procedure(op->asked.actor),
                                          .cascade_depth = op->asked.cascade_depth,
                                          .conflicts = pl_procedure_call_of(op)->conflicts,
                                          .history = &op->plan.commit->history,

@@ -20,6 +20,7 @@ struct pl_procedure_call {
     struct pl_commit commit;
     struct pl_value result;
     uint32_t conflicts;
+    bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */
 };
 

@@ -129,7 +129,6 @@ static int buffer_write(struct pl_runner *runner, struct pl_operation *request, 
     struct pl_arena *arena = runner->options.arena != NULL ? runner->options.arena : &runner->arena;
     int rc = make_room(runner, request, write, image);
 
-    pl_request_set_actor(write, runner->options.actor, runner->options.cascade_depth);
     return rc != 0 ? rc : pl_write_buffer_add(&runner->buffer, arena, write, image, site);
 }
 
@@ -161,6 +160,7 @@ static int run_write(struct pl_runner *runner, struct pl_operation *request, str
     struct pl_operation *parts = pl_request_parts(request, &count);
     int rc = prepare_write(runner, request);
 
+    pl_request_set_actor(request, runner->options.actor, runner->options.cascade_depth);
     if (rc == 0 && !is_blind && is_spread(runner) &&
         (rc = pl_migrate_items_of(runner->executor, request)) != 0)
         fail_run(runner, request, rc, site);

@@ -237,6 +237,8 @@ static void log_failure(struct pl_procedures *procedures, const struct pl_operat
 
     if (rc != PL_ESCRIPT && rc != PL_ELIMIT && rc != PL_EINVALID && rc != PL_ENOTABLE)
         return;
+    if (pl_procedure_call_of(op)->has_wrong_args)
+        return;
     atomic_fetch_add(&procedures->counts->failures, 1);
     if (pl_operation_is_eval(op))
         return; /* its client is its author */

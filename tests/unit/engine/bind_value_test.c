@@ -49,7 +49,8 @@ static int write_item(struct fixture *f, const struct pl_item *item, struct pl_i
 {
     pl_buf_clear(&f->out);
     f->why.text[0] = '\0';
-    return pl_script_before_write(f->table, NULL, item, &f->arena, &f->out, out, unchanged, &f->why);
+    return pl_script_before_write(f->table, &(struct pl_write_context){ 0 }, NULL, item, &f->arena, &f->out,
+                                  out, unchanged, &f->why);
 }
 
 static void random_number(uint64_t *state, struct pl_number *out)
@@ -335,7 +336,8 @@ static const char everything[] =
 static int write_once(struct fixture *f)
 {
     struct pl_item item = small_item(f), out = { 0 }, entry;
-    bool unchanged = false, skipped, holds;
+    bool unchanged = false, holds;
+    enum pl_projected kind;
     struct pl_value args = { .type = PL_TYPE_M, .payload = item.bytes };
     int rc;
 
@@ -345,7 +347,7 @@ static int write_once(struct fixture *f)
     if (rc == 0)
         rc = pl_script_condition(f->table, 0, NULL, &item, &args, &holds, &f->why);
     if (rc == 0)
-        rc = pl_script_project(f->table, 0, &item, &f->arena, &f->out, &entry, &skipped, &f->why);
+        rc = pl_script_project(f->table, 0, &item, &f->arena, &f->out, &entry, &kind, &f->why);
     return rc;
 }
 

@@ -28,6 +28,21 @@ static void require_and_the_library_need_the_feature(void)
     CHECK(needs_feature("return perilune.decimal(1):format('%f')"));
 }
 
+static bool uses_library_2(const char *text)
+{
+    return pl_imports_scan(pl_str(text), NULL, NULL).uses_library_2;
+}
+
+static void later_members_need_their_own_feature(void)
+{
+    CHECK(
+        !uses_library_2("local p = require 'perilune' return p.id():lower(), string.lower(x), csv.writer()"));
+    CHECK(uses_library_2("return perilune.id(), perilune.writer()"));
+    CHECK(uses_library_2("local p = require 'perilune' return p.refuse"));
+    CHECK(uses_library_2("local p = require('perilune') return p['lower']"));
+    CHECK(uses_library_2("local words = require('perilune').words"));
+}
+
 static uint64_t code_hash(const char *module, const char *used, const char *unused)
 {
     struct pl_script_file from[] = { { pl_str("a.lua"), pl_str(module) },
@@ -61,6 +76,7 @@ int main(void)
 {
     RUN(modules_for_older_releases_need_no_feature);
     RUN(require_and_the_library_need_the_feature);
+    RUN(later_members_need_their_own_feature);
     RUN(the_code_hash_covers_only_what_may_be_required);
     return test_summary();
 }

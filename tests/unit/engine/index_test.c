@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/execute/index.h"
+#include "engine/execute/computed_entries.h"
 
 #include "test.h"
 
@@ -52,8 +52,32 @@ static void a_locked_write_uses_no_result_from_before_a_rebuild(void)
     CHECK(resolve(FIRST_REBUILD, SECOND_REBUILD) == PL_ESCRIPT);
 }
 
+/* These bytes are stored in the locks of a ring, so later releases must read them. */
+static void a_locked_list_keeps_its_form(void)
+{
+    static const char list[] = "\2\0\0\0\2\22\0\0\0"
+                               "\5\0\0\0\1V\1\1y"
+                               "\5\0\0\0\1V\1\1x";
+    struct pl_bytes stored = pl_bytes(list, sizeof list - 1);
+    struct pl_table *table = computed_table();
+    struct pl_arena arena = { 0 };
+    struct pl_index_work work = {
+        .table = table, .partition_count = 1, .arena = &arena, .resolved = &stored
+    };
+    struct pl_item item = { pl_str("\1P\1\1p"), 2 };
+    struct pl_computed_entries entries;
+
+    CHECK(pl_computed_entries_of(&work, table->indexes, &item, &entries, NULL) == 0 && entries.count == 2);
+    CHECK(pl_bytes_equal(entries.all[0].item.bytes, pl_str("\1P\1\1p\1V\1\1x")));
+    for (stored.len--; stored.len > 0; stored.len--)
+        CHECK(pl_computed_entries_of(&work, table->indexes, &item, &entries, NULL) == PL_ECORRUPT);
+    pl_arena_deinit(&arena);
+    pl_table_unref(table);
+}
+
 int main(void)
 {
     RUN(a_locked_write_uses_no_result_from_before_a_rebuild);
+    RUN(a_locked_list_keeps_its_form);
     return test_summary();
 }

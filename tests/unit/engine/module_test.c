@@ -102,7 +102,8 @@ static int write_text(struct fixture *f, const char *text, struct pl_item *out, 
     pl_buf_clear(&f->buf);
     new = message(f, 1, text);
     f->why.text[0] = '\0';
-    return pl_script_before_write(f->table, NULL, &new, &f->arena, &f->buf, out, unchanged, &f->why);
+    return pl_script_before_write(f->table, &(struct pl_write_context){ 0 }, NULL, &new, &f->arena, &f->buf,
+                                  out, unchanged, &f->why);
 }
 
 static void a_module_becomes_a_definition_and_functions(void)
@@ -156,12 +157,13 @@ static void before_write_may_store_change_refuse_and_fail(void)
     CHECK(write_text(&f, "Hello", &out, &unchanged) == 0 && unchanged);
 
     old = message(&f, 0, "keep");
-    CHECK(pl_script_before_write(f.table, &old, NULL, &f.arena, &f.buf, &out, &unchanged, &f.why) ==
-          PL_EREJECTED);
+    CHECK(pl_script_before_write(f.table, &(struct pl_write_context){ 0 }, &old, NULL, &f.arena, &f.buf, &out,
+                                 &unchanged, &f.why) == PL_EREJECTED);
     CHECK(strcmp(f.why.text, "kept") == 0);
     pl_buf_clear(&f.input[0]);
     old = message(&f, 0, "go");
-    CHECK(pl_script_before_write(f.table, &old, NULL, &f.arena, &f.buf, &out, &unchanged, &f.why) == 0 &&
+    CHECK(pl_script_before_write(f.table, &(struct pl_write_context){ 0 }, &old, NULL, &f.arena, &f.buf, &out,
+                                 &unchanged, &f.why) == 0 &&
           unchanged);
     teardown(&f);
 }
@@ -199,7 +201,7 @@ static void a_projection_computes_an_entry_or_none(void)
 {
     struct pl_item item, out = { 0 };
     struct pl_value value;
-    bool skipped = true;
+    enum pl_projected kind = PL_PROJECTED_NOTHING;
     struct fixture f;
     uint32_t at;
 
@@ -207,10 +209,11 @@ static void a_projection_computes_an_entry_or_none(void)
     at = (uint32_t)(pl_table_index(pl_script_definition(f.script, 0), pl_str("ByUser")) -
                     pl_script_definition(f.script, 0)->indexes);
     item = message(&f, 0, "0123456789012345678901234567890123456789and more");
-    CHECK(pl_script_project(f.table, at, &item, &f.arena, &f.buf, &out, &skipped, &f.why) == 0 && !skipped);
+    CHECK(pl_script_project(f.table, at, &item, &f.arena, &f.buf, &out, &kind, &f.why) == 0 &&
+          kind == PL_PROJECTED_ITEM);
     CHECK(pl_item_find(out, pl_str("Preview"), &value) && value.payload.len == 40);
     CHECK(!pl_item_find(out, pl_str("MsgID"), &value));
-    CHECK(pl_script_project(f.table, 1 - at, &item, &f.arena, &f.buf, &out, &skipped, &f.why) == PL_ESCRIPT);
+    CHECK(pl_script_project(f.table, 1 - at, &item, &f.arena, &f.buf, &out, &kind, &f.why) == PL_ESCRIPT);
     teardown(&f);
 }
 

@@ -17,7 +17,9 @@
 static const char *const module =
     "return { table = 'Things', partition_key = 'P:S', ttl = 'T', stream = 'keys_only',"
     " triggers = { t = { run = function() end } }, indexes = { ByA = { partition_key = 'A:S',"
-    " sort_key = 'B:S', project = function(item) return { A = item.A, B = item.B, C = 'made' } end } } }";
+    " sort_key = 'B:S', project = function(item)"
+    " if item.B == 'list' then return { { B = 'one' }, { B = 'two' } } end"
+    " return { A = item.A, B = item.B, C = 'made' } end } } }";
 
 enum { PARTITIONS = 4, LONG = 1000 };
 
@@ -261,6 +263,26 @@ static void an_orphaned_entry_beside_the_right_one_is_found(void)
     plant(&f, PL_KIND_GLOBAL_INDEX, other, &other);
     CHECK_MSG(faults(&f) == 2, "%s", f.sentences);
     CHECK(says(&f, "Things/ByA: an entry that its item does not know"));
+    end(&f);
+}
+
+static void a_missing_changed_or_stray_entry_of_a_list_is_found(void)
+{
+    struct fixture f;
+    struct pl_item second, stray;
+
+    start(&f);
+    put(&f, item_of(&f, "1", "a", "list"));
+    second = item_of(&f, "1", "a", "two");
+    stray = item_of(&f, "1", "a", "six");
+    plant(&f, PL_KIND_GLOBAL_INDEX, second, NULL);
+    CHECK(faults(&f) == 2 && says(&f, "Things/ByA: an item's entry is not where it was put"));
+    plant(&f, PL_KIND_GLOBAL_INDEX, second, &stray);
+    CHECK(faults(&f) == 2 && says(&f, "Things/ByA: an entry differs from its item"));
+    plant(&f, PL_KIND_GLOBAL_INDEX, second, &second);
+    CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
+    plant(&f, PL_KIND_GLOBAL_INDEX, stray, &stray);
+    CHECK(faults(&f) == 2 && says(&f, "Things/ByA: an entry that its item does not know"));
     end(&f);
 }
 
@@ -517,6 +539,7 @@ int main(void)
     RUN(a_forgotten_place_is_found);
     RUN(an_orphaned_entry_is_found);
     RUN(an_orphaned_entry_beside_the_right_one_is_found);
+    RUN(a_missing_changed_or_stray_entry_of_a_list_is_found);
     RUN(a_place_without_an_item_is_found);
     RUN(tokens_are_well);
     RUN(a_token_without_its_age_is_found);

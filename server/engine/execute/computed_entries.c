@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/computed_entries.h"
+
+#include "engine/script/sentence.h"
+
+#define NAME(bytes) (int)(bytes).len, (bytes).data
+
+/* A resolve cannot fail, so the results that stay locked must fit into one change beside the effects of a write. */
+enum { PREPARED_BYTES_MAX = 8 << 20 };
+
+/* ---- keys and places -------------------------------------------------------------------------------- */
+
+static int keep(const struct pl_index_work *work, const struct pl_buf *buf, struct pl_bytes *out)
+{
+    *out = pl_arena_copy(work->arena, pl_buf_view(buf));
+    return out->data == NULL ? PL_ENOMEM : pl_buf_status(buf);
+}
+
+int pl_computed_entries_init(struct pl_computed_entries *entries, const struct pl_index_work *work,
+                             struct pl_item like)
+{
+    struct pl_buf key = { 0 };
+    int rc = PL_ECORRUPT;
+
+    *entries = (struct pl_computed_entries){ 0 };
+    if (pl_key_schema_append(&work->table->keys, like, &key, &entries->item_pk_len, NULL) == PL_KEY_WHOLE)
+        rc = keep(work, &key, &entries->item_key);
+    pl_buf_deinit(&key);
+    return rc;
+}
+
+/* The entry's key becomes a view of `key`. */
+static int encode_key(const struct pl_index *index, struct pl_computed_entry *entry, struct pl_buf *key,
+                      struct pl_reason *why)
+{
+    const struct pl_key_attribute *bad = NULL;
+    enum pl_key_found found;
+
+    pl_buf_clear(key);
+    found = pl_key_schema_append(&index->keys, entry->item, key, &entry->pk_len, &bad);
+    entry->key = pl_buf_view(key);
+    if (found == PL_KEY_WHOLE || found == PL_KEY_MISSING)
+        return found == PL_KEY_WHOLE ? pl_buf_status(key) : PL_ENOTFOUND;
+    return pl_reason_set(why, PL_ESCRIPT,
+                         "indexes.%.*s.project: %.*s must be a non-empty %s within the key limits",
+                         NAME(index->name), NAME(bad->name), pl_type_name(bad->type));
+}
+
+int pl_computed_entry_encode(const struct pl_index_work *work, const struct pl_index *index,
+                             struct pl_computed_entry *entry, struct pl_reason *why)
+{
+    struct pl_buf key = { 0 };
+    int rc = encode_key(index, entry, &key, why);
+
+    if (rc == 0)
+        rc = keep(work, &key, &entry->key);
+    pl_buf_deinit(&key);
+    return rc;
+}
+
+bool pl_computed_entries_find(const struct pl_computed_entries *entries, struct pl_bytes key, uint32_t *at)
+{
+    uint32_t low = 0, high = entries->count;
+
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+
+        if (pl_bytes_compare(entries->all[middle].key, key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *at = low;
+    return low < entries->count && pl_bytes_equal(entries->all[low].key, key);
+}
+
+int pl_computed_entry_place(const struct pl_index_work *work, const struct pl_index *index,
+                            const struct pl_computed_entries *entries, const struct pl_computed_entry *entry,
+                            struct pl_place *out)
+{
+    struct pl_keyspace space = { index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id,
+                                 work->partition_count };
+    size_t len = entry->key.len + entries->item_key.len;
+    char *bytes = pl_arena_alloc(work->arena, PL_KEY_HEAD_BYTES + len);
+
+    if (bytes == NULL)
+        return PL_ENOMEM;
+    memcpy(bytes + PL_KEY_HEAD_BYTES, entry->key.data, entry->key.len);
+    memcpy(bytes + PL_KEY_HEAD_BYTES + entry->key.len, entries->item_key.data, entries->item_key.len);
+    return pl_place_make_in(out, &space, bytes, entry->pk_len, len - entry->pk_len, work->arena);
+}
+
+/* ---- the function's result -------------------------------------------------------------------------- */
+
+struct attribute {
+    struct pl_bytes name;
+    struct pl_value value;
+    struct pl_bytes whole; /* both, encoded */
+};
+
+/* One call of pl_computed_entries_of(). */
+struct job {
+    const struct pl_index_work *work;
+    const struct pl_index *index;
+    const struct pl_item *item;
+    struct pl_reason *why;
+
+    enum pl_projected kind;
+    struct pl_item result;
+    struct attribute *keys; /* those of the item that are keys of the table or the index, in their order */
+    uint32_t key_count;
+    uint64_t size_bytes; /* of the entries so far */
+    struct pl_buf result_bytes, entry_bytes, key_bytes;
+};
+
+static int refuse_list(const struct job *job)
+{
+    return pl_reason_set(
+        job->why, PL_EINVALID,
+        "the item has too many entries in the index %.*s of %.*s: the limit is %d entries and %d MB",
+        NAME(job->index->name), NAME(job->work->table->name), PL_COMPUTED_ENTRIES_MAX,
+        PL_COMPUTED_BYTES_MAX >> 20);
+}
+
+static int call_function(struct job *job)
+{
+    const struct pl_index_work *work = job->work;
+    const struct pl_table *definition;
+    const struct pl_index *defined;
+    int rc;
+
+    if (work->script == NULL) {
+        pl_reason_set(job->why, PL_ESCRIPT,
+                      "indexes.%.*s: the module with its project function is not loaded",
+                      NAME(job->index->name));
+        return pl_sentence_name_table(job->why, work->table);
+    }
+    definition = pl_table_script_definition(work->script);
+    defined = pl_table_index(definition, job->index->name);
+    if (defined == NULL)
+        return pl_reason_set(job->why, PL_ESCRIPT,
+                             "indexes.%.*s: the loaded module has no project function for it",
+                             NAME(job->index->name));
+    rc = pl_script_project(work->script, (uint32_t)(defined - definition->indexes), job->item, work->arena,
+                           &job->result_bytes, &job->result, &job->kind, job->why);
+    if (rc == 0 && job->kind == PL_PROJECTED_LIST && work->gate != NULL)
+        return work->gate->enable(work->gate, PL_FEATURE_INDEX_LISTS, job->why);
+    return rc == PL_EINVALID ? refuse_list(job) : rc;
+}
+
+static bool is_well_formed(enum pl_projected kind, struct pl_bytes result)
+{
+    struct pl_fields list = { .rest = result };
+    struct pl_item unused;
+
+    if (kind != PL_PROJECTED_LIST)
+        return pl_item_check(result, &unused) == 0;
+    while (pl_fields_remain(&list))
+        pl_fields_require(&list, pl_item_check(pl_fields_take_sized(&list), &unused) == 0);
+    return !list.failed;
+}
+
+/* PL_ENOTFOUND: the prepare has not called this function. */
+static int take_prepared(struct job *job, uint32_t function_id)
+{
+    struct pl_fields in = { .rest = *job->work->resolved };
+
+    while (pl_fields_remain(&in)) {
+        uint32_t id = pl_fields_take_u32(&in);
+
+        job->kind = (enum pl_projected)pl_fields_take(&in, 1, PL_PROJECTED_LIST);
+        job->result.bytes = job->kind != PL_PROJECTED_NOTHING ? pl_fields_take_sized(&in) : pl_str("");
+        if (id == function_id && !in.failed)
+            return is_well_formed(job->kind, job->result.bytes) ? 0 : PL_ECORRUPT;
+    }
+    return in.failed ? PL_ECORRUPT : PL_ENOTFOUND;
+}
+
+static int put_prepared(const struct job *job, uint32_t function_id, int rc)
+{
+    struct pl_buf *results = job->work->results;
+    enum pl_projected kind = rc == 0 ? job->kind : PL_PROJECTED_NOTHING;
+
+    if (kind == PL_PROJECTED_LIST && results->len + job->result.bytes.len > PREPARED_BYTES_MAX)
+        return pl_reason_set(job->why, PL_ELIMIT,
+                             "with the entries of the index %.*s, the transaction writes more than %d MB in "
+                             "one group: change fewer items",
+                             NAME(job->index->name), PREPARED_BYTES_MAX >> 20);
+    pl_fields_put(results, function_id, 4);
+    pl_fields_put(results, kind, 1);
+    if (kind != PL_PROJECTED_NOTHING)
+        pl_fields_put_sized(results, job->result.bytes);
+    return rc;
+}
+
+/* A result from before the latest rebuild is not used. */
+static int get_result(struct job *job)
+{
+    uint32_t function_id = job->index->rebuild_id != 0 ? job->index->rebuild_id : job->index->id;
+    int rc = job->work->resolved != NULL ? take_prepared(job, function_id) : PL_ENOTFOUND;
+
+    if (rc == PL_ENOTFOUND)
+        rc = call_function(job);
+    return job->work->results != NULL ? put_prepared(job, function_id, rc) : rc;
+}
+
+/* ---- entries ---------------------------------------------------------------------------------------- */
+
+static bool take_attribute(struct pl_bytes *in, struct attribute *out)
+{
+    struct pl_bytes start = *in;
+
+    if (!pl_attribute_take(in, &out->name, &out->value))
+        return false;
+    out->whole = pl_bytes(start.data, start.len - in->len);
+    return true;
+}
+
+static void find_keys(struct job *job)
+{
+    struct pl_bytes in = job->item->bytes;
+    struct attribute attribute;
+
+    while (take_attribute(&in, &attribute))
+        if (pl_key_schema_has(&job->work->table->keys, attribute.name) ||
+            pl_key_schema_has(&job->index->keys, attribute.name))
+            job->keys[job->key_count++] = attribute;
+}
+
+/*
+ * The item's own key replaces what the function has returned for it. Keys of the index that the function has not computed come
+ * from the item. Both are sorted by name already, so they are merged. The result is a view of `job->entry_bytes`.
+ */
+static struct pl_item add_keys(struct job *job, struct pl_bytes computed)
+{
+    const struct attribute *key = job->keys, *end = key + job->key_count;
+    struct attribute next = { 0 };
+    bool has_next = take_attribute(&computed, &next);
+    uint32_t size_bytes = 0;
+
+    pl_buf_clear(&job->entry_bytes);
+    while (has_next || key < end) {
+        int order = !has_next ? 1 : key == end ? -1 : pl_bytes_compare(next.name, key->name);
+        bool takes_key = order > 0 || (order == 0 && pl_key_schema_has(&job->work->table->keys, key->name));
+        const struct attribute *taken = takes_key ? key : &next;
+
+        pl_buf_append_bytes(&job->entry_bytes, taken->whole);
+        size_bytes += (uint32_t)taken->name.len + pl_value_size_bytes(taken->value);
+        key += order >= 0;
+        if (order <= 0)
+            has_next = take_attribute(&computed, &next);
+    }
+    return (struct pl_item){ pl_buf_view(&job->entry_bytes), size_bytes };
+}
+
+/* Of entries with equal keys, the first stays. One that lacks a key is none. */
+static int add_entry(struct job *job, struct pl_bytes computed, struct pl_computed_entries *entries)
+{
+    struct pl_computed_entry entry = { .item = add_keys(job, computed) };
+    uint32_t at;
+    int rc = pl_buf_status(&job->entry_bytes);
+
+    if (rc == 0)
+        rc = encode_key(job->index, &entry, &job->key_bytes, job->why);
+    if (rc != 0 || pl_computed_entries_find(entries, entry.key, &at))
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    job->size_bytes += entry.item.size_bytes;
+    if (entries->count == PL_COMPUTED_ENTRIES_MAX ||
+        (entries->is_list && job->size_bytes > PL_COMPUTED_BYTES_MAX))
+        return refuse_list(job);
+    if (keep(job->work, &job->entry_bytes, &entry.item.bytes) != 0 ||
+        keep(job->work, &job->key_bytes, &entry.key) != 0)
+        return PL_ENOMEM;
+    if (entries->is_list)
+        entry.hash = pl_key_hash(entry.item.bytes);
+    memmove(entries->all + at + 1, entries->all + at, (entries->count++ - at) * sizeof entry);
+    entries->all[at] = entry;
+    return 0;
+}
+
+static size_t count_room(const struct job *job)
+{
+    struct pl_fields list = { .rest = job->result.bytes };
+    size_t count = 0;
+
+    if (job->kind != PL_PROJECTED_LIST)
+        return 1;
+    for (; count < PL_COMPUTED_ENTRIES_MAX && pl_fields_remain(&list); count++)
+        (void)pl_fields_take_sized(&list);
+    return count;
+}
+
+static int add_entries(struct job *job, struct pl_computed_entries *entries)
+{
+    struct pl_fields list = { .rest = job->result.bytes };
+    int rc = pl_computed_entries_init(entries, job->work, *job->item);
+
+    entries->is_list = job->kind == PL_PROJECTED_LIST;
+    entries->all = pl_arena_alloc(job->work->arena, count_room(job) * sizeof *entries->all);
+    if (rc != 0 || entries->all == NULL)
+        return rc != 0 ? rc : PL_ENOMEM;
+    find_keys(job);
+    if (!entries->is_list)
+        return add_entry(job, job->result.bytes, entries);
+    while (rc == 0 && pl_fields_remain(&list))
+        rc = add_entry(job, pl_fields_take_sized(&list), entries);
+    return rc;
+}
+
+int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
+                           const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
+{
+    struct attribute keys[4 * PL_KEY_COMPONENTS_MAX];
+    struct job job = { .work = work, .index = index, .item = item, .why = why, .keys = keys };
+    int rc = get_result(&job);
+
+    if (rc == 0 && job.kind != PL_PROJECTED_NOTHING)
+        rc = add_entries(&job, out);
+    if (rc != 0 || job.kind == PL_PROJECTED_NOTHING)
+        *out = (struct pl_computed_entries){ 0 };
+    pl_buf_deinit(&job.result_bytes);
+    pl_buf_deinit(&job.entry_bytes);
+    pl_buf_deinit(&job.key_bytes);
+    return rc;
+}
