@@ -977,6 +977,43 @@ return {
       all(say, "DESCRIBE Prices\nRELOAD CHECK\nSCAN Prices\ncheck")
     end,
   },
+  {
+    name = "index_lists", format = 4, scripts = "index_lists", -- in the store, and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        PUT Posts {"Id":"a","Entries":[{"Tag":"t","N":1},{"Tag":"u"},{"Tag":"v"}]}
+        PUT Posts {"Id":"b","Entries":{"Tag":"t"}}
+        CHECK
+        PUT Posts {"Id":"c","Entries":[{"Tag":"t"},{"Tag":"w"}]}
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, [[
+        SCAN Posts/ByTag
+        PUT Posts {"Id":"a","Entries":[{"Tag":"t","N":2},{"Tag":"u"}]} CAPACITY INDEXES
+        PUT Posts {"Id":"b","Entries":[{"Tag":"x"},{"Tag":"y"}]}
+        DEL Posts {"Id":"c"}
+        SCAN Posts/ByTag
+        check
+      ]])
+    end,
+  },
+  {
+    name = "declared_types", format = 4, scripts = "index_lists",
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      tell(stage, 'CREATE Typed {"partition_key":"P:S","attributes":{"Title":"S","Tags":"SS?"}}')
+      stage:stop()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      say 'PUT Typed {"P":"a"}'
+      all(say, 'DESCRIBE Typed\nPUT Typed {"P":"a","Title":"t"}\ncheck')
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",
