@@ -65,6 +65,7 @@ function listPlants({ world, operator, load }) {
     ["errors", "a write that is applied twice", async (what, pass) => /^Update/i.test(what) ? pass(what).then(() => pass(what)) : pass(what), write],
     ["cache", "a cache that misses its own write", falsifying(/^GET Items/, older), inOrder(() => write(world.cache), () => items.readCached(item))],
     ["indexes", "a missing entry of a global index", falsifyingRows(/^SCAN Items\/Global/, (rows) => rows.slice(1)), () => items.audit()],
+    ["indexes", "one of an item's entries is missing", falsifyingRows(/^SCAN Items\/Recent/, (rows) => rows.slice(1)), () => items.audit()],
     ["indexes", "a stale entry of a local index", falsifyingRows(/^SCAN Items\/Local/, ofFirst((row) => ({ ...row, V: 0 }))), () => items.audit()],
     ["triggers", "a skipped record", falsifyingRows(/^SCAN Tallies/, ofFirst((row) => ({ ...row, Writes: row.Writes - 1 }))), () => items.audit()],
     ["transactions", "a part of a transaction", falsifyingRows(/^TRANSACT/, ([first, ...rest]) => [{ ...first, Balance: first.Balance + 1 }, ...rest]),

@@ -110,9 +110,10 @@ export class Registers {
     const { world: { clients }, table } = this, begunMs = Date.now();
     const scan = (source, clause) => clients.scan(this.home(), source, clause);
     this.expectCopy("reads", `a scan of ${table}`, await insist(() => scan(table)), begunMs);
-    for (const [index, clause] of [["Local", "CONSISTENT"], ["Global", ""]])
+    const itself = (item) => [item], recent = ({ P, S, V }) => [0, 1, 2].map((age) => ({ P, S, Version: V - age }));
+    for (const [index, clause, entriesOf] of [["Local", "CONSISTENT", itself], ["Global", "", itself], ["Recent", "", recent]])
       await eventually("indexes", async () => {
-        const problem = difference(await scan(`${table}/${index}`, clause), await scan(table));
+        const problem = difference(await scan(`${table}/${index}`, clause), (await scan(table)).flatMap(entriesOf));
         return problem && `${table}/${index} in ${this.region} ${problem}`;
       });
     await eventually("triggers", async () => {

@@ -1,6 +1,5 @@
 --- What the `project` function of a global index may return as a list, and its limits.
 local markdown = require "markdown"
-local perilune = require "perilune"
 local scratch = require "scratch"
 
 local TOO_MANY = "the item has too many entries in the index ByTag of Posts: the limit is 1000 entries and 4 MB"

@@ -38,7 +38,8 @@ describe("Unicode text", function()
   it("counts toward a function's time limit", function()
     local db = scratch.open { memory = true, script_time_ms = 5, scripts = scratch.scripts { ["texts.lua"] = [[
       local text = ("Ä"):rep(2000000)
-      return { table = "Texts", partition_key = "Id:N", before_write = function() return perilune.lower(text) end }]] } }
+      return { table = "Texts", partition_key = "Id:N",
+        before_write = function() return perilune.lower(text) end }]] } }
     assert.matches("ran longer than 5 ms", (select(2, db:put("Texts", { Id = 1 }))))
   end)
 end)
