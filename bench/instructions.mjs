@@ -45,6 +45,9 @@ const value = () => String(++values).padStart(10, "0") + letters;
 const name = (number) => `key:${String(number).padStart(9, "0")}`;
 const item = (i) => `{"K":"${name(i)}","V":"${value()}"}`;
 const key = (i) => `{"K":"${name(i)}"}`;
+const tags = (i) => Array.from({ length: 5 }, (_, j) => `"tag:${(i + 20 * j) % 100}"`);
+const putWithTags = (i) => `PUT BenchTags {"K":"${name(i)}","Tags":[${tags(i)}],"V":"${value()}"}\n`;
+const putWithGroups = (i) => `PUT BenchGroups {${tags(i).map((tag, j) => `"G${j}":${tag}`)},"K":"${name(i)}","V":"${value()}"}\n`;
 
 function signature(time, scope, body) {
   if (!KEY) return "0".repeat(64);
@@ -85,6 +88,23 @@ const operations = {
   "Lua: put, with before_write": (i) => `PUT BenchHook ${item(i)}\n`,
   "Lua: call of a get and 2 puts": (i) => `CALL write_two {"k":"${name(i)}","v":"${value()}"}\n`,
   "Lua: put, with a trigger": (i) => `PUT BenchTrigger ${item(i)}\n`,
+  // The first two put new items, and write five entries that have only keys. The others replace items, and keep their tags.
+  "five tags": putWithTags,
+  "five global indexes": putWithGroups,
+  "five tags, unchanged": putWithTags,
+  "five global indexes, unchanged": putWithGroups,
+};
+
+const FIVE = {
+  "bench_tags.lua": `return { table = "BenchTags", partition_key = "K:S", indexes = {
+    ByTag = { partition_key = "Tag:S", sort_key = "K:S", project = function(item)
+      local entries = {}
+      for i, tag in ipairs(item.Tags) do entries[i] = { Tag = tag } end
+      return entries
+    end } } }`,
+  "bench_groups.lua": `local indexes = {}
+    for i = 0, 4 do indexes["ByG" .. i] = { partition_key = "G" .. i .. ":S", sort_key = "K:S", project = "keys_only" } end
+    return { table = "BenchGroups", partition_key = "K:S", indexes = indexes }`,
 };
 
 const HOOK = `${ALIAS ? "local G = _G" : ""}
@@ -108,7 +128,8 @@ function several(count, i, each) {
 
 function* filling() {
   for (let i = 0; i < Object.keys(operations).length * SPAN; i++) yield `PUT Bench ${item(i)}\n`;
-  for (const name of ["put, with a stream of both images", "put, with a global index"])
+  const unchanged = Object.keys(operations).filter((name) => name.endsWith("unchanged") && wanted(name));
+  for (const name of ["put, with a stream of both images", "put, with a global index", ...unchanged])
     for (let i = 0; i < SPAN; i++) yield operations[name](firstKey(name) + i);
   for (let i = 0; i < 100 * PAGES; i++)
     yield `PUT BenchRange {"P":"${name(Math.floor(i / 100))}","S":${i % 100},"V":"${value()}"}\n`;
@@ -277,6 +298,8 @@ if (Object.keys(operations).some((name) => name.startsWith("Lua") && wanted(name
   cpSync("bench/procedures/bench.lua", `${directory}/tables/bench.lua`);
   writeFileSync(`${directory}/tables/bench_hook.lua`, HOOK);
 }
+if (Object.keys(operations).some((name) => name.startsWith("five") && wanted(name)))
+  for (const [file, text] of Object.entries(FIVE)) writeFileSync(`${directory}/tables/${file}`, text);
 await fill();
 const counted = ["valgrind", "--quiet", "--tool=callgrind", `--callgrind-out-file=${directory}/callgrind`,
   "--separate-threads=yes", "--instr-atstart=no", "--fair-sched=yes", program];
