@@ -1,0 +1,101 @@
+--- Articles, and their lists: the front page, and by author, tag or word.
+local pages = require "lib.pages"
+local rules = require "lib.rules"
+
+local ENTRIES_MAX = 1000 -- that an item can have in one index
+local TERM_BYTES_MAX = 60
+
+--- An index with an entry for each term of an article. The entry has what a list shows, so a page takes one query.
+---@param key string
+---@param terms_of fun(article: table): string[]
+---@return table
+local function listed_by(key, terms_of)
+  return { partition_key = key .. ":S", sort_key = "Id:S", version = 1, project = function(article)
+    local entries, seen = perilune.list(), {}
+    for _, term in ipairs(terms_of(article)) do
+      if not seen[term] and #term <= TERM_BYTES_MAX and #entries < ENTRIES_MAX then
+        seen[term], entries[#entries + 1] = true, { [key] = term, Title = article.Title, Author = article.Author }
+      end
+    end
+    return entries
+  end }
+end
+
+---@param db perilune.database
+---@param args { user: string, id: string }
+---@return table
+local function own_article(db, args)
+  local article = rules.find(db, "Articles", { Id = args.id }, "article")
+  return article.Author == args.user and article or perilune.refuse "only its author can change an article"
+end
+
+return {
+  table = "Articles", partition_key = "Id:S", stream = "keys_only",
+  attributes = { Author = "S", Title = "S", Body = "S", Tags = "L", Favourites = "N" },
+
+  indexes = {
+    ByAuthor = { partition_key = "Author:S", sort_key = "Id:S", project = { "Title" } },
+    ByPage = listed_by("Page", function() return { "front" } end),
+    ByTag = listed_by("Tag", function(article) return article.Tags end),
+    ByWord = listed_by("Word", function(article) return perilune.words(article.Title .. " " .. article.Body) end),
+  },
+
+  -- The declared types are checked after this function, so it passes over a wrong one.
+  before_write = function(_, new)
+    if not new then return true end
+    local article = perilune.copy(new)
+    if type(new.Title) == "string" and #new.Title > 200 then perilune.refuse "a title has at most 200 bytes" end
+    if type(new.Body) == "string" and #new.Body > 50000 then perilune.refuse "a body has at most 50,000 bytes" end
+    for i, tag in ipairs(perilune.type(new.Tags) == "L" and new.Tags or {}) do
+      if i > 20 or type(tag) ~= "string" or tag == "" or #tag > 40 then
+        perilune.refuse "an article has at most 20 tags, which are strings of 1 to 40 bytes"
+      end
+      article.Tags[i] = perilune.lower(tag)
+    end
+    return article
+  end,
+
+  triggers = {
+    -- An article can have more comments than one transaction can delete. A trigger goes on in several.
+    clean_up = { on = { "remove" }, run = function(records, db)
+      for _, record in ipairs(records) do
+        for name, keys in pairs { Comments = "Article, Id", Favourites = "Article, User" } do
+          for key in db:query(name, { Article = record.keys.Id }, { project = keys }) do db:delete(name, key) end
+        end
+      end
+    end },
+  },
+
+  procedures = {
+    publish = { args = { user = "S", title = "S", body = "S", tags = "L?" }, run = function(db, args)
+      rules.find(db, "Users", { Name = args.user }, "user")
+      local id = perilune.id()
+      db:put("Articles", { Id = id, Author = args.user, Title = args.title, Body = args.body,
+        Tags = args.tags or perilune.list(), Favourites = 0 })
+      return id
+    end },
+
+    edit = { args = { user = "S", id = "S", title = "S?", body = "S?", tags = "L?" }, run = function(db, args)
+      local old = own_article(db, args)
+      db:update("Articles", { Id = args.id },
+        { set = { Title = args.title or old.Title, Body = args.body, Tags = args.tags } })
+    end },
+
+    withdraw = { args = { user = "S", id = "S" }, run = function(db, args)
+      db:delete("Articles", { Id = own_article(db, args).Id })
+    end },
+
+    articles = { args = { tag = "S?", author = "S?", limit = "N?", before = "S?" }, run = function(db, args)
+      if args.tag and args.author then perilune.refuse "give a tag or an author, but not both" end
+      if args.tag then return pages.read(db, "Articles/ByTag", { { Tag = perilune.lower(args.tag) } }, args) end
+      if args.author then return pages.read(db, "Articles/ByAuthor", { { Author = args.author } }, args) end
+      return pages.read(db, "Articles/ByPage", { { Page = "front" } }, args)
+    end },
+
+    search = { args = { word = "S", limit = "N?", before = "S?" }, run = function(db, args)
+      local words = perilune.words(args.word)
+      if #words ~= 1 then perilune.refuse "search for one word" end
+      return pages.read(db, "Articles/ByWord", { { Word = words[1] } }, args)
+    end },
+  },
+}
