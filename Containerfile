@@ -13,14 +13,12 @@ RUN groupadd --system --gid 999 perilune && \
 RUN --mount=type=bind,from=build,source=/perilune.deb,target=/tmp/perilune.deb \
     apt-get update && apt-get install -y --no-install-recommends /tmp/perilune.deb libcurl4t64 ca-certificates curl && \
     rm -rf /var/lib/apt/lists/*
-COPY --from=build /src/packaging/container/healthcheck /usr/local/lib/perilune/healthcheck
+COPY --from=build /src/packaging/container/ /usr/local/lib/perilune/
 USER 999:999
-# Commands for amazon/dynamodb-local, such as "-jar DynamoDBLocal.jar -dbPath ./data", expect its working directory.
-WORKDIR /home/dynamodblocal
 VOLUME /var/lib/perilune
 EXPOSE 7890 8000
 # The container's own network decides who reaches the ports.
 ENV PERILUNE_CONFIG=/etc/perilune/perilune.conf PERILUNE_LISTEN=0.0.0.0:7890 PERILUNE_HTTP=0.0.0.0:8000
 HEALTHCHECK --interval=5s --timeout=25s --start-period=5m CMD ["bash", "/usr/local/lib/perilune/healthcheck"]
-ENTRYPOINT ["perilune"]
+ENTRYPOINT ["bash", "/usr/local/lib/perilune/entrypoint"]
 CMD ["serve"]

@@ -5,7 +5,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { it } from "node:test";
 import { ask, makeTable, refuses } from "../lib/check.js";
 import { send } from "../lib/console.js";
@@ -56,6 +56,15 @@ it("is unhealthy as a cache that has lost its origin", async (t) => {
   await until(async () => !(await fetch(cache.endpoint, { method: "HEAD" })).ok);
   const { status, stdout } = check(cache);
   assert.deepEqual([status, stdout], [1, "status 503\n"]);
+});
+
+it("changes the working directory only for a command of amazon/dynamodb-local", () => {
+  const home = folderWith({ "only-here.conf": "io-threads = 7\n" }), PATH = `${dirname(resolve(BINARY))}:${process.env.PATH}`;
+  const script = readFileSync("packaging/container/entrypoint", "utf8").replace("/home/dynamodblocal", home);
+  const findsFile = (cwd, ...words) => spawnSync("bash", ["-c", script, "entrypoint", ...words, "--config", "only-here.conf", "--print-config"],
+    { cwd, env: { ...process.env, PATH }, encoding: "utf8", timeout: 120_000 }).stdout.includes("io-threads = 7");
+  const java = ["-Xmx1g", "-jar", "DynamoDBLocal.jar", "-inMemory"];
+  assert.deepEqual([findsFile("/", ...java), findsFile(folderWith({}), ...java), findsFile("/", "serve"), findsFile(home, "serve")], [true, false, false, true]);
 });
 
 it("has the console and EVAL turned on by the Compose file alone", () => {
