@@ -149,9 +149,15 @@ static bool authenticate(struct pl_exchange *x)
 
 /* --- the line. Each part is checked, so that none can pass for another. --- */
 
-static int append_name(struct pl_buf *line, struct pl_bytes path, struct pl_reason *why)
+static struct pl_bytes name_of(const struct pl_exchange *x)
 {
-    struct pl_bytes name = pl_bytes(path.data + strlen(ROOT), path.len - strlen(ROOT));
+    struct pl_bytes path = pl_http_text(&x->head, x->head.path);
+
+    return pl_bytes(path.data + strlen(ROOT), path.len - strlen(ROOT));
+}
+
+static int append_name(struct pl_buf *line, struct pl_bytes name, struct pl_reason *why)
+{
     size_t len = 0;
 
     while (len < name.len && (isalnum((unsigned char)name.data[len]) || name.data[len] == '_'))
@@ -209,7 +215,7 @@ static int append_token(struct pl_buf *line, const struct pl_http_head *head, st
 
 static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf *line, struct pl_reason *why)
 {
-    int rc = append_name(line, pl_http_text(&x->head, x->head.path), why);
+    int rc = append_name(line, name_of(x), why);
 
     if (rc == 0)
         rc = pl_buf_status(line);
@@ -274,6 +280,15 @@ static void run(struct pl_exchange *x, struct pl_bytes line)
     pl_line_call_run(&running->call, line);
 }
 
+/* A call that will be denied must leave a requested failure for the next one. True: the call has failed. */
+static bool inject_fault(struct pl_exchange *x)
+{
+    const struct pl_access_key *key = x->call.dynamo.access.key;
+
+    return (key == NULL || pl_key_may(key, PL_PERMISSION_CALL, name_of(x))) &&
+           pl_api_call_inject_fault(&x->call);
+}
+
 static void call(struct pl_exchange *x, struct pl_bytes body)
 {
     size_t bytes_max = loop_of(x)->options.settings.line_bytes_max;
@@ -292,7 +307,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
         pl_reason_set(&why, PL_ELIMIT, "the call is longer than the %zu bytes of --max-line-bytes",
                       bytes_max);
         refuse(x, 413, PL_ELIMIT, why.text);
-    } else if (loop_of(x)->options.local != NULL && pl_api_call_inject_fault(&x->call)) {
+    } else if (loop_of(x)->options.local != NULL && inject_fault(x)) {
         pl_procedure_endpoint_fail(x, op->reply.rc, op->reply.why);
     } else {
         run(x, pl_buf_view(line));

@@ -106,12 +106,15 @@ static int read_operation(const cJSON *json, struct pl_fault_rule *rule, struct 
 static int read_table(const cJSON *json, const struct pl_tables *tables, struct pl_fault_rule *rule,
                       struct pl_reason *why)
 {
+    static const char without_table[] =
+        "CALL, ListTables, DescribeEndpoints, DescribeLimits, ListExports, ListImports, ListGlobalTables";
     const char *name = pl_json_get_text(json, "table", "");
+    const char *operation = pl_json_get_text(json, "operation", "");
 
     if (pl_json_get(json, "table") == NULL)
         return 0;
-    if (rule->is_for_procedures)
-        return pl_reason_set(why, PL_EINVALID, "table: a CALL names no table");
+    if (place_in(without_table, operation) != 0)
+        return pl_reason_set(why, PL_EINVALID, "table: %s names no table", operation);
     if (!pl_table_name_is_valid(pl_str(name)))
         return pl_reason_set(why, PL_EINVALID, "table: expected the name of a table");
     if (rule->call != &pl_dynamo_create_table && pl_tables_find(tables, pl_str(name)) == NULL)

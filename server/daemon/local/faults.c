@@ -106,11 +106,23 @@ static bool can_have(const struct pl_dynamo_request *request, enum pl_fault_kind
     }
 }
 
+/* The ARN of a stream or a backup begins with that of its table. */
+static struct pl_bytes table_in_arn(struct pl_bytes arn)
+{
+    struct pl_bytes resource = pl_dynamo_arn_field(arn, PL_DYNAMO_ARN_RESOURCE), kind = pl_str("table/");
+    size_t end = kind.len;
+
+    if (!pl_bytes_has_prefix(resource, kind))
+        return pl_str("");
+    while (end < resource.len && resource.data[end] != '/')
+        end++;
+    return pl_bytes(resource.data + kind.len, end - kind.len);
+}
+
 static bool covers(const struct pl_fault_rule *rule, struct pl_bytes table)
 {
-    if (pl_dynamo_arn_is(table))
-        (void)pl_dynamo_arn_table(table, &table);
-    return rule->table[0] == '\0' || pl_bytes_equal(table, pl_str(rule->table));
+    return rule->table[0] == '\0' ||
+           pl_bytes_equal(pl_dynamo_arn_is(table) ? table_in_arn(table) : table, pl_str(rule->table));
 }
 
 static uint32_t count_covered_children(const struct pl_fault_rule *rule, const struct pl_operation *op)
@@ -124,14 +136,17 @@ static uint32_t count_covered_children(const struct pl_fault_rule *rule, const s
 
 static bool matches(const struct pl_fault_rule *rule, const struct pl_dynamo_request *request)
 {
+    static const char *const members[] = { "TableName",   "SourceTableName", "SourceTableArn",
+                                           "ResourceArn", "StreamArn",       "BackupArn" };
     const struct pl_operation *op = &request->op;
 
     if (rule->call != NULL ? rule->call != request->call : !uses_items(request))
         return false;
     if ((rule->is_for_procedures && op->name != PL_OP_CALL) || !can_have(request, rule->fault.kind))
         return false;
-    if (request->input != NULL && pl_dynamo_has(request->input, "TableName"))
-        return covers(rule, pl_dynamo_get_text(request->input, "TableName"));
+    for (size_t i = 0; request->input != NULL && i < sizeof members / sizeof members[0]; i++)
+        if (pl_dynamo_has(request->input, members[i]))
+            return covers(rule, pl_dynamo_get_text(request->input, members[i]));
     return covers(rule, op->asked.table_name) || count_covered_children(rule, op) > 0;
 }
 
@@ -156,13 +171,13 @@ static bool take_rule(struct pl_faults *faults, const struct pl_node *node,
 
 /* ---- failing: each function returns the operation's error, or 0 if it is to run --------------------- */
 
-/* A transaction is cancelled, with `rc` as the reason of its first item in the rule's table. */
+/* In a batch or a transaction, the first item in the rule's table gets `rc`. That cancels a transaction. */
 static int refuse_item(const struct pl_fault_rule *rule, struct pl_operation *op, int rc)
 {
-    for (uint32_t i = 0; is_transaction(op) && i < op->child_count; i++) {
+    for (uint32_t i = 0; i < op->child_count; i++) {
         if (covers(rule, op->children[i].asked.table_name)) {
             op->children[i].reply.rc = rc;
-            return PL_ECANCELLED;
+            return is_transaction(op) ? PL_ECANCELLED : rc;
         }
     }
     return rc;

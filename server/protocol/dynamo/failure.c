@@ -43,27 +43,44 @@ static void write_sentence(struct pl_dynamo_request *request, int rc)
         pl_json_write_string(&request->body, pl_str(pl_dynamo_wording(request, rc, &room)));
 }
 
+static const struct pl_operation *first_throttled(const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].reply.rc == PL_ETHROUGHPUT)
+            return &op->children[i];
+    return op->child_count > 0 ? &op->children[0] : op;
+}
+
 /*
  * The resource without units left: `IndexWriteProvisionedThroughputExceeded` and similar, and its ARN. A
  * write does not report which of its indexes it was, so the table is named instead.
  */
 static void write_throttling(struct pl_dynamo_request *request)
 {
-    const struct pl_operation *op = request->op.child_count > 0 ? &request->op.children[0] : &request->op;
+    const struct pl_operation *op = first_throttled(&request->op);
+    const struct pl_table *table = op->plan.table;
+    const struct pl_index *index = op->plan.index;
     bool writes = pl_operation_kind(op->name) == PL_OPERATION_WRITE;
-    bool index = op->plan.index != NULL ||
-                 strstr(pl_reason_text(op->reply.why, PL_ETHROUGHPUT), "secondary index") != NULL;
+    bool blames_index = strstr(pl_reason_text(op->reply.why, PL_ETHROUGHPUT), "secondary index") != NULL;
     struct pl_buf *out = &request->body;
 
-    if (op->plan.table == NULL || request->context == NULL)
+    if (request->context == NULL)
         return;
+    /* An operation that a test has throttled has no plan yet. */
+    if (table == NULL && op->asked.table_name.len > 0 && request->context->tables != NULL)
+        table = pl_tables_find(request->context->tables, op->asked.table_name);
+    if (table == NULL)
+        return;
+    if (index == NULL && (op->name == PL_OP_QUERY || op->name == PL_OP_SCAN) &&
+        op->asked.walk.index_name.len > 0)
+        index = pl_table_index(table, op->asked.walk.index_name);
     pl_buf_append_format(
         out, ",\"ThrottlingReasons\":[{\"reason\":\"%s%sProvisionedThroughputExceeded\",\"resource\":\"",
-        index ? "Index" : "Table", writes ? "Write" : "Read");
-    pl_dynamo_arn_write(out, request->context, op->plan.table->name);
-    if (op->plan.index != NULL) {
+        index != NULL || blames_index ? "Index" : "Table", writes ? "Write" : "Read");
+    pl_dynamo_arn_write(out, request->context, table->name);
+    if (index != NULL) {
         pl_buf_append_bytes(out, pl_str("/index/"));
-        pl_buf_append_bytes(out, op->plan.index->name);
+        pl_buf_append_bytes(out, index->name);
     }
     pl_buf_append_bytes(out, pl_str("\"}]"));
 }

@@ -10,7 +10,8 @@ import { COUNTERS, makeCountersFolder, outcome, postJson } from "../lib/procedur
 import { arn } from "../lib/suite.js";
 
 const THROTTLED = "ProvisionedThroughputExceededException";
-const scripts = folderWith({ "counters.lua": COUNTERS, "others.lua": 'return { table = "Others", partition_key = "p:S" }' });
+const scripts = folderWith({ "counters.lua": COUNTERS,
+  "others.lua": 'return { table = "Others", partition_key = "p:S", stream = "keys_only", indexes = { ByG = { partition_key = "g:S" } } }' });
 const key = (p) => ({ p: { S: p } });
 const GET = { TableName: "Counters", Key: key("a") };
 const ADD = { ...GET, UpdateExpression: "ADD n :one", ExpressionAttributeValues: { ":one": { N: "1" } } };
@@ -19,6 +20,7 @@ const puts = (...names) => names.map((p) => ({ PutRequest: { Item: key(p) } }));
 describe("a failure on request", () => {
   let server, retrying;
   const failNext = async (failure) => assert.equal((await postJson(server, "/fail", failure)).body, "{}");
+  const send = async (target, input) => (await postJson(server, "/", input, { id: "root", headers: { "x-amz-target": target } })).json;
   const count = async () => Number((await ask(server.client, "GetItem", GET)).Item?.n.N ?? 0);
   before(async () => {
     server = await startLocal("-inMemory", "-sharedDb", "--scripts", scripts, "--io-threads", "2");
@@ -69,6 +71,28 @@ describe("a failure on request", () => {
     await failNext({ kind: "error_after_write", operation: "CreateTable", table: "Third" });
     await assert.rejects(makeTable(server.client, "Third"), { name: "InternalServerError" });
     assert.deepEqual(await tablesOf(server.client), ["Counters", "Others", "Third"]);
+  });
+
+  it("finds its table in an ARN", async () => {
+    const StreamArn = (await ask(server.client, "DescribeTable", { TableName: "Others" })).Table.LatestStreamArn;
+    for (const operation of ["ListTagsOfResource", "DescribeStream"]) await failNext({ kind: "throttling", operation, table: "Others" });
+    await ask(server.client, "ListTagsOfResource", { ResourceArn: arn("Counters") });
+    await refuses(server.client, "ListTagsOfResource", { ResourceArn: arn("Others") }, "ThrottlingException");
+    assert.match((await send("DynamoDBStreams_20120810.DescribeStream", { StreamArn })).__type, /#ThrottlingException/);
+  });
+
+  it("names the table or index that it throttles", async () => {
+    for (const [kind, name, input, reason, resource] of [
+      ["throttling", "GetItem", { ...GET, TableName: arn("Others") }, "TableRead", "Others"],
+      ["throttling", "Scan", { TableName: "Others", IndexName: "ByG" }, "IndexRead", "Others/index/ByG"],
+      ["throttling", "ExecuteStatement", { Statement: "INSERT INTO Others VALUE {'p':'b'}" }, "TableWrite", "Others"],
+      ["throttling", "BatchWriteItem", { RequestItems: { Counters: puts("a"), Others: puts("a") } }, "TableWrite", "Others"],
+      ["unprocessed", "BatchGetItem", { RequestItems: { Others: { Keys: [key("a")] } } }, "TableRead", "Others"],
+    ]) {
+      await failNext({ kind, table: "Others" });
+      assert.deepEqual((await send(`DynamoDB_20120810.${name}`, input)).ThrottlingReasons,
+        [{ reason: `${reason}ProvisionedThroughputExceeded`, resource: arn(resource) }]);
+    }
   });
 
   it("leaves items of its table unprocessed", async () => {
@@ -123,6 +147,7 @@ describe("a failure on request", () => {
       [{ kind, count: 2 }, /^count: .*times/], ...[0, 1.5, "2", 1e99].map((times) => [{ kind, times }, /^times:/]),
       [{ kind, operation: "putItem" }, /^operation:/], [{ kind: "conflict", operation: "GetItem" }, /^operation:/],
       [{ kind, table: "Absent" }, /no table Absent/], [{ kind, table: 5 }, /^table:/], [{ kind, operation: "CALL", table: "Others" }, /^table:/],
+      [{ kind, operation: "ListTables", table: "Others" }, /ListTables names no table/],
       [{ kind: "delay" }, /^delay_ms:/], [{ kind, delay_ms: 1 }, /^delay_ms:/], [{ kind, items: 1 }, /^items:/]])
       assert.match((await postJson(server, "/fail", failure)).json.message, message);
     assert.equal(await count(), 0);
@@ -157,5 +182,8 @@ it("has the access rules of the reset", async (t) => {
       assert.equal(outcome(await postJson(guarded, path, input, { id })), expected);
     assert.equal((await postJson(onDisk, path, input, { headers: { origin: "https://foreign.example" } })).status, 403);
   }
+  // The failure that root has asked for waits for a call that is allowed.
+  for (const [id, expected] of [["writer", "403 AccessDeniedException"], ["caller", "500 InternalServerError"], ["caller", "200 OK"]])
+    assert.equal(outcome(await postJson(guarded, "/call/echo", {}, { id })), expected);
   assert.match((await postJson(onDisk, "/fail", { kind: "error" })).json.message, /only a server in memory/);
 });
