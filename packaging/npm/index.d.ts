@@ -19,6 +19,11 @@ export interface ProjectOptions extends Options {
   ignoreProfile?: boolean;
 }
 
+export interface CallOptions {
+  /** The `Idempotency-Key`: a repeat of a successful call writes nothing, and gets the first result. */
+  token?: string;
+}
+
 export interface SettleOptions {
   /** 30,000 by default. */
   timeout_ms?: number;
@@ -46,12 +51,12 @@ export interface Server {
   /** The argument for `new DynamoDBClient()`. */
   config: { endpoint: string; region: string; credentials: { accessKeyId: string; secretAccessKey: string } };
   /** Call a procedure, and resolve to its result. An error has the server's `code` and `message`, and the HTTP `status`. */
-  call<Result = any>(name: string, args?: object): Promise<Result>;
+  call<Result = any>(name: string, args?: object, options?: CallOptions): Promise<Result>;
   /** Wait until triggers, indexes and migrations have caught up. Rejects with the error of a trigger that waits for a retry. */
   settle(options?: SettleOptions): Promise<void>;
   /** Make the next matching calls fail. */
   failNext(failure: Failure): Promise<void>;
-  /** The server's log since the last reset, up to its last million characters. It is complete after `settle()`. */
+  /** The server's log since the last reset, up to its last million characters. Call `settle()` first. */
   log(): string;
   /** Put the tables back to the seed, and clear the log and the failures that were asked for. */
   reset(): Promise<void>;

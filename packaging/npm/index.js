@@ -13,7 +13,7 @@ function newest() {
 const start = (options = {}) => startServer(options);
 
 /** @type {import("./index.d.ts").call} */
-const call = async (name, args) => newest().call(name, args);
+const call = async (name, args, options) => newest().call(name, args, options);
 
 /** @type {import("./index.d.ts").settle} */
 const settle = async (options = {}) => newest().settle(options); // without the default, Jest would take it for a hook with a callback

@@ -15,6 +15,7 @@ const WORTH_PRINTING = /^\S+ (warn|error|info +script:) |"level":"(warn|error)"|
 const LOG_CHARACTERS_MAX = 1 << 20;
 const REPORTED_CHARACTERS_MAX = 8192;
 const TIMEOUT_MS = 60_000;
+const WAIT_MS_MAX = 600_000;
 const POLL_MS = 2;
 
 // A test runner can load this module several times, for example after jest.resetModules().
@@ -33,12 +34,14 @@ function environment() {
  * It ends when the socket has closed. By then, what the server logged before its answer has been read too.
  * @param {string} url
  * @param {object} input
- * @param {number} [waitMs] for which the server may wait on purpose
+ * @param {{ mayWait?: boolean, token?: string }} [options] `mayWait`: the server may hold its answer back on purpose
  * @returns {Promise<{ status?: number, body: string }>}
  */
-function post(url, input, waitMs = 0) {
+function post(url, input, { mayWait, token } = {}) {
   return new Promise((resolve, reject) => {
-    const options = { method: "POST", agent: false, timeout: TIMEOUT_MS + waitMs, headers: { "Content-Type": "application/json" } };
+    const json = JSON.stringify(input); // if this throws, no socket must be open
+    const headers = { "Content-Type": "application/json", ...(token !== undefined && { "Idempotency-Key": token }) };
+    const options = { method: "POST", agent: false, timeout: TIMEOUT_MS + (mayWait ? WAIT_MS_MAX : 0), headers };
     const sent = request(url, options, (response) => {
       let body = "";
       const closed = new Promise((done) => sent.once("close", done));
@@ -47,7 +50,7 @@ function post(url, input, waitMs = 0) {
       response.on("end", () => closed.then(() => resolve({ status: response.statusCode, body })));
     });
     sent.on("timeout", () => sent.destroy(new Error(`the ${url.split("/").at(-1)} timed out`)));
-    sent.on("error", reject).end(JSON.stringify(input));
+    sent.on("error", reject).end(json);
   });
 }
 
@@ -112,10 +115,12 @@ class ServerProcess {
       endpoint,
       config: { endpoint, region: "us-east-1", credentials: { accessKeyId: "local", secretAccessKey: "local" } },
       log: () => this.log,
-      call: async (name, args = {}) => resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args)),
+      call: async (name, args = {}, { token } = {}) =>
+        resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args, { mayWait: true, token })),
       failNext: async (failure) => void resultOf(await post(`${endpoint}/fail`, failure)),
       // As a hook, this gets the runner's context, of which nothing may be sent.
-      settle: async ({ timeout_ms, retries } = {}) => void resultOf(await post(`${endpoint}/settle`, { timeout_ms, retries }, timeout_ms)),
+      settle: async ({ timeout_ms, retries } = {}) =>
+        void resultOf(await post(`${endpoint}/settle`, { timeout_ms, retries }, { mayWait: true })),
       reset: async () => {
         const { status, body } = await post(`${endpoint}/reset`, {});
         if (status !== 200) throw new Error(`the reset failed: ${body}`);

@@ -290,6 +290,10 @@ void pl_script_log_forget_failures(struct pl_script_log *log)
     for (uint32_t i = 0; i < log->kind_count; i++)
         free(log->kinds[i]);
     log->kind_count = 0;
+    for (struct voice *voice = log->voices; voice != NULL; voice = voice->next) {
+        voice->allowed = PL_SCRIPT_LOG_MESSAGES_MAX;
+        voice->left_out = voice->told_ns = 0;
+    }
     pthread_mutex_unlock(&log->lock);
 }
 

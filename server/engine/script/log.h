@@ -52,7 +52,7 @@ void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, c
 /** Write the counts that are due. Call this regularly. */
 void pl_script_log_tick(struct pl_script_log *log);
 
-/** Forget all failures, including the repeats that are not yet written. */
+/** Forget all failures, including the repeats that are not yet written, and how many messages each module has logged. */
 void pl_script_log_forget_failures(struct pl_script_log *log);
 
 /** All failures of one kind. */

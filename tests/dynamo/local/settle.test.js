@@ -25,9 +25,11 @@ const scripts = folderWith({
   "slow.lua": table("Slow", "batch_window_ms = 300000,"),
   "picky.lua": table("Picky", "", 'assert(db:get("Paused", record.keys), "no address")'),
   "dead.lua": table("Dead", "retries = 0,", 'error("given up")'),
+  "patient.lua": table("Patient", "retries = 0, batch_window_ms = 50,", 'assert(record.new.p ~= "k1")'),
   "plain.lua": plain(""),
   "items.lua": `return { procedures = {
     put = function(db, args) for i = args.from or 1, args.to or 1 do db:put(args.table, { p = "k" .. i, n = 0, g = "x" }) end end,
+    chat = function() for i = 1, 90 do print("line " .. i) end end,
     get = function(db, args) return db:get(args.table, { p = "k1" }) end } }`,
 });
 
@@ -81,6 +83,27 @@ describe("settle()", () => {
       assert.match(log(), /dead.lua:2: given up/);
       await reset();
     }
+  });
+
+  it("does not take the error of an earlier record for a new one", async () => {
+    for (const i of [1, 2]) {
+      await call("put", { table: "Patient", from: i, to: i });
+      await settle();
+    }
+  });
+
+  it("lets each test print as much as the first", async () => {
+    for (let i = 0; i < 2; i++) {
+      await call("chat");
+      await settle();
+      assert.match(log(), /line 90/);
+      await reset();
+    }
+  });
+
+  it("passes on the token of call()", async () => {
+    await call("put", { table: "Paused" }, { token: "once" });
+    await assert.rejects(call("put", { table: "Ping" }, { token: "once" }), { code: "IdempotentParameterMismatchException" });
   });
 
   it("names what is unfinished at its deadline", async () => {
