@@ -1,6 +1,7 @@
 add_library(pl_cli_shell STATIC
   completion.c
   grid.c
+  hint.c
   interrupt.c
   lookup.c
   pager.c

@@ -153,6 +153,14 @@ void pl_lookup(struct pl_shell_client *client, enum pl_lookup_kind kind, struct 
 
 /* ---- columns ---------------------------------------------------------------------------------------- */
 
+struct pl_bytes pl_lookup_source(const struct pl_line *line)
+{
+    struct pl_bytes source = pl_bytes_trim(line->rest);
+    const char *space = source.len == 0 ? NULL : memchr(source.data, ' ', source.len);
+
+    return space == NULL ? source : pl_bytes(source.data, (size_t)(space - source.data));
+}
+
 bool pl_lookup_has_first_columns(const struct pl_verb *verb)
 {
     return verb != NULL && (verb->arguments[0] == PL_ARGUMENT_SOURCE || verb == &pl_verbs[PL_VERB_TABLES]);
@@ -161,15 +169,11 @@ bool pl_lookup_has_first_columns(const struct pl_verb *verb)
 void pl_lookup_first_columns(struct pl_shell_client *client, const struct pl_line *line, struct pl_grid *grid)
 {
     static const char *const of_tables[] = { "table", "partition_key", "sort_key" };
-    struct pl_bytes source = pl_bytes_trim(line->rest);
-    const char *space = source.len == 0 ? NULL : memchr(source.data, ' ', source.len);
 
     if (line->verb == &pl_verbs[PL_VERB_TABLES]) {
         for (size_t i = 0; i < sizeof of_tables / sizeof of_tables[0]; i++)
             pl_grid_add_column(grid, pl_str(of_tables[i]));
         return;
     }
-    if (space != NULL)
-        source.len = (size_t)(space - source.data);
-    look_up_columns(client, PL_LOOKUP_KEY, source, grid);
+    look_up_columns(client, PL_LOOKUP_KEY, pl_lookup_source(line), grid);
 }

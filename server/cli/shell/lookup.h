@@ -23,6 +23,9 @@ enum pl_lookup_kind {
 void pl_lookup(struct pl_shell_client *client, enum pl_lookup_kind kind, struct pl_bytes source,
                struct pl_buf *names);
 
+/** The table or table/index that a statement names first, as a view into its text. */
+struct pl_bytes pl_lookup_source(const struct pl_line *line);
+
 /** True when the rows of a reply have columns that a person should see first. */
 bool pl_lookup_has_first_columns(const struct pl_verb *verb);
 

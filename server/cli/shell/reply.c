@@ -178,6 +178,8 @@ int pl_shell_reply_take(struct pl_shell_reply *reply, const struct pl_reply_line
         return 0;
     reply->row_count += line->kind == PL_REPLY_ROW;
     reply->failed |= line->kind == PL_REPLY_ERR;
+    if (line->kind == PL_REPLY_ERR)
+        reply->hint = pl_hint_find(line->text);
     if (reply->person)
         take_for_person(reply, line);
     else

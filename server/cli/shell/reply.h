@@ -4,6 +4,7 @@
 
 #include "cli/client/client.h"
 #include "cli/shell/grid.h"
+#include "cli/shell/hint.h"
 #include "cli/shell/pager.h"
 #include "protocol/line/verbs.h"
 
@@ -24,6 +25,7 @@ struct pl_shell_reply {
     FILE *out;
     bool enough; /* the person has left the pager */
     uint64_t row_count;
+    const struct pl_hint *hint; /* for its error; may be NULL */
 };
 
 /** Call this before the first line. `pager`: show long replies through one. */

@@ -135,6 +135,12 @@ static struct pl_sent_statement take_sent(struct pl_session *session)
     return sent;
 }
 
+static void deinit_sent(struct pl_sent_statement *sent)
+{
+    pl_buf_deinit(&sent->text);
+    pl_buf_deinit(&sent->table);
+}
+
 static bool is_read(const struct pl_verb *verb)
 {
     return verb == &pl_verbs[PL_VERB_GET] || verb == &pl_verbs[PL_VERB_QUERY] ||
@@ -165,7 +171,7 @@ static void lose(struct pl_session *session, const struct pl_sent_statement *fir
     while (session->in_flight > 0) {
         struct pl_sent_statement sent = take_sent(session);
 
-        pl_buf_deinit(&sent.text);
+        deinit_sent(&sent);
     }
     session->over = true;
 }
@@ -248,6 +254,18 @@ static int receive_more_pages(struct pl_session *session, struct pl_bytes text, 
     return rc;
 }
 
+static void show_hint(struct pl_session *session, const struct pl_sent_statement *sent,
+                      const struct pl_shell_reply *reply)
+{
+    struct pl_shell_client *client = NULL;
+    struct pl_reason unused = { { 0 } };
+    bool can_ask = reply->hint->lists_index_keys && sent->table.len > 0 && pl_buf_status(&sent->table) == 0 &&
+                   choose_client(session, &client, &unused) == 0;
+
+    pl_hint_print(reply->hint, can_ask ? client : NULL, sent->table.data,
+                  reply->person ? reply->out : stderr);
+}
+
 static int receive_reply(struct pl_session *session, const struct pl_sent_statement *sent,
                          struct pl_shell_reply *reply, struct pl_reason *why)
 {
@@ -257,6 +275,8 @@ static int receive_reply(struct pl_session *session, const struct pl_sent_statem
         rc = receive_more_pages(session, pl_buf_view(&sent->text), reply, why);
     if (rc == 0 && !reply->failed)
         pl_shell_reply_finish(reply);
+    if (rc == 0 && reply->hint != NULL)
+        show_hint(session, sent, reply);
     return rc;
 }
 
@@ -288,7 +308,7 @@ static void take_reply(struct pl_session *session)
         fail_at(session, sent.line, why.text);
     session->failed |= reply.failed;
     session->over |= sent.verb == &pl_verbs[PL_VERB_QUIT] || (reply.failed && session->stop_on_error);
-    pl_buf_deinit(&sent.text);
+    deinit_sent(&sent);
 }
 
 /* The same, but a person can end the wait with Ctrl-C. */
@@ -375,8 +395,12 @@ static void run_once(struct pl_session *session, struct pl_statement *statement)
     }
     if (sent.verb != NULL && pl_pages_are_all_wanted(&line))
         pl_buf_append_bytes(&sent.text, text);
+    if (sent.verb == &pl_verbs[PL_VERB_UPDATE]) {
+        pl_buf_append_bytes(&sent.table, pl_lookup_source(&line));
+        pl_buf_append_byte(&sent.table, 0);
+    }
     if (session->over || !queue(session, text, &sent)) {
-        pl_buf_deinit(&sent.text);
+        deinit_sent(&sent);
         return;
     }
     if (sent.verb == &pl_verbs[PL_VERB_TAIL]) {

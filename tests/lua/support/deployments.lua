@@ -1,0 +1,106 @@
+--- The same `db` in three ways: embedded, on one server, and on a ring of three groups.
+local cluster = require "cluster"
+local perilune = require "perilune"
+local polling = require "polling"
+local ring = require "ring"
+local scratch = require "scratch"
+local server = require "server"
+
+local deployments = { KINDS = { "embedded", "server", "ring" } }
+
+local TIME_MS = 120000 -- for a function, so that a slow machine fails no test
+
+---@class deployment
+---@field kind string
+---@field scripts string
+---@field db table
+---@field folder? string has the servers' logs
+---@field node? table the server that `db` is connected to
+local Deployment = {}
+Deployment.__index = Deployment
+
+---@param ... string flags
+---@return string folder
+---@return table node
+local function start_ring(...)
+  local folder, nodes = ring.open("--voters", "3", "--partitions", "8", ...)
+  ring.start_in_zones(3)
+  ring.wait_for_balance("n1", 3)
+  ring.must("n1", "RING GROUPS 3")
+  cluster.wait_until("the groups are in balance", function()
+    local now = cluster.ask("n1", "RING")
+    return now.balanced and #now.groups == 3, now.step
+  end)
+  return folder, nodes.n1
+end
+
+---@param kind string one of KINDS
+---@param modules table<string, string> texts by file name
+---@return deployment
+function deployments.open(kind, modules)
+  local self = setmetatable({ kind = kind, scripts = scratch.scripts(modules) }, Deployment)
+  local flags = { "--scripts", self.scripts, "--trigger-time-ms", tostring(TIME_MS), "--script-time-ms", "1000" }
+  if kind == "embedded" then
+    self.db = scratch.open { scripts = self.scripts, script_time_ms = 1000 }
+    return self
+  elseif kind == "server" then
+    self.folder = scratch.directory()
+    self.node = assert(server.start(self.folder .. "/log", "--data", self.folder .. "/data", table.unpack(flags)))
+  else
+    self.folder, self.node = start_ring(table.unpack(flags))
+  end
+  self.db = assert(perilune.connect { self.node.address, timeout_ms = 5 * TIME_MS, silence_ms = TIME_MS })
+  return self
+end
+
+function Deployment:close()
+  if self.node then self.db:close() end
+  local code = self.kind == "server" and self.node:stop() or 0
+  if self.kind == "ring" then ring.close() end
+  scratch.clean()
+  assert(code == 0, "the server did not stop cleanly")
+end
+
+---@param modules table<string, string> the files that change
+function Deployment:reload(modules)
+  scratch.write_scripts(self.scripts, modules)
+  assert(self.db:reload())
+end
+
+--- Wait until `look` returns a true value, and return that.
+---@param what string
+---@param look fun(): any
+---@return any
+function Deployment:await(what, look)
+  for _ in polling() do
+    if not self.node then self.db:run_due() end
+    local found = look()
+    if found then return found end
+  end
+  error("timed out: " .. what, 2)
+end
+
+---@param name string of the table
+---@param migration string
+---@param state string
+function Deployment:await_migration(name, migration, state)
+  self:await(migration .. " is " .. state, function()
+    local found = (assert(self.db:describe(name)).migration_state or {})[migration]
+    return found and found.state == state
+  end)
+end
+
+--- Put `count` items, which `make` returns for the numbers from 1 on.
+---@param name string
+---@param count integer
+---@param make fun(i: integer): table
+---@param options? table of db:load
+function Deployment:fill(name, count, make, options)
+  local i = 0
+  assert(self.db:load(name, function()
+    i = i + 1
+    return i <= count and make(i) or nil
+  end, options))
+end
+
+return deployments
