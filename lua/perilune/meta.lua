@@ -483,7 +483,7 @@ function database:tail(table, options) end
 ---@field regions? string[]           makes it a global table on servers with --regions
 ---@field dynamodb? table<string, perilune.value> kept for DynamoDB's API and returned unchanged
 ---@field indexes? table<string, perilune.index_definition>
----@field migrations? { name: string, run: fun(item: perilune.item): perilune.item? }[] each changes all items once
+---@field migrations? { name: string, raw: boolean?, run: fun(item: perilune.item): perilune.item? }[] each runs once
 ---@field before_write? fun(old: perilune.item?, new: perilune.item?): perilune.item?, string?
 ---@field conditions? table<string, fun(old: perilune.item?, new: perilune.item?, args: perilune.value): boolean>
 ---@field triggers? table<string, perilune.trigger_definition>
@@ -592,7 +592,7 @@ function database:stats(table) end
 ---@return string? code
 function database:reload() end
 ---List what a reload would create, rebuild or discard. Nothing changes.
----@return { changes: table[] }?
+---@return { changes: table[], migrations: table[]?, warnings: table[]? }?
 ---@return string? sentence
 ---@return string? code
 function database:check_reload() end

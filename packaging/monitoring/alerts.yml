@@ -159,6 +159,14 @@ groups:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has {{ $value }} dead letters"
           description: Fix the cause, then replay or purge them with DEADLETTERS.
 
+      - alert: PeriluneMigrationStopped
+        expr: sum by (job, table) (perilune_table_migration_errors) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A migration of {{ $labels.table }} has stopped"
+          description: DESCRIBE names the item and the cause. Fix the function and reload, or replace or delete the item.
+
       - alert: PeriluneRegionLag
         expr: max by (job, table, from) (perilune_region_lag_seconds) > 60
         for: 5m

@@ -67,7 +67,7 @@ static void answer(struct pl_request *request, size_t begun)
         pl_rpc_server_end_reply(server, begun, request->number, reply);
     }
     if (wants_read_set(&request->op))
-        pl_buf_deinit(&request->op.plan.read_set->entries);
+        pl_read_set_deinit(request->op.plan.read_set);
     pl_request_release(request);
 }
 

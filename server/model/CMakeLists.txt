@@ -46,6 +46,7 @@ add_library(pl_model STATIC
   expr/projection.c
   expr/range.c
   expr/reserved.c
+  expr/sum.c
   expr/tree.c
   expr/update.c
   expr/wire.c

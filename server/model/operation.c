@@ -14,7 +14,7 @@ enum pl_operation_kind pl_operation_kind(enum pl_operation_name name)
 
 const char *pl_actor_name(enum pl_actor actor)
 {
-    if (actor == PL_ACTOR_MIGRATION)
+    if (pl_actor_is_migration(actor))
         return "migration";
     return actor == PL_ACTOR_TRIGGER ? "trigger" : actor == PL_ACTOR_EXPIRY ? "expiry" : "client";
 }

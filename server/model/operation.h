@@ -73,8 +73,19 @@ enum pl_actor {
     PL_ACTOR_TRIGGER,
     PL_ACTOR_EXPIRY,
     PL_ACTOR_RAW, /* a client's write that skips before_write and triggers; needs PL_FEATURE_RAW_WRITES */
-    PL_ACTOR_MIGRATION, /* no request has it */
+    PL_ACTOR_MIGRATION,     /* no request has it */
+    PL_ACTOR_RAW_MIGRATION, /* skips what PL_ACTOR_RAW skips; needs PL_FEATURE_RAW_MIGRATIONS */
 };
+
+static inline bool pl_actor_is_raw(enum pl_actor actor)
+{
+    return actor == PL_ACTOR_RAW || actor == PL_ACTOR_RAW_MIGRATION;
+}
+
+static inline bool pl_actor_is_migration(enum pl_actor actor)
+{
+    return actor == PL_ACTOR_MIGRATION || actor == PL_ACTOR_RAW_MIGRATION;
+}
 
 /** "client", "trigger", "expiry", "migration". */
 const char *pl_actor_name(enum pl_actor actor);
@@ -102,6 +113,15 @@ enum pl_records_from { PL_RECORDS_OLDEST, PL_RECORDS_LAST, PL_RECORDS_NEWEST, PL
 struct pl_call_site {
     struct pl_bytes file;
     uint32_t line; /* 0: unknown */
+};
+
+/** What a Lua loop over a query or scan keeps from one page to the next, for node/procedure/read_ahead.h. Begins as zeroes. */
+struct pl_iteration {
+    uint64_t run_seed;    /* identifies the run of the function that the other fields belong to */
+    uint32_t write_count; /* how many writes the function had made when the loop began */
+    uint32_t ahead_items; /* of the newest page, which do not count against the limit yet */
+    uint64_t ahead_bytes;
+    uint64_t scanned; /* by all pages so far */
 };
 
 /**
@@ -180,8 +200,12 @@ struct pl_asked {
 
     /* Of one operation each. */
     union {
-        /* GET, QUERY of a function transaction on another node: the seed for `reply.reads`. 0: none is wanted. */
-        uint64_t read_seed;
+        struct {
+            /* GET, QUERY of a function transaction on another node: the seed for `reply.reads`. 0: none is wanted. */
+            uint64_t read_seed;
+            /* QUERY, SCAN: the caller follows `last_key` by itself, so the page may be shortened. Not sent. May be NULL. */
+            struct pl_iteration *iteration;
+        };
         /* CREATE: JSON text in the form of table.h. ALTER: a patch of it. */
         struct pl_bytes definition;
         /* DEAD_LETTERS: where to begin. REPLAY_, PURGE_DEAD_LETTERS: which one. Empty: all. */

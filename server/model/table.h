@@ -118,6 +118,8 @@ struct pl_migration {
         id; /* of the keyspace with its progress, shared by those that were loaded together; 0: finished */
     uint32_t code_hash;         /* of the function with which it runs or has finished; 0: unknown */
     int64_t begun_ms, ended_ms; /* its writes have times between these. Both are 0 if it never had to run */
+    /* Only in the definition of a module. An older release refuses the field `raw` even if it is false. */
+    bool is_raw, names_raw;
 };
 
 struct pl_table {
@@ -167,6 +169,9 @@ struct pl_table {
 
     struct pl_migration *migrations; /* in the order in which they run; the unfinished ones are last */
     uint32_t migration_count;
+    /* What this process has seen of the unfinished ones (engine/execute/migrate.h). Copies lack this. */
+    atomic_uint rekeyed_indexes; /* a bit for each index in which they have changed an item's keys */
+    atomic_bool is_sampled;
 
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };

@@ -157,7 +157,7 @@ static int take_regions(const struct pl_definition_reader *l, const cJSON *json)
 static int take_migration(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                           const cJSON *json)
 {
-    static const char *const fields[] = { "name", "run", NULL };
+    static const char *const fields[] = { "name", "run", "raw", NULL };
     struct pl_definition_place name_at = { .outer = at, .name = "name" },
                                run_at = { .outer = at, .name = "run" };
     struct pl_table *table = l->table;
@@ -174,6 +174,11 @@ static int take_migration(const struct pl_definition_reader *l, const struct pl_
     for (uint32_t i = 0; i < table->migration_count && rc == 0; i++)
         if (pl_bytes_equal(table->migrations[i].name, *name))
             rc = pl_definition_wrong(l, &name_at, "\"%s\" is given twice", text->valuestring);
+    if (rc == 0)
+        rc = pl_definition_take_bool(l, &(struct pl_definition_place){ .outer = at, .name = "raw" },
+                                     pl_json_get(json, "raw"),
+                                     &table->migrations[table->migration_count].is_raw);
+    table->migrations[table->migration_count].names_raw = pl_json_get(json, "raw") != NULL;
     table->migration_count++;
     if (rc == 0 && run != NULL && table->region_count > 0)
         return pl_definition_wrong(l, at, "%.*s " PL_MIGRATION_IN_REGIONS, (int)table->name.len,

@@ -86,6 +86,9 @@ uint32_t pl_table_features(const struct pl_table *table)
         features |= PL_FEATURE_HISTORY_GAPS;
     if (table->migration_count > 0)
         features |= PL_FEATURE_MIGRATIONS;
+    for (uint32_t i = 0; i < table->migration_count; i++)
+        if (table->migrations[i].names_raw)
+            features |= PL_FEATURE_RAW_MIGRATIONS;
     if (table->global != NULL && has_stream_tags(table))
         features |= PL_FEATURE_STREAM_TAGS;
     for (uint32_t i = 0; i < table->trigger_count; i++)

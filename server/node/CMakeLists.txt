@@ -26,6 +26,7 @@ add_library(pl_node STATIC
   probe.c
   reload.c
   reload_report.c
+  reload_warnings.c
   ring_api.c
   script_folder.c
   script_poller.c

@@ -72,13 +72,12 @@ struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table 
     return count_loss(host, &source, kept == NULL);
 }
 
-static void log_trigger(struct pl_host *host, struct pl_table *table, const struct pl_trigger *trigger,
-                        const struct pl_trigger *kept)
+void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *logger,
+                         const struct pl_table *table, const struct pl_trigger *trigger,
+                         const struct pl_trigger *kept)
 {
-    struct pl_trigger_loss loss = pl_host_count_loss(host, table, trigger, kept);
-
     if (loss.is_incomplete || loss.records > 0 || loss.dead_letters > 0)
-        pl_log(host->node->options.logger, PL_LOG_WARN, "discarded a trigger's backlog",
+        pl_log(logger, PL_LOG_WARN, "discarded a trigger's backlog",
                "table %.*s, trigger %.*s %s: %s%llu unhandled records and %llu dead letters",
                (int)table->name.len, table->name.data, (int)trigger->name.len, trigger->name.data,
                kept == NULL ? "was removed or renamed" : "listens to fewer events",
@@ -93,8 +92,12 @@ void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
         struct pl_table *table = before->tables[i];
         const struct pl_table *changed = pl_tables_find(after, table->name);
 
-        for (uint32_t j = 0; j < table->trigger_count; j++)
-            log_trigger(host, table, &table->triggers[j],
-                        pl_table_trigger_by_id(changed, table->triggers[j].id));
+        for (uint32_t j = 0; j < table->trigger_count; j++) {
+            const struct pl_trigger *trigger = &table->triggers[j],
+                                    *kept = pl_table_trigger_by_id(changed, trigger->id);
+
+            pl_trigger_loss_log(pl_host_count_loss(host, table, trigger, kept), host->node->options.logger,
+                                table, trigger, kept);
+        }
     }
 }

@@ -15,6 +15,11 @@ struct pl_trigger_loss {
 struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table *table,
                                           const struct pl_trigger *trigger, const struct pl_trigger *kept);
 
+/** Warn of the loss, if there is any. */
+void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *logger,
+                         const struct pl_table *table, const struct pl_trigger *trigger,
+                         const struct pl_trigger *kept);
+
 /**
  * Log how many unhandled records and dead letters each trigger loses when the tables change from `before` to
  * `after`: by being removed or renamed, or by no longer listening to an event. In a ring, each group counts its own partitions.

@@ -74,5 +74,8 @@ void pl_host_serve_ring(struct pl_host *host, struct pl_shard *shard);
 
 /** Log which tables miss their modules. */
 void pl_host_warn_of_missing_modules(struct pl_host *host);
+/** The same for one table that no loaded module defines. */
+void pl_host_warn_of_missing_module(const struct pl_host *host, const struct pl_logger *logger,
+                                    const struct pl_table *table);
 
 #endif

@@ -110,6 +110,7 @@ struct pl_host;
     X(lag_records, GAUGE, TRIGGER, ALWAYS, "Unprocessed records.")                                           \
     X(lag_ms, GAUGE, TRIGGER, ALWAYS, "Age of the oldest unprocessed record.")                               \
     X(tombstones, GAUGE, TABLE, ALWAYS, "Deletions that a global table keeps until all regions have them.")  \
+    X(migration_errors, GAUGE, TABLE, ALWAYS, "Items at which the table's migration has stopped.")           \
     X(history_records, GAUGE, TABLE, ALWAYS, "Writes that the table's history can undo.")                    \
     X(history_bytes, GAUGE, TABLE, ALWAYS, "Size of the table's history.")                                   \
     X(lag_ms, GAUGE, REGION, ALWAYS, "Time since the node last had all writes of the other region.")         \

@@ -13,6 +13,11 @@ static bool is_defined(struct pl_host *host, const struct pl_table *table)
     return defined;
 }
 
+static bool misses_module(const struct pl_table *table)
+{
+    return table->module.len > 0 && (pl_table_needs_module(table) || table->trigger_count > 0);
+}
+
 static void show_all(struct pl_host *host, void (*show)(void *state, const struct pl_missing_module *missing),
                      void *state)
 {
@@ -24,8 +29,7 @@ static void show_all(struct pl_host *host, void (*show)(void *state, const struc
                                              .module = table->module,
                                              .refuses_writes = pl_table_needs_module(table) };
 
-        if (table->module.len > 0 && (missing.refuses_writes || table->trigger_count > 0) &&
-            !is_defined(host, table))
+        if (misses_module(table) && !is_defined(host, table))
             show(state, &missing);
     }
     pl_tables_unref(tables);
@@ -41,20 +45,24 @@ void pl_node_missing_modules(struct pl_node *node,
     pl_host_release(host);
 }
 
-static void warn(void *state, const struct pl_missing_module *missing)
+void pl_host_warn_of_missing_module(const struct pl_host *host, const struct pl_logger *logger,
+                                    const struct pl_table *table)
 {
-    const struct pl_node *node = state;
-
     /* A program can define its tables only after it has opened the database. */
-    if (node->options.program != NULL && pl_bytes_equal(missing->module, pl_str(PL_PROGRAM_MODULE)))
+    if (!misses_module(table) ||
+        (host->node->options.program != NULL && pl_bytes_equal(table->module, pl_str(PL_PROGRAM_MODULE))))
         return;
-    pl_log(node->options.logger, PL_LOG_WARN, "a table's module is not loaded", "table %.*s, module %.*s: %s",
-           (int)missing->table.len, missing->table.data, (int)missing->module.len, missing->module.data,
-           missing->refuses_writes ? "writes are refused" : "its triggers wait");
+    pl_log(logger, PL_LOG_WARN, "a table's module is not loaded", "table %.*s, module %.*s: %s",
+           (int)table->name.len, table->name.data, (int)table->module.len, table->module.data,
+           pl_table_needs_module(table) ? "writes are refused" : "its triggers wait");
 }
 
 void pl_host_warn_of_missing_modules(struct pl_host *host)
 {
-    if (!host->node->options.no_background_work)
-        show_all(host, warn, host->node);
+    struct pl_tables *tables = pl_replica_tables(host->replica);
+
+    for (uint32_t i = 0; i < tables->count && !host->node->options.no_background_work; i++)
+        if (!is_defined(host, tables->tables[i]))
+            pl_host_warn_of_missing_module(host, host->node->options.logger, tables->tables[i]);
+    pl_tables_unref(tables);
 }

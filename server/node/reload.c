@@ -17,7 +17,8 @@ struct reload {
     struct pl_operation op;
     struct pl_scripts scripts;
     bool only_checks;
-    struct pl_buf report; /* of a check */
+    struct pl_buf report;               /* of a check */
+    struct pl_reload_warnings warnings; /* of a check */
     pl_node_done_fn done;
     void *state;
 };
@@ -26,6 +27,7 @@ static void free_reload(struct reload *reload)
 {
     pl_operation_deinit(&reload->op);
     pl_scripts_deinit(&reload->scripts);
+    pl_reload_warnings_close(&reload->warnings);
     pl_buf_deinit(&reload->report);
     pl_host_release(reload->host);
     free(reload);
@@ -62,7 +64,7 @@ static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 static void check_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, switching);
-    int rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->report,
+    int rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->warnings, &reload->report,
                               pl_operation_why(&reload->op));
 
     if (rc != 0)
@@ -97,6 +99,20 @@ static void wait_for_election(struct pl_replica *replica)
     }
 }
 
+/* A check leaves the node's settings and its log as they are. */
+static int begin_check(struct reload *reload)
+{
+    struct pl_scripts *scripts = &reload->scripts;
+    const struct pl_node *node = reload->node;
+    int rc = pl_scripts_read_settings(scripts, node, pl_operation_why(&reload->op));
+
+    if (rc == 0)
+        rc = pl_reload_warnings_open(&reload->warnings, node->options.clock,
+                                     scripts->settings != NULL ? scripts->settings : node->script_settings);
+    scripts->log = reload->warnings.script_log;
+    return rc;
+}
+
 static void run_reload(struct pl_attachment_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, job);
@@ -106,9 +122,8 @@ static void run_reload(struct pl_attachment_job *job)
     pthread_mutex_lock(&node->reloading);
     rc = reload->scripts.packed.len > 0 ? 0 : read_directory(reload);
     if (rc == 0)
-        rc = reload->only_checks
-                 ? pl_scripts_read_settings(&reload->scripts, node, pl_operation_why(&reload->op))
-                 : pl_node_read_script_settings(node, pl_operation_why(&reload->op));
+        rc = reload->only_checks ? begin_check(reload)
+                                 : pl_node_read_script_settings(node, pl_operation_why(&reload->op));
     if (rc == 0 && reload->host == NULL)
         rc = PL_ENOTLEADER; /* the leader checks them */
     if (rc == 0)

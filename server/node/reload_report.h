@@ -3,6 +3,7 @@
 #define PL_NODE_RELOAD_REPORT_H
 
 #include "node/host.h"
+#include "node/reload_warnings.h"
 
 /**
  * Append the reply of RELOAD CHECK: what pl_scripts_install() would do with the loaded `scripts`. docs/migrations.md lists the fields.
@@ -12,6 +13,6 @@
  * Call it on the shard's thread. It changes nothing, and fails as pl_shard_load() would.
  */
 int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
-                     struct pl_buf *out, struct pl_reason *why);
+                     struct pl_reload_warnings *warnings, struct pl_buf *out, struct pl_reason *why);
 
 #endif

@@ -80,8 +80,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
                            "the Lua modules have %zu bytes together, and a cluster takes at most %d",
                            scripts->packed.len, (int)PL_PACK_BYTES_MAX);
     if (rc == 0)
-        rc = pl_pack_load(pl_buf_view(&scripts->packed), &limits, node->options.clock, node->script_log,
-                          &scripts->script, why);
+        rc = pl_pack_load(pl_buf_view(&scripts->packed), &limits, node->options.clock,
+                          scripts->log != NULL ? scripts->log : node->script_log, &scripts->script, why);
     if (rc == 0)
         rc = name_tables(scripts);
     if (rc == 0)

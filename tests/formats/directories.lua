@@ -977,6 +977,38 @@ return {
       all(say, "DESCRIBE Prices\nRELOAD CHECK\nSCAN Prices\ncheck")
     end,
   },
+  {
+    name = "raw_migration", format = 4, scripts = "raw_migration", -- stopped: its records, a waiting index, a drop
+    make = function(stage)
+      server.execute(("cd %s && mv scripts/*.lua ."):format(stage.folder))
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      for _, name in ipairs { "Kept", "Gone" } do
+        tell(stage, (([[
+          CREATE NAME {"partition_key":"P:S","sort_key":"K:N"}
+          PUT NAME {"P":"a","K":1,"N":1}
+          PUT NAME {"P":"a","K":2}
+          PUT NAME {"P":"a","K":3,"N":3}
+        ]]):gsub("NAME", name)))
+      end
+      server.execute(("cd %s && sed s/Kept/Gone/ kept.lua >scripts/gone.lua && mv kept.lua scripts")
+        :format(stage.folder))
+      tell(stage, "RELOAD")
+      for _, name in ipairs { "Kept", "Gone" } do await(stage, "DESCRIBE " .. name, '"stopped"') end
+      os.remove(stage.folder .. "/scripts/gone.lua")
+      tell(stage, "RELOAD\nDROP Gone")
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, 'TAIL Kept FROM oldest\nDEL Kept {"P":"a","K":2}')
+      say.await("SCAN Kept/ByN", "^END")
+      say "RECOVERY RESTORE Gone AS Back"
+      say.await("SCAN Back", "^END")
+      say 'UPDATE Back {"P":"a","K":1} ADD N 1'
+      say 'UPDATE Back {"P":"a","K":3} ADD N 1'
+      say "check"
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

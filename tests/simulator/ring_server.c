@@ -108,7 +108,7 @@ static void free_first(struct ring_served **list)
     *list = served->next;
     pl_operation_deinit(&served->op);
     pl_buf_deinit(&served->rows);
-    pl_buf_deinit(&served->teller.read_set.entries);
+    pl_read_set_deinit(&served->teller.read_set);
     free(served);
 }
 

@@ -29,6 +29,18 @@ struct importer {
     struct pl_progress_meter meter;
 };
 
+/* A file does not say which shape its items have, so this warns whenever they could have an older one. */
+static void warn_of_migration(const cJSON *description)
+{
+    const cJSON *all = pl_json_get(description, "migrations"),
+                *last = cJSON_GetArrayItem(all, cJSON_GetArraySize(all) - 1);
+
+    if (last != NULL)
+        pl_progress_note("warning: imported items are not migrated. If these are from before the migration "
+                         "%s, they keep their old shape",
+                         pl_json_get_text(last, "name", ""));
+}
+
 /* Of all that DESCRIBE says, formats need the key attributes. */
 static int read_description(struct importer *importer, struct pl_bytes text, struct pl_reason *why)
 {
@@ -43,6 +55,7 @@ static int read_description(struct importer *importer, struct pl_bytes text, str
         rc = pl_table_from_json(definition, true, &importer->table, why);
     if (rc == 0 && pl_manifest_count(description, "created_ms", &created_ms))
         importer->table->created_ms = (int64_t)created_ms;
+    warn_of_migration(description);
     importer->was_empty = pl_manifest_count(description, "items", &item_count) && item_count == 0;
     cJSON_Delete(definition);
     cJSON_Delete(description);

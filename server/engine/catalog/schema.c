@@ -523,8 +523,6 @@ int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, 
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
         rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);
     if (rc == 0)
-        rc = pl_schema_discard_migrations(catalog, table, change);
-    if (rc == 0)
         rc = discard_companions(catalog, table, NULL, now_ms, change);
     return rc != 0 ? rc : pl_schema_discard_items(catalog, table, now_ms, change);
 }

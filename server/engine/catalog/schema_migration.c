@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/catalog/schema_migration.h"
 
+#include "base/feature.h"
 #include "base/timestamp.h"
 #include "model/definition_reader.h"
 
@@ -90,6 +91,34 @@ bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_t
     return true;
 }
 
+const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *current,
+                                                      const struct pl_table *previous,
+                                                      const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->migration_count; i++)
+        if (!has_name(current, table->migrations[i].name))
+            return NULL;
+    return find_removed(current, previous, table);
+}
+
+/* A change of a table draws the ids of its indexes before that of its migrations. */
+bool pl_schema_index_follows_migration(const struct pl_table *table, const struct pl_index *index)
+{
+    uint32_t fill_id = pl_index_fill_id(index), migration_id = pl_table_migration_id(table);
+
+    return fill_id != 0 && migration_id != 0 &&
+           (fill_id < migration_id || index->projection == PL_PROJECT_FUNCTION);
+}
+
+uint32_t pl_schema_due_fill_id(const struct pl_catalog *catalog, const struct pl_table *table,
+                               const struct pl_index *index)
+{
+    bool waits = (catalog->features & PL_FEATURE_LIVE_MIGRATIONS) != 0 &&
+                 pl_schema_index_follows_migration(table, index);
+
+    return waits ? 0 : pl_index_fill_id(index);
+}
+
 static int check_listed(const struct pl_table *current, const struct pl_table *table, struct pl_reason *why)
 {
     for (uint32_t i = 0; i < current->migration_count; i++) {
@@ -166,6 +195,35 @@ int pl_schema_discard_migrations(struct pl_catalog *catalog, const struct pl_tab
             (i == 0 || table->migrations[i - 1].id != table->migrations[i].id))
             rc = pl_catalog_add_garbage(catalog, table->migrations[i].id, PL_KIND_MIGRATION, change);
     return rc;
+}
+
+void pl_schema_suspend_migrations(struct pl_table *backup, int64_t now_ms)
+{
+    for (uint32_t i = 0; i < backup->migration_count; i++)
+        if (backup->migrations[i].id != 0)
+            backup->migrations[i].ended_ms = now_ms > 0 ? now_ms : 1;
+}
+
+/* An older release has discarded the progress at the drop, and left `ended_ms` at 0. */
+bool pl_schema_has_suspended_migrations(const struct pl_table *backup)
+{
+    return pl_table_migration_id(backup) != 0 &&
+           backup->migrations[backup->migration_count - 1].ended_ms != 0;
+}
+
+void pl_schema_resume_migrations(struct pl_catalog *catalog, const struct pl_table *backup,
+                                 struct pl_table *target, struct pl_buf *change)
+{
+    catalog->features |= PL_FEATURE_LIVE_MIGRATIONS;
+    for (uint32_t i = 0; i < backup->migration_count; i++) {
+        const struct pl_migration *from = &backup->migrations[i];
+        struct pl_migration *to = &target->migrations[i];
+
+        if (from->id == 0)
+            continue;
+        to->id = i > 0 && from[-1].id == from->id ? to[-1].id : pl_catalog_draw_id(catalog, change);
+        to->begun_ms = from->begun_ms;
+    }
 }
 
 int pl_schema_finish_migrations(struct pl_catalog *catalog, const struct pl_table *table, int64_t ended_ms,

@@ -25,6 +25,29 @@ int pl_schema_check_renamed_migrations(const struct pl_table *current, const str
 bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *previous,
                                const struct pl_table *table, uint32_t i, struct pl_reason *doubt);
 
+/**
+ * The table's newest migration, if a module's `table` has stopped listing it and adds none, as after a rollback. Otherwise NULL.
+ * `previous` is as for pl_schema_doubt_migration().
+ */
+const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *current,
+                                                      const struct pl_table *previous,
+                                                      const struct pl_table *table);
+
+/** True if the index would be filled from items of the old shape: it came with an unfinished migration, or has a new function. */
+bool pl_schema_index_follows_migration(const struct pl_table *table, const struct pl_index *index);
+
+/** pl_index_fill_id(), but 0 while the index waits for a migration. All groups must agree on that, so it needs a feature. */
+uint32_t pl_schema_due_fill_id(const struct pl_catalog *catalog, const struct pl_table *table,
+                               const struct pl_index *index);
+
+/** A dropped table's backup keeps the progress of its unfinished migrations. Their `ended_ms` is then the time of the drop. */
+void pl_schema_suspend_migrations(struct pl_table *backup, int64_t now_ms);
+bool pl_schema_has_suspended_migrations(const struct pl_table *backup);
+
+/** Make those unfinished in `target` too, which lists the same migrations. The restore marks the items that have passed them. */
+void pl_schema_resume_migrations(struct pl_catalog *catalog, const struct pl_table *backup,
+                                 struct pl_table *target, struct pl_buf *change);
+
 /** Make the progress of the table's unfinished migrations garbage. */
 int pl_schema_discard_migrations(struct pl_catalog *catalog, const struct pl_table *table,
                                  struct pl_buf *change);

@@ -180,6 +180,8 @@ static int erase(struct pl_catalog *catalog, const struct pl_table *table, struc
 
     if (rc == 0 && table->history.id != 0)
         rc = pl_catalog_add_garbage(catalog, table->history.id, PL_KIND_HISTORY, change);
+    if (rc == 0 && pl_schema_has_suspended_migrations(table))
+        rc = pl_schema_discard_migrations(catalog, table, change);
     if (rc == 0)
         rc = pl_catalog_forget_table(catalog, table->id);
     return rc != 0 || origin.fill_id == 0 ? rc : pl_schema_end_restore(catalog, origin, change);
@@ -214,8 +216,10 @@ int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *t
     int rc;
 
     /* A part of a first copy is no backup. A table that is rejoining still has the times before that. */
-    if (table->recovery_days == 0 || (pl_schema_lacks_copy(table) && !is_in_gap(&table->history)))
-        return erase_when_unread(catalog, table, change);
+    if (table->recovery_days == 0 || (pl_schema_lacks_copy(table) && !is_in_gap(&table->history))) {
+        rc = pl_schema_discard_migrations(catalog, table, change);
+        return rc != 0 ? rc : erase_when_unread(catalog, table, change);
+    }
     rc = copy_for_backup(table, &backup);
     if (rc != 0)
         return rc;
@@ -223,6 +227,7 @@ int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *t
                                                .table_id = table->id,
                                                .created_ms = now_ms,
                                                .expires_ms = find_expiry_ms(table, now_ms) };
+    pl_schema_suspend_migrations(backup, now_ms);
     snprintf(name, sizeof name, "%.*s$DeletedTableBackup", NAME(table->name));
     return store(catalog, set_text(backup, &backup->backup.name, pl_str(name)), backup, change);
 }
@@ -579,6 +584,8 @@ static int define_base(const struct pl_table *source, uint32_t migration_count, 
     copy->stream = PL_STREAM_OFF;
     copy->recovery_days = 0;
     copy->migration_count = migration_count;
+    for (uint32_t i = 0; i < migration_count; i++)
+        copy->migrations[i].id = 0; /* a definition without a module has only their names */
     rc = pl_schema_patch(copy, pl_str(copy->dynamodb.len > 0 ? unrestored : "{}"), out, why);
     pl_table_unref(copy);
     return rc;
@@ -614,13 +621,49 @@ static struct pl_table_origin origin_of(const struct recovery *r, const struct p
     };
 }
 
+static bool lists_same_migrations(const struct pl_table *a, const struct pl_table *b)
+{
+    bool same = a->migration_count == b->migration_count;
+
+    for (uint32_t i = 0; i < a->migration_count && same; i++)
+        same = pl_bytes_equal(a->migrations[i].name, b->migrations[i].name);
+    return same;
+}
+
+/* Only for the moment of a drop is it known which items an unfinished migration had changed. `*out` is as for define_target(). */
+static int define_with_migrations(const struct recovery *r, const struct pl_table *source,
+                                  struct pl_table **out)
+{
+    struct pl_table_origin origin = origin_of(r, source);
+    bool resumes = pl_schema_has_suspended_migrations(source) &&
+                   (!origin.is_timed || origin.at_ms >= source->backup.created_ms);
+    uint32_t count = source->migration_count;
+    int rc = resumes ? 0
+                     : pl_schema_count_migrations_at(source, origin.is_timed ? origin.at_ms : INT64_MAX,
+                                                     &count, pl_operation_why(r->op));
+
+    if (rc == 0)
+        rc = define_target(r, source, count, out);
+    if (rc != 0)
+        return rc;
+    (*out)->origin = origin;
+    if (!resumes)
+        return 0;
+    if (!lists_same_migrations(source, *out))
+        return pl_operation_refuse(
+            r->op, PL_EINVALID,
+            "migrations: the list cannot be changed, because its last one is not finished");
+    (*out)->origin.is_timed = false;
+    pl_schema_resume_migrations(r->catalog, source, *out, r->change);
+    return 0;
+}
+
 static int restore(const struct recovery *r)
 {
     const struct pl_table *source =
         r->request->backup_id != 0 ? find_backup(r)
                                    : pl_tables_find_recoverable(r->catalog->tables, r->op->asked.table_name);
     struct pl_table *target = NULL;
-    uint32_t migration_count;
     int rc = check_name(r, "table");
 
     if (rc != 0)
@@ -637,15 +680,9 @@ static int restore(const struct recovery *r)
     if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)
         rc = pl_operation_refuse(r->op, PL_EEXISTS, "Table already exists: %.*s", NAME(r->request->name));
     if (rc == 0)
-        rc = pl_schema_count_migrations_at(source,
-                                           origin_of(r, source).is_timed ? r->request->at_ms : INT64_MAX,
-                                           &migration_count, pl_operation_why(r->op));
+        rc = define_with_migrations(r, source, &target);
     if (rc == 0)
-        rc = define_target(r, source, migration_count, &target);
-    if (rc == 0) {
-        target->origin = origin_of(r, source);
         rc = cut(r, source, target);
-    }
     if (rc == 0)
         rc = pl_schema_create(r->catalog, target, 0, r->now_ms, r->change, pl_operation_why(r->op));
     pl_table_unref(target);

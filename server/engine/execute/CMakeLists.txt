@@ -5,6 +5,7 @@ add_library(pl_engine_execute STATIC
   evaluate.c
   expiry.c
   index.c
+  index_preview.c
   invalidations.c
   item_mistakes.c
   kept.c

@@ -20,6 +20,7 @@ struct pl_commit {
     int failure;         /* not 0: the function has failed. This is the reply if the read set is valid */
     const char *message; /* of `failure` */
     struct pl_dry_run *dry_run;
+    struct pl_index_preview *preview; /* a DRY_RUN has this instead of `dry_run`: see index_preview.h */
     bool exceeds_limit; /* out: the writes are too large, or their hooks too slow, for one transaction */
 
     /* With several groups. */

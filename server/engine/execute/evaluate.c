@@ -242,7 +242,7 @@ static int run_before_write(struct write *w)
     bool unchanged = true;
     int rc;
 
-    if (!w->table->has_before_write || w->op->plan.is_final || w->op->asked.actor == PL_ACTOR_RAW ||
+    if (!w->table->has_before_write || w->op->plan.is_final || pl_actor_is_raw(w->op->asked.actor) ||
         (!w->has_new && !w->has_old))
         return 0;
     if (w->op->asked.actor == PL_ACTOR_EXPIRY)

@@ -67,17 +67,36 @@ struct pl_lock_key pl_lock_key_of(const struct pl_place *place, enum pl_lock_mod
     return (struct pl_lock_key){ pl_get_be64(place->key.data + HASH_AT), item_hash | 1, mode };
 }
 
-static void put_reads(struct pl_bytes entries, enum pl_lock_mode mode, struct pl_buf *keys)
+/* The locks of one partition key are compared in pairs. So the rest of a large read set locks whole partition keys, and each about once. */
+static void put_partition_keys(struct pl_bytes entries, enum pl_lock_mode mode, struct pl_buf *keys)
 {
+    enum { REMEMBERED = 1024 };
+    uint64_t locked[REMEMBERED] = { 1 }; /* no slot begins with a hash that belongs into it */
     struct pl_read read;
 
     while (pl_read_set_take(&entries, &read)) {
+        uint64_t hash = pl_lock_key_of(&read.place, mode).pk_hash;
+
+        if (locked[hash % REMEMBERED] != hash)
+            pl_lock_key_put(keys, (struct pl_lock_key){ .pk_hash = hash, .mode = mode });
+        locked[hash % REMEMBERED] = hash;
+    }
+}
+
+static void put_reads(struct pl_bytes entries, enum pl_lock_mode mode, struct pl_buf *keys)
+{
+    enum { ITEM_LOCKS_MAX = 1000 };
+    struct pl_read read;
+
+    for (int i = 0; i < ITEM_LOCKS_MAX && pl_read_set_take(&entries, &read); i++) {
         struct pl_lock_key key = pl_lock_key_of(&read.place, mode);
 
         if (read.is_range)
             key.item_hash = 0; /* so that no item is added to the range either */
         pl_lock_key_put(keys, key);
     }
+    if (entries.len > 0)
+        put_partition_keys(entries, mode, keys);
 }
 
 void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode, struct pl_buf *keys)

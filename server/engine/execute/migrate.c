@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/migrate.h"
 
+#include "base/deadline.h"
 #include "engine/execute/lock_table.h"
 #include "engine/execute/migration_record.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
+#include "engine/records/change.h"
+#include "model/json/json.h"
 #include "model/record.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
@@ -42,6 +45,8 @@ struct run {
     struct pl_bytes name;    /* of the migration that has run last */
     struct pl_operation put; /* of the new item */
     struct pl_reason *why;
+    bool is_pending;
+    struct pl_migration_trial *trial; /* usually NULL */
 };
 
 static int reject(struct run *run, const char *cause)
@@ -61,6 +66,16 @@ static int reject(struct run *run, const char *cause)
     return rc;
 }
 
+bool pl_migrate_is_raw(const struct pl_table_script *module, struct pl_bytes name)
+{
+    const struct pl_table *listed = pl_table_script_definition(module);
+
+    for (uint32_t i = 0; i < listed->migration_count; i++)
+        if (pl_bytes_equal(listed->migrations[i].name, name))
+            return listed->migrations[i].is_raw;
+    return false;
+}
+
 /* The result becomes the item of `run->put`. */
 static int call_function(struct run *run)
 {
@@ -77,6 +92,8 @@ static int call_function(struct run *run)
     new.bytes = pl_arena_copy(&put->arena, new.bytes);
     if (new.bytes.data == NULL)
         return PL_ENOMEM;
+    if (!pl_migrate_is_raw(run->script, run->name) && !pl_bytes_equal(new.bytes, put->asked.item.bytes))
+        put->asked.actor = PL_ACTOR_MIGRATION;
     put->asked.item = new;
     pl_buf_clear(&put->key_bytes);
     rc = pl_prepare_place(put, run->table, new, run->writer->partition_count);
@@ -85,13 +102,58 @@ static int call_function(struct run *run)
     return rc;
 }
 
+static bool differ_in(const struct pl_key_attribute *attributes, uint32_t count, struct pl_item a,
+                      struct pl_item b)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_value in_a, in_b;
+        bool has = pl_item_find(a, attributes[i].name, &in_a);
+
+        if (has != pl_item_find(b, attributes[i].name, &in_b) || (has && !pl_value_equal(in_a, in_b)))
+            return true;
+    }
+    return false;
+}
+
+/* The places of computed entries are stored again only when they change (engine/execute/index.h). */
+static bool has_changed_keys(const struct run *run, const struct pl_index *index)
+{
+    struct pl_keyspace places = { PL_KIND_INDEX_PLACE, index->id, run->writer->partition_count };
+    struct pl_bytes change = pl_buf_view(&run->writer->evaluator->change);
+    const struct pl_key_schema *keys = &index->keys;
+    struct pl_effect effect;
+
+    if (index->projection != PL_PROJECT_FUNCTION)
+        return differ_in(keys->partition, keys->partition_count, run->old, run->put.reply.item) ||
+               differ_in(keys->sort, keys->sort_count, run->old, run->put.reply.item);
+    while (pl_change_take(&change, &effect) == 1)
+        if (effect.kind != PL_EFFECT_COUNT &&
+            pl_key_in_partition(effect.key, &places, run->put.plan.partition))
+            return true;
+    return false;
+}
+
+static void note_change(const struct run *run)
+{
+    struct pl_table *table = (struct pl_table *)run->table; /* only its atomic members change */
+
+    for (uint32_t i = 0; i < table->index_count && run->trial == NULL; i++)
+        if (has_changed_keys(run, &table->indexes[i]))
+            atomic_fetch_or(&table->rekeyed_indexes, 1u << i);
+    if (run->trial != NULL && run->trial->changed++ == 0) {
+        pl_json_write_item(&run->trial->before, PL_JSON_PLAIN, run->old);
+        pl_json_write_item(&run->trial->after, PL_JSON_PLAIN, run->put.reply.item);
+    }
+}
+
 static int run_functions(struct run *run, uint32_t first)
 {
     struct pl_operation *put = &run->put;
     int rc = 0;
 
     put->asked.item = run->old;
-    put->asked.actor = PL_ACTOR_MIGRATION;
+    put->asked.returns = PL_RETURN_ALL_NEW;
+    put->asked.actor = PL_ACTOR_RAW_MIGRATION; /* until a migration without `raw` changes the item */
     for (uint32_t i = first; i < run->table->migration_count && rc == 0; i++) {
         run->name = run->table->migrations[i].name;
         rc = call_function(run);
@@ -101,61 +163,163 @@ static int run_functions(struct run *run, uint32_t first)
     rc = pl_evaluate(run->writer->evaluator, put, run->table, run->script);
     if (rc == PL_ESCRIPT || rc == PL_EINVALID || rc == PL_EREJECTED || rc == PL_ECOLLECTION)
         return reject(run, pl_reply_sentence(&put->reply));
+    if (rc == 0)
+        note_change(run);
     return rc;
 }
 
-/* 0 if the key is not pending, or if it has no item: `*is_pending` tells those apart. */
-static int evaluate(struct pl_writer *writer, const struct pl_table *table, const struct pl_place *place,
-                    bool *is_pending, struct pl_reason *why)
+/* 0 if the key is not pending, or if it has no item: `run->is_pending` tells those apart. */
+static int evaluate(struct run *run)
 {
-    struct run run = { .writer = writer, .table = table, .place = place, .why = why };
+    const struct pl_writer *writer = run->writer;
+    const struct pl_table *table = run->table;
     uint32_t first;
-    int rc = pl_migrate_find_pending(writer->view, table, place, &first);
+    int rc = pl_migrate_find_pending(writer->view, table, run->place, &first);
 
-    why->text[0] = '\0';
+    run->why->text[0] = '\0';
     pl_buf_clear(&writer->evaluator->change);
-    *is_pending = rc == 0 && first < table->migration_count;
-    if (!*is_pending)
+    run->is_pending = rc == 0 && first < table->migration_count;
+    if (!run->is_pending)
         return rc;
-    if (writer->locks != NULL && pl_lock_table_is_written(writer->locks, place))
+    if (writer->locks != NULL && pl_lock_table_is_written(writer->locks, run->place))
         return PL_ECONFLICT;
-    rc = pl_place_get(place, writer->view, &run.old);
+    rc = pl_place_get(run->place, writer->view, &run->old);
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
-    run.script = writer->script == NULL ? NULL : pl_script_table(writer->script, table->name);
-    if (run.script == NULL)
-        return pl_reason_set(why, PL_ESCRIPT,
+    run->script = writer->script == NULL ? NULL : pl_script_table(writer->script, table->name);
+    if (run->script == NULL)
+        return pl_reason_set(run->why, PL_ESCRIPT,
                              "the module with the unfinished migration %.*s of %.*s is not loaded",
                              NAME(table->migrations[first].name), NAME(table->name));
     if (writer->is_full)
         return PL_EFULL;
-    pl_operation_init(&run.put, PL_OP_PUT);
-    rc = run_functions(&run, first);
-    pl_operation_deinit(&run.put);
+    pl_operation_init(&run->put, PL_OP_PUT);
+    rc = run_functions(run, first);
+    pl_operation_deinit(&run->put);
     return rc != 0 ? rc : 1;
 }
 
 int pl_migrate_evaluate(struct pl_writer *writer, const struct pl_table *table, const struct pl_place *place,
                         struct pl_reason *why)
 {
-    bool is_pending;
-
-    return evaluate(writer, table, place, &is_pending, why);
+    return evaluate(&(struct run){ .writer = writer, .table = table, .place = place, .why = why });
 }
 
 int pl_migrate_item(struct pl_writer *writer, const struct pl_table *table, const struct pl_place *place,
                     bool may_create, struct pl_reason *why)
 {
     struct pl_evaluator *e = writer->evaluator;
-    bool is_pending;
-    int rc = evaluate(writer, table, place, &is_pending, why);
+    struct run run = { .writer = writer, .table = table, .place = place, .why = why };
+    int rc = evaluate(&run);
 
-    if (rc < 0 || (rc == 0 && !(is_pending && may_create)))
+    if (rc < 0 || (rc == 0 && !(run.is_pending && may_create)))
         return rc;
     rc = pl_migration_mark(writer->view, pl_table_migration_id(table), place, &e->scratch, &e->change);
     return rc != 0 ? rc
                    : writer->append(writer, pl_get_be16(place->key.data), pl_buf_view(&e->change),
                                     PL_JOURNAL_GROW);
+}
+
+/* ---- samples ------------------------------------------------------------------------------------------ */
+
+enum { SAMPLE_ITEMS = 100, SAMPLE_MS = 100 }; /* writes wait meanwhile */
+
+struct sample {
+    struct pl_writer *writer;
+    const struct pl_table *table;
+    struct pl_migration_trial *trial; /* NULL: the items are really migrated */
+    uint32_t count;
+    uint64_t began_ns;
+};
+
+static bool is_complete(const struct sample *s)
+{
+    return s->count >= SAMPLE_ITEMS ||
+           (s->count > 0 &&
+            pl_deadline_passed(pl_clock_monotonic_ns(s->writer->clock), s->began_ns, SAMPLE_MS));
+}
+
+static int sample_item(struct sample *s, struct pl_place place)
+{
+    struct pl_reason why;
+    int rc;
+
+    s->count++;
+    if (s->trial == NULL) {
+        (void)pl_migrate_item(s->writer, s->table, &place, false, &why); /* the walk reports failures */
+        return 0;
+    }
+    rc = evaluate(&(struct run){
+        .writer = s->writer, .table = s->table, .place = &place, .why = &why, .trial = s->trial });
+    s->trial->tried += rc == 1 || rc == PL_EREJECTED;
+    if (rc == PL_EREJECTED)
+        s->trial->error = why;
+    return rc == PL_EREJECTED || rc == PL_ENOMEM ? rc : 0;
+}
+
+/* It begins at the cursor, where a stopped migration has the item that failed. */
+static int sample_partition(struct sample *s, uint16_t partition)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, s->table->id, s->writer->partition_count };
+    struct pl_snapshot *snapshot = s->writer->view->snapshot;
+    struct pl_migration_cursor cursor;
+    struct pl_bytes key, record;
+    struct pl_key first;
+    int rc = pl_migration_cursor_get(s->writer->view, pl_table_migration_id(s->table), partition, &cursor);
+
+    if (rc != 0 || cursor.is_done)
+        return rc;
+    pl_key_partition_start(&first, &space, partition, 0);
+    rc = pl_snapshot_seek_in(snapshot, cursor.last_key.len > 0 ? cursor.last_key : pl_key_view(&first),
+                             PL_KEY_SPACE_BYTES, &key, &record);
+    while (rc == 0 && pl_key_in_partition(key, &space, partition) && !is_complete(s)) {
+        struct pl_record_cursor entries;
+        struct pl_record_entry entry;
+
+        rc = pl_record_open(record, &entries);
+        while (rc == 0 && !is_complete(s) && pl_record_next(&entries, &entry))
+            rc = sample_item(s, (struct pl_place){ key, entry.full_key });
+        if (rc == 0) /* counting a collection may have used the snapshot's walk */
+            rc = pl_snapshot_seek_in(snapshot, key, PL_KEY_SPACE_BYTES, &key, &record);
+        if (rc == 0)
+            rc = pl_snapshot_next(snapshot, &key, &record);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int take_sample(struct pl_writer *writer, const struct pl_table *table,
+                       struct pl_migration_trial *trial)
+{
+    struct sample s = { writer, table, trial, 0, pl_clock_monotonic_ns(writer->clock) };
+    int rc = 0;
+
+    for (uint32_t p = 0; p < writer->partition_count && rc == 0 && !is_complete(&s); p++)
+        if (pl_writer_owns(writer, p))
+            rc = sample_partition(&s, (uint16_t)p);
+    return rc;
+}
+
+bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *table, uint32_t position)
+{
+    struct pl_table *noted = (struct pl_table *)table; /* only its atomic members change */
+
+    if (pl_table_migration_id(table) != 0 && !atomic_exchange(&noted->is_sampled, true))
+        (void)take_sample(writer, table, NULL);
+    return (atomic_load(&noted->rekeyed_indexes) >> position & 1) != 0;
+}
+
+int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial)
+{
+    struct pl_table *copy;
+    int rc = pl_table_copy(table, &copy);
+
+    if (rc != 0)
+        return rc;
+    copy->stream_id = copy->history.id = copy->collection_id =
+        0; /* they would draw sequence numbers, or count items */
+    rc = take_sample(writer, copy, trial);
+    pl_table_unref(copy);
+    return rc == PL_EREJECTED ? 0 : rc;
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------- */

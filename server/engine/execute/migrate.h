@@ -26,6 +26,9 @@
  *     PL_EFULL, PL_ETHROUGHPUT (the queue of a global index is full), PL_ENOMEM, PL_EIO, PL_ECORRUPT
  */
 
+/** Whether the module lists this migration with `raw = true`. The catalog does not store that. */
+bool pl_migrate_is_raw(const struct pl_table_script *module, struct pl_bytes name);
+
 /** The index of the first of the table's migrations that the item at `place` has not passed, or `migration_count`. */
 int pl_migrate_find_pending(const struct pl_write_view *view, const struct pl_table *table,
                             const struct pl_place *place, uint32_t *out);
@@ -51,5 +54,24 @@ int pl_migrate_for_write(struct pl_writer *writer, struct pl_operation *op);
 int pl_migrate_for_transaction(struct pl_writer *writer, const struct pl_tables *tables,
                                struct pl_operation *op, const struct pl_operation *parts, uint32_t count,
                                struct pl_bytes reads);
+
+/**
+ * True if this group has seen the unfinished migrations change an item's keys in the table's index at `position`. A function can
+ * only be judged by its results, so the first call for each version of the table migrates a few pending items.
+ */
+bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *table, uint32_t position);
+
+/** What the unfinished migrations do to some of this group's pending items. Begin with zeroes, and free the buffers. */
+struct pl_migration_trial {
+    uint32_t tried, changed;
+    struct pl_buf before, after; /* JSON of the first item that changes */
+    struct pl_reason error;      /* of the first item that fails, which ends the trial; empty: none has */
+};
+
+/**
+ * Try up to 100 items, for up to 100 ms, and store nothing. `table` and `writer->script` need not be loaded yet.
+ * Failures of the buffers show in pl_buf_status().
+ */
+int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial);
 
 #endif

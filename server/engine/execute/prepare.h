@@ -59,4 +59,7 @@ bool pl_prepare_expects_item(const struct pl_operation *op);
 /** True for a request from Lua or the line protocol. Its errors end with their cause, while DynamoDB's API keeps its own words. */
 bool pl_prepare_names_causes(const struct pl_operation *op);
 
+/** True if `op` has failed with `rc` only because its index is still being backfilled. The reply may be another node's. */
+bool pl_prepare_met_backfill(const struct pl_operation *op, int rc);
+
 #endif

@@ -2,6 +2,13 @@
 #include "engine/execute/prepare_internal.h"
 
 #define BAD_STARTING_KEY "The provided starting key is invalid"
+#define BACKFILLING      "Cannot read from backfilling "
+
+bool pl_prepare_met_backfill(const struct pl_operation *op, int rc)
+{
+    return rc == PL_EINVALID &&
+           pl_bytes_has_prefix(pl_str(pl_reason_text(op->reply.why, rc)), pl_str(BACKFILLING));
+}
 
 static int find_index(struct pl_operation *op)
 {
@@ -12,7 +19,7 @@ static int find_index(struct pl_operation *op)
         return pl_operation_refuse(op, PL_EINVALID, "The table does not have the specified index: %.*s",
                                    NAME(op->asked.walk.index_name));
     if (op->plan.index->state == PL_INDEX_BACKFILLING)
-        return pl_operation_refuse(op, PL_EINVALID, "Cannot read from backfilling %s secondary index: %.*s",
+        return pl_operation_refuse(op, PL_EINVALID, BACKFILLING "%s secondary index: %.*s",
                                    op->plan.index->global ? "global" : "local",
                                    NAME(op->asked.walk.index_name));
     if (op->asked.consistent && op->plan.index->global)

@@ -202,6 +202,21 @@ static int visit(struct walk *walk, struct pl_item entry)
     return GO_ON;
 }
 
+int pl_read_offer(struct pl_read_context *context, struct pl_operation *op, struct pl_read_row row)
+{
+    struct walk walk = { .context = context, .op = op, .asked = &op->asked.walk, .plan = &op->plan.walk };
+    int rc = 0;
+
+    pl_arena_reset(&context->scratch);
+    op->reply.scanned++;
+    if (op->plan.filter == NULL || pl_condition_test(op->plan.filter, &row.item))
+        rc = give_row(&walk, row.item);
+    if (rc != 0 || op->reply.scanned != walk.asked->limit)
+        return rc;
+    rc = may_go_on(op) ? remember_last(&walk, row.entry) : 0;
+    return rc != 0 ? rc : STOP;
+}
+
 /* ---- queries ---------------------------------------------------------------------------------------- */
 
 /* Is `tail` in the range, past the page's start? STOP once the walk is beyond its end. */

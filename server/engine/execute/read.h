@@ -35,6 +35,17 @@ void pl_read_context_deinit(struct pl_read_context *context);
  */
 int pl_read(struct pl_read_context *context, struct pl_operation *op);
 
+/** A row of a table or index. `item` is the entry again, unless the read fetches items. */
+struct pl_read_row {
+    struct pl_item entry, item;
+};
+
+/**
+ * Give one row to a prepared QUERY or SCAN, as if it had found it: apply its filter, projection and limit, and count the row in
+ * the reply. Returns 1 when the page is full, and has its last key. `context` needs no snapshot.
+ */
+int pl_read_offer(struct pl_read_context *context, struct pl_operation *op, struct pl_read_row row);
+
 /** Adjacent partitions. */
 struct pl_span {
     uint16_t first, last;

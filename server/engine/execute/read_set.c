@@ -3,10 +3,11 @@
 
 #include "engine/records/place.h"
 
+#include <stdlib.h>
 #include <xxhash.h>
 
 enum kind { ITEM = 1, RANGE };
-enum { HEAD_BYTES = 1 + 16 + 2 + 2 };
+enum { HEAD_BYTES = 1 + 16 + 2 + 2, UNINDEXED_ENTRIES_MAX = 16 };
 
 struct entry {
     enum kind kind;
@@ -17,22 +18,14 @@ struct entry {
 void pl_read_set_clear(struct pl_read_set *set)
 {
     pl_buf_clear(&set->entries);
-    set->item_count = 0;
-    set->size_bytes = 0;
+    free(set->slots);
+    *set = (struct pl_read_set){ .entries = set->entries, .seed = set->seed };
 }
 
-static void append_entry(struct pl_read_set *set, struct entry entry)
+void pl_read_set_deinit(struct pl_read_set *set)
 {
-    uint8_t head[HEAD_BYTES] = { (uint8_t)entry.kind };
-
-    pl_put_le64(head + 1, entry.digest.high);
-    pl_put_le64(head + 9, entry.digest.low);
-    pl_put_le16(head + 17, (uint16_t)entry.first.len);
-    pl_put_le16(head + 19, (uint16_t)entry.second.len);
-    set->last_entry = set->entries.len;
-    pl_buf_append(&set->entries, head, sizeof head);
-    pl_buf_append_bytes(&set->entries, entry.first);
-    pl_buf_append_bytes(&set->entries, entry.second);
+    pl_read_set_clear(set);
+    pl_buf_deinit(&set->entries);
 }
 
 static bool take_entry(struct pl_bytes *entries, struct entry *out)
@@ -82,14 +75,75 @@ static bool digests_equal(struct pl_digest a, struct pl_digest b)
     return a.high == b.high && a.low == b.low;
 }
 
+static bool is_same_item(struct entry a, struct entry b)
+{
+    return a.kind == b.kind && digests_equal(a.digest, b.digest) && pl_bytes_equal(a.first, b.first) &&
+           pl_bytes_equal(a.second, b.second);
+}
+
+/* The slot that has this item's entry, or the empty one where it would go. */
+static uint32_t *find_slot(const struct pl_read_set *set, struct entry item)
+{
+    struct pl_digest hash = item.digest;
+
+    add_to_digest(&hash, item.first, set->seed);
+    add_to_digest(&hash, item.second, set->seed);
+    for (uint64_t at = hash.low;; at++) {
+        uint32_t *slot = &set->slots[at % set->slot_count];
+        struct pl_bytes rest;
+        struct entry other;
+
+        if (*slot == 0)
+            return slot;
+        rest = pl_bytes(set->entries.data + *slot - 1, set->entries.len - *slot + 1);
+        if (take_entry(&rest, &other) && is_same_item(item, other))
+            return slot;
+    }
+}
+
+/* Put the entries from `offset` on into the hash table. Without memory for that, has_item() is only slower. */
+static void index_entries(struct pl_read_set *set, size_t offset)
+{
+    struct pl_bytes rest;
+    struct entry entry;
+
+    if (set->entry_count * 2 > set->slot_count) {
+        free(set->slots);
+        set->slot_count = set->entry_count * 8;
+        set->slots = calloc(set->slot_count, sizeof *set->slots);
+        offset = 0;
+    }
+    rest = pl_bytes(set->entries.data + offset, set->entries.len - offset);
+    for (; set->slots != NULL && take_entry(&rest, &entry); offset = set->entries.len - rest.len)
+        if (entry.kind == ITEM)
+            *find_slot(set, entry) = (uint32_t)offset + 1;
+}
+
+static void append_entry(struct pl_read_set *set, struct entry entry)
+{
+    uint8_t head[HEAD_BYTES] = { (uint8_t)entry.kind };
+    size_t offset = set->entries.len;
+
+    pl_put_le64(head + 1, entry.digest.high);
+    pl_put_le64(head + 9, entry.digest.low);
+    pl_put_le16(head + 17, (uint16_t)entry.first.len);
+    pl_put_le16(head + 19, (uint16_t)entry.second.len);
+    pl_buf_append(&set->entries, head, sizeof head);
+    pl_buf_append_bytes(&set->entries, entry.first);
+    pl_buf_append_bytes(&set->entries, entry.second);
+    if (++set->entry_count > UNINDEXED_ENTRIES_MAX && pl_buf_status(&set->entries) == 0)
+        index_entries(set, offset);
+}
+
 static bool has_item(const struct pl_read_set *set, struct entry entry)
 {
     struct pl_bytes rest = pl_buf_view(&set->entries);
     struct entry other;
 
+    if (set->slots != NULL)
+        return *find_slot(set, entry) != 0;
     while (take_entry(&rest, &other))
-        if (other.kind == ITEM && digests_equal(other.digest, entry.digest) &&
-            pl_bytes_equal(other.first, entry.first) && pl_bytes_equal(other.second, entry.second))
+        if (is_same_item(entry, other))
             return true;
     return false;
 }
@@ -98,7 +152,7 @@ void pl_read_set_add_item(struct pl_read_set *set, const struct pl_place *place,
 {
     struct entry entry = { .kind = ITEM, .first = place->key, .second = place->full };
 
-    if (pl_buf_status(&set->entries) != 0 || set->item_count > PL_READ_SET_ITEMS_MAX)
+    if (pl_buf_status(&set->entries) != 0)
         return;
     if (item != NULL)
         add_to_digest(&entry.digest, item->bytes, set->seed);
@@ -194,24 +248,6 @@ void pl_read_range_end(const struct pl_read_range *range)
     range->set->item_count += range->record_count > 0 ? range->record_count : 1;
 }
 
-static bool any_range_contains(void *entries, struct pl_bytes key)
-{
-    struct pl_bytes rest = *(struct pl_bytes *)entries;
-    struct entry entry;
-
-    while (take_entry(&rest, &entry))
-        if (entry.kind == RANGE && contains(entry, key))
-            return true;
-    return false;
-}
-
-bool pl_read_set_last_range_contains(const struct pl_read_set *set, struct pl_bytes key)
-{
-    struct pl_bytes last = pl_bytes(set->entries.data + set->last_entry, set->entries.len - set->last_entry);
-
-    return any_range_contains(&last, key);
-}
-
 /* ---- validation ------------------------------------------------------------------------------------- */
 
 static int digest_item(struct entry entry, uint64_t seed, const struct pl_write_view *view,
@@ -237,11 +273,67 @@ static int digest_range(struct entry entry, uint64_t seed, const struct pl_write
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+/* Sorted, and without overlaps. */
+struct ranges {
+    struct entry *all;
+    size_t count;
+};
+
+static int compare_ranges(const void *a, const void *b)
+{
+    return pl_bytes_compare(((const struct entry *)a)->first, ((const struct entry *)b)->first);
+}
+
+static int compare_key_with_range(const void *key, const void *range)
+{
+    const struct pl_bytes *bytes = key;
+    const struct entry *bounds = range;
+
+    return pl_bytes_compare(*bytes, bounds->first) < 0 ? -1 : pl_bytes_compare(*bytes, bounds->second) >= 0;
+}
+
+static bool any_range_contains(void *state, struct pl_bytes key)
+{
+    const struct ranges *ranges = state;
+
+    return bsearch(&key, ranges->all, ranges->count, sizeof *ranges->all, compare_key_with_range) != NULL;
+}
+
+static struct ranges join_ranges(struct entry *all, size_t count)
+{
+    size_t last = 0;
+
+    qsort(all, count, sizeof *all, compare_ranges);
+    for (size_t i = 1; i < count; i++)
+        if (pl_bytes_compare(all[i].first, all[last].second) > 0)
+            all[++last] = all[i];
+        else if (pl_bytes_compare(all[i].second, all[last].second) > 0)
+            all[last].second = all[i].second;
+    return (struct ranges){ all, last + 1 };
+}
+
+/* A walk sees only applied writes. Those in flight are not sorted, so each of them is looked up in the ranges. */
+static int check_inflight(struct pl_bytes entries, size_t range_count, const struct pl_inflight *inflight)
+{
+    struct entry *all = calloc(range_count, sizeof *all);
+    struct ranges ranges;
+    bool conflicts;
+
+    if (all == NULL)
+        return PL_ENOMEM;
+    for (size_t i = 0; i < range_count && take_entry(&entries, &all[i]);)
+        i += all[i].kind == RANGE;
+    ranges = join_ranges(all, range_count);
+    conflicts = pl_inflight_any(inflight, any_range_contains, &ranges);
+    free(all);
+    return conflicts ? PL_ECONFLICT : 0;
+}
+
 int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl_write_view *view)
 {
     struct pl_bytes rest = entries;
     struct entry entry;
-    bool has_ranges = false;
+    size_t range_count = 0;
 
     while (take_entry(&rest, &entry)) {
         struct pl_digest now = { 0 };
@@ -252,10 +344,9 @@ int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl
             return rc;
         if (!digests_equal(now, entry.digest))
             return PL_ECONFLICT;
-        has_ranges = has_ranges || entry.kind == RANGE;
+        range_count += entry.kind == RANGE;
     }
-    /* A walk sees only applied writes. Those in flight are not sorted, so each of them is compared. */
-    if (has_ranges && pl_inflight_any(view->inflight, any_range_contains, &entries))
-        return PL_ECONFLICT;
+    if (range_count > 0 && pl_inflight_count(view->inflight) > 0)
+        return check_inflight(entries, range_count, view->inflight);
     return 0;
 }

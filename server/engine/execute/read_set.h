@@ -21,11 +21,16 @@ struct pl_read_set {
     uint64_t seed;       /* of the digests; clients must not know it */
     uint32_t item_count; /* an empty range counts as one */
     uint64_t size_bytes;
-    size_t last_entry; /* offset of the newest entry */
+
+    /* Private: a hash table with 1 + the offset of each item's entry. A small set has none. */
+    uint32_t *slots;
+    uint32_t slot_count, entry_count;
 };
 
-/** A set with more items is incomplete, and its transaction must fail. */
-enum { PL_READ_SET_ITEMS_MAX = 1000 };
+/** What a function may read. The set itself has no limit. */
+enum { PL_READ_SET_ITEMS_MAX = 10000 };
+
+void pl_read_set_deinit(struct pl_read_set *set);
 
 /** Empty the set, and keep its memory and seed. */
 void pl_read_set_clear(struct pl_read_set *set);
@@ -54,9 +59,6 @@ void pl_read_range_visit(struct pl_read_range *range, struct pl_bytes key, struc
 /** Add the range to its set. */
 void pl_read_range_end(const struct pl_read_range *range);
 
-/** Whether the newest entry, which must be a range, contains the store key. */
-bool pl_read_set_last_range_contains(const struct pl_read_set *set, struct pl_bytes key);
-
 /** One entry of a set. Of a range, `place` has the two bounds. */
 struct pl_read {
     bool is_range;
@@ -70,7 +72,7 @@ bool pl_read_set_take(struct pl_bytes *entries, struct pl_read *out);
 /** Add what another node has read with the same seed. False if its entries are malformed. */
 bool pl_read_set_merge(struct pl_read_set *set, const struct pl_reply_reads *reads);
 
-/** Compare a set's entries with the shard's own view. PL_ECONFLICT if they differ, or an error of the store. */
+/** Compare a set's entries with the shard's own view. PL_ECONFLICT if they differ, PL_ENOMEM, or an error of the store. */
 int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl_write_view *view);
 
 #endif

@@ -2,6 +2,7 @@
 #include "engine/maintenance/backfill.h"
 
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_migration.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
@@ -36,13 +37,14 @@ static bool can_fill(const struct pl_table *table, const struct pl_index *index,
 }
 
 /* The id of the table's first index that can be filled, else that of its versions or expiries if they need it, else 0. */
-static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *script,
+static uint32_t find_fill_id(const struct pl_table *table, const struct pl_writer *writer,
                              const struct pl_finished *finished)
 {
     for (uint32_t i = 0; i < table->index_count; i++) {
-        uint32_t id = pl_index_fill_id(&table->indexes[i]);
+        uint32_t id = pl_schema_due_fill_id(writer->catalog, table, &table->indexes[i]);
 
-        if (id != 0 && can_fill(table, &table->indexes[i], script) && !pl_finished_has(finished, id, true))
+        if (id != 0 && can_fill(table, &table->indexes[i], writer->script) &&
+            !pl_finished_has(finished, id, true))
             return id;
     }
     if (table->versions_filling && !pl_finished_has(finished, table->versions_id, true))
@@ -72,7 +74,7 @@ bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options
     job->fill_id = table != NULL ? table->origin.fill_id : 0;
     for (uint32_t i = 0; i < tables->count && job->fill_id == 0; i++) {
         table = tables->tables[i];
-        job->fill_id = find_fill_id(table, writer->script, finished);
+        job->fill_id = find_fill_id(table, writer, finished);
     }
     if (job->fill_id == 0)
         return false;

@@ -237,7 +237,7 @@ int pl_migration_step(struct pl_migration_round *round, struct pl_writer *writer
 
     while (rc == 0 && round->table < writer->catalog->tables->count) {
         s.table = writer->catalog->tables->tables[round->table];
-        rc = pl_table_migration_id(s.table) == 0 ? 0 : walk_table(&s);
+        rc = pl_table_migration_id(s.table) == 0 || s.table->origin.fill_id != 0 ? 0 : walk_table(&s);
         if (rc == 0)
             *round = (struct pl_migration_round){ .table = round->table + 1 };
     }

@@ -2,6 +2,8 @@
 #include "engine/maintenance/restore.h"
 
 #include "engine/catalog/catalog.h"
+#include "engine/execute/migrate.h"
+#include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
 #include "engine/records/history.h"
 #include "model/record.h"
@@ -149,14 +151,33 @@ static bool keeps_walk(const struct step *s)
 
 /* ---- copying ------------------------------------------------------------------------------------------ */
 
-static int copy_record(struct step *s, struct pl_bytes record)
+/* The target continues the source's unfinished migrations, so an item gets a mark for the last one that it has passed. */
+static int copy_mark(struct step *s, struct pl_place place)
+{
+    struct pl_evaluator *e = s->writer->evaluator;
+    uint32_t first;
+    int rc = pl_migrate_find_pending(s->writer->view, s->source, &place, &first);
+
+    if (rc != 0 || first == 0 || s->target->migrations[first - 1].id == 0)
+        return rc;
+    pl_buf_clear(&e->change);
+    rc = pl_migration_mark(s->writer->view, s->target->migrations[first - 1].id, &place, &e->scratch,
+                           &e->change);
+    return rc != 0 ? rc
+                   : s->writer->append(s->writer, s->partition, pl_buf_view(&e->change), PL_JOURNAL_GROW);
+}
+
+static int copy_record(struct step *s, struct pl_bytes key, struct pl_bytes record)
 {
     struct pl_record_cursor cursor;
     struct pl_record_entry entry;
     int rc = pl_record_open(record, &cursor);
 
-    while (rc == 0 && pl_record_next(&cursor, &entry))
+    while (rc == 0 && pl_record_next(&cursor, &entry)) {
         rc = put_item(s, entry.item);
+        if (rc == 0 && pl_table_migration_id(s->target) != 0)
+            rc = copy_mark(s, (struct pl_place){ key, entry.full_key });
+    }
     s->records++;
     return rc;
 }
@@ -172,7 +193,7 @@ static int copy(struct step *s)
             return 0;
         rc = pl_walk_advance(&s->items, key);
         if (rc == 0)
-            rc = copy_record(s, record);
+            rc = copy_record(s, key, record);
         if (rc != 0)
             return rc;
         rc = keeps_walk(s) ? pl_snapshot_next(snapshot, &key, &record)

@@ -10,7 +10,7 @@ bool pl_backlog_wants(const struct pl_trigger *trigger, const struct pl_stream_r
     /* The lost write was made here, whatever kind of write has won. */
     if (record->origin.is_conflict && trigger->on_conflict)
         return true;
-    if (record->actor == PL_ACTOR_RAW || (record->origin.is_remote && !trigger->from_all))
+    if (pl_actor_is_raw(record->actor) || (record->origin.is_remote && !trigger->from_all))
         return false;
     switch (record->event) {
     case PL_STREAM_INSERT:

@@ -27,9 +27,11 @@ struct pl_inflight {
     size_t count;
     uint64_t life; /* the first is 1 */
     uint64_t seed; /* of the hashes */
+    uint64_t applied_batch;
+    uint32_t quiet_batches; /* in a row, that have used few of the slots */
 };
 
-enum { FIRST_SLOTS = 1024 };
+enum { FIRST_SLOTS = 1024, SPARSE_SHARE = 16, QUIET_BATCHES = 16 };
 
 int pl_inflight_new(uint64_t seed, struct pl_inflight **out)
 {
@@ -164,10 +166,28 @@ static void remove_slot(struct pl_inflight *inflight, size_t hole)
     }
 }
 
+/* Walks visit every slot, so the table must not stay large after a burst. Without memory it stays as it is. */
+static void shrink_when_quiet(struct pl_inflight *inflight, uint64_t batch)
+{
+    size_t slot_count = inflight->mask + 1;
+
+    inflight->applied_batch = batch;
+    while (slot_count > FIRST_SLOTS && inflight->count * SPARSE_SHARE < slot_count)
+        slot_count /= 2;
+    inflight->quiet_batches = slot_count > inflight->mask ? 0 : inflight->quiet_batches + 1;
+    if (inflight->quiet_batches < QUIET_BATCHES)
+        return;
+    inflight->quiet_batches = 0;
+    (void)resize(inflight, slot_count);
+}
+
 void pl_inflight_forget(struct pl_inflight *inflight, uint64_t batch, struct pl_bytes key)
 {
-    size_t at = probe(inflight, hash_of(inflight, key), key);
+    size_t at;
 
+    if (batch != inflight->applied_batch)
+        shrink_when_quiet(inflight, batch);
+    at = probe(inflight, hash_of(inflight, key), key);
     if (!is_used(inflight, &inflight->slots[at]) || inflight->slots[at].batch != batch)
         return;
     remove_slot(inflight, at);

@@ -34,7 +34,7 @@ enum pl_inflight_found { PL_INFLIGHT_UNKNOWN, PL_INFLIGHT_VALUE, PL_INFLIGHT_TOM
 enum pl_inflight_found pl_inflight_get(const struct pl_inflight *inflight, struct pl_bytes key,
                                        struct pl_bytes *out);
 
-/** Room for `count` more keys, so that the next `count` sets cannot fail. */
+/** Room for `count` more keys, so that the next `count` sets cannot fail. Forgetting a key may take that room back. */
 int pl_inflight_reserve(struct pl_inflight *inflight, size_t count);
 
 /** `key`'s image of `batch` is applied: remove it, unless a later batch wrote the key again. */

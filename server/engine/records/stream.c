@@ -235,7 +235,7 @@ int pl_stream_record_read(struct pl_bytes key, struct pl_bytes value, struct pl_
     if (key.len != PL_STREAM_KEY_BYTES || value.len < HEAD_BYTES ||
         (head[0] != FORMAT && head[0] != GLOBAL_FORMAT) || head[1] < PL_STREAM_INSERT ||
         head[1] > PL_STREAM_REMOVE || head[2] < PL_STREAM_KEYS_ONLY ||
-        head[2] > PL_STREAM_NEW_AND_OLD_IMAGES || head[3] > PL_ACTOR_MIGRATION || head[5] == 0 ||
+        head[2] > PL_STREAM_NEW_AND_OLD_IMAGES || head[3] > PL_ACTOR_RAW_MIGRATION || head[5] == 0 ||
         head[5] > ALL_PARTS)
         return PL_ECORRUPT;
     record.partition = pl_get_be16(key.data);

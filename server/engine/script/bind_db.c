@@ -115,6 +115,8 @@ static int run(lua_State *L, struct pl_call *call)
     rc = callbacks->run(callbacks->state, &request->op, pl_call_site_of(L));
     if (callbacks->aborted != NULL && *callbacks->aborted)
         pl_sandbox_abort(L);
+    if (callbacks->paused_ms != NULL && *callbacks->paused_ms > 0)
+        pl_sandbox_extend(L, *callbacks->paused_ms);
     pl_sandbox_charge(L, 1 << 20); /* waiting took time, so look at the clock */
     return rc;
 }

@@ -27,6 +27,8 @@ struct pl_db_callbacks {
     void (*failed)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
     void *state;
     const bool *aborted; /* may be NULL. If true after `run`, the function ends, whatever pcall does */
+    const uint32_t
+        *paused_ms; /* may be NULL. So much of the last `run` does not count against the time limit */
 };
 
 /**

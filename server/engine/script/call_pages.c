@@ -58,14 +58,15 @@ static int take(lua_State *L, struct pl_call *call, uint32_t allowed)
     return rc != 0 ? rc : take_start(L, call);
 }
 
-/* Push the box and run a page; `limit` 0: that of the options. */
-static struct pl_call *run(lua_State *L, uint32_t allowed, bool own_limit, uint32_t limit, bool count_only,
+/* Push the box and run a page. Without an `iteration` it has the limit of the options. */
+static struct pl_call *run(lua_State *L, struct pl_iteration *iteration, uint32_t limit, bool count_only,
                            int *result)
 {
     struct pl_call *call = pl_call_begin(L, DB, lua_isnil(L, WHERE) ? PL_OP_SCAN : PL_OP_QUERY);
-    int rc = take(L, call, allowed);
+    int rc = take(L, call, iteration != NULL ? PL_LUA_BIT(PAGE_SIZE) : 0);
 
-    if (own_limit)
+    call->op->asked.iteration = iteration;
+    if (iteration != NULL)
         call->op->asked.walk.limit = limit;
     if (count_only)
         call->op->asked.walk.select = PL_SELECT_COUNT;
@@ -73,6 +74,8 @@ static struct pl_call *run(lua_State *L, uint32_t allowed, bool own_limit, uint3
         rc = pl_call_run(L, call);
     if (rc == 0)
         pl_options_charge(L, OPTIONS, call);
+    if (rc == 0 && iteration != NULL)
+        iteration->scanned += call->op->reply.scanned;
     *result = rc;
     return call;
 }
@@ -91,7 +94,7 @@ static void push_items(lua_State *L, const struct pl_call *call)
 static int give_page(lua_State *L)
 {
     int rc;
-    struct pl_call *call = run(L, 0, false, 0, false, &rc);
+    struct pl_call *call = run(L, NULL, 0, false, &rc);
 
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
@@ -149,7 +152,8 @@ enum {
     PLACE,                     /* of the item last given */
     MORE,                      /* false: this page is the last */
     LEFT,                      /* how many may still be given; nil: any number */
-    UPVALUES_END = LEFT,
+    ITERATION,                 /* a userdata */
+    UPVALUES_END = ITERATION,
 };
 
 static uint32_t option_count(lua_State *L, int options, const char *name)
@@ -192,11 +196,11 @@ static uint32_t page_limit(lua_State *L, lua_Integer left)
 }
 
 /* Run the next page from the arguments at the stack's bottom; pushes its items, and its last key or nil. */
-static void fetch(lua_State *L, lua_Integer left)
+static void fetch(lua_State *L, lua_Integer left, struct pl_iteration *iteration)
 {
     uint32_t limit = page_limit(L, left);
     int rc;
-    struct pl_call *call = run(L, PL_LUA_BIT(PAGE_SIZE), true, limit, false, &rc);
+    struct pl_call *call = run(L, iteration, limit, false, &rc);
 
     if (rc != 0)
         luaL_error(L, "%s: %s", pl_error_code(rc),
@@ -219,7 +223,7 @@ static void turn_page(lua_State *L)
     lua_settop(L, 0);
     for (int i = 1; i <= ARGUMENTS_END; i++)
         lua_pushvalue(L, lua_upvalueindex(i));
-    fetch(L, left_of(L));
+    fetch(L, left_of(L), lua_touserdata(L, lua_upvalueindex(ITERATION)));
     lua_pushboolean(L, !lua_isnil(L, -1));
     lua_replace(L, lua_upvalueindex(MORE));
     lua_replace(L, lua_upvalueindex(AFTER));
@@ -269,13 +273,14 @@ static void copy_options(lua_State *L)
 /* The first page is read here, so that a wrong request raises an error at its own line. */
 static int iterate(lua_State *L)
 {
+    struct pl_iteration iteration = { 0 };
     uint32_t limit;
     lua_Integer left;
 
     copy_options(L);
     limit = option_count(L, OPTIONS, "limit");
     left = limit == 0 ? -1 : (lua_Integer)limit;
-    fetch(L, left); /* arguments, box, items, last key */
+    fetch(L, left, &iteration); /* arguments, box, items, last key */
     lua_replace(L, AFTER);
     lua_replace(L, ITEMS);
     lua_settop(L, ITEMS);
@@ -285,6 +290,7 @@ static int iterate(lua_State *L)
         lua_pushnil(L);
     else
         lua_pushinteger(L, left);
+    memcpy(lua_newuserdatauv(L, sizeof iteration, 0), &iteration, sizeof iteration);
     lua_pushcclosure(L, next_item, UPVALUES_END);
     return 1;
 }
@@ -305,6 +311,7 @@ static int scan(lua_State *L)
 
 static int count(lua_State *L)
 {
+    struct pl_iteration iteration = { 0 };
     lua_Integer sum = 0, limit;
     bool more = true;
 
@@ -316,7 +323,7 @@ static int count(lua_State *L)
     while (more && (limit == 0 || sum < limit)) {
         uint32_t size = page_limit(L, limit == 0 ? -1 : limit - sum);
         int rc;
-        struct pl_call *call = run(L, PL_LUA_BIT(PAGE_SIZE), true, size, true, &rc);
+        struct pl_call *call = run(L, &iteration, size, true, &rc);
 
         if (rc != 0)
             return pl_call_fail_reply(L, call, rc);

@@ -151,8 +151,8 @@ const char *pl_script_log_redact(const struct pl_script_log *log, const char *te
     return copy->text;
 }
 
-void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, const char *event,
-                           struct pl_bytes table, struct pl_bytes function, const char *sentence)
+static void note(struct pl_script_log *log, bool repeats, enum pl_log_level level, const char *event,
+                 struct pl_bytes table, struct pl_bytes function, const char *sentence)
 {
     struct pl_reason redacted;
     struct kind *kind;
@@ -164,7 +164,7 @@ void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, c
     now_ns = pl_clock_monotonic_ns(&log->clock);
     pthread_mutex_lock(&log->lock);
     kind = find_kind(log, event, table, function, sentence);
-    if (kind != NULL) {
+    if (kind != NULL && (repeats || kind->count == 0)) {
         kind->level = level;
         kind->count++;
         kind->held_back++;
@@ -174,6 +174,18 @@ void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, c
             write_kind(log, kind, now_ns);
     }
     pthread_mutex_unlock(&log->lock);
+}
+
+void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, const char *event,
+                           struct pl_bytes table, struct pl_bytes function, const char *sentence)
+{
+    note(log, true, level, event, table, function, sentence);
+}
+
+void pl_script_log_once(struct pl_script_log *log, const char *event, struct pl_bytes function,
+                        const char *sentence)
+{
+    note(log, false, PL_LOG_WARN, event, pl_str(""), function, sentence);
 }
 
 void pl_script_log_failures(struct pl_script_log *log, struct pl_bytes table,

@@ -46,6 +46,10 @@ const char *pl_script_log_redact(const struct pl_script_log *log, const char *te
 void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, const char *event,
                            struct pl_bytes table, struct pl_bytes function, const char *sentence);
 
+/** The same for a warning that is written only the first time for its file and line. */
+void pl_script_log_once(struct pl_script_log *log, const char *event, struct pl_bytes function,
+                        const char *sentence);
+
 /** A message that a module logs. `text` begins with the module's name and a colon. */
 void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, const char *text);
 

@@ -470,6 +470,11 @@ void pl_sandbox_fail_memory(lua_State *L)
         end(s, s->capped ? OUT_OF_MEMORY : STARVED);
 }
 
+void pl_sandbox_extend(lua_State *L, uint32_t time_ms)
+{
+    pl_sandbox_of(L)->deadline_ns += (uint64_t)time_ms * 1000000u;
+}
+
 void pl_sandbox_abort(lua_State *L)
 {
     end(pl_sandbox_of(L), ABORTED);

@@ -96,6 +96,9 @@ void pl_sandbox_give_back(struct pl_sandbox *sandbox, size_t bytes);
  */
 void pl_sandbox_fail_memory(lua_State *L);
 
+/** Give the running call of a sandbox more time. */
+void pl_sandbox_extend(lua_State *L, uint32_t time_ms);
+
 /** End the running call of a sandbox with PL_ESCRIPT at its next instruction, even if it catches errors. */
 void pl_sandbox_abort(lua_State *L);
 

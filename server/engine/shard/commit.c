@@ -2,8 +2,10 @@
 #include "engine/shard/dispatch.h"
 
 #include "engine/execute/commit.h"
+#include "engine/execute/index_preview.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/maintain.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 
@@ -61,7 +63,7 @@ int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op)
     return pl_shard_explain_commit(op, rc, shard->transact.out_of_time);
 }
 
-int pl_shard_dry_run(struct pl_shard *shard, struct pl_operation *op)
+static int try_request(struct pl_shard *shard, struct pl_operation *op)
 {
     const struct pl_dry_run *dry_run = op->plan.commit->dry_run;
     uint32_t count;
@@ -79,4 +81,14 @@ int pl_shard_dry_run(struct pl_shard *shard, struct pl_operation *op)
     for (uint32_t i = 0; i < count; i++)
         shard->stats.conditions_failed += parts[i].reply.rc == PL_ECONDITION;
     return rc;
+}
+
+int pl_shard_dry_run(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_writer writer;
+
+    if (op->plan.commit->preview == NULL)
+        return try_request(shard, op);
+    writer = pl_shard_writer(shard);
+    return pl_index_preview_run(&writer, writer.catalog->tables, op->plan.commit->preview);
 }

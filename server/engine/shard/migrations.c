@@ -2,7 +2,6 @@
 #include "engine/shard/migrations.h"
 
 #include "base/deadline.h"
-#include "engine/execute/migrate.h"
 #include "engine/execute/migration_record.h"
 #include "engine/maintenance/migration.h"
 #include "engine/records/history.h"
@@ -38,6 +37,22 @@ int pl_shard_migrate_for(struct pl_shard *shard, struct pl_operation *op, const 
         return 0;
     writer = pl_shard_writer(shard);
     return pl_migrate_for_transaction(&writer, writer.catalog->tables, op, parts, count, reads);
+}
+
+int pl_shard_try_migrations(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table,
+                            struct pl_migration_trial *trial)
+{
+    struct pl_writer writer = pl_shard_writer(shard);
+    int rc;
+
+    if (!pl_shard_leads(shard) || (shard->crosses_groups && !pl_shard_has_loaded(shard)))
+        return 0;
+    writer.script = script;
+    rc = pl_shard_renew_view(shard);
+    if (rc == 0)
+        rc = pl_migrate_try(&writer, table, trial);
+    pl_shard_drop_view(shard);
+    return rc;
 }
 
 /* ---- the meta group ----------------------------------------------------------------------------------- */
@@ -150,6 +165,9 @@ void pl_shard_report_migrations(struct pl_shard *shard, uint64_t now_ns)
     pl_shard_migration_watch(shard)->reported_ns = now_ns;
     if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 || !pl_shard_has_loaded(shard) ||
         pl_maintenance_is_stopped(shard->maintenance))
+        return;
+    /* Once the migration is finished, functions trust the entries of global indexes. */
+    if (pl_shard_cross_group_stats(shard).outbox.is_gated)
         return;
     tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
     for (uint32_t i = 0; i < tables->count; i++)

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SHARD_MIGRATIONS_H
 #define PL_ENGINE_SHARD_MIGRATIONS_H
 
+#include "engine/execute/migrate.h"
 #include "engine/shard/shard.h"
 
 /**
@@ -29,5 +30,9 @@ void pl_shard_take_migration_report(struct pl_shard *shard, struct pl_bytes body
 /** pl_migrate_for_transaction() with the shard's writer and tables. It costs one test while no table ever had a migration. */
 int pl_shard_migrate_for(struct pl_shard *shard, struct pl_operation *op, const struct pl_operation *parts,
                          uint32_t count, struct pl_bytes reads);
+
+/** pl_migrate_try() for a table of pl_shard_preview_load(), between two turns. A shard that does not lead tries nothing. */
+int pl_shard_try_migrations(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table,
+                            struct pl_migration_trial *trial);
 
 #endif

@@ -119,7 +119,8 @@ static bool had_region(const struct pl_script *loaded, const struct pl_routine *
 }
 
 /* Jobs are not in the catalog, so a start cannot tell a misspelt name from a region that has just left the flags. */
-static int check_jobs(struct pl_shard *shard, const struct pl_script *script, struct pl_reason *why)
+static int check_jobs(struct pl_shard *shard, const struct pl_script *script, const struct pl_logger *logger,
+                      struct pl_reason *why)
 {
     const struct pl_engine_settings *settings = &shard->options.settings;
     const struct pl_script *loaded = pl_shard_script(shard);
@@ -134,16 +135,30 @@ static int check_jobs(struct pl_shard *shard, const struct pl_script *script, st
             continue;
         if (loaded != NULL && !had_region(loaded, job))
             return pl_reason_set(why, PL_EINVALID, "%s", problem.text);
-        pl_log(shard->options.logger, PL_LOG_WARN, "a job names an unknown region", "%s: %s", job->name,
-               problem.text);
+        pl_log(logger, PL_LOG_WARN, "a job names an unknown region", "%s: %s", job->name, problem.text);
     }
     return 0;
 }
 
-static int define_tables(struct pl_shard *shard, struct pl_script *script, struct pl_catalog *next,
-                         struct pl_buf *change, struct pl_reason *why)
+/* While an older node remains, an index is filled at once, as that node expects. */
+static uint32_t features_of_migrations(struct pl_shard *shard, const struct pl_table *definition,
+                                       const struct pl_table *table)
 {
-    int rc = check_jobs(shard, script, why);
+    uint32_t features = pl_table_features(definition) & PL_FEATURE_RAW_MIGRATIONS;
+    struct pl_reason unused;
+
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (pl_index_fill_id(&table->indexes[i]) >= pl_shard_catalog(shard)->next_id &&
+            pl_schema_index_follows_migration(table, &table->indexes[i]) &&
+            pl_shard_check_features(shard, PL_FEATURE_LIVE_MIGRATIONS, &unused) == 0)
+            return features | PL_FEATURE_LIVE_MIGRATIONS;
+    return features;
+}
+
+static int define_tables(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
+                         struct pl_catalog *next, struct pl_buf *change, struct pl_reason *why)
+{
+    int rc = check_jobs(shard, script, logger, why);
 
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
         const struct pl_table *definition = pl_script_definition(script, i);
@@ -153,6 +168,9 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, struc
         if (rc == 0 && !is_being_restored(next, definition->name))
             rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
+        if (rc == 0)
+            next->features |=
+                features_of_migrations(shard, definition, pl_tables_find(next->tables, definition->name));
     }
     return rc != 0 ? rc
                    : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
@@ -173,20 +191,21 @@ bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script
            pl_table_script_hash(module) != pl_catalog_code(catalog, current->id);
 }
 
-static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table)
+static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
+                             const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
 
         if (pl_shard_keeps_old_entries(shard, script, table, index))
-            pl_log(shard->options.logger, PL_LOG_WARN,
-                   "an index keeps its entries although its code has changed",
+            pl_log(logger, PL_LOG_WARN, "an index keeps its entries although its code has changed",
                    "table %.*s, index %.*s: change its version if its function now returns other results",
                    (int)table->name.len, table->name.data, (int)index->name.len, index->name.data);
     }
 }
 
-static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *script, struct pl_bytes name)
+static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *script,
+                                    const struct pl_logger *logger, struct pl_bytes name)
 {
     const struct pl_table_script *module = pl_script_table(script, name);
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, name);
@@ -195,13 +214,31 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
     const struct pl_table_script *replaced =
         pl_shard_script(shard) == NULL ? NULL : pl_script_table(pl_shard_script(shard), name);
     const struct pl_table *previous = replaced == NULL ? NULL : pl_table_script_definition(replaced);
+    const struct pl_migration *lost;
     struct pl_reason doubt, text;
 
-    for (uint32_t i = 0; table != NULL && i < table->migration_count; i++) {
+    if (table == NULL)
+        return;
+    for (uint32_t i = 0; i < table->migration_count; i++) {
         if (!pl_schema_doubt_migration(current, previous, table, i, &doubt))
             continue;
         locate(module, "migrations", 0, &doubt, &text);
-        pl_log(shard->options.logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);
+        pl_log(logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);
+    }
+    lost = pl_schema_find_rolled_back(current, previous, table);
+    if (lost != NULL && pl_table_script_hash(module) != pl_catalog_code(pl_shard_catalog(shard), current->id))
+        pl_log(logger, PL_LOG_WARN, "a module lacks its table's newest migration",
+               "table %.*s, migration %.*s: if this is a rollback, the code gets items of the new shape, and "
+               "what it writes will not be migrated",
+               (int)name.len, name.data, (int)lost->name.len, lost->name.data);
+}
+
+static void log_doubts(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
+                       const struct pl_tables *next)
+{
+    for (uint32_t i = 0; i < next->count; i++) {
+        log_kept_indexes(shard, script, logger, next->tables[i]);
+        log_doubtful_migrations(shard, script, logger, next->tables[i]->name);
     }
 }
 
@@ -218,7 +255,7 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)
         return rc;
-    rc = define_tables(shard, script, &next, &change, why);
+    rc = define_tables(shard, script, shard->options.logger, &next, &change, why);
     if (rc == 0 && shard->options.has_regions)
         rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
                                      &change);
@@ -226,10 +263,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);
     }
-    for (uint32_t i = 0; rc == 0 && i < next.tables->count; i++) {
-        log_kept_indexes(shard, script, next.tables->tables[i]);
-        log_doubtful_migrations(shard, script, next.tables->tables[i]->name);
-    }
+    if (rc == 0)
+        log_doubts(shard, script, shard->options.logger, next.tables);
     shrinks = pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
     return pl_shard_adopt_catalog(shard, rc, &next, &change, shrinks ? PL_JOURNAL_SHRINK : PL_JOURNAL_GROW,
                                   why);
@@ -295,7 +330,8 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
 
 /* A node that cannot load the cluster's modules answers from its own catalog, because there may be no leader to ask. */
 int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                          struct pl_tables **tables, uint32_t *features, struct pl_reason *why)
+                          const struct pl_logger *logger, struct pl_tables **tables, uint32_t *features,
+                          struct pl_reason *why)
 {
     struct pl_catalog next;
     struct pl_buf unused = { 0 };
@@ -311,10 +347,11 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
         return rc;
     next.limiters = NULL; /* they would remember the ids of tables that are never created */
     next.modules_bytes = packed.len;
-    rc = define_tables(shard, script, &next, &unused, why);
+    rc = define_tables(shard, script, logger, &next, &unused, why);
     if (rc == 0 && !pl_schema_shortens_recovery(pl_shard_catalog(shard), &next))
         rc = pl_shard_check_catalog_size(shard, &next, why);
     if (rc == 0) {
+        log_doubts(shard, script, logger, next.tables);
         *tables = pl_tables_ref(next.tables);
         *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &
                     ~pl_shard_catalog(shard)->features;

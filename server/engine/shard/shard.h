@@ -332,10 +332,11 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
 
 /**
  * Fail as pl_shard_load() would, but change nothing. `tables` receives a reference to the tables that it would leave, and
- * `features` those that it would enable.
+ * `features` those that it would enable. Its warnings go to `logger`.
  */
 int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                          struct pl_tables **tables, uint32_t *features, struct pl_reason *why);
+                          const struct pl_logger *logger, struct pl_tables **tables, uint32_t *features,
+                          struct pl_reason *why);
 
 /**
  * The tables as of the newest change, even if that is not durable yet, with a reference for the caller. Comparing

@@ -588,7 +588,7 @@ static int keep_record(void *state, const struct pl_stream_record *record, struc
                                        .sequence = record->sequence,
                                        .at_ms = record->at_ms,
                                        .by_expiry = record->actor == PL_ACTOR_EXPIRY,
-                                       .by_migration = record->actor == PL_ACTOR_MIGRATION,
+                                       .by_migration = pl_actor_is_migration(record->actor),
                                        .has_new = record->has_new,
                                        .has_old = record->has_old,
                                        .keys = keys,

@@ -2,6 +2,9 @@ add_library(pl_node_procedure STATIC
   call.c
   fetch.c
   migrated.c
+  page.c
+  read_ahead.c
+  repeat.c
   run_lock.c
   runner.c
   write_buffer.c)

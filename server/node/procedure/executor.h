@@ -6,6 +6,8 @@
 #include "model/operation.h"
 #include "model/tables.h"
 
+enum { PL_MIGRATED_KEYS_MAX = 64 };
+
 /** How the thread of a Lua function reaches the database. node/worker/worker.c implements it. */
 struct pl_executor {
     /** Start the operation. It must stay where it is until `wait` has returned. */
@@ -16,9 +18,15 @@ struct pl_executor {
     const struct pl_tables *(*tables)(struct pl_executor *executor);
     /** True if the shard that runs a DRY_RUN may lack its items. This can change between any two requests. */
     bool (*is_spread)(struct pl_executor *executor);
-    struct pl_run_lock *run_lock; /* the node's; NULL in an engine without threads */
+    /** Sleep. False if the function should give up instead, because the node is stopping or no longer leads. */
+    bool (*pause)(struct pl_executor *executor, uint32_t time_ms);
+    uint64_t patience_ms;             /* for how long one request may be repeated (repeat.h) */
+    struct pl_script_log *script_log; /* may be NULL */
+    struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads */
     uint32_t partition_count;
     struct pl_random random;
+    uint64_t migrated_keys
+        [PL_MIGRATED_KEYS_MAX]; /* hashes of some partition keys without pending items (migrated.c) */
 };
 
 /** Run one operation and return the `rc` of its reply. */

@@ -3,23 +3,24 @@
 
 #include "engine/execute/commit.h"
 
-/* The item of a PUT has more than its key. */
-static int make_get(struct pl_operation *get, const struct pl_operation *part, struct pl_buf *key)
+int pl_fetch_init_get(struct pl_operation *get, const struct pl_table *table, struct pl_item item)
 {
-    struct pl_bytes rest = part->asked.item.bytes, name;
+    struct pl_bytes rest = item.bytes, name;
+    struct pl_buf *key = &get->key_bytes;
     struct pl_value value;
 
     pl_operation_init(get, PL_OP_GET);
-    get->asked.table_name = part->plan.table->name;
+    get->asked.table_name = table->name;
     get->asked.is_free = true;
-    pl_buf_clear(key);
     for (const char *start = rest.data; pl_attribute_take(&rest, &name, &value); start = rest.data)
-        if (pl_key_schema_has(&part->plan.table->keys, name)) {
+        if (pl_key_schema_has(&table->keys, name)) {
             pl_buf_append(key, start, (size_t)(rest.data - start));
             get->asked.item.size_bytes += (uint32_t)name.len + pl_value_size_bytes(value);
         }
-    get->asked.item.bytes = pl_arena_copy(&get->arena, pl_buf_view(key));
-    return pl_buf_status(key) != 0 || get->asked.item.bytes.data == NULL ? PL_ENOMEM : 0;
+    if (pl_buf_status(key) == 0)
+        get->asked.item.bytes = pl_arena_copy(&get->arena, pl_buf_view(key));
+    pl_buf_clear(key);
+    return get->asked.item.bytes.data == NULL ? PL_ENOMEM : 0;
 }
 
 static int keep_item(struct pl_operation *op, const struct pl_operation *get, struct pl_item *out)
@@ -40,17 +41,15 @@ int pl_fetch_stored(struct pl_executor *executor, struct pl_operation *op)
     const struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
     struct pl_operation *gets = pl_arena_alloc(&op->arena, count * sizeof *gets);
     struct pl_item *items = pl_arena_zalloc(&op->arena, count, sizeof *items);
-    struct pl_buf key = { 0 };
     int rc = 0;
 
     if (gets == NULL || items == NULL)
         return pl_operation_fail(op, PL_ENOMEM, NULL);
     for (uint32_t i = 0; i < count; i++) {
-        gets[i].reply.rc = make_get(&gets[i], &parts[i], &key);
+        gets[i].reply.rc = pl_fetch_init_get(&gets[i], parts[i].plan.table, parts[i].asked.item);
         if (gets[i].reply.rc == 0)
             executor->submit(executor, &gets[i]);
     }
-    pl_buf_deinit(&key);
     executor->wait(executor);
     for (uint32_t i = 0; i < count; i++) {
         if (rc == 0)

@@ -4,6 +4,9 @@
 
 #include "node/procedure/executor.h"
 
+/** Initialize `get` as a GET, free of charge, of the item whose key attributes are in `item`. It borrows `table`. PL_ENOMEM. */
+int pl_fetch_init_get(struct pl_operation *get, const struct pl_table *table, struct pl_item item);
+
 /**
  * With several groups: read the items of a DRY_RUN from their owners, in parallel and free of charge, and set its
  * `stored` (engine/execute/commit.h). They live as long as `op`. A failure is returned, and is also `op`'s reply.

@@ -3,8 +3,20 @@
 
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
+#include "node/procedure/fetch.h"
+#include "node/procedure/page.h"
+#include "node/procedure/read_ahead.h"
 
-enum { QUERY_PASSES_MAX = 4, SCAN_PAGE_ITEMS = 200 };
+#include <stdlib.h>
+
+enum {
+    QUERY_PASSES_MAX = 4,
+    SCAN_PAGE_ITEMS = 200,
+    FIRST_PAGE_ITEMS = 32, /* of a loop over an index */
+    PARALLEL_ITEMS = 64,
+    COLLECTION_PAGE_ITEMS = 1000,
+    COLLECTION_PAGES_MAX = 200,
+};
 
 /* NULL unless it has an unfinished migration. */
 static struct pl_table *find_migrating(struct pl_executor *executor, const struct pl_operation *part)
@@ -54,43 +66,83 @@ static int commit_reads(struct pl_executor *executor, const struct pl_read_set *
 }
 
 /* Each item has its own commit, because the first conflict of one group would end it in the others. */
-static int migrate_item(struct pl_executor *executor, const struct pl_table *table, struct pl_item key,
-                        struct pl_operation *request)
+struct item_commit {
+    struct pl_operation op;
+    struct pl_commit commit;
+    struct pl_read_set reads;
+};
+
+static void begin_item(struct pl_executor *executor, const struct pl_table *table, struct pl_item key,
+                       struct item_commit *item)
 {
-    struct pl_read_set reads = { .seed = 1 };
     struct pl_operation get;
     int rc;
 
+    item->reads = (struct pl_read_set){ .seed = 1 };
+    pl_operation_init(&item->op, PL_OP_COMMIT);
     pl_operation_init(&get, PL_OP_GET);
     rc = pl_prepare_place(&get, table, key, executor->partition_count);
     if (rc == 0) {
-        pl_read_set_add_item(&reads, &get.plan.place, NULL);
-        rc = commit_reads(executor, &reads, pl_buf_view(&reads.entries), request);
+        pl_read_set_add_item(&item->reads, &get.plan.place, NULL);
+        rc = pl_buf_status(&item->reads.entries);
     }
     pl_operation_deinit(&get);
-    pl_buf_deinit(&reads.entries);
-    if (rc == PL_ENOMEM)
-        return pl_operation_fail(request, rc, NULL);
-    return rc == PL_ECONFLICT || rc == PL_ECORRUPT ? 0 : rc; /* the request itself reports a wrong key */
+    item->commit = (struct pl_commit){ .reads = pl_buf_view(&item->reads.entries), .seed = item->reads.seed };
+    item->op.plan.commit = &item->commit;
+    if (rc == 0)
+        executor->submit(executor, &item->op);
+    else if (rc != PL_ECORRUPT) /* the request itself reports a wrong key */
+        item->op.reply.rc = rc;
+}
+
+static int end_items(struct pl_executor *executor, struct item_commit *items, uint32_t count,
+                     struct pl_operation *request)
+{
+    int rc = 0;
+
+    executor->wait(executor);
+    for (uint32_t i = 0; i < count; i++) {
+        if (rc == 0 && items[i].op.reply.rc != 0 && items[i].op.reply.rc != PL_ECONFLICT)
+            rc = fail(request, &items[i].op);
+        pl_operation_deinit(&items[i].op);
+        pl_read_set_deinit(&items[i].reads);
+    }
+    return rc;
+}
+
+/* The commits are sent together, so that they share a sync. */
+static int migrate_parts(struct pl_executor *executor, struct pl_operation *parts, uint32_t count,
+                         struct pl_operation *request)
+{
+    struct item_commit *items = NULL;
+    uint32_t begun = 0;
+    int rc;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct pl_table *table = find_migrating(executor, &parts[i]);
+
+        if (table == NULL)
+            continue;
+        if (items == NULL && (items = calloc(count, sizeof *items)) == NULL)
+            return pl_operation_fail(request, PL_ENOMEM, NULL);
+        if (parts[i].name == PL_OP_GET)
+            parts[i].asked.needs_lease = true; /* a follower may not have the migrated item yet */
+        begin_item(executor, table, parts[i].asked.item, &items[begun++]);
+    }
+    rc = begun == 0 ? 0 : end_items(executor, items, begun, request);
+    free(items);
+    return rc;
 }
 
 int pl_migrate_items_of(struct pl_executor *executor, struct pl_operation *request)
 {
     uint32_t count;
     struct pl_operation *parts = pl_request_parts(request, &count);
-    int rc = 0;
 
-    for (uint32_t i = 0; i < count && rc == 0; i++) {
-        const struct pl_table *table = find_migrating(executor, &parts[i]);
-
-        if (table == NULL)
-            continue;
-        if (parts[i].name == PL_OP_GET)
-            parts[i].asked.needs_lease = true; /* a follower may not have the migrated item yet */
-        rc = migrate_item(executor, table, parts[i].asked.item, request);
-    }
-    return rc;
+    return migrate_parts(executor, parts, count, request);
 }
+
+/* ---- queries ------------------------------------------------------------------------------------------ */
 
 static int ignore_row(struct pl_operation *op, struct pl_item item)
 {
@@ -99,9 +151,12 @@ static int ignore_row(struct pl_operation *op, struct pl_item item)
     return 0;
 }
 
-/* A trial of `asked` finds the range of items that the query needs. For an index, the trial's page must have them all. */
-static int migrate_page(struct pl_executor *executor, struct pl_operation *query,
-                        const struct pl_asked *asked)
+/*
+ * A trial of `asked` finds the range of items that `query` needs. `asked` then continues after it, or has no start key at the end.
+ * With `must_end`, a page that is not the last is refused. Returns 1 if items have changed since the trial.
+ */
+static int migrate_page(struct pl_executor *executor, struct pl_operation *query, struct pl_asked *asked,
+                        bool must_end)
 {
     struct pl_read_set reads = { .seed = pl_random_next(&executor->random) | 1 };
     struct pl_operation trial;
@@ -112,36 +167,44 @@ static int migrate_page(struct pl_executor *executor, struct pl_operation *query
     trial.asked.needs_lease = true;
     trial.row = ignore_row;
     trial.plan.read_set = &reads;
-    rc = pl_executor_run(executor, &trial);
-    if (rc == 0 && query->asked.walk.index_name.len > 0 && trial.reply.has_last_key)
-        rc = refuse_index(query);
-    else if (rc == 0)
-        rc = commit_reads(executor, &reads, pl_buf_view(&reads.entries), query);
-    else
-        rc = rc == PL_EINVALID || rc == PL_ENOTABLE ? 0 : fail(query, &trial); /* the query reports those */
+    rc = pl_executor_run(executor, &trial) != 0 ? fail(query, &trial) : 0;
+    asked->walk.has_start_key = rc == 0 && trial.reply.has_last_key;
+    if (asked->walk.has_start_key) {
+        asked->walk.start_key = trial.reply.last_key;
+        asked->walk.start_key.bytes = pl_arena_copy(&query->arena, trial.reply.last_key.bytes);
+        if (asked->walk.start_key.bytes.data == NULL)
+            rc = pl_operation_fail(query, PL_ENOMEM, NULL);
+        else if (must_end)
+            rc = refuse_index(query);
+    }
+    if (rc == 0 && commit_reads(executor, &reads, pl_buf_view(&reads.entries), query) != 0)
+        rc = query->reply.rc != 0 ? query->reply.rc : 1;
     pl_operation_deinit(&trial);
-    pl_buf_deinit(&reads.entries);
+    pl_read_set_deinit(&reads);
     return rc;
 }
 
-/* Migrated items may be smaller, so that more fit on the page. A conflict in the last pass comes from other writers. */
-static int migrate_query(struct pl_executor *executor, struct pl_operation *query,
-                         const struct pl_asked *asked)
+/* Migrated items may be smaller, so that more fit on the page. A change in the last pass comes from other writers. */
+static int run_query(struct pl_executor *executor, struct pl_operation *query)
 {
-    int rc = PL_ECONFLICT;
+    int rc = 1;
 
-    query->asked.needs_lease = true;
-    for (int pass = 0; pass < QUERY_PASSES_MAX && rc == PL_ECONFLICT; pass++)
-        rc = migrate_page(executor, query, asked);
-    return rc == PL_ECONFLICT ? 0 : rc;
+    for (int pass = 0; pass < QUERY_PASSES_MAX && rc == 1; pass++) {
+        struct pl_asked asked = query->asked;
+
+        rc = migrate_page(executor, query, &asked, false);
+    }
+    return rc < 0 ? rc : pl_executor_run(executor, query);
 }
 
-/* Any item of the partition key may enter the range of a local index when it is migrated. */
-static int migrate_partition_key(struct pl_executor *executor, struct pl_operation *query,
-                                 struct pl_bytes attribute, struct pl_value value)
+/* ---- indexes ------------------------------------------------------------------------------------------ */
+
+static int walk_collection(struct pl_page *page, struct pl_value partition_key)
 {
-    struct pl_expr_placeholder name = { .name = pl_str("#p"), .attribute = attribute };
-    struct pl_expr_placeholder key = { .name = pl_str(":p"), .value = value };
+    struct pl_operation *query = page->request;
+    struct pl_expr_placeholder name = { .name = pl_str("#p"),
+                                        .attribute = page->parsed.plan.table->keys.partition[0].name };
+    struct pl_expr_placeholder key = { .name = pl_str(":p"), .value = partition_key };
     struct pl_asked asked = {
         .table_name = query->asked.table_name,
         .params = { .arena = &query->arena,
@@ -150,34 +213,130 @@ static int migrate_partition_key(struct pl_executor *executor, struct pl_operati
                     .values = &key,
                     .value_count = 1 },
         .key_condition_text = pl_str("#p = :p"),
-        .walk.limit = PL_READ_SET_ITEMS_MAX,
+        .walk = { .limit = COLLECTION_PAGE_ITEMS, .select = PL_SELECT_COUNT },
     };
 
-    return migrate_query(executor, query, &asked);
+    for (int i = 0; i < COLLECTION_PAGES_MAX; i++) {
+        int rc = migrate_page(page->executor, query, &asked, page->is_rekeyed);
+
+        if (rc < 0 || !asked.walk.has_start_key)
+            return rc < 0 ? rc : 0;
+    }
+    return refuse_index(query);
 }
 
-/* Any item of the table may enter the range of a global index or a scan, and only the end of the migration shows which do. */
-static int migrate_index(struct pl_executor *executor, struct pl_operation *request)
+/* Any item of the partition key may enter the range of a local index. New items are never pending, so one walk is enough. */
+static int migrate_collection(struct pl_page *page)
 {
+    const struct pl_plan *plan = &page->parsed.plan;
+    uint64_t hash = pl_key_hash(plan->pk) + pl_table_migration_id(plan->table);
+    uint64_t *known = &page->executor->migrated_keys[hash % PL_MIGRATED_KEYS_MAX];
     struct pl_key_condition where = { 0 };
-    struct pl_operation parsed;
     int rc;
 
-    pl_operation_init(&parsed, request->name);
-    parsed.asked = request->asked;
-    if (request->name == PL_OP_SCAN ||
-        pl_prepare(&parsed, executor->tables(executor), executor->partition_count) != 0 ||
-        parsed.plan.index->global ||
-        pl_key_condition_fit(parsed.plan.walk.key_parts, &parsed.plan.index->keys, &where, NULL) != 0)
-        rc = refuse_index(request);
-    else
-        rc = migrate_partition_key(executor, request, parsed.plan.table->keys.partition[0].name,
-                                   where.partition[0]);
-    pl_operation_deinit(&parsed);
+    if (*known == hash)
+        return 0;
+    rc = pl_key_condition_fit(plan->walk.key_parts, &plan->index->keys, &where, NULL);
+    if (rc == 0)
+        rc = pl_page_add(page, NULL, 0);
+    if (rc == 0)
+        rc = walk_collection(page, where.partition[0]);
+    if (rc == 0)
+        *known = hash;
     return rc;
 }
 
+/* Migrate the items of `rows`, read them, and put their entries on the page. `gets` is memory for as many operations. */
+static int add_migrated(struct pl_page *page, const struct pl_item *rows, uint32_t count,
+                        struct pl_operation *gets)
+{
+    struct pl_executor *executor = page->executor;
+    struct pl_item items[PARALLEL_ITEMS] = { 0 };
+    uint32_t found = 0;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        if (pl_fetch_init_get(&gets[i], page->parsed.plan.table, rows[i]) != 0)
+            rc = PL_ENOMEM;
+    if (rc == 0)
+        rc = migrate_parts(executor, gets, count, page->request);
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        executor->submit(executor, &gets[i]);
+    executor->wait(executor);
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        if (gets[i].reply.rc != 0)
+            rc = fail(page->request, &gets[i]);
+        else if (gets[i].reply.has_item)
+            items[found++] = gets[i].reply.item;
+    if (rc == 0)
+        rc = pl_page_add(page, items, found);
+    for (uint32_t i = 0; i < count; i++)
+        pl_operation_deinit(&gets[i]);
+    return rc;
+}
+
+static int replace_rows(struct pl_page *page)
+{
+    struct pl_operation *gets = calloc(PARALLEL_ITEMS, sizeof *gets);
+    struct pl_item *rows = NULL;
+    uint32_t count = 0;
+    int rc = gets == NULL ? PL_ENOMEM : pl_page_take(page, &rows, &count);
+
+    for (uint32_t i = 0; i < count && rc == 0; i += PARALLEL_ITEMS)
+        rc = add_migrated(page, rows + i, count - i < PARALLEL_ITEMS ? count - i : PARALLEL_ITEMS, gets);
+    free(gets);
+    return rc;
+}
+
+/* Such a read depends only on keys. */
+static bool only_counts(const struct pl_operation *request)
+{
+    return request->asked.walk.select == PL_SELECT_COUNT && request->asked.filter_text.len == 0;
+}
+
+static int read_stored(struct pl_page *page)
+{
+    pl_executor_run(page->executor, &page->stored);
+    return pl_page_receive(page);
+}
+
+static int read_index(struct pl_page *page)
+{
+    struct pl_operation *request = page->request;
+    bool may_miss = request->asked.unvalidated;
+    int rc;
+
+    if (!may_miss && request->name == PL_OP_QUERY && !page->parsed.plan.index->global) {
+        rc = migrate_collection(page);
+        return rc != 0 ? rc : read_stored(page);
+    }
+    rc = pl_page_add(page, NULL, 0);
+    if (rc == 0 && page->is_rekeyed && !may_miss)
+        return refuse_index(request);
+    if (rc == 0)
+        rc = read_stored(page);
+    if (rc == 0 && (page->is_rekeyed || !only_counts(request)))
+        rc = replace_rows(page);
+    return rc == 0 && page->is_rekeyed && !may_miss ? refuse_index(request) : rc;
+}
+
+static int run_on_index(struct pl_executor *executor, struct pl_operation *request)
+{
+    struct pl_page page;
+    int rc;
+
+    pl_read_ahead_shorten(request, FIRST_PAGE_ITEMS);
+    rc = pl_page_open(&page, executor, request);
+    return pl_page_close(&page, rc != 0 ? rc : read_index(&page));
+}
+
 /* ---- scans -------------------------------------------------------------------------------------------- */
+
+/* How far the items of a scan's page are migrated. */
+struct scan_bound {
+    bool has_end;
+    struct pl_key end;
+};
 
 struct scan_trial {
     struct pl_operation op, get; /* `get` has the place of the last row */
@@ -218,7 +377,7 @@ static int commit_by_partition(struct pl_executor *executor, const struct pl_rea
 
 /* A trial without filter finds twice as many items as the page will have. */
 static int migrate_scan(struct pl_executor *executor, struct pl_table *table, struct pl_operation *scan,
-                        struct pl_migrated_page *page)
+                        struct scan_bound *page)
 {
     struct pl_asked_walk *walk = &scan->asked.walk;
     struct scan_trial trial = { .table = pl_table_ref(table),
@@ -228,7 +387,7 @@ static int migrate_scan(struct pl_executor *executor, struct pl_table *table, st
 
     pl_operation_init(&trial.get, PL_OP_GET);
     pl_operation_init(&trial.op, PL_OP_SCAN);
-    scan->asked.needs_lease = trial.op.asked.needs_lease = true;
+    trial.op.asked.needs_lease = true;
     trial.op.asked.table_name = scan->asked.table_name;
     trial.op.asked.walk = *walk;
     trial.op.asked.walk.select = PL_SELECT_DEFAULT;
@@ -245,13 +404,14 @@ static int migrate_scan(struct pl_executor *executor, struct pl_table *table, st
     }
     pl_operation_deinit(&trial.op);
     pl_operation_deinit(&trial.get);
-    pl_buf_deinit(&trial.reads.entries);
+    pl_read_set_deinit(&trial.reads);
     pl_table_unref(trial.table);
     return rc;
 }
 
-int pl_migrate_after_read(struct pl_executor *executor, struct pl_operation *request,
-                          const struct pl_migrated_page *page)
+/* After concurrent deletes a scan may have gone beyond what is migrated. */
+static int check_scan(struct pl_executor *executor, struct pl_operation *request,
+                      const struct scan_bound *page)
 {
     const struct pl_table *table = page->has_end ? find_migrating(executor, request) : NULL;
     struct pl_operation get;
@@ -267,24 +427,33 @@ int pl_migrate_after_read(struct pl_executor *executor, struct pl_operation *req
     return is_within ? 0 : refuse(request, "and items were deleted during the scan: try again");
 }
 
-int pl_migrate_before_read(struct pl_executor *executor, struct pl_operation *request,
-                           struct pl_migrated_page *page)
+static int run_scan(struct pl_executor *executor, struct pl_table *table, struct pl_operation *scan)
 {
-    const struct pl_asked *asked = &request->asked;
-    struct pl_table *table;
+    struct scan_bound bound;
+    int rc = migrate_scan(executor, table, scan, &bound);
 
-    page->has_end = false;
-    if (request->name == PL_OP_GET || request->name == PL_OP_BATCH_GET || request->name == PL_OP_TRANSACT_GET)
-        return pl_migrate_items_of(executor, request);
-    if ((request->name != PL_OP_QUERY && request->name != PL_OP_SCAN) ||
-        (table = find_migrating(executor, request)) == NULL)
-        return 0;
-    if (asked->walk.index_name.len > 0)
-        return migrate_index(executor, request);
-    if (asked->walk.select == PL_SELECT_COUNT && asked->filter_text.len == 0)
-        return 0;
-    return request->name == PL_OP_QUERY ? migrate_query(executor, request, asked)
-                                        : migrate_scan(executor, table, request, page);
+    if (rc == 0)
+        rc = pl_executor_run(executor, scan);
+    return rc != 0 ? rc : check_scan(executor, scan, &bound);
+}
+
+int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *request)
+{
+    enum pl_operation_name name = request->name;
+    struct pl_table *table =
+        name == PL_OP_QUERY || name == PL_OP_SCAN ? find_migrating(executor, request) : NULL;
+    bool of_index = request->asked.walk.index_name.len > 0;
+
+    if ((name == PL_OP_GET || name == PL_OP_BATCH_GET || name == PL_OP_TRANSACT_GET) &&
+        pl_migrate_items_of(executor, request) != 0)
+        return request->reply.rc;
+    /* The commit migrates what a validated count has read, which would then be a conflict. */
+    if (table == NULL || (!of_index && only_counts(request) && request->plan.read_set == NULL))
+        return pl_executor_run(executor, request);
+    request->asked.needs_lease = true;
+    if (of_index)
+        return run_on_index(executor, request);
+    return name == PL_OP_QUERY ? run_query(executor, request) : run_scan(executor, table, request);
 }
 
 /* ---- code from before a migration --------------------------------------------------------------------- */

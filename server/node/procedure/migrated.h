@@ -9,27 +9,18 @@
  * Lua functions read the new shape of a table that is being migrated. A shard migrates what is in the read set of a commit
  * (engine/execute/migrate.h), so before a function's read, a commit without writes is sent for the items that it will read.
  *
- * All return at once for other tables and other requests. A failure is also the reply of `request`, and must fail the function's run.
- * PL_ESCRIPT: the migration fails for one of the items. PL_EOVERLOAD: try again later. A read of an index gets that, because the
- * index lacks the entries of items that are not migrated yet. The exception is a query of a local index whose partition key has less than
- * a page of items.
+ * A page of an index is read first, and then made again from its migrated items (page.h). That cannot find an item whose entry
+ * will only move onto the page. So a validated query of a local index migrates its whole partition key instead, and once the
+ * migration is known to change an index's keys, only unvalidated reads and such queries of few items are answered.
+ *
+ * A failure is also the reply of `request`, and must fail the function's run. PL_ESCRIPT: the migration fails for one of the items.
+ * PL_EOVERLOAD: try again later.
  */
 
-/** How far the items of a scan's page are migrated. */
-struct pl_migrated_page {
-    bool has_end;
-    struct pl_key end;
-};
+/** pl_executor_run() for any request of a function that is not prepared yet. It may lower the limit of a page. */
+int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *request);
 
-/** Call this before the request is prepared. It may lower the limit of a scan's page. */
-int pl_migrate_before_read(struct pl_executor *executor, struct pl_operation *request,
-                           struct pl_migrated_page *page);
-
-/** Call this when the request has succeeded. After concurrent deletes a scan may have gone beyond what is migrated. */
-int pl_migrate_after_read(struct pl_executor *executor, struct pl_operation *request,
-                          const struct pl_migrated_page *page);
-
-/** The same for the items of any request that names single items, also one that writes. */
+/** Only migrate the items of a request that names single items. This also works for one that writes. */
 int pl_migrate_items_of(struct pl_executor *executor, struct pl_operation *request);
 
 /**

@@ -3,8 +3,11 @@
 
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
+#include "engine/records/place.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/migrated.h"
+#include "node/procedure/page.h"
+#include "node/procedure/repeat.h"
 #include "node/procedure/run_lock.h"
 
 enum { EXCLUSIVE_AFTER_CONFLICTS = 2 };
@@ -13,7 +16,7 @@ void pl_runner_deinit(struct pl_runner *runner)
 {
     pl_write_buffer_deinit(&runner->buffer);
     pl_arena_deinit(&runner->arena);
-    pl_buf_deinit(&runner->reads.entries);
+    pl_read_set_deinit(&runner->reads);
 }
 
 /* With several groups, a reservation (engine/execute/commit.h) does the work of the run lock. */
@@ -54,9 +57,10 @@ static int exceed_limit(struct pl_runner *runner, struct pl_operation *request, 
 
 static int check_read_set(struct pl_runner *runner, struct pl_operation *request)
 {
-    if (runner->reads.item_count > PL_READ_SET_ITEMS_MAX)
-        return exceed_limit(runner, request, "a transaction can read at most 1000 items");
-    if (runner->reads.size_bytes > PL_TRANSACTION_BYTES_MAX)
+    if (runner->reads.item_count - runner->ahead.item_count > PL_READ_SET_ITEMS_MAX)
+        return exceed_limit(runner, request, "a transaction can read at most 10000 items");
+    if (runner->reads.size_bytes - runner->ahead.size_bytes > PL_TRANSACTION_BYTES_MAX ||
+        runner->reads.entries.len > PL_TRANSACTION_BYTES_MAX)
         return exceed_limit(runner, request, "a transaction can read at most 4 MB");
     return pl_buf_status(&runner->reads.entries);
 }
@@ -64,9 +68,9 @@ static int check_read_set(struct pl_runner *runner, struct pl_operation *request
 /* ---- dry runs --------------------------------------------------------------------------------------- */
 
 /* A failure of the dry run itself, such as a refused earlier write, fails the run. */
-static int dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
+static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
 {
-    struct pl_operation op, *writes[PL_TRANSACTION_CHILDREN_MAX];
+    struct pl_operation op, *writes[PL_WRITE_BUFFER_SLOTS];
     struct pl_dry_run asked = {
         .writes = writes, .request = request, .images = images, .read_set = &runner->reads
     };
@@ -92,9 +96,38 @@ static int dry_run(struct pl_runner *runner, struct pl_operation *request, struc
         commit.exceeds_limit || (runner->buffer.count > asked.write_count &&
                                  (rc != 0 ? rc : cause_of(request, request->reply.rc)) == PL_ECOLLECTION);
     pl_operation_deinit(&op);
+    return rc;
+}
+
+static int dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
+{
+    int rc = send_dry_run(runner, request, images);
+
     if (rc == 0)
         rc = check_read_set(runner, request);
     return rc != 0 ? rc : request->reply.rc;
+}
+
+/* Make all buffered writes of this write's item final, as a get of it would. */
+static int settle(struct pl_runner *runner, struct pl_operation *request, const struct pl_operation *write)
+{
+    struct pl_operation get;
+    int rc;
+
+    if (write->plan.is_final)
+        return 0;
+    rc = pl_fetch_init_get(&get, write->plan.table, write->asked.item);
+    get.plan.table = pl_table_ref(write->plan.table);
+    if (rc == 0)
+        rc = pl_prepare_place(&get, get.plan.table, get.asked.item, runner->executor->partition_count);
+    if (rc == 0)
+        rc = pl_migrate_items_of(runner->executor, &get);
+    if (rc == 0)
+        rc = send_dry_run(runner, &get, NULL);
+    if (rc != 0)
+        pl_operation_fail(request, rc, get.reply.why);
+    pl_operation_deinit(&get);
+    return rc;
 }
 
 /* ---- writes ----------------------------------------------------------------------------------------- */
@@ -115,12 +148,27 @@ static int make_room(struct pl_runner *runner, struct pl_operation *request, con
         return has_room && pl_write_buffer_find(&runner->buffer, &write->plan.place, NULL) == 0
                    ? 0
                    : flush(runner);
-    if (has_room)
+    if (has_room ||
+        (!runner->options.can_split && pl_write_buffer_can_combine(&runner->buffer, write, image)))
         return 0;
     return exceed_limit(runner, request,
                         runner->buffer.count == PL_TRANSACTION_CHILDREN_MAX
                             ? "a transaction can make at most 100 writes"
                             : "a transaction can write at most 4 MB");
+}
+
+static int combine_updates(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+{
+    struct pl_write_buffer *buffer = &runner->buffer;
+    struct pl_write_repeat repeat;
+    int rc = 0;
+
+    while (rc == 0 && pl_write_buffer_find_repeat(buffer, &repeat))
+        if (!pl_write_buffer_combine(buffer, repeat))
+            rc = settle(runner, request, &buffer->writes[repeat.later]);
+    if (rc != 0)
+        fail_run(runner, request, rc, site);
+    return rc;
 }
 
 static int buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_operation *write,
@@ -130,7 +178,11 @@ static int buffer_write(struct pl_runner *runner, struct pl_operation *request, 
     int rc = make_room(runner, request, write, image);
 
     pl_request_set_actor(write, runner->options.actor, runner->options.cascade_depth);
-    return rc != 0 ? rc : pl_write_buffer_add(&runner->buffer, arena, write, image, site);
+    if (rc == 0)
+        rc = pl_write_buffer_add(&runner->buffer, arena, write, image, site);
+    return rc == 0 && runner->buffer.count > PL_TRANSACTION_CHILDREN_MAX
+               ? combine_updates(runner, request, site)
+               : rc;
 }
 
 static int prepare_write(struct pl_runner *runner, struct pl_operation *request)
@@ -186,7 +238,7 @@ static int run_get(struct pl_runner *runner, struct pl_operation *get)
 
     if (!reads_at_shard)
         get->plan.read_set = &runner->reads;
-    rc = pl_executor_run(runner->executor, get);
+    rc = pl_migrate_and_run(runner->executor, get);
     if (rc != 0)
         return rc;
     if (reads_at_shard || pl_write_buffer_find(&runner->buffer, &get->plan.place, NULL) > 0)
@@ -200,10 +252,10 @@ static int run_gets(struct pl_runner *runner, struct pl_operation *request)
     int rc;
 
     request->row = NULL;
-    rc = pl_executor_run(runner->executor, request);
+    rc = pl_migrate_and_run(runner->executor, request);
     if (rc == 0)
         rc = dry_run(runner, request, NULL);
-    if (rc == 0 && request->reply.unprocessed > 0 && runner->options.fails_on_error)
+    if (rc == 0 && request->reply.unprocessed > 0)
         rc = PL_ETHROUGHPUT; /* the unprocessed items would look absent */
     for (uint32_t i = 0; i < request->child_count && rc == 0 && request->name == PL_OP_BATCH_GET; i++)
         if (request->children[i].reply.has_item)
@@ -220,17 +272,71 @@ static bool can_be_validated(struct pl_runner *runner, const struct pl_operation
     return walk->name == PL_OP_QUERY && (index == NULL || !index->global);
 }
 
-static bool would_see(const struct pl_operation *walk, const struct pl_operation *write)
+/* A loop sees the writes that were made before it began, so that it does not meet the rows that its own body writes. */
+static uint32_t count_visible_writes(const struct pl_runner *runner, const struct pl_operation *walk)
 {
-    const struct pl_index *index = walk->plan.index;
+    const struct pl_write_buffer *buffer = &runner->buffer;
+    struct pl_iteration *loop = walk->asked.iteration;
+    uint32_t count = buffer->count;
 
-    if (write->plan.table->id != walk->plan.table->id)
-        return false;
-    if (walk->name == PL_OP_SCAN || (index != NULL && index->global))
-        return true;
-    if (index != NULL || walk->plan.read_set == NULL)
-        return pl_bytes_equal(write->plan.pk, walk->plan.pk);
-    return pl_read_set_last_range_contains(walk->plan.read_set, write->plan.place.key);
+    if (loop != NULL && loop->run_seed != runner->reads.seed)
+        *loop = (struct pl_iteration){ .run_seed = runner->reads.seed, .write_count = buffer->added_count };
+    while (count > 0 && ((loop != NULL && buffer->notes[count - 1].number >= loop->write_count) ||
+                         !pl_bytes_equal(buffer->writes[count - 1].plan.table->name, walk->asked.table_name)))
+        count--;
+    return count;
+}
+
+static bool is_written_again(const struct pl_operation *write, const struct pl_operation *end)
+{
+    for (const struct pl_operation *later = write + 1; later < end; later++)
+        if (pl_place_equal(&later->plan.place, &write->plan.place))
+            return true;
+    return false;
+}
+
+static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t write_count)
+{
+    const struct pl_operation *writes = runner->buffer.writes, *end = writes + write_count;
+    struct pl_item items[PL_WRITE_BUFFER_SLOTS];
+    uint32_t count = 0;
+    int rc;
+
+    /* Each write may remove a row, and the page must still be full. */
+    for (const struct pl_operation *write = writes; write < end && page->stored.asked.walk.limit > 0; write++)
+        page->stored.asked.walk.limit += pl_page_may_have(page, write);
+    pl_migrate_and_run(runner->executor, &page->stored);
+    rc = pl_page_receive(page);
+    for (const struct pl_operation *write = writes; write < end && rc == 0; write++) {
+        if (!pl_page_may_have(page, write) || is_written_again(write, end))
+            continue;
+        rc = settle(runner, page->request, write);
+        pl_page_remove(page, write);
+        if (write->name == PL_OP_PUT)
+            items[count++] = write->asked.item;
+    }
+    return rc != 0 || count == 0 ? rc : pl_page_add(page, items, count);
+}
+
+static int run_query(struct pl_runner *runner, struct pl_operation *query, uint32_t write_count)
+{
+    bool reads_ahead = query->asked.iteration != NULL && !query->asked.unvalidated;
+    struct pl_page page;
+    int rc;
+
+    if (!query->asked.unvalidated)
+        query->plan.read_set = &runner->reads;
+    if (reads_ahead)
+        pl_read_ahead_begin(&runner->ahead, query);
+    if (write_count == 0) {
+        rc = pl_migrate_and_run(runner->executor, query);
+    } else {
+        rc = pl_page_open(&page, runner->executor, query);
+        rc = pl_page_close(&page, rc != 0 ? rc : merge_writes(runner, &page, write_count));
+    }
+    if (rc == 0 && reads_ahead)
+        pl_read_ahead_end(&runner->ahead, query);
+    return rc != 0 ? rc : check_read_set(runner, query);
 }
 
 /* A query sees only applied writes. An empty commit returns when all commits before it are applied. */
@@ -252,20 +358,19 @@ static int wait_for_earlier_commits(struct pl_runner *runner)
 
 static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
 {
+    uint32_t write_count = count_visible_writes(runner, walk);
     int rc = wait_for_earlier_commits(runner);
 
-    if (!walk->asked.unvalidated && can_be_validated(runner, walk))
-        walk->plan.read_set = &runner->reads;
-    if (rc == 0)
-        rc = pl_executor_run(runner->executor, walk);
-    if (rc == 0)
-        rc = check_read_set(runner, walk);
-    for (uint32_t i = 0; i < runner->buffer.count && rc == 0; i++)
-        if (would_see(walk, &runner->buffer.writes[i]))
-            rc = exceed_limit(runner, walk,
-                              "a query, scan or count cannot see the transaction's own writes: run it before "
-                              "them, or use db:get");
-    if (rc == 0 && runner->options.strict && walk->plan.read_set == NULL && !walk->asked.unvalidated) {
+    if (rc != 0)
+        return rc;
+    if (can_be_validated(runner, walk))
+        return run_query(runner, walk, write_count);
+    rc = pl_migrate_and_run(runner->executor, walk);
+    if (rc == 0 && write_count > 0)
+        rc = exceed_limit(runner, walk,
+                          "a query, scan or count cannot see the transaction's own writes: run it before "
+                          "them, or use db:get");
+    if (rc == 0 && runner->options.strict && !walk->asked.unvalidated) {
         pl_operation_refuse(
             walk, 0,
             "a procedure that writes cannot rely on a scan, a table's count or a global index, because "
@@ -282,7 +387,7 @@ static int run_by_itself(struct pl_runner *runner, struct pl_operation *request)
     int rc = flush(runner);
 
     pl_request_set_actor(request, runner->options.actor, runner->options.cascade_depth);
-    return rc != 0 ? rc : pl_executor_run(runner->executor, request);
+    return rc != 0 ? rc : pl_repeat_request(runner->executor, request, &runner->paused_ms);
 }
 
 static int dispatch(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
@@ -315,22 +420,6 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
     }
 }
 
-static int dispatch_migrated(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
-{
-    struct pl_migrated_page page;
-    int rc = pl_migrate_before_read(runner->executor, request, &page);
-
-    if (rc == 0) {
-        rc = dispatch(runner, request, site);
-        if (rc != 0 || !page.has_end)
-            return rc;
-        rc = pl_migrate_after_read(runner->executor, request, &page);
-    }
-    if (rc != 0)
-        fail_run(runner, request, rc, site);
-    return rc;
-}
-
 static void warn(const struct pl_runner *runner, const struct pl_operation *request, int rc,
                  struct pl_call_site site)
 {
@@ -342,18 +431,34 @@ static void warn(const struct pl_runner *runner, const struct pl_operation *requ
     runner->options.warn(runner->options.state, message.text);
 }
 
-/* A function could mistake these errors for an absent item or a failed condition, so they fail its run. */
+/* Whoever only asks for `returns` or `capacity` may not expect a refusal. */
+static void note_refusal(struct pl_runner *runner, const struct pl_operation *write, struct pl_call_site site)
+{
+    if (runner->overlooked.text[0] == '\0' && write->asked.condition_text.len == 0 &&
+        write->asked.condition_name.len == 0)
+        pl_commit_explain(write, site, PL_EREJECTED, &runner->overlooked);
+}
+
+/* A function could mistake these errors for an absent item or a failed condition. A read gets PL_ESCRIPT from a migration. */
+static bool is_no_answer(const struct pl_operation *request, int cause)
+{
+    return pl_runner_is_transient(cause) || cause == PL_EUNSURE || cause == PL_ECORRUPT ||
+           (cause == PL_ESCRIPT && pl_operation_kind(request->name) == PL_OPERATION_READ);
+}
+
 static void note_error(void *state, const struct pl_operation *request, int rc, struct pl_call_site site)
 {
     struct pl_runner *runner = state;
     int cause = cause_of(request, rc);
     bool is_refusal = cause == PL_ECONDITION || cause == PL_EREJECTED;
 
-    if (runner->exceeds_limit || cause == PL_ENOTLEADER || cause == PL_EMOVED || cause == PL_EUNSURE ||
-        cause == PL_ENOMEM || cause == PL_EREGION || (runner->options.fails_on_error && !is_refusal))
+    if (runner->options.waits_for_indexes && pl_prepare_met_backfill(request, rc))
+        fail_run(runner, request, PL_EOVERLOAD, site);
+    else if (runner->exceeds_limit || is_no_answer(request, cause) ||
+             (runner->options.fails_on_error && !is_refusal))
         fail_run(runner, request, rc, site);
-    else if (pl_runner_is_transient(cause))
-        runner->transient_error = cause;
+    else if (cause == PL_EREJECTED)
+        note_refusal(runner, pl_commit_find_refused(request, rc), site);
     else if ((cause == PL_EINVALID || cause == PL_ENOTABLE) && runner->options.warn != NULL &&
              runner->failure == 0)
         warn(runner, request, rc, site);
@@ -362,8 +467,10 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
 static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)
 {
     struct pl_runner *runner = state;
-    int rc = runner->failure != 0 ? runner->failure : dispatch_migrated(runner, request, site);
+    int rc;
 
+    runner->paused_ms = 0;
+    rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
     request->reply.rc = rc;
     if (rc == 0)
         return 0;
@@ -383,8 +490,9 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
     runner->options = *options;
     runner->exceeds_limit = runner->aborted = runner->has_waited = false;
-    runner->failure = runner->transient_error = 0;
-    runner->unvalidated.text[0] = '\0';
+    runner->failure = 0;
+    runner->ahead = (struct pl_read_ahead){ 0 };
+    runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
     runner->reads.seed = runner->reads.seed != 0 ? runner->reads.seed + 1 : pl_random_next(&executor->random);
     if (executor->run_lock != NULL && options->flush == NULL && !is_spread(runner))
         runner->lock_generation =
@@ -393,7 +501,8 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
                                      .refused = fail_run,
                                      .failed = note_error,
                                      .state = runner,
-                                     .aborted = &runner->aborted };
+                                     .aborted = &runner->aborted,
+                                     .paused_ms = &runner->paused_ms };
 }
 
 int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
@@ -406,9 +515,11 @@ int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
         return pl_reason_set(why, runner->failure, "%s", runner->why.text);
     if (rc == 0 && runner->buffer.count > 0 && runner->unvalidated.text[0] != '\0')
         return pl_reason_set(why, PL_EINVALID, "%s", runner->unvalidated.text);
-    /* A function that fails in assert(db:get(..)) because it was throttled is not at fault. */
-    return (rc == PL_ESCRIPT || rc == PL_EREJECTED) && runner->transient_error != 0 ? runner->transient_error
-                                                                                    : rc;
+    if (rc == 0 && runner->overlooked.text[0] != '\0')
+        pl_script_log_once(runner->executor->script_log, "a function commits after a refused write",
+                           pl_str("Lua"), runner->overlooked.text);
+    runner->paused_ms = 0;
+    return rc;
 }
 
 static void unlock(struct pl_runner *runner)
@@ -451,6 +562,8 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     runner->executor->submit(runner->executor, op);
     unlock(runner);
     runner->executor->wait(runner->executor);
+    if (runner->options.flush != NULL && op->child_count > 0)
+        pl_repeat_commit(runner->executor, op, &runner->paused_ms);
     if (op->reply.rc != 0)
         pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
     runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;

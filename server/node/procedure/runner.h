@@ -5,6 +5,7 @@
 #include "engine/execute/commit.h"
 #include "engine/script/bind_db.h"
 #include "node/procedure/executor.h"
+#include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
 
 /**
@@ -15,7 +16,7 @@
  *     a read           runs on this thread, and joins the read set
  *     a blind write    waits in the write buffer
  *     any other write  is evaluated by a dry run on the shard. Its item joins the read set, and its result the
- *                      write buffer. A get of a written item needs a dry run too
+ *                      write buffer. A get of a written item needs a dry run too, and so does a query (page.h)
  *
  * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
  * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
@@ -33,10 +34,12 @@ struct pl_runner_options {
     uint32_t conflicts;                /* of the runs before this one */
     struct pl_commit_history *history; /* which the caller keeps from one run to the next. May be NULL */
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
-    bool fails_on_error; /* the function may handle only a failed condition or a refusal by before_write */
+    bool fails_on_error;    /* the function may handle only a failed condition or a refusal by before_write */
+    bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
+    bool can_split; /* the caller divides a run with too many writes, so repeated updates are not combined */
     /*
      * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit
-     * and name different items. Any other request calls this to commit them, and then runs by itself.
+     * and name different items. Any other request calls this to commit them, and then runs by itself (repeat.h).
      */
     int (*flush)(void *state, struct pl_reason *why);
     /* Gets the message of an invalid request whose error the function may overlook. May be NULL. */
@@ -52,14 +55,16 @@ struct pl_runner {
     bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
 
     /* Private. */
-    struct pl_arena arena;        /* of the buffered writes, unless the options have one */
-    uint64_t lock_generation;     /* 0: the run lock is not held */
-    bool aborted;                 /* the function must end at once */
-    bool has_waited;              /* for the commits before this exclusive run */
-    int failure;                  /* makes the run fail, whatever the function does */
-    int transient_error;          /* of a request; the function may handle it */
+    struct pl_arena arena;    /* of the buffered writes, unless the options have one */
+    uint64_t lock_generation; /* 0: the run lock is not held */
+    bool aborted;             /* the function must end at once */
+    bool has_waited;          /* for the commits before this exclusive run */
+    int failure;              /* makes the run fail, whatever the function does */
+    uint32_t paused_ms;       /* of the current request */
+    struct pl_read_ahead ahead;
     struct pl_reason why;         /* of `failure` */
     struct pl_reason unvalidated; /* the error if a strict run writes; empty: it may write */
+    struct pl_reason overlooked;  /* the first refusal of a write without a condition; empty: none */
 };
 
 void pl_runner_deinit(struct pl_runner *runner);

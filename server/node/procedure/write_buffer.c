@@ -2,6 +2,7 @@
 #include "node/procedure/write_buffer.h"
 
 #include "engine/records/place.h"
+#include "model/expr/sum.h"
 
 #include <stdlib.h>
 
@@ -9,7 +10,7 @@ void pl_write_buffer_clear(struct pl_write_buffer *buffer)
 {
     for (uint32_t i = 0; i < buffer->count; i++)
         pl_operation_deinit(&buffer->writes[i]);
-    buffer->count = 0;
+    buffer->count = buffer->added_count = buffer->distinct_count = 0;
     buffer->size_bytes = 0;
 }
 
@@ -84,15 +85,21 @@ static void move_update(struct pl_operation *to, struct pl_operation *from)
     pl_operation_init(from, from->name);
 }
 
+static bool is_update(const struct pl_operation *write)
+{
+    return write->plan.update != NULL && pl_update_creates(write->plan.update);
+}
+
 int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, struct pl_operation *write,
                         const struct pl_item *image, struct pl_call_site site)
 {
     uint64_t size_bytes = size_of(write, image);
 
     if (buffer->writes == NULL)
-        buffer->writes = calloc(PL_TRANSACTION_CHILDREN_MAX, sizeof *buffer->writes);
+        buffer->writes = calloc(PL_WRITE_BUFFER_SLOTS, sizeof *buffer->writes);
     if (buffer->writes == NULL || !copy_bytes(arena, site.file, &site.file))
         return PL_ENOMEM;
+    buffer->notes[buffer->count] = (struct pl_write_note){ buffer->added_count++, is_update(write) };
     if (write->name == PL_OP_UPDATE && image == NULL)
         move_update(&buffer->writes[buffer->count], write);
     else if (copy_write(&buffer->writes[buffer->count], arena, write, image) != 0)
@@ -119,4 +126,58 @@ uint32_t pl_write_buffer_find(const struct pl_write_buffer *buffer, const struct
         count++;
     }
     return count;
+}
+
+/* ---- repeated updates ------------------------------------------------------------------------------- */
+
+bool pl_write_buffer_find_repeat(struct pl_write_buffer *buffer, struct pl_write_repeat *out)
+{
+    for (; buffer->distinct_count < buffer->count; buffer->distinct_count++) {
+        uint32_t later = buffer->distinct_count;
+
+        for (uint32_t i = later; buffer->notes[later].is_update && i-- > 0;)
+            if (pl_place_equal(&buffer->writes[i].plan.place, &buffer->writes[later].plan.place)) {
+                *out = (struct pl_write_repeat){ i, later };
+                return true;
+            }
+    }
+    return false;
+}
+
+bool pl_write_buffer_can_combine(struct pl_write_buffer *buffer, const struct pl_operation *write,
+                                 const struct pl_item *image)
+{
+    struct pl_write_repeat unused;
+
+    return buffer->size_bytes + size_of(write, image) <= PL_TRANSACTION_BYTES_MAX &&
+           (pl_write_buffer_find_repeat(buffer, &unused) ||
+            (is_update(write) && pl_write_buffer_find(buffer, &write->plan.place, NULL) > 0));
+}
+
+/* A before_write must see each step, because it may refuse a value in between. */
+static bool is_plain_addition(const struct pl_operation *write)
+{
+    return !write->plan.is_final && !write->plan.table->has_before_write &&
+           pl_update_only_adds(write->plan.update);
+}
+
+bool pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_write_repeat repeat)
+{
+    struct pl_operation *earlier = &buffer->writes[repeat.earlier], *later = &buffer->writes[repeat.later];
+    size_t after_count = buffer->count - repeat.later - 1;
+
+    if (later->plan.is_final) {
+        pl_operation_deinit(earlier);
+        *earlier = *later;
+    } else if (is_plain_addition(earlier) && is_plain_addition(later) &&
+               pl_update_add_amounts(earlier->plan.update, later->plan.update, &earlier->arena)) {
+        pl_operation_deinit(later);
+    } else {
+        return false;
+    }
+    memmove(later, later + 1, after_count * sizeof *later);
+    memmove(buffer->notes + repeat.later, buffer->notes + repeat.later + 1,
+            after_count * sizeof *buffer->notes);
+    buffer->count--;
+    return true;
 }

@@ -215,6 +215,12 @@ int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, s
     if (table->global != NULL)
         pl_json_add_number(to, "tombstones",
                            pl_counters_sum(counters, table->versions_id, span.first, span.last).items);
+    if (table->migration_count > 0)
+        pl_json_add_number(
+            to, "migration_errors",
+            pl_table_migration_id(table) == 0
+                ? 0
+                : pl_counters_sum(counters, pl_table_migration_id(table), span.first, span.last).size_bytes);
     if (table->history.id != 0) {
         struct pl_count count = pl_counters_sum(counters, table->history.id, span.first, span.last);
 

@@ -18,9 +18,9 @@ void pl_stream_record_write_json(struct pl_buf *out, const struct pl_stream_reco
                          pl_stream_event_name(record->event), record->partition,
                          (unsigned long long)record->sequence, (long long)(record->at_ms / 1000),
                          (int)(record->at_ms % 1000));
-    if (record->actor == PL_ACTOR_EXPIRY || record->actor == PL_ACTOR_MIGRATION)
+    if (record->actor == PL_ACTOR_EXPIRY || pl_actor_is_migration(record->actor))
         pl_buf_append_format(out, ",\"by\":\"%s\"", pl_actor_name(record->actor));
-    if (record->actor == PL_ACTOR_RAW)
+    if (pl_actor_is_raw(record->actor))
         pl_buf_append_bytes(out, pl_str(",\"raw\":true"));
     if (record->origin.region.len > 0) {
         pl_buf_append_bytes(out, pl_str(",\"region\":"));

@@ -471,6 +471,8 @@ static bool run_window(struct pl_trigger_context *context, const struct pl_trigg
         fail(context, source, at, rc, named, &why);
     else if (at->window_max == size)
         at->window_max *= 2;
+    if (rc == PL_ETHROUGHPUT && size > 1)
+        at->window_max = size / 2; /* its own reads may use up all the throughput that a pause gathers */
     at->conflicts = rc == PL_ECONFLICT ? run.conflicts : 0;
     at->history = run.history;
     return did_not_fit && rc == PL_ECONFLICT;

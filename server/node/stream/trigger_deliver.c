@@ -24,7 +24,8 @@ static int call_deliver(struct pl_task *task, struct pl_table_script *script, st
     if ((rc == PL_ESCRIPT || rc == PL_EREJECTED) && task->request_error != PL_ENOTFOUND &&
         pl_runner_is_transient(task->request_error))
         rc = task->request_error;
-    return pl_task_end(task, rc, why);
+    rc = pl_task_end(task, rc, why);
+    return task->met_backfill ? PL_EOVERLOAD : rc;
 }
 
 int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,

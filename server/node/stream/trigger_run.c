@@ -116,6 +116,8 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                          .conflicts = run->conflicts,
                                          .history = &run->history,
                                          .fails_on_error = run->source->trigger.atomic,
+                                         .waits_for_indexes = true,
+                                         .can_split = record_count > 1,
                                          .flush = run->autocommit ? flush : NULL,
                                          .warn = warn,
                                          .state = run };

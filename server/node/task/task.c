@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/execute/commit.h"
+#include "engine/execute/prepare.h"
 #include "node/procedure/migrated.h"
 #include "node/task/bind_http.h"
 
@@ -45,7 +46,6 @@ static int cause_of(const struct pl_operation *op, int rc)
 static int run_request(void *state, struct pl_operation *op, struct pl_call_site site)
 {
     struct pl_task *task = state;
-    struct pl_migrated_page page;
 
     (void)site;
     /* Old code would misread the items, and write ones that no migration changes. Its run is repeated with the new code. */
@@ -54,9 +54,8 @@ static int run_request(void *state, struct pl_operation *op, struct pl_call_site
     if (pl_task_check(task) != 0)
         return pl_operation_fail(op, task->failure, &task->why);
     pl_request_set_actor(op, PL_ACTOR_TRIGGER, task->cascade_depth);
-    if (pl_migrate_before_read(task->options.executor, op, &page) == 0 &&
-        pl_executor_run(task->options.executor, op) == 0)
-        pl_migrate_after_read(task->options.executor, op, &page);
+    pl_migrate_and_run(task->options.executor, op);
+    task->met_backfill = pl_prepare_met_backfill(op, op->reply.rc);
     if (op->reply.rc == 0 && op->reply.unprocessed > 0)
         op->reply.rc = PL_ETHROUGHPUT; /* the rest of the batch would be lost, or look absent */
     task->request_error = cause_of(op, op->reply.rc);
@@ -123,7 +122,7 @@ int pl_task_begin(struct pl_task *task, uint8_t cascade_depth)
     task->deadline_ns =
         pl_clock_monotonic_ns(&task->options.clock) + task->options.settings->task_time_ms * PL_MS_NS;
     task->request_error = task->failure = 0;
-    task->aborted = false;
+    task->aborted = task->met_backfill = false;
     task->http.error.text[0] = '\0';
     return pl_task_check(task);
 }

@@ -42,6 +42,7 @@ struct pl_task {
     uint8_t cascade_depth;
     uint64_t deadline_ns;
     int request_error; /* the result of the latest database request */
+    bool met_backfill; /* that request failed because its index is not ready */
     bool aborted;      /* the run makes no more requests, and fails with `failure` and `why` */
     int failure;
     struct pl_reason why;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/worker.h"
 
+#include "base/deadline.h"
 #include "node/procedure/migrated.h"
 #include "node/worker/worker_relay.h"
 
@@ -180,11 +181,26 @@ static bool is_spread(struct pl_executor *executor)
     return pl_worker_is_spread(pl_container_of(executor, struct pl_worker, executor));
 }
 
+static bool pause_function(struct pl_executor *executor, uint32_t time_ms)
+{
+    struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
+    const struct pl_lease *lease = worker->pool->options.attachments->replica->lease;
+    uint64_t term = lease == NULL ? 0 : pl_lease_term(lease);
+
+    wait_for_replies(executor); /* so that no snapshot is held meanwhile */
+    nanosleep(&(struct timespec){ time_ms / 1000, (long)(time_ms % 1000 * PL_MS_NS) }, NULL);
+    return !atomic_load(&worker->pool->stopping) &&
+           (lease == NULL || (term != 0 && pl_lease_term(lease) == term));
+}
+
 /* ---- starting and stopping -------------------------------------------------------------------------- */
 
 int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state)
 {
     const struct pl_workers_options *options = &worker->pool->options;
+    /* Without threads the whole program waits with the request. */
+    uint64_t patience_ms =
+        options->threads ? options->settings->task_time_ms : options->settings->trigger_time_ms;
 
     worker->notify = notify;
     worker->notify_state = state;
@@ -192,6 +208,9 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                                              .wait = wait_for_replies,
                                              .tables = tables,
                                              .is_spread = is_spread,
+                                             .pause = pause_function,
+                                             .patience_ms = patience_ms,
+                                             .script_log = options->script_log,
                                              .run_lock = options->threads ? options->run_lock : NULL,
                                              .partition_count = options->attachments->partition_count,
                                              .random = options->random };

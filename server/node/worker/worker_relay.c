@@ -165,6 +165,9 @@ static int finish_read(struct pl_worker_relayed *relayed)
     op->plan.read_set = relayed->read_set;
     if (op->reply.reads == NULL || !pl_read_set_merge(relayed->read_set, op->reply.reads))
         return pl_operation_refuse(op, PL_EIO, "another node's reply has no valid read set");
+    /* An older release stops recording after 1,000 fetched items. A complete set also counts the range. */
+    if (op->plan.walk.fetches_item && op->reply.reads->item_count <= op->reply.scanned)
+        return pl_operation_refuse(op, PL_ELIMIT, "a transaction can read at most 1000 items");
     return 0;
 }
 

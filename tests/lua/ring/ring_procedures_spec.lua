@@ -21,8 +21,8 @@ local cases = {
   error = function() error "boom" end,
   bad_key = function(db) db:get("Things", { Id = "a" }) end,
   rejected = function(db) db:put("Things", { id = "bad", bad = true }) end,
-  own_range = function(db) db:put("Lines", { id = "own", n = 1 }) db:count("Lines", key "own") end,
-  many = function(db) for i = 1, 1001 do db:get("Things", key("k" .. i)) end end,
+  own_range = function(db) db:put("Lines", { id = "own", n = 1 }) db:count "Lines" end,
+  many = function(db) for _ = 1, 101 do db:query_page("Lines", key "many") end end,
   large = function(db) for i = 1, 11 do db:get("Things", key("large" .. i)) end end,
   scan = function(db) db:count "Lines" end,
 }
@@ -179,12 +179,13 @@ describe("a procedure in a ring with several groups", function()
 
   it("names the line of an error or a limit, and writes nothing", function()
     for i = 1, 11 do expect("OK", 'PUT Things {"id":"large%d","s":"%s"}', i, ("x"):rep(390000)) end
+    for n = 1, 100 do expect("OK", 'PUT Lines {"id":"many","n":%d}', n) end
     for case, sentence in pairs {
       error = "ScriptErrorException p.lua:8: boom",
       bad_key = "ValidationException p.lua:9: get from Things",
       rejected = "WriteRejectedException p.lua:10: put to Things: it is bad",
-      own_range = "LimitExceededException p.lua:11: query of Lines: a query, scan or count cannot see",
-      many = "LimitExceededException p.lua:12: get from Things: a transaction can read at most 1000 items",
+      own_range = "LimitExceededException p.lua:11: scan of Lines: a query, scan or count cannot see",
+      many = "LimitExceededException p.lua:12: query of Lines: a transaction can read at most 10000 items",
       large = "LimitExceededException p.lua:13: get from Things: a transaction can read at most 4 MB",
       scan = "ValidationException p.lua:14: scan of Lines: a procedure that writes",
     } do

@@ -117,11 +117,9 @@ describe("a procedure", function()
     { 'db:put("Stamped", { id = "a", bad = true })\ndb:get("Stamped", { id = "a" })', REJECTED, "p.lua:2: put to" },
     { 'while true do pcall(db.put, db, "Things", { id = "b" }) end', LIMIT, "p.lua:2: put to Things: a transaction" },
     { 'for i = 1, 12 do db:put("Things", { id = "k" .. i, s = ("x"):rep(390000) }) end', LIMIT, "at most 4 MB" },
-    { 'for i = 1, 1000 do db:get("Things", { id = "k" .. i }) end', LIMIT, "at most 1000 items" },
+    { 'for i = 1, 10000 do db:get("Things", { id = "k" .. i }) end', LIMIT, "at most 10000 items" },
     { 'db:transact({ { put = "Things", item = { id = "b" } } }, { token = "t" })', LIMIT, "cannot have a token" },
-    { 'db:count("Things", { id = "a" })', LIMIT, OWN_WRITES },
     { 'db:count("Things/ByColour", { colour = "red" }, { unvalidated = true })', LIMIT, OWN_WRITES },
-    { 'db:put("Lines", { id = "a", n = "1" }) db:count("Lines/ByRank", { id = "a" })', LIMIT, OWN_WRITES },
     { 'db:count "Lines"', "ValidationException", "p.lua:2: scan of Lines: a procedure that writes" },
     { 'db:call "p"', "ValidationException", "p.lua:2: db:call is not allowed" },
     { "db:transact(print)", "ScriptErrorException", "only an embedding program" },
@@ -143,9 +141,11 @@ describe("a procedure", function()
 
   it("counts the items that a local index fetches once", function()
     open 'return #db:query_page("Lines/ByRank", { id = "a" }, { select = "ALL_ATTRIBUTES", limit = args.n }).items'
-    for i = 1, 1100 do assert(db:put("Lines", { id = "a", n = "k" .. i, r = i })) end
-    assert.are.equal(900, db:call("p", { n = 900 }))
-    assert_fails(LIMIT, "at most 1000 items", db:call "p")
+    local lines = {}
+    for i = 1, 10100 do lines[i] = { id = "a", n = "k" .. i, r = i } end
+    assert(db:load("Lines", lines))
+    assert.are.equal(9900, db:call("p", { n = 9900 }))
+    assert_fails(LIMIT, "at most 10000 items", db:call "p")
   end)
 
   it("does not take the throttled part of a batch for absent", function()

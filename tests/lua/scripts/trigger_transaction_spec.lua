@@ -84,7 +84,10 @@ describe("a trigger's transaction", function()
   local function add_up(atomic)
     local db = scratch.open { partitions = 1, scripts = scratch.scripts { ["cells.lua"] = CELLS,
       ["events.lua"] = EVENTS:format("retries = 0, atomic = " .. tostring(atomic), [[
-        for _ = 1, r.new.times do db:update("Cells", { id = "sum" }, "ADD n 1") end
+        for i = 1, r.new.times do
+          db:update("Cells", { id = "sum" }, "ADD n 1")
+          db:put("Cells", { id = "other" .. i })
+        end
         assert(not r.new.bad)]]) } }
     assert(db:batch_write { Events = { put = { { id = 1, times = 60 }, { id = 2, times = 150 },
       { id = 3, times = 7, bad = true }, { id = 4, times = 60 } } } })

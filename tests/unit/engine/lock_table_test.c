@@ -134,7 +134,7 @@ static void a_query_of_a_function_locks_its_whole_partition_key(void)
                     &keys);
     has_key = pl_lock_key_take(&(struct pl_fields){ .rest = pl_buf_view(&keys) }, &key);
     pl_buf_deinit(&keys);
-    pl_buf_deinit(&set.entries);
+    pl_read_set_deinit(&set);
     CHECK(has_key && key.pk_hash == pl_key_hash(query.plan.pk) && key.item_hash == WHOLE_KEY);
 }
 

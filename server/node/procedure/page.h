@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_PROCEDURE_PAGE_H
+#define PL_NODE_PROCEDURE_PAGE_H
+
+#include "engine/execute/read.h"
+#include "node/procedure/executor.h"
+
+/**
+ * One page of a function's query or scan, in which the stored rows of some items are replaced: by the function's own writes
+ * (runner.h), or by the migrated items (migrated.h).
+ *
+ *     open ─▸ the caller runs `stored` ─▸ remove or take rows ─▸ add items ─▸ close
+ *
+ * `stored` reads the same keys as the request, without its filter and projection. Those are applied at the end. The page covers the
+ * keys up to the last one that `stored` has read, and new rows outside of them are left to other pages.
+ *
+ * A failure's message is put into the request's reply.
+ */
+struct pl_page {
+    struct pl_executor *executor;
+    struct pl_operation *request;
+    struct pl_operation parsed; /* a prepared copy of the request */
+    struct pl_operation stored;
+    bool is_rekeyed; /* after pl_page_add(): see engine/execute/index_preview.h */
+
+    /* Private. */
+    struct pl_buf rows, scratch;
+    struct pl_bytes start, end; /* the rows come after the first, and not after the second. Empty: no bound */
+};
+
+/** `request` must not be prepared, and `page` must not move. Close it after a failure too. */
+int pl_page_open(struct pl_page *page, struct pl_executor *executor, struct pl_operation *request);
+
+/** Call this when `stored` has its reply. Returns its failure, if it has one. */
+int pl_page_receive(struct pl_page *page);
+
+/** Whether the item of a prepared write can have a row on a page of a table or local index. More exact once it is received. */
+bool pl_page_may_have(const struct pl_page *page, const struct pl_operation *write);
+
+/** Remove the row of that item, if there is one. */
+void pl_page_remove(struct pl_page *page, const struct pl_operation *write);
+
+/** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
+int pl_page_take(struct pl_page *page, struct pl_item **rows, uint32_t *count);
+
+/** Add the rows that these items have on the page. They are copied. For an index this waits for the shard, even without items. */
+int pl_page_add(struct pl_page *page, const struct pl_item *items, uint32_t count);
+
+/** If `rc` is 0, give the request its rows and its reply. Frees the page, and returns `rc` or a new failure. */
+int pl_page_close(struct pl_page *page, int rc);
+
+#endif

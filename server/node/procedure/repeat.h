@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_PROCEDURE_REPEAT_H
+#define PL_NODE_PROCEDURE_REPEAT_H
+
+#include "node/procedure/executor.h"
+
+/**
+ * In autocommit mode a function's earlier writes are stored already, so running it again would repeat them. After a temporary
+ * failure only the request is repeated, until `*paused_ms` has grown to the executor's `patience_ms`.
+ *
+ * Both functions return the `rc` of the last reply.
+ */
+
+/** Run a request that is not prepared. Of a batch, only the unprocessed parts are repeated. */
+int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request, uint32_t *paused_ms);
+
+/** `commit` has a reply. Send it again for as long as it is throttled. */
+int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, uint32_t *paused_ms);
+
+#endif
