@@ -244,7 +244,8 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
     for (; features != 0; features &= features - 1)
         add_change(&r, "enable", "feature", NULL, pl_str(pl_feature_word(features)));
     pl_buf_append_bytes(out, pl_str(r.has_changes ? "}]" : "]"));
-    rc = pl_reload_warnings_write(warnings, out); /* before a trial logs its failure there */
+    if (r.has_changes || !pl_shard_has_same_modules(shard, pl_buf_view(&scripts->packed)))
+        rc = pl_reload_warnings_write(warnings, out); /* before a trial logs its failure there */
     if (rc == 0)
         rc = add_migrations(&r, after);
     pl_buf_append_byte(out, '}');

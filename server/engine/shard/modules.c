@@ -62,6 +62,12 @@ struct pl_script *pl_shard_script(const struct pl_shard *shard)
     return shard->modules->script;
 }
 
+bool pl_shard_has_same_modules(const struct pl_shard *shard, struct pl_bytes packed)
+{
+    return shard->member ? pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash
+                         : pl_bytes_equal(packed, pl_shard_packed_modules(shard));
+}
+
 /* ---- loading ------------------------------------------------------------------------------------------ */
 
 static const char *changed_key(const struct pl_key_schema *old, const struct pl_key_schema *new)

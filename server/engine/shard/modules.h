@@ -18,6 +18,9 @@ struct pl_script *pl_shard_script(const struct pl_shard *shard);
 /** A single server's loaded modules (engine/script/pack.h), valid until the next reload. Empty without any, and in a cluster. */
 struct pl_bytes pl_shard_packed_modules(const struct pl_shard *shard);
 
+/** True if these are exactly the files that are in force. */
+bool pl_shard_has_same_modules(const struct pl_shard *shard, struct pl_bytes packed);
+
 /** The catalog's modules are loaded; loading them has failed. While neither is true, they are being loaded. */
 bool pl_shard_has_modules(const struct pl_shard *shard);
 bool pl_shard_lacks_modules(const struct pl_shard *shard);

@@ -434,9 +434,14 @@ static void warn(const struct pl_runner *runner, const struct pl_operation *requ
 /* Whoever only asks for `returns` or `capacity` may not expect a refusal. */
 static void note_refusal(struct pl_runner *runner, const struct pl_operation *write, struct pl_call_site site)
 {
+    /* Only its name and message, because the warning needs file and line however the write was refused. */
+    struct pl_operation named = { .name = write->name,
+                                  .asked.table_name = write->asked.table_name,
+                                  .reply.why = write->reply.why };
+
     if (runner->overlooked.text[0] == '\0' && write->asked.condition_text.len == 0 &&
         write->asked.condition_name.len == 0)
-        pl_commit_explain(write, site, PL_EREJECTED, &runner->overlooked);
+        pl_commit_explain(&named, site, PL_EREJECTED, &runner->overlooked);
 }
 
 /* A function could mistake these errors for an absent item or a failed condition. A read gets PL_ESCRIPT from a migration. */

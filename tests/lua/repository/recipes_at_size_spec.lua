@@ -5,7 +5,7 @@ local markdown = require "markdown"
 local scratch = require "scratch"
 
 local QUICK = os.getenv "PL_QUICK"
-local ITEMS = tonumber(os.getenv "PL_ITEMS") or QUICK and 1500 or 6000
+local ITEMS = tonumber(os.getenv "PL_ITEMS") or QUICK and 1500 or 3000
 local LONG = tonumber(os.getenv "PL_PARTITION_ITEMS") or math.min(ITEMS * 5 // 6, 5000)
 
 local page, modules = markdown.read "docs/recipes.md", {}

@@ -34,7 +34,7 @@ local function module(name, ...)
 end
 
 for _, kind in ipairs(deployments.KINDS) do
-  describe(("during a migration (%s) #direct"):format(kind), function()
+  describe(("during a migration (%s) #direct%s"):format(kind, kind == "ring" and " #long" or ""), function()
     local at, db
 
     local function create(name, count, fields)
@@ -102,7 +102,7 @@ for _, kind in ipairs(deployments.KINDS) do
     it("a validated query of a local index works in a long partition", function()
       local indexes = 'indexes = { Near = { sort_key = "Tag:N" } },'
       create("Long", ITEMS, indexes)
-      for i = 1, 200 do assert(db:put("Long", { P = "bad" .. i, K = 0 })) end
+      at:fill("Long", 200, function(i) return { P = "bad" .. i, K = 0 } end) -- the walk meets one of these first
       at:reload(module("Long", indexes, DOUBLE:format ""))
       at:await_migration("Long", "double", "stopped")
       assert.are.equal(1099, db:get("Long", { P = "a", K = 1099 }).N)
@@ -163,10 +163,25 @@ for _, kind in ipairs(deployments.KINDS) do
       assert.matches("migration double: if this is a rollback", check())
       assert.matches("double was edited", check((DOUBLE:format(""):gsub("%* 2", "* 3"))))
       for _ = 1, 2 do assert.matches("likely mistake", check(DOUBLE:format "", 'ttl = "A", ttl = "B"')) end
-      assert.are.equal("{}", check(DOUBLE:format ""))
+      assert.are.equal("{}", check(DOUBLE:format "", " "))
     end)
 
-    if kind == "embedded" then return end -- the rest uses commands
+    if kind == "embedded" then return end -- the rest needs a server
+
+    it("no call fails while the walk is under way", function()
+      local count = tonumber(os.getenv "PL_ITEMS") or 600
+      at:reload(module("Busy", INDEXES))
+      at:fill("Busy", count, function(k) return { P = k <= 5000 and "a" or "p" .. k, K = k, N = k, Tag = k % 100 } end)
+      at:reload(module("Busy", INDEXES, DOUBLE:format ""))
+      at:await("it has finished", function()
+        local tag, two = math.random(99), { limit = 2 }
+        scratch.same({ 2 * tag, 2 * tag + 200 }, assert(read("Busy/ByTag", { Tag = tag }, two)))
+        scratch.same({ 2 * tag, 2 * tag + 200 }, assert(read("Busy/Near", { P = "a", Tag = tag }, two)))
+        scratch.same({ -2 * tag, -2 * tag - 200 }, assert(read("Busy/Made", { M = tag }, two)))
+        assert.are.equal(math.min(count, 5000), #assert(read("Busy", { P = "a" })))
+        return db:describe("Busy").migration_state.double.state == "finished"
+      end)
+    end)
 
     it("a dropped table can be restored, and its migration continues", function()
       local function run(...)

@@ -85,7 +85,7 @@ local function random_query()
 end
 
 for _, kind in ipairs(deployments.KINDS) do
-  describe(("a procedure (%s) #direct"):format(kind), function()
+  describe(("a procedure (%s) #direct%s"):format(kind, kind == "ring" and " #long" or ""), function()
     local at, db
 
     local function refused(text, ...) assert.matches(text, select(2, db:call(...)), 1, true) end

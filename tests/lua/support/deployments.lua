@@ -72,10 +72,12 @@ end
 ---@param look fun(): any
 ---@return any
 function Deployment:await(what, look)
-  for _ in polling() do
-    if not self.node then self.db:run_due() end
-    local found = look()
-    if found then return found end
+  for _ = 1, os.getenv "PL_ITEMS" and 10 or 1 do -- large tables get a later deadline
+    for _ in polling() do
+      if not self.node then self.db:run_due() end
+      local found = look()
+      if found then return found end
+    end
   end
   error("timed out: " .. what, 2)
 end

@@ -52,6 +52,7 @@ add_test(NAME unit/engine/shard_model_small_steps_test COMMAND shard_model_small
 pl_unit_test(mover_test pl_engine_move)
 target_link_options(mover_test PRIVATE -Wl,--wrap=pl_group_position)
 pl_unit_test(index_test pl_engine_execute)
+pl_unit_test(read_set_test pl_engine_execute)
 pl_unit_test(lock_table_test pl_engine_execute)
 pl_unit_test(cross_group_test pl_engine_maintenance pl_engine_two_phase)
 pl_unit_test(pattern_test pl_engine_script)
