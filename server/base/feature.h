@@ -34,6 +34,9 @@
       "stream-tags") /* tags of a global table's stream, which older releases would share */                 \
     X(RUNS, 13,                                                                                              \
       "runs") /* sorted runs beside a store's tree. It is not in the catalog, so backups lack it */          \
+    X(LIVE_MIGRATIONS, 14,                                                                                   \
+      "live-migrations") /* indexes that wait for a migration; restores that continue one */                 \
+    X(RAW_MIGRATIONS, 15, "raw-migrations") /* the migration field raw, and its stream records */            \
     X(DECLARED_TYPES, 16, "declared-types") /* the table field attributes; a cluster's modules with args */  \
     X(INDEX_LISTS, 17, "index-lists")       /* lists of index entries, in records of places and of locks */  \
     X(LIBRARY_2, 18, "library-2")           /* a cluster's modules that use writer, refuse, lower or words */
