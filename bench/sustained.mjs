@@ -1,6 +1,7 @@
 // Long runs on large tables. Without --items or --nodes, it takes 0.5, 5 and 20 million items, each on one node and on three.
+// Without --store, each runs with LMDB and with sorted runs. The smallest table is too small for runs, so it has only LMDB.
 //
-//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--seconds N] [--pairs N] [PART]...
+//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] [PART]...
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
@@ -14,12 +15,17 @@ const PARTS = {
   redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, queries, deletes: behindDeletes, mixes, drop: afterDrop,
 };
 
+const STORES = ["lmdb", "runs"];
+
 const { values, positionals: [directory, ...wanted] } = parseArgs({
   allowPositionals: true,
-  options: { quick: { type: "boolean" }, items: { type: "string" }, nodes: { type: "string" }, seconds: { type: "string" }, pairs: { type: "string" } },
+  options: {
+    quick: { type: "boolean" }, items: { type: "string" }, nodes: { type: "string" }, store: { type: "string" }, seconds: { type: "string" },
+    pairs: { type: "string" },
+  },
 });
-if (!directory || wanted.some((name) => !Object.hasOwn(PARTS, name))) {
-  throw new Error(`usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--seconds N] [--pairs N] [${Object.keys(PARTS).join("|")}]...`);
+if (!directory || !STORES.includes(values.store ?? "lmdb") || wanted.some((name) => !Object.hasOwn(PARTS, name))) {
+  throw new Error(`usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] [${Object.keys(PARTS).join("|")}]...`);
 }
 const seconds = Number(values.seconds ?? (values.quick ? 1 : 40));
 const pairs = Number(values.pairs ?? (values.quick ? 1 : 3));
@@ -34,16 +40,26 @@ function partsFor(items, nodes) {
   return nodes === 1 && (values.quick || items === 5e6) ? Object.keys(PARTS) : ["puts", "mixes"];
 }
 
+/**
+ * @param {number} items
+ * @param {number} nodes
+ * @param {string} store
+ */
+async function measure(items, nodes, store) {
+  const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs }, store === "runs");
+  await database.start();
+  const loaded = await database.load("--load", "--operation", "put", "--pipeline", 16);
+  await database.settle();
+  const used = (await database.ask("STATS")).sorted_runs > 0 ? "sorted runs" : "LMDB";
+  console.log(`${whole(items)} items of ${VALUE_BYTES} bytes on ${nodes === 1 ? "one node" : "three nodes"}, ${CONNECTIONS} connections. ` +
+    `Loaded into ${used} at ${whole(loaded.per_second)}/s; the longest wait was ${ms(loaded.max_us)}.\n`);
+  for (const name of partsFor(items, nodes)) await PARTS[name](database);
+  await database.stop("SIGKILL");
+  rmSync(database.directory, { recursive: true });
+}
+
 for (const items of values.items ? [Number(values.items)] : values.quick ? [20000] : [0.5e6, 5e6, 20e6]) {
   for (const nodes of values.nodes ? [Number(values.nodes)] : [1, 3]) {
-    const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs });
-    await database.start();
-    const loaded = await database.load("--load", "--operation", "put", "--pipeline", 16);
-    console.log(`${whole(items)} items of ${VALUE_BYTES} bytes on ${nodes === 1 ? "one node" : "three nodes"}, ${CONNECTIONS} connections. ` +
-      `Loaded at ${whole(loaded.per_second)}/s; the longest wait was ${ms(loaded.max_us)}.\n`);
-    await database.settle();
-    for (const name of partsFor(items, nodes)) await PARTS[name](database);
-    await database.stop("SIGKILL");
-    rmSync(database.directory, { recursive: true });
+    for (const store of values.store ? [values.store] : items > 0.5e6 ? STORES : ["lmdb"]) await measure(items, nodes, store);
   }
 }

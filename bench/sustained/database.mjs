@@ -46,17 +46,18 @@ export class Database {
   /** @type {import("../server.mjs").Server[]} */
   servers = [];
 
-  /** @param {string} directory which is emptied @param {Size} size */
-  constructor(directory, size) {
+  /** @param {string} directory which is emptied @param {Size} size @param {boolean} usesRuns once the store is large */
+  constructor(directory, size, usesRuns) {
     this.directory = directory;
     this.size = size;
-    this.nodes = new Nodes(directory, OPTIONS);
+    this.options = [...OPTIONS, "--runs", usesRuns ? "on" : "off"];
+    this.nodes = new Nodes(directory, this.options);
   }
 
   /** @param {...string} options of `serve` */
   async start(...options) {
     if (this.size.nodes === 1) {
-      this.servers = [await startServer([PROGRAM], ["--data", `${this.directory}/n1`, ...OPTIONS, ...options])];
+      this.servers = [await startServer([PROGRAM], ["--data", `${this.directory}/n1`, ...this.options, ...options])];
       this.port = this.servers[0].line;
       return;
     }

@@ -153,8 +153,8 @@ function perilune.json.decode(text) end
 ---@field script_time_ms? integer     time limit of one call of a module's function; 100 by default
 ---@field script_memory_bytes? integer
 ---@field memory_bytes? integer       for writes between checkpoints; at most 128 MiB if unset
----@field runs? "auto"|"on"|"off"     whether a large store may begin to use sorted runs; "auto" if unset
----@field runs_after_bytes? integer   the size at which it does; at least 256 MiB if unset
+---@field runs? "keep"|"auto"|"on"|"off" whether a large store moves from LMDB to sorted runs; "keep" if unset
+---@field runs_after_bytes? integer   asks for runs from this size on; at least 256 MiB if unset
 ---@field item_collection_bytes? integer  of one partition key in a table with local indexes; 10 GiB
 ---@field provisioned_throughput? "described"|"enforced"  rates given through DynamoDB's API; "described" if unset
 ---@field ttl_sweep_ms? integer       between two looks for what has expired, which open and writes take; 1000 if unset

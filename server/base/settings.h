@@ -113,8 +113,8 @@
     ENGINE(memory_bytes, MEGABYTES, "memory-mb", "0", 0, 1048576, "MB",                                      \
            "memory for writes between checkpoints; 0 takes an eighth of what is available, up to 1024",      \
            INT64_MAX)                                                                                        \
-    ENGINE(runs, CHOICE, "runs", "auto", 0, 0, "auto|on|off",                                                \
-           "whether a large store may begin to use sorted runs; auto is off in older data directories", 1)   \
+    ENGINE(runs, CHOICE, "runs", "keep", 0, 0, "keep|auto|on|off",                                           \
+           "whether a large store moves from LMDB to sorted runs; keep stays with what is in use", 1)        \
     ENGINE(runs_after_bytes, NUMBER, "runs-after-bytes", "0", 0, UINT64_C(1) << 50, "N",                     \
            "size at which a store begins to use them; 0 takes its share of --memory-mb, at least 256 MiB",   \
            INT64_MAX)                                                                                        \
@@ -226,7 +226,7 @@ enum { PL_THROUGHPUT_DESCRIBED, PL_THROUGHPUT_ENFORCED };
 
 enum pl_write_policy { PL_WRITE_THROUGH, PL_WRITE_AROUND };
 
-enum pl_runs_setting { PL_RUNS_AUTO, PL_RUNS_ON, PL_RUNS_OFF };
+enum pl_runs_setting { PL_RUNS_KEEP, PL_RUNS_AUTO, PL_RUNS_ON, PL_RUNS_OFF };
 enum pl_eval_setting { PL_EVAL_AUTO, PL_EVAL_ON, PL_EVAL_OFF };
 enum pl_line_access { PL_LINE_ACCESS_KEYS, PL_LINE_ACCESS_OPEN };
 

@@ -17,10 +17,10 @@ static void check_encoding(struct pl_status status, const struct pl_marks *marks
 
     pl_status_encode(&status, marks, &out);
     if (!pl_status_decode(pl_buf_view(&out), &again, &ignored, &reports) ||
-        again.ring.version != status.ring.version ||
+        again.has_runs != status.has_runs || again.ring.version != status.ring.version ||
         !pl_members_equal(&again.ring.members, &status.ring.members))
         abort();
-    status.has_ring = false;
+    status.has_ring = status.has_runs = false;
     pl_buf_clear(&out);
     pl_status_encode(&status, marks, &out);
     if (out.len > bytes.len || memcmp(out.data + 1, bytes.data + 1, out.len - 1) != 0)

@@ -133,6 +133,13 @@ static int check_features(void *state, const struct pl_members *members, uint32_
                          pl_feature_word(features));
 }
 
+static bool peer_has_runs(void *state)
+{
+    struct pl_cluster *cluster = state;
+
+    return peers_of(state) != NULL && pl_neighbours_have_runs(&cluster->neighbours);
+}
+
 /* ---- what comes from others ------------------------------------------------------------------------- */
 
 static int admit(void *state, const struct pl_hello *hello, struct pl_reason *why)
@@ -434,7 +441,8 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
                                                                .announce = announce,
                                                                .state = cluster },
                                                 .address = address };
-    cluster->member.feature_check = (struct pl_feature_check){ .run = check_features, .state = cluster };
+    cluster->member.feature_check =
+        (struct pl_feature_check){ .run = check_features, .state = cluster, .peer_has_runs = peer_has_runs };
     cluster->member.copy_bytes_per_second = options->settings.copy_bytes_per_second;
     pl_neighbours_init(&cluster->neighbours, &cluster->options, &cluster->member);
     if (options->settings.cluster_secret != NULL)

@@ -168,6 +168,17 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
     return 0;
 }
 
+bool pl_neighbours_have_runs(struct pl_neighbours *neighbours)
+{
+    bool have_runs = false;
+
+    pthread_mutex_lock(&neighbours->lock);
+    for (uint32_t i = 0; i < neighbours->roster.count; i++)
+        have_runs = have_runs || neighbours->roster.each[i].status.has_runs;
+    pthread_mutex_unlock(&neighbours->lock);
+    return have_runs;
+}
+
 /* ---- beginning and ending --------------------------------------------------------------------------- */
 
 void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluster_options *options,

@@ -78,6 +78,9 @@ bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t fro
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
                                  const struct pl_members *members, uint32_t features, struct pl_reason *why);
 
+/** Any thread: true if a node has reported that it has sorted runs. */
+bool pl_neighbours_have_runs(struct pl_neighbours *neighbours);
+
 /** A few times a second. PL_ECONFIG, with a sentence: this node is excluded, its name is in use, or --join leads to another cluster. */
 int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why);
 

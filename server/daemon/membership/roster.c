@@ -119,6 +119,7 @@ void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_stand
                                        .disk_free_bytes = standing->disk_free_bytes,
                                        .copying = standing->copying,
                                        .has_ring = (standing->features & PL_FEATURE_RING) != 0,
+                                       .has_runs = (standing->features & PL_FEATURE_RUNS) != 0,
                                        .ring = { .version = roster->ring.version,
                                                  .disk_bytes = standing->disk_bytes,
                                                  .catalog_version = roster->own.catalog_version,

@@ -25,6 +25,8 @@ enum {
     LEADS_BUSY_GROUP = 32
 };
 
+enum { HAS_RUNS = 128 }; /* among the flags of the ring */
+
 static void add_mark(const struct pl_named_mark *of, struct pl_buf *out)
 {
     char head[MARK_BYTES];
@@ -50,11 +52,11 @@ static void add_view(const struct pl_status *status, struct pl_buf *out)
     pl_buf_append(out, bytes, (size_t)(at - bytes));
 }
 
-static void add_ring(const struct pl_ring_status *ring, struct pl_buf *out)
+static void add_ring(const struct pl_ring_status *ring, uint8_t flags, struct pl_buf *out)
 {
     uint8_t bytes[RING_BYTES + PL_MEMBERS_BYTES_MAX];
 
-    bytes[0] = (ring->has_replica ? HAS_REPLICA : 0) | (ring->wants_to_join ? WANTS_TO_JOIN : 0) |
+    bytes[0] = flags | (ring->has_replica ? HAS_REPLICA : 0) | (ring->wants_to_join ? WANTS_TO_JOIN : 0) |
                (ring->cannot_place ? CANNOT_PLACE : 0) | (ring->has_set_groups ? HAS_SET_GROUPS : 0) |
                (ring->misses_partner ? MISSES_PARTNER : 0) | (ring->leads_busy_group ? LEADS_BUSY_GROUP : 0);
     pl_put_le64(bytes + 1, ring->version);
@@ -90,7 +92,9 @@ void pl_status_encode(const struct pl_status *status, const struct pl_marks *mar
     if (status->has_view)
         add_view(status, out);
     if (status->has_ring)
-        add_ring(&status->ring, out);
+        add_ring(&status->ring, status->has_runs ? HAS_RUNS : 0, out);
+    else if (status->has_runs)
+        pl_buf_append_byte(out, HAS_RUNS);
 }
 
 /* A name is kept in a file as one word. */
@@ -179,6 +183,8 @@ bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct 
     for (int i = 0; i < marks->count; i++)
         if (!take_mark(&payload, &marks->each[i]))
             return false;
-    return (!status->has_view || take_view(&payload, status)) &&
-           (!status->has_ring || take_ring(payload, &status->ring, reports));
+    if (status->has_view && !take_view(&payload, status))
+        return false;
+    status->has_runs = payload.len > 0 && (payload.data[0] & HAS_RUNS) != 0;
+    return !status->has_ring || take_ring(payload, &status->ring, reports);
 }

@@ -16,6 +16,8 @@
  *     view   0 leader u16   2 number of voters heard u8   3 for each: node u16, age_ms u16
  *     ring   0 flags u8   1 version   9 tables_digest   17 lead_term   25 catalog_version, all u64   33 disk_bytes u64
  *            41 groups u8   42 length u8   43 members, and then the reports of its replicas up to the end (storage/ring/board.h)
+ *
+ * A node with sorted runs says so in the flags of the ring. Without a ring, that byte of flags comes alone.
  */
 struct pl_status {
     int64_t wall_ms; /* the machine's own clock */
@@ -24,6 +26,7 @@ struct pl_status {
     uint64_t applied_entry, behind_ms, disk_free_bytes;
     struct pl_copy_progress copying;
 
+    bool has_runs;         /* its directory has that feature */
     bool wants_one_voter;  /* it was started with --voters 1 */
     bool takes_roll_calls; /* its release knows roll_call.h */
     bool has_view;         /* the fields below are set. Older releases do not send them */

@@ -63,6 +63,7 @@ void pl_shard_start_checkpoints(struct pl_shard *shard)
 
     (void)pl_store_room(shard->files.store, &room); /* without it, the limits are those of a small store */
     pl_shard_set_memory_limits(shard, &room);
+    pl_shard_warn_of_kept_runs(shard);
     pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_active_bytes(shard->state));
     shard->checkpointer->begun_ns = shard->checkpointer->changed_ns = pl_shard_now_ns(shard);
     /* The replayed records still need a checkpoint: otherwise each restart would have more to replay. */

@@ -36,12 +36,17 @@ static int check_permission(const struct pl_shard *shard, struct pl_reason *why)
 {
     const struct pl_datadir_facts *facts = pl_datadir_facts(shard->options.dir);
     const struct pl_feature_check *check = &shard->options.feature_check;
+    const struct pl_engine_settings *settings = &shard->options.settings;
+    bool is_decided =
+        settings->runs == PL_RUNS_ON || (check->peer_has_runs != NULL && check->peer_has_runs(check->state));
     struct pl_members members;
 
-    if (shard->options.settings.runs != PL_RUNS_ON &&
-        !pl_id_has_mark(shard->member ? facts->cluster : facts->id))
+    if (!is_decided && !pl_id_has_mark(shard->member ? facts->cluster : facts->id))
         return pl_reason_set(why, PL_ECONFIG,
                              "start with --runs on once you no longer need to go back to an earlier release");
+    if (!is_decided && settings->runs == PL_RUNS_KEEP && settings->runs_after_bytes == 0)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "start with --runs on to move its items from LMDB into sorted runs");
     if (!shard->member || check->run == NULL)
         return 0;
     members = pl_shard_members(shard);
@@ -65,6 +70,14 @@ bool pl_shard_should_begin_runs(struct pl_shard *shard)
         shard->has_suggested_runs = true;
     }
     return rc == 0;
+}
+
+void pl_shard_warn_of_kept_runs(const struct pl_shard *shard)
+{
+    if (shard->options.settings.runs == PL_RUNS_OFF && pl_store_runs(shard->files.store).is_used)
+        pl_log(shard->options.logger, PL_LOG_WARN, "the store keeps its sorted runs",
+               "--runs off does not convert %s: to go back to LMDB, make a backup and restore it",
+               pl_store_path(shard->files.store));
 }
 
 int pl_shard_begin_runs(struct pl_shard *shard, struct pl_reason *why)

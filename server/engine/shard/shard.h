@@ -53,6 +53,7 @@ struct pl_trusted_clock;
 struct pl_feature_check {
     int (*run)(void *state, const struct pl_members *members, uint32_t features, struct pl_reason *why);
     void *state;
+    bool (*peer_has_runs)(void *state); /* true if another node has reported sorted runs; may be NULL */
 };
 
 /**

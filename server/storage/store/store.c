@@ -263,6 +263,20 @@ static void free_store(struct pl_store *store)
     free(store);
 }
 
+/* LMDB's development branches call themselves 0.9.70 and higher. */
+static bool is_library_known(const struct pl_logger *logger)
+{
+    int major, minor, patch;
+
+    (void)mdb_version(&major, &minor, &patch);
+    if (major == 0 && minor == 9 && patch >= 24 && patch < 70)
+        return true;
+    pl_log(logger, PL_LOG_WARN, "this version of LMDB is untested",
+           "with %d.%d.%d, reads are slower, and free pages do not return to the file system", major, minor,
+           patch);
+    return false;
+}
+
 static struct pl_store *new_store(const char *path, const struct pl_store_options *options)
 {
     struct pl_store *store = calloc(1, sizeof *store);
@@ -275,7 +289,8 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     store->writing = calloc(1, sizeof *store->writing);
     store->logger = options->logger;
     store->read_only = options->read_only;
-    store->punched_txn_id = options->punches_holes ? 0 : UINT64_MAX;
+    store->knows_layout = is_library_known(options->logger);
+    store->punched_txn_id = options->punches_holes && store->knows_layout ? 0 : UINT64_MAX;
     store->map_bytes_max = options->map_bytes_max != 0 ? options->map_bytes_max : MAP_BYTES_DEFAULT;
     store->map_bytes = options->map_bytes != 0 ? options->map_bytes : store->map_bytes_max;
     store->disk_reserve_bytes = options->disk_reserve_bytes;

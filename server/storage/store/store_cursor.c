@@ -172,7 +172,8 @@ int pl_cursor_open(struct pl_txn *txn, struct pl_cursor **out)
     cursor->store = txn->store;
     cursor->txn = txn;
     /* A map begins on a page of the system's, so only pages that are no longer are found by their address. */
-    cursor->reads_pages = !txn->writable && txn->store->page_bytes <= (unsigned long)sysconf(_SC_PAGESIZE);
+    cursor->reads_pages = txn->store->knows_layout && !txn->writable &&
+                          txn->store->page_bytes <= (unsigned long)sysconf(_SC_PAGESIZE);
     rc = mdb_cursor_open(txn->mdb, txn->store->dbi, &cursor->mdb);
     if (rc != 0) {
         free(cursor);

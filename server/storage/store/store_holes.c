@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /*
@@ -15,15 +16,19 @@ enum {
     HOLE_COST_BYTES = 16 << 10 /* for the pacer, because each changes the file's metadata */
 };
 
-/* A line is `pid thread transaction`, with a dash for a reader that holds nothing. */
+/* A line is `pid thread transaction`, with a dash for a reader that holds nothing. An unknown line may hide a reader, so it is a failure. */
 static int note_reader(const char *line, void *arg)
 {
-    const char *last = strrchr(line, ' ');
     uint64_t *oldest = arg, txn_id;
+    char word[24], extra, *end;
 
-    if (last == NULL || last[1] < '0' || last[1] > '9')
+    if (strcmp(line, "    pid     thread     txnid\n") == 0 || strcmp(line, "(no active readers)\n") == 0)
         return 0;
-    txn_id = strtoull(last + 1, NULL, 10);
+    if (sscanf(line, "%*d %*x %23s %c", word, &extra) != 1)
+        return -1;
+    txn_id = strtoull(word, &end, 10);
+    if (*end != '\0')
+        return strcmp(word, "-") == 0 ? 0 : -1;
     *oldest = txn_id < *oldest ? txn_id : *oldest;
     return 0;
 }

@@ -28,6 +28,7 @@ struct pl_store {
     uint64_t map_bytes_max;
     uint64_t disk_reserve_bytes;
     bool read_only;
+    bool knows_layout;             /* of this LMDB's pages and free list. Otherwise only its API is used */
     bool has_headroom;             /* the writing thread's */
     _Atomic uint64_t headroom_end; /* the offset up to which pl_store_keep_headroom() has allocated */
     uint64_t

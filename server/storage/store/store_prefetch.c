@@ -58,7 +58,7 @@ static bool find_map(struct pl_txn *txn)
 
     if (tree->map != NULL && tree->map_moves == store->map_moves)
         return true;
-    if (pl_txn_get_identity(txn, &value) != 0)
+    if (!store->knows_layout || pl_txn_get_identity(txn, &value) != 0)
         return false;
     page = (const uint8_t *)((uintptr_t)value.data & ~((uintptr_t)store->page_bytes - 1));
     if (!has_right_number(store, page))

@@ -42,7 +42,7 @@ static uint64_t free_list_bytes(struct pl_store *store)
     MDB_val k, v;
     uint64_t pages = 0;
 
-    if (mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
+    if (!store->knows_layout || mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
         return 0;
     if (mdb_cursor_open(txn, FREE_LIST_DBI, &cursor) == 0) {
         while (mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0)
