@@ -9,13 +9,15 @@ enum { FEATURE_COUNT = sizeof words / sizeof words[0] };
 
 uint32_t pl_features_supported(void)
 {
-    return (UINT32_C(1) << FEATURE_COUNT) - 1;
+#define BIT(name, bit, word) | PL_FEATURE_##name
+    return 0 PL_FEATURE_MAP(BIT);
+#undef BIT
 }
 
 const char *pl_feature_word(uint32_t features)
 {
     for (int bit = 0; bit < FEATURE_COUNT; bit++)
-        if ((features >> bit & 1) != 0)
+        if ((features >> bit & 1) != 0 && words[bit] != NULL)
             return words[bit];
     return NULL;
 }
@@ -23,7 +25,7 @@ const char *pl_feature_word(uint32_t features)
 uint32_t pl_feature_find(struct pl_bytes word)
 {
     for (int bit = 0; bit < FEATURE_COUNT; bit++)
-        if (pl_bytes_equal(word, pl_str(words[bit])))
+        if (words[bit] != NULL && pl_bytes_equal(word, pl_str(words[bit])))
             return UINT32_C(1) << bit;
     return 0;
 }
@@ -34,7 +36,7 @@ void pl_features_write_json(uint32_t features, struct pl_buf *out)
 
     pl_buf_append_byte(out, '[');
     for (int bit = 0; bit < FEATURE_COUNT; bit++) {
-        if ((features >> bit & 1) == 0)
+        if ((features >> bit & 1) == 0 || words[bit] == NULL)
             continue;
         pl_buf_append_format(out, "%s\"%s\"", separator, words[bit]);
         separator = ",";

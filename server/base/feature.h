@@ -31,8 +31,11 @@
     X(HISTORY_GAPS, 10, "history-gaps") /* times to which a table cannot be restored */                      \
     X(MIGRATIONS, 11, "migrations")     /* migrations in tables, their progress, and their stream records */ \
     X(STREAM_TAGS, 12,                                                                                       \
-      "stream-tags")    /* tags of a global table's stream, which older releases would share */              \
-    X(RUNS, 13, "runs") /* sorted runs beside a store's tree. It is not in the catalog, so backups lack it */
+      "stream-tags") /* tags of a global table's stream, which older releases would share */                 \
+    X(RUNS, 13,                                                                                              \
+      "runs") /* sorted runs beside a store's tree. It is not in the catalog, so backups lack it */          \
+    X(DISCARDS, 19,                                                                                          \
+      "discards") /* markers that delete a whole keyspace. Backups leave them out, and lack it */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

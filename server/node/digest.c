@@ -170,6 +170,8 @@ static void read_range(struct pl_host *host, const struct pl_digest_request *req
     answer->status = status_of(pl_snapshot_open(host->replica->state, &snapshot));
     if (answer->status == PL_DIGEST_DONE)
         pin_at(host->replica->driver, request->entry, snapshot, answer);
+    if (answer->status == PL_DIGEST_DONE && request->from.len == 0)
+        answer->status = status_of(pl_snapshot_verify_names(snapshot, NULL));
     if (answer->status == PL_DIGEST_DONE)
         answer->status = status_of(hash_range(snapshot, request, answer));
     pl_snapshot_close(snapshot);

@@ -197,6 +197,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
     options.recovery.store.map_bytes = node->options.map_bytes;
     options.recovery.store.logger = node->options.logger;
     options.recovery.store.read_only = node->options.read_only;
+    options.recovery.rescue = node->options.rescue;
     options.recovery.journal.random = node->options.random;
     options.recovery.dirty_bytes_max = node->options.transaction_bytes_max;
     options.recovery.journal.segment_bytes = node->options.journal_segment_bytes;

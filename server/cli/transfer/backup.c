@@ -6,6 +6,7 @@
 #include "cli/transfer/transfer.h"
 #include "node/scripts.h"
 #include "storage/disk/backup_block.h"
+#include "storage/store/rescue.h"
 
 #include <sys/stat.h>
 
@@ -86,6 +87,40 @@ static int fill(struct pl_database *db, struct pl_bytes modules, const char *fol
     return rc != 0 ? rc : pl_backup_verify(folder, why);
 }
 
+/* The backup keeps the list too, for whoever restores it later. */
+static int report_losses(struct pl_rescue *rescue, struct pl_reason *why)
+{
+    struct pl_buf *report = &rescue->report;
+
+    if (report->len == 0)
+        pl_buf_append_bytes(report, pl_str("no item is lost\n"));
+    if (report->failed)
+        return PL_ENOMEM;
+    pl_progress_note("warning: %s", rescue->cause.text);
+    for (const char *line = report->data, *end = line + report->len, *newline; line < end;
+         line = newline + 1) {
+        newline = memchr(line, '\n', (size_t)(end - line));
+        pl_progress_note("%.*s", (int)(newline - line), line);
+    }
+    return pl_output_write_file(rescue->folder, "lost.txt", pl_buf_view(report), why);
+}
+
+static int fill_by_salvage(struct pl_database_options options, struct pl_bytes modules, const char *folder,
+                           struct pl_progress_meter *meter, struct pl_reason *why)
+{
+    struct pl_rescue *rescue = options.directory.rescue;
+    struct pl_database db;
+    int rc;
+
+    rescue->folder = folder;
+    rc = pl_database_open(&db, &options, why);
+    if (rc == 0)
+        rc = fill(&db, modules, folder, meter, why);
+    pl_database_close(&db);
+    return rc == 0 && rescue->losses.len > 0 ? report_losses(rescue, why) : rc;
+}
+
+/* A salvage has no `db` yet, because it needs the new folder for its copy of the store. */
 int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why)
 {
     struct pl_progress_meter meter = pl_progress_begin("backed up", 0);
@@ -96,11 +131,28 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
     umask(0077); /* as private as a data directory */
     if (rc == 0)
         rc = pl_new_folder_open(&folder, transfer->path, why);
-    if (rc == 0)
-        rc = pl_new_folder_close(&folder, fill(db, pl_buf_view(&scripts.packed), folder.staging, &meter, why),
-                                 PL_BACKUP_MANIFEST, why);
+    if (rc == 0) {
+        struct pl_bytes modules = pl_buf_view(&scripts.packed);
+
+        rc = db != NULL ? fill(db, modules, folder.staging, &meter, why)
+                        : fill_by_salvage(transfer->database, modules, folder.staging, &meter, why);
+        rc = pl_new_folder_close(&folder, rc, PL_BACKUP_MANIFEST, why);
+    }
     if (rc == 0)
         pl_progress_end(&meter, meter.total, "to", transfer->path);
     pl_scripts_deinit(&scripts);
+    return rc;
+}
+
+int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, struct pl_reason *why)
+{
+    struct pl_transfer salvage = *transfer;
+    struct pl_rescue rescue = { 0 };
+    int rc;
+
+    salvage.database.directory.rescue = &rescue;
+    rc = pl_transfer_backup(&salvage, NULL, why);
+    *is_partial = rescue.losses.len > 0;
+    pl_rescue_deinit(&rescue);
     return rc;
 }

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { EXIT_USAGE = 2, WORDS_MAX = 2 };
+enum { EXIT_USAGE = 2, EXIT_PARTIAL = 3, WORDS_MAX = 2 };
 enum { EXPORT = 1, IMPORT = 2, BACKUP = 4, RESTORE = 8 };
 
 static const struct command {
@@ -26,6 +26,7 @@ static const struct command {
 enum flag_name {
     DATA = PL_FLAG_OWN,
     SCRIPTS,
+    SALVAGE,
     FORMAT,
     DRY_RUN,
     RAW,
@@ -52,6 +53,7 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     PL_CONNECT_FLAGS("the server, or nodes of a cluster", ""),
     [DATA] = { "--data", "DIR", "use a data directory that no server has open; backup takes several", 0 },
     [SCRIPTS] = { "--scripts", "DIR", "with --data: the Lua modules of its tables", IMPORT | BACKUP },
+    [SALVAGE] = { "--salvage", "", "with --data: save what is readable of a damaged store", BACKUP },
     [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", "the file format [from the file's name or content]",
                  EXPORT | IMPORT },
     [DRY_RUN] = { "--dry-run", "", "show the types and the first items, and write nothing", IMPORT },
@@ -81,6 +83,7 @@ struct arguments {
     const char **directories; /* all values of --data */
     size_t directory_count;
     struct pl_transfer transfer;
+    bool is_partial; /* the result of a salvage */
     struct pl_reason why;
 };
 
@@ -278,6 +281,8 @@ static const char *find_conflict(const struct arguments *a)
         return "--at needs a running server: start one with perilune serve --data, and use --connect";
     if (a->values[SCRIPTS] != NULL && a->values[DATA] == NULL)
         return "--scripts requires --data: a running server uses its own modules";
+    if (a->values[SALVAGE] != NULL && a->directory_count != 1)
+        return "--salvage needs exactly one --data: stop the server first";
     if (has_any(a, DELIMITER, TYPE) && transfer->format != PL_FORMAT_CSV)
         return "--delimiter, --decimal, --dates and --type apply only to CSV";
     if (has_any(a, NULL_WORD, QUOTES) && transfer->format != PL_FORMAT_CSV)
@@ -318,6 +323,8 @@ static int run(struct arguments *a)
     pl_cancel_on_signals();
     if (a->transfer.destination != NULL)
         return pl_transfer_restore(&a->transfer, &a->why);
+    if (a->values[SALVAGE] != NULL)
+        return pl_transfer_salvage(&a->transfer, &a->is_partial, &a->why);
     rc = pl_database_open(&db, &a->transfer.database, &a->why);
     if (rc == 0)
         rc = (a->values[AT] != NULL ? pl_transfer_restore_time : a->command->run)(&a->transfer, &db, &a->why);
@@ -352,5 +359,5 @@ int pl_transfer_main(const char *command, int arg_count, char **args, pl_shell_s
     free(decimals);
     free(nulls);
     free(directories);
-    return rc == 0 ? EXIT_SUCCESS : failure;
+    return rc != 0 ? failure : a.is_partial ? EXIT_PARTIAL : EXIT_SUCCESS;
 }

@@ -55,7 +55,9 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
                                        .checkpoint_journal_bytes = CHECKPOINT_BYTES,
                                        .transaction_bytes_max = TRANSACTION_BYTES,
                                        .no_background_work = true,
-                                       .read_only = !given->writes && access(given->path, W_OK) != 0,
+                                       .read_only = given->rescue != NULL ||
+                                                    (!given->writes && access(given->path, W_OK) != 0),
+                                       .rescue = given->rescue,
                                        .companions = directory->companion_nodes,
                                        .companion_count = directory->companion_count,
                                        .clock = pl_clock_system(),

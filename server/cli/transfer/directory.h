@@ -16,6 +16,8 @@ struct pl_directory_options {
     bool writes;
     const char *const *companions; /* directories of other nodes of its cluster, which BACKUP reads too */
     size_t companion_count;
+    struct pl_rescue
+        *rescue; /* serve what is readable of damaged stores (storage/store/rescue.h); may be NULL */
 };
 
 /** The caller closes `fd`, its connection, before the directory. */

@@ -28,6 +28,8 @@ const char *pl_transfer_read_time(const char *text, int64_t *at_ms);
 int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
 int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
 int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+/** Opens the directory itself. `is_partial`: the backup was made, but damage was left out. */
+int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, struct pl_reason *why);
 int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_database *db,
                               struct pl_reason *why);
 int pl_transfer_restore_time(const struct pl_transfer *transfer, struct pl_database *db,

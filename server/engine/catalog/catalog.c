@@ -477,7 +477,10 @@ int pl_catalog_write_features(const struct pl_catalog *catalog, struct pl_buf *c
     uint8_t key[KEY_BYTES], record[5] = { RECORD_FEATURES };
 
     pl_put_le32(record + 1, catalog->features);
-    pl_change_put(change, catalog_key(key, FEATURES_ID), pl_bytes(record, sizeof record));
+    if (catalog->features == 0)
+        pl_change_delete(change, catalog_key(key, FEATURES_ID));
+    else
+        pl_change_put(change, catalog_key(key, FEATURES_ID), pl_bytes(record, sizeof record));
     return pl_buf_status(change);
 }
 

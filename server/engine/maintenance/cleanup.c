@@ -5,10 +5,16 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
+#include "engine/records/counters.h"
 #include "engine/records/version.h"
 #include "model/record.h"
+#include "storage/store/discards.h"
 
-enum { STEP_RECORDS = 256, STEP_ITEM_BYTES = 8 << 20 };
+enum {
+    STEP_RECORDS = 256,
+    STEP_ITEM_BYTES = 8 << 20,
+    TOMBSTONES_MAX = 1024, /* a marker stays for good and needs a feature, so a small keyspace gets none */
+};
 
 bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
                       const struct pl_writer *writer)
@@ -98,6 +104,32 @@ static void next_partition(struct pl_walk *walk)
     }
 }
 
+/* The count may differ from the records, if the partition comes from a group or a backup that had discarded them. */
+static void clear_count(const struct pl_walk *walk, const struct pl_writer *writer, struct pl_buf *change)
+{
+    uint16_t partition = (uint16_t)walk->partition;
+    struct pl_count count = pl_counters_sum(writer->counters, walk->space.id, partition, partition);
+
+    if (is_counted(walk->space.kind))
+        pl_change_count(change, partition, walk->space.id, -count.items, -count.size_bytes);
+}
+
+/* Takes `change`. `rc` is the result of making it. */
+static int end_step(struct pl_walk *walk, struct pl_writer *writer, int rc, struct pl_buf *change,
+                    bool has_more)
+{
+    if (!has_more)
+        clear_count(walk, writer, change);
+    if (rc == 0)
+        rc = pl_buf_status(change);
+    if (rc == 0 && change->len > 0)
+        rc = writer->append(writer, (uint16_t)walk->partition, pl_buf_view(change), PL_JOURNAL_SHRINK);
+    pl_buf_deinit(change);
+    if (rc == 0 && !has_more)
+        next_partition(walk);
+    return rc;
+}
+
 static int sweep(struct pl_walk *walk, struct pl_writer *writer)
 {
     struct pl_buf change = { 0 };
@@ -116,18 +148,34 @@ static int sweep(struct pl_walk *walk, struct pl_writer *writer)
             rc = pl_snapshot_next(writer->view->snapshot, &key, &record);
     }
     has_more = rc == 0 && pl_walk_is_in_partition(walk, key);
-    if (rc == PL_ENOTFOUND)
-        rc = 0;
-    if (is_counted(walk->space.kind))
+    if (has_more && is_counted(walk->space.kind))
         pl_change_count(&change, (uint16_t)walk->partition, walk->space.id, items, size_bytes);
-    if (rc == 0)
-        rc = pl_buf_status(&change);
-    if (rc == 0 && change.len > 0)
-        rc = writer->append(writer, (uint16_t)walk->partition, pl_buf_view(&change), PL_JOURNAL_SHRINK);
-    pl_buf_deinit(&change);
-    if (rc == 0 && !has_more)
-        next_partition(walk);
-    return rc;
+    return end_step(walk, writer, rc == PL_ENOTFOUND ? 0 : rc, &change, has_more);
+}
+
+static bool prefers_marker(const struct pl_walk *walk, const struct pl_writer *writer)
+{
+    return walk->done >= TOMBSTONES_MAX && walk->space.kind < 64 &&
+           (writer->run_kinds >> walk->space.kind & 1) != 0;
+}
+
+static int sweep_or_discard(struct pl_walk *walk, struct pl_writer *writer)
+{
+    char room[PL_DISCARD_MARKER_BYTES];
+    struct pl_bytes marker = pl_discard_marker((uint64_t)walk->space.kind << 32 | walk->space.id, room),
+                    unused;
+    struct pl_buf change = { 0 };
+
+    if (pl_snapshot_get(writer->view->snapshot, marker, &unused) == 0)
+        return end_step(walk, writer, 0, &change, false);
+    if (!prefers_marker(walk, writer) || !writer->enable_features(writer, PL_FEATURE_DISCARDS)) {
+        int rc = sweep(walk, writer);
+
+        if (rc != PL_ECORRUPT || !writer->enable_features(writer, PL_FEATURE_DISCARDS))
+            return rc;
+    }
+    pl_change_put(&change, marker, pl_str(""));
+    return end_step(walk, writer, 0, &change, false);
 }
 
 static int remove_garbage(uint32_t id, struct pl_writer *writer)
@@ -149,7 +197,7 @@ int pl_cleanup_step(struct pl_walk *walk, struct pl_writer *writer)
 
     while (!pl_walk_is_over(walk) && !pl_writer_owns(writer, walk->partition))
         next_partition(walk);
-    rc = pl_walk_is_over(walk) ? 0 : sweep(walk, writer);
+    rc = pl_walk_is_over(walk) ? 0 : sweep_or_discard(walk, writer);
     if (rc != 0) {
         pl_walk_restart_partition(walk); /* the position may have passed records that were not deleted */
         return rc;

@@ -2,6 +2,7 @@ add_library(pl_engine_shard STATIC
   applier.c
   backup.c
   backup_overlay.c
+  backup_salvage.c
   backup_survey.c
   barrier.c
   batch.c

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "engine/execute/expiry.h"
 #include "engine/records/change.h"
+#include "engine/shard/backup_salvage.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/health.h"
@@ -207,6 +208,8 @@ static int unpack(struct pl_shard *shard, struct pl_bytes entry, struct pl_reaso
     for (size_t i = 0; i < batch->change_count && rc == 0; i++) {
         const struct pl_batch_change *change = &batch->changes[i];
 
+        if (shard->options.recovery.rescue != NULL)
+            pl_shard_repair_head(shard, change->partition, change->index);
         if (change->index != ++shard->heads[change->partition].last)
             rc = pl_reason_set(why, PL_ECORRUPT,
                                "the cluster's log has change %llu of partition %u where %llu should "

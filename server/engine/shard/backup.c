@@ -7,12 +7,14 @@
 #include "engine/records/transit.h"
 #include "engine/script/pack.h"
 #include "engine/shard/backup_overlay.h"
+#include "engine/shard/backup_salvage.h"
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/ring.h"
 #include "engine/shard/state_receiver.h"
 #include "storage/disk/backup_block.h"
+#include "storage/store/discards.h"
 
 #include <cjson/cJSON.h>
 #include <stdlib.h>
@@ -57,7 +59,7 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
                           struct pl_table *const *tables, uint32_t count, uint32_t features,
                           struct pl_buf *out)
 {
-    int64_t gap_after_ms = pl_shard_unstored_gaps_begin_ms(shard);
+    int64_t gap_after_ms = pl_shard_has_losses(shard) ? 1 : pl_shard_unstored_gaps_begin_ms(shard);
     int rc = 0;
 
     pl_buf_append_format(out, "{\"format\":%d,\"version\":\"%s\",\"at_ms\":%lld,\"partitions\":%u,",
@@ -134,7 +136,8 @@ static bool owns(const struct pl_backup *backup, uint16_t partition)
 
 static bool is_left_out(struct pl_bytes key)
 {
-    return pl_heads_is_in(key) || pl_shard_is_ring_key(key) || pl_key_is_between_groups(key);
+    return pl_heads_is_in(key) || pl_shard_is_ring_key(key) || pl_key_is_between_groups(key) ||
+           pl_discard_is_marker(key);
 }
 
 static void add_overlaid(void *state, struct pl_bytes key, struct pl_bytes value)
@@ -195,7 +198,7 @@ static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct
 }
 
 /* The shard's own catalog may be ahead of what is applied, so the snapshot's is read. */
-static int load_catalog(struct pl_backup *backup, const struct pl_backup_plan *plan,
+static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const struct pl_backup_plan *plan,
                         struct pl_catalog *catalog, struct pl_reason *why)
 {
     struct pl_buf change = { 0 };
@@ -203,9 +206,16 @@ static int load_catalog(struct pl_backup *backup, const struct pl_backup_plan *p
                                    : pl_catalog_load(catalog, backup->snapshot, why);
     size_t synced_len = change.len;
 
+    if (rc == 0 && pl_shard_has_losses(shard))
+        rc = pl_backup_salvage(&(struct pl_backup_salvage){ shard, backup->snapshot, &backup->ownership,
+                                                            &backup->overlay, catalog, &change });
     if (rc == 0 && plan->rebuilds_indexes && plan->table.len == 0)
         rc = pl_schema_rebuild_indexes(catalog, plan->catalog.len > 0, &change);
     backup->rebuilds_indexes = change.len > synced_len;
+    if (rc == 0 && (catalog->features & PL_FEATURE_DISCARDS) != 0) {
+        catalog->features &= ~(uint32_t)PL_FEATURE_DISCARDS;
+        rc = pl_catalog_write_features(catalog, &change);
+    }
     if (rc == 0 && owns(backup, 0))
         rc = pl_backup_overlay_apply(&backup->overlay, pl_buf_view(&change));
     pl_buf_deinit(&change);
@@ -220,7 +230,7 @@ static int choose(struct pl_backup *backup, struct pl_shard *shard, const struct
 
     backup->is_mixed = plan->is_mixed;
     if (rc == 0)
-        rc = load_catalog(backup, plan, &catalog, why);
+        rc = load_catalog(backup, shard, plan, &catalog, why);
     if (rc == 0)
         rc = plan->table.len == 0
                  ? choose_all(backup, shard, &catalog, manifest, why)

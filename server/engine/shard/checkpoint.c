@@ -45,6 +45,10 @@ struct pl_checkpointer {
     bool has_compacted;  /* the step has changed the store; set by the worker */
     uint64_t starved_ns; /* when a step last lacked space or memory; 0: never */
     bool is_stopping;
+
+    uint64_t previous_position; /* of the checkpoint before this one */
+    bool may_interrupt;         /* the flush has just lacked space, and has left the store as it was */
+    bool interrupts_flush;      /* this step of compaction runs while that flush waits */
 };
 
 struct pl_checkpointer *pl_checkpointer_new(void)
@@ -76,12 +80,13 @@ void pl_shard_start_checkpoints(struct pl_shard *shard)
 
 bool pl_shard_is_checkpointing(const struct pl_shard *shard)
 {
-    return shard->checkpointer->phase != CHECKPOINT_NONE && !shard->checkpointer->compacts;
+    return shard->checkpointer->phase != CHECKPOINT_NONE && !pl_shard_is_compacting(shard);
 }
 
 bool pl_shard_is_compacting(const struct pl_shard *shard)
 {
-    return shard->checkpointer->phase != CHECKPOINT_NONE && shard->checkpointer->compacts;
+    return shard->checkpointer->phase != CHECKPOINT_NONE && shard->checkpointer->compacts &&
+           !shard->checkpointer->interrupts_flush;
 }
 
 bool pl_shard_is_dirty(const struct pl_shard *shard)
@@ -101,7 +106,8 @@ uint64_t pl_shard_unflushed_bytes(const struct pl_shard *shard)
 
 bool pl_shard_is_flushing(const struct pl_shard *shard)
 {
-    return shard->checkpointer->phase == CHECKPOINT_BEGUN || shard->checkpointer->phase == CHECKPOINT_WAITING;
+    return shard->checkpointer->phase == CHECKPOINT_BEGUN ||
+           shard->checkpointer->phase == CHECKPOINT_WAITING || shard->checkpointer->interrupts_flush;
 }
 
 /* ---- hooks -------------------------------------------------------------------------------------------- */
@@ -239,23 +245,27 @@ static bool is_compaction_starved(const struct pl_checkpointer *checkpointer, ui
 
 static struct pl_compaction_conditions conditions_at(const struct pl_shard *shard, uint64_t now_ns)
 {
-    return (struct pl_compaction_conditions){
+    struct pl_compaction_conditions conditions = {
         .is_paused = pl_deadline_passed(now_ns, shard->checkpointer->changed_ns,
                                         PAUSE_INTERVALS * (uint64_t)shard->options.checkpoint_interval_ms),
         .room = shard->room
     };
+
+    conditions.room.low = conditions.room.low || shard->checkpointer->may_interrupt;
+    return conditions;
 }
 
 static void begin_compaction(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
 
-    if ((!shard->memory_limits.has_runs && shard->room.unused_bytes == 0) || checkpointer->is_stopping ||
-        pl_shard_has_failed(shard) || is_compaction_starved(checkpointer, now_ns))
+    if (checkpointer->is_stopping || pl_shard_has_failed(shard) ||
+        is_compaction_starved(checkpointer, now_ns))
         return;
     checkpointer->conditions = conditions_at(shard, now_ns);
     if (!pl_compaction_is_due(shard->files.store, &checkpointer->conditions))
         return;
+    checkpointer->interrupts_flush = checkpointer->phase == CHECKPOINT_WAITING;
     checkpointer->phase = CHECKPOINT_BEGUN;
     checkpointer->compacts = true;
     pl_shard_pace_worker(shard);
@@ -299,6 +309,9 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
         checkpointer->seen_changes = pl_shard_applied(shard)->changes;
         checkpointer->changed_ns = now_ns;
     }
+    if (checkpointer->may_interrupt)
+        begin_compaction(shard, now_ns);
+    checkpointer->may_interrupt = false;
     if (checkpointer->phase == CHECKPOINT_WAITING)
         checkpointer->phase = CHECKPOINT_BEGUN;
     if (checkpointer->phase != CHECKPOINT_NONE)
@@ -317,6 +330,7 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
     }
     tell_frozen(shard);
     checkpointer->phase = CHECKPOINT_BEGUN;
+    checkpointer->previous_position = checkpointer->position;
     checkpointer->position = pl_shard_applied(shard)->position;
     checkpointer->changes = pl_shard_applied(shard)->changes;
     checkpointer->compacts = false;
@@ -337,7 +351,7 @@ static bool is_awaited(const struct pl_shard *shard)
     if (checkpointer->is_stopping || pl_shard_has_hooks(shard))
         return true;
     if (checkpointer->compacts)
-        return checkpoint_is_due(shard, pl_shard_now_ns(shard));
+        return !checkpointer->interrupts_flush && checkpoint_is_due(shard, pl_shard_now_ns(shard));
     return !pl_shard_memory_has_slack(shard) || pl_shard_memory_needs_checkpoint(shard) ||
            pl_shard_check_space(shard) != 0 || pl_shard_is_receiving(shard) ||
            pl_shard_transfer_needs_checkpoint(shard);
@@ -367,7 +381,10 @@ bool pl_shard_wants_checkpoint(const struct pl_shard *shard)
 
 static int sync_store(struct pl_shard *shard, struct pl_reason *why)
 {
-    int rc = pl_checkpoint_begin(shard->files.checkpoint, shard->checkpointer->position, why);
+    const struct pl_checkpointer *checkpointer = shard->checkpointer;
+    uint64_t position =
+        checkpointer->interrupts_flush ? checkpointer->previous_position : checkpointer->position;
+    int rc = pl_checkpoint_begin(shard->files.checkpoint, position, why);
 
     /* After a failed sync nobody knows what the disk has. */
     return rc == 0 && pl_checkpoint_run(shard->files.checkpoint, why) != 0 ? PL_EIO : rc;
@@ -406,7 +423,15 @@ int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why)
 static void wait_for_room(struct pl_shard *shard, int rc)
 {
     shard->checkpointer->phase = CHECKPOINT_WAITING;
+    shard->checkpointer->may_interrupt = rc == PL_EFULL && !pl_state_has_begun_flush(shard->state);
     pl_shard_tell_flushed(shard, rc);
+}
+
+/* After a step of compaction, a flush that it has interrupted waits again. */
+static void end_phases(struct pl_checkpointer *checkpointer)
+{
+    checkpointer->phase = checkpointer->interrupts_flush ? CHECKPOINT_WAITING : CHECKPOINT_NONE;
+    checkpointer->compacts = checkpointer->interrupts_flush = false;
 }
 
 static void give_up(struct pl_shard *shard, int rc, const struct pl_reason *why)
@@ -414,6 +439,7 @@ static void give_up(struct pl_shard *shard, int rc, const struct pl_reason *why)
     pl_shard_fail(shard, rc, why);
     if (pl_checkpoint_busy(shard->files.checkpoint))
         pl_checkpoint_abandon(shard->files.checkpoint);
+    shard->checkpointer->interrupts_flush = false;
     shard->checkpointer->phase = CHECKPOINT_NONE;
     pl_shard_tell_flushed(shard, rc);
 }
@@ -446,7 +472,7 @@ static void record_checkpoint(struct pl_shard *shard)
         pl_log(shard->options.logger, PL_LOG_WARN, "the checkpoint was not recorded", "%s",
                pl_reason_text(&why, rc));
         pl_checkpoint_abandon(shard->files.checkpoint);
-        shard->checkpointer->phase = CHECKPOINT_NONE;
+        end_phases(shard->checkpointer);
         pl_shard_mark_dirty(shard); /* another checkpoint is due, even without changes */
         return;
     }
@@ -460,17 +486,20 @@ static void end_compaction(struct pl_shard *shard, bool starved)
     struct pl_checkpointer *checkpointer = shard->checkpointer;
 
     pl_shard_drop_view(shard); /* it holds the pieces that were replaced */
-    checkpointer->phase = CHECKPOINT_NONE;
     checkpointer->starved_ns = starved ? pl_shard_now_ns(shard) : 0;
     if (checkpointer->has_compacted && starved)
         pl_shard_mark_dirty(shard);
-    else if (checkpointer->has_compacted)
+    if (checkpointer->has_compacted && !starved)
         record_checkpoint(shard);
+    else
+        end_phases(checkpointer);
 }
 
 void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_reason *why)
 {
-    bool starved = rc == PL_EFULL || rc == PL_ENOMEM;
+    /* After a restart the flush would meet the same damage, so the shard stays up for reads. */
+    bool starved =
+        rc == PL_EFULL || rc == PL_ENOMEM || (rc == PL_ECORRUPT && pl_store_is_corrupt(shard->files.store));
 
     if (shard->checkpointer->compacts && (rc == 0 || starved)) {
         end_compaction(shard, starved);
@@ -495,6 +524,7 @@ void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_rea
 void pl_shard_finish_checkpoint(struct pl_shard *shard)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
+    bool compacts = checkpointer->compacts;
     uint64_t keep_from;
 
     if (checkpointer->phase != CHECKPOINT_RECORDED ||
@@ -503,10 +533,10 @@ void pl_shard_finish_checkpoint(struct pl_shard *shard)
     pl_checkpoint_finish(shard->files.checkpoint, &keep_from);
     pl_journal_trim(shard->files.journal, pl_group_keep_from(shard->group, keep_from));
     pl_group_trimmed(shard->group);
-    checkpointer->phase = CHECKPOINT_NONE;
-    if (checkpointer->compacts) {
+    end_phases(checkpointer);
+    if (compacts) {
         /* Waiting for a tick between two steps would leave the worker idle for much of the time. */
-        if (!checkpoint_is_due(shard, pl_shard_now_ns(shard)))
+        if (checkpointer->phase == CHECKPOINT_NONE && !checkpoint_is_due(shard, pl_shard_now_ns(shard)))
             begin_compaction(shard, pl_shard_now_ns(shard));
         return;
     }

@@ -12,7 +12,8 @@
  *            waiting for space or memory
  *
  * Between two checkpoints the same worker compacts the store (storage/store/compaction.h). Each step goes through these phases too, but
- * freezes nothing, and its record repeats the journal position of the last one.
+ * freezes nothing, and its record repeats the journal position of the last one. While a checkpoint waits for space, its tries
+ * alternate with such steps.
  */
 struct pl_checkpointer;
 

@@ -25,7 +25,7 @@ struct pl_health {
     int failed; /* the first failure, or 0 */
     struct pl_reason failed_why;
     bool is_stuck;
-    int starved; /* PL_EFULL, PL_ENOMEM or 0 */
+    int starved; /* PL_EFULL, PL_ENOMEM, PL_ECORRUPT or 0 */
     bool is_full;
     uint64_t space_ns;       /* when a tick last measured the free space */
     uint64_t space_position; /* how much of the journal was applied at the last measurement */
@@ -98,6 +98,8 @@ int pl_shard_check_writable(const struct pl_shard *shard)
 
     if (rc != 0 || shard->health->starved == 0)
         return rc;
+    if (shard->health->starved == PL_ECORRUPT)
+        return PL_EREADONLY;
     return pl_shard_memory_has_room(shard) ? 0 : shard->health->starved;
 }
 
@@ -133,7 +135,7 @@ void pl_shard_measure_space(struct pl_shard *shard)
                 pl_journal_full(shard->files.journal) || health->starved != 0;
     pl_group_set_full(shard->group, full_here);
     full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
-    if (full != health->is_full)
+    if (full != health->is_full && health->starved != PL_ECORRUPT)
         log_space(shard, full, full_here, room.disk_free_bytes);
     health->is_full = full;
 }
@@ -156,6 +158,10 @@ void pl_shard_set_starved(struct pl_shard *shard, int rc)
 {
     bool changed = (rc != 0) != (shard->health->starved != 0);
 
+    if (rc == PL_ECORRUPT && shard->health->starved != rc)
+        pl_log(shard->options.logger, PL_LOG_ERROR, "the store is damaged: writes stop",
+               "a checkpoint needs a damaged page of %s: perilune backup --salvage saves the rest",
+               pl_store_path(shard->files.store));
     shard->health->starved = rc;
     if (changed)
         pl_shard_measure_space(shard);

@@ -14,6 +14,7 @@
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
+#include "engine/shard/run_gate.h"
 
 static int renew_view(struct pl_writer *writer)
 {
@@ -60,6 +61,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .copies_catalog = !shard->is_meta,
                                .locks = shard->crosses_groups ? pl_shard_locks(shard) : NULL,
                                .is_full = pl_shard_check_space(shard) != 0,
+                               .run_kinds = pl_shard_run_kinds(shard),
                                .renew_view = renew_view,
                                .append = append,
                                .change_catalog = change_catalog,

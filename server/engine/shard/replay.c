@@ -2,6 +2,7 @@
 #include "engine/shard/replay.h"
 
 #include "engine/records/change.h"
+#include "engine/shard/backup_salvage.h"
 #include "engine/shard/internal.h"
 
 enum { REPLAY_BYTES = 64 << 10 };
@@ -93,8 +94,10 @@ static int replay_record(void *arg, struct pl_store *store, const struct pl_jour
     if (rc == 0 && record->partition >= shard->partition_count)
         rc = pl_reason_set(replay->why, PL_ECORRUPT, "the journal speaks of partition %u; there are %u",
                            record->partition, shard->partition_count);
-    if (rc == 0)
-        rc = pl_head_replay(&shard->heads[record->partition], record, replay->why);
+    if (rc != 0)
+        return rc;
+    pl_shard_repair_head(shard, record->partition, record->index);
+    rc = pl_head_replay(&shard->heads[record->partition], record, replay->why);
     if (rc == 0)
         rc = keep_change(replay, &change);
     if (rc != 0)
@@ -142,6 +145,8 @@ int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
     if (rc == 0 && replay.count > 0)
         rc = set_pending(&replay);
     pl_arena_deinit(&replay.changes);
+    if (rc == 0)
+        rc = pl_shard_check_losses(shard, why);
     if (rc == 0)
         rc = load_heads(&replay, shard->files.store);
     if (rc == 0)

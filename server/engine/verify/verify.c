@@ -513,6 +513,8 @@ static void verify_pieces(struct pl_verify *verify)
 {
     struct pl_reason why;
 
+    if (pl_snapshot_verify_names(verify->snapshot, &why) != 0)
+        pl_verify_fault(verify, "%s", why.text);
     if (pl_snapshot_verify_pieces(verify->snapshot, &why) != 0)
         pl_verify_fault(verify, "%s", why.text);
 }

@@ -1,8 +1,10 @@
 add_library(pl_storage_store STATIC
   checkpoint.c
   compaction.c
+  discards.c
   filter.c
   flush.c
+  guard.c
   leaf_filler.c
   memtable.c
   merge.c
@@ -12,6 +14,7 @@ add_library(pl_storage_store STATIC
   piece_cursor.c
   piece_writer.c
   recovery.c
+  rescue.c
   run_cursor.c
   run_list.c
   run_lookup.c
@@ -26,6 +29,7 @@ add_library(pl_storage_store STATIC
   store_holes.c
   store_lock.c
   store_prefetch.c
+  store_purge.c
   store_reader.c
   store_room.c
   store_verifier.c

@@ -33,9 +33,9 @@ bool pl_compaction_is_due(struct pl_store *store, const struct pl_compaction_con
 {
     struct pl_merge_plan plan;
 
-    if (store->read_only || pl_store_usable(store) != 0)
+    if (store->read_only || store->is_unwritable || pl_store_usable(store) != 0)
         return false;
-    return are_holes_due(store, conditions) ||
+    return are_holes_due(store, conditions) || store->purge_from != PL_SPAN_NONE ||
            (store->runs->current != NULL &&
             (choose_merge(store, conditions, &plan) || pl_runs_have_garbage(store->runs)));
 }
@@ -46,19 +46,41 @@ void pl_compaction_collect(struct pl_store *store)
         pl_runs_collect_garbage(store->runs);
 }
 
+struct step {
+    struct pl_store *store;
+    const struct pl_compaction_conditions *conditions;
+    bool *has_committed;
+    struct pl_reason *why;
+};
+
+static int take_step(void *arg)
+{
+    const struct step *step = arg;
+    struct pl_store *store = step->store;
+    struct pl_merge_plan plan;
+    int rc = 0;
+
+    pl_compaction_collect(store);
+    if (are_holes_due(store, step->conditions))
+        pl_store_punch_holes(store);
+    if (store->purge_from != PL_SPAN_NONE) {
+        rc = pl_store_purge(store, step->has_committed);
+        if (rc != PL_EFULL)
+            return rc;
+    }
+    if (!choose_merge(store, step->conditions, &plan))
+        return rc;
+    rc = pl_merge_step(store->runs, &plan, true, step->why);
+    *step->has_committed = rc == 0;
+    return rc == PL_ECORRUPT ? 0 : rc;
+}
+
 int pl_compaction_step(struct pl_store *store, const struct pl_compaction_conditions *conditions,
                        bool *has_committed, struct pl_reason *why)
 {
-    struct pl_merge_plan plan;
     int rc;
 
     *has_committed = false;
-    pl_compaction_collect(store);
-    if (are_holes_due(store, conditions))
-        pl_store_punch_holes(store);
-    if (!choose_merge(store, conditions, &plan))
-        return 0;
-    rc = pl_merge_step(store->runs, &plan, true, why);
-    *has_committed = rc == 0;
+    rc = pl_store_guard_write(store, take_step, &(struct step){ store, conditions, has_committed, why });
     return rc == PL_ECORRUPT ? 0 : rc;
 }

@@ -6,7 +6,7 @@
 
 /**
  * Gives a store's unused disk space back, and keeps its runs few. It merges runs (merge_plan.h), deletes the pieces that nobody needs
- * any more, and punches holes where the tree has free pages. None of this changes a value.
+ * any more, deletes the tree's discarded records, and punches holes where it has free pages. None of this changes a value.
  *
  * It is passive, and works in steps. They run on the worker that also flushes, so the store has one writer.
  */

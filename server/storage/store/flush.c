@@ -7,13 +7,18 @@
 #include "storage/store/store_internal.h"
 #include "storage/store/write_behind.h"
 
-enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20 };
+enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4 };
 
 struct flush {
     struct pl_store *store;
+    const struct pl_memtable *table;
     uint64_t dirty_bytes_max;
+    atomic_size_t *done_count;
+    struct pl_write_behind behind;
+    bool is_tight;                       /* the store has runs, and the flush may lack space */
+    bool writes_run;                     /* in this pass over the table. The other pass writes the tree */
     const struct pl_memtable_node *node; /* the first that is left */
-    size_t count;                        /* of those before it */
+    size_t count;                        /* of those that are done */
     struct pl_leaf_filler filler;
     struct pl_run_writer run; /* its `runs` is NULL in a store without them */
 };
@@ -69,23 +74,45 @@ static int flush_node(struct flush *flush, struct round *round)
     struct pl_memtable_entry entry;
 
     pl_memtable_read(flush->node, &entry);
-    if (!is_for_run(flush, entry.key))
-        return put_into_tree(flush, round, &entry);
+    if (!flush->writes_run)
+        return pl_discards_have(&flush->store->discards, pl_span_of(entry.key))
+                   ? 0
+                   : put_into_tree(flush, round, &entry);
     round->run_bytes += entry.key.len + entry.value.len;
     return pl_run_writer_add(&flush->run, &(struct pl_run_record){ entry.key, entry.value, entry.tombstone },
                              NULL);
 }
 
-/* Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are prefetched. */
-static int flush_round(struct flush *flush, struct round *round)
+static const struct pl_memtable_node *look_ahead(const struct pl_memtable_node *node)
 {
-    const struct pl_memtable_node *ahead = flush->node;
+    for (int i = 0; i < NODES_AHEAD; i++)
+        node = pl_memtable_next_ahead(node);
+    return node;
+}
+
+static void skip_kind(struct flush *flush)
+{
+    struct pl_bytes key = pl_memtable_key(flush->node);
+    char room[PL_STORE_KIND_AT + 2];
+
+    flush->node =
+        pl_store_is_own_key(key) ? NULL : pl_memtable_seek(flush->table, pl_store_next_kind(key, room));
+}
+
+/* Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are prefetched. */
+static int fill_round(struct flush *flush, struct round *round)
+{
+    const struct pl_memtable_node *ahead = look_ahead(flush->node);
     int rc = 0;
 
-    for (int i = 0; i < NODES_AHEAD; i++)
-        ahead = pl_memtable_next_ahead(ahead);
-    while (flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
-           (round->txn == NULL || pl_txn_dirty_bytes(round->txn) < flush->dirty_bytes_max)) {
+    while (
+        flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
+        (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < flush->dirty_bytes_max)) {
+        if (is_for_run(flush, pl_memtable_key(flush->node)) != flush->writes_run) {
+            skip_kind(flush);
+            ahead = look_ahead(flush->node);
+            continue;
+        }
         ahead = pl_memtable_next_ahead(ahead);
         rc = flush_node(flush, round);
         flush->node = pl_memtable_next(flush->node);
@@ -93,50 +120,95 @@ static int flush_round(struct flush *flush, struct round *round)
     }
     if (rc == 0)
         rc = pl_leaf_filler_restore(&flush->filler, round->txn);
-    if (rc == 0)
-        return round->txn == NULL ? 0 : pl_txn_commit(round->txn);
-    pl_txn_abort(round->txn);
+    if (rc != 0)
+        pl_txn_abort(round->txn);
     return rc;
 }
 
-static int flush_rounds(struct flush *flush, struct pl_write_behind *behind, atomic_size_t *done_count)
+/* What a merge replaces during a flush stays until the checkpoint, so a flush that may lack space asks for no extra steps. */
+static int write_run(struct flush *flush)
 {
-    while (flush->node != NULL) {
-        struct round round = { 0 };
-        int rc = flush_round(flush, &round);
+    int rc = 0;
 
+    flush->writes_run = true;
+    for (flush->node = pl_memtable_first(flush->table); flush->node != NULL && rc == 0;) {
+        struct round round = { 0 };
+
+        rc = fill_round(flush, &round);
         if (rc == 0 && round.run_bytes > 0)
-            rc = pl_merge_catch_up(flush->run.runs, NULL);
+            rc = pl_merge_catch_up(flush->run.runs, flush->is_tight ? 0 : round.run_bytes, NULL);
+        atomic_store_explicit(flush->done_count, flush->count, memory_order_relaxed);
+    }
+    return rc != 0 ? rc : pl_run_writer_finish(&flush->run, NULL);
+}
+
+static int commit_round(struct flush *flush, const struct round *round)
+{
+    if (flush->node == NULL && flush->run.runs != NULL)
+        return pl_run_writer_commit(&flush->run, round->txn, NULL);
+    return round->txn == NULL ? 0 : pl_txn_commit(round->txn);
+}
+
+static int write_tree(struct flush *flush)
+{
+    flush->writes_run = false;
+    for (flush->node = pl_memtable_first(flush->table); flush->node != NULL;) {
+        struct round round = { 0 };
+        int rc = fill_round(flush, &round);
+
+        if (rc == 0)
+            rc = commit_round(flush, &round);
         if (rc != 0)
             return rc;
-        atomic_store_explicit(done_count, flush->count, memory_order_relaxed);
-        if (flush->node != NULL && round.txn != NULL) {
-            pl_write_behind_add(behind);
+        atomic_store_explicit(flush->done_count, flush->count, memory_order_relaxed);
+        flush->store->is_partly_flushed = flush->node != NULL;
+        if (flush->node != NULL) {
+            pl_write_behind_add(&flush->behind);
             pl_pacer_spend(&flush->store->pacer, round.tree_bytes);
         }
     }
-    return flush->run.runs == NULL ? 0 : pl_run_writer_commit(&flush->run, NULL);
+    return 0;
+}
+
+/*
+ * Merges free nothing without a checkpoint, and half a flush allows none. So the run comes first, and on a tight disk the tree gets only
+ * one commit. A flush that lacks space has then changed nothing.
+ */
+static int write_all(void *arg)
+{
+    struct flush *flush = arg;
+    int rc = flush->run.runs == NULL ? 0 : write_run(flush);
+
+    return rc != 0 ? rc : write_tree(flush);
+}
+
+static bool may_lack_space(struct pl_store *store, const struct pl_memtable *table)
+{
+    struct pl_store_room room;
+
+    return pl_store_room(store, &room) != 0 || room.low ||
+           room.disk_free_bytes < TIGHT_FACTOR * pl_memtable_size_bytes(table);
 }
 
 static int flush_all(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
                      atomic_size_t *done_count)
 {
-    struct flush flush = { .store = store,
-                           .dirty_bytes_max = dirty_bytes_max,
-                           .node = pl_memtable_first(table) };
-    struct pl_write_behind behind;
+    struct flush flush = {
+        .store = store, .table = table, .dirty_bytes_max = dirty_bytes_max, .done_count = done_count
+    };
     int rc;
 
     if (store->runs != NULL && store->runs->current != NULL) {
         pl_runs_collect_garbage(store->runs);
         flush.run = (struct pl_run_writer){ .runs = store->runs, .piece_bytes = store->runs->piece_bytes };
+        flush.is_tight = may_lack_space(store, table);
     }
-    pl_write_behind_init(&behind, store);
-    rc = flush_rounds(&flush, &behind, done_count);
+    pl_write_behind_init(&flush.behind, store);
+    rc = pl_store_guard_write(store, write_all, &flush);
     pl_leaf_filler_deinit(&flush.filler);
     if (flush.run.runs != NULL)
         pl_run_writer_deinit(&flush.run);
-    return pl_write_behind_deinit(&behind) != 0 ? PL_EIO : rc;
+    return pl_write_behind_deinit(&flush.behind) != 0 ? PL_EIO : rc;
 }
 
 /* The headroom lies behind the tree's end, where neither a piece nor a page in a hole can use it. */
@@ -153,6 +225,8 @@ int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t d
 {
     int rc = pl_store_usable(store);
 
+    if (rc == 0)
+        rc = pl_store_add_discards(store, table);
     if (rc == 0)
         rc = flush_all(store, table, dirty_bytes_max, done_count);
     if (rc != PL_EFULL || !needs_headroom_released(store))

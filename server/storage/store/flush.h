@@ -7,8 +7,8 @@
 
 /**
  * Put a table that is no longer written into the store, in the order of its keys. Keys that belong in runs become one new run, which is
- * committed last. The others go into the tree, in transactions of about `dirty_bytes_max`. `done_count` follows the number of keys
- * that are done. See pl_state_flush() for the failures.
+ * written first and committed last. The others go into the tree, in transactions of about `dirty_bytes_max`. `done_count` follows the
+ * number of keys that are done. See pl_state_flush() for the failures.
  */
 int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
              atomic_size_t *done_count);

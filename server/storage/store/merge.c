@@ -9,6 +9,7 @@ enum {
     READ_FACTOR_MAX =
         4, /* times a piece: a step over deleted records must end too, so that their pieces go */
     READ_COST_DIVISOR = 8, /* reading disturbs the journal less than writing */
+    CATCH_UP_FACTOR = 4,   /* so a base merge ends before flushes have added half of the live bytes */
     PACE_BYTES = 1 << 20,
     TIGHT_PIECE_BYTES_MIN = 1 << 20,
 };
@@ -28,6 +29,8 @@ bool pl_merge_choose(const struct pl_runs *runs, struct pl_merge_conditions cond
                      struct pl_merge_plan *out)
 {
     conditions.lacked_space = runs->lacked_space;
+    conditions.discarded_bytes = atomic_load(&runs->discarded_bytes);
+    conditions.is_corrupt = pl_store_is_corrupt(runs->store);
     conditions.has_damage = runs->has_damage;
     conditions.damaged_count = runs->damaged_count;
     conditions.skipped_keys = atomic_load_explicit(&runs->skipped_keys, memory_order_relaxed);
@@ -69,7 +72,8 @@ static int copy_records(struct step *step, struct pl_run_cursor *cursor, struct 
                                       .first = step->plan->first,
                                       .count = step->plan->count,
                                       .tree = tree,
-                                      .only_items = true };
+                                      .only_items = true,
+                                      .discards = &step->runs->store->discards };
     const struct pl_run_record *record;
     uint64_t paid_bytes = 0;
     int rc = pl_run_cursor_seek(cursor, &sources, pl_run_key_view(&step->from), 1, &record);
@@ -87,6 +91,7 @@ static int copy_records(struct step *step, struct pl_run_cursor *cursor, struct 
     if (rc == 0)
         pl_run_key_set(&step->to, record->key);
     step->is_last = rc == PL_ENOTFOUND;
+    step->runs->owed_bytes -= step->may_yield ? 0 : (int64_t)pl_run_cursor_passed_bytes(cursor);
     return step->is_last ? 0 : rc;
 }
 
@@ -203,7 +208,7 @@ int pl_merge_step(struct pl_runs *runs, const struct pl_merge_plan *plan, bool m
         .writer = { .runs = runs, .older = output + !plan->is_new, .takes_tree = plan->takes_tree },
         .why = why
     };
-    bool is_base = step.writer.older == runs->current->count;
+    bool reaches_base = step.writer.older + 1 >= runs->current->count;
     int rc;
 
     if (!plan->is_new)
@@ -212,7 +217,7 @@ int pl_merge_step(struct pl_runs *runs, const struct pl_merge_plan *plan, bool m
     if (rc == 0)
         rc = commit(&step);
     pl_run_writer_deinit(&step.writer);
-    if (rc == 0 && is_base)
+    if (rc == 0 && reaches_base)
         atomic_store_explicit(&runs->skipped_keys, 0, memory_order_relaxed);
     if (rc == PL_ECORRUPT)
         note_damage(runs, plan);
@@ -221,12 +226,21 @@ int pl_merge_step(struct pl_runs *runs, const struct pl_merge_plan *plan, bool m
     return rc;
 }
 
-int pl_merge_catch_up(struct pl_runs *runs, struct pl_reason *why)
+static bool is_overdue(const struct pl_runs *runs)
+{
+    return !runs->has_damage && pl_merge_is_overdue(runs->current, runs->piece_bytes);
+}
+
+int pl_merge_catch_up(struct pl_runs *runs, uint64_t flushed_bytes, struct pl_reason *why)
 {
     struct pl_merge_plan plan;
     int rc = 0;
 
-    for (uint32_t count = runs->current->count; count >= PL_MERGE_RUNS_MAX && rc == 0; count--) {
+    runs->owed_bytes = flushed_bytes > 0 && is_overdue(runs)
+                           ? runs->owed_bytes + (int64_t)(CATCH_UP_FACTOR * flushed_bytes)
+                           : 0;
+    for (int64_t count = runs->current->count;
+         rc == 0 && (count >= PL_MERGE_RUNS_MAX || (runs->owed_bytes > 0 && is_overdue(runs))); count--) {
         if (!pl_merge_choose(runs, (struct pl_merge_conditions){ 0 }, &plan))
             break;
         rc = pl_merge_step(runs, &plan, false, why);

@@ -18,7 +18,10 @@ bool pl_merge_choose(const struct pl_runs *runs, struct pl_merge_conditions cond
 int pl_merge_step(struct pl_runs *runs, const struct pl_merge_plan *plan, bool may_yield,
                   struct pl_reason *why);
 
-/** During a flush: take a step for each run above PL_MERGE_RUNS_MAX, which slows the flush and so the writers. PL_EIO. */
-int pl_merge_catch_up(struct pl_runs *runs, struct pl_reason *why);
+/**
+ * During a flush: take a step for each run above PL_MERGE_RUNS_MAX. If merges are overdue, also pass several times the `flushed_bytes`
+ * since the last call. This slows the flush, and so the writers. PL_EIO.
+ */
+int pl_merge_catch_up(struct pl_runs *runs, uint64_t flushed_bytes, struct pl_reason *why);
 
 #endif

@@ -3,9 +3,12 @@
 
 enum {
     MANY_RUNS = PL_MERGE_RUNS_MAX / 2,
-    DEAD_SHARE = 32,        /* of the base: fewer deleted bytes are not worth rewriting it */
-    QUIET_SHARE = 64,       /* of all deleted bytes: with fewer in the newest run, the deleting has ended */
-    LOW_DISK_SHARE = 16,    /* of the base */
+    DEAD_SHARE = 32,          /* of the base: fewer deleted bytes are not worth rewriting it */
+    QUIET_SHARE = 64,         /* of all deleted bytes: with fewer in the newest run, the deleting has ended */
+    LOW_DISK_SHARE = 16,      /* of the base */
+    LOW_DISK_DEAD_SHARE = 64, /* of the base */
+    LOW_DISK_DEAD_BYTES =
+        256 << 20, /* are always worth a merge on a low disk, because they equal its largest reserve */
     SKIPPED_KEY_BYTES = 64, /* merging so many takes about as long as skipping one key */
 };
 
@@ -24,11 +27,14 @@ static struct sizes sizes_of(const struct pl_run_list *list, uint32_t first, uin
     return sizes;
 }
 
-/* Deleted bytes get a merge of their own when a table was dropped or a partition has moved, but not while deletes go on. */
+/*
+ * A base that would shrink gets a merge of its own when a table was dropped or a partition has moved, but not while deletes go on.
+ * Overwrites do not shrink it, and neither do records that came and went above it.
+ */
 static bool is_base_due(const struct pl_run_list *list, const struct pl_merge_conditions *conditions)
 {
     struct sizes all = sizes_of(list, 0, list->count);
-    uint64_t base, above, dead = all.dead_bytes;
+    uint64_t base, above, discarded = conditions->discarded_bytes, dead = all.dead_bytes + discarded;
 
     if (list->tree_has_items || list->count == 0)
         return list->tree_has_items;
@@ -36,11 +42,15 @@ static bool is_base_due(const struct pl_run_list *list, const struct pl_merge_co
     above = all.bytes - base;
     if (above + dead == 0)
         return false;
-    if (above + dead >= base / 2 || conditions->skipped_keys * SKIPPED_KEY_BYTES >= all.bytes)
+    if (above >= base / 2 || dead >= all.bytes / 3 ||
+        discarded > (conditions->is_disk_low || conditions->is_corrupt ? 0 : base / DEAD_SHARE))
+        return true;
+    if (list->count == 2 && conditions->skipped_keys * SKIPPED_KEY_BYTES >= all.bytes)
         return true;
     if (conditions->is_disk_low)
-        return dead > 0 || above >= base / LOW_DISK_SHARE;
-    return dead > base / DEAD_SHARE &&
+        return dead >= base / LOW_DISK_DEAD_SHARE || dead >= LOW_DISK_DEAD_BYTES ||
+               above >= base / LOW_DISK_SHARE;
+    return dead > above + base / DEAD_SHARE &&
            (conditions->is_paused || list->runs[0].dead_bytes <= dead / QUIET_SHARE);
 }
 
@@ -104,6 +114,10 @@ bool pl_merge_plan(const struct pl_run_list *list, const struct pl_merge_conditi
         bytes_max = is_hasty ? UINT64_MAX : list->runs[idle].bytes / 3; /* else a base merge is near */
     }
     similar = count_similar(list, idle, is_hasty, bytes_max);
+    /* The rows of a queue rarely reach the base, so their tombstones go without it. */
+    if (!is_under_way && !conditions->has_damage && idle > 1 &&
+        conditions->skipped_keys * SKIPPED_KEY_BYTES >= sizes_of(list, 0, idle).bytes)
+        similar = idle;
     if (similar > 0)
         *out = (struct pl_merge_plan){ .count = similar, .is_new = true };
     return similar > 0 || is_under_way;
@@ -118,4 +132,11 @@ bool pl_merge_lags(const struct pl_run_list *list)
         return list->count > MANY_RUNS;
     waiting_bytes = sizes_of(list, 0, merge.first).bytes;
     return waiting_bytes > sizes_of(list, merge.first, list->count).bytes / 4;
+}
+
+bool pl_merge_is_overdue(const struct pl_run_list *list, uint64_t bytes_min)
+{
+    struct sizes all = sizes_of(list, 0, list->count);
+
+    return all.dead_bytes >= bytes_min && all.dead_bytes >= all.bytes / 7 * 3;
 }

@@ -8,16 +8,20 @@
  * Decides which runs to merge next. It is a pure function of the list and these conditions.
  *
  * A *base merge* takes all runs, and removes what is overwritten or deleted. One begins when the runs above the base reach half its size,
- * so a store takes about one and a half times its records at most. In between, the newest runs are merged whenever about eight of them
- * have a similar size, which keeps their number small. Such a merge goes before an older one that is under way.
+ * or a third of all bytes is dead. So a store takes about one and a half times its records at most.
+ *
+ * In between, the newest runs are merged whenever about eight of them have
+ * a similar size, which keeps their number small. Such a merge goes before an older one that is under way.
  */
 struct pl_merge_conditions {
-    bool is_paused;         /* clients have not written for a while */
-    bool is_disk_low;       /* puts have stopped */
-    bool lacked_space;      /* in the last step */
-    bool has_damage;        /* so there can be no base merge */
-    uint32_t damaged_count; /* of the oldest runs, which must be left alone */
-    uint64_t skipped_keys;  /* deleted ones that have held up walks */
+    bool is_paused;           /* clients have not written for a while */
+    bool is_disk_low;         /* puts have stopped */
+    bool lacked_space;        /* in the last step */
+    bool has_damage;          /* so there can be no base merge */
+    uint32_t damaged_count;   /* of the oldest runs, which must be left alone */
+    uint64_t skipped_keys;    /* deleted ones that have held up walks */
+    uint64_t discarded_bytes; /* see discards.h */
+    bool is_corrupt;          /* a read has met damage, which a merge removes if it is discarded */
 };
 
 struct pl_merge_plan {
@@ -35,5 +39,8 @@ bool pl_merge_plan(const struct pl_run_list *list, const struct pl_merge_conditi
 
 /** True if merges have fallen behind the flushes. */
 bool pl_merge_lags(const struct pl_run_list *list);
+
+/** True if so much is dead that flushes must wait for merges: three quarters of the live bytes, and at least `bytes_min`. */
+bool pl_merge_is_overdue(const struct pl_run_list *list, uint64_t bytes_min);
 
 #endif

@@ -92,6 +92,15 @@ static inline uint16_t pl_page_node_key_len(const uint8_t *node)
     return pl_get_le16(node + 6);
 }
 
+static inline uint32_t pl_page_node_bytes(const uint8_t *node, bool leaf)
+{
+    uint32_t bytes = PL_PAGE_NODE_HEADER_BYTES + (uint32_t)pl_page_node_key_len(node);
+
+    if (leaf)
+        bytes += (pl_page_node_flags(node) & PL_PAGE_NODE_BIG) != 0 ? 8 : pl_page_node_value_len(node);
+    return bytes;
+}
+
 /* Of a meta page. */
 static inline bool pl_meta_plausible(const uint8_t *meta)
 {

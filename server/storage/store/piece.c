@@ -2,6 +2,7 @@
 #include "storage/store/piece.h"
 
 #include "storage/disk/xxh3.h"
+#include "storage/store/guard.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,7 +14,11 @@
 
 #define ODD UINT64_C(0x9E3779B97F4A7C15)
 
-enum { DIGEST_BYTES = 8, VERIFY_AHEAD_BLOCKS = 1024 };
+enum {
+    DIGEST_BYTES = 8,
+    VERIFY_AHEAD_BLOCKS = 1024,
+    ADVICE_BYTES_MAX = 128 << 10, /* the kernel reads no more than the device's read-ahead for one call */
+};
 
 /* ---- checksums ---- */
 
@@ -197,11 +202,14 @@ void pl_piece_read_ahead(struct pl_bytes bytes)
 {
     size_t before = (uintptr_t)bytes.data % (size_t)sysconf(_SC_PAGESIZE);
 
-    (void)madvise((void *)((uintptr_t)bytes.data - before), before + bytes.len, MADV_WILLNEED);
+    for (size_t at = 0, end = before + bytes.len; at < end; at += ADVICE_BYTES_MAX)
+        (void)madvise((void *)((uintptr_t)bytes.data - before + at),
+                      end - at < ADVICE_BYTES_MAX ? end - at : ADVICE_BYTES_MAX, MADV_WILLNEED);
 }
 
-bool pl_piece_is_intact(const struct pl_piece *piece)
+static int verify(void *arg)
 {
+    const struct pl_piece *piece = arg;
     const struct pl_piece_facts *facts = &piece->facts;
     struct pl_bytes records,
         rest = pl_bytes(piece->map + facts->data_bytes, facts->file_bytes - DIGEST_BYTES - facts->data_bytes);
@@ -212,9 +220,14 @@ bool pl_piece_is_intact(const struct pl_piece *piece)
             pl_piece_read_ahead(
                 pl_piece_blocks(piece, i, count - i < VERIFY_AHEAD_BLOCKS ? count : i + VERIFY_AHEAD_BLOCKS));
         if (pl_piece_read_block(piece, i, &records) != 0)
-            return false;
+            return PL_ECORRUPT;
         digest = pl_piece_add_to_digest(digest, pl_get_le64(records.data - PL_PIECE_CHECKSUM_BYTES));
     }
     digest = pl_piece_add_to_digest(digest, pl_piece_checksum(piece->filter.seed, facts->block_count, rest));
-    return digest == facts->digest && pl_get_le64(rest.data + rest.len) == digest;
+    return digest == facts->digest && pl_get_le64(rest.data + rest.len) == digest ? 0 : PL_ECORRUPT;
+}
+
+bool pl_piece_is_intact(const struct pl_piece *piece)
+{
+    return pl_guard_run(verify, (void *)(uintptr_t)piece) == 0;
 }

@@ -37,8 +37,9 @@ enum {
 struct pl_piece_facts {
     uint64_t number; /* in its name */
     uint64_t file_bytes;
-    uint64_t digest;     /* of the blocks' checksums, and of all that follows the blocks */
-    uint64_t dead_bytes; /* of older records that its tombstones hide, as estimated when it was written */
+    uint64_t digest; /* of the blocks' checksums, and of all that follows the blocks */
+    uint64_t
+        dead_bytes; /* of its tombstones, and of the older records that it hides, as estimated when it was written */
     uint32_t data_bytes; /* of the blocks */
     uint32_t record_count, block_count, filter_block_count;
 };
@@ -49,7 +50,8 @@ struct pl_piece {
     const uint8_t *index;
     struct pl_bytes tails;
     struct pl_piece_facts facts;
-    uint32_t list_count; /* of the lists that name it; the worker's */
+    uint32_t list_count;                        /* of the lists that name it; the worker's */
+    uint64_t discarded_bytes, discards_version; /* as of that version of the store's discards; the worker's */
     uint16_t last_key_len;
     char last_key[];
 };
@@ -81,7 +83,7 @@ int pl_piece_open(struct pl_piece *piece, const struct pl_piece_folder *folder, 
 int pl_piece_map(struct pl_piece *piece, const struct pl_piece_folder *folder, struct pl_file *file,
                  struct pl_reason *why);
 
-/** Read all of it. False: a byte has changed. */
+/** Read all of it. False: a byte has changed, or cannot be read. */
 bool pl_piece_is_intact(const struct pl_piece *piece);
 
 static inline struct pl_bytes pl_piece_last_key(const struct pl_piece *piece)

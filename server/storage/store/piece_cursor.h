@@ -2,6 +2,7 @@
 #ifndef PL_STORAGE_STORE_PIECE_CURSOR_H
 #define PL_STORAGE_STORE_PIECE_CURSOR_H
 
+#include "storage/store/discards.h"
 #include "storage/store/piece.h"
 
 /** Finds records in one piece, and walks over them. */
@@ -11,6 +12,12 @@ struct pl_run_record {
     struct pl_bytes key, value;
     bool is_tombstone;
 };
+
+/** Its size in a piece. */
+static inline size_t pl_run_record_bytes(const struct pl_run_record *record)
+{
+    return PL_PIECE_RECORD_HEAD_BYTES + record->key.len + record->value.len;
+}
 
 /**
  * pl_bytes_compare() for the keys of a search. They begin with what their table has in common and go on with a
@@ -52,8 +59,13 @@ struct pl_piece_cursor {
     const struct pl_piece *piece;
     struct pl_bytes records; /* of the block */
     uint32_t block;
-    uint32_t walked_blocks, ahead_blocks; /* since the seek; of those that follow, how many were read ahead */
-    bool scrubs; /* set by the caller: a walk also verifies its share of the filter */
+    uint32_t walked_bytes, ahead_bytes; /* since the seek; of those that follow, how many were read ahead */
+
+    /* Set by the caller. */
+    bool is_walk; /* so even its first block is read ahead, if that is long */
+    bool scrubs;  /* a walk also verifies its share of the filter */
+    const struct pl_discards
+        *discards; /* a walk upwards passes damage that lies within one of these; may be NULL */
 };
 
 /* PL_ENOTFOUND: the piece has no such record. PL_ECORRUPT. */
@@ -62,5 +74,10 @@ int pl_piece_seek_before(struct pl_piece_cursor *cursor, const struct pl_piece *
 /** A walk that goes `by` 1 or -1 comes from the neighbouring piece. */
 int pl_piece_enter(struct pl_piece_cursor *cursor, const struct pl_piece *piece, int by);
 int pl_piece_step(struct pl_piece_cursor *cursor, int by);
+/** Go to the first record of a block of `cursor->piece`. */
+int pl_piece_seek_block(struct pl_piece_cursor *cursor, uint32_t block);
+
+/** An estimate from the index, which leaves out spans that are smaller than a block. */
+uint64_t pl_piece_count_discarded(const struct pl_piece *piece, const struct pl_discards *discards);
 
 #endif

@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/feature.h"
 #include "storage/store/page.h"
+#include "storage/store/rescue.h"
 #include "storage/store/salvage.h"
 #include "storage/store/store_verifier.h"
 
@@ -225,7 +227,7 @@ static int refuse_orphan(struct recovery *r)
     return 0; /* make_store() replaces it */
 }
 
-static int open_store(struct recovery *r);
+static int open_store(struct recovery *r, const char *path);
 
 static int create(struct recovery *r)
 {
@@ -236,7 +238,7 @@ static int create(struct recovery *r)
     if (rc == 0 && r->done.journal == NULL)
         rc = pl_journal_create(r->journal_path, &r->options.journal, &r->done.journal, r->why);
     if (rc == 0)
-        rc = open_store(r);
+        rc = open_store(r, r->store_path);
     if (rc == 0)
         rc = pl_recovery_checkpoint(&r->done, r->why);
     r->done.created = rc == 0;
@@ -361,24 +363,29 @@ static int verify_pieces(struct recovery *r)
     return rc;
 }
 
+/* The result has a view of `identity`. */
+static struct pl_store_run_options run_options(const struct recovery *r, char identity[IDENTITY_BYTES])
+{
+    print_identity(r, identity);
+    return (struct pl_store_run_options){ .disk = r->disk,
+                                          .identity = pl_bytes(identity, IDENTITY_BYTES),
+                                          .piece_bytes = r->options.piece_bytes,
+                                          .may_have_pieces =
+                                              (pl_datadir_features(r->dir) & PL_FEATURE_RUNS) != 0 };
+}
+
 static int open_runs(struct recovery *r)
 {
     char identity[IDENTITY_BYTES] = { 0 };
-    struct pl_store_run_options options = { .disk = r->disk,
-                                            .identity = pl_bytes(identity, sizeof identity),
-                                            .piece_bytes = r->options.piece_bytes,
-                                            .may_have_pieces =
-                                                (pl_datadir_features(r->dir) & PL_FEATURE_RUNS) != 0 };
-    int rc;
+    struct pl_store_run_options options = run_options(r, identity);
+    int rc = pl_store_open_runs(r->done.store, &options, r->why);
 
-    print_identity(r, identity);
-    rc = pl_store_open_runs(r->done.store, &options, r->why);
     return rc == 0 && pl_datadir_is_copy(r->dir) ? verify_pieces(r) : rc;
 }
 
-static int open_store(struct recovery *r)
+static int open_store(struct recovery *r, const char *path)
 {
-    int rc = open_store_file(r, r->store_path, false, &r->done.store);
+    int rc = open_store_file(r, path, false, &r->done.store);
 
     if (rc == 0)
         rc = check_identity(r);
@@ -431,18 +438,43 @@ static int replay(struct recovery *r, pl_recovery_replay_fn body, void *arg)
 
 /* ---- the whole ---- */
 
+static int open_rescued_copy(struct recovery *r)
+{
+    char identity[IDENTITY_BYTES] = { 0 }, *path = pl_disk_join(r->options.rescue->folder, "salvage.mdb");
+    struct pl_store_run_options options = run_options(r, identity);
+    struct pl_store *copy = NULL;
+    int rc;
+
+    if (path == NULL)
+        return PL_ENOMEM;
+    rc = pl_store_open(path, &(struct pl_store_options){ .create = true }, &copy, r->why);
+    if (rc == 0)
+        rc = pl_rescue_copy(r->options.rescue, r->store_path, &r->facts, &options, copy, r->why);
+    pl_store_close(copy);
+    if (rc == 0)
+        rc = open_store(r, path);
+    unlink(path);
+    free(path);
+    return rc;
+}
+
+static int open_checkpointed(struct recovery *r)
+{
+    int rc = restore(r);
+
+    if (rc == 0)
+        rc = verify_store(r);
+    if (rc == 0)
+        rc = open_store(r, r->store_path);
+    return rc != 0 ? rc : check_pinned(r);
+}
+
 static int revive(struct recovery *r, pl_recovery_replay_fn body, void *arg)
 {
     int rc = check_ownership(r);
 
     if (rc == 0)
-        rc = restore(r);
-    if (rc == 0)
-        rc = verify_store(r);
-    if (rc == 0)
-        rc = open_store(r);
-    if (rc == 0)
-        rc = check_pinned(r);
+        rc = r->options.rescue != NULL ? open_rescued_copy(r) : open_checkpointed(r);
     if (rc != 0)
         return rc;
     r->done.replay_from = r->facts.replay_from;
@@ -508,7 +540,7 @@ int pl_recovery_open(const struct pl_disk *disk, const struct pl_datadir *dir, u
         rc = open_journal(&r);
     if (rc == 0)
         rc = r.has_facts ? revive(&r, body, arg) : create(&r);
-    if (pl_datadir_is_copy(dir))
+    if (pl_datadir_is_copy(dir) && options->rescue == NULL)
         rc = conclude_copy(&r, rc);
     if (rc == 0)
         report(&r);

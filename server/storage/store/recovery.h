@@ -43,6 +43,8 @@ struct pl_recovery_options {
     pl_journal_visit_fn
         visit; /* sees every record of the journal before anything else is done; may be NULL */
     void *visit_arg;
+    struct pl_rescue
+        *rescue; /* open a copy of what is readable (rescue.h). Only with a read-only disk; may be NULL */
 };
 
 /** A shard's files, open. Close with pl_recovery_close(), or part by part: checkpoint, journal, store. */

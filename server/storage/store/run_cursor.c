@@ -55,10 +55,11 @@ static int settle_run(struct source *source, int by, int rc)
 {
     const struct pl_run *run = source->run;
 
-    if (rc == PL_ENOTFOUND) {
+    while (rc == PL_ENOTFOUND) {
         source->piece += (uint32_t)by; /* there is none below 0, which is a large number here */
-        if (source->piece < run->piece_count)
-            rc = pl_piece_enter(&source->at, run->pieces[source->piece], by);
+        if (source->piece >= run->piece_count)
+            break;
+        rc = pl_piece_enter(&source->at, run->pieces[source->piece], by);
     }
     if (rc == 0 && by < 0 && pl_run_compare(source->at.record.key, pl_run_key_view(&run->from)) < 0)
         return PL_ENOTFOUND;
@@ -76,7 +77,7 @@ static int seek_run(struct source *source, struct pl_bytes key, int by)
     }
     source->piece = pl_run_find_piece(run, key);
     if (source->piece == run->piece_count) {
-        source->at.walked_blocks = 0;
+        source->at.walked_bytes = 0;
         return by > 0 ? PL_ENOTFOUND : settle_run(source, by, PL_ENOTFOUND);
     }
     return settle_run(source, by,
@@ -170,8 +171,15 @@ static int give(struct pl_run_cursor *cursor, int rc, const struct pl_run_record
     return rc;
 }
 
-static int seek_runs(struct pl_run_cursor *cursor, struct pl_bytes key)
+struct seek {
+    struct pl_run_cursor *cursor;
+    struct pl_bytes key;
+};
+
+static int seek_runs(void *arg)
 {
+    const struct seek *seek = arg;
+    struct pl_run_cursor *cursor = seek->cursor;
     struct pl_bytes prefix = pl_bytes(cursor->prefix, cursor->walk.prefix_len);
     bool uses_filters = prefix.len == PL_PIECE_PREFIX_BYTES;
     uint64_t hash = uses_filters ? pl_filter_hash(prefix) : 0;
@@ -182,10 +190,12 @@ static int seek_runs(struct pl_run_cursor *cursor, struct pl_bytes key)
         enum pl_filter_answer answer;
 
         source->run = &cursor->walk.list->runs[cursor->walk.first + i];
+        source->at.is_walk = true;
+        source->at.discards = cursor->walk.discards;
         source->at.scrubs = prefix.len == 0;
         answer = uses_filters ? pl_run_ask_prefix(source->run, prefix, hash) : PL_FILTER_MAYBE;
         if (answer == PL_FILTER_MAYBE)
-            rc = add_head(cursor, source, seek_run(source, key, cursor->by));
+            rc = add_head(cursor, source, seek_run(source, seek->key, cursor->by));
         else if (answer == PL_FILTER_DAMAGED)
             rc = PL_ECORRUPT;
     }
@@ -207,7 +217,7 @@ int pl_run_cursor_seek(struct pl_run_cursor *cursor, const struct pl_run_sources
     cursor->head_count = 0;
     cursor->passed_bytes = 0;
     if (rc == 0)
-        rc = seek_runs(cursor, key);
+        rc = pl_guard_run(seek_runs, &(struct seek){ cursor, key });
     if (rc == 0 && sources->tree != NULL) {
         struct source *tree = &cursor->sources[sources->count];
 

@@ -14,6 +14,7 @@ struct pl_run_sources {
     struct pl_cursor *tree; /* NULL: the walk leaves it out */
     bool only_items;        /* of the tree, only keys that belong in runs. Only for a walk upwards */
     size_t prefix_len;      /* the walk ends where keys no longer begin with so much of its first key */
+    const struct pl_discards *discards; /* see struct pl_piece_cursor */
 };
 
 /** NULL: no memory. */

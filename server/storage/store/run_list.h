@@ -94,6 +94,8 @@ void pl_run_list_remove(struct pl_run_list *list, uint32_t index);
 /** Raise `from`, and drop the pieces below it, which an older list must name too. */
 void pl_run_raise_from(struct pl_run *run, struct pl_bytes from);
 
+#define PL_RUN_LIST_KEY "\xff\xffruns" /* in the tree */
+
 /** Failures show in pl_buf_status(). */
 void pl_run_list_write(const struct pl_run_list *list, struct pl_buf *out);
 /** The pieces are not mapped yet. PL_ECORRUPT, PL_ENOMEM. */

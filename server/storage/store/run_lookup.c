@@ -2,6 +2,7 @@
 #include "storage/store/run_lookup.h"
 
 #include "base/prefetch.h"
+#include "storage/store/guard.h"
 
 enum { BLOCKS_IN_A_LEAF = 4, PREFETCHED_RUNS_MAX = 16 };
 
@@ -25,7 +26,8 @@ static int look_in(const struct pl_piece *piece, struct pl_bytes key, uint64_t h
 
     if (answer != PL_FILTER_MAYBE)
         return answer == PL_FILTER_NO ? PL_ENOTFOUND : PL_ECORRUPT;
-    cursor.scrubs = false;
+    cursor.is_walk = cursor.scrubs = false;
+    cursor.discards = NULL;
     rc = pl_piece_seek(&cursor, piece, key);
     if (rc != 0 || !pl_bytes_equal(cursor.record.key, key))
         return rc != 0 ? rc : PL_ENOTFOUND;
@@ -69,21 +71,76 @@ static struct pl_bytes block_of(const struct pl_piece *piece, struct pl_bytes ke
     return pl_piece_blocks(piece, block, block + 1);
 }
 
-/* A long block has only one record. */
-bool pl_run_lookup_estimate(const struct pl_run_list *list, uint32_t first, struct pl_bytes key,
-                            uint64_t *bytes)
+static bool begins_with(const struct pl_piece *piece, uint32_t block, struct pl_bytes prefix)
 {
-    const struct pl_piece *piece = find_candidate(list, first, key);
-    uint64_t average;
+    char hint[PL_PIECE_HINT_BYTES];
 
-    *bytes = 0;
-    if (piece == NULL)
-        return list->tree_has_items;
-    average = piece->facts.data_bytes / piece->facts.record_count;
-    *bytes = block_of(piece, key).len;
-    if (*bytes <= PL_PIECE_BLOCK_BYTES && average < *bytes)
-        *bytes = average;
-    return true;
+    pl_put_be64(hint, pl_get_le64(pl_piece_entry(piece, block)));
+    pl_put_be64(hint + 8, pl_get_le64(pl_piece_entry(piece, block) + 8));
+    return memcmp(hint, prefix.data, prefix.len < sizeof hint ? prefix.len : sizeof hint) == 0;
+}
+
+/* ---- what a new record hides ---- */
+
+struct older {
+    const struct pl_run_list *list;
+    uint32_t first;
+    struct pl_bytes key;
+    size_t newer_bytes;
+};
+
+static int find_older(void *arg)
+{
+    const struct older *older = arg;
+
+    return find_candidate(older->list, older->first, older->key) != NULL ? 0 : PL_ENOTFOUND;
+}
+
+bool pl_run_lookup_may_have(const struct pl_run_list *list, uint32_t first, struct pl_bytes key)
+{
+    return list->tree_has_items ||
+           pl_guard_run(find_older, &(struct older){ list, first, key }) != PL_ENOTFOUND;
+}
+
+/* The piece's filter has said maybe. Returns the size, or PL_ENOTFOUND. A long block has only one record. */
+static int measure_in(const struct pl_piece *piece, const struct older *older, uint64_t hash)
+{
+    uint32_t block = pl_piece_find_block(piece, older->key);
+    size_t bytes = pl_piece_blocks(piece, block, block + 1).len,
+           average = piece->facts.data_bytes / piece->facts.record_count;
+    struct pl_run_record record = { 0 };
+    int rc;
+
+    if (bytes > PL_PIECE_BLOCK_BYTES)
+        return begins_with(piece, block, older->key) ? (int)bytes : PL_ENOTFOUND;
+    if (average <= 2 * older->newer_bytes && older->newer_bytes <= 2 * average)
+        return (int)average;
+    rc = look_in(piece, older->key, hash, &record);
+    return rc != 0 || record.is_tombstone ? rc : (int)pl_run_record_bytes(&record);
+}
+
+static int measure_older(void *arg)
+{
+    const struct older *older = arg;
+    uint64_t hash = pl_filter_hash(older->key);
+    int rc = PL_ENOTFOUND;
+
+    for (uint32_t i = older->first; i < older->list->count && rc == PL_ENOTFOUND; i++) {
+        const struct pl_piece *piece = piece_for(&older->list->runs[i], older->key);
+
+        if (piece != NULL && pl_filter_may_have(&piece->filter, hash))
+            rc = measure_in(piece, older, hash);
+    }
+    return rc;
+}
+
+uint64_t pl_run_lookup_hidden_bytes(const struct pl_run_list *list, uint32_t first,
+                                    const struct pl_run_record *newer)
+{
+    int bytes =
+        pl_guard_run(measure_older, &(struct older){ list, first, newer->key, pl_run_record_bytes(newer) });
+
+    return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
 /* ---- several keys together ---- */
@@ -161,15 +218,6 @@ enum pl_filter_answer pl_run_ask_prefix(const struct pl_run *run, struct pl_byte
     uint32_t index = pl_run_find_piece(run, prefix);
 
     return index < run->piece_count ? pl_filter_ask(&run->pieces[index]->filter, hash) : PL_FILTER_NO;
-}
-
-static bool begins_with(const struct pl_piece *piece, uint32_t block, struct pl_bytes prefix)
-{
-    char hint[PL_PIECE_HINT_BYTES];
-
-    pl_put_be64(hint, pl_get_le64(pl_piece_entry(piece, block)));
-    pl_put_be64(hint + 8, pl_get_le64(pl_piece_entry(piece, block) + 8));
-    return memcmp(hint, prefix.data, prefix.len < sizeof hint ? prefix.len : sizeof hint) == 0;
 }
 
 /* With a block more on each side, into which a walk looks to find its ends. */

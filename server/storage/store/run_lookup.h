@@ -16,12 +16,15 @@ int pl_run_lookup(const struct pl_run_list *list, struct pl_bytes key, struct pl
 size_t pl_run_lookup_prefetch(const struct pl_run_list *list, const struct pl_bytes *keys, size_t count,
                               struct pl_bytes *rest);
 
+/** False if no run from `first` on has the key, and neither has the tree. This reads no record. */
+bool pl_run_lookup_may_have(const struct pl_run_list *list, uint32_t first, struct pl_bytes key);
+
 /**
- * False if no run from `first` on has the key, and neither has the tree. Otherwise `bytes` is an estimate of its record's size. This
- * reads no record.
+ * Estimate the size of the record in those runs that `newer` hides; 0: there is none. It reads a block only if the index suggests that
+ * the two differ much in size.
  */
-bool pl_run_lookup_estimate(const struct pl_run_list *list, uint32_t first, struct pl_bytes key,
-                            uint64_t *bytes);
+uint64_t pl_run_lookup_hidden_bytes(const struct pl_run_list *list, uint32_t first,
+                                    const struct pl_run_record *newer);
 
 /**
  * Whether the run has a key that begins with `prefix`, which has PL_PIECE_PREFIX_BYTES. `hash` is pl_filter_hash() of it.

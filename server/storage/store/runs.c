@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/runs.h"
 
+#include "storage/disk/disk_memory.h"
 #include "storage/store/store_internal.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-
-#define LIST_KEY "\xff\xffruns"
+#include <unistd.h>
 
 enum {
     PIECE_BYTES_DEFAULT = 32 << 20,
@@ -48,10 +49,28 @@ static void make_current(struct pl_runs *runs, struct pl_run_list *list, uint64_
     pthread_mutex_unlock(&runs->lock);
 }
 
-/* A merge keeps the piece of each input in which it stands, and writes another. */
-static void add_list(const struct pl_run_list *list, uint64_t piece_bytes, struct pl_store_runs *out)
+void pl_runs_count_discarded(struct pl_runs *runs)
 {
-    uint64_t dead_bytes = 0;
+    const struct pl_discards *discards = &runs->store->discards;
+    uint64_t bytes = 0;
+
+    for (uint32_t r = 0; r < runs->current->count; r++)
+        for (uint32_t i = 0; i < runs->current->runs[r].piece_count; i++) {
+            struct pl_piece *piece = runs->current->runs[r].pieces[i];
+
+            if (piece->discards_version != discards->version)
+                piece->discarded_bytes = pl_piece_count_discarded(piece, discards);
+            piece->discards_version = discards->version;
+            bytes += piece->discarded_bytes;
+        }
+    atomic_store(&runs->discarded_bytes, bytes);
+}
+
+/* A merge keeps the piece of each input in which it stands, and writes another. */
+static void add_list(const struct pl_runs *runs, struct pl_store_runs *out)
+{
+    const struct pl_run_list *list = runs->current;
+    uint64_t piece_bytes = runs->piece_bytes, dead_bytes = atomic_load(&runs->discarded_bytes);
 
     out->is_used = true;
     out->count = list->count;
@@ -79,7 +98,7 @@ struct pl_store_runs pl_store_runs(struct pl_store *store)
         return totals;
     pthread_mutex_lock(&runs->lock);
     if (runs->current != NULL)
-        add_list(runs->current, runs->piece_bytes, &totals);
+        add_list(runs, &totals);
     tree_has_items = runs->current != NULL && runs->current->tree_has_items;
     totals.disk_bytes = runs->disk_bytes;
     pthread_mutex_unlock(&runs->lock);
@@ -185,7 +204,7 @@ static int put_list(struct pl_txn *txn, const struct pl_run_list *list)
     pl_run_list_write(list, &stored);
     rc = pl_buf_status(&stored);
     if (rc == 0)
-        rc = pl_txn_put_own(txn, pl_str(LIST_KEY), pl_buf_view(&stored));
+        rc = pl_txn_put_own(txn, pl_str(PL_RUN_LIST_KEY), pl_buf_view(&stored));
     pl_buf_deinit(&stored);
     return rc;
 }
@@ -221,6 +240,7 @@ int pl_runs_commit(struct pl_runs *runs, struct pl_txn *txn, struct pl_run_list 
     }
     atomic_fetch_add(&runs->written_bytes, added_bytes);
     make_current(runs, next, added_bytes);
+    pl_runs_count_discarded(runs);
     return 0;
 }
 
@@ -265,7 +285,7 @@ static int read_list(struct pl_store *store, struct pl_run_list **out, struct pl
         return rc;
     rc = pl_reader_renew(reader, &txn);
     if (rc == 0)
-        rc = pl_txn_get_own(txn, pl_str(LIST_KEY), &stored);
+        rc = pl_txn_get_own(txn, pl_str(PL_RUN_LIST_KEY), &stored);
     if (rc == 0)
         rc = pl_run_list_read(stored, out);
     pl_reader_close(reader);
@@ -359,8 +379,8 @@ static struct pl_runs *new_runs(struct pl_store *store, const struct pl_store_ru
     return NULL;
 }
 
-int pl_store_open_runs(struct pl_store *store, const struct pl_store_run_options *options,
-                       struct pl_reason *why)
+static int open_runs(struct pl_store *store, const struct pl_store_run_options *options,
+                     struct pl_reason *why)
 {
     struct pl_run_list *list;
     int rc;
@@ -381,6 +401,14 @@ int pl_store_open_runs(struct pl_store *store, const struct pl_store_run_options
     return remove_unlisted(store->runs, why);
 }
 
+int pl_store_open_runs(struct pl_store *store, const struct pl_store_run_options *options,
+                       struct pl_reason *why)
+{
+    int rc = open_runs(store, options, why);
+
+    return rc != 0 ? rc : pl_store_load_discards(store);
+}
+
 void pl_runs_free(struct pl_runs *runs)
 {
     if (runs == NULL)
@@ -396,6 +424,31 @@ void pl_runs_free(struct pl_runs *runs)
 }
 
 /* ---- checking ---- */
+
+static int verify_name(const char *path, struct pl_reason *why)
+{
+    if (access(path, F_OK) == 0 || errno != ENOENT)
+        return 0;
+    return pl_reason_set(
+        why, PL_ECORRUPT,
+        "%s is missing: make a backup before the server stops, because it cannot start again", path);
+}
+
+/* Without its tree the whole directory may just have been moved, so that alone does not mark the store as corrupt. */
+int pl_txn_verify_names(struct pl_txn *txn, struct pl_reason *why)
+{
+    const struct pl_runs *runs = txn->store->runs;
+    const struct pl_run_list *list = txn->runs;
+    char path[PATH_MAX];
+    int rc = runs == NULL || pl_disk_is_memory(runs->folder.disk) ? 0 : verify_name(txn->store->path, why);
+
+    for (uint32_t r = 0; list != NULL && r < list->count; r++)
+        for (uint32_t i = 0; i < list->runs[r].piece_count && rc == 0; i++)
+            rc = pl_store_note_read(
+                txn->store,
+                verify_name(pl_piece_path(&runs->folder, list->runs[r].pieces[i]->facts.number, path), why));
+    return rc;
+}
 
 int pl_txn_verify_pieces(struct pl_txn *txn, struct pl_reason *why)
 {

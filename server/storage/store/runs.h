@@ -25,9 +25,12 @@ struct pl_runs {
 
     /* For merge.c. */
     bool has_damage;
-    uint32_t damaged_count;        /* so many of the oldest runs are no longer merged */
-    bool lacked_space;             /* in the last step */
-    _Atomic uint64_t skipped_keys; /* by walks in long gaps, since a base merge last began or ended */
+    uint32_t damaged_count;           /* so many of the oldest runs are no longer merged */
+    bool lacked_space;                /* in the last step */
+    int64_t owed_bytes;               /* that merges must pass before a flush goes on */
+    _Atomic uint64_t discarded_bytes; /* in the current list's pieces */
+    _Atomic uint64_t
+        skipped_keys; /* by walks in long gaps, since the last merge of all runs above the base */
     _Atomic uint64_t written_bytes, forced_steps; /* see struct pl_store_runs */
 
     pthread_mutex_t lock;       /* of what follows */
@@ -61,6 +64,9 @@ static inline void pl_runs_note_skipped(struct pl_runs *runs, uint64_t count)
  * that only `next` names. Failures are those of pl_txn_commit().
  */
 int pl_runs_commit(struct pl_runs *runs, struct pl_txn *txn, struct pl_run_list *next, struct pl_reason *why);
+
+/** Update `discarded_bytes`, after the store's discards have changed. */
+void pl_runs_count_discarded(struct pl_runs *runs);
 
 /** True if a former list is no longer held. */
 bool pl_runs_have_garbage(struct pl_runs *runs);

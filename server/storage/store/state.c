@@ -2,6 +2,7 @@
 #include "storage/store/state.h"
 
 #include "storage/store/flush.h"
+#include "storage/store/store_internal.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -153,7 +154,15 @@ int pl_state_flush(struct pl_state *state)
                  : pl_flush(state->store, state->frozen, state->dirty_bytes_max, &state->flushed_count);
 
     state->is_flushed = rc == 0;
+    /* A table that was dropped since the freeze may have the space that this flush needs. The journal has its marker. */
+    if (rc == PL_EFULL)
+        (void)pl_store_add_discards(state->store, state->active);
     return rc;
+}
+
+bool pl_state_has_begun_flush(const struct pl_state *state)
+{
+    return state->is_flushed || state->store->is_partly_flushed;
 }
 
 /* ---- snapshots -------------------------------------------------------------------------------------- */
@@ -182,6 +191,7 @@ struct pl_snapshot {
     bool stored; /* the store's cursor has a current key */
     struct pl_bytes stored_key, stored_value;
     struct pl_bytes key; /* what was given last */
+    uint64_t kept_span;  /* the last one that was found not to be discarded */
 };
 
 int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out)
@@ -292,10 +302,10 @@ void pl_snapshot_pin(struct pl_snapshot *snapshot)
     snapshot->published = &snapshot->pinned;
 }
 
-int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out)
+static int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint64_t version, struct pl_bytes *out)
 {
     struct pl_memtable_entry entry;
-    uint64_t hash = pl_memtable_hash(snapshot->tables[ACTIVE], key), version = published_version(snapshot);
+    uint64_t hash = pl_memtable_hash(snapshot->tables[ACTIVE], key);
 
     for (int i = 0; i < TABLES; i++) {
         if (snapshot->tables[i] == NULL ||
@@ -307,6 +317,11 @@ int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl
         return 0;
     }
     return pl_txn_get(snapshot->txn, key, out);
+}
+
+int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out)
+{
+    return get_at(snapshot, key, published_version(snapshot), out);
 }
 
 /* Keys that are found in memory need no look into the store. */
@@ -352,6 +367,11 @@ bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_ran
 
     return (range->prefix_len > 0 || unknown_of(snapshot, &range->key, &hash, 1, &unknown) > 0) &&
            pl_txn_is_cold(snapshot->txn, range);
+}
+
+int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why)
+{
+    return pl_txn_verify_names(snapshot->txn, why);
 }
 
 int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why)
@@ -480,11 +500,31 @@ static int begin_upwards(struct pl_snapshot *s, struct pl_bytes at_least, size_t
     return rc != 0 ? rc : next_visible(s, key, value);
 }
 
+/* `rc` is the result of a move upwards. */
+static int skip_discarded(struct pl_snapshot *s, int rc, struct pl_bytes *key, struct pl_bytes *value)
+{
+    while (rc == 0 && s->prefix_len <= PL_STORE_KIND_AT && pl_span_of(*key) != s->kept_span) {
+        uint64_t span = pl_span_of(*key);
+        char room[PL_DISCARD_MARKER_BYTES];
+        struct pl_bytes unused;
+
+        if (get_at(s, pl_discard_marker(span, room), s->version, &unused) != 0)
+            s->kept_span = span;
+        else if (!pl_bytes_has_prefix(*key, pl_bytes(s->prefix, s->prefix_len)))
+            rc = PL_ENOTFOUND;
+        else
+            rc = begin_upwards(s, pl_bytes(pl_span_start(span + 1, room).data, PL_SPAN_BYTES), s->prefix_len,
+                               key, value);
+    }
+    return rc;
+}
+
 int pl_snapshot_seek_in(struct pl_snapshot *s, struct pl_bytes at_least, size_t prefix_len,
                         struct pl_bytes *key, struct pl_bytes *value)
 {
     s->version = published_version(s);
-    return begin_upwards(s, at_least, prefix_len, key, value);
+    s->kept_span = PL_SPAN_NONE;
+    return skip_discarded(s, begin_upwards(s, at_least, prefix_len, key, value), key, value);
 }
 
 int pl_snapshot_seek(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
@@ -496,7 +536,7 @@ int pl_snapshot_seek(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_
 int pl_snapshot_skip_to(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
                         struct pl_bytes *value)
 {
-    return begin_upwards(s, at_least, 0, key, value);
+    return skip_discarded(s, begin_upwards(s, at_least, 0, key, value), key, value);
 }
 
 int pl_snapshot_seek_before_in(struct pl_snapshot *s, struct pl_bytes below, size_t prefix_len,
@@ -539,7 +579,7 @@ static int next_stored(struct pl_snapshot *s, struct pl_bytes *key, struct pl_by
     return 0;
 }
 
-int pl_snapshot_next(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
+static int step_up(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
 {
     int rc;
 
@@ -548,6 +588,13 @@ int pl_snapshot_next(struct pl_snapshot *s, struct pl_bytes *key, struct pl_byte
         return next_stored(s, key, value);
     rc = pass(s, s->key);
     return rc != 0 ? rc : next_visible(s, key, value);
+}
+
+int pl_snapshot_next(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
+{
+    int rc = step_up(s, key, value);
+
+    return s->prefix_len > PL_STORE_KIND_AT ? rc : skip_discarded(s, rc, key, value);
 }
 
 int pl_snapshot_prev(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)

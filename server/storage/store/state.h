@@ -60,9 +60,12 @@ int pl_state_freeze(struct pl_state *state);
 /**
  * Worker: put what is frozen into the store, in transactions of bounded size, at the pace of the store's pacer.
  * After a failure it may be called again, and repeats what was done with the same result. PL_EFULL, PL_ENOMEM:
- * later; PL_EIO is final.
+ * later; PL_EIO is final. PL_ECORRUPT: it needs a damaged page, so the store can only be read from now on.
  */
 int pl_state_flush(struct pl_state *state);
+
+/** True if the store has some of what is frozen. Call it while the worker rests. */
+bool pl_state_has_begun_flush(const struct pl_state *state);
 
 /** What was frozen is in the store. Its memory is released in steps: call pl_state_release_some() several times a second. */
 void pl_state_drop_frozen(struct pl_state *state);
@@ -100,10 +103,14 @@ void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *k
 /** True if a read of `range` would have to wait for the disk. See pl_txn_is_cold(). */
 bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
 
-/** See pl_txn_verify_pieces(). */
+/* See pl_txn_verify_names() and pl_txn_verify_pieces(). */
+int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why);
 int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why);
 
-/* One walk at a time, up or down. As pl_cursor_seek() and the other steps, but `key` and `value` must not be NULL. */
+/*
+ * One walk at a time, up or down. As pl_cursor_seek() and the other steps, but `key` and `value` must not be NULL. A walk upwards that
+ * is not confined to one kind skips discarded keyspaces (discards.h).
+ */
 int pl_snapshot_seek(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
                      struct pl_bytes *value);
 int pl_snapshot_seek_before(struct pl_snapshot *snapshot, struct pl_bytes below, struct pl_bytes *key,

@@ -51,8 +51,9 @@ static void after_fork_in_child(void)
     pthread_mutex_unlock(&registry_lock);
 }
 
-static void watch_forks(void)
+static void watch_process(void)
 {
+    pl_guard_install();
     pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
 }
 
@@ -108,6 +109,7 @@ static void on_assert(MDB_env *env, const char *message)
 {
     const struct pl_store *store = mdb_env_get_userctx(env);
 
+    pl_guard_escape();
     if (store != NULL && store->logger != NULL)
         pl_log(store->logger, PL_LOG_ERROR, "the store found its own file impossible, so the process ends",
                "file=%s at=%s hint=\"perilune check\"", store->path, message);
@@ -258,6 +260,7 @@ static void free_store(struct pl_store *store)
         mdb_env_close(store->env);
     pthread_cond_destroy(&store->gate_moved);
     pthread_mutex_destroy(&store->gate);
+    pl_discards_deinit(&store->discards);
     free(store->writing);
     free(store->path);
     free(store);
@@ -288,6 +291,7 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     store->path = strdup(path);
     store->writing = calloc(1, sizeof *store->writing);
     store->logger = options->logger;
+    store->purge_from = PL_SPAN_NONE;
     store->read_only = options->read_only;
     store->knows_layout = is_library_known(options->logger);
     store->punched_txn_id = options->punches_holes && store->knows_layout ? 0 : UINT64_MAX;
@@ -334,7 +338,7 @@ int pl_store_open(const char *path, const struct pl_store_options *options, stru
     struct pl_store *store;
     int rc;
 
-    pthread_once(&registry_once, watch_forks);
+    pthread_once(&registry_once, watch_process);
     store = new_store(path, options);
     if (store == NULL)
         return PL_ENOMEM;
@@ -355,6 +359,10 @@ void pl_store_close(struct pl_store *store)
 
     if (store == NULL || atomic_load(&store->forked))
         return;
+    if (store->is_stranded) { /* LMDB still has the file open and locked, so it stays in the registry */
+        pl_runs_free(store->runs);
+        return;
+    }
     PL_ASSERT(store->readers == NULL && store->writing->mdb == NULL);
     pl_store_release_headroom(store);
     pthread_mutex_lock(&registry_lock);
@@ -497,6 +505,30 @@ static void grow_ahead(struct pl_store *store)
         pl_store_grow(store); /* if not now then at the next begin; a full map says so by itself */
 }
 
+struct guarded_write {
+    int (*body)(void *arg);
+    void *arg;
+    int rc;
+};
+
+static int run_write(void *arg)
+{
+    struct guarded_write *guarded = arg;
+
+    guarded->rc = guarded->body(guarded->arg);
+    return 0;
+}
+
+int pl_store_guard_write(struct pl_store *store, int (*body)(void *arg), void *arg)
+{
+    struct guarded_write guarded = { body, arg, PL_ECORRUPT };
+
+    if (!store->is_unwritable)
+        store->is_stranded = pl_guard_run(run_write, &guarded) != 0;
+    store->is_unwritable = guarded.rc == PL_ECORRUPT;
+    return pl_store_note_read(store, guarded.rc);
+}
+
 int pl_txn_begin(struct pl_store *store, struct pl_txn **out)
 {
     MDB_txn *mdb;
@@ -506,6 +538,8 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out)
         return rc;
     if (store->read_only)
         return PL_EFULL;
+    if (store->is_unwritable)
+        return PL_ECORRUPT;
     grow_ahead(store);
     rc = mdb_txn_begin(store->env, NULL, 0, &mdb);
     if (rc != 0)

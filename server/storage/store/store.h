@@ -249,7 +249,7 @@ int pl_store_begin_runs(struct pl_store *store, uint64_t kinds, struct pl_reason
 struct pl_store_runs {
     bool is_used;
     uint32_t count;
-    uint64_t live_bytes;     /* of the pieces, less what is known to be deleted */
+    uint64_t live_bytes;     /* of the pieces, less what is known to be deleted or replaced */
     uint64_t disk_bytes;     /* of the pieces, with those that readers or a checkpoint still need */
     uint64_t unmerged_bytes; /* that the next base merge has to add to the base */
     uint64_t merge_bytes;    /* the free space that this merge needs */
@@ -259,6 +259,9 @@ struct pl_store_runs {
 
 /** Zeroes without runs. Any thread. */
 struct pl_store_runs pl_store_runs(struct pl_store *store);
+
+/** PL_ECORRUPT if a file of a reader's state was deleted. The maps still have its data, but the next start would fail. */
+int pl_txn_verify_names(struct pl_txn *txn, struct pl_reason *why);
 
 /** Read every byte of a reader's pieces, also those that no read of a key needs. PL_ECORRUPT. */
 int pl_txn_verify_pieces(struct pl_txn *txn, struct pl_reason *why);
@@ -327,7 +330,7 @@ int pl_txn_put_identity(struct pl_txn *txn, struct pl_bytes identity);
 /** The checksum in front of a value: also for code that reads the file without LMDB. */
 uint64_t pl_store_checksum(struct pl_bytes key, struct pl_bytes value);
 
-/** True once any read has met a wrong checksum or a damaged page. Any thread. */
+/** True once any read has met a wrong checksum, a damaged or unreadable page, or a missing piece. Any thread. */
 bool pl_store_is_corrupt(const struct pl_store *store);
 
 #endif

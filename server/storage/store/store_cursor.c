@@ -222,7 +222,7 @@ static int arrive(struct pl_cursor *cursor, int rc, const MDB_val *k, const MDB_
     cursor->page = NULL;
     cursor->ahead = false;
     if (rc != 0)
-        return pl_store_note_read(cursor->store, pl_store_error_from_mdb(rc));
+        return pl_store_error_from_mdb(rc);
     if (cursor->reads_pages)
         enter_leaf(cursor, k->mv_data);
     return give(cursor, pl_bytes(k->mv_data, k->mv_size), pl_bytes(v->mv_data, v->mv_size), key, value);
@@ -251,16 +251,45 @@ static int seek_down(struct pl_cursor *cursor, struct pl_bytes below, struct pl_
         return PL_ENOTFOUND;
     restart_read_ahead(cursor);
     rc = mdb_cursor_get(cursor->mdb, &k, &v, MDB_SET_RANGE);
-    rc = mdb_cursor_get(cursor->mdb, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST);
+    if (rc == 0 || rc == MDB_NOTFOUND)
+        rc = mdb_cursor_get(cursor->mdb, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST);
     while (rc == 0 && pl_store_is_own_key(pl_bytes(k.mv_data, k.mv_size)))
         rc = mdb_cursor_get(cursor->mdb, &k, &v, MDB_PREV);
     return arrive(cursor, rc, &k, &v, key, value);
 }
 
+/* A seek or step that may come to another page. */
+struct move {
+    struct pl_cursor *cursor;
+    int by;
+    struct pl_bytes *key, *value, at;
+};
+
+/* LMDB begins a seek at the page where its cursor stands, so that must not remain a damaged one. */
+static int run_move(int (*body)(void *arg), struct move *move)
+{
+    struct pl_cursor *cursor = move->cursor;
+    int rc = pl_guard_run(body, move);
+
+    if (rc == PL_ECORRUPT) {
+        cursor->page = NULL;
+        cursor->ahead = false;
+        (void)mdb_cursor_renew(cursor->txn->mdb, cursor->mdb);
+    }
+    return pl_store_note_read(cursor->store, rc);
+}
+
+static int seek_in_tree(void *arg)
+{
+    const struct move *m = arg;
+
+    return (m->by > 0 ? seek_up : seek_down)(m->cursor, m->at, m->key, m->value);
+}
+
 int pl_cursor_seek_tree(struct pl_cursor *cursor, struct pl_bytes at, int by, struct pl_bytes *key,
                         struct pl_bytes *value)
 {
-    return by > 0 ? seek_up(cursor, at, key, value) : seek_down(cursor, at, key, value);
+    return run_move(seek_in_tree, &(struct move){ cursor, by, key, value, at });
 }
 
 /* LMDB's cursor comes to the node that the last step gave. It is in the same leaf, so that takes no search in the tree. */
@@ -277,14 +306,13 @@ static int catch_up(struct pl_cursor *cursor)
     return mdb_cursor_get(cursor->mdb, &k, &v, MDB_SET);
 }
 
-int pl_cursor_step_tree(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct pl_bytes *value)
+static int step_by_lmdb(void *arg)
 {
-    struct pl_bytes found, stored;
+    const struct move *move = arg;
+    struct pl_cursor *cursor = move->cursor;
     MDB_val k, v;
-    int rc;
+    int by = move->by, rc;
 
-    if (step_in_leaf(cursor, by, &found, &stored))
-        return give(cursor, found, stored, key, value);
     if (cursor->page != NULL && cursor->at + (uint32_t)by < cursor->count)
         read_values_ahead(cursor, cursor->at + (uint32_t)by, by);
     else if (cursor->page != NULL)
@@ -292,7 +320,16 @@ int pl_cursor_step_tree(struct pl_cursor *cursor, int by, struct pl_bytes *key, 
     rc = catch_up(cursor);
     if (rc == 0)
         rc = mdb_cursor_get(cursor->mdb, &k, &v, by > 0 ? MDB_NEXT : MDB_PREV);
-    return arrive(cursor, rc, &k, &v, key, value);
+    return arrive(cursor, rc, &k, &v, move->key, move->value);
+}
+
+int pl_cursor_step_tree(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct pl_bytes *value)
+{
+    struct pl_bytes found, stored;
+
+    if (step_in_leaf(cursor, by, &found, &stored))
+        return give(cursor, found, stored, key, value);
+    return run_move(step_by_lmdb, &(struct move){ cursor, by, key, value });
 }
 
 /* ---- the tree alone, or with the runs ---- */

@@ -231,17 +231,32 @@ static void touch(struct pl_bytes bytes)
         (void)*(const volatile char *)bytes.data;
 }
 
-bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range)
+struct request {
+    struct pl_txn *txn;
+    const struct pl_store_range *ranges;
+    size_t count;
+};
+
+/* Returns 1 if the first range is cold. */
+static int check_range(void *arg)
 {
+    const struct request *request = arg;
+    const struct pl_store_range *range = request->ranges;
+    struct pl_txn *txn = request->txn;
     bool is_cold = false;
     struct lookup l;
 
     if (txn->runs != NULL && (!pl_run_lookup_spans(txn->runs, range, check_span, &is_cold) || is_cold))
         return is_cold;
     if (!pl_txn_find_tree(txn))
-        return false;
+        return 0;
     l = begin(&txn->tree);
     return descend_to_missing(txn, &l, range->key);
+}
+
+bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range)
+{
+    return pl_guard_run(check_range, &(struct request){ txn, range, 1 }) == 1;
 }
 
 /* ---- many look-ups ---- */
@@ -316,7 +331,7 @@ static size_t finish_lookups(struct pl_txn *txn, const struct pl_store_range *ra
     }
 }
 
-size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+static size_t fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
 {
     struct lookup lookups[PL_STORE_FETCH_MAX];
     struct spans spans;
@@ -337,6 +352,20 @@ size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, siz
     for (size_t i = 0; i < spans.count; i++)
         touch(spans.at[i]);
     return reads + spans.count;
+}
+
+static int run_fetch(void *arg)
+{
+    const struct request *request = arg;
+
+    return (int)fetch(request->txn, request->ranges, request->count);
+}
+
+size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+{
+    int reads = pl_guard_run(run_fetch, &(struct request){ txn, ranges, count });
+
+    return reads > 0 ? (size_t)reads : 0;
 }
 
 /* ---- ahead of a walk ---- */

@@ -51,7 +51,43 @@ bool pl_store_has_new_free_pages(struct pl_store *store)
            oldest_txn_id(store) > store->punched_txn_id;
 }
 
+struct free_walk {
+    bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry);
+    void *arg;
+    MDB_cursor *cursor;
+};
+
+static int walk_free_list(void *arg)
+{
+    const struct free_walk *walk = arg;
+    MDB_val k, v;
+
+    while (mdb_cursor_get(walk->cursor, &k, &v, MDB_NEXT) == 0)
+        if (!walk->visit(walk->arg, &k, &v))
+            return PL_ECORRUPT;
+    return 0;
+}
+
+bool pl_store_each_free(struct pl_store *store,
+                        bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry), void *arg)
+{
+    struct free_walk walk = { visit, arg };
+    bool is_sound = false;
+    MDB_txn *txn;
+
+    if (!store->knows_layout || mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
+        return false;
+    if (mdb_cursor_open(txn, FREE_LIST_DBI, &walk.cursor) == 0) {
+        is_sound = pl_guard_run(walk_free_list, &walk) == 0;
+        mdb_cursor_close(walk.cursor);
+    }
+    mdb_txn_abort(txn);
+    return is_sound;
+}
+
+/* What the commits up to `txn_id` have given up. */
 struct pages {
+    uint64_t txn_id;
     uint64_t *bits;
     uint64_t count;
 };
@@ -80,24 +116,11 @@ static bool add_entry(struct pages *pages, const MDB_val *entry)
     return true;
 }
 
-/* What the commits up to `txn_id` have given up. */
-static bool find_free_pages(struct pl_store *store, uint64_t txn_id, struct pages *pages)
+static bool add_if_unseen(void *arg, const MDB_val *key, const MDB_val *entry)
 {
-    MDB_cursor *cursor;
-    MDB_txn *txn;
-    MDB_val k, v;
-    bool is_sound;
+    struct pages *pages = arg;
 
-    if (mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
-        return false;
-    is_sound = mdb_cursor_open(txn, FREE_LIST_DBI, &cursor) == 0;
-    if (is_sound) {
-        while (is_sound && mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0)
-            is_sound = k.mv_size == 8 && (pl_get_le64(k.mv_data) > txn_id || add_entry(pages, &v));
-        mdb_cursor_close(cursor);
-    }
-    mdb_txn_abort(txn);
-    return is_sound;
+    return key->mv_size == 8 && (pl_get_le64(key->mv_data) > pages->txn_id || add_entry(pages, entry));
 }
 
 static int punch(struct pl_store *store, int fd, uint64_t first, uint64_t end)
@@ -132,11 +155,11 @@ static int punch_pages(struct pl_store *store, const struct pages *pages)
 void pl_store_punch_holes(struct pl_store *store)
 {
     uint64_t txn_id = oldest_txn_id(store);
-    struct pages pages = { .count = pl_store_used_bytes(store) / store->page_bytes };
+    struct pages pages = { .txn_id = txn_id, .count = pl_store_used_bytes(store) / store->page_bytes };
     int rc = 0;
 
     pages.bits = calloc(pages.count / 64 + 1, sizeof *pages.bits);
-    if (pages.bits != NULL && find_free_pages(store, txn_id, &pages))
+    if (pages.bits != NULL && pl_store_each_free(store, add_if_unseen, &pages))
         rc = punch_pages(store, &pages);
     free(pages.bits);
     pl_store_keep_headroom(store, 0); /* deletes can no longer count on the free pages */

@@ -2,6 +2,8 @@
 #ifndef PL_STORAGE_STORE_STORE_INTERNAL_H
 #define PL_STORAGE_STORE_STORE_INTERNAL_H
 
+#include "storage/store/discards.h"
+#include "storage/store/guard.h"
 #include "storage/store/store.h"
 
 #include <lmdb.h>
@@ -36,6 +38,15 @@ struct pl_store {
     struct pl_pacer pacer;
     struct pl_runs *runs; /* NULL: pl_store_open_runs() was not called */
     atomic_bool has_runs;
+
+    /* The writing thread's. */
+    struct pl_discards discards;
+    uint64_t
+        purge_from; /* the span at which the tree may next have discarded records; PL_SPAN_NONE: it has none */
+    bool is_partly_flushed; /* a flush has failed after one of its commits */
+    bool is_unwritable;     /* a write has met damage */
+    bool
+        is_stranded; /* a read error has interrupted LMDB within a write, so its state must not be touched again */
 
     atomic_uint holders;
     atomic_bool growing;
@@ -144,6 +155,20 @@ void pl_store_spend_headroom(struct pl_store *store);
 bool pl_store_has_new_free_pages(struct pl_store *store);
 /* It ends early when the pacer is hurried. What cannot be punched stays as it is. */
 void pl_store_punch_holes(struct pl_store *store);
+
+/* Call `visit` for each entry of LMDB's free list. False: it has returned false, or the list cannot be read. */
+bool pl_store_each_free(struct pl_store *store,
+                        bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry), void *arg);
+
+/* store_purge.c, on the writing thread. Learn the markers (discards.h) of the tree, or of a memtable. PL_ENOMEM. */
+struct pl_memtable;
+int pl_store_load_discards(struct pl_store *store);
+int pl_store_add_discards(struct pl_store *store, const struct pl_memtable *table);
+/* Delete some of the tree's discarded records, and advance `purge_from`. Failures are those of pl_txn_commit(). */
+int pl_store_purge(struct pl_store *store, bool *has_committed);
+
+/* pl_guard_run() for work that writes the tree. After PL_ECORRUPT, every later call fails in the same way. */
+int pl_store_guard_write(struct pl_store *store, int (*body)(void *arg), void *arg);
 
 int pl_store_error_from_mdb(int rc);
 

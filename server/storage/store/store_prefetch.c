@@ -226,7 +226,7 @@ static size_t fetch_keys(struct pl_txn *txn, const struct pl_bytes *keys, size_t
     return pl_txn_fetch(txn, ranges, count);
 }
 
-size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)
+static size_t prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)
 {
     struct descent descents[PL_STORE_PREFETCH_MAX], *going[PL_STORE_PREFETCH_MAX];
     struct pl_bytes in_tree[PL_STORE_PREFETCH_MAX];
@@ -259,6 +259,26 @@ size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t c
         found += descents[i].place.exact;
     }
     return found;
+}
+
+struct request {
+    struct pl_txn *txn;
+    const struct pl_bytes *keys;
+    size_t count;
+};
+
+static int run_prefetch(void *arg)
+{
+    const struct request *request = arg;
+
+    return (int)prefetch(request->txn, request->keys, request->count);
+}
+
+size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)
+{
+    int found = pl_guard_run(run_prefetch, &(struct request){ txn, keys, count });
+
+    return found > 0 ? (size_t)found : 0;
 }
 
 /* ---- afterwards ------------------------------------------------------------------------------------- */

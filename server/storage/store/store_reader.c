@@ -44,7 +44,7 @@ static bool get_from_runs(struct pl_txn *txn, struct pl_bytes key, struct pl_byt
 
     if (!pl_run_list_takes(txn->runs, key))
         return false;
-    *rc = pl_store_note_read(txn->store, pl_run_lookup(txn->runs, key, &record));
+    *rc = pl_run_lookup(txn->runs, key, &record);
     if (*rc != 0)
         return *rc != PL_ENOTFOUND || !txn->runs->tree_has_items;
     if (record.is_tombstone)
@@ -54,7 +54,7 @@ static bool get_from_runs(struct pl_txn *txn, struct pl_bytes key, struct pl_byt
     return true;
 }
 
-int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
+static int get_newest(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
     struct pl_bytes stored;
     int rc;
@@ -65,22 +65,40 @@ int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
         return rc;
     switch (pl_txn_prefetched(txn, key, &stored)) {
     case PL_PREFETCHED_FOUND:
-        return pl_store_note_read(txn->store, pl_store_verify(key, stored, out));
+        return pl_store_verify(key, stored, out);
     case PL_PREFETCHED_ABSENT:
         return PL_ENOTFOUND;
     default:
-        return pl_store_note_read(txn->store, get(txn, key, out));
+        return get(txn, key, out);
     }
+}
+
+struct lookup {
+    struct pl_txn *txn;
+    struct pl_bytes key, *out;
+    bool is_own;
+};
+
+static int look_up(void *arg)
+{
+    const struct lookup *l = arg;
+
+    return l->is_own ? get(l->txn, l->key, l->out) : get_newest(l->txn, l->key, l->out);
+}
+
+int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
+{
+    return pl_store_note_read(txn->store, pl_guard_run(look_up, &(struct lookup){ txn, key, out, false }));
 }
 
 int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
-    return get(txn, key, out);
+    return pl_guard_run(look_up, &(struct lookup){ txn, key, out, true });
 }
 
 int pl_txn_get_identity(struct pl_txn *txn, struct pl_bytes *out)
 {
-    return get(txn, pl_bytes(PL_STORE_IDENTITY_KEY, sizeof PL_STORE_IDENTITY_KEY - 1), out);
+    return pl_txn_get_own(txn, pl_bytes(PL_STORE_IDENTITY_KEY, sizeof PL_STORE_IDENTITY_KEY - 1), out);
 }
 
 uint64_t pl_txn_id(const struct pl_txn *txn)

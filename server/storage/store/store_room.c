@@ -11,7 +11,6 @@
 /* How full a store is, and which readers keep old pages in use. */
 
 #define RESERVE_DEFAULT (UINT64_C(256) << 20)
-#define FREE_LIST_DBI   0
 
 enum {
     HEADROOM_MIN_BYTES = 1 << 20,
@@ -34,23 +33,20 @@ static uint64_t without(uint64_t bytes, uint64_t part)
     return bytes - smaller(part, bytes);
 }
 
+static bool count_free_pages(void *pages, const MDB_val *key, const MDB_val *entry)
+{
+    (void)key;
+    if (entry->mv_size >= sizeof(size_t))
+        *(uint64_t *)pages += pl_get_le64(entry->mv_data);
+    return true;
+}
+
 /* Pages that deletes gave back, and that no reader sees any more or will see much longer. */
 static uint64_t free_list_bytes(struct pl_store *store)
 {
-    MDB_cursor *cursor;
-    MDB_txn *txn;
-    MDB_val k, v;
     uint64_t pages = 0;
 
-    if (!store->knows_layout || mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
-        return 0;
-    if (mdb_cursor_open(txn, FREE_LIST_DBI, &cursor) == 0) {
-        while (mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == 0)
-            if (v.mv_size >= sizeof(size_t))
-                pages += pl_get_le64(v.mv_data);
-        mdb_cursor_close(cursor);
-    }
-    mdb_txn_abort(txn);
+    (void)pl_store_each_free(store, count_free_pages, &pages);
     return pages * store->page_bytes;
 }
 

@@ -57,6 +57,8 @@ struct pl_store_verifier {
     size_t value_capacity;
     struct pl_store_verifier_report report;
     struct pl_reason *why;
+    const struct pl_store_visitor *visitor; /* may be NULL */
+    int visitor_rc;
 };
 
 /* ---- saying what is wrong ---- */
@@ -71,6 +73,16 @@ __attribute__((format(printf, 2, 3))) static int damage(struct pl_store_verifier
     vsnprintf(what, sizeof what, format, args);
     va_end(args);
     return pl_reason_set(verifier->why, PL_ECORRUPT, "%s is damaged: %s", verifier->path, what);
+}
+
+/* With a visitor, damage is no failure. */
+static int forgive(struct pl_store_verifier *verifier, int rc)
+{
+    if (verifier->visitor == NULL || verifier->visitor_rc != 0 || (rc != PL_ECORRUPT && rc != PL_EIO))
+        return rc;
+    if (verifier->phase == MAIN_TREE)
+        verifier->visitor->damage(verifier->visitor->arg, pl_reason_text(verifier->why, rc));
+    return 0;
 }
 
 /* ---- pages ---- */
@@ -109,15 +121,6 @@ static bool in_free_tree(const struct pl_store_verifier *verifier)
 
 /* ---- nodes: where they lie ---- */
 
-static uint32_t node_bytes(const uint8_t *node, bool leaf)
-{
-    uint32_t bytes = PL_PAGE_NODE_HEADER_BYTES + (uint32_t)pl_page_node_key_len(node);
-
-    if (leaf)
-        bytes += (pl_page_node_flags(node) & PL_PAGE_NODE_BIG) != 0 ? 8 : pl_page_node_value_len(node);
-    return bytes;
-}
-
 /* False when some of these bytes belong to another node already. */
 static bool claim_bytes(struct pl_store_verifier *verifier, uint32_t from, uint32_t to)
 {
@@ -144,7 +147,7 @@ static int check_node_place(struct pl_store_verifier *verifier, const struct lev
     room = verifier->page_bytes - at;
     if (leaf && pl_page_node_value_len(node) > room && (pl_page_node_flags(node) & PL_PAGE_NODE_BIG) == 0)
         return damage(verifier, "page %" PRIu64 " has node %u with a value that leaves it", level->number, i);
-    bytes = (node_bytes(node, leaf) + 1) & ~1u;
+    bytes = (pl_page_node_bytes(node, leaf) + 1) & ~1u;
     if (bytes > room)
         return damage(verifier, "page %" PRIu64 " has node %u, which leaves it", level->number, i);
     if (!claim_bytes(verifier, at, at + bytes))
@@ -323,7 +326,9 @@ static int check_checksum(struct pl_store_verifier *verifier, const struct level
                       level->number, i);
     verifier->report.entry_count++;
     verifier->report.value_bytes += own.len;
-    return 0;
+    if (verifier->visitor != NULL)
+        verifier->visitor_rc = verifier->visitor->record(verifier->visitor->arg, key_of(level, i), own);
+    return verifier->visitor_rc;
 }
 
 /*
@@ -387,7 +392,7 @@ static int check_leaf(struct pl_store_verifier *verifier, struct level *level, u
     verifier->counted.leaf_pages++;
     verifier->report.leaf_pages++;
     for (uint32_t i = 0; i < count; i++) {
-        int rc = check_value(verifier, level, i);
+        int rc = forgive(verifier, check_value(verifier, level, i));
 
         if (rc != 0)
             return rc;
@@ -426,9 +431,9 @@ static int visit(struct pl_store_verifier *verifier)
         rc = check_layout(verifier, level, leaf, &count);
     if (rc == 0)
         rc = check_keys(verifier, level, leaf, count);
+    level->next = level->count = 0;
     if (rc != 0)
-        return rc;
-    level->next = 0;
+        return forgive(verifier, rc);
     if (leaf)
         return check_leaf(verifier, level, count);
     count_branch(verifier, level, count);
@@ -524,7 +529,7 @@ static bool is_empty(const struct pl_store_verifier *verifier)
 
 static int end_phase(struct pl_store_verifier *verifier)
 {
-    int rc = check_totals(verifier);
+    int rc = verifier->visitor != NULL ? 0 : check_totals(verifier);
 
     return rc != 0 ? rc : begin_phase(verifier, verifier->phase + 1);
 }
@@ -603,7 +608,7 @@ static int take_facts(struct pl_store_verifier *verifier, const struct pl_checkp
 
     memcpy(verifier->meta, meta[pl_meta_txn_id(meta[1]) > pl_meta_txn_id(meta[0])], sizeof verifier->meta);
     verifier->page_bytes = facts->page_bytes;
-    if ((facts->last_page + 1) * facts->page_bytes > verifier->file_bytes)
+    if (verifier->visitor == NULL && (facts->last_page + 1) * facts->page_bytes > verifier->file_bytes)
         return damage(verifier, "it has %" PRIu64 " bytes, too few for %" PRIu64 " pages",
                       verifier->file_bytes, facts->last_page + 1);
     return 0;
@@ -639,9 +644,9 @@ static int open_steps(struct pl_store_verifier *verifier, const char *path,
     return rc == 0 ? prepare(verifier) : rc;
 }
 
-int pl_store_verifier_open(const struct pl_disk *disk, const char *path,
-                           const struct pl_checkpoint_facts *facts, struct pl_store_verifier **out,
-                           struct pl_reason *why)
+static int open_verifier(const struct pl_disk *disk, const char *path,
+                         const struct pl_checkpoint_facts *facts, const struct pl_store_visitor *visitor,
+                         struct pl_store_verifier **out, struct pl_reason *why)
 {
     struct pl_store_verifier *verifier = calloc(1, sizeof *verifier);
     int rc;
@@ -649,6 +654,7 @@ int pl_store_verifier_open(const struct pl_disk *disk, const char *path,
     if (verifier == NULL)
         return PL_ENOMEM;
     verifier->disk = disk;
+    verifier->visitor = visitor;
     verifier->why = why;
     rc = open_steps(verifier, path, facts);
     verifier->why = NULL;
@@ -658,6 +664,13 @@ int pl_store_verifier_open(const struct pl_disk *disk, const char *path,
     }
     *out = verifier;
     return 0;
+}
+
+int pl_store_verifier_open(const struct pl_disk *disk, const char *path,
+                           const struct pl_checkpoint_facts *facts, struct pl_store_verifier **out,
+                           struct pl_reason *why)
+{
+    return open_verifier(disk, path, facts, NULL, out, why);
 }
 
 void pl_store_verifier_close(struct pl_store_verifier *verifier)
@@ -685,6 +698,19 @@ int pl_store_verify_file(const struct pl_disk *disk, const char *path,
     rc = pl_store_verifier_step(verifier, UINT64_MAX, why);
     if (rc == 0 && report != NULL)
         *report = *pl_store_verifier_report(verifier);
+    pl_store_verifier_close(verifier);
+    return rc;
+}
+
+int pl_store_visit_file(const struct pl_disk *disk, const char *path, const struct pl_checkpoint_facts *facts,
+                        const struct pl_store_visitor *visitor, struct pl_reason *why)
+{
+    struct pl_store_verifier *verifier;
+    int rc = open_verifier(disk, path, facts, visitor, &verifier, why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_store_verifier_step(verifier, UINT64_MAX, &(struct pl_reason){ 0 });
     pl_store_verifier_close(verifier);
     return rc;
 }

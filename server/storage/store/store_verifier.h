@@ -64,4 +64,16 @@ int pl_store_verify_file(const struct pl_disk *disk, const char *path,
                          const struct pl_checkpoint_facts *facts, struct pl_store_verifier_report *report,
                          struct pl_reason *why);
 
+/** Gets the tree's records in the order of their keys, the store's own among them. */
+struct pl_store_visitor {
+    int (*record)(void *arg, struct pl_bytes key, struct pl_bytes value); /* a failure ends the walk */
+    void (*damage)(void *arg,
+                   const char *sentence); /* records may be missing between the last one and the next */
+    void *arg;
+};
+
+/** Verify in the same way, but go on after each page or value that is damaged or cannot be read. */
+int pl_store_visit_file(const struct pl_disk *disk, const char *path, const struct pl_checkpoint_facts *facts,
+                        const struct pl_store_visitor *visitor, struct pl_reason *why);
+
 #endif

@@ -29,11 +29,13 @@ static uint32_t merged(struct pl_merge_conditions conditions)
     return plan.count;
 }
 
-static void a_base_merge_begins_at_half_the_base(void)
+static void a_base_merge_begins_at_half_the_base_or_a_dead_third(void)
 {
     RUNS(200, 299, 1000);
     CHECK(MERGED(0) == 0);
-    runs[0].dead_bytes = 1;
+    runs[0].dead_bytes = 499;
+    CHECK(MERGED(0) == 3);
+    RUNS(200, 300, 1000);
     CHECK(MERGED(0) == 3);
     RUNS(1000);
     CHECK(MERGED(.is_paused = true, .is_disk_low = true, .skipped_keys = 1000) == 0);
@@ -44,9 +46,26 @@ static void a_low_disk_a_pause_and_slow_walks_make_deletes_worth_a_merge(void)
     RUNS(10, 64000);
     runs[0].dead_bytes = 100;
     CHECK(MERGED(.is_paused = true, .skipped_keys = 1000) == 0);
-    CHECK(MERGED(.is_disk_low = true) == 2 && MERGED(.skipped_keys = 1001) == 2);
-    runs[0].dead_bytes = 2001;
+    CHECK(MERGED(.is_disk_low = true) == 0 && MERGED(.skipped_keys = 1001) == 2);
+    runs[0].dead_bytes = 1000;
+    CHECK(MERGED(.is_disk_low = true) == 2);
+    runs[0].dead_bytes = 2011;
     CHECK(MERGED(0) == 0 && MERGED(.is_paused = true) == 2);
+}
+
+static void overwrites_and_queues_above_the_base_do_not_rewrite_it(void)
+{
+    RUNS(100, 6000, 64000);
+    runs[1].dead_bytes = 6000;
+    CHECK(MERGED(.is_paused = true) == 0 && MERGED(.skipped_keys = 100000) == 2);
+}
+
+static void a_small_discard_is_merged_only_on_a_low_disk_or_after_damage(void)
+{
+    RUNS(64000);
+    CHECK(MERGED(.discarded_bytes = 2000) == 0 && MERGED(.discarded_bytes = 2001) == 1);
+    CHECK(MERGED(.discarded_bytes = 1, .is_disk_low = true) == 1 &&
+          MERGED(.discarded_bytes = 1, .is_corrupt = true) == 1);
 }
 
 static void similar_runs_are_merged_unless_a_base_merge_is_near(void)
@@ -84,8 +103,10 @@ static void damaged_runs_are_left_alone(void)
 
 int main(void)
 {
-    RUN(a_base_merge_begins_at_half_the_base);
+    RUN(a_base_merge_begins_at_half_the_base_or_a_dead_third);
     RUN(a_low_disk_a_pause_and_slow_walks_make_deletes_worth_a_merge);
+    RUN(overwrites_and_queues_above_the_base_do_not_rewrite_it);
+    RUN(a_small_discard_is_merged_only_on_a_low_disk_or_after_damage);
     RUN(similar_runs_are_merged_unless_a_base_merge_is_near);
     RUN(a_newer_merge_goes_before_one_that_is_under_way);
     RUN(damaged_runs_are_left_alone);

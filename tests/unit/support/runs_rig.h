@@ -3,6 +3,7 @@
 #define PL_TESTS_UNIT_RUNS_RIG_H
 
 #include "storage/store/compaction.h"
+#include "storage/store/discards.h"
 #include "storage/store/state.h"
 
 #include "fault_disk.h"
@@ -133,6 +134,19 @@ static inline void set_some(struct rig *r, uint32_t count)
         set(r, draw(r, KEYS), draw(r, 3) == 0);
 }
 
+/* Set the marker for the keys of a kind, from 16 on. */
+static inline void discard(struct rig *r, char kind)
+{
+    char key[KEY_BYTES], marker[PL_DISCARD_MARKER_BYTES];
+
+    for (uint32_t n = 0; n < KEYS; n++)
+        if (key_of(n, key).data[2] == kind)
+            r->model.versions[n] = 0;
+    key[2] = kind;
+    CHECK(pl_state_set(r->state, pl_discard_marker(pl_span_of(pl_bytes(key, KEY_BYTES)), marker), pl_str(""),
+                       false) == 0);
+}
+
 static inline void flush(struct rig *r)
 {
     CHECK(pl_state_freeze(r->state) == 0 && pl_state_flush(r->state) == 0);
@@ -256,7 +270,8 @@ static inline int compare_walk(const struct model *model, struct pl_cursor *curs
         expect_record(model, n, key, value);
         rc = by > 0 ? pl_cursor_next(cursor, &key, &value) : pl_cursor_prev(cursor, &key, &value);
     }
-    CHECK(rc == PL_ECORRUPT || rc == PL_ENOTFOUND || (rc == 0 && !pl_bytes_has_prefix(key, prefix)));
+    CHECK(rc == PL_ECORRUPT || rc == PL_ENOTFOUND ||
+          (rc == 0 && (!pl_bytes_has_prefix(key, prefix) || pl_discard_is_marker(key))));
     return rc == PL_ECORRUPT;
 }
 

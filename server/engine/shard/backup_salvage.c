@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/backup_salvage.h"
+
+#include "engine/shard/internal.h"
+#include "model/record.h"
+#include "storage/store/rescue.h"
+
+/* With the id 0, the prefix of the whole kind. The result is a view of `room`. */
+static struct pl_bytes prefix_of(uint16_t partition, enum pl_key_kind kind, uint32_t id,
+                                 char room[PL_KEY_SPACE_BYTES])
+{
+    pl_put_be16(room, partition);
+    room[2] = (char)kind;
+    pl_put_be32(room + PL_KEY_KIND_BYTES, id);
+    return pl_bytes(room, id == 0 ? PL_KEY_KIND_BYTES : PL_KEY_SPACE_BYTES);
+}
+
+static bool may_lack(const struct pl_shard *shard, uint16_t partition, enum pl_key_kind kind, uint32_t id)
+{
+    char room[PL_KEY_SPACE_BYTES];
+
+    return pl_shard_has_losses(shard) &&
+           pl_rescue_may_lack(shard->options.recovery.rescue, prefix_of(partition, kind, id, room));
+}
+
+/* In any partition. The id 0 stands for a keyspace that the table does not have. */
+static bool is_affected(const struct pl_shard *shard, enum pl_key_kind kind, uint32_t id)
+{
+    for (uint32_t p = 0; id != 0 && p < shard->partition_count; p++)
+        if (may_lack(shard, (uint16_t)p, kind, id))
+            return true;
+    return false;
+}
+
+/* ---- at the start ---- */
+
+bool pl_shard_has_losses(const struct pl_shard *shard)
+{
+    return shard->options.recovery.rescue != NULL && shard->options.recovery.rescue->losses.len > 0;
+}
+
+int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why)
+{
+    if (!may_lack(shard, 0, PL_KIND_CATALOG, 0) &&
+        !(shard->member && (may_lack(shard, 0, PL_KIND_GROUP, 0) || may_lack(shard, 0, PL_KIND_OWNER, 0))))
+        return 0;
+    return pl_reason_set(
+        why, PL_ECORRUPT,
+        "%s. The definitions of the tables%s may have been there, so nothing can be salvaged",
+        shard->options.recovery.rescue->cause.text, shard->member ? " or of the cluster" : "");
+}
+
+void pl_shard_repair_head(struct pl_shard *shard, uint16_t partition, uint64_t index)
+{
+    if (shard->heads[partition].last == 0 && may_lack(shard, partition, PL_KIND_HEAD, 0))
+        shard->heads[partition].last = shard->heads[partition].applied = index - 1;
+}
+
+/* ---- items ---- */
+
+/* One table's items in one partition. */
+struct part {
+    const struct pl_backup_salvage *salvage;
+    const struct pl_table *table;
+    uint16_t partition;
+    struct pl_bytes prefix;
+};
+
+static struct pl_buf *begin_line(const struct pl_shard *shard, const struct pl_table *table)
+{
+    struct pl_buf *report = &shard->options.recovery.rescue->report;
+
+    pl_buf_append_bytes(report, table->name);
+    if (table->backup.kind != PL_BACKUP_NONE) {
+        pl_buf_append_bytes(report, pl_str(", backup "));
+        pl_buf_append_bytes(report, table->backup.name);
+    }
+    pl_buf_append_bytes(report, pl_str(": "));
+    return report;
+}
+
+static int count_items(const struct part *part, struct pl_count *count)
+{
+    struct pl_snapshot *snapshot = part->salvage->snapshot;
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    struct pl_bytes key, record;
+    int rc = pl_snapshot_seek_in(snapshot, part->prefix, part->prefix.len, &key, &record);
+
+    for (; rc == 0 && pl_bytes_has_prefix(key, part->prefix);
+         rc = pl_snapshot_next(snapshot, &key, &record)) {
+        if (pl_record_open(record, &cursor) != 0)
+            return PL_ECORRUPT;
+        for (; pl_record_next(&cursor, &entry); count->items++)
+            count->size_bytes += entry.item.size_bytes;
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* Name the nearest item that is left below `bound`, or from it on. */
+static int name_neighbour(const struct part *part, struct pl_bytes bound, bool is_below,
+                          struct pl_buf *report)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    struct pl_bytes key, record;
+    int rc = (is_below ? pl_snapshot_seek_before : pl_snapshot_seek)(part->salvage->snapshot, bound, &key,
+                                                                     &record);
+
+    if (rc != 0 || !pl_bytes_has_prefix(key, part->prefix) || pl_record_open(record, &cursor) != 0 ||
+        !pl_record_next(&cursor, &entry)) {
+        pl_buf_append_format(report, "the partition's %s", is_below ? "start" : "end");
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    }
+    rc = pl_key_schema_write_json(&part->table->keys, entry.item, &part->salvage->overlay->arena, report);
+    report->len -= rc == 0; /* its zero byte */
+    return rc;
+}
+
+static int name_ranges(const struct part *part, struct pl_buf *report)
+{
+    struct pl_fields losses = { .rest = pl_buf_view(&part->salvage->shard->options.recovery.rescue->losses) };
+    struct pl_rescue_loss loss;
+    int rc = 0;
+
+    while (rc == 0 && pl_rescue_take_loss(&losses, &loss)) {
+        if (!pl_rescue_loss_touches(&loss, part->prefix))
+            continue;
+        pl_buf_append_bytes(report, pl_str(", between "));
+        rc = name_neighbour(part, loss.from, true, report);
+        pl_buf_append_bytes(report, pl_str(" and "));
+        if (rc == 0)
+            rc = name_neighbour(part, loss.to, false, report);
+    }
+    pl_buf_append_byte(report, '\n');
+    return rc;
+}
+
+/* Every item that is left has its newest value, so the counter tells exactly how many are lost, unless it is lost too. */
+static int recount(const struct part *part)
+{
+    const struct pl_shard *shard = part->salvage->shard;
+    uint16_t partition = part->partition;
+    uint32_t id = part->table->id;
+    struct pl_count found = { 0 }, counted = pl_counters_sum(shard->counters, id, partition, partition);
+    bool lacks_count = may_lack(shard, partition, PL_KIND_HEAD, id),
+         lacks_items = may_lack(shard, partition, PL_KIND_ITEM, id);
+    long long lost;
+    struct pl_buf *report;
+    int rc;
+
+    if (!lacks_count && !lacks_items)
+        return 0;
+    rc = count_items(part, &found);
+    lost = counted.items - found.items;
+    if (rc == 0)
+        rc = pl_counters_add(part->salvage->overlay->counters, partition, id, -lost,
+                             found.size_bytes - counted.size_bytes);
+    if (rc != 0 || !lacks_items || (!lacks_count && lost == 0))
+        return rc;
+    report = begin_line(shard, part->table);
+    if (lacks_count)
+        pl_buf_append_format(report, "may have lost items in partition %u", partition);
+    else
+        pl_buf_append_format(report, "lost %lld item%s in partition %u", lost, lost == 1 ? "" : "s",
+                             partition);
+    return name_ranges(part, report);
+}
+
+/* ---- what cannot be made again ---- */
+
+static void report_if_affected(const struct pl_shard *shard, const struct pl_table *table,
+                               enum pl_key_kind kind, uint32_t id, const char *what)
+{
+    if (is_affected(shard, kind, id))
+        pl_buf_append_format(begin_line(shard, table), "may have lost %s\n", what);
+}
+
+static void report_other_records(const struct pl_shard *shard, const struct pl_table *table)
+{
+    report_if_affected(shard, table, PL_KIND_STREAM, table->stream_id, "stream records");
+    report_if_affected(shard, table, PL_KIND_VERSION, table->versions_id,
+                       "the timestamps that its regions compare");
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        report_if_affected(shard, table, PL_KIND_TRIGGER, table->triggers[i].id,
+                           "a trigger's progress or dead letters");
+    for (uint32_t i = 0; i < table->migration_count; i++)
+        report_if_affected(shard, table, PL_KIND_MIGRATION, table->migrations[i].id,
+                           "a migration's progress");
+    if (table->history.id != 0)
+        pl_buf_append_bytes(begin_line(shard, table),
+                            pl_str("cannot be restored to a time before this backup\n"));
+}
+
+/* ---- what is derived from items ---- */
+
+static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *table)
+{
+    if (table->backup.kind != PL_BACKUP_NONE || (table->index_count == 0 && table->expiry_id == 0))
+        return false;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct pl_index *index = &table->indexes[i];
+
+        if (is_affected(shard, index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id) ||
+            is_affected(shard, PL_KIND_INDEX_PLACE, index->id) || is_affected(shard, PL_KIND_HEAD, index->id))
+            return true;
+    }
+    return is_affected(shard, PL_KIND_ITEM, table->id) ||
+           is_affected(shard, PL_KIND_EXPIRY, table->expiry_id) ||
+           is_affected(shard, PL_KIND_COLLECTION, table->collection_id);
+}
+
+static int replace_keyspace(const struct pl_backup_salvage *salvage, enum pl_key_kind kind, uint32_t *id)
+{
+    uint32_t old_id = *id;
+
+    if (old_id == 0)
+        return 0;
+    *id = pl_catalog_draw_id(salvage->catalog, salvage->change);
+    return pl_catalog_add_garbage(salvage->catalog, old_id, kind, salvage->change);
+}
+
+/* Entries of lost items must go, so filling the old keyspaces again would not be enough. */
+static int rebuild(const struct pl_backup_salvage *salvage, const struct pl_table *original)
+{
+    struct pl_table *table;
+    int rc = pl_table_copy(original, &table);
+
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i < table->index_count && rc == 0; i++) {
+        struct pl_index *index = &table->indexes[i];
+
+        rc = pl_catalog_discard_index(salvage->catalog, index, salvage->change);
+        index->id = pl_catalog_draw_id(salvage->catalog, salvage->change);
+        index->state = PL_INDEX_BACKFILLING;
+        index->rebuild_id = 0;
+        index->is_rebuilding = false;
+    }
+    table->expiry_filling = table->expiry_id != 0;
+    table->version++;
+    if (rc == 0)
+        rc = replace_keyspace(salvage, PL_KIND_EXPIRY, &table->expiry_id);
+    if (rc == 0)
+        rc = replace_keyspace(salvage, PL_KIND_COLLECTION, &table->collection_id);
+    if (rc == 0)
+        rc = pl_catalog_set_table(salvage->catalog, table, pl_catalog_code(salvage->catalog, table->id),
+                                  salvage->change);
+    pl_table_unref(table);
+    return rc;
+}
+
+static int salvage_table(const struct pl_backup_salvage *salvage, const struct pl_table *table)
+{
+    char room[PL_KEY_SPACE_BYTES];
+    int rc = 0;
+
+    for (uint32_t p = 0; p < salvage->shard->partition_count && rc == 0; p++)
+        if (pl_ownership_epoch(salvage->ownership, p) != 0)
+            rc = recount(&(struct part){ salvage, table, (uint16_t)p,
+                                         prefix_of((uint16_t)p, PL_KIND_ITEM, table->id, room) });
+    if (pl_ownership_epoch(salvage->ownership, 0) != 0)
+        report_other_records(salvage->shard, table);
+    return rc == 0 && needs_rebuild(salvage->shard, table) ? rebuild(salvage, table) : rc;
+}
+
+int pl_backup_salvage(const struct pl_backup_salvage *salvage)
+{
+    struct pl_tables *before = pl_tables_ref(salvage->catalog->tables);
+    const struct pl_table *table;
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && (table = pl_tables_stored_at(before, i)) != NULL; i++)
+        rc = salvage_table(salvage, table);
+    pl_tables_unref(before);
+    return rc != 0 ? rc : pl_buf_status(&salvage->shard->options.recovery.rescue->report);
+}

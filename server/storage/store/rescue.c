@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/rescue.h"
+
+#include "storage/store/run_list.h"
+#include "storage/store/store_internal.h"
+#include "storage/store/store_verifier.h"
+
+enum { DIRTY_BYTES_MAX = 32 << 20 };
+
+/* ---- losses: kinds u64 ▸ from ▸ to, each with its length ---- */
+
+void pl_rescue_deinit(struct pl_rescue *rescue)
+{
+    pl_buf_deinit(&rescue->losses);
+    pl_buf_deinit(&rescue->report);
+}
+
+bool pl_rescue_take_loss(struct pl_fields *losses, struct pl_rescue_loss *out)
+{
+    if (!pl_fields_remain(losses))
+        return false;
+    out->kinds = pl_fields_take_u64(losses);
+    out->from = pl_fields_take_sized(losses);
+    out->to = pl_fields_take_sized(losses);
+    return true;
+}
+
+bool pl_rescue_loss_touches(const struct pl_rescue_loss *loss, struct pl_bytes prefix)
+{
+    return (loss->kinds >> prefix.data[PL_STORE_KIND_AT] & 1) != 0 &&
+           pl_bytes_compare(prefix, loss->to) < 0 &&
+           (pl_bytes_compare(loss->from, prefix) < 0 || pl_bytes_has_prefix(loss->from, prefix));
+}
+
+bool pl_rescue_may_lack(const struct pl_rescue *rescue, struct pl_bytes prefix)
+{
+    struct pl_fields losses = { .rest = pl_buf_view(&rescue->losses) };
+    struct pl_rescue_loss loss;
+
+    while (pl_rescue_take_loss(&losses, &loss))
+        if (pl_rescue_loss_touches(&loss, prefix))
+            return true;
+    return false;
+}
+
+/* ---- the copy ---- */
+
+/* A place between two keys. */
+struct bound {
+    size_t len;
+    char bytes[PL_STORE_KEY_MAX + 1];
+};
+
+struct copy {
+    struct pl_rescue *rescue;
+    struct pl_store *store;
+    struct pl_txn *txn;           /* NULL after a failure */
+    struct pl_run_list *list;     /* of the original; NULL: none was found yet */
+    const struct pl_piece *piece; /* that is being read; NULL: the tree */
+    struct bound next;            /* all keys below it are done, in the tree or in this run */
+    bool is_in_gap;               /* records from `next` on were unreadable */
+};
+
+static struct pl_bytes view_of(const struct bound *bound)
+{
+    return pl_bytes(bound->bytes, bound->len);
+}
+
+static void set_after(struct bound *bound, struct pl_bytes key)
+{
+    memcpy(bound->bytes, key.data, key.len);
+    bound->bytes[key.len] = 0;
+    bound->len = key.len + 1;
+}
+
+static int write_record(struct copy *copy, const struct pl_run_record *record)
+{
+    int rc = record->is_tombstone ? pl_txn_delete(copy->txn, record->key)
+                                  : pl_txn_put(copy->txn, record->key, record->value);
+
+    if (rc != 0 || pl_txn_dirty_bytes(copy->txn) < DIRTY_BYTES_MAX)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    rc = pl_txn_commit(copy->txn);
+    copy->txn = NULL;
+    return rc != 0 ? rc : pl_txn_begin(copy->store, &copy->txn);
+}
+
+/* ---- gaps ---- */
+
+static void open_gap(void *arg, const char *sentence)
+{
+    struct copy *copy = arg;
+
+    copy->is_in_gap = true;
+    if (copy->rescue->cause.text[0] == '\0')
+        pl_reason_set(&copy->rescue->cause, PL_ECORRUPT, "%s", sentence);
+}
+
+/* The copy's key that `next` has just passed. */
+static struct pl_bytes passed_key(const struct copy *copy)
+{
+    return pl_bytes(copy->next.bytes, copy->next.len - 1);
+}
+
+static int pass_key(struct copy *copy)
+{
+    struct pl_cursor *cursor;
+    struct pl_bytes key;
+    int rc = pl_cursor_open(copy->txn, &cursor);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_cursor_seek(cursor, view_of(&copy->next), &key, NULL);
+    if (rc == 0)
+        set_after(&copy->next, key);
+    pl_cursor_close(cursor);
+    return rc;
+}
+
+/* PL_ENOTFOUND only if an intact part of the filter says so. */
+static int ask_filter(void *arg)
+{
+    const struct copy *copy = arg;
+
+    return copy->piece->map != NULL &&
+                   pl_filter_ask(&copy->piece->filter, pl_filter_hash(passed_key(copy))) == PL_FILTER_NO
+               ? PL_ENOTFOUND
+               : 0;
+}
+
+static int delete_older(struct copy *copy, struct pl_bytes to)
+{
+    int rc = 0;
+
+    while (rc == 0 && (rc = pass_key(copy)) == 0 && pl_bytes_compare(passed_key(copy), to) < 0)
+        if (pl_run_list_takes(copy->list, passed_key(copy)) && pl_guard_run(ask_filter, copy) != PL_ENOTFOUND)
+            rc = write_record(copy, &(struct pl_run_record){ .key = passed_key(copy), .is_tombstone = true });
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int close_gap(struct copy *copy, struct pl_bytes to)
+{
+    struct pl_buf *losses = &copy->rescue->losses;
+    bool is_loss = copy->is_in_gap && pl_bytes_compare(view_of(&copy->next), to) < 0;
+
+    copy->is_in_gap = false;
+    if (!is_loss)
+        return 0;
+    pl_fields_put(losses, copy->piece == NULL ? UINT64_MAX : copy->list->kinds, 8);
+    pl_fields_put_sized(losses, view_of(&copy->next));
+    pl_fields_put_sized(losses, to);
+    return losses->failed ? PL_ENOMEM : copy->piece == NULL ? 0 : delete_older(copy, to);
+}
+
+/* ---- the tree and the runs ---- */
+
+static int take_record(struct copy *copy, const struct pl_run_record *record)
+{
+    bool is_merged =
+        pl_bytes_compare(record->key, view_of(&copy->next)) < 0; /* so it lies below the run's `from` */
+    int rc = close_gap(copy, record->key);
+
+    if (rc != 0 || is_merged)
+        return rc;
+    set_after(&copy->next, record->key);
+    return pl_store_is_own_key(record->key) ? 0 : write_record(copy, record);
+}
+
+static int take_from_tree(void *arg, struct pl_bytes key, struct pl_bytes value)
+{
+    struct copy *copy = arg;
+    int rc = take_record(copy, &(struct pl_run_record){ key, value });
+
+    return rc == 0 && pl_bytes_equal(key, pl_str(PL_RUN_LIST_KEY)) ? pl_run_list_read(value, &copy->list)
+                                                                   : rc;
+}
+
+static int copy_blocks(struct copy *copy, const char *sentence)
+{
+    struct pl_piece_cursor cursor = { .piece = copy->piece };
+
+    for (uint32_t block = 0; block < copy->piece->facts.block_count; block++) {
+        int rc = pl_piece_seek_block(&cursor, block);
+
+        for (; rc == 0; rc = pl_piece_step(&cursor, 1)) {
+            block = cursor.block + 1; /* where the next step may fail */
+            rc = take_record(copy, &cursor.record);
+            if (rc != 0)
+                return rc;
+        }
+        if (rc == PL_ENOTFOUND)
+            break;
+        open_gap(copy, sentence);
+    }
+    return 0;
+}
+
+static int copy_piece(struct copy *copy, struct pl_piece *piece, const struct pl_piece_folder *folder)
+{
+    struct pl_reason why = { 0 };
+    char path[PATH_MAX];
+    struct bound end;
+    int rc = pl_piece_open(piece, folder, &why);
+
+    copy->piece = piece;
+    if (rc == 0) {
+        pl_reason_set(&why, PL_ECORRUPT, "%s is damaged", pl_piece_path(folder, piece->facts.number, path));
+        rc = copy_blocks(copy, why.text);
+    } else if (rc == PL_ECORRUPT || rc == PL_EIO) {
+        open_gap(copy, why.text);
+        rc = 0;
+    }
+    set_after(&end, pl_piece_last_key(piece));
+    if (rc == 0)
+        rc = close_gap(copy, view_of(&end));
+    copy->next = end;
+    return rc;
+}
+
+static int copy_runs(struct copy *copy, const struct pl_piece_folder *folder)
+{
+    int rc = 0;
+
+    for (uint32_t r = copy->list->count; r-- > 0;) {
+        const struct pl_run *run = &copy->list->runs[r];
+
+        copy->next.len = run->from.len;
+        memcpy(copy->next.bytes, run->from.bytes, run->from.len);
+        for (uint32_t i = 0; i < run->piece_count && rc == 0; i++)
+            rc = copy_piece(copy, run->pieces[i], folder);
+    }
+    return rc;
+}
+
+int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_checkpoint_facts *facts,
+                   const struct pl_store_run_options *options, struct pl_store *to, struct pl_reason *why)
+{
+    struct copy copy = { .rescue = rescue, .store = to };
+    int rc = pl_txn_begin(to, &copy.txn);
+
+    if (rc == 0)
+        rc = pl_store_visit_file(options->disk, path, facts,
+                                 &(struct pl_store_visitor){ take_from_tree, open_gap, &copy }, why);
+    /* The list is the tree's last record. Without it, the tree's items may be outdated. */
+    if (rc == 0 && copy.is_in_gap && options->may_have_pieces)
+        rc =
+            pl_reason_set(why, PL_ECORRUPT, "%s has lost its list of runs, so nothing can be salvaged", path);
+    if (rc == 0)
+        rc = close_gap(&copy, pl_str(PL_RUN_LIST_KEY));
+    if (rc == 0 && copy.list != NULL)
+        rc = copy_runs(&copy,
+                       &(struct pl_piece_folder){ options->disk, path, pl_filter_hash(options->identity) });
+    pl_run_list_free(copy.list, NULL);
+    if (rc == 0)
+        rc = pl_txn_put_identity(copy.txn, options->identity);
+    if (rc == 0)
+        return pl_txn_commit(copy.txn);
+    pl_txn_abort(copy.txn);
+    return rc;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STORAGE_STORE_RESCUE_H
+#define PL_STORAGE_STORE_RESCUE_H
+
+#include "base/fields.h"
+#include "storage/store/checkpoint.h"
+
+/**
+ * Copies all that is readable in a damaged store into a new tree, for `perilune backup --salvage`. It changes none of the store's files.
+ *
+ * The tree is read without LMDB (store_verifier.h), and then the runs are applied, from the oldest to the newest. Where a run is
+ * unreadable, each older record that it may have replaced is deleted. So a key has its newest value, or none.
+ */
+struct pl_rescue {
+    const char *folder; /* for the copies, whose names are removed once they are open */
+
+    /* Results, which start as zeroes. */
+    struct pl_buf losses;   /* see pl_rescue_take_loss() */
+    struct pl_reason cause; /* the first damage */
+    struct pl_buf report;   /* lines for the user, from engine/shard/backup_salvage.h */
+};
+
+void pl_rescue_deinit(struct pl_rescue *rescue);
+
+/** Records of some kinds may be missing from `from` up to `to`, which is excluded. */
+struct pl_rescue_loss {
+    uint64_t kinds; /* a bit for each */
+    struct pl_bytes from, to;
+};
+
+/** Take the next one from a view of `losses`. False: none is left. */
+bool pl_rescue_take_loss(struct pl_fields *losses, struct pl_rescue_loss *out);
+
+/** True if it may have had a key with this prefix, which includes the kind. */
+bool pl_rescue_loss_touches(const struct pl_rescue_loss *loss, struct pl_bytes prefix);
+/** The same for any of the losses. */
+bool pl_rescue_may_lack(const struct pl_rescue *rescue, struct pl_bytes prefix);
+
+/**
+ * Copy the store at `path`, as of the checkpoint `facts`, into the empty store `to`. PL_ECORRUPT: its list of runs may be lost. Other
+ * failures are those of opening the file, and of pl_txn_commit().
+ */
+int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_checkpoint_facts *facts,
+                   const struct pl_store_run_options *options, struct pl_store *to, struct pl_reason *why);
+
+#endif

@@ -1,0 +1,152 @@
+--- The ways out of a damaged store: dropping the table, and a salvage.
+local cluster = require "cluster"
+local line_client = require "line_client"
+local server = require "server"
+local store = require "store"
+
+local says = cluster.says
+local STORES = { LMDB = { "--runs", "off" }, ["sorted runs"] = { "--runs-after-bytes", "300000" } }
+local folder, data, running, client
+
+local function start(path, ...)
+  running = assert(server.start(folder .. "/log", "--data", path, "--partitions", "4", ...))
+  client = line_client.connect(running.address)
+end
+
+local function stop()
+  client:close()
+  assert.are.equal(0, running:stop())
+  running = nil
+end
+
+local function kill()
+  running:kill()
+  running = nil
+end
+
+local function put_log(id, word)
+  return ('PUT Logs {"Id":%d,"At":1,"Level":1,"Until":9999999999,"Text":"%s-%d-%s"}')
+    :format(id, word, id, ("x"):rep(2500))
+end
+
+local function fill(flags)
+  start(data, table.unpack(flags))
+  says(client:ask('CREATE Logs {"partition_key":"Id:N","sort_key":"At:N","ttl":"Until","indexes":{%s,%s}}',
+    '"Global":{"partition_key":"Level:N","project":"keys_only"}', '"Local":{"sort_key":"Level:N","project":"keys_only"}'
+  ), "OK")
+  says(client:ask 'CREATE Users {"partition_key":"Id:N"}', "OK")
+  assert.is_nil(store.each(client, 1, 20, function(id) return ('PUT Users {"Id":%d}'):format(id) end))
+  assert.is_nil(store.each(client, 1, 200, function(id) return put_log(id, "old") end))
+  store.await(client, "the store is at rest", function()
+    return store.is_sound(client) and store.stat(client, "unmerged_bytes") == 0 and
+      (flags[2] == "off" or store.stat(client, "sorted_runs") == 1)
+  end)
+end
+
+local function salvage(code)
+  local digest = ("find %s -type f | sort | xargs cksum"):format(data)
+  local before = server.execute(digest)
+  local said, found = server.run("backup", "--salvage", "--data", data, folder .. "/saved")
+  assert.are.equal(code, found, said)
+  assert.are.equal(before, (server.execute(digest)))
+  return said
+end
+
+--- Returns the number of items in Logs.
+local function serve_restored()
+  local said, code = server.run("restore", folder .. "/saved", folder .. "/restored")
+  assert.is_true(code == 0 and not said:find "faults", said)
+  start(folder .. "/restored")
+  local count = store.count(client, "Logs")
+  store.await(client, "the indexes are filled", function()
+    return store.count(client, "Logs/Global") == count and store.count(client, "Logs/Local") == count
+  end)
+  assert(store.is_sound(client))
+  return count
+end
+
+describe("a damaged store #direct", function()
+  before_each(function()
+    folder = server.new_folder()
+    data = folder .. "/data"
+  end)
+
+  after_each(function()
+    if running then kill() end
+    server.remove(folder)
+  end)
+
+  for name, flags in pairs(STORES) do
+    it("in " .. name .. " is sound again after the table is dropped #threads", function()
+      fill(flags)
+      store.spoil(data, "old-77-")
+      assert.is_false((store.is_sound(client)))
+      assert.are.equal("OK", client:ask "DROP Logs")
+      store.await(client, "the damage is gone", function()
+        return store.is_sound(client) and server.run("backup", "--connect", running.address, folder .. "/saved")
+          :find "backed up 20 items"
+      end)
+      says(server.execute("cat " .. data .. "/format"), "feature discards")
+      assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
+      assert.is_nil(server.execute("cat " .. folder .. "/restored/format"):find "feature")
+    end)
+
+    it("in " .. name .. " is salvaged with its journal, and without the older value of a lost item", function()
+      fill(flags)
+      assert.are.equal("OK", client:ask(put_log(77, "new")))
+      stop()
+      start(data)
+      assert.are.equal("OK", client:ask 'PUT Users {"Id":21}')
+      kill()
+      store.spoil(data, "new-77-")
+      says(salvage(3), "Logs: lost 1 item in partition")
+      says(server.execute("cat " .. folder .. "/saved/lost.txt"), name == "LMDB" and ' {"At":1,"Id":' or ", between ")
+      assert.are.equal(199, serve_restored())
+      assert.are.equal(21, store.count(client, "Users"))
+      assert.is_nil(client:ask('GET Logs {"Id":77,"At":1}'):find "Text")
+    end)
+
+    it("in " .. name .. " fails CHECK when a file is missing", function()
+      fill(flags)
+      stop()
+      start(data)
+      local path = server.execute(("ls %s/data/0.mdb* | grep -v lock | tail -1"):format(data)):match "%S+"
+      assert(os.remove(path))
+      says(client:ask "CHECK", path .. " is missing")
+      says(server.run("backup", "--connect", running.address, folder .. "/saved"), "backed up 220 items")
+    end)
+  end
+
+  it("is salvaged without a missing piece, and the report adds up", function()
+    fill(STORES["sorted runs"])
+    stop()
+    assert(os.remove(server.execute(("ls -S %s/data/*-piece-*"):format(data)):match "%S+"))
+    local lost = 0
+    for count in salvage(3):gmatch "Logs: lost (%d+)" do lost = lost + tonumber(count) end
+    assert.is_true(lost > 0 and lost < 40)
+    assert.are.equal(200 - lost, serve_restored())
+  end)
+
+  for who, flags in pairs { server = {}, ["cluster's only node"] = { "--peer", "127.0.0.1:0" } } do
+    it("of a " .. who .. " is salvaged without the page that has a partition's counters", function()
+      fill { "--runs", "off", table.unpack(flags) }
+      stop()
+      start(data, table.unpack(flags))
+      assert.is_nil(store.each(client, 1, 40, function(id) return ('PUT Users {"Id":%d,"New":1}'):format(id) end))
+      kill()
+      store.spoil(data, "\7\0\0\2\2\0\0\0\0", true) -- the length and key of the head of partition 2
+      salvage(3)
+      assert.is_true(serve_restored() >= 140)
+    end)
+  end
+
+  it("is not salvaged without the definitions of its tables", function()
+    fill(STORES.LMDB)
+    says(server.run("backup", "--salvage", folder .. "/saved"), "needs exactly one --data")
+    stop()
+    says(salvage(0), "backed up 220 items")
+    server.remove(folder .. "/saved")
+    store.spoil(data, "Users")
+    says(salvage(1), "nothing can be salvaged")
+  end)
+end)

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: MIT */
+#include "runs_rig.h"
+
+#include "storage/store/rescue.h"
+#include "storage/store/store_internal.h"
+
+#include <sys/mman.h>
+#include <sys/wait.h>
+
+enum { SPAN = ROWS * COLLECTIONS };
+
+static struct rig rig, *const r = &rig;
+
+static void begin_with_items(bool has_runs)
+{
+    if (has_runs) {
+        begin_with_runs(r, 0);
+        return;
+    }
+    begin(r);
+    set_all(r, false);
+    flush(r);
+}
+
+/* Where a key's value is mapped. */
+static const char *address_of(uint32_t n)
+{
+    struct pl_bytes value = { 0 };
+    struct pl_reader *reader;
+    struct pl_txn *txn;
+    char key[KEY_BYTES];
+
+    CHECK(pl_reader_open(r->store, &reader) == 0 && pl_reader_renew(reader, &txn) == 0);
+    CHECK(pl_txn_get(txn, key_of(n, key), &value) == 0);
+    pl_reader_close(reader);
+    return value.data;
+}
+
+static char *page_of(const char *address)
+{
+    return (char *)((uintptr_t)address - (uintptr_t)address % (size_t)getpagesize());
+}
+
+/* A page beyond the end of its file gives SIGBUS, as a bad sector does. */
+static void make_unreadable(const char *address)
+{
+    int fd = open(scratch_path(r->folder, "empty.mdb"), O_RDONLY | O_CREAT, 0600);
+
+    CHECK(mmap(page_of(address), 1, PROT_READ, MAP_SHARED | MAP_FIXED, fd, 0) != MAP_FAILED &&
+          close(fd) == 0);
+}
+
+/* In this process's map of a piece. */
+static void flip_bit(const char *address)
+{
+    static char copy[1 << 16];
+    char *page = page_of(address);
+
+    memcpy(copy, page, (size_t)getpagesize());
+    copy[address - page] ^= 1;
+    CHECK(mmap(page, 1, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) == page);
+    memcpy(page, copy, (size_t)getpagesize());
+}
+
+/* ---- read errors ---- */
+
+static void an_unreadable_page_fails_only_the_reads_that_need_it(void)
+{
+    for (int round = 0; round < 12; round++) {
+        int damaged;
+
+        begin_with_items(round % 2 == 1);
+        make_unreadable(address_of(draw(r, KEYS)));
+        damaged = compare_store(r, &r->model);
+        CHECK(damaged > 0 && damaged < KEYS / 8 && pl_store_is_corrupt(r->store));
+        end(r);
+    }
+}
+
+static void a_merge_leaves_an_unreadable_piece_alone(void)
+{
+    begin_with_items(true);
+    make_unreadable(address_of(100));
+    set_all(r, true);
+    flush(r);
+    compact_all(r, true);
+    CHECK(pl_store_is_corrupt(r->store) && compare_store(r, &r->model) > 0);
+    end(r);
+}
+
+/* In a child, because such a store is never freed. Returns the exit status. */
+static int run_in_child(void (*body)(void))
+{
+    pid_t pid;
+    int status;
+
+    begin_with_items(false);
+    close_store(r);
+    fflush(NULL);
+    pid = fork();
+    if (pid == 0) {
+        dup2(open(scratch_path(r->folder, "stderr"), O_WRONLY | O_CREAT, 0600), STDERR_FILENO);
+        if (try_open(r) == 0)
+            body();
+        _exit(99);
+    }
+    CHECK(waitpid(pid, &status, 0) == pid && WIFEXITED(status));
+    return WEXITSTATUS(status);
+}
+
+static void flush_into_unreadable_page(void)
+{
+    static struct model before;
+
+    before = r->model;
+    make_unreadable(address_of(100));
+    set(r, 100, true);
+    if (pl_state_freeze(r->state) != 0 || pl_state_flush(r->state) != PL_ECORRUPT)
+        return;
+    if (pl_state_flush(r->state) != PL_ECORRUPT || compare_store(r, &before) > KEYS / 8)
+        return;
+    close_store(r);
+    _exit(0);
+}
+
+static void a_flush_that_needs_an_unreadable_page_leaves_the_store_readable(void)
+{
+    CHECK(run_in_child(flush_into_unreadable_page) == 0);
+}
+
+static void read_outside_a_guard(void)
+{
+    const char *address = address_of(100);
+
+    make_unreadable(address);
+    (void)*(const volatile char *)address;
+}
+
+static void a_page_that_fails_after_it_was_verified_ends_the_process_with_its_name(void)
+{
+    unsigned char *said;
+    size_t len;
+
+    CHECK(run_in_child(read_outside_a_guard) == 1);
+    said = scratch_read(scratch_path(r->folder, "stderr"), &len);
+    CHECK(memmem(said, len, "/empty.mdb", 10) != NULL);
+    free(said);
+}
+
+/* ---- discarding damage ---- */
+
+/* The last block of the keyspace also has records of the next one. */
+static void a_merge_passes_damage_only_within_a_discarded_keyspace(void)
+{
+    for (uint32_t n = 0; n < SPAN; n += 29) {
+        begin_with_items(true);
+        flip_bit(address_of(n) - 1);
+        discard(r, 16);
+        flush(r);
+        compact_all(r, false);
+        if (n < SPAN - 1) {
+            CHECK_MSG(compare_store(r, &r->model) == 0, "key %u", n);
+        } else {
+            struct pl_snapshot *snapshot;
+            struct pl_bytes value;
+            char key[KEY_BYTES];
+
+            CHECK(pl_snapshot_open(r->state, &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0);
+            CHECK(pl_snapshot_get(snapshot, key_of(2 * SPAN, key), &value) == PL_ECORRUPT);
+            pl_snapshot_close(snapshot);
+        }
+        end(r);
+    }
+}
+
+static void an_unreadable_leaf_of_a_discarded_keyspace_stops_no_write(void)
+{
+    begin_with_items(false);
+    make_unreadable(address_of(SPAN + SPAN / 2));
+    discard(r, 17);
+    flush(r);
+    compact_all(r, false);
+    set_all(r, false);
+    flush(r);
+    end(r);
+}
+
+/* ---- salvage ---- */
+
+static void spoil_file(const char *path, size_t from)
+{
+    size_t len, at;
+    unsigned char *bytes = scratch_read(path, &len);
+
+    at = from + draw(r, (uint32_t)(len - from));
+    if (draw(r, 2) == 0)
+        bytes[at] ^= (unsigned char)(1 << draw(r, 8));
+    else
+        memset(bytes + at, 0, len - at < 512 ? len - at : 512);
+    scratch_write(path, bytes, len);
+    free(bytes);
+}
+
+static void spoil_store(void)
+{
+    glob_t found = find_pieces(r);
+
+    for (int i = 0; i < 3; i++)
+        if (found.gl_pathc == 0)
+            spoil_file(scratch_path(r->folder, "0.mdb"), 2 * (size_t)getpagesize());
+        else if (i < 2)
+            spoil_file(found.gl_pathv[draw(r, (uint32_t)found.gl_pathc)], 0);
+        else
+            CHECK(unlink(found.gl_pathv[draw(r, (uint32_t)found.gl_pathc)]) == 0);
+    globfree(&found);
+}
+
+/* Returns the number of lost records. */
+static int compare_copy(struct pl_store *copy, const struct pl_rescue *rescue)
+{
+    struct pl_bytes value;
+    struct pl_txn *txn;
+    char key[KEY_BYTES];
+    int lost = 0;
+
+    CHECK(pl_txn_begin(copy, &txn) == 0);
+    for (uint32_t n = 0; n < KEYS; n++) {
+        if (pl_txn_get(txn, key_of(n, key), &value) == 0) {
+            CHECK(r->model.versions[n] != 0);
+            expect_record(&r->model, n, key_of(n, key), value);
+        } else if (r->model.versions[n] != 0) {
+            CHECK_MSG(pl_rescue_may_lack(rescue, key_of(n, key)), "key %u", n);
+            lost++;
+        }
+    }
+    pl_txn_abort(txn);
+    return lost;
+}
+
+static void a_salvage_has_the_newest_value_of_a_key_or_reports_its_loss(void)
+{
+    int rounds = test_count(24, 240), lost = 0;
+
+    for (int round = 0; round < rounds; round++) {
+        struct pl_store_run_options options = { &r->fault.disk, pl_str("identity") };
+        struct pl_rescue rescue = { 0 };
+        struct pl_store *copy;
+
+        begin_with_items(round % 3 == 0);
+        if (round % 3 == 1)
+            begin_runs(r);
+        for (int i = 0; i < 3; i++) {
+            set_some(r, 900);
+            flush(r);
+            for (uint32_t left = draw(r, 6); left > 0; left--)
+                (void)compact_once(r, false);
+        }
+        close_store(r);
+        spoil_store();
+        CHECK(pl_store_open(scratch_path(r->folder, "copy"), &(struct pl_store_options){ .create = true },
+                            &copy, NULL) == 0);
+        CHECK(pl_rescue_copy(&rescue, scratch_path(r->folder, "0.mdb"), NULL, &options, copy, &r->why) == 0);
+        lost += compare_copy(copy, &rescue);
+        pl_store_close(copy);
+        pl_rescue_deinit(&rescue);
+        scratch_remove(r->folder);
+    }
+    CHECK_MSG(lost > 0 && lost < rounds * KEYS / 5, "%d", lost);
+}
+
+int main(void)
+{
+    RUN(an_unreadable_page_fails_only_the_reads_that_need_it);
+    RUN(a_merge_leaves_an_unreadable_piece_alone);
+    RUN(a_flush_that_needs_an_unreadable_page_leaves_the_store_readable);
+    RUN(a_page_that_fails_after_it_was_verified_ends_the_process_with_its_name);
+    RUN(a_merge_passes_damage_only_within_a_discarded_keyspace);
+    RUN(an_unreadable_leaf_of_a_discarded_keyspace_stops_no_write);
+    RUN(a_salvage_has_the_newest_value_of_a_key_or_reports_its_loss);
+    return test_summary();
+}
