@@ -1,6 +1,7 @@
 add_library(pl_storage_store STATIC
   checkpoint.c
   compaction.c
+  deleted_ranges.c
   discards.c
   filter.c
   flush.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/state.h"
 
+#include "storage/store/deleted_ranges.h"
 #include "storage/store/flush.h"
 #include "storage/store/store_internal.h"
 
@@ -24,6 +25,7 @@ struct pl_state {
     _Atomic uint64_t freezes;    /* how many there have been */
     _Atomic uint64_t published;  /* readers see the tables as of this version */
     uint64_t version;            /* what is set now belongs to this version: the published one, or the next */
+    struct pl_deleted_ranges deleted;
 };
 
 int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out)
@@ -40,12 +42,15 @@ int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed
     state->store = store;
     state->dirty_bytes_max = dirty_bytes_max != 0 ? dirty_bytes_max : DIRTY_BYTES_DEFAULT;
     pthread_mutex_init(&state->lock, NULL);
+    pl_deleted_ranges_init(&state->deleted);
+    pl_deleted_ranges_reset(&state->deleted, state->active, NULL);
     *out = state;
     return 0;
 }
 
 void pl_state_adopt(struct pl_state *state, struct pl_memtable *replayed)
 {
+    pl_deleted_ranges_reset(&state->deleted, replayed, NULL);
     pl_memtable_unref(state->active);
     state->active = replayed;
 }
@@ -58,23 +63,31 @@ void pl_state_free(struct pl_state *state)
     pl_memtable_unref(state->frozen);
     pl_memtable_unref(state->retired);
     pthread_mutex_destroy(&state->lock);
+    pl_deleted_ranges_deinit(&state->deleted);
     free(state);
 }
 
 int pl_state_set(struct pl_state *state, struct pl_bytes key, struct pl_bytes value, bool tombstone)
 {
-    return pl_memtable_set(state->active, key, value, tombstone);
+    int rc = pl_memtable_set(state->active, key, value, tombstone);
+
+    pl_deleted_ranges_note(&state->deleted, &(struct pl_memtable_entry){ key, value, tombstone }, 1);
+    return rc;
 }
 
 int pl_state_set_many(struct pl_state *state, const struct pl_memtable_entry *entries, size_t count)
 {
-    return pl_memtable_set_many(state->active, entries, count);
+    int rc = pl_memtable_set_many(state->active, entries, count);
+
+    pl_deleted_ranges_note(&state->deleted, entries, count);
+    return rc;
 }
 
 void pl_state_hold(struct pl_state *state)
 {
     state->version = atomic_load_explicit(&state->published, memory_order_relaxed) + 1;
     pl_memtable_set_version(state->active, state->version);
+    atomic_store_explicit(&state->deleted.written_version, state->version, memory_order_release);
 }
 
 void pl_state_publish(struct pl_state *state)
@@ -122,6 +135,7 @@ int pl_state_freeze(struct pl_state *state)
     pl_memtable_set_version(fresh, state->version);
     state->reserved_bytes = pl_memtable_size_bytes(fresh);
     state->is_flushed = false;
+    pl_deleted_ranges_reset(&state->deleted, fresh, state->active);
     atomic_store_explicit(&state->flushed_count, 0, memory_order_relaxed);
     pthread_mutex_lock(&state->lock);
     state->frozen = state->active;
@@ -133,6 +147,7 @@ int pl_state_freeze(struct pl_state *state)
 
 void pl_state_drop_frozen(struct pl_state *state)
 {
+    pl_deleted_ranges_reset(&state->deleted, state->active, NULL);
     pl_memtable_unref(state->retired); /* a snapshot has kept it, and will free it */
     pthread_mutex_lock(&state->lock);
     state->retired = state->frozen;
@@ -456,26 +471,68 @@ static int pass(struct pl_snapshot *s, struct pl_bytes key)
     return 0;
 }
 
+/* Put every source on its first key from `at` on, or in a walk downwards on its last key below `at`. */
+static int place_sources(struct pl_snapshot *s, struct pl_bytes at)
+{
+    for (int i = 0; i < TABLES; i++)
+        enter_table(s, i,
+                    s->tables[i] == NULL
+                        ? NULL
+                        : (s->down ? pl_memtable_seek_before : pl_memtable_seek)(s->tables[i], at));
+    return note_stored(s, (s->down ? pl_cursor_seek_before_in : pl_cursor_seek_in)(
+                              s->cursor, at, s->prefix_len, &s->stored_key, &s->stored_value));
+}
+
+/* The deleted keys that a walk has passed since its last value. */
+struct passed {
+    size_t step_count;
+    const struct pl_memtable_node *first, *last;
+};
+
+enum { STEPS_BETWEEN_JUMPS = 4, STEPS_WORTH_A_RANGE = 32 };
+
+/* Pass a deleted key, and now and then all of a range that is known to be deleted. */
+static int pass_deleted(struct pl_snapshot *s, struct pl_bytes key, struct passed *passed)
+{
+    const struct pl_memtable_node *end = NULL;
+
+    if (s->prefix_len < PL_DELETED_PREFIX_BYTES)
+        return pass(s, key);
+    passed->last = s->nodes[ACTIVE];
+    if (passed->last == NULL || !pl_bytes_equal(pl_memtable_key(passed->last), key))
+        passed->last = s->nodes[FROZEN];
+    if (passed->first == NULL)
+        passed->first = passed->last;
+    if (++passed->step_count % STEPS_BETWEEN_JUMPS == 0)
+        end = pl_deleted_ranges_find(&s->state->deleted, s->tables, s->version, key, s->down ? -1 : 1);
+    if (end == NULL)
+        return pass(s, key);
+    passed->last = end;
+    return place_sources(s, pl_memtable_key(end));
+}
+
 /* Give the next key that is not deleted. The sources stay on it. */
 static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
 {
     struct pl_memtable_entry entry;
+    struct passed passed = { 0 };
+    bool is_found;
 
-    while (choose(s, &entry)) {
-        int rc;
+    while ((is_found = choose(s, &entry)) && entry.tombstone &&
+           pl_bytes_has_prefix(entry.key, pl_bytes(s->prefix, s->prefix_len))) {
+        int rc = pass_deleted(s, entry.key, &passed);
 
-        if (!entry.tombstone) {
-            s->key = *key = entry.key;
-            *value = entry.value;
-            return 0;
-        }
-        if (!pl_bytes_has_prefix(entry.key, pl_bytes(s->prefix, s->prefix_len)))
-            break;
-        rc = pass(s, entry.key);
         if (rc != 0)
             return rc;
     }
-    return PL_ENOTFOUND;
+    if (passed.step_count >= STEPS_WORTH_A_RANGE)
+        pl_deleted_ranges_add(&s->state->deleted, s->tables, s->down ? passed.last : passed.first,
+                              s->down ? passed.first : passed.last);
+    if (!is_found || entry.tombstone)
+        return PL_ENOTFOUND;
+    s->key = *key = entry.key;
+    *value = entry.value;
+    return 0;
 }
 
 static void confine(struct pl_snapshot *s, struct pl_bytes key, size_t prefix_len)
@@ -493,10 +550,7 @@ static int begin_upwards(struct pl_snapshot *s, struct pl_bytes at_least, size_t
 
     s->down = false;
     confine(s, at_least, prefix_len);
-    for (int i = 0; i < TABLES; i++)
-        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek(s->tables[i], at_least));
-    rc = note_stored(s,
-                     pl_cursor_seek_in(s->cursor, at_least, s->prefix_len, &s->stored_key, &s->stored_value));
+    rc = place_sources(s, at_least);
     return rc != 0 ? rc : next_visible(s, key, value);
 }
 
@@ -547,10 +601,7 @@ int pl_snapshot_seek_before_in(struct pl_snapshot *s, struct pl_bytes below, siz
     s->down = true;
     s->version = published_version(s);
     confine(s, below, prefix_len);
-    for (int i = 0; i < TABLES; i++)
-        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek_before(s->tables[i], below));
-    rc = note_stored(
-        s, pl_cursor_seek_before_in(s->cursor, below, s->prefix_len, &s->stored_key, &s->stored_value));
+    rc = place_sources(s, below);
     return rc != 0 ? rc : next_visible(s, key, value);
 }
 
