@@ -39,7 +39,9 @@
     X(RAW_MIGRATIONS, 15, "raw-migrations") /* the migration field raw, and its stream records */            \
     X(DECLARED_TYPES, 16, "declared-types") /* the table field attributes; a cluster's modules with args */  \
     X(INDEX_LISTS, 17, "index-lists")       /* lists of index entries, in records of places and of locks */  \
-    X(LIBRARY_2, 18, "library-2")           /* a cluster's modules that use writer, refuse, lower or words */
+    X(LIBRARY_2, 18, "library-2") /* a cluster's modules that use writer, refuse, lower or words */          \
+    X(DISCARDS, 19,                                                                                          \
+      "discards") /* markers that delete a whole keyspace. Backups leave them out, and lack it */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };
