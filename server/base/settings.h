@@ -33,6 +33,8 @@
     SERVER(in_memory, CHOICE, "in-memory", "no", 0, 0, "no|yes", "keep the data in memory only, for tests")  \
     SERVER(seed, TEXT, "seed", "", 0, 0, "FILE",                                                             \
            "file or folder with the tables and items that a server in memory starts with")                   \
+    SERVER(seed_variables, TEXT, "seed-var", "", 0, 0, "NAME=VALUE,...",                                     \
+           "values for the parameters and variables of the seed's templates; may be repeated")               \
     SERVER(listen, ADDRESS, "listen", "127.0.0.1:7890", 0, 0, "HOST:PORT",                                   \
            "address for the line protocol; port 0 picks a free port")                                        \
     SERVER(http, ADDRESS_OR_OFF, "http", "127.0.0.1:8000", 0, 0, "HOST:PORT|off",                            \

@@ -231,6 +231,23 @@ static int read_flag(int count, char *const *args, int *at, struct flag *out, st
     return 0;
 }
 
+/* A repeated flag replaces the earlier one, except that each --seed-var adds to the list. */
+static int store_flag(struct pl_config *config, int key, const char *value)
+{
+    bool is_variable = settings[key].place == offsetof(struct pl_config, server.seed_variables);
+    struct pl_buf text = { 0 };
+    int rc;
+
+    if (is_variable && config->texts[key][0] != '\0')
+        pl_buf_append_format(&text, "%s,", config->texts[key]);
+    pl_buf_append_bytes(&text, pl_str(value));
+    rc = pl_buf_status(&text);
+    if (rc == 0)
+        rc = store(config, key, pl_buf_view(&text), PL_CONFIG_FLAG);
+    pl_buf_deinit(&text);
+    return rc;
+}
+
 /* `config` and `print-config` are flags for reading the settings, and no settings themselves. */
 static int take_flag(struct pl_config *config, const struct flag *flag, bool early, struct pl_reason *why)
 {
@@ -245,7 +262,7 @@ static int take_flag(struct pl_config *config, const struct flag *flag, bool ear
     if (flag->value == NULL)
         return pl_reason_set(why, PL_EINVALID, "--%.*s expects a value", (int)flag->key.len, flag->key.data);
     if (key != PL_CONFIG_COUNT)
-        return early ? 0 : store(config, key, pl_str(flag->value), PL_CONFIG_FLAG);
+        return early ? 0 : store_flag(config, key, flag->value);
     if (!early)
         return 0;
     free(config->file);
@@ -657,7 +674,7 @@ static const struct {
     const char *heading;
     const char *names; /* each has a space before and after it */
 } groups[] = {
-    { "Common", " scripts watch data in-memory seed listen http " },
+    { "Common", " scripts watch data in-memory seed seed-var listen http " },
     { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins console " },
     { "Monitoring", " log-format log-level slow-ms admin " },
     { "Storage", " partitions sync memory-mb runs runs-after-bytes"

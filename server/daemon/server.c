@@ -156,6 +156,7 @@ static int open_local(struct server *server, const struct pl_node_options *node,
         .folder = config->server.in_memory ? NULL : config->engine.path,
         .account = config->http.account,
         .seed_path = config->server.seed,
+        .seed_variables = config->server.seed_variables,
         .read_seed = config->read_seed,
     };
     int rc = pl_local_open(&options, &server->local, why);

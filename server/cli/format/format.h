@@ -65,6 +65,8 @@ struct pl_read_job {
     int (*period)(void *state, const struct pl_export_period *period, struct pl_reason *why);
     /** Gets what a person should know about how the file is read. */
     void (*note)(const char *format, ...) __attribute__((format(printf, 1, 2)));
+    /** Called besides `note` for the rows of `source` that are not read, or with an empty one if a later page is missing. May be NULL. */
+    void (*left_out)(void *state, const char *file, struct pl_bytes source);
     void *state;
 };
 

@@ -171,8 +171,15 @@ static bool is_member(const struct reader *reader, const char *name, char bracke
     return strcmp(reader->member, name) == 0 && is_at(reader, bracket);
 }
 
+static void report_left_out(const struct reader *reader, struct pl_bytes source)
+{
+    if (reader->job->left_out != NULL)
+        reader->job->left_out(reader->job->state, reader->input->name, source);
+}
+
 static int skip_source(struct reader *reader, struct pl_bytes name)
 {
+    report_left_out(reader, name);
     reader->job->note("%s:%" PRIu64 ": skipped %.*s, because only %s is read (see --source)",
                       reader->input->name, reader->input->line + 1, (int)name.len, name.data,
                       reader->layout.source);
@@ -330,9 +337,11 @@ int pl_json_file_read(const struct pl_read_job *job, struct pl_input *input, boo
         if (rc == 0)
             rc = skip_space(&reader);
     }
-    if (rc == 0 && is_last && reader.has_next_page)
+    if (rc == 0 && is_last && reader.has_next_page) {
+        report_left_out(&reader, pl_str(""));
         job->note("warning: %s ends with a LastEvaluatedKey or NextToken, so its table may have more items",
                   input->name);
+    }
     pl_json_rows_deinit(&reader.rows);
     return rc;
 }

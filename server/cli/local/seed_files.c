@@ -2,22 +2,125 @@
 #include "cli/local/seed_files.h"
 
 #include "cli/format/file.h"
-#include "cli/format/format.h"
+#include "cli/format/json_scan.h"
+#include "cli/local/seed_items.h"
 #include "cli/local/seed_tables.h"
-#include "model/json/json.h"
+#include "cli/local/seed_templates.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { DEFINITION_BYTES_MAX = 64 << 20 };
+enum { CDK_DEPTH_MAX = 8 };
 
 struct file {
     char path[PATH_MAX];
+    const char *cdk_stack; /* the stack's name, if the file is a template in a cdk.out folder */
     enum pl_seed_kind kind;
-    cJSON *model;          /* of PL_SEED_MODEL */
-    uint64_t mistake_line; /* where it stops being JSON; 0: it is JSON, or was not parsed */
+    cJSON *json; /* kept for PL_SEED_MODEL and PL_SEED_BATCH */
+    struct pl_document document;
+    cJSON *plan; /* in the reader's `plans` */
+    /* A failure is reported later, because the file may turn out to have items, or to be a part of another template. */
+    int rc;
+    struct pl_reason why;
+    struct file *next;
 };
+
+struct reader {
+    struct pl_seed *seed;
+    struct pl_template_evaluator evaluator; /* whose arena has the files too */
+    struct file *files, **end;
+    cJSON *plans;
+    struct pl_reason *why;
+};
+
+/* ---- finding the files ------------------------------------------------------------------------------ */
+
+static int add_file(struct reader *r, const char *path, const char *cdk_stack)
+{
+    struct file *file = pl_arena_zalloc(&r->evaluator.arena, 1, sizeof *file);
+
+    if (file == NULL)
+        return PL_ENOMEM;
+    *r->end = file;
+    r->end = &file->next;
+    file->cdk_stack = cdk_stack;
+    return pl_path_format(file->path, r->why, "%s", path);
+}
+
+static bool is_cdk_folder(const char *path)
+{
+    return pl_folder_has(path, "manifest.json") &&
+           (pl_folder_has(path, "tree.json") || strstr(basename(path), "cdk.out") != NULL ||
+            (pl_folder_has(path, "cdk.out") && !pl_folder_has(path, "cdk.out/.")));
+}
+
+static int add_cdk_folder(struct reader *r, const char *folder, unsigned depth);
+
+/* An artifact is a stack, the folder of a stage, or something without tables. */
+static int add_cdk_artifact(struct reader *r, const char *folder, const struct pl_element *artifact,
+                            unsigned depth)
+{
+    const struct pl_element *properties = pl_element_member(artifact, "properties");
+    const struct pl_element *template = pl_element_member(properties, "templateFile");
+    const struct pl_element *stage = pl_element_member(properties, "directoryName");
+    const struct pl_element *name = pl_element_member(properties, "stackName");
+    char path[PATH_MAX];
+    int rc;
+
+    if (template == NULL && stage == NULL)
+        return 0;
+    rc = pl_path_format(path, r->why, "%s/%s", folder, template != NULL ? template->text : stage->text);
+    if (rc != 0)
+        return rc;
+    return template != NULL ? add_file(r, path, name != NULL ? name->text : artifact->name)
+                            : add_cdk_folder(r, path, depth + 1);
+}
+
+/* The CDK leaves the templates of removed stacks in its folder, so the manifest decides what is read. */
+static int add_cdk_folder(struct reader *r, const char *folder, unsigned depth)
+{
+    struct pl_document manifest = { 0 };
+    struct file **end_before = r->end;
+    char path[PATH_MAX];
+    int rc = pl_path_format(path, r->why, "%s/manifest.json", folder);
+
+    if (depth > CDK_DEPTH_MAX)
+        return pl_reason_set(r->why, PL_ECONFIG, "%s: the stages are nested too deeply", folder);
+    if (rc == 0)
+        rc = pl_document_read(path, &r->evaluator.arena, &manifest, r->why);
+    for (const struct pl_element *each = pl_element_first(pl_element_member(manifest.root, "artifacts"));
+         each != NULL && rc == 0; each = each->next)
+        rc = add_cdk_artifact(r, folder, each, depth);
+    if (rc == 0 && depth == 0 && r->end == end_before)
+        return pl_reason_set(r->why, PL_ECONFIG, "%s lists no stack: run cdk synth", path);
+    return rc;
+}
+
+static int add_folder(struct reader *r, const char *folder)
+{
+    struct pl_disk disk = pl_disk_system();
+    struct pl_names names = { 0 };
+    char path[PATH_MAX];
+    int rc = pl_disk_list(&disk, folder, &names, r->why);
+
+    for (size_t i = 0; i < names.count && rc == 0; i++) {
+        if (names.names[i][0] == '.' || pl_path_has_extension(names.names[i], ".md"))
+            continue;
+        rc = pl_path_format(path, r->why, "%s/%s", folder, names.names[i]);
+        if (rc == 0)
+            rc = is_cdk_folder(path) ? add_cdk_folder(r, path, 0) : add_file(r, path, NULL);
+    }
+    pl_names_deinit(&names);
+    return rc;
+}
+
+static int find_files(struct reader *r, const char *path)
+{
+    if (pl_folder_has(path, "."))
+        return is_cdk_folder(path) ? add_cdk_folder(r, path, 0) : add_folder(r, path);
+    return access(path, R_OK) == 0 ? add_file(r, path, NULL) : pl_file_failed("read", path, r->why);
+}
 
 /* ---- tables ----------------------------------------------------------------------------------------- */
 
@@ -30,107 +133,123 @@ static uint64_t line_of(const char *text, const char *at)
     return line;
 }
 
+static bool is_yaml(const char *path)
+{
+    return pl_path_has_extension(path, ".yaml") || pl_path_has_extension(path, ".yml");
+}
+
+static int plan_template(struct reader *r, struct file *file)
+{
+    struct pl_template_evaluator *evaluator = &r->evaluator;
+
+    file->rc = pl_document_read(file->path, &evaluator->arena, &file->document, &file->why);
+    file->kind = file->cdk_stack != NULL ? PL_SEED_TEMPLATE : PL_SEED_NO_TABLES;
+    evaluator->rc = 0;
+    evaluator->steps = 0;
+    if (file->rc == 0 && pl_seed_templates_plan(evaluator, &file->document, file->cdk_stack, file->plan)) {
+        file->kind = PL_SEED_TEMPLATE;
+        file->rc = evaluator->rc;
+        file->why = evaluator->why;
+    }
+    return file->rc == PL_ENOMEM ? PL_ENOMEM : 0;
+}
+
 /* A file that does not parse as one value may still have an item on each line. */
-static int read_tables(struct pl_seed *seed, struct file *file, struct pl_reason *why)
+static int plan_json(struct reader *r, struct file *file, const char *text)
+{
+    const char *end = text;
+    cJSON *json = cJSON_ParseWithOpts(text, &end, true);
+    bool may_be_yaml = json == NULL && pl_path_has_extension(file->path, ".template") &&
+                       !pl_json_begins_with(pl_json_skip_space(pl_str(text)), '{');
+
+    if (json == NULL)
+        file->rc =
+            pl_reason_set(&file->why, PL_ECONFIG,
+                          "%s:%" PRIu64 ": this is not valid JSON, and the file is not named after a table",
+                          file->path, line_of(text, end));
+    file->kind = pl_seed_tables_detect(json);
+    if (file->kind == PL_SEED_NO_TABLES && json != NULL &&
+        strcmp(basename(file->path), "serverless.json") == 0)
+        file->kind = PL_SEED_TEMPLATE;
+    if (file->kind == PL_SEED_REQUESTS || file->kind == PL_SEED_MODEL)
+        pl_seed_tables_plan(json, file->path, file->plan);
+    if (file->kind == PL_SEED_MODEL || file->kind == PL_SEED_BATCH)
+        file->json = json;
+    else
+        cJSON_Delete(json);
+    return file->kind == PL_SEED_TEMPLATE || may_be_yaml ? plan_template(r, file) : 0;
+}
+
+static int plan_file(struct reader *r, struct file *file)
 {
     struct pl_buf text = { 0 };
-    const char *end = NULL;
-    cJSON *json = NULL;
     int rc;
 
+    file->plan = pl_json_add_array(r->plans, NULL);
+    if (file->cdk_stack != NULL || is_yaml(file->path))
+        return plan_template(r, file);
     if ((!pl_path_has_extension(file->path, ".json") && !pl_path_has_extension(file->path, ".template")) ||
         pl_folder_has(file->path, "."))
         return 0;
-    rc = pl_file_read(file->path, DEFINITION_BYTES_MAX, &text, why);
+    rc = pl_file_read(file->path, PL_DOCUMENT_BYTES_MAX, &text, r->why);
     pl_buf_append_byte(&text, '\0');
     if (rc == 0)
         rc = pl_buf_status(&text);
     if (rc == 0)
-        json = cJSON_ParseWithOpts(text.data, &end, true);
-    if (json == NULL && end != NULL)
-        file->mistake_line = line_of(text.data, end);
+        rc = plan_json(r, file, text.data);
     pl_buf_deinit(&text);
-    file->kind = pl_seed_tables_detect(json);
-    if (rc == 0)
-        rc = pl_seed_tables_add(seed, json, file->path, why);
-    if (file->kind == PL_SEED_MODEL)
-        file->model = json;
-    else
-        cJSON_Delete(json);
     return rc == PL_ELIMIT ? 0 : rc;
+}
+
+/*
+ * Such a file does not count by itself as well. Version 0.1 read each template in JSON by itself, so one that works in that way
+ * still counts. PL_ELIMIT may mean that two files include each other.
+ */
+static bool is_part_of_another(const struct reader *r, const struct file *file)
+{
+    const struct pl_included_file *included = pl_template_evaluator_find_file(&r->evaluator, file->path);
+
+    return included != NULL && included->has_given_resources && file->rc != PL_ELIMIT &&
+           (!file->document.is_json || file->rc != 0);
+}
+
+static int create_tables(struct reader *r, struct pl_local_session *session)
+{
+    int rc = 0;
+
+    for (struct file *file = r->files; file != NULL && rc == 0; file = file->next)
+        rc = plan_file(r, file);
+    for (struct file *file = r->files; file != NULL && rc == 0; file = file->next) {
+        if (is_part_of_another(r, file)) {
+            cJSON_Delete(cJSON_DetachItemViaPointer(r->plans, file->plan));
+            file->plan = NULL;
+            file->rc = 0;
+        } else if (file->kind == PL_SEED_TEMPLATE && file->rc != 0) {
+            rc = pl_reason_set(r->why, PL_ECONFIG, "%s", file->why.text);
+        }
+    }
+    for (const struct pl_template_variable *each = r->evaluator.variables; each != NULL && rc == 0;
+         each = each->next)
+        if (!each->is_used)
+            pl_log(r->seed->logger, PL_LOG_WARN, "a seed variable is unused", "no table depends on %s",
+                   each->name);
+    return rc != 0 ? rc : pl_seed_plans_run(r->plans, r->seed, session, r->why);
 }
 
 /* ---- items ------------------------------------------------------------------------------------------ */
 
-struct loader {
-    struct pl_seed *seed;
-    const struct pl_table *table;
-    struct pl_buf body;
-};
-
-static int add_row(void *state, const struct pl_row *row, struct pl_reason *why)
-{
-    struct loader *loader = state;
-    struct pl_buf *body = &loader->body;
-    bool is_put = row->kind == PL_ROW_PUT;
-    char place[PATH_MAX + 32];
-
-    snprintf(place, sizeof place, "%s:%" PRIu64, row->file, row->line);
-    if (row->kind == PL_ROW_REJECTED)
-        return pl_reason_set(why, PL_ECONFIG, "%s: %s", place, row->reason);
-    pl_buf_clear(body);
-    pl_buf_append_bytes(body, pl_str("{\"TableName\":"));
-    pl_json_write_string(body, loader->table->name);
-    pl_buf_append_bytes(body, pl_str(is_put ? ",\"Item\":" : ",\"Key\":"));
-    pl_json_write_item(body, PL_JSON_TYPED, row->item);
-    pl_buf_append_byte(body, '}');
-    if (pl_buf_status(body) != 0)
-        return PL_ENOMEM;
-    return pl_seed_add(loader->seed, is_put ? PL_SEED_PUT_ITEM : PL_SEED_DELETE_ITEM, pl_buf_view(body),
-                       place);
-}
-
-static int accept_period(void *state, const struct pl_export_period *period, struct pl_reason *why)
-{
-    (void)state, (void)period, (void)why;
-    return 0;
-}
-
-/* The notes are about how a file is read, and recommend flags of `import`. A dry run of that command shows them. */
-static void ignore_note(const char *format, ...)
-{
-    (void)format;
-}
-
-static int read_items(struct pl_seed *seed, const char *path, const struct pl_table *table,
-                      const char *source, struct pl_reason *why)
-{
-    struct loader loader = { .seed = seed, .table = table };
-    struct pl_read_job job = { .path = path,
-                               .table = table,
-                               .options.source = source,
-                               .row = add_row,
-                               .period = accept_period,
-                               .note = ignore_note,
-                               .state = &loader };
-    int rc = pl_format_read(&job, why);
-
-    pl_buf_deinit(&loader.body);
-    return rc;
-}
-
-static int read_model_items(struct pl_seed *seed, const struct file *file, const struct pl_tables *tables,
-                            struct pl_reason *why)
+static int read_each_table(struct reader *r, const struct file *file, const struct pl_tables *tables)
 {
     int rc = 0;
 
-    for (const cJSON *table = pl_json_get(file->model, "DataModel")->child; table != NULL && rc == 0;
+    for (const cJSON *table = pl_seed_tables_with_items(file->json)->child; table != NULL && rc == 0;
          table = table->next) {
-        const char *name = pl_json_get_text(table, "TableName", "");
+        const char *name =
+            file->kind == PL_SEED_BATCH ? table->string : pl_json_get_text(table, "TableName", "");
         const struct pl_table *found = pl_tables_find(tables, pl_str(name));
 
-        rc = found == NULL ? pl_reason_set(why, PL_ECONFIG, "%s: there is no table %s", file->path, name)
-                           : read_items(seed, file->path, found, name, why);
+        rc = found == NULL ? pl_reason_set(r->why, PL_ECONFIG, "%s: there is no table %s", file->path, name)
+                           : pl_seed_items_add(r->seed, file->path, found, name, r->why);
     }
     return rc;
 }
@@ -149,78 +268,79 @@ static const struct pl_table *table_of(const char *path, const struct pl_tables 
     return NULL;
 }
 
-static int read_file_items(struct pl_seed *seed, const struct file *file, const struct pl_tables *tables,
-                           struct pl_reason *why)
+static bool has_included_file(const struct reader *r, const char *path)
+{
+    char real[PATH_MAX];
+    size_t len;
+
+    if (realpath(path, real) == NULL)
+        return false;
+    len = strlen(real);
+    for (const struct pl_included_file *file = r->evaluator.included; file != NULL; file = file->next)
+        if (strncmp(file->real_path, real, len) == 0 &&
+            (file->real_path[len] == '\0' || file->real_path[len] == '/'))
+            return true;
+    return false;
+}
+
+static int read_file_items(struct reader *r, const struct file *file, const struct pl_tables *tables)
 {
     const struct pl_table *table = table_of(file->path, tables);
 
-    if (file->kind != PL_SEED_NO_TABLES)
-        return file->kind == PL_SEED_MODEL ? read_model_items(seed, file, tables, why) : 0;
+    if (file->kind == PL_SEED_REQUESTS || file->kind == PL_SEED_TEMPLATE)
+        return 0;
+    if (file->kind == PL_SEED_MODEL || (file->kind == PL_SEED_BATCH && table == NULL))
+        return read_each_table(r, file, tables);
+    if (has_included_file(r, file->path))
+        return 0;
+    if (is_yaml(file->path) && (table == NULL || (file->rc == 0 && !file->document.is_json &&
+                                                  pl_element_first(file->document.root) != NULL)))
+        return pl_reason_set(
+            r->why, PL_ECONFIG,
+            "%s is neither a template nor the definition of a table, and a seed reads no items in YAML",
+            file->path);
     if (table != NULL)
-        return read_items(seed, file->path, table, NULL, why);
-    if (file->mistake_line != 0)
-        return pl_reason_set(why, PL_ECONFIG,
-                             "%s:%" PRIu64
-                             ": this is not valid JSON, and the file is not named after a table",
-                             file->path, file->mistake_line);
+        return pl_seed_items_add(r->seed, file->path, table, NULL, r->why);
     return pl_reason_set(
-        why, PL_ECONFIG,
+        r->why, PL_ECONFIG,
         "%s defines no table in JSON, and is not named after one, such as TABLE.csv or TABLE.jsonl",
         file->path);
 }
 
-/* ---- the files -------------------------------------------------------------------------------------- */
-
-static int read_all(struct pl_seed *seed, struct file *files, size_t count, struct pl_local_session *session,
-                    struct pl_reason *why)
+static int put_items(struct reader *r, struct pl_local_session *session)
 {
-    struct pl_tables *tables;
+    struct pl_tables *tables = pl_node_tables(pl_attachment_node(session->attachment));
     int rc = 0;
 
-    for (size_t i = 0; i < count && rc == 0; i++)
-        rc = read_tables(seed, &files[i], why);
-    if (rc == 0)
-        rc = pl_seed_try(seed, session, why);
-    tables = pl_node_tables(pl_attachment_node(session->attachment));
     /* A definition with a syntax error comes first, because it is why other files have no table. */
-    for (size_t i = 0; i < count && rc == 0; i++)
-        if (files[i].mistake_line != 0 && table_of(files[i].path, tables) == NULL)
-            rc = read_file_items(seed, &files[i], tables, why);
-    for (size_t i = 0; i < count && rc == 0; i++)
-        rc = read_file_items(seed, &files[i], tables, why);
+    for (const struct file *file = r->files; file != NULL && rc == 0; file = file->next)
+        if (file->rc != 0 && table_of(file->path, tables) == NULL)
+            rc = pl_reason_set(r->why, PL_ECONFIG, "%s", file->why.text);
+    for (const struct file *file = r->files; file != NULL && rc == 0; file = file->next)
+        rc = read_file_items(r, file, tables);
     pl_tables_unref(tables);
-    return rc != 0 ? rc : pl_seed_try(seed, session, why);
-}
-
-static bool is_skipped(const char *name)
-{
-    return name[0] == '.' || pl_path_has_extension(name, ".md");
+    return rc != 0 ? rc : pl_seed_try(r->seed, session, r->why);
 }
 
 int pl_seed_files_read(struct pl_seed *seed, const char *path, struct pl_local_session *session,
                        struct pl_reason *why)
 {
-    struct pl_disk disk = pl_disk_system();
-    struct pl_names names = { 0 };
-    bool is_folder = pl_folder_has(path, ".");
-    int rc = is_folder                 ? pl_disk_list(&disk, path, &names, why)
-             : access(path, R_OK) == 0 ? 0
-                                       : pl_file_failed("read", path, why);
-    struct file *files = calloc(names.count + 1, sizeof *files);
-    size_t count = 0;
+    struct reader r = { .seed = seed,
+                        .evaluator = { .region = seed->context.region, .account = seed->context.account },
+                        .end = &r.files,
+                        .plans = cJSON_CreateArray(),
+                        .why = why };
+    int rc = pl_template_evaluator_set_variables(&r.evaluator, seed->variables, why);
 
-    if (files == NULL)
-        rc = PL_ENOMEM;
-    if (rc == 0 && !is_folder)
-        rc = pl_path_format(files[count++].path, why, "%s", path);
-    for (size_t i = 0; i < names.count && rc == 0; i++)
-        if (!is_skipped(names.names[i]))
-            rc = pl_path_format(files[count++].path, why, "%s/%s", path, names.names[i]);
     if (rc == 0)
-        rc = read_all(seed, files, count, session, why);
-    for (size_t i = 0; i < count; i++)
-        cJSON_Delete(files[i].model);
-    free(files);
-    pl_names_deinit(&names);
+        rc = find_files(&r, path);
+    if (rc == 0)
+        rc = create_tables(&r, session);
+    if (rc == 0)
+        rc = put_items(&r, session);
+    for (struct file *file = r.files; file != NULL; file = file->next)
+        cJSON_Delete(file->json);
+    cJSON_Delete(r.plans);
+    pl_arena_deinit(&r.evaluator.arena);
     return rc == 0 || rc == PL_ENOMEM || rc == PL_EFULL ? rc : PL_ECONFIG;
 }

@@ -35,7 +35,8 @@ struct pl_local_options {
     struct pl_node_options node;
     const char *folder; /* created if it does not exist; NULL: the databases are in memory */
     struct pl_bytes account;
-    const char *seed_path; /* NULL: there is no seed */
+    const char *seed_path;      /* NULL: there is no seed */
+    const char *seed_variables; /* may be NULL */
     pl_seed_read_fn read_seed;
 };
 

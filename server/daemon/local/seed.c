@@ -176,3 +176,9 @@ int pl_seed_try(struct pl_seed *seed, struct pl_local_session *session, struct p
     seed->tried_count = call_count(seed);
     return run_from(seed, first, session, why);
 }
+
+void pl_seed_remove_last(struct pl_seed *seed)
+{
+    seed->calls.len -= sizeof(struct call);
+    seed->tried_count = call_count(seed);
+}

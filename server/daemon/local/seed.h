@@ -10,10 +10,12 @@
  * repeated for each new database and each reset. Items are written raw, without `before_write` and triggers, so that the
  * result is the same each time.
  *
- * An empty seed is zeroes and a `context`.
+ * An empty seed is zeroes, apart from its first three fields.
  */
 struct pl_seed {
     struct pl_dynamo_context context; /* its region, account and leniency */
+    const char *variables;            /* the text of --seed-var, or NULL; lent */
+    const struct pl_logger *logger;   /* for what the files have, and the seed leaves out; lent */
     struct pl_buf calls;
     struct pl_arena texts;
     size_t tried_count; /* see pl_seed_try() */
@@ -29,6 +31,9 @@ int pl_seed_apply(const struct pl_seed *seed, struct pl_local_session *session, 
 
 /** The same for the calls that were added since the last time. */
 int pl_seed_try(struct pl_seed *seed, struct pl_local_session *session, struct pl_reason *why);
+
+/** Take back the last call, which was tried and has failed. */
+void pl_seed_remove_last(struct pl_seed *seed);
 
 void pl_seed_deinit(struct pl_seed *seed);
 

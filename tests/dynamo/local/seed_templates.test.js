@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: MIT
+// Seeds from templates and descriptions, and what a seed says about the things that it leaves out.
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { ask } from "../lib/check.js";
+import { fails, folderWith, startLocal, tablesOf, until } from "../lib/local.js";
+
+const KEYS = { AttributeDefinitions: [{ AttributeName: "p", AttributeType: "S" }], KeySchema: [{ AttributeName: "p", KeyType: "HASH" }] };
+const request = (TableName) => ({ TableName, BillingMode: "PAY_PER_REQUEST", ...KEYS });
+const resource = (name, more) => ({ Type: "AWS::DynamoDB::Table", Properties: { ...request(name), ...more } });
+/** A resource in YAML, with the name in its fourth line. */
+const named = (id, name) => `  ${id}:\n    Type: AWS::Serverless::SimpleTable\n    Properties:\n      TableName: ${name}\n`;
+
+function treeWith(files) {
+  const folder = folderWith({});
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), typeof content === "string" ? content : JSON.stringify(content, null, 2));
+  }
+  return folder;
+}
+
+async function start(t, path, ...variables) {
+  const server = await startLocal("-inMemory", "-sharedDb", "--seed", path, ...variables.flatMap((variable) => ["--seed-var", variable]));
+  t.after(() => server.stop());
+  return server;
+}
+
+/** Each table in a line: keys, indexes, stream, time to live, read units. */
+async function schemaOf({ client }) {
+  return Object.fromEntries(await Promise.all((await tablesOf(client)).map(async (TableName) => {
+    const { Table } = await ask(client, "DescribeTable", { TableName });
+    const typeOf = (name) => Table.AttributeDefinitions.find(({ AttributeName }) => AttributeName === name).AttributeType;
+    const keys = ({ KeySchema }) => KeySchema.map(({ AttributeName }) => `${AttributeName}:${typeOf(AttributeName)}`).join();
+    const indexes = [...Table.GlobalSecondaryIndexes ?? [], ...Table.LocalSecondaryIndexes ?? []]
+      .map((index) => `${index.IndexName}(${keys(index)} ${index.Projection.NonKeyAttributes ?? index.Projection.ProjectionType})`);
+    const expiry = (await ask(client, "DescribeTimeToLive", { TableName })).TimeToLiveDescription.AttributeName;
+    return [TableName, [keys(Table), ...indexes, Table.StreamSpecification?.StreamViewType, expiry, Table.ProvisionedThroughput.ReadCapacityUnits].filter(Boolean).join(" ")];
+  })));
+}
+
+async function assertLogged(server, ...patterns) {
+  const missing = () => patterns.filter((pattern) => !pattern.test(server.said.join("")));
+  await until(() => missing().length === 0).catch(() => assert.fail(`${missing()} is not in ${server.said.join("")}`));
+}
+
+const CLOUDFORMATION = `AWSTemplateFormatVersion: 2010-09-09
+Parameters:
+  Stage: { Type: String, Default: dev }
+  Copied: { Type: CommaDelimitedList, Default: "a, b" }
+  Secret: { Type: String }
+Mappings:
+  Sizes: { prod: { Reads: 50 } }
+Conditions:
+  IsProd: !Equals [!Ref Stage, prod]
+  IsTrial: !And [!Not [!Condition IsProd], !Or [!Equals [1, 2], !Equals [True, "true"]]]
+Resources:
+  Queue: { Type: AWS::SQS::Queue, Properties: { QueueName: !Ref Secret } }
+  Trips:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      TableName: !Sub ["\${Kind}-\${Stage}-\${AWS::Region}", { Kind: !Select [1, !Split ["/", "x/trips"]] }]
+      AttributeDefinitions:
+        - { AttributeName: p, AttributeType: S }
+        - { AttributeName: 2024, AttributeType: N }
+        - { AttributeName: no, AttributeType: B }
+      KeySchema: [&hash { AttributeName: p, KeyType: HASH }, { AttributeName: 2024, KeyType: RANGE }]
+      ProvisionedThroughput: &units
+        ReadCapacityUnits: !FindInMap [Sizes, !Ref Stage, Reads, DefaultValue: 3]
+        WriteCapacityUnits: "5"
+      LocalSecondaryIndexes:
+        - IndexName: Local
+          KeySchema: [*hash, { AttributeName: no, KeyType: RANGE }]
+          Projection: { ProjectionType: INCLUDE, NonKeyAttributes: !Ref Copied }
+      GlobalSecondaryIndexes:
+        - !If
+          - IsTrial
+          - !Ref AWS::NoValue
+          - IndexName: Global
+            KeySchema: [{ <<: *hash, AttributeName: no }]
+            Projection: { ProjectionType: KEYS_ONLY }
+            ProvisionedThroughput: *units
+            ContributorInsightsSpecification: { Enabled: !Ref Secret }
+      StreamSpecification: { StreamViewType: NEW_IMAGE, ResourcePolicy: !GetAtt Queue.Arn }
+      TimeToLiveSpecification: { AttributeName: until, Enabled: !If [IsProd, false, true] }
+      SSESpecification: { KMSMasterKeyId: !ImportValue key }
+  Everywhere:
+    Type: AWS::DynamoDB::GlobalTable
+    Condition: IsProd
+    Properties:
+      TableName: !Join [".", [!Ref Trips, copy]]
+      AttributeDefinitions: [{ AttributeName: p, AttributeType: N }]
+      KeySchema: [*hash]
+      Replicas: [Region: eu-west-1]
+  Here: { Type: AWS::Serverless::SimpleTable, Condition: IsTrial, Properties: { TableName: !Sub "\${Trips}.copy" } }
+`;
+
+test("evaluates CloudFormation's YAML, with its defaults or with --seed-var", async (t) => {
+  const folder = folderWith({ "stack.template": CLOUDFORMATION });
+  assert.deepEqual(await schemaOf(await start(t, folder)),
+    { "trips-dev-us-east-1": "p:S,2024:N Local(p:S,no:B a,b) NEW_IMAGE until 3", "trips-dev-us-east-1.copy": "id:S" });
+  const server = await start(t, folder, "Stage=old", "Copied=x,y,AWS::Region=moon", "Stage=prod", "Stgae=1");
+  assert.deepEqual(await schemaOf(server),
+    { "trips-prod-moon": "p:S,2024:N Global(no:B KEYS_ONLY) Local(p:S,no:B x,y) NEW_IMAGE 50", "trips-prod-moon.copy": "p:N" });
+  await assertLogged(server, /no table depends on Stgae/, /stack.template:49: Here: skipped/);
+});
+
+test("reads SAM's simple tables and nested applications", async (t) => {
+  const server = await start(t, folderWith({
+    "child.yaml": `Parameters: { Prefix: { Type: String } }\nResources:\n${named("Inner", "!Sub ${Prefix}-inner")}`,
+    "template.yaml": `Transform: AWS::Serverless-2016-10-31
+Resources:
+  Bare: { Type: AWS::Serverless::SimpleTable }
+  Tickets:
+    Type: AWS::Serverless::SimpleTable
+    Properties:
+      PrimaryKey: { Name: number, Type: Number }
+      ProvisionedThroughput: { ReadCapacityUnits: 2, WriteCapacityUnits: 2 }
+  Child:
+    Type: AWS::Serverless::Application
+    Properties: { Location: ./child.yaml, Parameters: { Prefix: !Ref AWS::StackName, Unused: !GetAtt Bare.Arn } }
+${named("Imported", "!Join ['-', [!ImportValue shared, !GetAtt [Child, Outputs.Name]]]")}`,
+  }), "AWS::StackName=shop", "shared=a", "Child.Outputs.Name=b");
+  assert.deepEqual(await schemaOf(server), { "Bare": "id:S", "Tickets": "number:N 2", "a-b": "id:S", "shop-inner": "id:S" });
+});
+
+test("resolves the variables and files of a serverless.yml", async (t) => {
+  process.env.SEED_TEST_OWNER = "ada";
+  const folder = treeWith({
+    "serverless.yml": `service: notes
+provider:
+  name: aws
+  stage: \${opt:stage, 'dev'}
+  environment: { TABLE: "\${self:service}-\${self:provider.stage}", KEY: "\${ssm:/unknown}" }
+params: { default: { suffix: any } }
+stages: { prod: { params: { suffix: live } } }
+custom:
+  settings: \${file(./config/\${sls:stage}.json)}
+resources:
+  - \${file(tables.yml)}
+  - Resources:
+      Whole: \${file(config/whole.yml):table}
+`,
+    "config/dev.json": { names: ["small"] },
+    "config/prod.json": { names: ["large"] },
+    "config/whole.yml": `table: ${JSON.stringify(resource("${self:provider.environment.TABLE}", {
+      GlobalSecondaryIndexes: [{ IndexName: "Again", KeySchema: KEYS.KeySchema, Projection: { ProjectionType: "ALL" } }],
+      StreamSpecification: { StreamViewType: "KEYS_ONLY" }, TimeToLiveSpecification: { AttributeName: "ttl", Enabled: "${strToBool(${opt:expires, 1})}" },
+    }))}`,
+    "tables.yml": `Resources:\n${named("A", "${self:custom.settings.names.0}-${param:suffix}-${env:SEED_TEST_OWNER}")}` +
+      named("B", '!Sub ${AWS::StackName}.${ssm:/name, ${opt:none}, "in-${aws:region}"}'),
+  });
+  assert.deepEqual(await schemaOf(await start(t, folder)),
+    { "notes-dev": "p:S Again(p:S ALL) KEYS_ONLY ttl", "notes-dev.in-us-east-1": "id:S", "small-any-ada": "id:S" });
+  assert.deepEqual(await schemaOf(await start(t, join(folder, "serverless.yml"), "stage=prod", "SEED_TEST_OWNER=bob", "ssm:/name=given", "expires=false")),
+    { "notes-prod": "p:S Again(p:S ALL) KEYS_ONLY", "notes-prod.given": "id:S", "large-live-bob": "id:S" });
+});
+
+test("reads the stacks that the manifest of a cdk.out lists", async (t) => {
+  const stack = (templateFile, stackName) => ({ type: "aws:cloudformation:stack", properties: { templateFile, stackName } });
+  const folder = treeWith({
+    "Orders.jsonl": '{"p":"a"}',
+    "cdk.out/cdk.out": { version: "36.0.0" },
+    "cdk.out/asset.1234/index.js": "",
+    "cdk.out/manifest.json": { artifacts: {
+      "Shop.assets": { type: "cdk:asset-manifest", properties: { file: "Shop.assets.json" } },
+      "Shop": stack("Shop.template.json"),
+      "assembly-Beta": { type: "cdk:cloud-assembly", properties: { directoryName: "assembly-Beta" } },
+    } },
+    "cdk.out/Removed.template.json": { Resources: { Old: resource("Old") } },
+    "cdk.out/Shop.template.json": { Resources: {
+      OrdersA9B65338: resource(undefined, { StreamSpecification: { StreamViewType: "OLD_IMAGE" }, TimeToLiveSpecification: { AttributeName: "ttl", Enabled: true } }),
+      Inner: { Type: "AWS::CloudFormation::Stack", Properties: { TemplateURL: { Ref: "Bucket" } }, Metadata: { "aws:asset:path": "Inner.nested.template.json" } },
+    } },
+    "cdk.out/Inner.nested.template.json": { Resources: { Carts: resource("Carts") } },
+    "cdk.out/assembly-Beta/manifest.json": { artifacts: { BetaShop12: stack("BetaShop12.template.json", "Beta-Shop") } },
+    "cdk.out/assembly-Beta/BetaShop12.template.json": { Resources: { Carts: resource("Carts"), Own: resource({ Ref: "AWS::StackName" }) } },
+  });
+  assert.deepEqual(await schemaOf(await start(t, join(folder, "cdk.out"))), { "Beta-Shop": "p:S", "Carts": "p:S", "OrdersA9B65338": "p:S OLD_IMAGE ttl" });
+  const server = await start(t, folder, "OrdersA9B65338=Orders");
+  assert.equal((await ask(server.client, "Scan", { TableName: "Orders" })).Count, 1);
+  await assertLogged(server, /BetaShop12.template.json: Carts: skipped/);
+});
+
+test("makes the same tables from their descriptions", async (t) => {
+  const GlobalSecondaryIndexes = [{ IndexName: "Again", KeySchema: KEYS.KeySchema, Projection: { ProjectionType: "ALL" } }];
+  const first = await start(t, folderWith({ "t.yml": CLOUDFORMATION, "u.json": { ...request("Users"), GlobalSecondaryIndexes } }), "Stage=prod");
+  const [a, b, c] = await Promise.all((await tablesOf(first.client)).map((TableName) => ask(first.client, "DescribeTable", { TableName })));
+  const second = await start(t, folderWith({ "a.json": [a], "b.yaml": `Table: ${JSON.stringify(b.Table)}`, "c.json": c.Table }));
+  assert.deepEqual(await schemaOf(second), await schemaOf(first));
+});
+
+test("logs what it leaves out, and still loads a template in JSON whose simple tables do not work", async (t) => {
+  const puts = (p) => [{ PutRequest: { Item: { p: { S: p } } } }], simple = (TableName) => ({ Type: "AWS::Serverless::SimpleTable", Properties: { TableName } });
+  const server = await start(t, folderWith({
+    "a.json": { Description: "🌕", Conditions: { Never: { "Fn::Equals": [1, 2] } }, Resources: {
+      "Twice": simple("Books"), "Unknown": simple({ Ref: "Missing" }), "Short": simple("x"),
+      "Remote": { Type: "AWS::CloudFormation::Stack", Properties: { TemplateURL: "https://bucket.invalid/stack.json" } },
+      "Fn::ForEach::Tables": ["Name", ["A"], {}],
+      "Custom": { Type: "Custom::DynamoDBTable" },
+      "Authors": { ...resource("Authors", { GlobalSecondaryIndex: [], BillingMode: undefined, ProvisionedThroughput: { ReadCapacityUnits: { Ref: "Units" } } }), Condition: "Never" },
+    } },
+    "b.json": request("Books"),
+    "serverless.yml": "service: s\ncustom: { dynamodb: { seed: {} } }\nresources: ${file(tables.js)}",
+    "empty.yaml": "Resources: { Queue: { Type: AWS::SQS::Queue } }",
+    "Authors.json": { Authors: puts("a"), Books: puts("skipped") },
+    "Books.json": { Items: [{ p: { S: "a" } }], LastEvaluatedKey: { p: { S: "a" } } },
+    "batch.json": { RequestItems: { Authors: puts("b"), Books: puts("b") } },
+  }));
+  assert.equal((await fetch(`${server.endpoint}/reset`, { method: "POST" })).status, 200);
+  assert.deepEqual(await schemaOf(server), { Authors: "p:S", Books: "p:S" });
+  for (const TableName of ["Authors", "Books"]) assert.deepEqual((await ask(server.client, "Scan", { TableName })).Items.map(({ p }) => p.S).sort(), ["a", "b"]);
+  await assertLogged(server, ...["Twice", "Unknown", "Short", "Remote", "Tables", "Custom", "Authors.json"].map((name) => new RegExp(`${name}: .*skipped`)),
+    /GlobalSecondaryIndex is ignored/, /Units.*unlimited/, /Condition is false/, /tables.js.*skipped/, /plugin's seed/, /empty.yaml:1: .*no table/, /Books.json ends with/);
+});
+
+test("names the file and the line of a mistake, and bounds aliases and nesting", () => {
+  const withName = (name, rest = "") => `Resources:\n${named("Main", name)}${rest}`;
+  const laughs = Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}, *a${i}]\n`).join("");
+  for (const [text, message] of [
+    ["Resources:\n  a: 1\n b: 2\n", /t.yml:3: this is not valid YAML/],
+    ["a: 1\nb: \u0001\n", /t.yml:2: this is not valid YAML/],
+    [withName("!Ref Stage"), /t.yml:5: Main: Stage .* --seed-var Stage=VALUE/],
+    [withName("${opt:stage}"), /t.yml:5: Main: .* --seed-var 'stage=VALUE'/],
+    [withName("!Select [2, [a]]"), /t.yml:5: Main: .*no element 2/],
+    [withName("x"), /t.yml:2: Main: /],
+    [withName("abc", "Resources: {}"), /t.yml:6: Resources appears twice/],
+    [withName("abc", "---\nResources: {}"), /t.yml:7: a second YAML document/],
+    [withName("${self:a}", "a: ${self:a}"), /t.yml:6: Main: this value refers to itself/],
+    ["Resources: { Again: { Type: AWS::CloudFormation::Stack, Properties: { TemplateURL: t.yml } } }", /t.yml:1: .*refers to itself/],
+    ["a: &a [*a]", /t.yml:1: no complete value .* &a/],
+    ["[".repeat(10_000), /t.yml:1: .*more than 100 levels/],
+    [`a0: &a0 ${"x".repeat(1000)}\n${laughs}${withName("abc", "      KeySchema: *a30")}`, /t.yml:\d+: Main: .*too many values/],
+    ["- p: a", /t.yml is neither a template/],
+  ]) fails(78, message, "-inMemory", "--seed", folderWith({ "t.yml": text }));
+  fails(78, /line 7 of .*t.json: Main: Stage/, "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main: resource({ Ref: "Stage" }) } } }));
+  fails(78, /Users.csv: .*day or month.*as in Name:S/, "-inMemory", "--seed", folderWith({ "t.json": request("Users"), "Users.csv": "p,since\na,01/02/2025\n" }));
+  fails(78, /--seed-var expects NAME=VALUE/, "-inMemory", "--seed", folderWith({}), "--seed-var", "Stage");
+});
