@@ -1,4 +1,3 @@
-include(${CMAKE_SOURCE_DIR}/cmake/tests.cmake)
 include(schedule.cmake)
 
 add_subdirectory(mutants)
