@@ -171,6 +171,10 @@ static void add_contents(struct exposition *e, const struct owned *owned, struct
 
     if (sum_spans(owned, table, &sum) != 0)
         e->has_failed = true;
+    /* An alert's series exists before the table's first migration. */
+    if (sum.json != NULL && table->migration_count == 0 &&
+        cJSON_AddNumberToObject(sum.json, "migration_errors", 0) == NULL)
+        e->has_failed = true;
     add_object(e, PL_METRIC_OF_TABLE, sum.json);
     add_each(e, PL_METRIC_OF_INDEX, "index", pl_json_get(sum.json, "indexes"));
     add_each(e, PL_METRIC_OF_TRIGGER, "trigger", pl_json_get(sum.json, "triggers"));
