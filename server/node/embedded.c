@@ -8,6 +8,7 @@
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "node/internal.h"
+#include "node/node_clock.h"
 #include "storage/disk/backup_block.h"
 
 /* Without threads the shard is between two turns whenever the program runs, so it can be used directly. */
@@ -98,6 +99,12 @@ void pl_node_delete_expired(struct pl_node *node)
 {
     while (has_ttl(node) && pl_node_run_timed_work(node))
         continue;
+}
+
+void pl_node_store_clock_step(struct pl_node *node)
+{
+    if (!pl_trusted_clock_believes_steps(&node->trust) && pl_trusted_clock_step_ms(&node->trust) > 0)
+        pl_node_write_clock_file(node);
 }
 
 uint64_t pl_node_expiry_period_ms(const struct pl_node *node)

@@ -24,6 +24,9 @@ bool pl_node_run_timed_work(struct pl_node *node);
 
 /** Delete all expired items now, as far as writes are possible. */
 void pl_node_delete_expired(struct pl_node *node);
+
+/** Store a step forward of the clock that is in doubt. If the program is killed, its next run then knows the true age of what it wrote. */
+void pl_node_store_clock_step(struct pl_node *node);
 /** How long an expired item may wait for that. */
 uint64_t pl_node_expiry_period_ms(const struct pl_node *node);
 

@@ -390,6 +390,7 @@ static void delete_expired(struct pl_perilune *db)
         return;
     db->expired_ms = now_ms;
     end_snapshot(db);
+    pl_node_store_clock_step(db->node);
     pl_node_delete_expired(db->node);
 }
 

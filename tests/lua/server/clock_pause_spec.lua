@@ -53,6 +53,24 @@ describe("a server that wakes from a pause #direct", function()
     assert.are.same({ 3, 4 }, { pay "before", pay "during" })
   end)
 
+  it("keeps the tokens of an embedding program that is killed in doubt", function()
+    assert(io.open(folder .. "/lua/orders.lua", "w"))
+      :write [[return { table = "Paid", partition_key = "Id:N", procedures = { pay = function(db)
+        local count = (db:get("Paid", { Id = 1 }) or { N = 0 }).N + 1
+        db:put("Paid", { Id = 1, N = count })
+        return count
+      end } }]]:close()
+    assert(io.open(folder .. "/program.lua", "w")):write(([[
+      local folder = %q
+      local db = assert(require "perilune".open { path = folder .. "/embedded", scripts = folder .. "/lua" })
+      require "surroundings".set_clock(folder .. "/clock", 0)
+      print("payments: " .. assert(db:call("pay", {}, { token = "once" })))
+      os.execute "kill -KILL $PPID"
+    ]]):format(folder)):close()
+    local command = ('env %s "$PL_LUA" %s/program.lua'):format(surroundings.environment(folder .. "/clock"), folder)
+    for _ = 1, 2 do assert.matches("payments: 1", (server.execute(command))) end
+  end)
+
   it("trims the stream records from before the pause, and the new ones a day later", function()
     db:must 'CREATE Events {"partition_key":"Id:N","stream":"keys_only"}'
     db:must 'PUT Events {"Id":1}'
