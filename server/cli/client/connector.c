@@ -58,9 +58,14 @@ static void note_instance(struct pl_connector *connector, const struct pl_shell_
         connector->led_ms = now_ms();
 }
 
+static bool is_founder(const struct pl_connector *connector, const struct pl_shell_client *client)
+{
+    return client->founded_from[0] != '\0' && strcmp(connector->database, client->founded_from) == 0;
+}
+
 static bool has_become_cluster(const struct pl_connector *connector, const struct pl_shell_client *client)
 {
-    return strcmp(connector->database, client->founded_from) == 0 &&
+    return is_founder(connector, client) &&
            pl_address_equal(&client->address, &connector->instance_address) &&
            pl_instances_share_directory(pl_str(connector->instance), pl_str(client->instance));
 }
@@ -71,6 +76,9 @@ static int check_database(struct pl_connector *connector, const struct pl_shell_
     char text[PL_ADDRESS_TEXT_MAX];
 
     pl_address_format(&client->address, text);
+    /* Only the instance tells it from a copy, and it has none until it leads. */
+    if (is_founder(connector, client) && client->instance[0] == '\0')
+        return pl_reason_set(why, PL_ECLOSED, "%s is still founding its cluster", text);
     if (has_become_cluster(connector, client))
         memcpy(connector->database, client->database, sizeof connector->database);
     if (differ(connector->database, client->database))

@@ -1,5 +1,6 @@
 --- Running clients of a single server that is restarted with --found.
 local cluster = require "cluster"
+local mock = require "client.mock"
 local perilune = require "perilune"
 local server = require "server"
 
@@ -23,7 +24,7 @@ describe("a client of a server that founds a cluster", function()
   end)
 
   after_each(function()
-    node:stop()
+    if node then node:stop() end
     cluster.close()
   end)
 
@@ -51,6 +52,21 @@ describe("a client of a server that founds a cluster", function()
     put(2)
     found "data"
     put(3)
+  end)
+
+  it("does not take a founder that has no instance yet for another database", function()
+    local identity = node:shell("-c", "HELLO"):match '"database":"(%x+)"'
+    local founder <close> = mock { identity = 'new","founded_from":"' .. identity }
+    local shell = assert(io.popen(("exec %s shell --connect %s,%s >%s/shell.log 2>&1")
+      :format(server.quote(server.program), address, founder.address, folder), "w"))
+    shell:write('PUT Notes {"Id":2}\n'):flush()
+    cluster.wait_until("the shell has its reply", function()
+      return server.execute(("cat %s/shell.log"):format(folder)):find "OK"
+    end)
+    node:stop()
+    node = nil
+    shell:write("PING\n"):close()
+    assert.matches("still founding", (server.execute(("cat %s/shell.log"):format(folder))))
   end)
 
   for kind, command in pairs {
