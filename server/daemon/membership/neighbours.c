@@ -177,6 +177,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
 
     neighbours->options = options;
     neighbours->said_verdict = PL_CLOCK_RIGHT;
+    pl_reason_set(&neighbours->readiness.why_not, 0, "the server is starting");
     pthread_mutex_init(&neighbours->lock, NULL);
     pl_digest_service_init(&neighbours->digests);
     pl_disk_watch_init(&neighbours->disk_watch);
