@@ -4,8 +4,10 @@
 -- questions return the answer's lines. What `make` returns is given to `ask`. `format` is 2 unless it is given, and
 -- `scripts` names another folder of modules. With `is_cluster`, the stage has three nodes, and a backup is kept too.
 local cluster = require "cluster"
+local recovery = require "recovery"
 local regions = require "regions"
 local server = require "server"
+local surroundings = require "surroundings"
 
 local BEGIN_MS = 1767225600000 -- 2026-01-01
 local MINUTE_MS, HOUR_MS = 60 * 1000, 60 * 60 * 1000
@@ -319,6 +321,8 @@ local SECOND = [[
 ]]
 
 -- ---- a slow clock ----------------------------------------------------------------------------------------
+
+local PAY = 'TRANSACT TOKEN "once" [{"update":"Paid","key":{"Id":1},"set":"ADD N 1"}]'
 
 local function write_with_slow_clock(stage)
   stage:serve(BEGIN_MS + 2 * HOUR_MS, "--partitions", "2")
@@ -928,6 +932,26 @@ return {
       stage:kill()
     end,
     ask = ask_about_slow_write,
+  },
+  {
+    name = "clock_leap", format = 4, -- a token from the doubt after a step forward of nine hours
+    make = function(stage)
+      local ahead_s = BEGIN_MS // 1000 - os.time()
+      surroundings.set_clock(stage.folder .. "/clock", ahead_s)
+      local db = recovery.serve(stage.folder, "data", "--partitions 2 --clock-settle-s 300")
+      db:must 'CREATE Paid {"partition_key":"Id:N","recovery_days":7}'
+      surroundings.set_clock(stage.folder .. "/clock", ahead_s + 9 * 3600)
+      db:must(PAY)
+      db:must "NODE CONFIRM CLOCK"
+      db:stop()
+    end,
+    ask = function(say)
+      for _, minutes in ipairs { 5, 15 } do
+        say.at(BEGIN_MS + 9 * HOUR_MS + minutes * MINUTE_MS)
+        say(PAY)
+        say 'GET Paid {"Id":1}'
+      end
+    end,
   },
   {
     name = "backup_gap", format = 4, -- a backup from that time
