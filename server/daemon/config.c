@@ -235,16 +235,15 @@ static int read_flag(int count, char *const *args, int *at, struct flag *out, st
 static int store_flag(struct pl_config *config, int key, const char *value)
 {
     bool is_variable = settings[key].place == offsetof(struct pl_config, server.seed_variables);
-    struct pl_buf text = { 0 };
+    char *list;
     int rc;
 
-    if (is_variable && config->texts[key][0] != '\0')
-        pl_buf_append_format(&text, "%s,", config->texts[key]);
-    pl_buf_append_bytes(&text, pl_str(value));
-    rc = pl_buf_status(&text);
-    if (rc == 0)
-        rc = store(config, key, pl_buf_view(&text), PL_CONFIG_FLAG);
-    pl_buf_deinit(&text);
+    if (!is_variable || config->texts[key][0] == '\0')
+        return store(config, key, pl_str(value), PL_CONFIG_FLAG);
+    if (asprintf(&list, "%s,%s", config->texts[key], value) < 0)
+        return PL_ENOMEM;
+    rc = store(config, key, pl_str(list), PL_CONFIG_FLAG);
+    free(list);
     return rc;
 }
 

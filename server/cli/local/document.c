@@ -190,7 +190,7 @@ static bool read_element(struct parser *p, unsigned depth, struct pl_element *ou
 
 static struct pl_element read_list(struct parser *p, unsigned depth)
 {
-    struct pl_element list = element_here(p, PL_ELEMENT_LIST), child;
+    struct pl_element list = element_here(p, PL_ELEMENT_LIST), child = { 0 };
 
     for (const struct pl_element **link = &list.first; read_element(p, depth, &child);)
         link = insert(p, link, child);
@@ -211,7 +211,7 @@ static void merge(struct parser *p, struct pl_element *map, const struct pl_elem
 
 static struct pl_element read_map(struct parser *p, unsigned depth)
 {
-    struct pl_element map = element_here(p, PL_ELEMENT_MAP), name, value;
+    struct pl_element map = element_here(p, PL_ELEMENT_MAP), name = map, value = map;
     const struct pl_element **link = &map.first, *merged = NULL;
 
     while (read_element(p, depth, &name) && read_element(p, depth, &value)) {
@@ -291,7 +291,7 @@ static void read_yaml(struct parser *p)
 {
     yaml_event_type_t type = YAML_NO_EVENT;
     yaml_event_t event;
-    struct pl_element root;
+    struct pl_element root = { 0 };
 
     if (!yaml_parser_initialize(&p->yaml)) {
         p->rc = PL_ENOMEM;

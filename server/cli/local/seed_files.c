@@ -201,16 +201,24 @@ static int plan_file(struct reader *r, struct file *file)
     return rc == PL_ELIMIT ? 0 : rc;
 }
 
+static bool has_only_json_templates(const struct reader *r)
+{
+    for (const struct file *file = r->files; file != NULL; file = file->next)
+        if (file->kind == PL_SEED_TEMPLATE && !file->document.is_json)
+            return false;
+    return true;
+}
+
 /*
- * Such a file does not count by itself as well. Version 0.1 read each template in JSON by itself, so one that works in that way
- * still counts. PL_ELIMIT may mean that two files include each other.
+ * Such a file does not count by itself as well. Version 0.1 read each template in JSON by itself, so in a seed without YAML
+ * one that works in that way still counts. PL_ELIMIT may mean that two files include each other.
  */
 static bool is_part_of_another(const struct reader *r, const struct file *file)
 {
     const struct pl_included_file *included = pl_template_evaluator_find_file(&r->evaluator, file->path);
 
     return included != NULL && included->has_given_resources && file->rc != PL_ELIMIT &&
-           (!file->document.is_json || file->rc != 0);
+           (file->rc != 0 || !has_only_json_templates(r));
 }
 
 static int create_tables(struct reader *r, struct pl_local_session *session)
@@ -231,7 +239,7 @@ static int create_tables(struct reader *r, struct pl_local_session *session)
     for (const struct pl_template_variable *each = r->evaluator.variables; each != NULL && rc == 0;
          each = each->next)
         if (!each->is_used)
-            pl_log(r->seed->logger, PL_LOG_WARN, "a seed variable is unused", "no table depends on %s",
+            pl_log(&r->seed->logger, PL_LOG_WARN, "a seed variable is unused", "no table depends on %s",
                    each->name);
     return rc != 0 ? rc : pl_seed_plans_run(r->plans, r->seed, session, r->why);
 }

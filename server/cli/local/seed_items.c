@@ -50,7 +50,7 @@ static void ignore_note(const char *format, ...)
 
 static void log_left_out(void *state, const char *file, struct pl_bytes source)
 {
-    const struct pl_logger *logger = ((struct loader *)state)->seed->logger;
+    const struct pl_logger *logger = &((struct loader *)state)->seed->logger;
 
     if (source.len == 0)
         pl_log(logger, PL_LOG_WARN, PL_SEED_WARNING,

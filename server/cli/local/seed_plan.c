@@ -55,7 +55,7 @@ static int add_table(const struct run *run, const cJSON *request, const char *pl
     int rc;
 
     if (run->need != PL_SEED_REQUIRED && is_defined(run, name)) {
-        pl_log(run->seed->logger, PL_LOG_WARN, PL_SEED_WARNING,
+        pl_log(&run->seed->logger, PL_LOG_WARN, PL_SEED_WARNING,
                "%s: skipped, because the table %s is defined already", place, name);
         return 0;
     }
@@ -64,7 +64,7 @@ static int add_table(const struct run *run, const cJSON *request, const char *pl
         rc = add_call(run, PL_SEED_TIME_TO_LIVE, request, place);
     if (rc != PL_ECONFIG || run->need != PL_SEED_IF_POSSIBLE)
         return rc;
-    pl_log(run->seed->logger, PL_LOG_WARN, PL_SEED_WARNING, "%s (skipped)", pl_reason_text(run->why, rc));
+    pl_log(&run->seed->logger, PL_LOG_WARN, PL_SEED_WARNING, "%s (skipped)", pl_reason_text(run->why, rc));
     pl_seed_remove_last(run->seed);
     return 0;
 }
@@ -75,7 +75,7 @@ static int run_plan(const struct run *run, const cJSON *plan)
 
     for (const cJSON *step = plan->child; step != NULL && rc == 0; step = step->next) {
         if (cJSON_IsString(step) && run->need == PL_SEED_REQUIRED)
-            pl_log(run->seed->logger, PL_LOG_WARN, PL_SEED_WARNING, "%s", step->valuestring);
+            pl_log(&run->seed->logger, PL_LOG_WARN, PL_SEED_WARNING, "%s", step->valuestring);
         else if ((int)pl_json_get_number(step, "need", -1) == (int)run->need)
             rc = add_table(run, pl_json_get(step, "request"), pl_json_get_text(step, "place", ""));
     }

@@ -273,6 +273,8 @@ static void add_resource(struct stack s, const struct pl_element *at)
     if (s.is_plain_json && (is_simple || is_stack))
         s.need = PL_SEED_IF_POSSIBLE;
     apply_condition(&s, pl_element_member(resource, "Condition"));
+    if (!is_ok(&s))
+        return;
     if (is_stack)
         add_nested_stack(&s, at, resource);
     else

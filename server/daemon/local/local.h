@@ -29,7 +29,7 @@ struct pl_local_mode {
     bool exits_with_stdin;
 };
 
-/** Texts and the logger are lent until pl_local_close(). */
+/** Texts and the logger, which is required, are lent until pl_local_close(). */
 struct pl_local_options {
     struct pl_local_mode mode;
     struct pl_node_options node;

@@ -15,7 +15,7 @@
 struct pl_seed {
     struct pl_dynamo_context context; /* its region, account and leniency */
     const char *variables;            /* the text of --seed-var, or NULL; lent */
-    const struct pl_logger *logger;   /* for what the files have, and the seed leaves out; lent */
+    struct pl_logger logger;          /* for what the files have, and the seed leaves out */
     struct pl_buf calls;
     struct pl_arena texts;
     size_t tried_count; /* see pl_seed_try() */

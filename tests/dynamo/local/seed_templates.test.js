@@ -196,6 +196,7 @@ test("logs what it leaves out, and still loads a template in JSON whose simple t
   const puts = (p) => [{ PutRequest: { Item: { p: { S: p } } } }], simple = (TableName) => ({ Type: "AWS::Serverless::SimpleTable", Properties: { TableName } });
   const server = await start(t, folderWith({
     "a.json": { Description: "🌕", Conditions: { Never: { "Fn::Equals": [1, 2] } }, Resources: {
+      ...Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`BeyondTheQuota${i}`, {}])),
       "Twice": simple("Books"), "Unknown": simple({ Ref: "Missing" }), "Short": simple("x"),
       "Remote": { Type: "AWS::CloudFormation::Stack", Properties: { TemplateURL: "https://bucket.invalid/stack.json" } },
       "Fn::ForEach::Tables": ["Name", ["A"], {}],
@@ -225,6 +226,7 @@ test("names the file and the line of a mistake, and bounds aliases and nesting",
     [withName("!Ref Stage"), /t.yml:5: Main: Stage .* --seed-var Stage=VALUE/],
     [withName("${opt:stage}"), /t.yml:5: Main: .* --seed-var 'stage=VALUE'/],
     [withName("!Select [2, [a]]"), /t.yml:5: Main: .*no element 2/],
+    [withName("abc", "    Condition: Absent"), /t.yml:6: Main: Conditions has no Absent/],
     [withName("x"), /t.yml:2: Main: /],
     [withName("abc", "Resources: {}"), /t.yml:6: Resources appears twice/],
     [withName("abc", "---\nResources: {}"), /t.yml:7: a second YAML document/],
