@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/http/console.h"
 
+#include "daemon/http/endpoint.h"
 #include "daemon/http/local_endpoint.h"
 #include "daemon/http/web_origin.h"
 #include "daemon/line/line_call.h"
@@ -235,6 +236,18 @@ static void line_done(struct pl_line_call *call)
     free(line);
 }
 
+/* The name is percent-encoded, because it may come from that of a directory. */
+static void name_node(struct pl_exchange *x)
+{
+    pl_buf_append_bytes(&x->more, pl_str("X-Perilune-Node: "));
+    for (const char *at = pl_node_facts(loop_of(x)->options.node)->name; *at != '\0'; at++)
+        if (*at > '%' && *at <= '~')
+            pl_buf_append_byte(&x->more, (uint8_t)*at);
+        else
+            pl_buf_append_format(&x->more, "%%%02X", (unsigned)(uint8_t)*at);
+    pl_buf_append_bytes(&x->more, pl_str("\r\n"));
+}
+
 static void run_line(struct pl_exchange *x, struct pl_bytes text)
 {
     struct running_line *line = calloc(1, sizeof *line);
@@ -243,6 +256,8 @@ static void run_line(struct pl_exchange *x, struct pl_bytes text)
         pl_console_fail(x, PL_ENOMEM, NULL);
         return;
     }
+    if (loop_of(x)->role != NULL)
+        name_node(x);
     line->exchange = x;
     line->call.auth.client = x->client;
     line->call.auth.key = has_keys(x) ? shared(x)->sigv4.key : NULL;
@@ -254,7 +269,8 @@ static void run_line(struct pl_exchange *x, struct pl_bytes text)
     pl_line_call_run(&line->call, text);
 }
 
-static void serve_line(struct pl_exchange *x, struct pl_bytes text)
+/* False: the request is from another page, and was refused. Otherwise its signature is where the verifier looks for it. */
+static bool admit(struct pl_exchange *x)
 {
     struct pl_bytes origin = pl_bytes_shortened(pl_http_value(&x->head, PL_HTTP_ORIGIN), 300);
     struct pl_reason why;
@@ -263,9 +279,27 @@ static void serve_line(struct pl_exchange *x, struct pl_bytes text)
         pl_log(loop_of(x)->options.logger, PL_LOG_WARN, "refused a web page", "%.*s may not use the console",
                (int)origin.len, origin.len > 0 ? origin.data : "");
         answer_error(x, 403, PL_EDENIED, &why);
-    } else if (verify(x) && (!separates_pairs(x) || pl_local_endpoint_route(x, text))) {
-        run_line(x, text);
+        return false;
     }
+    for (uint16_t i = 0; i < x->head.field_count; i++)
+        if (pl_http_word_equal(pl_http_text(&x->head, x->head.fields[i].name),
+                               pl_str("x-perilune-authorization")))
+            x->head.known[PL_HTTP_AUTHORIZATION] = (uint8_t)(i + 1);
+    return true;
+}
+
+static void serve_line(struct pl_exchange *x, struct pl_bytes text)
+{
+    if (admit(x) && verify(x) && (!separates_pairs(x) || pl_local_endpoint_route(x, text)))
+        run_line(x, text);
+}
+
+static void serve_api(struct pl_exchange *x, struct pl_bytes body)
+{
+    if (!admit(x))
+        return;
+    x->head.path.len = 1; /* which leaves the first slash */
+    pl_endpoint_serve(x, body);
 }
 
 /* --- paths --- */
@@ -301,6 +335,8 @@ void pl_console_serve(struct pl_exchange *x, struct pl_bytes body)
         serve_get(x, path);
     else if (is_post && pl_bytes_equal(path, pl_str(ROOT "lines")))
         serve_line(x, body);
+    else if (is_post && pl_bytes_equal(path, pl_str(ROOT "api")))
+        serve_api(x, body);
     else if (is_post && pl_bytes_equal(path, pl_str(ROOT "start")))
         serve_start(x);
     else

@@ -10,8 +10,12 @@
  *     GET  /console/...     its files, which hold no data
  *     POST /console/start   what the page must know before it can sign, or why it may not be used from where it is
  *     POST /console/lines   one line of the line protocol (daemon/line/line_call.h), signed as a call of DynamoDB's API is
+ *     POST /console/api     a call of DynamoDB's API, signed for the path /
  *
- * No reply has CORS fields, and both POSTs must come from the console's own origin. A line that fails has status 200 too.
+ * Each POST must come from the console's own origin. A line that fails has status 200 too.
+ *
+ * Two fields are for proxies. The signature may be in X-Perilune-Authorization, because a proxy's own login needs Authorization.
+ * In a cluster, X-Perilune-Node names the node that has answered a line.
  */
 
 /** Is there a console, and is the request for one of its paths? */

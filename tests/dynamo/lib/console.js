@@ -16,7 +16,7 @@ const sha256 = (data) => createHash("sha256").update(data).digest("hex");
 const hmac = (key, data) => createHmac("sha256", key).update(data).digest();
 
 /** @param {string} host @param {string} path @param {string} body @param {Options} options */
-function sign(host, path, body, { id, secret = secretOf(id), region = "us-east-1" }) {
+export function sign(host, path, body, { id, secret = secretOf(id), region = "us-east-1" }) {
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
   const scope = [time.slice(0, 8), region, "dynamodb", "aws4_request"];
   const canonical = ["POST", path, "", `host:${host}`, `x-amz-date:${time}`, "", "host;x-amz-date", sha256(body)].join("\n");
