@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The frame of the console. It signs in, and shows the view that the address names.
 import { askServer, events, importLater, session, signInWithoutKey, signOut } from "./lib/api.js";
-import { afterPaint, fill, h, loadFile } from "./lib/dom.js";
+import { afterPaint, fill, h, loadFile, storage } from "./lib/dom.js";
 import { button, editedDialog, select } from "./lib/forms.js";
 import { address, currentRoute, go } from "./lib/route.js";
 import { empty, load } from "./lib/states.js";
@@ -15,11 +15,11 @@ const VIEWS = new Map([
   ["tables", { title: "Tables" }],
   ["items", { title: "Items", ofTable: true }],
   ["workbench", { title: "Workbench" }],
+  ["procedures", { title: "Procedures" }],
   ["live", { title: "Live", ofTable: true, style: "operations.css" }],
   ["health", { title: "Health", style: "operations.css" }],
   ["recovery", { title: "Recovery", style: "operations.css" }],
 ]);
-const THEME = "perilune.theme";
 
 const part = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
@@ -30,10 +30,10 @@ let signedOutReason = "";
 /** The permissions of the sign-in that the plots belong to. @type {unknown} */
 let sampledWith;
 
-const theme = select({ auto: "System theme", light: "Light theme", dark: "Dark theme" }, localStorage.getItem(THEME) ?? "auto", {
+const theme = select({ auto: "System theme", light: "Light theme", dark: "Dark theme" }, storage.lasting.get("theme") ?? "auto", {
   "aria-label": "Theme",
   onchange() {
-    localStorage.setItem(THEME, (document.documentElement.dataset.theme = theme.value));
+    storage.lasting.set("theme", (document.documentElement.dataset.theme = theme.value));
     dispatchEvent(new Event("themechange"));
   },
 });
@@ -54,6 +54,11 @@ function drawFrame(current) {
 /** @param {string} reason */
 function leave(reason) {
   signOut();
+  // The workbench's texts can have the values of items.
+  if (session.server.keys) {
+    storage.lasting.removeAll("history.");
+    storage.ofTab.removeAll("draft.");
+  }
   signedOutReason = reason;
   lastTable = "";
   go();
@@ -119,7 +124,10 @@ events.addEventListener("signedout", (event) => {
   if (edited) edited.addEventListener("close", toGate);
   else toGate();
 });
-part("skip").addEventListener("click", () => part("view").focus());
+part("skip").addEventListener("click", () => {
+  const [target] = [".opens tbody a", ".with-chooser > .stack", "main"].flatMap((selector) => document.querySelector(selector) ?? []);
+  /** @type {HTMLElement} */ (target).focus();
+});
 addEventListener("hashchange", ({ oldURL }) => {
   // The address has changed already, and no browser lets a page prevent that for its back button.
   if (editedDialog() && !confirm("There are unsaved edits. Discard them?")) history.pushState(null, "", oldURL);

@@ -5,6 +5,9 @@ import { parseJson } from "./values.js";
 const HEARTBEAT_MS = 5000;
 const RECONNECT_MS = 1000;
 const START_TIMEOUT_MS = 10_000;
+const TRIES_PER_NODE = 8;
+/** A signature covers the path as the server sees it, without the prefix of a proxy. */
+const SIGNED_PATHS = { lines: "/console/lines", api: "/" };
 
 export const LOST = "ConnectionLost";
 
@@ -23,7 +26,7 @@ export class ApiError extends Error {
  * @property {string} [reason] why it may not
  * @property {boolean} keys whether requests need an access key
  * @property {string} version
- * @property {string} [node]
+ * @property {string} [node] the one whose metrics are shown: the first that has answered, until the user chooses another
  * @property {string} region
  * @property {boolean} clustered
  * @property {{ key: string, region: string }[]} [pairs] only in `perilune local` without -sharedDb
@@ -38,6 +41,8 @@ export const session = {
   /** Missing until somebody has signed in. */
   permissions: /** @type {Record<Permission, string[]> | undefined} */ (undefined),
   connected: true,
+  /** The nodes that have answered. Behind a load balancer there are several. */
+  nodes: /** @type {Set<string>} */ (new Set()),
 };
 
 /** Dispatches `lost` and `back` for the connection, and `signedout` when the server no longer accepts the key. */
@@ -67,7 +72,7 @@ async function post(url, options) {
     if (response.status > 500 && !response.headers.has("x-amzn-requestid")) throw new Error(response.statusText);
     const text = await response.text();
     setConnected(true);
-    return { status: response.status, text };
+    return { status: response.status, headers: response.headers, text };
   } catch (error) {
     if (/** @type {Error} */ (error).name === "AbortError") throw error;
     setConnected(false);
@@ -91,7 +96,8 @@ export async function askServer() {
     if (status !== 200) throw new ApiError(`HTTP ${status}`, text);
     const { now_ms, ...server } = JSON.parse(text);
     if (now_ms) clockOffsetMs = now_ms - Date.now();
-    return (session.server = server);
+    if (server.clustered) session.nodes.add(server.node);
+    return (session.server = { ...server, node: (session.server.clustered && session.server.node) || server.node });
   } finally {
     scheduleHeartbeat();
   }
@@ -114,15 +120,15 @@ export async function importLater(path) {
   return module;
 }
 
-/** @param {string} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
+/** @param {keyof SIGNED_PATHS} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
 async function postSigned(path, headers, body, signal) {
   const url = new URL(path, document.baseURI);
   // DynamoDB's API wants a signature even at a server without keys, where any will do.
-  const key = credentials ?? (path === "/" && { id: "console", secret: "", region: session.server.region });
+  const key = credentials ?? (path === "api" && { id: "console", secret: "", region: session.server.region });
   if (!key) return post(url, { headers, body, signal });
   /** @type {typeof import("./sign.js")} */
   const { sign } = await importLater("lib/sign.js");
-  return post(url, { headers: sign(key, { url, headers, body }, now()), body, signal });
+  return post(url, { headers: sign(key, { host: url.host, path: SIGNED_PATHS[path], headers, body }, now()), body, signal });
 }
 
 /** @param {string} code @param {string} message @param {any[]} [rows] */
@@ -138,19 +144,34 @@ function refusal(code, message, rows) {
  * Sends one request of the line protocol. `result` is what follows OK or END, if anything does. ERR is thrown as an ApiError.
  * @param {string} text
  * @param {{ signal?: AbortSignal }} [options]
- * @returns {Promise<{ rows: any[], result: any, ms: number }>}
+ * @returns {Promise<{ rows: any[], result: any, ms: number, node?: string }>} `node` has answered, if the server is in a cluster
  */
 export async function line(text, { signal } = {}) {
   const begun = performance.now();
   const reply = await postSigned("lines", { "content-type": "text/plain" }, text, signal);
-  const ms = performance.now() - begun, rows = [];
+  const ms = performance.now() - begun, rows = [], node = decodeURIComponent(reply.headers.get("x-perilune-node") ?? "") || undefined;
+  if (node) session.nodes.add(node);
   for (const one of reply.text.split("\n")) {
     const [, word, rest] = /^(?:#\S+ )?(ROW|OK|END|ERR)(?: (.*))?$/s.exec(one) ?? [];
     if (word === "ROW") rows.push(parseJson(rest));
     else if (word === "ERR") throw refusal(rest.split(" ", 1)[0], rest.slice(rest.indexOf(" ") + 1), rows);
-    else if (word) return { rows, result: rest === undefined ? undefined : parseJson(rest), ms };
+    else if (word) return { rows, result: rest === undefined ? undefined : parseJson(rest), ms, node };
   }
   throw new ApiError(`HTTP ${reply.status}`, reply.text.slice(0, 500));
+}
+
+/**
+ * The result of a request about `session.server.node` itself. A page cannot tell a load balancer which node it wants, so it asks until that one answers.
+ * @param {"STATS" | "METRICS"} text
+ * @param {AbortSignal} [signal]
+ */
+export async function askThisNode(text, signal) {
+  const wanted = session.server.node;
+  for (let tries = 0; tries < TRIES_PER_NODE * Math.max(session.nodes.size, 1); tries++) {
+    const { result, node = wanted } = await line(text, { signal });
+    if (node === wanted) return result;
+  }
+  throw new Error(`Only other nodes than ${wanted} answer at this address. Choose one of them under Health.`);
 }
 
 /**
@@ -162,7 +183,8 @@ export async function line(text, { signal } = {}) {
  */
 export async function call(operation, input, { signal } = {}) {
   const headers = { "content-type": "application/x-amz-json-1.0", "x-amz-target": `DynamoDB_20120810.${operation}` };
-  const { status, text } = await postSigned("/", headers, JSON.stringify(input), signal);
+  const { status, headers: answered, text } = await postSigned("api", headers, JSON.stringify(input), signal);
+  if (!answered.has("x-amzn-requestid")) throw new ApiError(`HTTP ${status}`, `This answer is not from Perilune: ${text.slice(0, 500)}`);
   if (!text.startsWith("{")) throw new ApiError(`HTTP ${status}`, text.slice(0, 500));
   const output = JSON.parse(text);
   if (status !== 200) throw refusal(String(output.__type).replace(/.*#/, ""), output.message ?? output.Message ?? "");

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: MIT
 // Tables: their names, their definitions, and the frame of the views that show one table.
-import { line, may } from "./api.js";
+import { line, may, session } from "./api.js";
 import { fill, h } from "./dom.js";
 import { input, select } from "./forms.js";
 import { address, go, remember } from "./route.js";
 import { empty, load } from "./states.js";
-import { attribute } from "./values.js";
+import { attribute, visibleText } from "./values.js";
 
 /** @typedef {Record<string, any>} Description the reply of DESCRIBE */
 /** @typedef {{ name: string, type: string }} Key */
+/** @typedef {{ name: string, module?: string, args?: Record<string, string> }} Procedure */
 
 const LISTED_MAX = 200;
 const NAME_ORDER = new Intl.Collator("en", { numeric: true });
@@ -16,6 +17,17 @@ const NAME_ORDER = new Intl.Collator("en", { numeric: true });
 /** @param {AbortSignal} [signal] @returns {Promise<Description[]>} the rows of TABLES, by name */
 export const listTables = async (signal) =>
   (await line("TABLES", { signal })).rows.sort((a, b) => NAME_ORDER.compare(a.table, b.table));
+
+/**
+ * By name. Empty if the key may not know. A node without data has no modules, so behind a load balancer others are asked too.
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Procedure[]>}
+ */
+export async function listProcedures(signal) {
+  let defined;
+  for (let tries = 0; !defined && may("admin") && tries <= session.nodes.size; tries++) defined = (await line("STATS", { signal })).result.defined_procedures;
+  return Object.entries(defined ?? {}).map(([name, procedure]) => ({ ...procedure, name })).sort((a, b) => NAME_ORDER.compare(a.name, b.name));
+}
 
 /** A name from an address must not become several words of a request. @param {string} name */
 export function checkedName(name) {
@@ -47,7 +59,7 @@ export function keysOf(table, index) {
 
 /** @param {string | string[] | undefined} written */
 export const keyLabel = (written) =>
-  parseKeys(written).map(({ name, type }) => h("span", { class: "key" }, name, " ", h("span", { class: "type" }, type)));
+  parseKeys(written).map(({ name, type }) => h("span", { class: "key" }, visibleText(name), " ", h("span", { class: "type" }, type)));
 
 /** @param {string} section @param {string[]} names @param {string} current */
 function tableChooser(section, names, current) {
@@ -76,7 +88,7 @@ export async function withTable({ path, signal }, section, produce) {
   const names = (await listTables(signal)).map((row) => row.table), name = path[0] ?? names[0];
   if (name === undefined) return empty("There are no tables yet", h("a", { href: address(["tables"]) }, "Create one under Tables"));
   if (path.length === 0) remember(address([section, name]), { replace: true });
-  const content = h("div", { class: "stack" });
+  const content = h("div", { class: "stack", tabindex: -1 });
   load(content, signal, async () => {
     const description = early ?? describe(name, signal);
     early = undefined; // another attempt asks again

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // A CodeMirror editor with highlighting and completion for the line protocol, PartiQL and Lua.
 import { line, may } from "./api.js";
-import { describe, listTables } from "./catalog.js";
+import { describe, listProcedures, listTables } from "./catalog.js";
 import { h, loadFile } from "./dom.js";
 import { columnsOf } from "./grid.js";
 
@@ -37,8 +37,15 @@ async function loadCodeMirror() {
   const { CodeMirror } = /** @type {any} */ (window);
   for (const [name, tokens] of Object.entries(TOKENS)) {
     const anchored = tokens.map(([pattern, style]) => ({ pattern: new RegExp(`^(?:${pattern.source})`, pattern.flags), style }));
-    const token = (/** @type {any} */ stream) => (anchored.find(({ pattern }) => stream.match(pattern)) ?? (stream.next(), { style: null })).style;
-    CodeMirror.defineMode(name, () => ({ token }));
+    /** @param {any} stream @param {{ inComment: boolean }} state */
+    function token(stream, state) {
+      if (!state.inComment && !(name === "partiql" && stream.match("/*")))
+        return (anchored.find(({ pattern }) => stream.match(pattern)) ?? (stream.next(), { style: null })).style;
+      state.inComment = !stream.match(/^.*?\*\//);
+      if (state.inComment) stream.skipToEnd();
+      return "comment";
+    }
+    CodeMirror.defineMode(name, () => ({ token, startState: () => ({ inComment: false }) }));
   }
   return CodeMirror;
 }
@@ -56,6 +63,7 @@ export function vocabulary(signal) {
   const verbs = () => once("verbs", async () => (await line("HELP", { signal })).rows.map((row) => /** @type {string} */ (row.verb)), []);
   return {
     verbs,
+    procedures: () => once("procedures", () => listProcedures(signal), []),
     tables: () => once("tables", () => listTables(signal), []),
     /** @param {string} verb @returns {Promise<{ grammar: string, does: string } | undefined>} */
     help: async (verb) => ((await verbs()).includes(verb) ? once(`help ${verb}`, async () => (await line(`HELP ${verb}`, { signal })).result, undefined) : undefined),
@@ -67,7 +75,7 @@ export function vocabulary(signal) {
       return columnsOf(items, keys.map((key) => key.slice(0, -2)));
     }, []),
     /** After a request that may have changed the tables. */
-    forget: () => [...known.keys()].filter((name) => /^(tables|attributes)/.test(name)).forEach((name) => known.delete(name)),
+    forget: () => [...known.keys()].filter((name) => /^(tables|procedures|attributes)/.test(name)).forEach((name) => known.delete(name)),
   };
 }
 
@@ -91,6 +99,11 @@ const CANDIDATES = {
   async line(known, before, whole) {
     const [, verb, rest] = /^(?:#\S+ )?\s*(\S*)(.*)$/.exec(before) ?? [];
     if (verb === "" || verb === "HELP") return ofKind("verb", await known.verbs());
+    if (verb === "CALL") {
+      const procedures = await known.procedures(), called = /\w+/.exec(rest)?.[0];
+      if (!called) return ofKind("procedure", procedures.map(({ name }) => name));
+      return [...ofKind("argument", Object.keys(procedures.find(({ name }) => name === called)?.args ?? {})), ...ofKind("clause", ["TOKEN"])];
+    }
     const { grammar = "" } = (await known.help(verb)) ?? {}, tables = await known.tables();
     const sources = tables.flatMap(({ table, indexes }) => [table, ...(grammar.includes("/index") ? indexes.map((/** @type {string} */ index) => `${table}/${index}`) : [])]);
     if (rest.trim() === "" && /^\w+ \[?table/.test(grammar)) return ofKind("table", sources);
@@ -101,6 +114,7 @@ const CANDIDATES = {
   async partiql(known, before, whole) {
     const quote = (/** @type {string} */ name) => (before.endsWith('"') || /^[A-Za-z_]\w*$/.test(name) ? name : `"${name.replace(/"/g, '""')}"`);
     const named = (/** @type {Completion} */ { text, kind }) => ({ text: quote(text), label: text, kind });
+    if (/\bcall\s+$/i.test(before)) return ofKind("procedure", (await known.procedures()).map(({ name }) => name));
     if (/\b(from|into|update)\s+"?$/i.test(before)) return ofKind("table", (await known.tables()).map(({ table }) => table)).map(named);
     return [...(await attributesIn(known, whole.text)).map(named), ...ofKind("keyword", PARTIQL), ...ofKind("function", FUNCTIONS.slice(2, 6))];
   },
@@ -121,15 +135,26 @@ async function complete(editor, language, known, isAsked) {
   if (!isAsked && (style === "comment" || (word === "" && !/(db:|perilune\.)$/.test(before)))) return undefined;
   if (!isAsked && style === "string" && language !== "lua" && !/[{,]\s*"$/.test(before)) return undefined;
   const candidates = await CANDIDATES[language](known, before, { line: text, text: editor.getValue() });
-  const found = [...new Map(candidates.map((one) => [one.text, one])).values()].filter((one) => (one.label ?? one.text).toLowerCase().startsWith(word.toLowerCase()));
-  // After a complete word, such as a variable that the code has elsewhere too, Enter must begin a new line.
-  const isComplete = found.some((one) => one.text === word) ||
-    (language === "lua" && word !== "" && editor.getValue().split(/\W+/).filter((/** @type {string} */ other) => other === word).length > 1);
+  // A word in another case may be a new name, unless only a verb or a table can be there.
+  const fits = (/** @type {Completion} */ { text, label = text, kind }) =>
+    (isAsked || kind === "verb" || kind === "table" ? label.toLowerCase().startsWith(word.toLowerCase()) : label.startsWith(word));
+  const found = [...new Map(candidates.map((one) => [one.text, one])).values()].filter(fits);
+  const isComplete = found.some((one) => one.text === word); // Enter must then begin a new line
   if (!editor.isClean(generation) || (!isAsked && isComplete)) return undefined;
   const list = found.slice(0, COMPLETIONS_MAX).map((one) => ({
     text: one.text, render: (/** @type {Element} */ row) => row.append(h("span", {}, one.label ?? one.text), h("span", { class: "kind" }, one.kind)),
   }));
   return { list, from: { line: to.line, ch: before.length }, to };
+}
+
+/** In Lua any word may be a new variable. So Enter begins a new line, unless the user has moved in the list. Tab always completes. */
+function keysOfUnaskedList() {
+  let hasMoved = false;
+  const move = (/** @type {number} */ step) => (/** @type {unknown} */ _, /** @type {any} */ list) => ((hasMoved = true), list.moveFocus(step));
+  return {
+    Up: move(-1), Down: move(1),
+    Enter: (/** @type {any} */ editor, /** @type {any} */ list) => (hasMoved ? list.pick() : (list.close(), editor.execCommand("newlineAndIndent"))),
+  };
 }
 
 /**
@@ -138,8 +163,10 @@ async function complete(editor, language, known, isAsked) {
  */
 export async function codeEditor({ language, label, text, known, run, signal }) {
   const CodeMirror = await loadCodeMirror(), element = h("div", { class: "code-editor" });
-  const suggest = (/** @type {boolean} */ isAsked) =>
-    editor.showHint({ hint: () => complete(editor, language, known, isAsked), completeSingle: false, closeCharacters: /[\s()[\]{};>,]/ });
+  const suggest = (/** @type {boolean} */ isAsked) => editor.showHint({
+    hint: () => complete(editor, language, known, isAsked), completeSingle: false, closeCharacters: /[\s()[\]{};>,]/,
+    extraKeys: language === "lua" && !isAsked ? keysOfUnaskedList() : undefined,
+  });
   const runNow = () => (editor.closeHint(), run());
   const editor = CodeMirror(element, {
     value: text, mode: language, theme: "perilune", lineNumbers: true, lineWrapping: true, matchBrackets: true, viewportMargin: 50,

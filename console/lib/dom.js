@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Builds elements. A string always becomes a text node: no file of the console parses HTML.
+// Builds elements, and wraps the browser's services. A string always becomes a text node: no file of the console parses HTML.
 
 /** @typedef {Node | string | number | false | null | undefined} Leaf */
 /** @typedef {Leaf | (Leaf | (Leaf | Leaf[])[])[]} Child */
@@ -118,3 +118,23 @@ export function toast(text) {
   document.getElementById("toasts")?.replaceChildren(element);
   setTimeout(() => element.remove(), 4000);
 }
+
+/** A browser throws if its storage is blocked or full. The console then works without it. @param {"localStorage" | "sessionStorage"} kind */
+function guarded(kind) {
+  /** @template T @param {(area: Storage) => T} use */
+  function attempt(use) {
+    try {
+      return use(window[kind]);
+    } catch {
+      return null;
+    }
+  }
+  return {
+    get: (/** @type {string} */ name) => attempt((area) => area.getItem(`perilune.${name}`)),
+    set: (/** @type {string} */ name, /** @type {string} */ text) => attempt((area) => area.setItem(`perilune.${name}`, text)),
+    removeAll: (/** @type {string} */ prefix) =>
+      attempt((area) => Object.keys(area).filter((name) => name.startsWith(`perilune.${prefix}`)).forEach((name) => area.removeItem(name))),
+  };
+}
+
+export const storage = { lasting: guarded("localStorage"), ofTab: guarded("sessionStorage") };

@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: MIT
 // Shows values and items.
 import { dataTable, h } from "./dom.js";
-import { TYPE_NAMES, attribute, membersOf, textOf, toJson, typeOf } from "./values.js";
+import { TYPE_NAMES, attribute, membersOf, textOf, toJson, typeOf, visibleText } from "./values.js";
 
 /** @typedef {import("./values.js").Item} Item */
 /** @typedef {import("./dom.js").Child} Child */
 
 const CELL_CHARACTERS = 200;
 const COLUMNS_MAX = 60;
+const LIKE_ANOTHER_TYPE = /^(-?\d+(\.\d+)?([eE][+-]?\d+)?|true|false|null|\[.*\]|\{.*\}|".*")$/;
 
 /** @param {import("./values.js").Value} value */
 function summary(value) {
   const type = typeOf(value);
   if (type === "M") return toJson(membersOf(value));
   if (type.length === 2) return value.$set.map((/** @type {unknown} */ member) => (type === "SS" ? toJson(member) : textOf(member))).join(", ");
-  return value === "" ? '""' : textOf(value);
+  return type === "S" ? visibleText(value, LIKE_ANOTHER_TYPE.test(value)) : textOf(value);
 }
 
 /**
@@ -36,12 +37,12 @@ export const columnsOf = (items, first = []) => [...new Set([...first, ...[...ne
  * Items with a column for each attribute.
  * @param {string} label
  * @param {Item[]} items
- * @param {{ first?: string[], cell?: (item: Item, name: string) => Child }} [options] `first` has the leading columns
+ * @param {{ first?: string[], hidden?: string[], cell?: (item: Item, name: string) => Child }} [options] `first` has the leading columns
  */
-export function grid(label, items, { first = [], cell = (item, name) => showValue(attribute(item, name)) } = {}) {
-  const names = columnsOf(items, first), shown = names.slice(0, COLUMNS_MAX);
+export function grid(label, items, { first = [], hidden = [], cell = (item, name) => showValue(attribute(item, name)) } = {}) {
+  const names = columnsOf(items, first).filter((name) => !hidden.includes(name)), shown = names.slice(0, COLUMNS_MAX);
   const isNumber = (/** @type {string} */ name) => items.every((item) => !Object.hasOwn(item, name) || typeOf(item[name]) === "N");
-  const columns = shown.map((name) => ({ title: h("span", { class: "value" }, name), number: isNumber(name) }));
+  const columns = shown.map((name) => ({ title: h("span", { class: "value" }, visibleText(name)), number: isNumber(name) }));
   return [
     h("div", { class: "grid" }, dataTable(label, columns, items.map((item) => shown.map((name) => cell(item, name))))),
     names.length > shown.length && h("p", { class: "hint" }, `These are the first ${shown.length} of ${names.length} attributes.`),

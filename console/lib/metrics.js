@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Samples this node's metrics from the sign-in on, whatever view is shown, so that the plots have a past.
-import { line, may, now } from "./api.js";
+import { askThisNode, may, now } from "./api.js";
 import { poll } from "./states.js";
 
 export const SAMPLE_MS = 2000;
@@ -48,7 +48,7 @@ function thinOut(points) {
 export function startSampling() {
   sampling.abort();
   const { signal } = (sampling = new AbortController()), points = (samples.points = /** @type {Point[]} */ ([]));
-  /** @type {{ uptimeMs: number, totals: Record<string, number> } | undefined} */
+  /** @type {{ uptimeMs: number, countedAt: number, totals: Record<string, number> } | undefined} */
   let last;
 
   /** @param {unknown} [error] */
@@ -58,16 +58,17 @@ export function startSampling() {
   }
   async function sample() {
     if (!may("admin")) return;
-    const [{ result: metrics }, { result: stats }] = await Promise.all([line("METRICS", { signal }), line("STATS", { signal })]);
-    const totals = totalsOf(metrics), counts = add({ ...totals }, last?.totals ?? {}, -1), measuredMs = stats.uptime_ms - (last?.uptimeMs ?? Infinity);
-    const hasRestarted = measuredMs < 0 || Object.values(counts).some((count) => count < 0);
+    const metrics = await askThisNode("METRICS", signal), countedAt = performance.now(), stats = await askThisNode("STATS", signal);
+    const totals = totalsOf(metrics), counts = add({ ...totals }, last?.totals ?? {}, -1), measuredMs = countedAt - (last?.countedAt ?? Infinity);
+    const hasRestarted = !last || stats.uptime_ms < last.uptimeMs || Object.values(counts).some((count) => count < 0);
     const interval = hasRestarted || measuredMs > INTERVAL_MS_MAX ? { measuredMs: 0, counts: {} } : { measuredMs, counts };
-    points.push({ at: now(), state: { ...stats, ...metrics, requests: undefined }, ...interval });
-    last = { uptimeMs: stats.uptime_ms, totals };
+    points.push({ at: now(), state: { ...stats, ...metrics, requests: undefined, defined_procedures: undefined }, ...interval });
+    last = { uptimeMs: stats.uptime_ms, countedAt, totals };
     if (points.length > POINTS_MAX) thinOut(points);
     report();
   }
 
+  report();
   sample().catch(() => {}).then(() => poll(signal, SAMPLE_MS, sample, report));
 }
 

@@ -1,25 +1,16 @@
 // SPDX-License-Identifier: MIT
 // Shows a record of a stream, or a dead letter, with the difference between its old and its new item.
+import { difference } from "./difference.js";
 import { badge, h } from "./dom.js";
 import { plural, time } from "./format.js";
 import { showValue } from "./grid.js";
-import { attribute, membersOf, same, toJson, typeOf } from "./values.js";
+import { toJson } from "./values.js";
 
 /** @typedef {import("./values.js").Item} Item */
-/** @typedef {{ path: string, before?: unknown, after?: unknown }} Change a missing side did not exist */
 
 const CHANGES_MAX = 12;
 /** @type {Record<string, "good" | "accent" | "bad">} */
 const TONES = { insert: "good", modify: "accent", remove: "bad" };
-
-/** Maps are compared member by member, and other values as a whole. @param {Item} old @param {Item} fresh @returns {Change[]} */
-function difference(old, fresh, prefix = "") {
-  return [...new Set([...Object.keys(old), ...Object.keys(fresh)])].sort().flatMap((name) => {
-    const before = attribute(old, name), after = attribute(fresh, name), path = prefix + name;
-    if ([before, after].every((value) => value !== undefined && typeOf(value) === "M")) return difference(membersOf(before), membersOf(after), `${path}.`);
-    return same(before, after) ? [] : [{ path, before, after }];
-  });
-}
 
 /** @param {Item} record */
 function changeList({ event, keys, old, new: fresh }) {
@@ -32,7 +23,7 @@ function changeList({ event, keys, old, new: fresh }) {
     isOneSided && changes.length > 0 && h("p", { class: "hint" }, `The item ${fresh ? "after" : "before"} the write:`),
     changes.length > 0 && h("dl", { class: "changes" }, changes.slice(0, CHANGES_MAX).map(({ path, before, after }) =>
       [h("dt", { class: "value" }, path), h("dd", {}, side("del", before), side("ins", after))])),
-    changes.length > CHANGES_MAX && h("p", { class: "hint" }, `and ${plural(changes.length - CHANGES_MAX, "more attribute")}`),
+    changes.length > CHANGES_MAX && h("p", { class: "hint" }, `and ${plural(changes.length - CHANGES_MAX, "more change")}`),
   ];
 }
 

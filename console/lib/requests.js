@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
-// A request as data, and written as a line, as Lua, or as a command of the AWS CLI. The console sends the line.
-import { session } from "./api.js";
-import { mapOf, mapValues, membersOf, textOf, toJson, toTyped, typeOf } from "./values.js";
+// A request as data, and written as a line or as Lua. The console sends the line.
+import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js";
 
 /** @typedef {import("./values.js").Value} Value */
 /** @typedef {import("./values.js").Item} Item */
@@ -51,8 +50,10 @@ const SYNTAX = new RegExp("^(and|or|not|in|between|set|remove|add|delete|true|fa
   "asc|desc|after|consistent|segment|names|values|capacity|raw|fill)$", "i");
 const LUA_KEYWORD = /^(and|break|do|else|elseif|end|false|for|function|goto|if|in|local|nil|not|or|repeat|return|then|true|until|while)$/;
 const LITERAL_CHARACTERS = 200;
-// An expression has at most 300 operators and 4,096 bytes.
-export const TERMS_MAX = 100;
+
+/** The condition that these attributes are as in `item`. @param {Item} item @param {string[]} names @returns {Term[]} */
+export const unchanged = (item, names) =>
+  names.map((name) => (Object.hasOwn(item, name) ? { name, test: "=", values: [item[name]] } : { name, test: "missing", values: [] }));
 
 /** Whether an expression of the line protocol can have this name without a placeholder. @param {string} name */
 export const isPlainName = (name) => /^[A-Za-z]\w{0,23}$/.test(name) && !SYNTAX.test(name);
@@ -62,7 +63,7 @@ export const isPlainName = (name) => /^[A-Za-z]\w{0,23}$/.test(name) && !SYNTAX.
  * @param {Request} request
  * @param {{ names?: boolean, values?: boolean }} inline which of the two need no placeholders, unless they are unusual
  */
-function expressionsOf({ set = [], remove = [], where, filter, condition }, inline) {
+export function expressionsOf({ set = [], remove = [], where, filter, condition }, inline) {
   /** @type {Map<string, string>} */
   const placeholders = new Map();
   /** @type {Item} */
@@ -153,37 +154,4 @@ export function asLua(request) {
   const method = { SCAN: "scan_page", QUERY: "query_page", GET: "get", PUT: "put", UPDATE: "update", DEL: "delete" }[verb];
   const parts = [luaString(sourceOf(request)), subject && luaItem(subject), update && luaString(update), where && luaString(where)];
   return `return db:${method}(${parts.filter(Boolean).join(", ")}${options === "{}" ? "" : `,\n  ${options}`})`;
-}
-
-/** @param {string} text */
-const shellWord = (text) => (/^[\w./:-]+$/.test(text) ? text : `'${text.replace(/'/g, "'\\''")}'`);
-
-/**
- * The nearest that DynamoDB's API has to `expected`. It compares as many attributes as fit, those that are written first.
- * @param {Request} request
- * @returns {Term[] | undefined}
- */
-function comparisons({ expected, condition, set = [], remove = [] }) {
-  if (!expected) return condition;
-  return [...new Set([...set.map(([name]) => name), ...remove, ...Object.keys(expected)])].slice(0, TERMS_MAX)
-    .map((name) => (Object.hasOwn(expected, name) ? { name, test: "=", values: [expected[name]] } : { name, test: "missing", values: [] }));
-}
-
-/** @param {Request} request */
-export function asCommand(request) {
-  const { update, where, filter, condition, names, values } = expressionsOf({ ...request, condition: comparisons(request) }, {});
-  const { verb, table, index, subject, limit, after, descending, consistent } = request, { server, signer } = session;
-  const typed = (/** @type {Item | undefined} */ item) => item && JSON.stringify(mapValues(item, toTyped));
-  const flags = Object.entries({
-    "table-name": table, "index-name": index, [verb === "PUT" ? "item" : "key"]: typed(subject), "update-expression": update,
-    "key-condition-expression": where, "filter-expression": filter, "condition-expression": condition,
-    "expression-attribute-names": names && JSON.stringify(names), "expression-attribute-values": typed(values),
-    "limit": limit, "no-scan-index-forward": descending, "exclusive-start-key": typed(after), "consistent-read": consistent,
-    "endpoint-url": location.origin, "region": signer?.region ?? server.region,
-  }).filter(([, value]) => value)
-    .map(([flag, value]) => `--${flag}${value === true ? "" : (String(value).startsWith("-") ? "=" : " ") + shellWord(String(value))}`);
-  const command = { SCAN: "scan", QUERY: "query", GET: "get-item", PUT: "put-item", UPDATE: "update-item", DEL: "delete-item" }[verb];
-  // In `perilune local`, the key's ID selects the tables.
-  const pair = server.pairs && signer ? `AWS_ACCESS_KEY_ID=${shellWord(signer.id)} ${server.keys ? "" : "AWS_SECRET_ACCESS_KEY=any "}` : "";
-  return [`${pair}aws dynamodb ${command}`, ...flags].join(" \\\n  ");
 }

@@ -51,19 +51,19 @@ function hmac(key, text) {
 /** @typedef {{ id: string, secret: string, region: string }} Credentials */
 
 /**
- * The headers of a signed POST.
+ * The headers of a signed POST. They leave `Authorization` to the login of a proxy.
  * @param {Credentials} credentials
- * @param {{ url: URL, headers: Record<string, string>, body: string }} request the names of headers are in lower case
+ * @param {{ host: string, path: string, headers: Record<string, string>, body: string }} request the names of headers are in lower case
  * @param {number} nowMs
  */
-export function sign({ id, secret, region }, { url, headers, body }, nowMs) {
+export function sign({ id, secret, region }, { host, path, headers, body }, nowMs) {
   const date = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, "");
   const scope = [date.slice(0, 8), region, "dynamodb", "aws4_request"];
-  const signed = Object.entries({ ...headers, host: url.host, "x-amz-date": date }).sort(([a], [b]) => (a < b ? -1 : 1));
+  const signed = Object.entries({ ...headers, host, "x-amz-date": date }).sort(([a], [b]) => (a < b ? -1 : 1));
   const names = signed.map(([name]) => name).join(";");
-  const canonical = ["POST", url.pathname, "", ...signed.map((header) => header.join(":")), "", names, hex(sha256(utf8(body)))];
+  const canonical = ["POST", path, "", ...signed.map((header) => header.join(":")), "", names, hex(sha256(utf8(body)))];
   const text = ["AWS4-HMAC-SHA256", date, scope.join("/"), hex(sha256(utf8(canonical.join("\n"))))].join("\n");
   const signature = hex(hmac(scope.reduce(hmac, utf8(`AWS4${secret}`)), text));
   const authorization = `AWS4-HMAC-SHA256 Credential=${id}/${scope.join("/")}, SignedHeaders=${names}, Signature=${signature}`;
-  return { ...headers, "x-amz-date": date, authorization };
+  return { ...headers, "x-amz-date": date, "x-perilune-authorization": authorization };
 }

@@ -109,6 +109,15 @@ export function textOf(value) {
   return type === "B" ? value.$binary : type === "N" ? String(value.$number ?? value) : toJson(value);
 }
 
+/** Characters that draw nothing, or look like a space. The joiners are left out, because emoji and some scripts need them. */
+const INVISIBLE = /(?! |\u200c|\u200d)[\p{Cc}\p{Cf}\p{Z}]/gu;
+
+/** Text in quotes and with escapes, if it is empty or has white space that a reader would miss. @param {string} text */
+export function visibleText(text, isQuoted = false) {
+  if (!isQuoted && !/^$|^ | $| {2}/.test(text) && text.search(INVISIBLE) < 0) return text;
+  return toJson(text).replace(INVISIBLE, (found) => found.split("").map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`).join(""));
+}
+
 /** @param {string} type @param {string} text @returns {Value} */
 function scalarOf(type, text) {
   if (type === "N") return numberOf(text.trim());
@@ -158,6 +167,20 @@ export function toTyped(value) {
     case "M": return { M: mapValues(membersOf(value), toTyped) };
     case "SS": case "NS": case "BS": return { [type]: value.$set.map(textOf) };
     default: return { [type]: textOf(value) };
+  }
+}
+
+/** Whether this is a value in the typed JSON of DynamoDB's API. @param {Value} typed @returns {boolean} */
+export function isTyped(typed) {
+  if (!isObject(typed) || Object.keys(typed).length !== 1) return false;
+  const [[type, content]] = Object.entries(typed);
+  switch (type) {
+    case "NULL": return content === true;
+    case "BOOL": return typeof content === "boolean";
+    case "L": return Array.isArray(content) && content.every(isTyped);
+    case "M": return isObject(content) && Object.values(content).every(isTyped);
+    case "SS": case "NS": case "BS": return Array.isArray(content) && content.every((member) => typeof member === "string");
+    default: return /^[SNB]$/.test(type) && typeof content === "string";
   }
 }
 

@@ -6,9 +6,9 @@ import { badge, card, dataTable, facts, fill, h, heading } from "../lib/dom.js";
 import { bytes, count, duration, plural } from "../lib/format.js";
 import { select } from "../lib/forms.js";
 import { showValue } from "../lib/grid.js";
-import { samples } from "../lib/metrics.js";
+import { samples, startSampling } from "../lib/metrics.js";
 import { refreshing } from "../lib/refreshing.js";
-import { address, remember } from "../lib/route.js";
+import { address, go, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
 import { showPlots } from "./plots.js";
 import { nodeCard, ringCard } from "./ring.js";
@@ -60,6 +60,26 @@ function showServer(signal) {
         ["Background work", state.chore],
         !session.server.clustered && ["Cluster", "none"],
       ])));
+  }
+  samples.changes.addEventListener("sample", draw, { signal });
+  draw();
+  return element;
+}
+
+/** Appears once several nodes have answered, as they do behind a load balancer. @param {AbortSignal} signal */
+function nodeChooser(signal) {
+  const element = h("div", { class: "actions" });
+  let drawn = 1;
+  /** @param {{ target: HTMLSelectElement }} event */
+  function onchange({ target }) {
+    session.server.node = target.value;
+    startSampling();
+    go();
+  }
+  function draw() {
+    if (session.nodes.size <= drawn) return;
+    drawn = session.nodes.size;
+    fill(element, h("label", { class: "choice muted" }, "Plots of the node", select([...session.nodes].sort(), session.server.node, { onchange })));
   }
   samples.changes.addEventListener("sample", draw, { signal });
   draw();
@@ -137,5 +157,5 @@ export function show(view) {
     const tables = (await listTables(signal)).map((row) => row.table);
     return [showHotKeys(tables.filter((table) => may("read", table)), view), showRegions(tables, signal)];
   });
-  return [heading("Health"), session.server.clustered && showCluster(signal), may("admin") && showServer(signal), plots, ofTables];
+  return [heading("Health", may("admin") && nodeChooser(signal)), session.server.clustered && showCluster(signal), may("admin") && showServer(signal), plots, ofTables];
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 // The dialog that shows, changes, creates and deletes an item.
 //
-// A save or a delete has the condition `@=`: the stored item is exactly the one that was shown.
+// A save or a delete has the condition `@=`: the stored item is exactly the one that was shown. After a conflict, the user can
+// choose to compare only the edited attributes.
 import { ApiError, denial, line } from "../lib/api.js";
 import { keysOf } from "../lib/catalog.js";
 import { dataTable, fill, h, toast } from "../lib/dom.js";
 import { FieldError, button, dialog, form, formDialog, guardEdits, segments } from "../lib/forms.js";
 import { columnsOf, showValue } from "../lib/grid.js";
-import { asLine } from "../lib/requests.js";
+import { asLine, unchanged } from "../lib/requests.js";
 import { attribute, pick, same, toJson } from "../lib/values.js";
 import { showRequest } from "./item_export.js";
 import { attributeFields, jsonFields } from "./item_fields.js";
@@ -95,8 +96,16 @@ export async function editItem(description, key, signal) {
     };
   }
 
+  /** An item with a busy counter is never again the one that was shown. @param {Item} before */
+  async function saveOnlyEdits(before) {
+    const item = fields.read(), request = saving(item);
+    if (request?.verb !== "UPDATE") throw new Error(`This needs between 1 and ${CHANGES_MAX} edited attributes.`);
+    await write({ ...request, expected: undefined, condition: unchanged(before, [keys[0], ...differences(before, item)]) }, "Saved the item");
+  }
+
   /** @param {Item} before @param {Item | undefined} stored */
   function showConflict(before, stored) {
+    const edits = differences(before, draft() ?? before), areApart = stored && edits.length > 0 && !differences(before, stored).some((name) => edits.includes(name));
     const merged = () => {
       const edited = fields.read(), mine = differences(before, edited);
       return Object.fromEntries([...Object.entries(stored ?? {}).filter(([name]) => !mine.includes(name)), ...Object.entries(pick(edited, mine))]);
@@ -106,7 +115,9 @@ export async function editItem(description, key, signal) {
       h("p", {}, `Somebody else has ${stored ? "changed" : "deleted"} this item since you opened it. Nothing was written.`),
       stored && conflictTable(before, stored, draft() ?? before),
       h("div", { class: "actions" }, stored
-        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(stored, merged()))), button("Discard my edits", () => restart(stored, stored))]
+        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(stored, merged()))),
+          areApart && button("Write only the attributes that I edited", () => editor.attempt(() => saveOnlyEdits(before))),
+          button("Discard my edits", () => restart(stored, stored))]
         : button("Edit it as a new item", () => editor.attempt(() => restart(undefined, fields.read()))))));
     notice.querySelector("button")?.focus();
   }

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MIT
 // The dialogs that copy a request and download its results.
-import { line } from "../lib/api.js";
+import { allPages } from "../lib/bulk.js";
+import { keysOf } from "../lib/catalog.js";
 import { toCsv } from "../lib/csv.js";
 import { fill, h, toast } from "../lib/dom.js";
 import { count, plural } from "../lib/format.js";
 import { button, dialog, field, formDialog, segments, select } from "../lib/forms.js";
-import { TERMS_MAX, asCommand, asLine, asLua } from "../lib/requests.js";
+import { asLine, asLua } from "../lib/requests.js";
 import { address } from "../lib/route.js";
+import { TERMS_MAX, asCommand, asJavaScript, asPython } from "../lib/sdk_requests.js";
 import { toJson } from "../lib/values.js";
 
+/** @typedef {import("../lib/catalog.js").Description} Description */
 /** @typedef {import("../lib/requests.js").Request} Request */
 /** @typedef {import("../lib/values.js").Item} Item */
 
@@ -16,7 +19,7 @@ const DOWNLOAD_ITEMS_MAX = 100_000;
 const DOWNLOAD_CHARACTERS_MAX = 100 * 2 ** 20;
 
 /** @type {Record<string, (request: Request) => string>} */
-const WRITERS = { line: asLine, lua: asLua, aws: asCommand };
+const WRITERS = { line: asLine, lua: asLua, aws: asCommand, python: asPython, javascript: asJavaScript };
 let lastLanguage = "line";
 
 /** A page on plain HTTP has no `navigator.clipboard`. @param {HTMLElement} element */
@@ -30,15 +33,15 @@ export function showRequest(request) {
   const text = h("pre", { class: "request", tabindex: 0, role: "group", "aria-label": "Request" }), status = h("span", { class: "muted", role: "status" });
   const workbench = h("a", { class: "button" }, "Open in the workbench");
   const warning = h("p", { class: "notice warn" },
-    `DynamoDB's API cannot compare a whole item. This command compares up to ${TERMS_MAX} attributes, and does not notice a new one.`);
-  const language = segments("Language", { line: "Line", lua: "Lua", aws: "AWS CLI" }, lastLanguage, draw);
+    `DynamoDB's API cannot compare a whole item. This request compares up to ${TERMS_MAX} attributes, and does not notice a new one.`);
+  const language = segments("Language", { line: "Line", lua: "Lua", aws: "AWS CLI", python: "Python", javascript: "JavaScript" }, lastLanguage, draw);
   function draw() {
     const written = WRITERS[(lastLanguage = language.value())](request);
     fill(text, written);
     fill(status);
     workbench.href = address(["workbench", lastLanguage], { text: written });
-    workbench.hidden = lastLanguage === "aws";
-    warning.hidden = lastLanguage !== "aws" || !request.expected;
+    workbench.hidden = lastLanguage !== "line" && lastLanguage !== "lua";
+    warning.hidden = !workbench.hidden || !request.expected;
   }
   draw();
   const copy = async () => fill(status, (await copyText(text)) ? "Copied" : "Press Ctrl+C to copy");
@@ -47,21 +50,20 @@ export function showRequest(request) {
   element.classList.add("wide");
 }
 
-/** @param {Request} request @param {AbortSignal} signal @param {(items: number) => void} onProgress */
-async function readAll(request, signal, onProgress) {
+/** @param {Description} table @param {Request} request @param {AbortSignal} signal @param {Element} status */
+async function readAll(table, request, signal, status) {
   /** @type {Item[]} */
   const items = [];
-  let after, characters = 0;
-  do {
-    const { rows, result } = await line(asLine({ ...request, limit: undefined, after }), { signal });
+  let characters = 0, note = "";
+  const report = () => fill(status, `Read ${plural(items.length, "item")}…`, note);
+  for await (const rows of allPages(table, request, signal, () => ((note = " The table's throughput limits the speed."), report()))) {
     for (const row of rows) items.push(row);
     characters += toJson(rows).length;
     if (items.length > DOWNLOAD_ITEMS_MAX || characters > DOWNLOAD_CHARACTERS_MAX) {
       throw new Error(`A download holds at most ${count(DOWNLOAD_ITEMS_MAX)} items and 100 MiB. Add a filter, or run: perilune export ${request.table} FILE`);
     }
-    onProgress(items.length);
-    after = result.next;
-  } while (after);
+    report();
+  }
   return items;
 }
 
@@ -72,15 +74,16 @@ function saveFile(name, text) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-/** @param {Request} request @param {Item[]} page the items that are shown @param {string[]} keys the names of the table's key attributes */
-export async function download(request, page, keys) {
+/** @param {Description} table @param {Request} request @param {Item[]} page the items that are shown */
+export async function download(table, request, page) {
+  const keys = keysOf(table).all.map(({ name }) => name);
   const scope = select({ all: "All results", page: `This page (${plural(page.length, "item")})` }), format = select({ csv: "CSV", jsonl: "JSON lines" });
   const status = h("p", { class: "hint", role: "status" }), cancel = new AbortController();
   await formDialog({
     title: "Download items", action: "Download",
     content: [field("Items", scope), field("Format", format, "perilune import reads both, with all types. In CSV, text that looks like a formula gets an apostrophe."), status],
     async submit() {
-      const items = scope.value === "page" ? page : await readAll(request, cancel.signal, (n) => fill(status, `Read ${plural(n, "item")}…`));
+      const items = scope.value === "page" ? page : await readAll(table, request, cancel.signal, status);
       saveFile(`${request.table}.${format.value}`, format.value === "csv" ? toCsv(items, keys) : items.map((item) => `${toJson(item)}\n`).join(""));
       toast(`Downloaded ${plural(items.length, "item")}`);
     },

@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { FieldError, button, input, select } from "../lib/forms.js";
 import { columnsOf } from "../lib/grid.js";
-import { TYPE_NAMES, attribute, editableText, isObject, parseJson, parseValue, toJson, typeOf } from "../lib/values.js";
+import { TYPE_NAMES, attribute, editableText, fromTyped, isObject, isTyped, mapValues, parseJson, parseValue, toJson, typeOf } from "../lib/values.js";
 
 /** @typedef {import("../lib/values.js").Item} Item */
 /** @typedef {import("../lib/values.js").Type} Type */
@@ -113,17 +113,31 @@ export function attributeFields(item, options) {
   };
 }
 
+/**
+ * A key is never a map, so it shows whether this is DynamoDB's typed JSON, or an answer of GetItem.
+ * @param {Item} pasted
+ * @param {string} key the name of the partition key
+ */
+function plainItem(pasted, key) {
+  const item = !Object.hasOwn(pasted, key) && isObject(pasted.Item) ? pasted.Item : pasted;
+  if (!isTyped(attribute(item, key))) return pasted;
+  const untyped = Object.keys(item).find((name) => !isTyped(item[name]));
+  if (untyped !== undefined) throw new Error(`The key is in DynamoDB's typed JSON, but ${untyped} is not.`);
+  return mapValues(item, fromTyped);
+}
+
 /** @param {Item} item @param {Options} options @returns {Fields} */
 export function jsonFields(item, { keys, readonly }) {
   const lines = columnsOf([item], keys.map((key) => key.name))
     .map((name) => `  ${toJson(name)}: ${Object.hasOwn(item, name) ? toJson(item[name], "  ") : '""'}`);
   const text = textArea(`{\n${lines.join(",\n")}\n}`, { "aria-label": "The item as JSON", class: "json", readonly }, 24);
   return {
-    element: h("div", { class: "field" }, text, h("p", { class: "hint" }, 'A set is written {"$set": ["a", "b"]}, and a binary value {"$binary": "base64"}.')),
+    element: h("div", { class: "field" }, text, h("p", { class: "hint" }, 'A set is written {"$set": ["a", "b"]}, and a binary value {"$binary": "base64"}.',
+      " DynamoDB's typed JSON works too.")),
     read() {
       try {
         const value = parseJson(text.value);
-        if (isObject(value)) return value;
+        if (isObject(value)) return plainItem(value, keys[0].name);
         throw new Error("An item is a JSON object.");
       } catch (error) {
         throw new FieldError(text, /** @type {Error} */ (error).message);

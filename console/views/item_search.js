@@ -4,7 +4,7 @@ import { keysOf } from "../lib/catalog.js";
 import { fill, h, uniqueId } from "../lib/dom.js";
 import { FieldError, button, checkbox, choice, field, input, segments, select } from "../lib/forms.js";
 import { TESTS } from "../lib/requests.js";
-import { TYPE_NAMES, parseValue, textOf, typeOf } from "../lib/values.js";
+import { TYPE_NAMES, membersOf, parseValue, textOf, typeOf } from "../lib/values.js";
 
 /** @typedef {import("../lib/requests.js").Request} Request */
 /** @typedef {import("../lib/requests.js").Term} Term */
@@ -12,6 +12,7 @@ import { TYPE_NAMES, parseValue, textOf, typeOf } from "../lib/values.js";
 
 const KEY_TESTS = ["=", "<", "<=", ">", ">=", "between", "begins"];
 const FILTER_TYPES = /** @type {Type[]} */ (["S", "N", "B", "BOOL", "NULL"]);
+const LEARNED_MAX = 1000;
 const PATH = /^[^.[\]]+(\.[^.[\]]+|\[\d+\])+$/;
 
 /** @param {string[]} tests @param {string | undefined} chosen @param {string} label */
@@ -54,18 +55,41 @@ function keyRow({ name, type }, isPartition, term) {
   };
 }
 
-/** @param {Map<string, Type>} seen the attributes of the items so far @param {string} list the ID of their names @param {() => void} remove @param {Term} [term] */
-function filterRow(seen, list, remove, term) {
+/**
+ * Notes the types inside a map or a list. All elements of a list share the path `name[0]`.
+ * @param {Map<string, Type>} paths @param {string} path @param {import("../lib/values.js").Value} value
+ */
+function learnPaths(paths, path, value) {
+  const type = typeOf(value);
+  for (const [name, member] of Object.entries(type === "M" ? membersOf(value) : type === "L" ? value : {})) {
+    const inner = type === "L" ? `${path}[0]` : `${path}.${name}`;
+    if (paths.size >= LEARNED_MAX) return;
+    if (member !== null) paths.set(inner, typeOf(member));
+    learnPaths(paths, inner, member);
+  }
+}
+
+/**
+ * @param {{ seen: Map<string, Type>, paths: Map<string, Type> }} learned the attributes of the items so far, and the paths inside them
+ * @param {string} list the ID of their names
+ * @param {() => void} remove
+ * @param {Term} [term]
+ */
+function filterRow({ seen, paths }, list, remove, term) {
   const types = Object.fromEntries(FILTER_TYPES.map((one) => [one, TYPE_NAMES[one]]));
   const type = select(types, term?.values.length ? typeOf(term.values[0]) : "S", { "aria-label": "Type of the value" });
   const test = testSelect([...TESTS.keys()], term?.test, "Comparison"), { elements, first, read } = operandFields(test, "Value", term);
-  const name = input(term?.name, {
-    list, placeholder: "Name, or Address.City",
-    oninput() {
-      const known = seen.get(name.value)?.replace(/^([SNB])S$/, "$1");
-      if (known && known in types) type.value = known;
-    },
-  });
+  let isTypeChosen = Boolean(term);
+  /** A set or a list is searched for one of its members. If no item so far has the attribute, the value decides. */
+  function guessType() {
+    const path = name.value.replace(/\[\d+\]/g, "[0]"), own = seen.get(name.value) ?? paths.get(path);
+    const known = (own === "L" ? paths.get(`${path}[0]`) : own)?.replace(/^([SNB])S$/, "$1");
+    if (known && known in types) type.value = known;
+    else if (!isTypeChosen) type.value = /^-?(0|[1-9]\d*)(\.\d+)?$/.test(first.value) && test.value !== "begins" ? "N" : "S";
+  }
+  const name = input(term?.name, { list, placeholder: "Name, or Address.City", oninput: guessType });
+  type.addEventListener("change", () => (isTypeChosen = true));
+  first.addEventListener("input", () => isTypeChosen || guessType());
   return {
     element: h("div", { class: "fields", role: "group", "aria-label": "Filter" }, field("Filter by attribute", name), test, elements, type,
       button("Remove", remove, { kind: "quiet", name: "Remove the filter" })),
@@ -87,7 +111,7 @@ function filterRow(seen, list, remove, term) {
  */
 export function searchFields(table, first, actions) {
   /** @type {Map<string, Type>} */
-  const seen = new Map();
+  const seen = new Map(), paths = new Map();
   const names = h("datalist", { id: uniqueId() }), keys = h("div", { class: "key-rows" }), filters = h("div", { class: "stack" });
   const verb = segments("Kind of read", { SCAN: "Scan", QUERY: "Query" }, first.verb, drawKeys);
   const source = select({ "": "The table", ...Object.fromEntries(Object.keys(table.indexes ?? {}).map((name) => [`/${name}`, `Index ${name}`])) },
@@ -117,7 +141,7 @@ export function searchFields(table, first, actions) {
 
   /** @param {Term} [term] */
   function addFilter(term) {
-    const row = filterRow(seen, names.id, () => {
+    const row = filterRow({ seen, paths }, names.id, () => {
       filterRows.delete(row);
       row.element.remove();
       add.focus();
@@ -150,8 +174,11 @@ export function searchFields(table, first, actions) {
 
     /** Offers the attributes of these items in the filters. @param {import("../lib/values.js").Item[]} items */
     learn(items) {
-      for (const item of items) for (const [name, value] of Object.entries(item)) if (seen.size < 1000) seen.set(name, typeOf(value));
-      fill(names, [...seen.keys()].sort().map((value) => h("option", { value })));
+      for (const [name, value] of items.flatMap(Object.entries)) {
+        if (seen.size < LEARNED_MAX && (value !== null || !seen.has(name))) seen.set(name, typeOf(value));
+        learnPaths(paths, name, value);
+      }
+      fill(names, [...seen.keys(), ...paths.keys()].sort().map((value) => h("option", { value })));
     },
   };
 }

@@ -4,12 +4,13 @@ import { denial, importLater, line } from "../lib/api.js";
 import { keysOf, withTable } from "../lib/catalog.js";
 import { fill, h, heading } from "../lib/dom.js";
 import { count, duration, plural } from "../lib/format.js";
-import { blame, button, form, select } from "../lib/forms.js";
-import { grid, showValue } from "../lib/grid.js";
+import { blame, button, choice, form, select } from "../lib/forms.js";
+import { columnsOf, grid } from "../lib/grid.js";
 import { TESTS, asLine } from "../lib/requests.js";
 import { address, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
 import { attribute, isObject, parseJson, pick, toJson } from "../lib/values.js";
+import { columnSettings } from "./item_columns.js";
 import { searchFields } from "./item_search.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
@@ -29,6 +30,8 @@ const SEARCH_UNITS_MIN = 128;
 const importEditor = () => importLater("views/item_editor.js");
 /** @returns {Promise<typeof import("./item_export.js")>} */
 const importExport = () => importLater("views/item_export.js");
+/** @returns {Promise<typeof import("./item_deletion.js")>} */
+const importDeletion = () => importLater("views/item_deletion.js");
 
 /** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
 function fromAddress(table, query) {
@@ -80,6 +83,9 @@ async function readPage(request, position, signal) {
   return page;
 }
 
+/** @param {Item} key */
+const labelOf = (key) => toJson(Object.values(key)).slice(1, -1);
+
 /** @param {Request} request @param {Page} page */
 function noItems({ verb, index, filter, after }, { next, scanned }) {
   if (next) return empty(`No match in ${plural(scanned, "item")} so far`, h("p", {}, "Next goes on with the search."));
@@ -96,6 +102,17 @@ function showItems(table, { query, signal }) {
   let request = start.request, isEditing = false;
   /** Where the pages before this one began. @type {(Item | undefined)[]} */
   let earlier = [];
+  const columns = columnSettings(name), denied = denial("write", name);
+
+  /** Keeps the place to which the grid is scrolled. @param {() => unknown} redraw */
+  async function inPlace(redraw) {
+    const { scrollLeft = 0, scrollTop = 0 } = results.querySelector(".scroller") ?? {};
+    await redraw();
+    results.querySelector(".scroller")?.scrollTo(scrollLeft, scrollTop);
+  }
+
+  /** An eventually consistent read could miss the write that was just made. */
+  const showWritten = () => inPlace(() => refresh(!(request.index && table.indexes[request.index].partition_key)));
 
   /** @param {Item} [key] without one, the item is new */
   async function edit(key) {
@@ -107,24 +124,54 @@ function showItems(table, { query, signal }) {
     isEditing = false;
     if (signal.aborted) return;
     remember(addressOf(request), { replace: true });
-    // An eventually consistent read could miss the write that was just made.
-    if (hasChanged) await refresh(!(request.index && table.indexes[request.index].partition_key));
+    if (hasChanged) await showWritten();
+  }
+
+  /** A checkbox for each item, and the buttons that delete. @param {Item[]} items */
+  function selection(items) {
+    const search = request, action = h("span");
+    const boxes = new Map(items.map((item) => [item, h("input", { type: "checkbox", "aria-label": `Select ${labelOf(pick(item, keys))}`, onchange: draw })]));
+    const all = h("input", { type: "checkbox", onchange: () => (boxes.forEach((box) => (box.checked = all.checked)), draw()) });
+    function draw() {
+      const chosen = items.filter((item) => boxes.get(item)?.checked);
+      const remove = () => importDeletion()
+        .then(({ deleteAll, deleteSelected }) => (chosen.length > 0 ? deleteSelected(table, chosen) : deleteAll(table, search)))
+        .then((hasChanged) => void (hasChanged && !signal.aborted && showWritten()), showError);
+      all.checked = chosen.length === items.length;
+      all.indeterminate = chosen.length > 0 && !all.checked;
+      fill(action, button(chosen.length > 0 ? `Delete ${count(chosen.length)} selected…` : "Delete all…", remove, { kind: chosen.length > 0 ? "danger" : "quiet" }));
+    }
+    draw();
+    return { boxes, controls: [choice("Select this page", all), action] };
   }
 
   /** @param {Item[]} items @param {string[]} first the leading columns */
   function itemGrid(items, first) {
+    const names = columnsOf(items, first), selected = denied ? undefined : selection(items);
     const cell = (/** @type {Item} */ item, /** @type {string} */ column) => {
-      const value = showValue(attribute(item, column));
+      const value = columns.show(column, first, attribute(item, column));
       if (column !== first[0]) return value;
-      const key = pick(item, keys);
+      // Voice control finds a link by its visible text, which in an index is not the item's key.
+      const key = pick(item, keys), text = value?.textContent ?? "", label = `Open ${labelOf(key)}${labelOf(key).includes(text) ? "" : `, ${text}`}`;
       const onclick = (/** @type {MouseEvent} */ event) => event.ctrlKey || event.metaKey || event.shiftKey || (event.preventDefault(), edit(key));
-      return h("a", { href: addressOf(request, key), onclick, "aria-label": `Open ${toJson(Object.values(key)).slice(1, -1)}` }, value);
+      return [
+        selected && h("label", { class: "selector" }, selected.boxes.get(item)),
+        h("a", { href: addressOf(request, key), onclick, "aria-label": label }, value),
+      ];
     };
     const onclick = (/** @type {MouseEvent} */ event) => {
       const target = /** @type {Element} */ (event.target);
-      if (!target.closest("a") && getSelection()?.isCollapsed) target.closest("tr")?.querySelector("a")?.click();
+      if (!target.closest("a, label") && getSelection()?.isCollapsed) target.closest("tr")?.querySelector("a")?.click();
     };
-    return h("div", { class: "stack opens", onclick }, grid("Items", items, { first, cell }));
+    const element = h("div", { class: "stack opens", onclick });
+    const chooser = button("Columns", async () => (await columns.choose(names, first)) && inPlace(draw), { kind: "quiet" });
+    function draw() {
+      const hidden = names.filter((column) => columns.isHidden(column, first));
+      fill(chooser, "Columns", hidden.length > 0 && ` (${hidden.length} hidden)`);
+      fill(element, grid("Items", items, { first, hidden, cell }));
+    }
+    draw();
+    return h("div", { class: "stack item-grid" }, h("div", { class: "actions" }, selected?.controls, h("div", { class: "push" }, chooser)), element);
   }
 
   /** @param {Page} page */
@@ -142,7 +189,7 @@ function showItems(table, { query, signal }) {
         plural(units, "read unit"), duration(ms)].filter(Boolean).join(" · ")),
       h("div", { class: "actions push" },
         button("Copy as…", () => importExport().then(({ showRequest }) => showRequest(request), showError), { kind: "quiet" }),
-        button("Download", () => importExport().then(({ download }) => download(request, items, keys), showError), { kind: "quiet" }),
+        button("Download", () => importExport().then(({ download }) => download(table, request, items), showError), { kind: "quiet" }),
         size,
         pager(request.after && earlier.length === 0 ? "First" : "Previous", request.after, () => turn({ after: earlier.pop() })),
         pager("Next", next, () => (earlier.push(request.after), turn({ after: next })))));
@@ -173,7 +220,7 @@ function showItems(table, { query, signal }) {
   });
   refresh().then(() => void (start.item && !signal.aborted && edit(start.item)));
   return [
-    heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit(), { denied: denial("write", name) })),
+    heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit(), { denied })),
     h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,
   ];
 }

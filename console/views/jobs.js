@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // The jobs of all modules, at `#/live?tab=jobs`.
-import { denial, line, session } from "../lib/api.js";
+import { askThisNode, denial, line, session } from "../lib/api.js";
 import { badge, card, dataTable, fill, h, toast } from "../lib/dom.js";
 import { count, time } from "../lib/format.js";
 import { button } from "../lib/forms.js";
@@ -28,12 +28,12 @@ export function showJobs(signal) {
     count(job.runs), count(job.failures), job.last_due && time(job.last_due * 1000), job.next_at && time(job.next_at * 1000),
     job.last_error && h("p", { class: "failure" }, job.last_error),
     job.running ? button("Stop", () => send(`JOB ${name} STOP`, `${name} has stopped.`), { kind: "quiet", name: `Stop ${name}` })
-      : button("Run now", () => send(`JOB ${name}`, `${name} has run.`), { kind: "quiet", name: `Run ${name} now` }),
+      : button("Run", () => send(`JOB ${name}`, `${name} has run.`), { kind: "quiet", name: `Run ${name} now` }),
   ];
 
   const columns = ["Name", "State", { title: "Runs", number: true }, { title: "Failures", number: true }, "Last due", "Next", "Last error", "Action"];
   const read = async () => {
-    const stats = (await line("STATS", { signal })).result;
+    const stats = await askThisNode("STATS", signal);
     return { all: Object.entries(stats.jobs ?? {}), isElsewhere: session.server.clustered && stats.role !== "leader" };
   };
   const jobs = refreshing(signal, POLL_MS, read, ({ all, isElsewhere }) => [

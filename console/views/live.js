@@ -26,7 +26,7 @@ function triggerCard(table, { triggers = {}, declared = {} }) {
     name,
     paused ? badge("paused", "warn") : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
     lag_records === undefined ? "unknown" : lag_records > 0 ? `${plural(lag_records, "record")}, ${duration(lag_ms)}` : "none",
-    h("a", { href: address(["live", table, name]), "aria-label": `${plural(dead_letters, "dead letter")} of ${name}` },
+    h("a", { href: address(["live", table, name]), "aria-label": `${plural(dead_letters, "dead letter")} of ${name}: ${count(dead_letters)} to read` },
       dead_letters > 0 ? badge(`${count(dead_letters)} to read`, "bad") : "0"),
     count(records), count(failures), attribute(declared, name)?.on.join(", "),
   ]);

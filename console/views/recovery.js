@@ -116,7 +116,7 @@ function windowRow({ table, recovery, recovery_days, state }) {
   if (!recovery) return [settings, badge(state === "active" ? "off" : state), null, null];
   const open = () => restore(table, { window: { ...recovery, latest_ms: now() } });
   return [settings, badge(plural(recovery_days, "day"), "good"), time(recovery.earliest_ms),
-    button("Restore to a time", open, { kind: "quiet", name: `Restore ${table} to a time`, denied: restoreDenial(table) })];
+    button("Restore", open, { kind: "quiet", name: `Restore ${table} to a time`, denied: restoreDenial(table) })];
 }
 
 /** @param {string[]} tables @param {AbortSignal} signal */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 // A cluster: its nodes by zone, and the hash circle, with an arc for each partition in the colour of its group.
+import { session } from "../lib/api.js";
 import { badge, card, dataTable, h, svg } from "../lib/dom.js";
 import { bytes, count, duration, plural } from "../lib/format.js";
 
@@ -79,7 +80,7 @@ function showNode(node, groups) {
     node.disk_free_bytes > 0 && `${bytes(node.disk_free_bytes)} free`, node.release,
   ];
   return h("li", { class: "node" },
-    h("div", { class: "badges" }, h("b", {}, node.node), badge(node.state, tone), node.self && badge("this node"),
+    h("div", { class: "badges" }, h("b", {}, node.node), badge(node.state, tone), node.node === session.server.node && badge("this node"),
       node.full && badge("disk full", "bad"), node.damaged && badge("damaged", "bad"), node.lacks_modules && badge("cannot load the Lua modules", "bad")),
     h("p", { class: "hint" }, details.filter(Boolean).join(" · ")),
     held.length > 0 && h("div", { class: "badges" }, held.map(({ group, leader }) => chip(group, leader === node.node ? "leader" : "follower", leader === node.node))),

@@ -1,23 +1,21 @@
 // SPDX-License-Identifier: MIT
 // Asks for an access key, or in `perilune local` for a pair of key and region.
 import { askServer, session, signIn } from "../lib/api.js";
-import { fill, h } from "../lib/dom.js";
+import { fill, h, storage } from "../lib/dom.js";
 import { FieldError, blame, button, field, form, input } from "../lib/forms.js";
 import { poll } from "../lib/states.js";
-
-const PAIR = "perilune.pair";
 
 /** Without keys, the server looks only at the ID and the region of a signature. @param {{ key: string, region: string }} pair */
 async function usePair(pair) {
   await signIn({ id: pair.key, region: pair.region, secret: "" });
-  sessionStorage.setItem(PAIR, JSON.stringify(pair));
+  storage.ofTab.set("pair", JSON.stringify(pair));
 }
 
 /** Signs in if there is nothing to ask: the server has no keys, and has one pair, or this tab has chosen one before. */
 export async function signInUnasked() {
   const { keys, pairs } = session.server;
   if (keys || !pairs) return;
-  const chosen = pairs.find((pair) => JSON.stringify({ key: pair.key, region: pair.region }) === sessionStorage.getItem(PAIR));
+  const chosen = pairs.find((pair) => JSON.stringify({ key: pair.key, region: pair.region }) === storage.ofTab.get("pair"));
   if (chosen || pairs.length === 1) await usePair(chosen ?? pairs[0]);
 }
 

@@ -36,6 +36,8 @@ function overview(table) {
     ["Recovery", recovery ? h("a", { href: address(["recovery", table.table]) }, plural(table.recovery_days, "day")) : none("off")],
     ["Regions", table.regions ? [table.regions.join(", "), " ", table.global && badge(table.global.state)] : none("only this one")],
     ["Throughput", throughput ? `${count(throughput.read)} read and ${count(throughput.write)} write units` : none("unlimited")],
+    table.before_write && ["Each write runs", h("code", {}, "before_write")],
+    table.conditions && ["Conditions", h("code", {}, Object.keys(table.conditions).map((name) => `@${name}`).join(", "))],
     triggers.length > 0 && ["Triggers", h("a", { href: address(["live", table.table]) }, triggers.join(", "))],
     restored_from && ["Restored from", `${restored_from.table} at ${time(restored_from.at_ms)}`],
   ]);

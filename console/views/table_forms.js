@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // The dialogs that create, change and drop a table. Each resolves to whether it did.
-import { denial, line } from "../lib/api.js";
+import { denial, line, now } from "../lib/api.js";
 import { h, toast } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { FieldError, blame, checkbox, choice, confirmByName, field, formDialog, input, select } from "../lib/forms.js";
@@ -9,6 +9,9 @@ import { numberOf, toJson } from "../lib/values.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
 
+/** An item whose time is further in the past does not expire. */
+const EXPIRY_SECONDS_MAX = 5 * 365 * 86_400;
+
 export const STREAMS = {
   "": "Off", new_and_old_images: "New and old items", new_image: "New items", old_image: "Old items", keys_only: "Keys only",
 };
@@ -16,7 +19,7 @@ export const STREAMS = {
 /** @param {string} label @param {string} [placeholder] */
 function keyFields(label, placeholder) {
   const name = input("", { placeholder }), type = select({ S: "String", N: "Number", B: "Binary" }, "S", { "aria-label": `Type of the ${label.toLowerCase()}` });
-  return { name, element: h("div", { class: "fields" }, field(label, name), type), written: () => name.value && `${name.value}:${type.value}` };
+  return { name, element: h("div", { class: "fields" }, field(label, name), type), written: () => name.value.trim() && `${name.value.trim()}:${type.value}` };
 }
 
 /** The fields of a definition that can be changed later. @param {Description} table */
@@ -35,7 +38,8 @@ function settingFields(table) {
     /** Only what was changed, so that a save does not undo somebody else's change. Null removes a field. */
     changes() {
       const wanted = {
-        ttl: ttl.value || null, stream: stream.value || null, deletion_protection: protection.checked || null,
+        ttl: (ttl.value === table.ttl ? ttl.value : ttl.value.trim()) || null,
+        stream: stream.value || null, deletion_protection: protection.checked || null,
         recovery_days: days.value.trim() ? numberOf(days.value.trim()) : null,
       };
       return Object.fromEntries(Object.entries(wanted).filter(([name, value]) => value !== (table[name] ?? null)));
@@ -63,6 +67,15 @@ export function createTable() {
   });
 }
 
+/** Asks for the table's name, unless it is certain that no item expires at once. @param {string} table @param {string} attribute */
+async function confirmExpiry(table, attribute) {
+  const seconds = Math.ceil(now() / 1000);
+  const warning = await line(`COUNT ${table} FILTER #time BETWEEN ${seconds - EXPIRY_SECONDS_MAX} AND ${seconds} CONSISTENT NAMES ${toJson({ "#time": attribute })}`).then(
+    ({ result }) => result.count > 0 && `This deletes ${plural(result.count, "item")} at once, because the time in ${toJson(attribute)} is in the past.`,
+    (error) => `This deletes all items whose time in ${toJson(attribute)} is in the past. They could not be counted: ${error.message}`);
+  return !warning || confirmByName({ title: "Let these items expire?", warning, name: table, action: "Delete expired items", submit() {} });
+}
+
 /** @param {Description} table */
 export function changeSettings(table) {
   const settings = settingFields(table);
@@ -70,6 +83,8 @@ export function changeSettings(table) {
     title: `Settings of ${table.table}`, action: "Save", content: settings.element,
     async submit() {
       const changes = settings.changes();
+      // The dialog may also have been closed during a long count.
+      if (changes.ttl && !((await confirmExpiry(table.table, changes.ttl)) && settings.element[0].isConnected)) throw new Error("Nothing was changed.");
       if (Object.keys(changes).length > 0) await line(`ALTER ${table.table} ${toJson(changes)}`).catch(blame(settings.suspects));
     },
   });

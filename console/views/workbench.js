@@ -3,41 +3,19 @@
 import { denial, session } from "../lib/api.js";
 import { parseKeys } from "../lib/catalog.js";
 import { codeEditor, vocabulary } from "../lib/code.js";
-import { fill, h } from "../lib/dom.js";
+import { fill, h, storage } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { button, input } from "../lib/forms.js";
 import { address, go, remember } from "../lib/route.js";
-import { empty } from "../lib/states.js";
+import { splitLines, splitPartiql, verbOf } from "../lib/statements.js";
+import { empty, problem } from "../lib/states.js";
 import { runLine, runPartiql, showReply } from "./workbench_results.js";
 
-/** @typedef {{ text: string, line: number }} Statement with the line on which it begins, from 0 */
+/** @typedef {import("../lib/statements.js").Statement} Statement */
 /** @typedef {{ language: string, text: string, at: number }} Entry */
 
 const HISTORY_MAX = 100;
 const ENTRY_CHARACTERS = 20_000;
-
-/** Each line is a request. One that is indented, or begins with a closing bracket, continues an open one. @param {string} source */
-function splitLines(source) {
-  /** @type {Statement[]} */
-  const statements = [];
-  const isOpen = (/** @type {string} */ text) => {
-    const bare = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "");
-    return bare.split(/[[{]/).length > bare.split(/[\]}]/).length;
-  };
-  source.split("\n").forEach((text, line) => {
-    const last = statements.at(-1);
-    if (/^\s*(#\s.*|#)?$/.test(text)) return;
-    if (last && (/^\s/.test(text) || (/^[\]}]/.test(text) && isOpen(last.text)))) last.text += ` ${text.trim()}`;
-    else statements.push({ text: text.trim(), line });
-  });
-  return statements;
-}
-
-/** Semicolons separate statements. @param {string} source */
-function splitPartiql(source) {
-  const bare = source.replace(/'[^']*'|"[^"]*"|--.*/g, (token) => (token.startsWith("--") ? "" : token));
-  return [...bare.matchAll(/(?=[^\s;])(?:'[^']*'|"[^"]*"|[^;])+/g)].map((match) => ({ text: match[0].trim(), line: bare.slice(0, match.index).split("\n").length - 1 }));
-}
 
 /**
  * @typedef {object} Language
@@ -68,17 +46,10 @@ const LANGUAGES = new Map([
 ]);
 
 /** Each key has its own history and drafts. @param {string} what */
-const storageName = (what) => `perilune.${what}.${session.signer?.id ?? ""}`;
-
-/** @param {Storage} storage @param {string} what @param {string} text */
-function store(storage, what, text) {
-  try {
-    storage.setItem(storageName(what), text);
-  } catch { /* A full storage must not stop a request. */ }
-}
+const storageName = (what) => `${what}.${session.signer?.id ?? ""}`;
 
 /** @returns {Entry[]} */
-const readHistory = () => JSON.parse(localStorage.getItem(storageName("history")) ?? "[]");
+const readHistory = () => JSON.parse(storage.lasting.get(storageName("history")) ?? "[]");
 
 /** @param {(entry: Entry) => void} choose */
 function historyPanel(choose) {
@@ -90,7 +61,7 @@ function historyPanel(choose) {
       found.map((entry) => h("li", {}, h("button", { type: "button", onclick: () => choose(entry) },
         h("code", {}, entry.text.slice(0, 200)), h("span", { class: "hint" }, `${LANGUAGES.get(entry.language)?.title} · ${time(entry.at)}`))))));
   }
-  const save = (/** @type {Entry[]} */ entries) => (store(localStorage, "history", JSON.stringify(entries.slice(0, HISTORY_MAX))), draw());
+  const save = (/** @type {Entry[]} */ entries) => (storage.lasting.set(storageName("history"), JSON.stringify(entries.slice(0, HISTORY_MAX))), draw());
   const clear = button("Clear", () => save([]), { kind: "quiet", name: "Clear the history" });
   draw();
   return {
@@ -122,7 +93,7 @@ export async function show({ path: [name = "line"], query, signal }) {
   const language = LANGUAGES.get(name);
   if (!language) return empty("The workbench has no such language", h("a", { href: address(["workbench"]) }, "Open the workbench"));
   const known = vocabulary(signal), [first] = await known.tables(), draft = `draft.${name}`, denied = name === "lua" ? denial("admin") : "";
-  const saved = sessionStorage.getItem(storageName(draft)) ?? language.example(first?.table, parseKeys(first?.partition_key)[0]?.name);
+  const saved = storage.ofTab.get(storageName(draft)) ?? language.example(first?.table, parseKeys(first?.partition_key)[0]?.name);
   const { element, editor } = await codeEditor({ language: name, label: language.title, text: saved, known, run, signal });
   signal.throwIfAborted();
   const results = h("div", { class: "stack" }), hint = h("p", { class: "hint grammar" }, denied || language.hint);
@@ -139,17 +110,34 @@ export async function show({ path: [name = "line"], query, signal }) {
     editor.focus();
   }
 
+  /**
+   * A line without a verb is probably the condition of the line before it, which must not run without it.
+   * @param {Statement[]} statements
+   * @param {number} firstLine
+   */
+  async function checkVerbs(statements, firstLine) {
+    if (name !== "line" || statements.length === 1) return true;
+    const verbs = await known.verbs(), stray = statements.find(({ text }) => !verbs.includes(verbOf(text)));
+    if (!stray) return true;
+    const message = verbs.length > 0 ? `There is no verb ${verbOf(stray.text)}. To continue a request, indent the line.` : "The server did not list its verbs.";
+    unmark = markError(editor, firstLine + stray.line);
+    fill(results, problem(`Nothing was sent. ${message}`));
+    return false;
+  }
+
   async function run() {
     const isPart = editor.somethingSelected(), source = isPart ? editor.getSelection() : editor.getValue(), firstLine = isPart ? editor.getCursor("from").line : 0;
-    const { split, run: send } = /** @type {Language} */ (language), statements = split(source);
+    // A selection may begin after the indentation of its first line.
+    const margin = isPart && name === "line" ? /^\s*/.exec(editor.getLine(firstLine).slice(0, editor.getCursor("from").ch))?.[0] : "";
+    const { split, run: send } = /** @type {Language} */ (language), statements = split(margin + source);
     if (running || denied || statements.length === 0) return;
     const { signal: stopped } = (running = new AbortController());
     history.add(name, source.trimEnd());
     unmark();
     fill(results);
     stop.hidden = false;
-    const tables = await known.tables();
-    for (const [i, { text, line }] of statements.entries()) {
+    const tables = await known.tables(), checked = (await checkVerbs(statements, firstLine)) ? statements : [];
+    for (const [i, { text, line }] of checked.entries()) {
       const target = results.appendChild(h("section", { class: "card reply" }));
       const words = text.split(/[^\w.-]+/), table = tables.find((row) => words.includes(row.table));
       const keys = [table?.partition_key, table?.sort_key].flatMap(parseKeys).map((key) => key.name);
@@ -167,11 +155,11 @@ export async function show({ path: [name = "line"], query, signal }) {
   }
 
   async function showGrammar() {
-    const verbAtCursor = () => /^\w*/.exec(editor.getLine(editor.getCursor().line))?.[0] ?? "", verb = verbAtCursor(), help = await known.help(verb);
+    const verbAtCursor = () => verbOf(editor.getLine(editor.getCursor().line).trim()), verb = verbAtCursor(), help = await known.help(verb);
     if (verb === verbAtCursor()) fill(hint, help ? h("code", {}, help.grammar) : language?.hint);
   }
 
-  editor.on("change", () => store(sessionStorage, draft, editor.getValue()));
+  editor.on("change", () => storage.ofTab.set(storageName(draft), editor.getValue()));
   editor.on("cursorActivity", () => {
     if (!denied) fill(runButton, editor.somethingSelected() ? "Run selection" : "Run");
     if (name === "line") showGrammar();

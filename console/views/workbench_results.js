@@ -14,9 +14,12 @@ import { fromTyped, isObject, mapValues, toJson } from "../lib/values.js";
  * @property {any} [result] what follows OK or END
  * @property {number} ms
  * @property {number} [units]
+ * @property {string} [ifEmpty] what to say if there are no rows, and no more pages
  * @property {() => Promise<Reply>} [next] reads the next page
  */
 
+/** After this time without a match, the user decides whether a search goes on. */
+const SEARCH_MS = 10_000;
 const ROWS_AT_ONCE = 200;
 const COLOURED_CHARACTERS = 50_000;
 
@@ -40,11 +43,17 @@ export async function runLine(text, signal, after = "") {
 /** @param {string} Statement @param {AbortSignal} signal @param {string} [NextToken] @returns {Promise<Reply>} */
 export async function runPartiql(Statement, signal, NextToken) {
   const begun = performance.now();
-  const output = await call("ExecuteStatement", { Statement, NextToken, ReturnConsumedCapacity: "TOTAL" }, { signal });
-  const rows = (output.Items ?? []).map((/** @type {any} */ item) => mapValues(item, fromTyped));
+  let rows, units, token = NextToken;
+  // The server reads a megabyte at a time, and filters afterwards.
+  do {
+    const output = await call("ExecuteStatement", { Statement, NextToken: token, ReturnConsumedCapacity: "TOTAL" }, { signal });
+    rows = (output.Items ?? []).map((/** @type {any} */ item) => mapValues(item, fromTyped));
+    if (output.ConsumedCapacity) units = (units ?? 0) + output.ConsumedCapacity.CapacityUnits;
+    token = output.NextToken;
+  } while (token && rows.length === 0 && performance.now() - begun < SEARCH_MS);
   return {
-    rows, ms: performance.now() - begun, units: output.ConsumedCapacity?.CapacityUnits, result: /^select/i.test(Statement) && rows.length === 0 ? { count: 0 } : undefined,
-    next: output.NextToken ? () => runPartiql(Statement, signal, output.NextToken) : undefined,
+    rows, units, ms: performance.now() - begun, next: token ? () => runPartiql(Statement, signal, token) : undefined,
+    ifEmpty: /^select/i.test(Statement) ? `No ${NextToken ? "further " : ""}item matches.` : undefined,
   };
 }
 
@@ -75,7 +84,7 @@ function showRows(rows, keys) {
 const showPrinted = (rows) => rows.length > 0 && h("pre", { class: "printed" }, rows.map((row) => row.printed).join("\n"));
 
 /** @param {string} text of the statement */
-const isEval = (text) => /^(#\S+\s+)?EVAL\b/.test(text);
+const runsLua = (text) => /^(#\S+\s+)?(EVAL|CALL)\b/.test(text);
 
 /**
  * Runs a statement, and puts its reply into `target`.
@@ -89,23 +98,24 @@ export async function showReply(target, statement, run) {
   const head = (/** @type {import("../lib/dom.js").Child[]} */ ...children) => h("div", { class: "actions" }, h("code", { class: "statement" }, title), ...children);
   if (!target.hasChildNodes()) fill(target, head(h("span", { class: "muted loading" }, "Running…")));
   try {
-    const { rows, result, ms, units, next } = await run();
+    const { rows, result, ms, units, next, ifEmpty } = await run();
     // A script's list of items reads best as a table.
-    const listed = !isEval(text) ? rows : Array.isArray(result) && result.every(isObject) ? result : [];
+    const listed = !runsLua(text) ? rows : Array.isArray(result) && result.every(isObject) ? result : [];
     const table = listed.length > 0 ? showRows(listed, keys) : undefined;
     const figures = [table ? plural(listed.length, "row") : "OK", units !== undefined && plural(units, "unit"), duration(ms)];
-    const isOnlyCount = !isEval(text) && table && Object.keys(result ?? {}).every((name) =>
+    const isOnlyCount = !runsLua(text) && table && Object.keys(result ?? {}).every((name) =>
       name === "count" || (name === "scanned" && result.scanned === result.count) || (name === "next" && next));
     fill(target,
       head(h("span", { class: "muted push", role: "status" }, figures.filter(Boolean).join(" · ")), table?.form,
         next && button("Next page", () => showReply(target, statement, next))),
-      isEval(text) && showPrinted(rows), table?.body,
-      result !== undefined && listed !== result && !isOnlyCount && colouredJson(toJson(result, "")),
+      runsLua(text) && showPrinted(rows), table?.body,
+      result !== undefined && !(table && listed === result) && !isOnlyCount && colouredJson(toJson(result, "")),
+      !table && (next || ifEmpty) && !result?.count && h("p", { class: "muted" }, next ? "No match so far. Next page goes on with the search." : ifEmpty),
       result === undefined && /^GET\b/.test(text) && !table && h("p", { class: "muted" }, "No item has this key."));
   } catch (caught) {
     const error = /** @type {Error} */ (caught), rows = error instanceof ApiError ? error.rows : [];
     const shown = error.name === "AbortError" ? "The console stopped waiting. The server may still finish this request." : error;
-    fill(target, head(), isEval(text) ? showPrinted(rows) : rows.length > 0 && showRows(rows, keys).body, problem(shown));
+    fill(target, head(), runsLua(text) && rows.every((row) => "printed" in row) ? showPrinted(rows) : rows.length > 0 && showRows(rows, keys).body, problem(shown));
     return error;
   }
 }

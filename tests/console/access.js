@@ -110,11 +110,15 @@ suite("access", () => {
         <input name='CREATE Planted {"partition_key":"a' value='b:S"}'><button>Send</button></form>`));
     await once(site.listen(0, "127.0.0.1").unref(), "listening");
     t.after(() => (site.close(), site.closeAllConnections()));
-    const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 40[34]|frame-ancestors|chrome-error/ });
+    const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 40[34]|frame-ancestors|chrome-error|console.api/ });
     await page.getByText(/--http-origins http:\/\/foreign\.test/).waitFor();
 
     // This page is on loopback, so the browser lets its requests through, and DynamoDB's API would serve it.
     await Promise.all([page.waitForEvent("console", (message) => /frame-ancestors/.test(message.text())), page.goto(`http://127.0.0.1:${site.address().port}/`)]);
+    const outcome = await page.evaluate((url) => fetch(url, {
+      method: "POST", body: "{}", headers: { "content-type": "application/x-amz-json-1.0", "x-amz-target": "DynamoDB_20120810.ListTables" },
+    }).then(() => "answered", () => "blocked"), `${server.endpoint}/console/api`);
+    assert.equal(outcome, "blocked");
     await press(page, "Send");
     await page.getByText(/^ERR AccessDeniedException Only the console's own page/).waitFor();
     assert.deepEqual(await run(server, "TABLES"), ['END {"count":0}']);

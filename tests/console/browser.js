@@ -2,18 +2,20 @@
 // The console in headless Chromium. A test file has one browser, and each test has its own profile in it.
 //
 //   PL_CONSOLE=console       serves the page's files from that folder, so an edit needs no build
+//   PL_PROXY=1               opens each page through nginx, under a path prefix
 //   PL_SCREENSHOTS=FOLDER    makes `inspect` check and save each view in light and dark, wide and narrow
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { delimiter, join } from "node:path";
-import { after, describe } from "node:test";
+import { after, before, describe } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { ask, jsonOf } from "../dynamo/lib/console.js";
 import { secretOf } from "../dynamo/lib/keys.js";
+import { startNginx } from "./nginx.js";
 
 const require = createRequire(new URL("../dynamo/", import.meta.url));
-const { PATH = "", PL_CONSOLE, PL_SCREENSHOTS, PL_STRICT } = process.env;
+const { PATH = "", PL_CONSOLE, PL_PROXY, PL_SCREENSHOTS, PL_STRICT } = process.env;
 
 const CHROMIUM = PATH.split(delimiter).map((folder) => join(folder, "chromium")).find(existsSync);
 const PATIENCE_MS = Number(process.env.PL_PATIENCE_MS ?? 120_000);
@@ -88,7 +90,7 @@ export async function eventually(read, expected) {
 
 async function serveFromDisk(context, origin, server) {
   const { headers } = await fetch(`${server.endpoint}/console/vendor/chart.js/copyright`, { method: "GET" });
-  await context.route((url) => url.origin === origin && /^\/console\/(?!vendor\/|start$|lines$)/.test(url.pathname), (route) => route.fulfill({
+  await context.route((url) => url.origin === origin && /^\/console\/(?!vendor\/|start$|lines$|api$)/.test(url.pathname), (route) => route.fulfill({
     path: join(PL_CONSOLE, new URL(route.request().url()).pathname.slice("/console/".length) || "index.html"),
     headers: { "content-security-policy": headers.get("content-security-policy") },
   }));
@@ -110,7 +112,9 @@ export async function signIn(page, id, secret = secretOf(id)) {
  * @param {{ key?: string, host?: string, expected?: RegExp }} [options] `key` signs in. `expected` matches the errors that the test causes
  */
 export async function open(t, server, address = "", { key, host = "127.0.0.1", expected, ...settings } = {}) {
-  const origin = server.endpoint.replace("127.0.0.1", host), faults = [];
+  const proxy = PL_PROXY && !server.isProxy ? await startNginx([server]) : undefined;
+  const { endpoint } = proxy ?? server;
+  const base = endpoint.replace("127.0.0.1", host), { origin } = new URL(base), faults = [];
   const context = await (await launch()).newContext({ viewport: WIDE, locale: "en-US", timezoneId: "UTC", ...settings });
   context.setDefaultTimeout(PATIENCE_MS);
   context.on("console", (message) => message.type() === "error" && faults.push(`${message.text()} (${message.location().url})`));
@@ -123,13 +127,27 @@ export async function open(t, server, address = "", { key, host = "127.0.0.1", e
     if (unexpected.length > 0) console.error(unexpected.join("\n")); // a test that has failed already would not report them
     if (PL_SCREENSHOTS) await context.pages()[0]?.screenshot({ path: join(PL_SCREENSHOTS, `end-${t.name?.slice(0, 20).replace(/\W/g, "-")}.png`) });
     await context.close();
+    await proxy?.stop();
     assert.deepEqual(unexpected, []);
   });
   if (PL_CONSOLE) await serveFromDisk(context, origin, server);
   const page = await context.newPage();
-  await page.goto(`${origin}/console/${address}`);
+  await page.goto(`${base}/console/${address}`);
   if (key) await signIn(page, key);
   return page;
+}
+
+/** A `server` and one `page` for a suite, because opening a page takes longer than most tests. The browser's log is checked at the end. */
+export function sharedPage(start, options) {
+  const at = {};
+  let closePage;
+  before(async () => {
+    at.server = await start();
+    at.page = await open({ after: (end) => (closePage = end) }, at.server, "#/tables", options);
+    await at.page.getByRole("heading", { name: "Tables" }).waitFor();
+  });
+  after(() => Promise.resolve(closePage?.()).finally(() => at.server?.stop()));
+  return at;
 }
 
 /** Goes to an address without loading the page again, which would sign out. @param {string} address */
@@ -180,7 +198,7 @@ export async function runInWorkbench(page, text) {
 
 async function assertAccessible(page, name) {
   if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(require("axe-core").source);
-  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], preload: false }));
+  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], preload: false, rules: { "label-content-name-mismatch": { enabled: true } } }));
   const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
   assert.deepEqual(serious.flatMap(({ id, nodes }) => nodes.map((node) => `${name}: ${id}: ${node.html.slice(0, 200)}: ${node.failureSummary}`)), []);
 }

@@ -272,7 +272,7 @@ suite("items", () => {
         if (process.env.PL_AWS) return [execFileSync("bash", ["-c", text], { encoding: "utf8", env: { ...process.env, AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" } })];
         const [, command, ...words] = wordsOf(text), pascal = (word) => word.replace(/(?:^-*|-)(\w)/g, (_, letter) => letter.toUpperCase());
         const input = Object.fromEntries(words.flatMap((word, i) => (i % 2 ? [] : [[pascal(word), /^[{\d]/.test(words[i + 1]) ? JSON.parse(words[i + 1]) : words[i + 1]]])));
-        assert.equal(input.EndpointUrl, server.endpoint);
+        assert.equal(new URL(input.EndpointUrl).href, new URL("..", page.url()).href);
         const { status, body } = await send(server, "/", JSON.stringify(input),
           { id: "any", headers: { "content-type": "application/x-amz-json-1.0", "x-amz-target": `DynamoDB_20120810.${pascal(command)}` } });
         assert.equal(status, 200, body);

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MIT
+// The procedures of all modules, and a form that calls one, at `#/procedures/NAME`.
+import { denial, session } from "../lib/api.js";
+import { listProcedures } from "../lib/catalog.js";
+import { card, dataTable, fill, h, heading } from "../lib/dom.js";
+import { FieldError, button, field, form, input } from "../lib/forms.js";
+import { address } from "../lib/route.js";
+import { empty } from "../lib/states.js";
+import { membersOf, parseValue, toJson } from "../lib/values.js";
+import { runLine, showReply } from "./workbench_results.js";
+
+/** @typedef {import("../lib/catalog.js").Procedure} Procedure */
+
+/** @type {Record<string, unknown>} */
+const BLANKS = { S: "", N: 0, B: { $binary: "" }, BOOL: false, NULL: null, L: [], M: {}, SS: { $set: [""] }, NS: { $set: [0] }, BS: { $set: [{ $binary: "" }] } };
+
+/** @param {Procedure} procedure */
+function showArguments({ args }) {
+  const declared = Object.entries(args ?? {}).map(([name, type]) => h("span", { class: "key" }, name, " ", h("span", { class: "type" }, type)));
+  return declared.length > 0 ? h("span", { class: "arguments" }, declared) : h("span", { class: "muted" }, args ? "none" : "not declared");
+}
+
+/** @param {Procedure[]} procedures @param {string} chosen */
+function showList(procedures, chosen) {
+  if (procedures.length > 0) {
+    return dataTable("Procedures", ["Name", "Arguments", "Module"], procedures.map((procedure) => [
+      h("a", { href: address(["procedures", procedure.name]), "aria-current": procedure.name === chosen && "page" }, procedure.name), showArguments(procedure), procedure.module,
+    ]));
+  }
+  return h("div", { class: "card" }, denial("admin")
+    ? empty("This key cannot list the procedures", h("p", {}, `${denial("admin")} It can still call one by its name.`))
+    : empty("This node has no procedures", h("p", {}, "A Lua module's procedures run as one transaction.",
+      session.server.clustered && " A node that holds no data cannot list them, but can call one by its name.")));
+}
+
+/** @param {Procedure} procedure @param {HTMLElement} replies @param {AbortSignal} signal */
+function callForm(procedure, replies, signal) {
+  const required = Object.entries(procedure.args ?? {}).filter(([, type]) => !type.endsWith("?"));
+  const name = input(procedure.name), token = input("", { placeholder: "none" });
+  const args = h("textarea", { rows: 6, spellcheck: "false", autofocus: procedure.name !== "" },
+    toJson(Object.fromEntries(required.map(([argument, type]) => [argument, BLANKS[type]])), ""));
+  function readArguments() {
+    try {
+      return toJson(membersOf(parseValue("M", args.value.trim() || "{}")));
+    } catch (error) {
+      throw new FieldError(args, /** @type {Error} */ (error).message);
+    }
+  }
+  const element = form([
+    field("Procedure", name), field("Arguments as JSON", args, procedure.args && "An argument whose type has a question mark is optional."),
+    field("Token", token, "A call that is repeated with the same token runs only once."),
+  ], button("Call", "submit", { kind: "primary" }), async () => {
+    if (!/^\s*\w+\s*$/.test(name.value)) throw new FieldError(name, "Enter the name of a procedure.");
+    const text = `CALL ${name.value.trim()} ${readArguments()}${token.value && ` TOKEN ${toJson(token.value)}`}`, reply = h("section", { class: "card reply" });
+    fill(replies, reply);
+    await showReply(reply, { text, title: text, keys: [] }, () => runLine(text, signal));
+  });
+  args.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && element.requestSubmit());
+  return element;
+}
+
+/** @param {import("../lib/route.js").View} view */
+export async function show({ path: [name = ""], signal }) {
+  const procedures = await listProcedures(signal), replies = h("div", { class: "stack" });
+  const chosen = procedures.find((procedure) => procedure.name === name) ?? { name };
+  return [
+    heading("Procedures"),
+    h("div", { class: "procedures" }, showList(procedures, name), h("div", { class: "stack" }, card("Call a procedure", null, callForm(chosen, replies, signal)), replies)),
+  ];
+}

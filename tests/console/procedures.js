@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MIT
+// The view of procedures, and where else the console shows a module's functions.
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { folderWith } from "../dynamo/lib/local.js";
+import { startNode } from "../dynamo/lib/server.js";
+import { HOSTILE, cellsOf, errorOf, eventually, inspect, press, resultOf, runInWorkbench, sharedPage, suite, visit } from "./browser.js";
+
+const MODULE = `return {
+  table = "Counts", partition_key = "Id:S", before_write = function(old, new) return new end,
+  procedures = {
+    refuse = function() return nil, [[${HOSTILE}]] end,
+    add = { args = { id = "S", by = "N?" }, run = function(db, args)
+      db:update("Counts", { Id = args.id }, { add = { n = args.by or 1 } })
+      return { { added = args.id } }
+    end },
+  },
+}`;
+
+suite("procedures", () => {
+  const at = sharedPage(() => startNode("--scripts", folderWith({ "counts.lua": MODULE })));
+
+  it("lists them with their arguments, and calls them", async () => {
+    const { page, server } = at, args = page.getByLabel("Arguments as JSON");
+    await visit(page, "#/procedures/add");
+    await eventually(() => cellsOf(page, "Procedures"), [["add", "by N?id S", "counts.lua"], ["refuse", "not declared", "counts.lua"]]);
+    assert.equal(await args.inputValue(), '{"id": ""}');
+    await args.fill("[]");
+    await press(page, "Call");
+    assert.match(await errorOf(args), /JSON object/);
+    await args.fill('{"id": "a",\n "by": 2}');
+    await page.getByLabel("Token").fill("once");
+    for (let times = 0; times < 2; times++) {
+      await press(page, "Call");
+      await eventually(() => cellsOf(page, "Rows"), [["a"]]);
+    }
+    assert.equal((await resultOf(server, 'GET Counts {"Id":"a"}')).n, 2);
+    await inspect(page, "procedures");
+    await visit(page, "#/procedures/refuse");
+    await press(page, "Call");
+    await page.getByText(HOSTILE).waitFor();
+  });
+
+  it("completes their names, and shows that a table has before_write", async () => {
+    const { page } = at;
+    await visit(page, "#/workbench");
+    await runInWorkbench(page, "");
+    await page.keyboard.insertText("CALL ");
+    await page.keyboard.press("Control+Space");
+    await eventually(() => page.locator(".CodeMirror-hint :first-child").allTextContents(), ["add", "refuse"]);
+    await visit(page, "#/tables/Counts");
+    await page.getByText("before_write").waitFor();
+  });
+});
