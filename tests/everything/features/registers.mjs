@@ -43,6 +43,11 @@ export class Registers {
     });
   }
 
+  /** The first list of index entries enables a feature, which needs all nodes. So it comes before the faults. */
+  async open() {
+    if (this.table === "Items") await insist(() => this.write(this.all[0], this.home()));
+  }
+
   home() {
     return this.region === "eu" ? this.world.eu : this.world.anyNode();
   }
