@@ -1003,4 +1003,20 @@ return {
     end,
     ask = go_on,
   },
+  {
+    name = "discards", format = 4, -- markers of dropped tables, in the store and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--runs-after-bytes", "16384")
+      tell(stage, THINGS)
+      put_things(stage, 1, 20)
+      for _ = 1, 2 do
+        tell(stage, 'CREATE Dropped {"partition_key":"K:N"}')
+        for k = 1, 1300 do tell(stage, ('PUT Dropped {"K":%d}'):format(k)) end
+        tell(stage, "CHECK\nCHECK\nDROP Dropped")
+        await(stage, "STATS", '"chore":"idle"')
+      end
+      stage:kill()
+    end,
+    ask = go_on,
+  },
 }
