@@ -17,7 +17,7 @@ enum { LINE_BYTES = PATH_MAX + 128 };
 static struct sigaction previous_action;
 static _Thread_local sigjmp_buf *volatile innermost;
 
-int pl_guard_run(int (*body)(void *arg), void *arg)
+int pl_guard_run(int (*volatile body)(void *arg), void *volatile arg)
 {
     sigjmp_buf jump, *volatile outer = innermost;
     volatile int rc = PL_ECORRUPT;
