@@ -2,6 +2,7 @@
 #include "engine/execute/computed_index.h"
 
 #include "engine/records/bucket.h"
+#include "engine/records/change.h"
 
 #define LIST_NAME pl_bytes("", 1)
 
@@ -74,12 +75,20 @@ static int read_single(const struct pl_index_work *work, const struct pl_index *
     return rc == PL_ENOTFOUND || rc == PL_ESCRIPT ? PL_ECORRUPT : rc;
 }
 
+static int read_record(const struct pl_index_work *work, const struct pl_index *index, struct pl_item record,
+                       struct pl_computed_entries *out)
+{
+    struct pl_value list;
+
+    return pl_item_find(record, LIST_NAME, &list) ? read_list(work, list.payload, out)
+                                                  : read_single(work, index, record, out);
+}
+
 int pl_computed_index_recall(const struct pl_index_work *work, const struct pl_index *index,
                              struct pl_item like, struct pl_computed_entries *out)
 {
     struct pl_place place;
     struct pl_item record;
-    struct pl_value list;
     int rc = pl_computed_entries_init(out, work, like);
 
     if (rc == 0)
@@ -88,8 +97,34 @@ int pl_computed_index_recall(const struct pl_index_work *work, const struct pl_i
         rc = pl_place_get(&place, work->view, &record);
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
-    return pl_item_find(record, LIST_NAME, &list) ? read_list(work, list.payload, out)
-                                                  : read_single(work, index, record, out);
+    return read_record(work, index, record, out);
+}
+
+static bool have_same_keys(const struct pl_computed_entries *a, const struct pl_computed_entries *b)
+{
+    bool same = a->count == b->count;
+
+    for (uint32_t i = 0; i < a->count && same; i++)
+        same = pl_bytes_equal(a->all[i].key, b->all[i].key);
+    return same;
+}
+
+bool pl_computed_index_changes_keys(const struct pl_index_work *work, const struct pl_index *index,
+                                    struct pl_item like)
+{
+    struct pl_bytes change = pl_buf_view(work->change);
+    struct pl_computed_entries old, new = { 0 };
+    struct pl_effect effect;
+    struct pl_place place;
+    struct pl_item record;
+
+    if (pl_computed_index_recall(work, index, like, &old) != 0 || locate_record(work, index, &old, &place) != 0)
+        return true;
+    while (pl_change_take(&change, &effect) == 1)
+        if (effect.kind != PL_EFFECT_COUNT && pl_bytes_equal(effect.key, place.key))
+            return effect.kind != PL_EFFECT_PUT || !pl_record_find(effect.value, place.full, &record) ||
+                   read_record(work, index, record, &new) != 0 || !have_same_keys(&old, &new);
+    return false;
 }
 
 static int build_record(const struct pl_index_work *work, const struct pl_index *index,

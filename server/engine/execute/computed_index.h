@@ -23,6 +23,10 @@
 int pl_computed_index_recall(const struct pl_index_work *work, const struct pl_index *index,
                              struct pl_item like, struct pl_computed_entries *out);
 
+/** True if `work->change`, which is not appended yet, adds or deletes an entry of that item, or if its record cannot be read. */
+bool pl_computed_index_changes_keys(const struct pl_index_work *work, const struct pl_index *index,
+                                    struct pl_item like);
+
 /** As pl_index_update() for one index, but it adds to `local`. If pl_index_cannot_take() the failure, no effects were added. */
 int pl_computed_index_update(const struct pl_index_work *work, const struct pl_index *index,
                              const struct pl_item *before, const struct pl_item *after,

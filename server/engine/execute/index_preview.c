@@ -1,19 +1,27 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/index_preview.h"
 
-#include "engine/execute/index.h"
+#include "engine/execute/computed_entries.h"
 #include "engine/execute/migrate.h"
 
 static int preview_item(const struct pl_index_work *work, const struct pl_index *index,
                         const struct pl_item *item, const struct pl_index_preview *preview)
 {
+    struct pl_computed_entries entries;
     struct pl_index_entry entry;
     struct pl_reason unused;
-    int rc = pl_index_entry_of(work, index, item, &entry, &unused);
+    int rc;
 
-    if (rc == PL_ENOTFOUND || rc == PL_EINVALID || rc == PL_ESCRIPT)
-        return 0;
-    return rc != 0 ? rc : preview->take(preview->state, entry.item, *item);
+    if (index->projection == PL_PROJECT_FUNCTION) {
+        rc = pl_computed_entries_of(work, index, item, &entries, &unused);
+        for (uint32_t i = 0; rc == 0 && i < entries.count; i++)
+            rc = preview->take(preview->state, entries.all[i].item, *item);
+    } else {
+        rc = pl_index_entry_of(work, index, item, &entry, &unused);
+        if (rc == 0)
+            rc = preview->take(preview->state, entry.item, *item);
+    }
+    return rc == PL_ENOTFOUND || pl_index_cannot_take(rc) ? 0 : rc;
 }
 
 static int preview_index(struct pl_writer *writer, const struct pl_table *table, uint32_t position,

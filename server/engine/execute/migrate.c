@@ -2,11 +2,11 @@
 #include "engine/execute/migrate.h"
 
 #include "base/deadline.h"
+#include "engine/execute/computed_index.h"
 #include "engine/execute/lock_table.h"
 #include "engine/execute/migration_record.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
-#include "engine/records/change.h"
 #include "model/json/json.h"
 #include "model/record.h"
 
@@ -115,22 +115,19 @@ static bool differ_in(const struct pl_key_attribute *attributes, uint32_t count,
     return false;
 }
 
-/* The places of computed entries are stored again only when they change (engine/execute/index.h). */
 static bool has_changed_keys(const struct run *run, const struct pl_index *index)
 {
-    struct pl_keyspace places = { PL_KIND_INDEX_PLACE, index->id, run->writer->partition_count };
-    struct pl_bytes change = pl_buf_view(&run->writer->evaluator->change);
     const struct pl_key_schema *keys = &index->keys;
-    struct pl_effect effect;
+    struct pl_index_work work = { .view = run->writer->view,
+                                  .partition_count = run->writer->partition_count,
+                                  .table = run->table,
+                                  .arena = &run->writer->evaluator->arena,
+                                  .change = &run->writer->evaluator->change };
 
-    if (index->projection != PL_PROJECT_FUNCTION)
-        return differ_in(keys->partition, keys->partition_count, run->old, run->put.reply.item) ||
-               differ_in(keys->sort, keys->sort_count, run->old, run->put.reply.item);
-    while (pl_change_take(&change, &effect) == 1)
-        if (effect.kind != PL_EFFECT_COUNT &&
-            pl_key_in_partition(effect.key, &places, run->put.plan.partition))
-            return true;
-    return false;
+    if (index->projection == PL_PROJECT_FUNCTION)
+        return pl_computed_index_changes_keys(&work, index, run->old);
+    return differ_in(keys->partition, keys->partition_count, run->old, run->put.reply.item) ||
+           differ_in(keys->sort, keys->sort_count, run->old, run->put.reply.item);
 }
 
 static void note_change(const struct run *run)
@@ -310,14 +307,17 @@ bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *ta
 
 int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial)
 {
+    struct pl_feature_gate *gate = writer->evaluator->gate;
     struct pl_table *copy;
     int rc = pl_table_copy(table, &copy);
 
     if (rc != 0)
         return rc;
-    copy->stream_id = copy->history.id = copy->collection_id =
-        0; /* they would draw sequence numbers, or count items */
+    /* A trial must not draw sequence numbers, count items or enable a feature. */
+    copy->stream_id = copy->history.id = copy->collection_id = 0;
+    writer->evaluator->gate = NULL;
     rc = take_sample(writer, copy, trial);
+    writer->evaluator->gate = gate;
     pl_table_unref(copy);
     return rc == PL_EREJECTED ? 0 : rc;
 }

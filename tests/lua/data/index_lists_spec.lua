@@ -117,6 +117,35 @@ describe("a list of index entries", function()
     assert.are.equal(2, db:stats("Posts").indexes.ByTag.left_out.items)
   end)
 
+  describe("with a migration", function()
+    local function write_migration(body, step)
+      local text = module(body)["posts.lua"]:gsub('table = "Posts",', [[%0
+        migrations = { { name = "next", run = function(old)
+          local post = perilune.copy(old)
+          ]] .. step .. [[ return post end } },]])
+      scratch.write_scripts(scripts, { ["posts.lua"] = text })
+    end
+
+    it("is read in the new shape by a function, if its keys stay", function()
+      open(GENERATED)
+      for i = 1, 20 do assert(put { Id = "p" .. i, Count = 3 }) end
+      assert(put { Id = "obstacle", Count = 0 })
+      write_migration(GENERATED, "post.Bytes = 3 // post.Count")
+      assert(db:reload())
+      local source = [[return db:count("Posts/ByTag", { Tag = "t" }, { filter = 'Padding = "p"' })]]
+      assert.are.same({ 60 }, { db:eval(source) })
+      assert.are_not.equal("finished", db:describe("Posts").migration_state.next.state)
+    end)
+
+    it("enables no feature in RELOAD CHECK", function()
+      open(GENERATED)
+      assert(put { Count = 0 })
+      write_migration(GENERATED, "post.Count = 2")
+      assert(db:check_reload())
+      assert.is_nil(markdown.read(path .. "/format"):find "index%-lists")
+    end)
+  end)
+
   it("can come from a closure", function()
     db = scratch.open { memory = true }
     assert(db:define { table = "Posts", partition_key = "Id:S",

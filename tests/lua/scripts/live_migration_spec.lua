@@ -88,6 +88,16 @@ for _, kind in ipairs(deployments.KINDS) do
       for k, n in ipairs(all) do assert.are.equal(2 * k, n) end
     end)
 
+    it("a function gets each of an item's several entries in the new shape", function()
+      local indexes = [[indexes = { Both = { partition_key = "M:N", project = function(item)
+        return item.Tag and { { M = item.Tag, N = item.N }, { M = item.Tag + 100, N = -item.N } }
+      end } },]]
+      create("Listed", 200, indexes)
+      stop_at("Listed", 0, indexes)
+      scratch.same({ -6, -206 }, assert(read("Listed/Both", { M = 103 })))
+      assert.are.equal(400, #assert(read "Listed/Both"))
+    end)
+
     it("only an unvalidated read is answered if the index's keys change", function()
       create("Moved", 400, INDEXES)
       for i = 1, 40 do assert(db:put("Moved", { P = "other" .. i, K = 1, N = 1, Tag = -1 })) end -- for every group
