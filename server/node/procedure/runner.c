@@ -157,17 +157,21 @@ static int make_room(struct pl_runner *runner, struct pl_operation *request, con
                             : "a transaction can write at most 4 MB");
 }
 
-static int combine_updates(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+static int combine_updates(struct pl_runner *runner, struct pl_arena *arena, struct pl_operation *request,
+                           struct pl_call_site site)
 {
     struct pl_write_buffer *buffer = &runner->buffer;
     struct pl_write_repeat repeat;
     int rc = 0;
 
-    while (rc == 0 && pl_write_buffer_find_repeat(buffer, &repeat))
-        if (!pl_write_buffer_combine(buffer, repeat))
+    while (rc >= 0 && pl_write_buffer_find_repeat(buffer, &repeat)) {
+        rc = pl_write_buffer_combine(buffer, arena, repeat);
+        if (rc == 0)
             rc = settle(runner, request, &buffer->writes[repeat.later]);
-    if (rc != 0)
-        fail_run(runner, request, rc, site);
+    }
+    if (rc >= 0)
+        return 0;
+    fail_run(runner, request, rc, site);
     return rc;
 }
 
@@ -180,7 +184,7 @@ static int buffer_write(struct pl_runner *runner, struct pl_operation *request, 
     if (rc == 0)
         rc = pl_write_buffer_add(&runner->buffer, arena, write, image, site);
     return rc == 0 && runner->buffer.count > PL_TRANSACTION_CHILDREN_MAX
-               ? combine_updates(runner, request, site)
+               ? combine_updates(runner, arena, request, site)
                : rc;
 }
 
@@ -295,6 +299,18 @@ static bool is_written_again(const struct pl_operation *write, const struct pl_o
     return false;
 }
 
+/* An update may move an item within an index. If a loop saw that, it would meet the item twice or never. */
+static struct pl_item watch_image(struct pl_write_buffer *buffer, const struct pl_page *page,
+                                  uint32_t position)
+{
+    const struct pl_iteration *loop = page->parsed.plan.index != NULL ? page->request->asked.iteration : NULL;
+
+    if (loop == NULL)
+        return pl_write_buffer_image(buffer, position, buffer->added_count);
+    buffer->notes[position].is_watched = true;
+    return pl_write_buffer_image(buffer, position, loop->write_count);
+}
+
 static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t write_count)
 {
     const struct pl_operation *writes = runner->buffer.writes, *end = writes + write_count;
@@ -312,8 +328,8 @@ static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t
             continue;
         rc = settle(runner, page->request, write);
         pl_page_remove(page, write);
-        if (write->name == PL_OP_PUT)
-            items[count++] = write->asked.item;
+        items[count] = watch_image(&runner->buffer, page, (uint32_t)(write - writes));
+        count += items[count].bytes.len > 0;
     }
     return rc != 0 || count == 0 ? rc : pl_page_add(page, items, count);
 }

@@ -99,7 +99,8 @@ int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, 
         buffer->writes = calloc(PL_WRITE_BUFFER_SLOTS, sizeof *buffer->writes);
     if (buffer->writes == NULL || !copy_bytes(arena, site.file, &site.file))
         return PL_ENOMEM;
-    buffer->notes[buffer->count] = (struct pl_write_note){ buffer->added_count++, is_update(write) };
+    buffer->notes[buffer->count] =
+        (struct pl_write_note){ .number = buffer->added_count++, .is_update = is_update(write) };
     if (write->name == PL_OP_UPDATE && image == NULL)
         move_update(&buffer->writes[buffer->count], write);
     else if (copy_write(&buffer->writes[buffer->count], arena, write, image) != 0)
@@ -161,23 +162,59 @@ static bool is_plain_addition(const struct pl_operation *write)
            pl_update_only_adds(write->plan.update);
 }
 
-bool pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_write_repeat repeat)
+struct pl_past_image {
+    struct pl_item image;
+    uint32_t replaced_by; /* the number of that write */
+    struct pl_past_image *older;
+};
+
+struct pl_item pl_write_buffer_image(const struct pl_write_buffer *buffer, uint32_t position,
+                                     uint32_t added_count)
+{
+    const struct pl_operation *write = &buffer->writes[position];
+    const struct pl_past_image *past = buffer->notes[position].past;
+    struct pl_item image = write->name == PL_OP_PUT ? write->asked.item : (struct pl_item){ 0 };
+
+    for (; past != NULL && past->replaced_by >= added_count; past = past->older)
+        image = past->image;
+    return image;
+}
+
+static int keep_image(struct pl_write_buffer *buffer, struct pl_arena *arena, struct pl_write_repeat repeat)
+{
+    struct pl_write_note *note = &buffer->notes[repeat.earlier];
+    struct pl_item image = pl_write_buffer_image(buffer, repeat.earlier, buffer->added_count);
+    struct pl_past_image *past = pl_arena_alloc(arena, sizeof *past);
+
+    if (past == NULL || !copy_bytes(arena, image.bytes, &image.bytes))
+        return PL_ENOMEM;
+    *past = (struct pl_past_image){ image, buffer->notes[repeat.later].number, note->past };
+    note->past = past;
+    buffer->size_bytes += image.bytes.len;
+    return 0;
+}
+
+int pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_arena *arena,
+                            struct pl_write_repeat repeat)
 {
     struct pl_operation *earlier = &buffer->writes[repeat.earlier], *later = &buffer->writes[repeat.later];
     size_t after_count = buffer->count - repeat.later - 1;
 
     if (later->plan.is_final) {
+        if (buffer->notes[repeat.earlier].is_watched && keep_image(buffer, arena, repeat) != 0)
+            return PL_ENOMEM;
+        buffer->notes[repeat.earlier].is_watched = buffer->notes[repeat.later].is_watched;
         pl_operation_deinit(earlier);
         *earlier = *later;
     } else if (is_plain_addition(earlier) && is_plain_addition(later) &&
                pl_update_add_amounts(earlier->plan.update, later->plan.update, &earlier->arena)) {
         pl_operation_deinit(later);
     } else {
-        return false;
+        return 0;
     }
     memmove(later, later + 1, after_count * sizeof *later);
     memmove(buffer->notes + repeat.later, buffer->notes + repeat.later + 1,
             after_count * sizeof *buffer->notes);
     buffer->count--;
-    return true;
+    return 1;
 }

@@ -13,6 +13,8 @@ struct pl_write_buffer {
     struct pl_write_note {
         uint32_t number; /* how many writes were added before it */
         bool is_update;  /* it was asked as an update with SET or ADD, even if it is a final PUT now */
+        bool is_watched; /* it is final, and a loop may need its present image for a further page */
+        struct pl_past_image *past; /* watched images that combining has replaced, the newest first */
     } notes[PL_WRITE_BUFFER_SLOTS];
     uint32_t count;
     uint32_t added_count;    /* including those that were combined */
@@ -55,7 +57,15 @@ struct pl_write_repeat {
 
 bool pl_write_buffer_find_repeat(struct pl_write_buffer *buffer, struct pl_write_repeat *out);
 
-/** Turn the two writes into one. False if that depends on the stored item: then a dry run must make them final first. */
-bool pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_write_repeat repeat);
+/**
+ * Turn the two writes into one, and return 1. 0 if that depends on the stored item: then a dry run must make them final first.
+ * `arena` is that of pl_write_buffer_add(). PL_ENOMEM.
+ */
+int pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_arena *arena,
+                            struct pl_write_repeat repeat);
+
+/** The image that the final write at `position` had after `added_count` writes, if it was watched since then. A delete has no bytes. */
+struct pl_item pl_write_buffer_image(const struct pl_write_buffer *buffer, uint32_t position,
+                                     uint32_t added_count);
 
 #endif

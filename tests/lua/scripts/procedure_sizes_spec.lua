@@ -48,6 +48,17 @@ local MODULES = {
       end
       return { count, db:count("Rows", { P = "loop" }) }
     end,
+    move_all = function(db)
+      local met = 0
+      for _ = 1, 3 do
+        for row in db:query("Lines/All", { P = "moved" }, { page_size = 7 }) do
+          met = met + 1
+          assert(met <= 180, "an item was met again")
+          db:update("Lines", { P = row.P, K = row.K }, "ADD R 100")
+        end
+      end
+      return met
+    end,
     add = function(db, args)
       for i = 1, args.times do
         db:update("Rows", { P = args.P .. i % args.items, K = 0 }, args.updates[i % #args.updates + 1], args.options)
@@ -132,6 +143,13 @@ for _, kind in ipairs(deployments.KINDS) do
     it("does not meet the rows that the body of its loop writes", function()
       at:fill("Rows", 300, function(k) return { P = "loop", K = k } end)
       scratch.same({ 299, 328 }, assert(db:call "write_ahead"))
+    end)
+
+    it("meets each item once in a loop whose combined updates move them within the index", function()
+      at:fill("Lines", 60, function(k) return { P = "moved", K = "k" .. k, R = k } end)
+      assert.are.equal(180, assert(db:call "move_all"))
+      assert.are.equal(60,
+        db:count("Lines/All", { P = "moved", R = perilune.between(301, 360) }, { consistent = true }))
     end)
 
     it("may update each of 100 items many times, but not 101", function()
