@@ -49,7 +49,7 @@ describe("tests/isolate", function()
   it("passes the exit status on, and removes the temporary directory", function()
     local said, code = server.execute [[PL_KEEP= tests/isolate sh -c 'touch $TMPDIR/a && printf $TMPDIR; exit 7']]
     assert.are.equal(7, code)
-    assert.matches("^/.*/pl%-%w+$", said)
+    assert.matches("^/.*/pl%.%w+$", said)
     assert.is_nil(io.open(said))
   end)
 
