@@ -13,7 +13,7 @@ local TOO_NEW = "format 4"
 
 if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
 
--- The first release with clusters has none of the features below, and the newest release has them all.
+-- The first release with clusters has none of the features of MODULES, and the newest release has them all.
 local HAS_FEATURES = not release.is_before(PREVIOUS, "0.1-rings")
 local it_with_features = HAS_FEATURES and it or function() end
 local it_without_features = HAS_FEATURES and function() end or it
@@ -30,6 +30,16 @@ local MODULES = {
   tasks = [[return { table = "Held", partition_key = "P:S", stream = "keys_only",
     triggers = { held = { paused = true, run = function() end } } }]],
 }
+
+-- The same for the features that are newer than every release.
+local NEW_MODULES = {
+  ["declared-types"] = [[return { table = "Typed", partition_key = "P:S", attributes = { Tags = "L" } }]],
+  ["library-2"] = [[local perilune = require "perilune"
+    return { procedures = { lower = function() return perilune.lower "A" end } }]],
+  ["raw-migrations"] = [[return { table = "Migrated", partition_key = "P:S",
+    migrations = { { name = "keep", raw = true, run = function() end } } }]],
+}
+local LACKED_MODULES = HAS_FEATURES and NEW_MODULES or MODULES
 
 -- With a rate of 1, a rebuild stops after about 150 items.
 local function write_marks(folder, mark, rate)
@@ -132,7 +142,7 @@ describe("a cluster of the previous release #long", function()
 
   local function write_module(feature)
     local file <close> = assert(io.open(("%s/scripts/%s.lua"):format(folder, feature), "w"))
-    file:write(MODULES[feature])
+    file:write(MODULES[feature] or NEW_MODULES[feature])
   end
 
   local function wait_for_feature(name, feature)
@@ -253,19 +263,19 @@ describe("a cluster of the previous release #long", function()
     wait_for_feature("n4", "raw-writes")
   end)
 
-  it_without_features("refuses modules that an older node could not run, whichever node leads", function()
+  it("refuses modules that an older node could not run, whichever node leads", function()
     restart("n1", true)
     restart("n2", true)
     for _, leader in ipairs { "n1", "n3" } do
       cluster.lead(leader)
-      for feature in pairs(MODULES) do
+      for feature in pairs(LACKED_MODULES) do
         write_module(feature)
         refused("n1", "RELOAD", ("the feature %s cannot be enabled while node n3"):format(feature))
         run "rm scripts/* && ! grep feature n?/format"
       end
     end
     restart("n3", true)
-    for feature in pairs(MODULES) do
+    for feature in pairs(LACKED_MODULES) do
       write_module(feature)
       cluster.must "RELOAD"
       for _, name in ipairs(NAMES) do wait_for_feature(name, feature) end
