@@ -4,6 +4,9 @@ files["tests/lua"] = { std = "lua54+busted" }
 files["packaging/project/spec"] = { std = "lua54+busted" }
 files["examples/blog/spec"] = { std = "lua54+busted" }
 files["bench/tarantool"] = { std = "luajit", read_globals = { "box" } }
+files["bench/procedures/redis.lua"] = { std = "lua51", read_globals = { "redis", "cjson" } }
+files["bench/procedures/tarantool.lua"] = { std = "luajit", read_globals = { "box" } }
+files["bench/procedures/tables"] = { read_globals = { "perilune" } }
 files["bench/http"] = { read_globals = { "wrk" }, globals = { "init", "request", "done" } }
 files["examples"] = { read_globals = { "perilune", "log" }, unused_args = false } -- a function names all that it is given
 files["tests/fault/modules"] = { read_globals = { "perilune" }, unused_args = false }

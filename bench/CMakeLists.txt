@@ -1,6 +1,6 @@
 # The load generator and the measure of the disk; bench/run uses both. No part of the server is linked in.
 add_executable(load load.c load/histogram.c load/request.c load/reply.c load/grpc.c load/connection.c load/auth.c
-  load/timeline.c load/zipf.c)
+  load/template.c load/timeline.c load/zipf.c)
 target_include_directories(load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS PkgConfig::XXHASH m)
 add_executable(disk disk.c)
@@ -11,7 +11,8 @@ add_executable(tail_lag tail_lag.c load/histogram.c)
 target_include_directories(tail_lag PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 if(PL_TESTS)
-  add_executable(load_test load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/timeline.c load/zipf.c)
+  add_executable(load_test load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c
+    load/timeline.c load/zipf.c)
   target_link_libraries(load_test PRIVATE m)
   target_include_directories(load_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit/support)
   pl_test(bench/load_test load_test)

@@ -1,5 +1,6 @@
 // Perilune, Redis and memcached under the same load. By default, the first two sync every write before they acknowledge it.
-import { dirname } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { dirname, resolve as absolute } from "node:path";
 import { client, freePort, PROGRAM, run, until } from "./nodes.mjs";
 import { launch, startServer } from "./server.mjs";
 
@@ -7,6 +8,18 @@ import { launch, startServer } from "./server.mjs";
 
 export const VALUE_BYTES = 256;
 export const CONNECTIONS = 64;
+/** ./dev unpacks Debian's packages here, because installing them would start services. */
+export const UNPACKED = absolute("build/debian-contenders");
+
+/** The paths in a directory, which may be missing. @param {string} directory */
+export const pathsIn = (directory) => (existsSync(directory) ? readdirSync(directory).map((name) => `${directory}/${name}`) : []);
+
+/** The environment in which the programs that are unpacked in `root` run. @param {string} root */
+export const environmentFor = (root) => ({
+  PATH: `${root}/usr/bin:${process.env.PATH}`,
+  LD_LIBRARY_PATH: [...pathsIn(`${root}/usr/lib`), ...pathsIn(`${root}/lib`), process.env.LD_LIBRARY_PATH].filter(Boolean).join(":"),
+});
+Object.assign(process.env, environmentFor(UNPACKED));
 
 /**
  * @param {string} directory
@@ -46,7 +59,7 @@ export async function startMemcached() {
 }
 
 /** @typedef {{ per_second: number, p99_us: number, max_us: number }} Rates */
-/** @typedef {Rates & { requests: number, p50_us: number, windows: Rates[] }} Result `windows` needs the option --window */
+/** @typedef {Rates & { requests: number, sent: number, failed: number, p50_us: number, windows: Rates[] }} Result `windows` needs the option --window */
 
 /**
  * One run of the load generator.

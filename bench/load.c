@@ -2,6 +2,7 @@
 #include "load/auth.h"
 #include "load/connection.h"
 #include "load/grpc.h"
+#include "load/template.h"
 #include "load/timeline.h"
 #include "load/zipf.h"
 
@@ -42,6 +43,7 @@ struct options {
     enum protocol protocol;
     enum operation operation;
     const char *label, *host;
+    const char *template;      /* replaces `operation`; NULL: none */
     const char *user;          /* the id of an access key; NULL: none */
     SSL_CTX *tls;              /* NULL: plain text */
     uint16_t ports[PORTS_MAX]; /* connections take them in turn */
@@ -79,7 +81,7 @@ struct load {
     struct reply_totals totals;
 };
 
-static const char *const protocols[] = { "line", "resp", "grpc", "memcached", NULL };
+static const char *const protocols[] = { "line", "resp", "grpc", "memcached", "iproto", "postgres", NULL };
 
 /* As options and results name them, in the order of enum operation. */
 static const char *const operations[] = { "put",
@@ -198,12 +200,27 @@ static uint64_t draw_key(struct load *l, const struct connection *c)
     die("--holds: hardly any key is in these partitions");
 }
 
+static void add_from_template(struct load *l, struct connection *c, uint64_t number, uint64_t made_ns)
+{
+    char bytes[TEMPLATE_REQUEST_MAX];
+    /* Ids count on from the start in microseconds, so that runs do not share any and a double can hold them. */
+    size_t len = template_write(l->options.template, l->options.protocol, next_random(l),
+                                l->first_sequence / 1000 + number, bytes);
+
+    memcpy(connection_add_request(c, len, made_ns), bytes, len);
+    l->in_flight++;
+}
+
 static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
 {
     uint64_t number = l->made++, key, sort = 0;
     const struct request *request = &l->request;
     char *place;
 
+    if (l->options.template != NULL) {
+        add_from_template(l, c, number, made_ns);
+        return;
+    }
     if (l->options.operation == OPERATION_FILL_RANGES) {
         key = number / RANGE_ITEMS;
         sort = RANGE_FIRST + number % RANGE_ITEMS;
@@ -315,12 +332,34 @@ static bool take_replies(struct load *l, struct connection *c)
 
 /* --- the run ----------------------------------------------------------------------------------------- */
 
+enum { EVENTS_MAX = 256, PATIENCE_MS = 30000, IPROTO_GREETING_BYTES = 128 };
+
+static void start_postgres(struct connection *c, const char *template)
+{
+    char bytes[TEMPLATE_REQUEST_MAX];
+    struct reply_totals totals = { 0 };
+
+    if (send(c->fd, bytes, template_write_postgres_start(template, bytes), MSG_NOSIGNAL) < 0)
+        die("the server closed a connection: %s", strerror(errno));
+    for (int64_t missing = 2; missing > 0;) {
+        ssize_t len = connection_receive(c, bytes, sizeof bytes);
+        int64_t replies = len > 0 ? reply_count(&c->replies, bytes, (size_t)len, &totals) : -1;
+
+        if (replies < 0 || totals.errors > 0)
+            die("PostgreSQL did not prepare the call: %s",
+                totals.errors > 0 ? totals.first_error : "no reply");
+        missing -= replies;
+    }
+}
+
 static void prepare_connection(const struct options *o, struct connection *c)
 {
+    const struct timeval patience = { .tv_sec = PATIENCE_MS / 1000 };
     const char *problem;
     char reply[256];
 
     fcntl(c->fd, F_SETFL, 0);
+    setsockopt(c->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     if (o->tls != NULL && !connection_start_tls(c, o->tls, o->host))
         die("--tls-ca: %s", ERR_error_string(ERR_get_error(), NULL));
     problem = o->user != NULL ? auth_prove(c, o->user) : NULL;
@@ -328,6 +367,11 @@ static void prepare_connection(const struct options *o, struct connection *c)
         die("--user %s: %s", o->user, problem);
     if (o->protocol == PROTOCOL_GRPC && grpc_greet(c->fd) != 0)
         die("the server closed a connection: %s", strerror(errno));
+    if (o->protocol == PROTOCOL_IPROTO &&
+        recv(c->fd, reply, IPROTO_GREETING_BYTES, MSG_WAITALL) != IPROTO_GREETING_BYTES)
+        die("Tarantool sent no greeting");
+    if (o->protocol == PROTOCOL_POSTGRES)
+        start_postgres(c, o->template);
     if (o->order_key) {
         connection_ask(c, "ORDER KEY\n", reply);
         if (strcmp(reply, "OK") != 0)
@@ -341,6 +385,8 @@ static void open_connections(struct load *l)
     struct sockaddr_in address = { .sin_family = AF_INET };
     uint32_t request_bytes = l->write.len > l->request.len ? l->write.len : l->request.len;
 
+    if (l->options.template != NULL)
+        request_bytes = TEMPLATE_REQUEST_MAX;
     if (inet_pton(AF_INET, l->options.host, &address.sin_addr) != 1)
         die("--host: %s is no IPv4 address", l->options.host);
     l->poll_fd = epoll_create1(EPOLL_CLOEXEC);
@@ -358,8 +404,6 @@ static void open_connections(struct load *l)
         prepare_connection(&l->options, c);
     }
 }
-
-enum { EVENTS_MAX = 256, PATIENCE_MS = 30000 };
 
 /* Waits for input, or until the next request is due. */
 static int wait_for_events(struct load *l, struct epoll_event events[EVENTS_MAX])
@@ -423,13 +467,14 @@ static void run(struct load *l)
 {
     const struct options *o = &l->options;
     double server_cpu_s, own_cpu_s, took_s;
-    uint64_t begun_ns;
+    uint64_t begun_ns, warmup_errors = 0;
 
     l->made_max = o->requests > 0 ? o->requests : UINT64_MAX;
     if (o->requests == 0) {
         start_all(l);
         run_for(l, o->warmup_seconds);
         histogram_clear(&l->latency);
+        warmup_errors = l->totals.errors;
         l->totals = (struct reply_totals){ 0 };
         l->answered = 0;
     }
@@ -461,6 +506,9 @@ static void run(struct load *l)
                : 0,
            l->answered > 0 ? (double)l->totals.rows / (double)l->answered : 0, took_s,
            (double)l->measured / took_s);
+    /* These two include the warm-up and the last replies, so that a caller can check the server's data. */
+    printf("\"sent\":%llu,\"failed\":%llu,", (unsigned long long)l->made,
+           (unsigned long long)(warmup_errors + l->totals.errors));
     if (o->window_seconds > 0) {
         printf("\"windows\":");
         timeline_print(&l->timeline, now_ns(), stdout);
@@ -487,6 +535,8 @@ static const char usage[] =
     "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
     "protocol only)]\n"
     "--protocol grpc is for etcd, with --operation put or get-consistent. memcached has put and get.\n"
+    "--template TEXT replaces --operation: see bench/load/template.h. It also works with --protocol iproto\n"
+    "(Tarantool) and postgres.\n"
     "--rate sends at fixed times, and counts latency from them. --zipf skews the keys as YCSB does.\n"
     "--writes mixes puts into --operation get, or inserts into query-from. --window adds results over time.\n"
     "--holds has 0 or 1 for each partition. The port before it gets only keys of Bench that are in those "
@@ -552,6 +602,7 @@ static struct options parse_options(int argc, char **argv)
     static const struct option names[] = {
         { "protocol", required_argument, NULL, 'P' },
         { "operation", required_argument, NULL, 'o' },
+        { "template", required_argument, NULL, 'e' },
         { "host", required_argument, NULL, 'h' },
         { "user", required_argument, NULL, 'u' },
         { "tls-ca", required_argument, NULL, 't' },
@@ -591,6 +642,10 @@ static struct options parse_options(int argc, char **argv)
             break;
         case 'o':
             o.operation = (enum operation)word_option("operation", optarg, operations);
+            break;
+        case 'e':
+            o.template = optarg;
+            o.operation = OPERATION_CALL;
             break;
         case 'u':
             o.user = optarg;
@@ -666,6 +721,10 @@ static struct options parse_options(int argc, char **argv)
         fputs(usage, stderr);
         exit(2);
     }
+    if (o.template != NULL && !template_is_valid(o.template, o.protocol))
+        die("--template: not valid for --protocol %s; see bench/load/template.h", protocols[o.protocol]);
+    if (o.protocol >= PROTOCOL_IPROTO && (o.template == NULL || o.tls != NULL))
+        die("--protocol %s: needs --template, and has no TLS", protocols[o.protocol]);
     if (o.protocol == PROTOCOL_GRPC)
         check_grpc(&o);
     if (o.protocol == PROTOCOL_MEMCACHED && o.operation > OPERATION_GET)
@@ -711,7 +770,7 @@ int main(int argc, char **argv)
                      o->value_bytes) != 0)
         die("out of memory");
     if (request_init(&l.get, PROTOCOL_LINE, OPERATION_GET_CONSISTENT, VALUE_BYTES_MIN) != 0 ||
-        request_init(&l.request, l.options.protocol, l.options.operation, l.options.value_bytes) != 0)
+        (o->template == NULL && request_init(&l.request, o->protocol, o->operation, o->value_bytes) != 0))
         die("out of memory");
     open_connections(&l);
     run(&l);

@@ -2,6 +2,7 @@
 #include "load/histogram.h"
 #include "load/reply.h"
 #include "load/request.h"
+#include "load/template.h"
 #include "load/timeline.h"
 #include "load/zipf.h"
 
@@ -181,6 +182,40 @@ static void grpc_replies_count_however_they_are_cut(void)
                            .empty = 1, .errors = 1, .first_error = "a gRPC call ended without a message" }));
 }
 
+static void framed_replies_count_however_they_are_cut(void)
+{
+    static const char iproto[] = "\xce\0\0\0\7\x81\0\xce\0\0\0\0\xce\0\0\0\11\x81\0\xce\0\0\x80\1no";
+    static const char postgres[] = "2\0\0\0\4D\0\0\0\6ZEZ\0\0\0\5IE\0\0\0\6noZ\0\0\0\5I";
+
+    CHECK(counts_bytes(PROTOCOL_IPROTO, iproto, sizeof iproto - 1, 2,
+                       (struct reply_totals){ .errors = 1, .first_error = "            no" }));
+    CHECK(counts_bytes(PROTOCOL_POSTGRES, postgres, sizeof postgres - 1, 2,
+                       (struct reply_totals){ .errors = 1, .first_error = "E    no" }));
+}
+
+static void templates_get_their_numbers(void)
+{
+    static const char resp[] = "*3\r\n$1\r\nf\r\n$1\r\n1\r\n$2\r\n42\r\n";
+    char out[TEMPLATE_REQUEST_MAX];
+    unsigned pairs = 0;
+
+    CHECK(template_write("f <1> <id>", PROTOCOL_RESP, 7, 42, out) == sizeof resp - 1);
+    CHECK(memcmp(out, resp, sizeof resp - 1) == 0);
+    for (uint64_t seed = 0; seed < 1000; seed++) {
+        CHECK(template_write("<4><4>", PROTOCOL_LINE, seed, 0, out) == 3);
+        pairs |= 1u << (4 * (out[0] - '1') + out[1] - '1');
+    }
+    CHECK(pairs == 0xffff);
+}
+
+static void bad_templates_are_refused(void)
+{
+    CHECK(template_is_valid("f <10> <id>", PROTOCOL_POSTGRES));
+    CHECK(!template_is_valid("f <0>", PROTOCOL_LINE) && !template_is_valid("f <10", PROTOCOL_LINE));
+    CHECK(!template_is_valid("f <x>", PROTOCOL_LINE) && !template_is_valid("f", PROTOCOL_GRPC));
+    CHECK(!template_is_valid("f 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15", PROTOCOL_IPROTO));
+}
+
 static void what_is_no_reply_is_refused(void)
 {
     struct reply_reader line = { .protocol = PROTOCOL_LINE }, resp = { .protocol = PROTOCOL_RESP };
@@ -204,6 +239,9 @@ int main(void)
     RUN(resp_replies_count_however_they_are_cut);
     RUN(memcached_replies_count_however_they_are_cut);
     RUN(grpc_replies_count_however_they_are_cut);
+    RUN(framed_replies_count_however_they_are_cut);
+    RUN(templates_get_their_numbers);
+    RUN(bad_templates_are_refused);
     RUN(what_is_no_reply_is_refused);
     return test_summary();
 }

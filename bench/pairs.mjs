@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises";
  * The lower quartile, the median and the upper quartile.
  * @param {number[]} numbers
  */
-function quartiles(numbers) {
+export function quartiles(numbers) {
   const sorted = [...numbers].sort((a, b) => a - b);
   return [1, 2, 3].map((quarter) => sorted[(quarter * sorted.length) >> 2]);
 }
@@ -15,8 +15,8 @@ function quartiles(numbers) {
  * Each pair runs in the opposite order of the one before.
  * @param {number} pairs
  * @param {(which: number) => Promise<number>} measure one run of contender 0 or 1
- * @returns {Promise<{ medians: number[], ratio: number, low: number, high: number }>} each contender's median, and the median
- *   and quartiles of the pairs' ratios (contender 0 divided by contender 1)
+ * @returns {Promise<{ results: number[][], medians: number[], ratio: number, low: number, high: number }>} each contender's results
+ *   and their median, and the median and quartiles of the pairs' ratios (contender 0 divided by contender 1)
  */
 export async function measurePairs(pairs, measure) {
   /** @type {number[][]} */
@@ -25,7 +25,7 @@ export async function measurePairs(pairs, measure) {
     for (const which of pair % 2 === 0 ? [0, 1] : [1, 0]) results[which].push(await measure(which));
   }
   const [low, ratio, high] = quartiles(results[0].map((result, pair) => result / results[1][pair]));
-  return { medians: results.map((each) => quartiles(each)[1]), ratio, low, high };
+  return { results, medians: results.map((each) => quartiles(each)[1]), ratio, low, high };
 }
 
 /**

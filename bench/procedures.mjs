@@ -1,44 +1,191 @@
-// Compares a procedure of one read and two writes with its alternatives: node bench/procedures.mjs DIRECTORY [--quick]
+// Measures procedures: node bench/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM]
+// docs/internals/benchmarks.md describes the rows and the method.
 import { mkdirSync, rmSync } from "node:fs";
-import { load, startPerilune, startRedis } from "./contenders.mjs";
-import { run } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { CONNECTIONS, load } from "./contenders.mjs";
+import { pause, run, until } from "./nodes.mjs";
+import { measurePairs, quartiles, untilIdle } from "./pairs.mjs";
+import { oneNode, postgres, redis, sixNodes, tarantool } from "./procedures/databases.mjs";
+import { Driver } from "./procedures/driver.mjs";
+import { floats, workloadsOf } from "./procedures/workloads.mjs";
+import { median } from "./server.mjs";
 
-const [place, quick] = process.argv.slice(2);
-if (!place) throw new Error("usage: procedures.mjs DIRECTORY [--quick]");
-const directory = `${place}/procedures`;
-const [KEYS, PAIRS, SECONDS] = quick ? [10000, 3, 0.1] : [100000, 15, 0.5];
+/** @typedef {import("./procedures/databases.mjs").Start} Start */
+/** @typedef {import("./procedures/workloads.mjs").Workload} Workload */
+/** @typedef {AsyncGenerator<string[]>} Lines the cells of the table that follow the row's name */
 
-const REDIS_FUNCTION = `#!lua name=bench
-redis.register_function("write_two", function(keys, args)
-  if not redis.call("GET", keys[1]) then return redis.error_reply("no such item") end
-  redis.call("SET", keys[1] .. "-0", args[1])
-  return redis.call("SET", keys[1] .. "-1", args[1])
-end)`;
+const { positionals, values: { quick, baseline, row: chosen } } = parseArgs({
+  allowPositionals: true,
+  options: { quick: { type: "boolean" }, baseline: { type: "string" }, row: { type: "string", multiple: true } },
+});
+const [KEYS, PAIRS, SECONDS, CALLS] = quick ? [1000, 2, 0.2, 20] : [100000, 9, 1, 1000];
+const TIMED = ["--seconds", SECONDS, "--warmup", SECONDS / 4];
+/** An idle server has begun the checkpoint of its last writes after this time. */
+const CHECKPOINT_AFTER_IDLE_MS = 12000;
+const workloads = workloadsOf(KEYS);
+const directory = resolve(`${positionals[0]}/procedures`);
 
-rmSync(directory, { recursive: true, force: true });
-mkdirSync(directory, { recursive: true });
-const [perilune, redis] = [await startPerilune(directory, "bench/procedures"), await startRedis(directory)];
-await run("redis-cli", ["-h", "127.0.0.1", "-p", `${redis.port}`, "FUNCTION", "LOAD", REDIS_FUNCTION]);
-for (const server of [perilune, redis]) await load(server, KEYS, "--load", "--operation", "put", "--pipeline", 64);
-
-const procedure = { server: perilune, operation: "call", requests: 1 };
-const alternatives = {
-  "`TRANSACT` with a check and two puts": { server: perilune, operation: "check-transact", requests: 1 },
-  "`GET`, then that `TRANSACT`": { server: perilune, operation: "get-transact", requests: 2 },
-  "Redis `FCALL`": { server: redis, operation: "call", requests: 1 },
+/** @type {Record<string, () => Lines>} */
+const ROWS = {
+  "write-two": besideTransactions,
+  "tpcb": () => besideOthers(workloads.tpcb),
+  "new-order": () => besideOthers(workloads.newOrder),
+  "limiter": () => besideOthers(workloads.limiter),
+  "queue": () => besideOthers(workloads.queue),
+  "transfer": () => besideOthers(workloads.transfer),
+  "sum": () => besidePuts(oneNode, workloads.sum),
+  "readers": failedReaders,
+  "floats": costOfFloats,
+  "queue-age": costOfLateTakes,
+  "ring-tpcb": () => besidePuts(sixNodes, workloads.tpcb),
+  "ring-new-order": () => besidePuts(sixNodes, workloads.newOrder),
+  "ring-limiter": () => besidePuts(sixNodes, workloads.limiter),
+  "ring-tokens": () => besidePuts(sixNodes, workloads.tokens),
+  "ring-trigger": handledInTime,
 };
 
-console.log(`${KEYS} keys; ${PAIRS} pairs of ${SECONDS} s\n`);
-console.log("| alternative | procedure | alternative's rate | median ratio | middle half of the ratios |\n|---|---|---|---|---|");
-for (const [name, alternative] of Object.entries(alternatives)) {
-  const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
-    const { server, operation, requests } = [procedure, alternative][which];
-    await Promise.all([perilune, redis].map(untilIdle));
-    return Math.round(await load(server, KEYS, "--operation", operation, "--seconds", SECONDS, "--warmup", SECONDS / 10) / requests);
-  });
-  const rates = medians.map((rate) => `${rate.toLocaleString("en-US")}/s`).join(" | ");
-  console.log(`| ${name} | ${rates} | ${ratio.toFixed(2)} | ${low.toFixed(2)} to ${high.toFixed(2)} |`);
+/** @type {import("./procedures/databases.mjs").Database[]} */
+const running = [];
+
+/** @param {Start} start @param {Workload} workload @param {string} [program] */
+async function open(start, workload, program) {
+  const place = `${directory}/${running.length}`;
+  mkdirSync(place, { recursive: true });
+  const database = await start(place, workload, program);
+  running.push(database);
+  await run("sync", ["--file-system", place]);
+  return new Driver(database, workload);
 }
-await Promise.all([perilune.stop(), redis.stop()]);
-rmSync(directory, { recursive: true });
+
+/** Stops the databases and removes their data. */
+async function close() {
+  await Promise.all(running.splice(0).map(({ stop }) => stop()));
+  rmSync(directory, { recursive: true, force: true });
+}
+
+const settle = () => Promise.all(running.flatMap(({ servers }) => servers.map(untilIdle)));
+/** @param {number} number */
+const rounded = (number) => number.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+/** The cells for the median and the middle half. @param {number[]} quartiles @param {string} unit */
+const spread = ([low, middle, high], unit) => [rounded(middle) + unit, `${rounded(low)} to ${rounded(high)}`];
+/** One of the load generator's own operations. @param {Driver} driver @param {number} keys @param {...(string | number)} options */
+const operate = ({ database: { protocol, servers: [{ port }] } }, keys, ...options) => load({ protocol, port }, keys, "--operation", ...options);
+
+/** @param {string} other @param {(which: number) => Promise<number>} rate of Perilune (0) or of the other (1) */
+async function compareRates(other, rate) {
+  const { medians, ratio, low, high } = await measurePairs(PAIRS, (which) => settle().then(() => rate(which)));
+  return [`times ${other}`, ...spread([low, ratio, high], ""), medians.map((each) => `${rounded(each)}/s`).join(" and ")];
+}
+
+/** @param {string} other @param {...Driver} drivers @returns {Lines} */
+async function* compare(other, ...drivers) {
+  yield await compareRates(other, (which) => drivers[which].rate(...TIMED));
+  if (drivers.some(({ failed }) => failed > 0))
+    yield ["failed calls", "", "", drivers.map(({ failed, succeeded }) => `${failed} of ${failed + succeeded}`).join(" and ")];
+}
+
+/** Both sides start with new data, so that neither has aged more. @param {Workload} workload @returns {Lines} */
+async function* besideOthers(workload) {
+  const others = baseline ? { "the baseline": oneNode } : { Redis: redis, Tarantool: tarantool, PostgreSQL: postgres };
+  for (const [name, start] of Object.entries(others)) {
+    yield* compare(name, await open(oneNode, workload), await open(start, workload, baseline));
+    await close();
+  }
+}
+
+/** @param {Start} start @param {Workload} workload @returns {Lines} */
+async function* besidePuts(start, workload) {
+  const ours = await open(start, workload);
+  if (baseline) yield* compare("the baseline", ours, await open(start, workload, baseline));
+  else yield* compare("plain puts", ours, new Driver(ours.database, workloads.puts));
+}
+
+/** @returns {Lines} */
+async function* besideTransactions() {
+  const [ours, theirs] = [await open(oneNode, workloads.puts), await open(redis, workloads.puts)];
+  for (const driver of [ours, theirs]) await operate(driver, KEYS, "put", "--load", "--pipeline", 64);
+  const alternatives = {
+    "`TRANSACT` with a check and two puts": () => operate(ours, KEYS, "check-transact", ...TIMED),
+    "`GET`, then that `TRANSACT`": async () => await operate(ours, KEYS, "get-transact", ...TIMED) / 2,
+    "Redis": () => operate(theirs, KEYS, "call", ...TIMED),
+  };
+  for (const [name, alternative] of Object.entries(alternatives))
+    yield await compareRates(name, (which) => (which === 0 ? operate(ours, KEYS, "call", ...TIMED) : alternative()));
+}
+
+/** @returns {Lines} */
+async function* failedReaders() {
+  const writers = await open(oneNode, workloads.updates);
+  for (const clients of [4, CONNECTIONS]) {
+    const readers = new Driver(writers.database, workloads.sum);
+    const percents = [], rates = [];
+    for (let i = 0; i < PAIRS; i++) {
+      const [{ sent, failed }, rate] = await Promise.all([readers.send("--connections", clients, ...TIMED), writers.rate("--connections", 16, ...TIMED)]);
+      percents.push(100 * failed / sent);
+      rates.push(rate);
+    }
+    yield [`failed calls of ${clients} clients`, ...spread(quartiles(percents), "%"),
+      `${readers.failed} of ${readers.failed + readers.succeeded}, beside ${rounded(median(rates))} updates/s`];
+  }
+}
+
+/** A call with one float shows what the call itself costs. @returns {Lines} */
+async function* costOfFloats() {
+  const { database } = await open(oneNode, floats("put", 1));
+  for (const verb of ["put", "get"]) {
+    const drivers = [768, 1].map((count) => new Driver(database, floats(verb, count)));
+    const { medians, results: [long, short] } = await measurePairs(PAIRS, (which) => drivers[which].cost(CALLS));
+    yield [`CPU time of a ${verb} of 768 floats, minus that of one`, ...spread(quartiles(long.map((cost, i) => cost - short[i])), " µs"),
+      medians.map((cost) => `${rounded(cost)} µs`).join(" and ")];
+  }
+}
+
+/** @returns {Lines} */
+async function* costOfLateTakes() {
+  const /** @type {number[]} */ early = [], late = [];
+  for (let i = 0; i < Math.min(PAIRS, 3); i++) {
+    const queue = await open(oneNode, workloads.queue);
+    // The frequent checkpoints of a small store would clear the deleted index entries, and hide their cost.
+    await operate(queue, 10 * KEYS, "put", "--load", "--pipeline", 64);
+    if (!quick) await pause(CHECKPOINT_AFTER_IDLE_MS);
+    await settle();
+    const costAround = async (/** @type {number} */ take) => {
+      await queue.send("--requests", take - CALLS / 2 - queue.succeeded);
+      return queue.cost(CALLS);
+    };
+    early.push(await costAround(CALLS));
+    late.push(await costAround(100 * CALLS));
+    await close();
+  }
+  yield [`CPU time of take ${rounded(100 * CALLS)}, times that of take ${rounded(CALLS)}`,
+    ...spread(quartiles(late.map((cost, i) => cost / early[i])), ""), [late, early].map((costs) => `${rounded(median(costs))} µs`).join(" and ")];
+}
+
+/** @returns {Lines} */
+async function* handledInTime() {
+  const sales = await open(sixNodes, workloads.sales);
+  const backlog = async () => sales.succeeded - await sales.database.total("Totals", "Sales");
+  const percents = [], rates = [];
+  for (let i = 0; i < Math.min(PAIRS, 5); i++) {
+    const { sent, per_second } = await sales.send("--connections", 256, "--seconds", 5 * SECONDS, "--warmup", 0);
+    percents.push(100 * (1 - await backlog() / sent));
+    rates.push(per_second);
+    await until("the trigger has counted every sale", async () => await backlog() <= 0, 300000);
+    await sales.check();
+  }
+  yield ["records handled when the load of 256 clients ends", ...spread(quartiles(percents), "%"), `${rounded(median(rates))} inserts/s`];
+}
+
+if (positionals.length !== 1 || chosen?.some((name) => !Object.hasOwn(ROWS, name))) {
+  console.error(`usage: procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM]\nrows: ${Object.keys(ROWS).join(", ")}`);
+  process.exit(2);
+}
+process.setMaxListeners(0); // each server adds one
+rmSync(directory, { recursive: true, force: true });
+console.log(`${KEYS} keys; ${CONNECTIONS} clients; ${PAIRS} pairs of ${SECONDS} s\n`);
+console.log("| row | measurement | median | middle half | from |\n|---|---|---|---|---|");
+for (const name of chosen ?? Object.keys(ROWS)) {
+  for await (const cells of ROWS[name]()) console.log(`| ${name} | ${cells.join(" | ")} |`);
+  await close();
+}

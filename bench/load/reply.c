@@ -3,6 +3,8 @@
 
 #include "load/grpc.h"
 
+#include <arpa/inet.h>
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -170,8 +172,61 @@ static int64_t count_resp_replies(struct reply_reader *r, const char *data, size
     return replies;
 }
 
+/* A frame of Tarantool or PostgreSQL begins with a tag and a length of 4 bytes. PostgreSQL's length includes itself. */
+enum { FRAME_HEAD = 5, IPROTO_STATUS_AT = 8 };
+
+static uint64_t number_in_head(const struct reply_reader *r, size_t offset)
+{
+    uint32_t number;
+
+    memcpy(&number, r->head + offset, sizeof number);
+    return ntohl(number);
+}
+
+static uint64_t frame_bytes(const struct reply_reader *r)
+{
+    if (r->line_len < FRAME_HEAD)
+        return FRAME_HEAD;
+    return number_in_head(r, 1) + (r->protocol == PROTOCOL_IPROTO ? FRAME_HEAD : 1);
+}
+
+/* Returns whether the frame ends a reply. PostgreSQL ends each with ReadyForQuery, even after an error. */
+static bool take_frame(struct reply_reader *r, struct reply_totals *totals)
+{
+    if (r->protocol == PROTOCOL_IPROTO ? number_in_head(r, IPROTO_STATUS_AT) != 0 : r->head[0] == 'E') {
+        for (uint32_t i = 0; i < r->head_len; i++)
+            if (!isprint((unsigned char)r->head[i]))
+                r->head[i] = ' ';
+        note_error(r, totals);
+    }
+    return r->protocol == PROTOCOL_IPROTO || r->head[0] == 'Z';
+}
+
+static int64_t count_framed_replies(struct reply_reader *r, const char *data, size_t len,
+                                    struct reply_totals *totals)
+{
+    int64_t replies = 0;
+
+    while (len > 0) {
+        size_t missing = frame_bytes(r) - r->line_len, piece = missing < len ? missing : len;
+
+        reply_add_to_head(r, data, piece);
+        data += piece;
+        len -= piece;
+        if (frame_bytes(r) < FRAME_HEAD || (r->protocol == PROTOCOL_IPROTO && r->head[0] != '\xce'))
+            return -1;
+        if (r->line_len == frame_bytes(r)) {
+            replies += take_frame(r, totals);
+            begin_line(r);
+        }
+    }
+    return replies;
+}
+
 int64_t reply_count(struct reply_reader *r, const char *data, size_t len, struct reply_totals *totals)
 {
+    if (r->protocol == PROTOCOL_IPROTO || r->protocol == PROTOCOL_POSTGRES)
+        return count_framed_replies(r, data, len, totals);
     if (r->protocol == PROTOCOL_GRPC)
         return grpc_count_replies(r, data, len, totals);
     return r->protocol != PROTOCOL_RESP ? count_line_replies(r, data, len, totals)

@@ -5,7 +5,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum protocol { PROTOCOL_LINE, PROTOCOL_RESP, PROTOCOL_GRPC, PROTOCOL_MEMCACHED };
+enum protocol {
+    PROTOCOL_LINE,
+    PROTOCOL_RESP,
+    PROTOCOL_GRPC,
+    PROTOCOL_MEMCACHED,
+    PROTOCOL_IPROTO,
+    PROTOCOL_POSTGRES
+};
 enum operation {
     OPERATION_PUT,
     OPERATION_GET,

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: MIT */
+#include "load/template.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PUT_LITERAL(out, literal) ((char *)mempcpy(out, literal, sizeof(literal) - 1))
+
+static unsigned count_words(const char *text)
+{
+    unsigned count = 1;
+
+    for (; *text != '\0'; text++)
+        count += *text == ' ';
+    return count;
+}
+
+bool template_is_valid(const char *text, enum protocol protocol)
+{
+    for (const char *at = strchr(text, '<'); at != NULL; at = strchr(at + 1, '<'))
+        if (strncmp(at, "<id>", 4) != 0 &&
+            (at[1 + strspn(at + 1, "0123456789")] != '>' || strtoull(at + 1, NULL, 10) == 0))
+            return false;
+    return protocol != PROTOCOL_GRPC && protocol != PROTOCOL_MEMCACHED && strlen(text) <= TEMPLATE_TEXT_MAX &&
+           (protocol == PROTOCOL_LINE || count_words(text) <= TEMPLATE_WORDS_MAX);
+}
+
+/* The functions below return the end of what they wrote. */
+
+static char *expand(char *out, const char *text, uint64_t seed, uint64_t id)
+{
+    for (; *text != '\0'; text++) {
+        if (*text != '<') {
+            *out++ = *text;
+            continue;
+        }
+        seed = seed * UINT64_C(6364136223846793005) + 1; /* only the high bits are random enough */
+        out += sprintf(out, "%" PRIu64,
+                       text[1] == 'i' ? id : 1 + (seed >> 24) % (uint64_t)strtoull(text + 1, NULL, 10));
+        text += strcspn(text, ">");
+    }
+    *out = '\0';
+    return out;
+}
+
+static char *put_big_endian(char *out, int bytes, uint64_t number)
+{
+    while (bytes-- > 0)
+        *out++ = (char)(number >> 8 * bytes);
+    return out;
+}
+
+static char *put_resp(char *out, char *words)
+{
+    out += sprintf(out, "*%u\r\n", count_words(words));
+    for (const char *word; (word = strsep(&words, " ")) != NULL;)
+        out += sprintf(out, "$%zu\r\n%s\r\n", strlen(word), word);
+    return out;
+}
+
+/* In MessagePack: the length, { REQUEST_TYPE: CALL }, and { FUNCTION_NAME: name, TUPLE: arguments }. */
+static char *put_iproto(char *out, const char *words)
+{
+    size_t name_len = strcspn(words, " ");
+    char *at = PUT_LITERAL(out, "\xce....\x81\x00\x0a\x82\x22\xda");
+
+    at = mempcpy(put_big_endian(at, 2, name_len), words, name_len);
+    at = put_big_endian(PUT_LITERAL(at, "\x21\xdc"), 2, count_words(words) - 1);
+    while ((words = strchr(words, ' ')) != NULL)
+        at = put_big_endian(PUT_LITERAL(at, "\xcf"), 8, strtoull(++words, NULL, 10));
+    put_big_endian(out + 1, 4, (uint64_t)(at - out - 5));
+    return at;
+}
+
+/* Bind for the statement "s" with arguments as text, then Execute and Sync. */
+static char *put_postgres(char *out, const char *words)
+{
+    char *at = put_big_endian(PUT_LITERAL(out, "B....\0s\0\0\0"), 2, count_words(words) - 1);
+
+    while ((words = strchr(words, ' ')) != NULL) {
+        size_t len = strcspn(++words, " ");
+
+        at = mempcpy(put_big_endian(at, 4, len), words, len);
+    }
+    at = put_big_endian(at, 2, 0);
+    put_big_endian(out + 1, 4, (uint64_t)(at - out - 1));
+    return PUT_LITERAL(at, "E\0\0\0\x09\0\0\0\0\0S\0\0\0\x04");
+}
+
+size_t template_write(const char *text, enum protocol protocol, uint64_t seed, uint64_t id, char *out)
+{
+    char words[TEMPLATE_REQUEST_MAX];
+
+    if (protocol == PROTOCOL_LINE)
+        return (size_t)(PUT_LITERAL(expand(out, text, seed, id), "\n") - out);
+    expand(words, text, seed, id);
+    if (protocol == PROTOCOL_RESP)
+        return (size_t)(put_resp(out, words) - out);
+    return (size_t)((protocol == PROTOCOL_IPROTO ? put_iproto(out, words) : put_postgres(out, words)) - out);
+}
+
+/* StartupMessage of protocol 3.0, Parse for the statement "s", and Sync. */
+size_t template_write_postgres_start(const char *text, char *out)
+{
+    char *parse = PUT_LITERAL(out, "\0\0\0\x14\0\3\0\0user\0bench\0\0");
+    char *at = PUT_LITERAL(parse, "P....s\0");
+
+    at += sprintf(at, "SELECT %.*s(", (int)strcspn(text, " "), text);
+    for (unsigned i = 1; i < count_words(text); i++)
+        at += sprintf(at, "%s$%u", i > 1 ? "," : "", i);
+    at = PUT_LITERAL(at, ")\0\0\0");
+    put_big_endian(parse + 1, 4, (uint64_t)(at - parse - 1));
+    return (size_t)(PUT_LITERAL(at, "S\0\0\0\x04") - out);
+}
