@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { after, before, it } from "node:test";
+import { sign } from "../dynamo/lib/console.js";
 import { makeFolder, secretOf } from "../dynamo/lib/keys.js";
 import { startLocal } from "../dynamo/lib/local.js";
 import { startNode, startSpare } from "../dynamo/lib/server.js";
@@ -107,7 +108,8 @@ suite("access", () => {
     const site = createServer((_, response) => response.writeHead(200, { "content-type": "text/html" }).end(`
       <iframe src="${server.endpoint}/console/"></iframe>
       <form method="post" enctype="text/plain" action="${server.endpoint}/console/lines">
-        <input name='CREATE Planted {"partition_key":"a' value='b:S"}'><button>Send</button></form>`));
+        <input name='CREATE Planted {"partition_key":"a' value='b:S"}'><button>Send</button>
+        <button formaction="${server.endpoint}/console/api">Call</button></form>`));
     await once(site.listen(0, "127.0.0.1").unref(), "listening");
     t.after(() => (site.close(), site.closeAllConnections()));
     const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 40[34]|frame-ancestors|chrome-error|console.api/ });
@@ -115,10 +117,21 @@ suite("access", () => {
 
     // This page is on loopback, so the browser lets its requests through, and DynamoDB's API would serve it.
     await Promise.all([page.waitForEvent("console", (message) => /frame-ancestors/.test(message.text())), page.goto(`http://127.0.0.1:${site.address().port}/`)]);
-    const outcome = await page.evaluate((url) => fetch(url, {
-      method: "POST", body: "{}", headers: { "content-type": "application/x-amz-json-1.0", "x-amz-target": "DynamoDB_20120810.ListTables" },
-    }).then(() => "answered", () => "blocked"), `${server.endpoint}/console/api`);
-    assert.equal(outcome, "blocked");
+    const create = (path, TableName) => {
+      const body = JSON.stringify({
+        TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: [{ AttributeName: "p", KeyType: "HASH" }], AttributeDefinitions: [{ AttributeName: "p", AttributeType: "S" }],
+      });
+      const headers = {
+        ...sign(new URL(server.endpoint).host, "/", body, { id: "any" }), "content-type": "application/x-amz-json-1.0", "x-amz-target": "DynamoDB_20120810.CreateTable",
+      };
+      return page.evaluate(([url, options]) => fetch(url, options).then(({ status }) => status, () => "blocked"), [server.endpoint + path, { method: "POST", body, headers }]);
+    };
+    assert.deepEqual([await create("/", "Allowed"), await create("/console/api", "Planted")], [200, "blocked"]);
+    await run(server, "DROP Allowed");
+    // A form needs no preflight, so the server itself must refuse it.
+    await press(page, "Call");
+    await page.getByText(/^ERR AccessDeniedException Only the console's own page/).waitFor();
+    await page.goto(`http://127.0.0.1:${site.address().port}/`);
     await press(page, "Send");
     await page.getByText(/^ERR AccessDeniedException Only the console's own page/).waitFor();
     assert.deepEqual(await run(server, "TABLES"), ['END {"count":0}']);
