@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/local/document.h"
 
-#include "cli/format/file.h"
+#include "cli/format/input.h"
 #include "cli/format/json_scan.h"
 #include "model/json/tree.h"
 
@@ -331,16 +331,43 @@ static void parse(struct parser *p)
     cJSON_Delete(json);
 }
 
+/* A text that cannot be converted stays as it is, and its parser reports the mistake. */
+static void convert_to_utf8(const char *path, struct pl_buf *text)
+{
+    struct pl_input input;
+    struct pl_reason why;
+    int rc = pl_input_open(&input, path, NULL, &why);
+
+    while (rc == 0 && !input.ended)
+        rc = pl_input_fill(&input, &why);
+    if (rc == 0) {
+        pl_buf_clear(text);
+        pl_buf_append_bytes(text, pl_input_buffered(&input));
+    }
+    pl_input_close(&input);
+}
+
+/* Windows PowerShell saves the output of a command in UTF-16. */
+int pl_document_read_text(const char *path, struct pl_buf *out, struct pl_reason *why)
+{
+    char real[PATH_MAX];
+    int rc = pl_file_read(path, PL_DOCUMENT_BYTES_MAX, out, why);
+
+    if (rc == 0 && out->len >= 2 &&
+        (memcmp(out->data, "\xff\xfe", 2) == 0 || memcmp(out->data, "\xfe\xff", 2) == 0) &&
+        pl_file_resolve(path, real)) /* a pipe cannot be read twice */
+        convert_to_utf8(path, out);
+    pl_buf_append_byte(out, '\0');
+    return rc != 0 ? rc : pl_buf_status(out);
+}
+
 int pl_document_read(const char *path, struct pl_arena *arena, struct pl_document *out, struct pl_reason *why)
 {
     struct parser p = { .document = out, .arena = arena, .line = 1, .why = why };
     struct pl_buf text = { 0 };
 
-    p.rc = pl_file_read(path, PL_DOCUMENT_BYTES_MAX, &text, why);
+    p.rc = pl_document_read_text(path, &text, why);
     *out = (struct pl_document){ .path = keep(&p, path) };
-    pl_buf_append_byte(&text, '\0');
-    if (p.rc == 0)
-        p.rc = pl_buf_status(&text);
     if (p.rc == 0) {
         p.rest = pl_bytes(text.data, text.len - 1);
         parse(&p);

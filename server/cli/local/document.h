@@ -3,6 +3,7 @@
 #define PL_CLI_LOCAL_DOCUMENT_H
 
 #include "base/arena.h"
+#include "base/bytes.h"
 #include "base/error.h"
 
 /**
@@ -27,6 +28,9 @@ struct pl_element {
 };
 
 enum { PL_DOCUMENT_BYTES_MAX = 64 << 20 };
+
+/** Fill the empty `out` with a file's text in UTF-8, and a zero byte. Fails as pl_file_read(). */
+int pl_document_read_text(const char *path, struct pl_buf *out, struct pl_reason *why);
 
 /**
  * Read a file. The tree and a copy of `path` are in `arena`, and the elements point to `out`. PL_ECONFIG: the message names

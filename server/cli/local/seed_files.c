@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { CDK_DEPTH_MAX = 8 };
+enum { CDK_DEPTH_MAX = 8, CDK_MANIFESTS_MAX = 1000 };
 
 struct file {
     char path[PATH_MAX];
@@ -30,6 +30,7 @@ struct reader {
     struct pl_seed *seed;
     struct pl_template_evaluator evaluator; /* whose arena has the files too */
     struct file *files, **end;
+    unsigned manifest_count;
     cJSON *plans;
     struct pl_reason *why;
 };
@@ -87,6 +88,8 @@ static int add_cdk_folder(struct reader *r, const char *folder, unsigned depth)
 
     if (depth > CDK_DEPTH_MAX)
         return pl_reason_set(r->why, PL_ECONFIG, "%s: the stages are nested too deeply", folder);
+    if (++r->manifest_count > CDK_MANIFESTS_MAX)
+        return pl_reason_set(r->why, PL_ECONFIG, "%s: there are too many stages", folder);
     if (rc == 0)
         rc = pl_document_read(path, &r->evaluator.arena, &manifest, r->why);
     for (const struct pl_element *each = pl_element_first(pl_element_member(manifest.root, "artifacts"));
@@ -191,10 +194,7 @@ static int plan_file(struct reader *r, struct file *file)
     if ((!pl_path_has_extension(file->path, ".json") && !pl_path_has_extension(file->path, ".template")) ||
         pl_folder_has(file->path, "."))
         return 0;
-    rc = pl_file_read(file->path, PL_DOCUMENT_BYTES_MAX, &text, r->why);
-    pl_buf_append_byte(&text, '\0');
-    if (rc == 0)
-        rc = pl_buf_status(&text);
+    rc = pl_document_read_text(file->path, &text, r->why);
     if (rc == 0)
         rc = plan_json(r, file, text.data);
     pl_buf_deinit(&text);
@@ -291,28 +291,48 @@ static bool has_included_file(const struct reader *r, const char *path)
     return false;
 }
 
+/* A subfolder with files that a template includes is not read for items. */
+static int warn_of_items_in(const struct reader *r, const char *folder, const struct pl_tables *tables)
+{
+    struct pl_disk disk = pl_disk_system();
+    struct pl_names names = { 0 };
+    char path[PATH_MAX];
+    int rc = pl_disk_list(&disk, folder, &names, r->why);
+
+    for (size_t i = 0; i < names.count && rc == 0; i++) {
+        rc = pl_path_format(path, r->why, "%s/%s", folder, names.names[i]);
+        if (rc == 0 && table_of(path, tables) != NULL && !has_included_file(r, path))
+            pl_log(&r->seed->logger, PL_LOG_WARN, PL_SEED_WARNING,
+                   "%s: skipped, because it is in a subfolder", path);
+    }
+    pl_names_deinit(&names);
+    return rc;
+}
+
 static int read_file_items(struct reader *r, const struct file *file, const struct pl_tables *tables)
 {
     const struct pl_table *table = table_of(file->path, tables);
+    struct pl_reason said = { "" };
+    int rc;
 
     if (file->kind == PL_SEED_REQUESTS || file->kind == PL_SEED_TEMPLATE)
         return 0;
     if (file->kind == PL_SEED_MODEL || (file->kind == PL_SEED_BATCH && table == NULL))
         return read_each_table(r, file, tables);
     if (has_included_file(r, file->path))
-        return 0;
-    if (is_yaml(file->path) && (table == NULL || (file->rc == 0 && !file->document.is_json &&
-                                                  pl_element_first(file->document.root) != NULL)))
-        return pl_reason_set(
-            r->why, PL_ECONFIG,
-            "%s is neither a template nor the definition of a table, and a seed reads no items in YAML",
-            file->path);
+        return pl_folder_has(file->path, ".") ? warn_of_items_in(r, file->path, tables) : 0;
     if (table != NULL)
-        return pl_seed_items_add(r->seed, file->path, table, NULL, r->why);
-    return pl_reason_set(
-        r->why, PL_ECONFIG,
-        "%s defines no table in JSON, and is not named after one, such as TABLE.csv or TABLE.jsonl",
-        file->path);
+        rc = pl_seed_items_add(r->seed, file->path, table, NULL, &said);
+    else
+        rc = pl_reason_set(
+            &said, PL_ECONFIG,
+            "%s defines no table in JSON, and is not named after one, such as TABLE.csv or TABLE.jsonl",
+            file->path);
+    if (rc == 0)
+        return 0;
+    return pl_reason_set(r->why, rc, "%s%s", pl_reason_text(&said, rc),
+                         is_yaml(file->path) ? ". In YAML, a seed reads templates and tables, but no items"
+                                             : "");
 }
 
 static int put_items(struct reader *r, struct pl_local_session *session)

@@ -20,6 +20,7 @@
     "DeletionProtectionEnabled TableClass ContributorInsightsSpecification KinesisStreamSpecification "      \
     "ResourcePolicy Replicas MultiRegionConsistency GlobalTableWitnesses "                                   \
     "WriteProvisionedThroughputSettings WriteOnDemandThroughputSettings "
+#define TABLE_TYPES " AWS::DynamoDB::Table AWS::DynamoDB::GlobalTable AWS::Serverless::SimpleTable "
 
 struct stack {
     struct pl_template template;
@@ -93,11 +94,12 @@ static void add_value(const struct stack *s, cJSON *to, const char *name, const 
 
         for (const struct pl_element *each = value->first; each != NULL && is_ok(s); each = each->next)
             add_value(s, list, NULL, pl_template_evaluate(&s->template, each));
-        if (cJSON_IsArray(list) &&
-            list->child == NULL) /* Fn::If can leave no index, and the API refuses an empty list */
+        /* Fn::If can leave no index, and the API refuses an empty list. */
+        if (cJSON_IsArray(list) && list->child == NULL && name != NULL &&
+            (strstr(name, "Indexes") != NULL || value->first != NULL || !s->is_plain_json))
             cJSON_Delete(cJSON_DetachItemViaPointer(to, list));
     } else {
-        pl_json_add(to, name, typed(name, value->text));
+        pl_json_add(to, name, typed(name, pl_template_resolve(&s->template, value)));
     }
     pl_template_leave(&s->template);
 }
@@ -126,6 +128,19 @@ static bool has_void_throughput(const cJSON *table_or_index)
     return cJSON_IsNull(throughput) || pl_json_get_number(throughput, "ReadCapacityUnits", 1) == 0;
 }
 
+/* A limit that was removed is -1, which CreateTable refuses. */
+static void drop_removed_limits(cJSON *index)
+{
+    static const char *const names[] = { "MaxReadRequestUnits", "MaxWriteRequestUnits" };
+    cJSON *limits = pl_json_get(index, "OnDemandThroughput");
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (pl_json_get_number(limits, names[i], 0) == -1)
+            cJSON_DeleteItemFromObjectCaseSensitive(limits, names[i]);
+    if (cJSON_IsObject(limits) && limits->child == NULL)
+        cJSON_DeleteItemFromObjectCaseSensitive(index, "OnDemandThroughput");
+}
+
 static void settle_billing(cJSON *request, bool is_on_demand)
 {
     cJSON *indexes = pl_json_get(request, "GlobalSecondaryIndexes"), *index;
@@ -135,6 +150,7 @@ static void settle_billing(cJSON *request, bool is_on_demand)
     cJSON_ArrayForEach(index, indexes)
     {
         is_on_demand |= has_void_throughput(index);
+        drop_removed_limits(index);
     }
     if (!is_on_demand)
         return;
@@ -169,12 +185,16 @@ static void add_table(const struct stack *s, const struct pl_element *at, const 
                       enum table_kind kind)
 {
     const struct pl_template *t = &s->template;
-    cJSON *request = cJSON_CreateObject(), *stream;
+    cJSON *request = cJSON_CreateObject(), *stream, *expiry;
 
     pl_json_add_text(request, "TableName", pl_template_table_name(t, at->name, properties));
     if (kind == SIMPLE_TABLE)
         add_simple_key(t, request, pl_template_get(t, properties, "PrimaryKey"));
     add_members(s, request, properties, SCHEMA "BillingMode ProvisionedThroughput ");
+    add_members(s, request, pl_element_member(properties, "BillingModeSummary"), " BillingMode ");
+    expiry = pl_json_get(request, "TimeToLiveSpecification");
+    if (expiry != NULL && pl_json_get(expiry, "Enabled") == NULL)
+        warn(s, at, "its TimeToLiveSpecification is ignored, because Enabled is missing");
     stream = pl_json_get(request, "StreamSpecification");
     if (cJSON_IsObject(stream) && pl_json_get(stream, "StreamEnabled") == NULL)
         pl_json_add_bool(stream, "StreamEnabled", true);
@@ -190,6 +210,25 @@ static void add_table(const struct stack *s, const struct pl_element *at, const 
 /* ---- resources -------------------------------------------------------------------------------------- */
 
 static void add_stack(struct stack *s);
+
+/* Wrong indentation puts a table beside Resources, or into its neighbour. A name such as x-defaults only holds an anchor. */
+static void warn_of_stray_tables(const struct stack *s, const struct pl_element *map)
+{
+    const struct pl_template *t = &s->template;
+
+    for (const struct pl_element *each = pl_element_first(map); each != NULL && pl_template_enter(t, each);
+         each = each->next) {
+        for (const struct pl_element *member = each->first; member != NULL;
+             member = member->next, t->evaluator->steps++)
+            if (strcmp(member->name, "Type") == 0 && is_among(member->text, TABLE_TYPES) &&
+                strpbrk(each->name, "-._") == NULL)
+                warn(s, each,
+                     pl_template_format(
+                         t, "skipped %.255s, because it is not directly in the template's Resources",
+                         each->name));
+        pl_template_leave(t);
+    }
+}
 
 static void add_table_resource(const struct stack *s, const struct pl_element *at,
                                const struct pl_element *resource, enum table_kind kind)
@@ -262,7 +301,9 @@ static void add_resource(struct stack s, const struct pl_element *at)
 
     if (forgive(&s, s.is_plain_json, "skipped") || resource == NULL || !is_ok(&s))
         return;
-    if (!is_simple && !is_global && !is_stack && strcmp(type, "AWS::DynamoDB::Table") != 0) {
+    warn_of_stray_tables(&s, resource);
+    warn_of_stray_tables(&s, pl_element_member(resource, "Properties"));
+    if (!is_stack && !is_among(type, TABLE_TYPES)) {
         if (type[0] == '\0')
             warn(&s, at, "skipped, because it has no Type. A seed expands no macros or loops");
         else if (strcasestr(type, "Dynamo") != NULL || strcasestr(type, "SimpleTable") != NULL ||
@@ -330,8 +371,15 @@ static void add_stack(struct stack *s)
     struct pl_template *t = &s->template;
 
     chain_parts(s, &t->parts, t->is_serverless ? pl_template_get(t, t->root, "resources") : t->root);
-    for (const struct pl_element *part = t->parts; part != NULL && is_ok(s); part = part->next)
+    for (const struct pl_element *part = t->parts; part != NULL && is_ok(s); part = part->next) {
         add_resources(s, part);
+        warn_of_stray_tables(s, part);
+        warn_of_stray_tables(s, pl_element_member(part, "Outputs"));
+    }
+    if (t->is_serverless)
+        warn_of_stray_tables(s, t->root);
+    else
+        warn_of_stray_tables(s, pl_element_member(pl_element_member(t->root, "resources"), "Resources"));
 }
 
 static void warn_of_plugins(const struct stack *s)

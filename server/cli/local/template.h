@@ -71,6 +71,9 @@ const struct pl_element *pl_template_get(const struct pl_template *t, const stru
 /** The text of an evaluated element, which must not be a list or a map. Empty for NULL. */
 const char *pl_template_text(const struct pl_template *t, const struct pl_element *value);
 
+/** As pl_template_text(), for a finished property. Dynamic references such as {{resolve:ssm:NAME}} are replaced. */
+const char *pl_template_resolve(const struct pl_template *t, const struct pl_element *value);
+
 /** Whether the condition holds whose name is the text of `name`. */
 bool pl_template_holds(const struct pl_template *t, const struct pl_element *name);
 

@@ -10,6 +10,23 @@ static const char *text_of(const struct pl_template *t, const struct pl_element 
     return pl_template_text(t, pl_template_evaluate(t, element));
 }
 
+/* Version 0.1 could read such a template, so its results and the beginnings of its messages must stay. */
+static bool is_plain_json(const struct pl_template *t)
+{
+    return t->root->document->is_json && !t->is_serverless && t->stack_name == NULL && t->parent == NULL;
+}
+
+static const struct pl_element *cannot_evaluate(const struct pl_template *t, int rc,
+                                                const struct pl_element *at, const char *what,
+                                                const char *reason)
+{
+    static const char supported[] = "only Ref, Fn::Join and Fn::Sub with a string are supported, "
+                                    "along with the other functions in docs/seeds.md. In this case, ";
+
+    return pl_template_fail(t, rc, at, "cannot evaluate %s: %s%s", what, is_plain_json(t) ? supported : "",
+                            reason);
+}
+
 /* An entry of Parameters, Mappings, Conditions or Resources. */
 static const struct pl_element *declared(const struct pl_template *t, const char *section, const char *name)
 {
@@ -47,13 +64,35 @@ static const struct pl_element *split_text(const struct pl_template *t, const st
 
 /* ---- references ------------------------------------------------------------------------------------- */
 
+const char *pl_template_resolve(const struct pl_template *t, const struct pl_element *value)
+{
+    static const char opening[] = "{{resolve:";
+    const char *text = pl_template_text(t, value), *rest = text, *done = "", *open, *close;
+
+    while (t->evaluator->rc == 0 && (open = strstr(rest, opening)) != NULL &&
+           (close = strstr(open, "}}")) != NULL) {
+        const char *begin = open + strlen(opening);
+        const char *name = pl_template_format(t, "%.*s", (int)(close - begin), begin);
+        const char *given = pl_template_given(t, name);
+
+        if (given == NULL && !is_plain_json(t))
+            pl_template_fail(t, PL_ENOTFOUND, value,
+                             "only AWS knows the value of %s: add --seed-var '%s=VALUE'", name, name);
+        if (given == NULL)
+            return text;
+        done = pl_template_format(t, "%s%.*s%s", done, (int)(open - rest), rest, given);
+        rest = close + 2;
+    }
+    return rest == text ? text : pl_template_format(t, "%s%s", done, rest);
+}
+
 const char *pl_template_table_name(const struct pl_template *t, const char *id,
                                    const struct pl_element *properties)
 {
     const char *given = pl_template_given(t, id);
     const struct pl_element *name = given != NULL ? NULL : pl_template_get(t, properties, "TableName");
 
-    return given != NULL ? given : name != NULL ? pl_template_text(t, name) : id;
+    return given != NULL ? given : name != NULL ? pl_template_resolve(t, name) : id;
 }
 
 static const struct pl_element *pseudo_parameter(const struct pl_template *t, const struct pl_element *at,
@@ -74,6 +113,11 @@ static const struct pl_element *pseudo_parameter(const struct pl_template *t, co
                : pl_template_new_text(t, at, t->stack_name);
 }
 
+static const char *type_of_parameter(const struct pl_template *t, const char *name)
+{
+    return pl_template_text(t, pl_template_get(t, declared(t, "Parameters", name), "Type"));
+}
+
 /* What the parent passes counts more than --seed-var, whose value may be meant for the parent's parameter of the same name. */
 static const struct pl_element *look_up(const struct pl_template *t, const struct pl_element *at,
                                         const char *name)
@@ -84,6 +128,11 @@ static const struct pl_element *look_up(const struct pl_template *t, const struc
 
     if (value == NULL)
         value = pl_template_new_text(t, at, pl_template_given(t, name));
+    /* The Default of such a parameter is a key in the Parameter Store, and not the value. */
+    if (value == NULL && !is_plain_json(t) &&
+        strstr(type_of_parameter(t, name), "SSM::Parameter::Value") != NULL)
+        return pl_template_fail(t, PL_ENOTFOUND, at,
+                                "only AWS knows the value of %s: add --seed-var %s=VALUE", name, name);
     if (value == NULL)
         value = pl_template_get(t, declared(t, "Parameters", name), "Default");
     if (value == NULL)
@@ -101,7 +150,7 @@ static const struct pl_element *look_up(const struct pl_template *t, const struc
 static const struct pl_element *call_ref(const struct pl_template *t, const struct pl_element *argument)
 {
     const char *name = pl_template_text(t, argument);
-    const char *type = pl_template_text(t, pl_template_get(t, declared(t, "Parameters", name), "Type"));
+    const char *type = type_of_parameter(t, name);
     const struct pl_element *value = strcmp(name, "AWS::NoValue") == 0 ? NULL : look_up(t, argument, name);
 
     return pl_element_is(value, PL_ELEMENT_TEXT) && strstr(type, "List") != NULL
@@ -116,7 +165,9 @@ static const char *join(const struct pl_template *t, const struct pl_element *li
     for (const struct pl_element *part = list->first; part != NULL; part = part->next) {
         const struct pl_element *value = pl_template_evaluate(t, part);
 
-        if (value != NULL)
+        if (value != NULL && value->kind != PL_ELEMENT_TEXT)
+            cannot_evaluate(t, PL_ECONFIG, part, "a part of Fn::Join", "it is not a text");
+        else if (value != NULL)
             text = text == NULL
                        ? pl_template_text(t, value)
                        : pl_template_format(t, "%s%s%s", text, delimiter, pl_template_text(t, value));
@@ -124,18 +175,30 @@ static const char *join(const struct pl_template *t, const struct pl_element *li
     return text == NULL ? "" : text;
 }
 
-/* Fn::GetAtt and Fn::ImportValue. */
-static const struct pl_element *call_deployed(const struct pl_template *t, const struct pl_element *argument)
+/* A value that exists only after a deployment. */
+static const struct pl_element *deployed(const struct pl_template *t, const char *function,
+                                         const struct pl_element *argument)
 {
     const char *name =
         argument->kind == PL_ELEMENT_LIST ? join(t, argument, ".") : pl_template_text(t, argument);
     const char *given = pl_template_given(t, name);
 
     if (given == NULL)
-        return pl_template_fail(t, PL_ENOTFOUND, argument,
-                                "cannot evaluate %s: only AWS knows its value: add --seed-var %s=VALUE",
-                                argument->name[0] != '\0' ? argument->name : name, name);
+        return cannot_evaluate(
+            t, PL_ENOTFOUND, argument, function,
+            pl_template_format(t, "only AWS knows its value: add --seed-var %s=VALUE", name));
     return pl_template_new_text(t, argument, given);
+}
+
+static const struct pl_element *call_get_att(const struct pl_template *t, const struct pl_element *argument)
+{
+    return deployed(t, "Fn::GetAtt", argument);
+}
+
+static const struct pl_element *call_import_value(const struct pl_template *t,
+                                                  const struct pl_element *argument)
+{
+    return deployed(t, "Fn::ImportValue", argument);
 }
 
 static const struct pl_element *call_find_in_map(const struct pl_template *t, const struct pl_element *list)
@@ -176,12 +239,12 @@ static const struct pl_element *call_sub(const struct pl_template *t, const stru
 
 static const struct pl_element *call_join(const struct pl_template *t, const struct pl_element *list)
 {
+    const struct pl_element *delimiter = pl_template_evaluate(t, list->first);
     const struct pl_element *parts = pl_template_evaluate(t, list->first->next);
 
-    if (!pl_element_is(parts, PL_ELEMENT_LIST))
-        return pl_template_fail(t, PL_ECONFIG, list,
-                                "cannot evaluate Fn::Join: its second value must be a list");
-    return pl_template_new_text(t, list, join(t, parts, text_of(t, list->first)));
+    if (!pl_element_is(delimiter, PL_ELEMENT_TEXT) || !pl_element_is(parts, PL_ELEMENT_LIST))
+        return cannot_evaluate(t, PL_ECONFIG, list, "Fn::Join", "it needs a text and a list");
+    return pl_template_new_text(t, list, join(t, parts, delimiter->text));
 }
 
 static const struct pl_element *call_split(const struct pl_template *t, const struct pl_element *list)
@@ -281,8 +344,8 @@ static const struct function {
     const struct pl_element *(*call)(const struct pl_template *t, const struct pl_element *argument);
 } functions[] = {
     { "Ref", 0, call_ref },
-    { "Fn::GetAtt", 0, call_deployed },
-    { "Fn::ImportValue", 0, call_deployed },
+    { "Fn::GetAtt", 0, call_get_att },
+    { "Fn::ImportValue", 0, call_import_value },
     { "Fn::FindInMap", 3, call_find_in_map },
     { "Fn::Sub", 0, call_sub },
     { "Fn::Join", 2, call_join },
@@ -303,12 +366,13 @@ static const struct pl_element *call_function(const struct pl_template *t, const
     const struct pl_element *each = pl_element_is(argument, PL_ELEMENT_LIST) ? argument->first : NULL;
 
     if (argument == NULL)
-        return pl_template_fail(t, PL_ECONFIG, member, "cannot evaluate %s: it has no argument",
-                                function->name);
+        return cannot_evaluate(t, PL_ECONFIG, member, function->name, "it has no argument");
+    if (argument->kind == PL_ELEMENT_MAP || (function->call == call_ref && argument->kind == PL_ELEMENT_LIST))
+        return cannot_evaluate(t, PL_ECONFIG, member, function->name, "its argument has the wrong type");
     for (unsigned i = 0; i < function->list_len_min; i++, each = each->next)
         if (each == NULL)
-            return pl_template_fail(t, PL_ECONFIG, member, "cannot evaluate %s: it needs a list of %u",
-                                    function->name, function->list_len_min);
+            return cannot_evaluate(t, PL_ECONFIG, member, function->name,
+                                   pl_template_format(t, "it needs a list of %u", function->list_len_min));
     return function->call(t, argument);
 }
 
@@ -322,7 +386,6 @@ const struct pl_element *pl_template_call(const struct pl_template *t, const str
         if (strcmp(member->name, functions[i].name) == 0)
             return call_function(t, &functions[i], member);
     if (strncmp(member->name, "Fn::", 4) == 0)
-        return pl_template_fail(t, PL_ENOTFOUND, member, "cannot evaluate %s: a seed does not support it",
-                                member->name);
+        return cannot_evaluate(t, PL_ENOTFOUND, member, member->name, "a seed does not support the function");
     return map;
 }

@@ -17,7 +17,7 @@ function treeWith(files) {
   const folder = folderWith({});
   for (const [name, content] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), typeof content === "string" ? content : JSON.stringify(content, null, 2));
+    writeFileSync(join(folder, name), typeof content === "string" || Buffer.isBuffer(content) ? content : JSON.stringify(content, null, 2));
   }
   return folder;
 }
@@ -235,9 +235,87 @@ test("names the file and the line of a mistake, and bounds aliases and nesting",
     ["a: &a [*a]", /t.yml:1: no complete value .* &a/],
     ["[".repeat(10_000), /t.yml:1: .*more than 100 levels/],
     [`a0: &a0 ${"x".repeat(1000)}\n${laughs}${withName("abc", "      KeySchema: *a30")}`, /t.yml:\d+: Main: .*too many values/],
-    ["- p: a", /t.yml is neither a template/],
+    ["- p: a", /t.yml defines no table in JSON, and is not named after one, such as TABLE.csv or TABLE.jsonl. In YAML/],
   ]) fails(78, message, "-inMemory", "--seed", folderWith({ "t.yml": text }));
   fails(78, /line 7 of .*t.json: Main: Stage/, "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main: resource({ Ref: "Stage" }) } } }));
   fails(78, /Users.csv: .*day or month.*as in Name:S/, "-inMemory", "--seed", folderWith({ "t.json": request("Users"), "Users.csv": "p,since\na,01/02/2025\n" }));
   fails(78, /--seed-var expects NAME=VALUE/, "-inMemory", "--seed", folderWith({}), "--seed-var", "Stage");
+});
+
+test("keeps the messages of version 0.1 unbroken", () => {
+  const unsupported = (what) => `cannot evaluate ${what}: only Ref, Fn::Join and Fn::Sub with a string are supported`;
+  for (const [Main, message] of [
+    [resource({ "Fn::Base64": "a" }), unsupported("Fn::Base64")],
+    [resource({ "Fn::GetAtt": ["A", "B"] }), `${unsupported("Fn::GetAtt")}.*--seed-var A.B=VALUE`],
+    [resource({ "Fn::ImportValue": { "Fn::Sub": "a" } }), unsupported("Fn::ImportValue")],
+    [resource({ "Fn::Join": ["-", "a"] }), unsupported("Fn::Join")],
+    [resource({ "Fn::Join": ["-", [[]]] }), unsupported("a part of Fn::Join")],
+    [resource({ Ref: [] }), unsupported("Ref")],
+    [resource({ Ref: "Stage" }), "Stage is not a parameter with a Default"],
+    [resource("Main", { KeySchema: [] }), "1 validation error detected: Value '\\[\\]' at 'keySchema'"],
+  ]) fails(78, new RegExp(`t.json: Main: ${message}`), "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main } } }));
+});
+
+test("refuses items in YAML, and a cdk.out whose stages multiply", () => {
+  for (const items of ["- p: a\n", "- p: a\n  n: 1\n- p: b\n", "p: a\n", "Items:\n- p:\n    S: a\n"])
+    fails(78, /Users.yml.*but no items/, "-inMemory", "--seed", folderWith({ "t.json": request("Users"), "Users.yml": items }));
+  const artifacts = { ...Array(40).fill({ properties: { directoryName: "a" } }) };
+  fails(78, /too many stages/, "-inMemory", "--seed",
+    treeWith({ "tree.json": {}, "manifest.json": { artifacts }, "a/manifest.json": { artifacts }, "a/a/manifest.json": {} }));
+});
+
+test("warns of tables and items in the wrong place, and of a time to live without Enabled", async (t) => {
+  const table = "{ Type: AWS::Serverless::SimpleTable }";
+  await assertLogged(await start(t, treeWith({
+    "t.yml": `Resources:\n  Queue:\n    Type: AWS::SQS::Queue\n    Deep: ${table}\n    Properties:\n      Deeper: ${table}\nShallow: ${table}\nOutputs:\n  Appended: ${table}`,
+    "serverless.yml": `resources:\n  - \${file(db/tables.json)}\n  - Bare: ${table}`,
+    "db/tables.json": { Resources: { Visits: resource("Visits", { TimeToLiveSpecification: { AttributeName: "until" } }) } },
+    "db/Visits.csv": "p\na\n",
+  })), /t.yml:4: Queue: skipped Deep,/, /t.yml:6: Queue: skipped Deeper/, /t.yml:7: skipped Shallow/, /t.yml:9: skipped Appended/,
+  /serverless.yml:3: skipped Bare/, /Visits: .*Enabled is missing/, /Visits.csv: skipped/);
+});
+
+test("asks for values of the Parameter Store, and reads a global table with auto scaling", async (t) => {
+  const folder = folderWith({ "t.yml": `Parameters:
+  Team: { Type: "AWS::SSM::Parameter::Value<String>", Default: key-of-team }
+Resources:
+  Ferries:
+    Type: AWS::DynamoDB::GlobalTable
+    Properties:
+      TableName: !Sub "\${Team}-{{resolve:ssm:/\${Team}/table:2}}"
+      BillingMode: PROVISIONED
+      AttributeDefinitions: [{ AttributeName: p, AttributeType: S }]
+      KeySchema: &keys [{ AttributeName: p, KeyType: HASH }]
+      WriteProvisionedThroughputSettings: &writes
+        WriteCapacityAutoScalingSettings: { MinCapacity: 1, MaxCapacity: 9, TargetTrackingScalingPolicyConfiguration: { TargetValue: 60 } }
+      GlobalSecondaryIndexes: [{ IndexName: Again, KeySchema: *keys, Projection: { ProjectionType: ALL }, WriteProvisionedThroughputSettings: *writes }]
+      StreamSpecification: { StreamViewType: NEW_AND_OLD_IMAGES }
+      TimeToLiveSpecification: { AttributeName: "{{resolve:ssm:expiry}}", Enabled: true }
+      Replicas:
+        - Region: eu-north-1
+          ReadProvisionedThroughputSettings: &reads { ReadCapacityUnits: 4 }
+          GlobalSecondaryIndexes: [{ IndexName: Again, ReadProvisionedThroughputSettings: *reads }]
+` });
+  fails(78, /t.yml:7: .*--seed-var Team=VALUE/, "-inMemory", "--seed", folder);
+  fails(78, /t.yml:7: .*--seed-var 'ssm:\/sea\/table:2=VALUE'/, "-inMemory", "--seed", folder, "--seed-var", "Team=sea");
+  assert.deepEqual(await schemaOf(await start(t, folder, "Team=sea", "ssm:/sea/table:2=ferries", "ssm:expiry=until")),
+    { "sea-ferries": "p:S Again(p:S ALL) NEW_AND_OLD_IMAGES until" });
+});
+
+test("reads a description with warm throughput and removed limits, as Windows PowerShell saves it", async (t) => {
+  const WarmThroughput = { ReadUnitsPerSecond: 12000, WriteUnitsPerSecond: 4000, Status: "ACTIVE" };
+  const index = (IndexName, MaxWriteRequestUnits) => ({
+    IndexName, IndexStatus: "ACTIVE", KeySchema: KEYS.KeySchema, Projection: { ProjectionType: "ALL" }, WarmThroughput,
+    OnDemandThroughput: { MaxReadRequestUnits: -1, MaxWriteRequestUnits },
+  });
+  const saved = (value) => Buffer.from(`\ufeff${JSON.stringify(value, null, 4).replaceAll("\n", "\r\n")}\r\n`, "utf16le");
+  const server = await start(t, treeWith({
+    "ports-table.json": saved({ Table: {
+      TableName: "Ports", TableStatus: "ACTIVE", ...KEYS, WarmThroughput, BillingModeSummary: { BillingMode: "PAY_PER_REQUEST" },
+      GlobalSecondaryIndexes: [index("One", -1), index("Two", 50)],
+    } }),
+    "Ports.json": saved({ Items: [{ p: { S: "Tromsø" } }], Count: 1, ScannedCount: 1, ConsumedCapacity: null }),
+  }));
+  assert.deepEqual(await schemaOf(server), { Ports: "p:S One(p:S ALL) Two(p:S ALL)" });
+  assert.deepEqual((await ask(server.client, "Scan", { TableName: "Ports" })).Items, [{ p: { S: "Tromsø" } }]);
 });
