@@ -27,6 +27,10 @@ describe("the choice of a store #direct", function()
     store.await(client, "the store has runs", function() return store.stat(client, "sorted_runs") > 0 end)
   end
 
+  it("is refused if it is an unknown word", function()
+    cluster.says(server.run("serve", "--data", folder .. "/n1", "--runs", "yes"), "expected auto|on|off, found 'yes'")
+  end)
+
   it("is LMDB even for a large store, until another node has runs #long", function()
     local client = start("n1", "--memory-mb", "64")
     fill(client, "Large", 700, 400000)
