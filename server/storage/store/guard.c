@@ -81,10 +81,18 @@ static void exit_if_in_store(uintptr_t address)
     _exit(EXIT_FAILURE);
 }
 
+/* A guard saves no signal mask, which would cost a system call. If SIGBUS stayed blocked, the next one would kill the process. */
+static void escape_from_handler(const ucontext_t *interrupted)
+{
+    if (innermost != NULL)
+        pthread_sigmask(SIG_SETMASK, &interrupted->uc_sigmask, NULL);
+    pl_guard_escape();
+}
+
 static void on_bus_error(int number, siginfo_t *info, void *context)
 {
     if (info->si_code > 0) { /* a fault, and not kill() */
-        pl_guard_escape();
+        escape_from_handler(context);
         exit_if_in_store((uintptr_t)info->si_addr);
     }
     if ((previous_action.sa_flags & SA_SIGINFO) != 0) {
@@ -95,10 +103,9 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     raise(number);
 }
 
-/* With SA_NODEFER the signal stays unblocked, so a guard need not save the signal mask. */
 void pl_guard_install(void)
 {
-    struct sigaction action = { .sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO | SA_NODEFER };
+    struct sigaction action = { .sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO };
 
     sigaction(SIGBUS, &action, &previous_action);
 }

@@ -4,6 +4,7 @@
 #include "storage/store/rescue.h"
 #include "storage/store/store_internal.h"
 
+#include <signal.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
@@ -75,6 +76,23 @@ static void an_unreadable_page_fails_only_the_reads_that_need_it(void)
         CHECK(damaged > 0 && damaged < KEYS / 8 && pl_store_is_corrupt(r->store));
         end(r);
     }
+}
+
+/* ThreadSanitizer calls the handler in this way, and so may a host's own handler. */
+static void read_errors_are_survived_if_the_handler_runs_with_all_signals_blocked(void)
+{
+    struct sigaction installed, blocking;
+    sigset_t blocked;
+
+    begin_with_items(false);
+    CHECK(sigaction(SIGBUS, NULL, &installed) == 0);
+    blocking = installed;
+    CHECK(sigfillset(&blocking.sa_mask) == 0 && sigaction(SIGBUS, &blocking, NULL) == 0);
+    make_unreadable(address_of(100));
+    CHECK(compare_store(r, &r->model) > 0 && compare_store(r, &r->model) > 0);
+    CHECK(pthread_sigmask(SIG_BLOCK, NULL, &blocked) == 0 && sigismember(&blocked, SIGTERM) == 0);
+    CHECK(sigaction(SIGBUS, &installed, NULL) == 0);
+    end(r);
 }
 
 static void a_merge_leaves_an_unreadable_piece_alone(void)
@@ -271,6 +289,7 @@ static void a_salvage_has_the_newest_value_of_a_key_or_reports_its_loss(void)
 int main(void)
 {
     RUN(an_unreadable_page_fails_only_the_reads_that_need_it);
+    RUN(read_errors_are_survived_if_the_handler_runs_with_all_signals_blocked);
     RUN(a_merge_leaves_an_unreadable_piece_alone);
     RUN(a_flush_that_needs_an_unreadable_page_leaves_the_store_readable);
     RUN(a_page_that_fails_after_it_was_verified_ends_the_process_with_its_name);
