@@ -281,8 +281,8 @@ static const char *find_conflict(const struct arguments *a)
         return "--at needs a running server: start one with perilune serve --data, and use --connect";
     if (a->values[SCRIPTS] != NULL && a->values[DATA] == NULL)
         return "--scripts requires --data: a running server uses its own modules";
-    if (a->values[SALVAGE] != NULL && a->directory_count != 1)
-        return "--salvage needs exactly one --data: stop the server first";
+    if (a->values[SALVAGE] != NULL && a->values[DATA] == NULL)
+        return "--salvage requires --data: stop the server first";
     if (has_any(a, DELIMITER, TYPE) && transfer->format != PL_FORMAT_CSV)
         return "--delimiter, --decimal, --dates and --type apply only to CSV";
     if (has_any(a, NULL_WORD, QUOTES) && transfer->format != PL_FORMAT_CSV)

@@ -86,7 +86,7 @@ static int open_companions(struct pl_directory *directory, const struct pl_direc
     if (directory->companions == NULL || directory->companion_nodes == NULL)
         return PL_ENOMEM;
     for (size_t i = 0; i < options->companion_count; i++) {
-        struct pl_directory_options other = { .path = options->companions[i] };
+        struct pl_directory_options other = { .path = options->companions[i], .rescue = options->rescue };
         int rc = open_node(&directory->companions[i], &other, why);
 
         if (rc != 0)

@@ -39,6 +39,12 @@ bool pl_shard_has_losses(const struct pl_shard *shard)
     return shard->options.recovery.rescue != NULL && shard->options.recovery.rescue->losses.len > 0;
 }
 
+bool pl_shard_is_partial(const struct pl_shard *shard)
+{
+    return pl_shard_has_losses(shard) &&
+           pl_rescue_is_partial(shard->options.recovery.rescue, shard->files.store);
+}
+
 int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why)
 {
     if (!may_lack(shard, 0, PL_KIND_CATALOG, 0) &&
@@ -149,7 +155,7 @@ static int recount(const struct part *part)
     struct pl_buf *report;
     int rc;
 
-    if (!lacks_count && !lacks_items)
+    if (!pl_shard_is_partial(shard) || (!lacks_count && !lacks_items))
         return 0;
     rc = count_items(part, &found);
     lost = counted.items - found.items;

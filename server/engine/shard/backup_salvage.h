@@ -7,8 +7,10 @@
 
 /** Makes a consistent backup of a store that has lost records (storage/store/rescue.h), and says what they were. */
 
-/** True if the shard was opened for a salvage, and damage was found. */
+/** True if the shard was opened for a salvage, and damage was found in any of the replicas that it reads. */
 bool pl_shard_has_losses(const struct pl_shard *shard);
+/** After recovery: true if some of that was in this shard's own store. */
+bool pl_shard_is_partial(const struct pl_shard *shard);
 
 /** After recovery. PL_ECORRUPT: records may be lost without which the others have no meaning, such as the catalog. */
 int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why);

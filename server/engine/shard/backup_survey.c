@@ -4,6 +4,7 @@
 #include "engine/catalog/sync.h"
 #include "engine/move/move.h"
 #include "engine/records/transit.h"
+#include "engine/shard/backup_salvage.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
@@ -85,6 +86,7 @@ int pl_backup_survey(struct pl_shard *shard, struct pl_buf *prepares, struct pl_
     out->ranks = calloc(shard->partition_count, sizeof *out->ranks);
     if (out->ranks == NULL || pl_shard_is_receiving(shard))
         return out->ranks == NULL ? PL_ENOMEM : 0;
+    out->is_partial = pl_shard_is_partial(shard);
     pl_shard_drop_view(shard);
     rc = pl_shard_renew_view(shard);
     if (rc == 0)

@@ -25,6 +25,7 @@ struct pl_backup_survey {
     uint64_t catalog_version;
     struct pl_buf catalog; /* see pl_catalog_pack() */
     bool has_queued;       /* index entries */
+    bool is_partial;       /* a salvage has left damage out of it */
 };
 
 /**

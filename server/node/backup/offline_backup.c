@@ -108,10 +108,14 @@ static int add_sources(struct pl_offline_backup *backup, struct pl_node *node, s
 
 /* ---- choosing copies ---------------------------------------------------------------------------------- */
 
-static bool is_newer(const struct pl_backup_survey *a, const struct pl_backup_survey *b, uint32_t partition)
+/* An intact copy wins only if it is as new, because it would otherwise pass older values for the newest. */
+static bool is_better(const struct pl_backup_survey *a, const struct pl_backup_survey *b, uint32_t partition)
 {
-    return a->ranks[partition] != b->ranks[partition] ? a->ranks[partition] > b->ranks[partition]
-                                                      : a->applied_entry > b->applied_entry;
+    if (a->ranks[partition] != b->ranks[partition])
+        return a->ranks[partition] > b->ranks[partition];
+    if (a->applied_entry != b->applied_entry)
+        return a->applied_entry > b->applied_entry;
+    return b->is_partial && !a->is_partial;
 }
 
 /* NULL: there is no copy. */
@@ -121,7 +125,7 @@ static const struct source *find_copy(const struct pl_offline_backup *backup, ui
 
     for (const struct source *s = backup->sources; s != NULL; s = s->next)
         if (s->survey.ranks[partition] != 0 &&
-            (best == NULL || is_newer(&s->survey, &best->survey, partition)))
+            (best == NULL || is_better(&s->survey, &best->survey, partition)))
             best = s;
     return best;
 }

@@ -442,6 +442,7 @@ static int open_rescued_copy(struct recovery *r)
 {
     char identity[IDENTITY_BYTES] = { 0 }, *path = pl_disk_join(r->options.rescue->folder, "salvage.mdb");
     struct pl_store_run_options options = run_options(r, identity);
+    size_t losses_len = r->options.rescue->losses.len;
     struct pl_store *copy = NULL;
     int rc;
 
@@ -453,6 +454,8 @@ static int open_rescued_copy(struct recovery *r)
     pl_store_close(copy);
     if (rc == 0)
         rc = open_store(r, path);
+    if (rc == 0 && r->options.rescue->losses.len > losses_len)
+        rc = pl_rescue_mark_partial(r->options.rescue, r->done.store);
     unlink(path);
     free(path);
     return rc;

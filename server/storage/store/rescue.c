@@ -12,6 +12,7 @@ enum { DIRTY_BYTES_MAX = 32 << 20 };
 void pl_rescue_deinit(struct pl_rescue *rescue)
 {
     pl_buf_deinit(&rescue->losses);
+    pl_buf_deinit(&rescue->stores);
     pl_buf_deinit(&rescue->report);
 }
 
@@ -39,6 +40,22 @@ bool pl_rescue_may_lack(const struct pl_rescue *rescue, struct pl_bytes prefix)
 
     while (pl_rescue_take_loss(&losses, &loss))
         if (pl_rescue_loss_touches(&loss, prefix))
+            return true;
+    return false;
+}
+
+int pl_rescue_mark_partial(struct pl_rescue *rescue, const struct pl_store *copy)
+{
+    pl_fields_put(&rescue->stores, (uintptr_t)copy, 8);
+    return pl_buf_status(&rescue->stores);
+}
+
+bool pl_rescue_is_partial(const struct pl_rescue *rescue, const struct pl_store *copy)
+{
+    struct pl_fields stores = { .rest = pl_buf_view(&rescue->stores) };
+
+    while (pl_fields_remain(&stores))
+        if (pl_fields_take_u64(&stores) == (uintptr_t)copy)
             return true;
     return false;
 }
@@ -92,8 +109,7 @@ static void open_gap(void *arg, const char *sentence)
     struct copy *copy = arg;
 
     copy->is_in_gap = true;
-    if (copy->rescue->cause.text[0] == '\0')
-        pl_reason_set(&copy->rescue->cause, PL_ECORRUPT, "%s", sentence);
+    pl_reason_set(&copy->rescue->cause, PL_ECORRUPT, "%s", sentence);
 }
 
 /* The copy's key that `next` has just passed. */

@@ -16,7 +16,8 @@ struct pl_rescue {
 
     /* Results, which start as zeroes. */
     struct pl_buf losses;   /* see pl_rescue_take_loss() */
-    struct pl_reason cause; /* the first damage */
+    struct pl_buf stores;   /* the addresses of the open copies that have losses */
+    struct pl_reason cause; /* the last damage */
     struct pl_buf report;   /* lines for the user, from engine/shard/backup_salvage.h */
 };
 
@@ -35,6 +36,10 @@ bool pl_rescue_take_loss(struct pl_fields *losses, struct pl_rescue_loss *out);
 bool pl_rescue_loss_touches(const struct pl_rescue_loss *loss, struct pl_bytes prefix);
 /** The same for any of the losses. */
 bool pl_rescue_may_lack(const struct pl_rescue *rescue, struct pl_bytes prefix);
+
+/** The replicas of a cluster share one rescue. Remember that this open copy is one with losses. PL_ENOMEM. */
+int pl_rescue_mark_partial(struct pl_rescue *rescue, const struct pl_store *copy);
+bool pl_rescue_is_partial(const struct pl_rescue *rescue, const struct pl_store *copy);
 
 /**
  * Copy the store at `path`, as of the checkpoint `facts`, into the empty store `to`. PL_ECORRUPT: its list of runs may be lost. Other

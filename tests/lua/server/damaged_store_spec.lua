@@ -142,7 +142,7 @@ describe("a damaged store #direct", function()
 
   it("is not salvaged without the definitions of its tables", function()
     fill(STORES.LMDB)
-    says(server.run("backup", "--salvage", folder .. "/saved"), "needs exactly one --data")
+    says(server.run("backup", "--salvage", folder .. "/saved"), "requires --data")
     stop()
     says(salvage(0), "backed up 220 items")
     server.remove(folder .. "/saved")

@@ -42,7 +42,7 @@ end
 --- Change the first byte of each `text` in the store's files, in place. With `sector`, zero the 4 KiB around it.
 function store.spoil(data, text, sector)
   local count = 0
-  for path in server.execute(("ls %s/data/0.mdb*"):format(data)):gmatch "%S+" do
+  for path in server.execute(("ls %s/data/*.mdb*"):format(data)):gmatch "%S+" do
     local file <close> = io.open(path, "r+b") -- a merge may have removed it
     local bytes = file and file:read "a" or ""
     local at = bytes:find(text, 1, true)
