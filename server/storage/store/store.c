@@ -558,6 +558,21 @@ void pl_txn_close_cursor(struct pl_txn *txn)
     txn->putting = NULL;
 }
 
+/*
+ * After a delete, LMDB may refill the leaf from its neighbour, which it does not check. If that page is destroyed, nonsense gets into
+ * the branches, up to the root. LMDB then also frees the number in the page's header, which gives it away. Such a tree must be neither
+ * read nor checkpointed: the last checkpoint and the journal still have everything else.
+ */
+static void stop_if_damage_has_spread(struct pl_store *store)
+{
+    if (!pl_store_has_freed_impossible_page(store))
+        return;
+    atomic_store(&store->broken, true);
+    (void)pl_store_note_read(store, PL_ECORRUPT);
+    pl_log(store->logger, PL_LOG_ERROR, "the store is damaged",
+           "a write has met a destroyed page of %s: perilune backup --salvage saves the rest", store->path);
+}
+
 int pl_txn_commit(struct pl_txn *txn)
 {
     struct pl_store *store = txn->store;
@@ -574,6 +589,8 @@ int pl_txn_commit(struct pl_txn *txn)
     pl_txn_close_cursor(txn);
     txn->mdb = NULL; /* before the commit, which lets the next writer in */
     rc = mdb_txn_commit(mdb);
+    if (rc == 0)
+        stop_if_damage_has_spread(store);
     if (rc == EIO && disk_is_full(store, dirty))
         return PL_EFULL;
     return pl_store_error_from_mdb(rc);

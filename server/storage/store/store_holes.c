@@ -54,6 +54,7 @@ bool pl_store_has_new_free_pages(struct pl_store *store)
 struct free_walk {
     bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry);
     void *arg;
+    MDB_cursor_op first;
     MDB_cursor *cursor;
 };
 
@@ -62,16 +63,14 @@ static int walk_free_list(void *arg)
     const struct free_walk *walk = arg;
     MDB_val k, v;
 
-    while (mdb_cursor_get(walk->cursor, &k, &v, MDB_NEXT) == 0)
+    for (MDB_cursor_op op = walk->first; mdb_cursor_get(walk->cursor, &k, &v, op) == 0; op = MDB_NEXT)
         if (!walk->visit(walk->arg, &k, &v))
             return PL_ECORRUPT;
     return 0;
 }
 
-bool pl_store_each_free(struct pl_store *store,
-                        bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry), void *arg)
+static bool run_free_walk(struct pl_store *store, struct free_walk walk)
 {
-    struct free_walk walk = { visit, arg };
     bool is_sound = false;
     MDB_txn *txn;
 
@@ -83,6 +82,39 @@ bool pl_store_each_free(struct pl_store *store,
     }
     mdb_txn_abort(txn);
     return is_sound;
+}
+
+bool pl_store_each_free(struct pl_store *store,
+                        bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry), void *arg)
+{
+    return run_free_walk(store, (struct free_walk){ visit, arg, MDB_FIRST });
+}
+
+struct freed {
+    uint64_t page_count; /* of the file */
+    bool is_impossible;
+};
+
+/* The numbers follow their count in descending order. Pages 0 and 1 are the meta pages. */
+static bool check_freed(void *arg, const MDB_val *key, const MDB_val *entry)
+{
+    struct freed *freed = arg;
+    const uint8_t *numbers = entry->mv_data;
+    uint64_t count = entry->mv_size < 8 ? 0 : pl_get_le64(numbers);
+
+    (void)key;
+    if (count > 0 && count < entry->mv_size / 8)
+        freed->is_impossible =
+            pl_get_le64(numbers + 8) >= freed->page_count || pl_get_le64(numbers + 8 * count) < 2;
+    return true;
+}
+
+bool pl_store_has_freed_impossible_page(struct pl_store *store)
+{
+    struct freed freed = { .page_count = pl_store_used_bytes(store) / store->page_bytes };
+
+    (void)run_free_walk(store, (struct free_walk){ check_freed, &freed, MDB_LAST });
+    return freed.is_impossible;
 }
 
 /* What the commits up to `txn_id` have given up. */

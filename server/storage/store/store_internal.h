@@ -51,7 +51,7 @@ struct pl_store {
     atomic_uint holders;
     atomic_bool growing;
     atomic_bool forked;  /* this is a child's copy after fork(): do not use it */
-    atomic_bool broken;  /* the map is lost and could not be restored */
+    atomic_bool broken;  /* the map is lost, or a commit has spread damage */
     atomic_bool corrupt; /* see pl_store_is_corrupt() */
     pthread_mutex_t gate;
     pthread_cond_t gate_moved;
@@ -133,7 +133,7 @@ int pl_txn_delete_kinds(struct pl_txn *txn, const struct pl_run_list *list, stru
 /* The value behind the checksum that is stored with it. PL_ECORRUPT: it does not belong to that key, or has changed. */
 int pl_store_verify(struct pl_bytes key, struct pl_bytes stored, struct pl_bytes *out);
 
-/* 0, PL_ECLOSED in a child made by fork(), or PL_EIO when the map is lost. */
+/* 0, PL_ECLOSED in a child made by fork(), or PL_EIO when the store is `broken`. */
 int pl_store_usable(struct pl_store *store);
 
 /* Call these around every look at the map. Growth waits until all callers have left. */
@@ -159,6 +159,9 @@ void pl_store_punch_holes(struct pl_store *store);
 /* Call `visit` for each entry of LMDB's free list. False: it has returned false, or the list cannot be read. */
 bool pl_store_each_free(struct pl_store *store,
                         bool (*visit)(void *arg, const MDB_val *key, const MDB_val *entry), void *arg);
+
+/* True if the last commit has freed a meta page, or one beyond the file. */
+bool pl_store_has_freed_impossible_page(struct pl_store *store);
 
 /* store_purge.c, on the writing thread. Learn the markers (discards.h) of the tree, or of a memtable. PL_ENOMEM. */
 struct pl_memtable;

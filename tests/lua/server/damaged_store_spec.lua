@@ -140,6 +140,21 @@ describe("a damaged store #direct", function()
     end)
   end
 
+  it("is salvaged after deletes have emptied the neighbour of a destroyed page", function()
+    start(data, "--runs", "off")
+    says(client:ask 'CREATE Rows {"partition_key":"P:N","sort_key":"K:N"}', "OK")
+    assert.is_nil(store.each(client, 1, 600, function(k)
+      return ('PUT Rows {"P":1,"K":%d,"Text":"row-%d-%s"}'):format(k, k, ("x"):rep(200))
+    end))
+    stop()
+    start(data, "--runs", "off")
+    store.spoil(data, "row-300-", true)
+    store.each(client, 300, 399, function(k) return ('DEL Rows {"P":1,"K":%d}'):format(k) end)
+    running:stop() -- its checkpoint fails, and LMDB may abort
+    running = nil
+    assert.is_true(tonumber(salvage(3):match "backed up (%d+) items") > 480)
+  end)
+
   it("is not salvaged without the definitions of its tables", function()
     fill(STORES.LMDB)
     says(server.run("backup", "--salvage", folder .. "/saved"), "requires --data")
