@@ -118,7 +118,8 @@ bool pl_computed_index_changes_keys(const struct pl_index_work *work, const stru
     struct pl_place place;
     struct pl_item record;
 
-    if (pl_computed_index_recall(work, index, like, &old) != 0 || locate_record(work, index, &old, &place) != 0)
+    if (pl_computed_index_recall(work, index, like, &old) != 0 ||
+        locate_record(work, index, &old, &place) != 0)
         return true;
     while (pl_change_take(&change, &effect) == 1)
         if (effect.kind != PL_EFFECT_COUNT && pl_bytes_equal(effect.key, place.key))

@@ -320,7 +320,7 @@ static bool stays(const struct pl_index_work *work, const struct pl_index *index
 bool pl_index_leaves_out(const struct pl_index_work *work, int rc)
 {
     if (work->resolved != NULL)
-        return pl_index_cannot_take(rc) || rc == PL_EINUSE;
+        return pl_index_cannot_take(rc) || rc == PL_EOVERLOAD;
     if (work->left_out == NULL || !pl_index_cannot_take(rc))
         return false;
     ++*work->left_out;

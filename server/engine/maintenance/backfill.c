@@ -175,7 +175,7 @@ static int fill_index(struct pl_backfill *job, const struct pl_index_work *work,
     if (rc == PL_EMOVED)
         return PL_ETHROUGHPUT; /* a feature is on its way from another group, so wait as for capacity */
     is_left_out = pl_index_cannot_take(rc);
-    if (rc == PL_EINUSE)
+    if (rc == PL_EOVERLOAD)
         pl_log(job->options.logger, PL_LOG_WARN, "an index waits for a feature", "%.*s/%.*s: %s",
                (int)work->table->name.len, work->table->name.data, (int)index->name.len, index->name.data,
                why.text);

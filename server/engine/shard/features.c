@@ -89,7 +89,7 @@ int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, uint32_t feature
     rc = check_nodes(shard, features, why);
     if (rc == 0)
         rc = request(shard, features, why);
-    return rc == PL_EINVALID ? PL_EINUSE : rc;
+    return rc == PL_EINVALID ? PL_EOVERLOAD : rc;
 }
 
 void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)

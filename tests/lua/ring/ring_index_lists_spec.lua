@@ -32,6 +32,9 @@ local function post_in(group)
   return { Id = id, Tags = { { Name = "t", Rank = "1" }, { Name = "u", Rank = "1" } } }
 end
 
+local DRAFTS = [[return { table = "Drafts", partition_key = "Id:S", stream = "new_image", triggers = {
+  publish = { batch = 1, retries = 0, run = function(records, db) db:put("Posts", records[1].new) end } } }]]
+
 local FIRST_WRITES = {
   ["a put in another group"] = function(db) return db:put("Posts", post_in(1)) and db:put("Posts", post_in(2)) end,
   ["a call across other groups"] = function(db) return db:call("put_all", { posts = { post_in(1), post_in(2) } }) end,
@@ -123,15 +126,23 @@ describe("an index with lists (PL_SEED=" .. seed .. ") #direct", function()
     local db <close> = assert(perilune.connect(nodes.n1.address))
     model.posts.a = { Id = "a", Tags = { { Name = "t", Rank = "1" }, { Name = "u", Rank = "1" } } }
     assert(db:put("Posts", model.posts.a))
+    scratch.write_scripts(model.scripts, { ["drafts.lua"] = DRAFTS })
+    ring.must("n1", "RELOAD")
     cluster.stop "n3"
     model:define(1)
     ring.must("n1", "RELOAD")
-    scratch.refused("ResourceInUseException", "the feature index-lists cannot be enabled while node n3 is missing: " ..
+    scratch.refused("RequestLimitExceeded", "the feature index-lists cannot be enabled while node n3 is missing: " ..
       "start, replace or remove that node first", db:put("Posts", { Id = "b", Tags = model.posts.a.Tags }))
     cluster.wait_until("the backfill says why it waits", function()
       return cluster.logs():find "an index waits for a feature"
     end)
+    model.posts.c = { Id = "c", Tags = model.posts.a.Tags }
+    assert(db:put("Drafts", model.posts.c))
+    cluster.wait_until("the trigger says why it waits", function()
+      return cluster.logs():find "a trigger waits[^\n]*index%-lists"
+    end)
     ring.start "n3"
+    cluster.wait_until("the trigger has written", function() return db:get("Posts", { Id = "c" }) end)
     model:await(db)
   end)
 end)
