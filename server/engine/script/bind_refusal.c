@@ -28,12 +28,26 @@ static int to_string(lua_State *L)
     return 1;
 }
 
+/* Other errors are strings, so scripts join what pcall returns without asking for its type. */
+static int concatenate(lua_State *L)
+{
+    for (int i = 1; i <= 2; i++)
+        if (pl_refusal_read(L, i, NULL))
+            lua_pushlstring(L, lua_touserdata(L, i), lua_rawlen(L, i));
+        else
+            lua_pushvalue(L, i);
+    lua_concat(L, 2);
+    return 1;
+}
+
 static void push_metatable(lua_State *L)
 {
     if (lua_rawgetp(L, LUA_REGISTRYINDEX, &metatable_key) != LUA_TNIL)
         return;
     lua_pop(L, 1);
-    lua_createtable(L, 0, 2);
+    lua_createtable(L, 0, 3);
+    lua_pushcfunction(L, concatenate);
+    lua_setfield(L, -2, "__concat");
     lua_pushcfunction(L, to_string);
     lua_setfield(L, -2, "__tostring");
     lua_pushboolean(L, false);

@@ -32,6 +32,7 @@ return { table = "Notes", partition_key = "Id:S", stream = "keys_only", %s
     refuse = function(db) put(db, "lost") deep "100%% no" end,
     catch = function(_, args)
       local _, refusal = pcall(deep, "caught")
+      assert("<" .. refusal == "<caught" and refusal .. 1 == "caught1")
       return args.again and error(refusal) or tostring(refusal)
     end,
     ask = function(db) put(db, "asked") return perilune.writer() end,
