@@ -119,6 +119,17 @@ for _, kind in ipairs(deployments.KINDS) do
       scratch.same({ 2198, 1998 }, assert(read("Long/Near", { P = "a" }, { descending = true, limit = 2 })))
     end)
 
+    it("a validated query finds the only item whose key changes", function()
+      local indexes = 'indexes = { Near = { sort_key = "Tag:N" } },'
+      create("Rare", 300, indexes)
+      at:fill("Rare", 200, function(i) return { P = "bad" .. i, K = 0 } end)
+      local rare = DOUBLE:format(""):gsub("return new", "if new.K == 299 then new.Tag = -1 end %0")
+      at:reload(module("Rare", indexes, rare))
+      at:await_migration("Rare", "double", "stopped")
+      assert.are.equal(99, db:get("Rare", { P = "a", K = 299 }).Tag)
+      scratch.same({ 598 }, assert(read("Rare/Near", { P = "a", Tag = -1 })))
+    end)
+
     it("a new index waits for it, and so does a trigger that reads the index", function()
       create("Late", 5, "")
       stop_at("Late", 0, [[indexes = { ByN = { partition_key = "N:N" } }, stream = "keys_only",
