@@ -20,6 +20,7 @@ enum {
 
 struct pl_directory {
     struct pl_disk system, disk;
+    struct pl_logger logger;
     struct pl_node *node;
     struct pl_loop *loop;
     struct pl_directory *companions; /* without loops */
@@ -55,6 +56,7 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
                                        .checkpoint_journal_bytes = CHECKPOINT_BYTES,
                                        .transaction_bytes_max = TRANSACTION_BYTES,
                                        .no_background_work = true,
+                                       .logger = &directory->logger,
                                        .read_only = given->rescue != NULL ||
                                                     (!given->writes && access(given->path, W_OK) != 0),
                                        .rescue = given->rescue,
@@ -70,8 +72,12 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
     directory->disk = options.read_only ? pl_disk_read_only(&directory->system) : directory->system;
     rc = look(directory, given, &member, why);
     options.cluster = member ? &without_links : NULL;
+    /* Loading modules changes the tables as a reload does, so its warnings are shown. Later failures come as replies. */
+    directory->logger =
+        (struct pl_logger){ .out = given->scripts != NULL ? stderr : NULL, .least = PL_LOG_WARN };
     if (rc == 0)
         rc = pl_node_open(&options, &directory->node, why);
+    directory->logger.out = NULL;
     if (rc == PL_ELOCKED)
         return pl_reason_set(why, rc, "another process has %s open: if it is a server, use --connect",
                              given->path);
