@@ -10,8 +10,8 @@
  * Enables features (base/feature.h) in the middle of an evaluation, when only a function's result shows that they are needed.
  * `enable` returns 0 if they can be used now. Otherwise the write must fail, and can be repeated:
  *
- *     PL_EMOVED   another group enables them, and has been asked to
- *     PL_EINUSE   a node lacks them or is missing, and `why` names it
+ *     PL_EMOVED     another group enables them, and has been asked to
+ *     PL_EOVERLOAD  a node lacks them or is missing, and `why` names it
  *
  * An evaluation whose effects are never stored needs no gate.
  */
