@@ -12,6 +12,11 @@ if(PL_SANITIZE MATCHES address AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   target_link_options(perilune PRIVATE -no-pie -static-libasan -static-libubsan)
 endif()
 
+# The qemu-user of Debian 12 keeps a record for each mapped page, so a store's usual map of 1 TiB would take gigabytes of memory.
+if(CMAKE_CROSSCOMPILING_EMULATOR)
+  target_compile_definitions(pl_storage_store PRIVATE MAP_BYTES_DEFAULT=1073741824)
+endif()
+
 add_subdirectory(lua)
 add_subdirectory(formats)
 add_subdirectory(crash)

@@ -17,11 +17,13 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#ifndef MAP_BYTES_DEFAULT /* smaller for tests under an emulator */
 #define MAP_BYTES_DEFAULT (UINT64_C(1) << 40)
-#define MAP_BYTES_LEAST   (UINT64_C(1) << 20)
-#define GROW_AHEAD_BYTES  (UINT64_C(128) << 20) /* twice the largest sensible transaction */
-#define GROW_PATIENCE_NS  UINT64_C(50000000)
-#define READERS_DEFAULT   512
+#endif
+#define MAP_BYTES_LEAST  (UINT64_C(1) << 20)
+#define GROW_AHEAD_BYTES (UINT64_C(128) << 20) /* twice the largest sensible transaction */
+#define GROW_PATIENCE_NS UINT64_C(50000000)
+#define READERS_DEFAULT  512
 
 enum { DELETE_KINDS_DIRTY_BYTES = 4 << 20 }; /* an estimate: emptied pages are not written */
 

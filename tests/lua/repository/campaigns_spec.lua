@@ -43,7 +43,7 @@ describe("tests/campaigns", function()
   it("knows every campaign of ./dev", function()
     local ran, count = "\n" .. output_of "cat ran", 0
     local cases = server.execute "./dev campaign"
-    for name in cases:gmatch "\n  . ([%l-]+)" do
+    for name in cases:gmatch "\n  . ([%w-]+)" do
       assert(ran:find("\n" .. name .. "\n", 1, true), name .. " is missing")
       count = count + 1
     end

@@ -258,6 +258,8 @@ static void all_reads_are_checked_only_while_many_are_cold(void)
     CHECK(count_checks(UINT32_MAX) > 500);
 }
 
+#define NO_COLD_PAGES "pages do not stay cold under qemu-user"
+
 int main(void)
 {
     struct statfs system;
@@ -268,11 +270,11 @@ int main(void)
         puts("skipped: the other tests need /var/tmp on a disk, and pages of 4 KiB");
         return test_summary();
     }
-    RUN(a_fetch_reads_leaves_and_long_values_together);
-    RUN(a_fetch_for_a_walk_ends_with_its_prefix);
+    RUN_UNLESS_EMULATED(a_fetch_reads_leaves_and_long_values_together, NO_COLD_PAGES);
+    RUN_UNLESS_EMULATED(a_fetch_for_a_walk_ends_with_its_prefix, NO_COLD_PAGES);
     RUN(a_fetch_walks_over_keys_and_their_long_values);
-    RUN(a_walk_reads_ahead_in_its_direction);
-    RUN(a_write_transaction_fetches_between_its_writes);
+    RUN_UNLESS_EMULATED(a_walk_reads_ahead_in_its_direction, NO_COLD_PAGES);
+    RUN_UNLESS_EMULATED(a_write_transaction_fetches_between_its_writes, NO_COLD_PAGES);
     RUN(a_fetch_survives_damaged_pages);
     RUN(a_wrong_page_number_leaves_the_search_to_lmdb);
     return test_summary();

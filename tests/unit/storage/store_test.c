@@ -765,10 +765,10 @@ int main(void)
     RUN(nobody_gets_a_snapshot_while_growth_waits);
     RUN(a_full_disk_refuses_puts_and_the_store_goes_on);
 #if !defined __SANITIZE_ADDRESS__ && !defined __SANITIZE_THREAD__
-    RUN(rationed_address_space_gives_a_smaller_map);
+    RUN_UNLESS_EMULATED(rationed_address_space_gives_a_smaller_map, "qemu-user ignores RLIMIT_AS");
 #endif
 #ifndef __SANITIZE_THREAD__
-    RUN(a_map_that_is_called_invalid_is_made_smaller);
+    RUN_UNLESS_EMULATED(a_map_that_is_called_invalid_is_made_smaller, "qemu-user has no seccomp");
 #endif
     RUN(rot_in_a_value_is_never_read_as_data);
     RUN(random_writes_agree_with_a_model);

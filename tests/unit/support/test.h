@@ -57,6 +57,10 @@ static inline void test_run(const char *name, void (*test)(void))
         _Exit(1);
 }
 
+/** As RUN, but under qemu-user the test is reported as skipped. `reason` is a string literal. */
+#define RUN_UNLESS_EMULATED(test, reason)                                                                    \
+    (getenv("PL_EMULATED") != NULL ? (void)puts("skipped: " #test ": " reason) : RUN(test))
+
 static inline int test_summary(void)
 {
     printf("%d passed, %d failed\n", test_pass_count, test_fail_count);
