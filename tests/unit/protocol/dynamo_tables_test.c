@@ -69,6 +69,14 @@ static void states_last_as_long_as_they_are_told_to(void)
     world_end(&w);
 }
 
+static double number_after(const char *text)
+{
+    const char *found = strstr(w.text, text);
+
+    CHECK_MSG(found != NULL, "%s", text);
+    return strtod(found + strlen(text), NULL);
+}
+
 static void what_a_table_is_given_is_told(void)
 {
     world_start(&w);
@@ -89,8 +97,8 @@ static void what_a_table_is_given_is_told(void)
         "\"KMSMasterKeyId\":\"arn:k\"},\"Tags\":[{\"Key\":\"team\",\"Value\":\"blue\"}],"
         "\"TableClass\":\"STANDARD_INFREQUENT_ACCESS\",\"DeletionProtectionEnabled\":true,"
         "\"WarmThroughput\":{\"ReadUnitsPerSecond\":13000,\"WriteUnitsPerSecond\":5000}}",
-        "\"BillingModeSummary\":{\"BillingMode\":\"PAY_PER_REQUEST\",\"LastUpdateToPayPerRequestDateTime\":"
-        "1700000000.123}");
+        "\"BillingModeSummary\":{\"BillingMode\":\"PAY_PER_REQUEST\",\"LastUpdateToPayPerRequestDateTime\":");
+    CHECK(number_after("LastUpdateToPayPerRequestDateTime\":") == number_after("CreationDateTime\":"));
     CHECK_HOLDS(&w, "DescribeTable", "{\"TableName\":\"Things\"}",
                 "\"LocalSecondaryIndexes\":[{\"IndexName\":\"Local\",\"KeySchema\":[{\"AttributeName\":\"p\","
                 "\"KeyType\":\"HASH\"},{\"AttributeName\":\"b:x\",\"KeyType\":\"RANGE\"}],\"Projection\":{"
