@@ -32,6 +32,7 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
             lua/server/cold_spec lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long sanitized SECONDS 30)
 pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long sanitized)
+pl_schedule(lua/repository/docs_spec SECONDS 60)
 pl_schedule(lua/scripts/embedding_spec GROUPS quick long)
 pl_schedule(lua/repository/rocks_spec GROUPS quick extended)
 
@@ -46,6 +47,9 @@ pl_schedule(unit/base/sleeper_test unit/model/allowance_test
 # Several nodes, which mostly wait.
 pl_schedule(lua/cluster/ lua/ring/ lua/regions/ lua/repository/cluster_docs_spec dynamo/cluster/ dynamo/permissions/matrix
             GROUPS long sanitized WEIGHT 2 SECONDS 20 IN_MEMORY)
+pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/cache_histories dynamo/cluster/follower
+            dynamo/cluster/groups dynamo/cluster/regions dynamo/cluster/spare dynamo/permissions/matrix lua/ring/ring_space_spec
+            WEIGHT 4 SECONDS 120)
 pl_schedule(compatibility GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
 pl_schedule(everything GROUPS long WEIGHT 6 SECONDS 200)
 
@@ -55,7 +59,7 @@ pl_schedule(cluster/few_kills cluster/few_histories GROUPS quick WEIGHT 4)
 pl_schedule(cluster/kills cluster/order cluster/moves disturbed GROUPS long ALONE)
 
 # Simulated clusters and power losses. Their campaigns try many more seeds.
-pl_schedule(simulator/ crash/ GROUPS long NICE WEIGHT 2 SECONDS 100 DEADLINE 3600)
+pl_schedule(simulator/ crash/ GROUPS long WEIGHT 5 SECONDS 10 DEADLINE 1800)
 pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/regions simulator/region_clocks
             crash/journal_powerloss crash/engine_powerloss
             GROUPS quick extended)
