@@ -126,8 +126,10 @@ describe("a checkpoint that lacks space #long #direct", function()
       create(name)
       must(1, 4000, function(p) return put(name, p, 0, bytes) end)
     end
-    store.await(client, "the items are in runs", function()
-      return store.is_sound(client) and store.stat(client, "sorted_runs") > 0 and
+    -- Items that are still in the tree would free its pages later, which could be enough for the checkpoint.
+    store.await(client, "all items are in runs", function()
+      local pieces = disk:execute(("du -cb %s/data/data/*piece*"):format(disk.path)):match "(%d+)%s+total"
+      return store.is_sound(client) and tonumber(pieces) > 18000000 and
         store.stat(client, "unmerged_bytes") < 9000000 and store.stat(client, "store_bytes") < 20000000
     end)
     running:kill()
