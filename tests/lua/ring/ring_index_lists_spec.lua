@@ -131,11 +131,12 @@ describe("an index with lists (PL_SEED=" .. seed .. ") #direct", function()
     cluster.stop "n3"
     model:define(1)
     ring.must("n1", "RELOAD")
-    scratch.refused("RequestLimitExceeded", "the feature index-lists cannot be enabled while node n3 is missing: " ..
-      "start, replace or remove that node first", db:put("Posts", { Id = "b", Tags = model.posts.a.Tags }))
     cluster.wait_until("the backfill says why it waits", function()
       return cluster.logs():find "an index waits for a feature"
     end)
+    -- After an interrupted RELOAD, only the group of that backfill is known to have the index.
+    scratch.refused("RequestLimitExceeded", "the feature index-lists cannot be enabled while node n3 is missing: " ..
+      "start, replace or remove that node first", db:put("Posts", { Id = "a", N = 1, Tags = model.posts.a.Tags }))
     model.posts.c = { Id = "c", Tags = model.posts.a.Tags }
     assert(db:put("Drafts", model.posts.c))
     cluster.wait_until("the trigger says why it waits", function()
