@@ -190,10 +190,10 @@ end)
 describe("examples/", function()
   it("holds no example that is not tested here", function()
     local found = {}
+    local tested_apart = { blog = "blog_spec", nginx = "client_nginx_spec", ["local-ring"] = "local_ring_spec",
+                           regions = "the test above" }
     for name in lfs.dir("examples") do
-      -- client_nginx_spec.lua tests the example for nginx, and the one for regions has its own test above.
-      local elsewhere = name == "nginx" or name == "regions" or name == "local-ring" -- see local_ring_spec.lua
-      if not name:match("^%.") and not elsewhere then found[#found + 1] = name end
+      if not name:match("^%.") and not tested_apart[name] then found[#found + 1] = name end
     end
     table.sort(found)
     assert.are.same(EXAMPLES, found)
