@@ -295,7 +295,7 @@ rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 cpSync("bench/tables", `${directory}/tables`, { recursive: true });
 if (Object.keys(operations).some((name) => name.startsWith("Lua") && wanted(name))) {
-  cpSync("bench/procedures/bench.lua", `${directory}/tables/bench.lua`);
+  cpSync("bench/procedures/tables/bench.lua", `${directory}/tables/bench.lua`);
   writeFileSync(`${directory}/tables/bench_hook.lua`, HOOK);
 }
 if (Object.keys(operations).some((name) => name.startsWith("five") && wanted(name)))
