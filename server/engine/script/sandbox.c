@@ -142,7 +142,7 @@ static bool may_have(const struct pl_sandbox *s, size_t more, size_t block)
     return block <= pl_sandbox_block_max(s) && more <= limit + limit / RESERVE_FRACTION - s->used_bytes;
 }
 
-static void account(struct pl_sandbox *s, size_t old_size, size_t new_size)
+static inline void account(struct pl_sandbox *s, size_t old_size, size_t new_size)
 {
     s->used_bytes += new_size;
     s->used_bytes -= old_size;
@@ -167,6 +167,8 @@ static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
     struct pl_sandbox *s = ud;
     void *moved;
 
+    if (block == NULL && new_size == 0)
+        return NULL; /* Lua also frees the parts that a table does not have */
     if (block == NULL)
         old_size = 0; /* here Lua passes the kind of the new object, not a size */
     if (new_size == 0) {
@@ -176,7 +178,7 @@ static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
     }
     if (new_size > old_size && !may_have(s, new_size - old_size, new_size))
         return refuse(s);
-    moved = realloc(block, new_size);
+    moved = block == NULL ? malloc(new_size) : realloc(block, new_size);
     if (moved == NULL && new_size > old_size)
         return NULL;
     account(s, old_size, new_size);
