@@ -18,6 +18,9 @@
 #define SET_TYPE  "perilune.set view"
 
 enum { SEARCH_DIVISOR = 4 }; /* stepping over bytes costs less than moving them */
+enum {
+    WALKED_ELEMENTS = 8
+}; /* stepping to one of a list's first elements costs less than a table of offsets */
 
 static const char *type_of_view(enum pl_type type)
 {
@@ -217,8 +220,9 @@ static int list_index(lua_State *L)
         lua_pushnil(L);
         return 1;
     }
-    rest = rest_of(view, offsets_of(L, 1, view)[i - 1]);
-    PL_ASSERT(pl_value_take(&rest, &value));
+    rest = rest_of(view, i <= WALKED_ELEMENTS ? 0 : offsets_of(L, 1, view)[i - 1]);
+    for (lua_Integer steps = i <= WALKED_ELEMENTS ? i : 1; steps > 0; steps--)
+        PL_ASSERT(pl_value_take(&rest, &value));
     pl_value_push(L, view->loan, value);
     return 1;
 }
