@@ -220,9 +220,12 @@ static int list_index(lua_State *L)
         lua_pushnil(L);
         return 1;
     }
-    rest = rest_of(view, i <= WALKED_ELEMENTS ? 0 : offsets_of(L, 1, view)[i - 1]);
-    for (lua_Integer steps = i <= WALKED_ELEMENTS ? i : 1; steps > 0; steps--)
+    if (i <= WALKED_ELEMENTS) {
+        PL_ASSERT(pl_list_at(view->value.payload, (uint32_t)i - 1, &value));
+    } else {
+        rest = rest_of(view, offsets_of(L, 1, view)[i - 1]);
         PL_ASSERT(pl_value_take(&rest, &value));
+    }
     pl_value_push(L, view->loan, value);
     return 1;
 }
