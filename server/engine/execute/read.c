@@ -130,7 +130,7 @@ static int remember_last(struct walk *walk, struct pl_item item)
     return pl_builder_finish_item(&b, &op->reply.last_key, pl_operation_why(op));
 }
 
-static int give_row(struct walk *walk, struct pl_item item)
+static inline int give_row(struct walk *walk, struct pl_item item)
 {
     struct pl_operation *op = walk->op;
     struct pl_read_context *context = walk->context;

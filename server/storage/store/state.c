@@ -317,7 +317,8 @@ void pl_snapshot_pin(struct pl_snapshot *snapshot)
     snapshot->published = &snapshot->pinned;
 }
 
-static int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint64_t version, struct pl_bytes *out)
+static inline int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint64_t version,
+                         struct pl_bytes *out)
 {
     struct pl_memtable_entry entry;
     uint64_t hash = pl_memtable_hash(snapshot->tables[ACTIVE], key);
