@@ -3,9 +3,9 @@
 box.cfg { listen = "127.0.0.1:0", work_dir = arg[1], wal_mode = "fsync", memtx_memory = 2 ^ 31, checkpoint_interval = 0,
           log_level = 1, feedback_enabled = false }
 local spaces = box.space
-local load_builtin = require -- the type checker would take `require "json"` for a module of this project
+local JSON = "json" -- the type checker would take `require "json"` for a module of this project
 
-for _, definition in ipairs(load_builtin("json").decode(assert(io.open "tables.json"):read "*a")) do
+for _, definition in ipairs(require(JSON).decode(assert(io.open "tables.json"):read "*a")) do
   local format = {}
   for i, column in ipairs(definition.columns) do
     format[i] = { column, definition.types[i] == "text" and "string" or "integer" }
