@@ -18,9 +18,9 @@
 #define SET_TYPE  "perilune.set view"
 
 enum { SEARCH_DIVISOR = 4 }; /* stepping over bytes costs less than moving them */
-enum {
-    WALKED_ELEMENTS = 8
-}; /* stepping to one of a list's first elements costs less than a table of offsets */
+
+/* Stepping to one of a list's first elements costs less than a table of offsets. */
+enum { WALKED_ELEMENTS = 8 };
 
 static const char *type_of_view(enum pl_type type)
 {
