@@ -1,14 +1,16 @@
 // Long runs on large tables. Without --items or --nodes, it takes 0.5, 5 and 20 million items, each on one node and on three.
 // Without --store, each runs with LMDB and with sorted runs. The smallest table is too small for runs, so it has only LMDB.
+// With --baseline, a single node is also compared with another build of the server.
 //
-//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] [PART]...
+//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N]
+//                            [--baseline PROGRAM] [PART]...
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
 import { coldReads } from "./sustained/cold.mjs";
 import { Database, ms, whole } from "./sustained/database.mjs";
 import { afterDrop, behindDeletes, queries } from "./sustained/runs.mjs";
-import { besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
+import { besideBaseline, besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
 
 /** @type {Record<string, (database: Database) => Promise<void>>} */
 const PARTS = {
@@ -21,11 +23,12 @@ const { values, positionals: [directory, ...wanted] } = parseArgs({
   allowPositionals: true,
   options: {
     quick: { type: "boolean" }, items: { type: "string" }, nodes: { type: "string" }, store: { type: "string" }, seconds: { type: "string" },
-    pairs: { type: "string" },
+    pairs: { type: "string" }, baseline: { type: "string" },
   },
 });
 if (!directory || !STORES.includes(values.store ?? "lmdb") || wanted.some((name) => !Object.hasOwn(PARTS, name))) {
-  throw new Error(`usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] [${Object.keys(PARTS).join("|")}]...`);
+  throw new Error("usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] " +
+    `[--baseline PROGRAM] [${Object.keys(PARTS).join("|")}]...`);
 }
 const seconds = Number(values.seconds ?? (values.quick ? 1 : 40));
 const pairs = Number(values.pairs ?? (values.quick ? 1 : 3));
@@ -40,6 +43,20 @@ function partsFor(items, nodes) {
   return nodes === 1 && (values.quick || items === 5e6) ? Object.keys(PARTS) : ["puts", "mixes"];
 }
 
+/** @param {Database} database */
+async function fill(database) {
+  await database.start();
+  const loaded = await database.load("--load", "--operation", "put", "--pipeline", 16);
+  await database.settle();
+  return loaded;
+}
+
+/** @param {Database} database */
+async function remove(database) {
+  await database.stop("SIGKILL");
+  rmSync(database.directory, { recursive: true });
+}
+
 /**
  * @param {number} items
  * @param {number} nodes
@@ -47,15 +64,19 @@ function partsFor(items, nodes) {
  */
 async function measure(items, nodes, store) {
   const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs }, store === "runs");
-  await database.start();
-  const loaded = await database.load("--load", "--operation", "put", "--pipeline", 16);
-  await database.settle();
+  const loaded = await fill(database);
   const used = (await database.ask("STATS")).sorted_runs > 0 ? "sorted runs" : "LMDB";
   console.log(`${whole(items)} items of ${VALUE_BYTES} bytes on ${nodes === 1 ? "one node" : "three nodes"}, ${CONNECTIONS} connections. ` +
     `Loaded into ${used} at ${whole(loaded.per_second)}/s; the longest wait was ${ms(loaded.max_us)}.\n`);
+  if (values.baseline && nodes === 1) {
+    const baseline = new Database(`${directory}/baseline`, database.size, store === "runs");
+    baseline.program = values.baseline;
+    await fill(baseline);
+    await besideBaseline(database, baseline);
+    await remove(baseline);
+  }
   for (const name of partsFor(items, nodes)) await PARTS[name](database);
-  await database.stop("SIGKILL");
-  rmSync(database.directory, { recursive: true });
+  await remove(database);
 }
 
 for (const items of values.items ? [Number(values.items)] : values.quick ? [20000] : [0.5e6, 5e6, 20e6]) {

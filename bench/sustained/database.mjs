@@ -43,6 +43,8 @@ export class Database {
   protocol = "line";
   /** Of the leader. */
   port = 0;
+  /** Of a single node. */
+  program = PROGRAM;
   /** @type {import("../server.mjs").Server[]} */
   servers = [];
 
@@ -57,7 +59,7 @@ export class Database {
   /** @param {...string} options of `serve` */
   async start(...options) {
     if (this.size.nodes === 1) {
-      this.servers = [await startServer([PROGRAM], ["--data", `${this.directory}/n1`, ...this.options, ...options])];
+      this.servers = [await startServer([this.program], ["--data", `${this.directory}/n1`, ...this.options, ...options])];
       this.port = this.servers[0].line;
       return;
     }
@@ -94,6 +96,16 @@ export class Database {
         return before.unflushed_bytes === 0 && (await this.ask("STATS", line)).run_bytes_written === before.run_bytes_written;
       }, 1800000);
     }
+  }
+
+  /** Samples the store's size every second. The returned function ends that, and gives the largest size as text. */
+  watchStore() {
+    let largest = 0;
+    const sampler = setInterval(() => this.ask("STATS").then((stats) => (largest = Math.max(largest, stats.store_bytes))), 1000);
+    return () => {
+      clearInterval(sampler);
+      return `${whole(largest / 1e6)} MB`;
+    };
   }
 
   /** Reads the whole table, because some machines drop pages from their cache that nobody has used for a while. */

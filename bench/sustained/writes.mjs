@@ -27,7 +27,7 @@ function savePlot(database, name, results) {
 }
 
 /**
- * Each run begins with nothing left to write, and its bytes include the checkpoint after it. One more pair at a fixed rate shows how
+ * Each run begins with nothing left to write, and its bytes include the checkpoint after it. The pairs at a fixed rate show how
  * much of the latency is the machine's.
  * @param {Database} database
  */
@@ -37,6 +37,7 @@ export async function besideRedis(database) {
   await generate(redis, items, "--load", "--operation", "put", "--pipeline", 64);
   const rows = [];
   let topRates = [0, 0];
+  const largestStore = database.watchStore();
   for (const pipeline of [1, 16]) {
     /** @type {(Result & { bytes: number })[][]} */
     const results = [[], []];
@@ -51,7 +52,7 @@ export async function besideRedis(database) {
     });
     topRates = medians;
     rows.push(...results.map((runs, which) => [pipeline, ["Perilune", "Redis"][which], `${whole(medians[which])}/s`,
-      which === 0 ? ratio.toFixed(2) : "", ms(median(runs.map((each) => each.p99_us))), ms(Math.max(...runs.map((each) => each.max_us))),
+      which === 0 ? ratio.toFixed(2) : "", runs.map((each) => ms(each.p99_us)).join(", "), ms(Math.max(...runs.map((each) => each.max_us))),
       whole(median(runs.map((each) => each.bytes)))]));
     savePlot(database, `redis-${pipeline}`, { Perilune: results[0][0], Redis: results[1][0] });
   }
@@ -60,20 +61,41 @@ export async function besideRedis(database) {
     (await generate([database, redis][which], items, "--operation", "get", "--pipeline", 16, "--seconds", seconds / 10)).per_second);
   console.log(`Pipelined gets: ${whole(gets.medians[0])}/s, and for Redis ${whole(gets.medians[1])}/s. The median ratio is ${gets.ratio.toFixed(2)}.`);
   const rate = Math.round(topRates[0] / 4);
-  const steady = await measurePairs(1, async (which) => {
+  const steady = await measurePairs(pairs, async (which) => {
     if (which === 0) await database.warm();
-    const { windows } = await generate([database, redis][which], items, ...PUTS, "--pipeline", 16, "--rate", rate, "--seconds", seconds,
-      "--window", windowOf(database));
+    const result = await generate([database, redis][which], items, ...PUTS, "--pipeline", 16, "--rate", rate, "--seconds", seconds);
     await database.settle();
-    return Math.max(...windows.map((window) => window.p99_us));
+    return result.p99_us;
   });
   await redis.stop();
-  console.log(`At ${whole(rate)} puts a second, p99 in the worst window is ${ms(steady.medians[0])}, and for Redis ${ms(steady.medians[1])}.\n`);
-  printTable(["in flight", "server", "puts", "median ratio", "p99", "longest wait", "bytes written for a put"], rows);
+  const [ours, theirs] = steady.results.map((runs) => runs.map(ms).join(", "));
+  console.log(`At ${whole(rate)} puts a second, the runs' p99 is ${ours}; for Redis ${theirs}. The store took up to ${largestStore()}.\n`);
+  printTable(["in flight", "server", "puts", "median ratio", "p99 of each run", "longest wait", "bytes written for a put"], rows);
 }
 
 /**
- * Puts as fast as they go, and then at half and a quarter of that rate. The store's size is sampled every second.
+ * Compares the rates with those of another build, which has loaded the same table.
+ * @param {Database} database
+ * @param {Database} baseline
+ */
+export async function besideBaseline(database, baseline) {
+  const { seconds, pairs } = database.size;
+  const rows = [];
+  for (const [operation, pipeline, length] of [["put", 1, seconds / 2], ["put", 16, seconds], ["get", 16, seconds / 10]]) {
+    const { ratio, low, high, medians } = await measurePairs(pairs, async (which) => {
+      const measured = [database, baseline][which];
+      await measured.warm();
+      const result = await measured.load("--operation", operation, "--warmup", 0, "--pipeline", pipeline, "--seconds", length);
+      await measured.settle();
+      return result.per_second;
+    });
+    rows.push([operation, pipeline, ...medians.map((rate) => `${whole(rate)}/s`), ratio.toFixed(2), `${low.toFixed(2)} to ${high.toFixed(2)}`]);
+  }
+  printTable(["operation", "in flight", "this build", "baseline", "median ratio", "middle half of the ratios"], rows);
+}
+
+/**
+ * Puts as fast as they go, and then at half and a quarter of that rate.
  * @param {Database} database
  */
 export async function steadyPuts(database) {
@@ -86,14 +108,13 @@ export async function steadyPuts(database) {
     await database.warm();
     const [bytesBefore, termBefore] = [writtenBytes(database.directory), await term()];
     const rate = share === 0 ? [] : ["--rate", Math.round(results["top rate"].per_second * share)];
-    let largest = 0;
-    const sampler = setInterval(() => database.ask("STATS").then((stats) => (largest = Math.max(largest, stats.store_bytes))), 1000);
+    const largestStore = database.watchStore();
     const { per_second: perSecond, windows, max_us: longest, requests } = results[name] = await database.load(...options, ...rate);
-    clearInterval(sampler);
+    const largest = largestStore();
     await database.settle();
     rows.push([name, `${whole(perSecond)}/s`, `${whole(Math.min(...windows.map((window) => window.per_second)))}/s`,
       ms(Math.max(...windows.map((window) => window.p99_us))), ms(longest),
-      whole((writtenBytes(database.directory) - bytesBefore) / requests / database.size.nodes), `${whole(largest / 1e6)} MB`,
+      whole((writtenBytes(database.directory) - bytesBefore) / requests / database.size.nodes), largest,
       await term() - termBefore]);
   }
   printTable(["puts", "rate", "in the slowest window", "p99 in the worst window", "longest wait", "bytes for a put and node", "largest store",
