@@ -702,14 +702,9 @@ int pl_local_reset(struct pl_local *local, struct pl_bytes pair, struct pl_reaso
     abort();
 }
 
-struct pl_node *pl_local_pair_node(const struct pl_local *local, uint32_t i)
+void pl_local_visit_pairs(const struct pl_local *local, void (*visit)(void *state, struct pl_bytes pair),
+                          void *state)
 {
-    (void)local, (void)i;
-    abort();
-}
-
-struct pl_bytes pl_local_pair_name(const struct pl_local *local, uint32_t i)
-{
-    (void)local, (void)i;
+    (void)local, (void)visit, (void)state;
     abort();
 }

@@ -23,6 +23,11 @@ static const char policies[] =
     "Referrer-Policy: same-origin\r\n"
     "X-Content-Type-Options: nosniff\r\n";
 
+static const char console_is_off[] =
+    "The console is off here. To use it, start the server with --console on, or set PERILUNE_CONSOLE=on.\n"
+    "Without access keys, everybody who reaches the console can read and change all data.\n"
+    "A cache has no console, so open that of its database.\n";
+
 static struct pl_loop *loop_of(const struct pl_exchange *x)
 {
     return x->client->loop;
@@ -144,20 +149,21 @@ static bool separates_pairs(const struct pl_exchange *x)
     return local != NULL && pl_local_options(local)->mode.separates_pairs;
 }
 
+static void add_pair(void *pairs, struct pl_bytes name)
+{
+    const char *slash = memchr(name.data, '/', name.len);
+    size_t key_len = slash == NULL ? 0 : (size_t)(slash - name.data);
+    cJSON *pair = pl_json_add_object(pairs, NULL);
+
+    pl_json_add_bytes(pair, "key", pl_bytes(name.data, key_len));
+    pl_json_add_bytes(pair, "region", pl_bytes(name.data + key_len + 1, name.len - key_len - 1));
+}
+
 /* The IDs of real keys are not for a client that has signed nothing. */
 static void add_pairs(const struct pl_exchange *x, cJSON *pairs)
 {
-    const struct pl_local *local = loop_of(x)->options.local;
-
-    for (uint32_t i = 0; !has_keys(x) && pl_local_pair_node(local, i) != NULL; i++) {
-        struct pl_bytes name = pl_local_pair_name(local, i);
-        const char *slash = memchr(name.data, '/', name.len);
-        size_t key_len = slash == NULL ? 0 : (size_t)(slash - name.data);
-        cJSON *pair = pl_json_add_object(pairs, NULL);
-
-        pl_json_add_bytes(pair, "key", pl_bytes(name.data, key_len));
-        pl_json_add_bytes(pair, "region", pl_bytes(name.data + key_len + 1, name.len - key_len - 1));
-    }
+    if (!has_keys(x))
+        pl_local_visit_pairs(loop_of(x)->options.local, add_pair, pairs);
 }
 
 static void add_facts(const struct pl_exchange *x, cJSON *to)
@@ -308,7 +314,7 @@ bool pl_console_is_for(const struct pl_exchange *x)
 {
     struct pl_bytes path = pl_http_text(&x->head, x->head.path);
 
-    return shared(x)->options->has_console &&
+    return (shared(x)->options->has_console || x->head.method == PL_HTTP_GET) &&
            (pl_bytes_has_prefix(path, pl_str(ROOT)) || pl_bytes_equal(path, pl_str("/console")));
 }
 
@@ -316,8 +322,11 @@ static void serve_get(struct pl_exchange *x, struct pl_bytes path)
 {
     size_t root_len = strlen(ROOT);
 
-    if (path.len < root_len) {
-        pl_buf_append_bytes(&x->more, pl_str("Location: " ROOT "\r\n"));
+    if (!shared(x)->options->has_console) {
+        answer(x, 404, PLAIN, pl_str(console_is_off));
+    } else if (path.len < root_len) {
+        /* The address is relative, so that it stays under a proxy's prefix. */
+        pl_buf_append_bytes(&x->more, pl_str("Location: console/\r\n"));
         answer(x, 308, PLAIN, pl_str(""));
     } else if (path.len == root_len) {
         serve_file(x, pl_str("index.html"));

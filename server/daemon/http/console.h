@@ -18,7 +18,7 @@
  * In a cluster, X-Perilune-Node names the node that has answered a line.
  */
 
-/** Is there a console, and is the request for one of its paths? */
+/** Is the request for one of the console's paths? If the console is off, only a GET is, and its answer says so. */
 bool pl_console_is_for(const struct pl_exchange *exchange);
 
 /** As pl_endpoint_serve(). */

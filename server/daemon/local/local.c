@@ -8,7 +8,6 @@
 #include "protocol/dynamo/leniency.h"
 
 #include <errno.h>
-#include <nettle/sha2.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -28,8 +27,9 @@ struct pl_local {
     struct pl_seed seed;
     struct pl_local_database main;
     struct pl_faults faults;
-    pthread_mutex_t lock;   /* held while a pair is opened, reset or reloaded */
-    atomic_uint pair_count; /* a pair is complete before it is counted, and never changes */
+    struct pl_names stored_pairs; /* those that had a directory at the start */
+    pthread_mutex_t lock;         /* held while a pair is opened, reset or reloaded */
+    atomic_uint pair_count;       /* a pair is complete before it is counted, and never changes */
     struct pair pairs[PL_LOCAL_PAIRS_MAX];
 };
 
@@ -165,7 +165,9 @@ static int open_main(struct pl_local *local, struct pl_reason *why)
     if (!options->mode.separates_pairs)
         return open_database(local, "shared", &local->main, why);
     empty.settings.scripts = NULL;
-    return pl_local_database_open(&local->main, empty, NULL, why);
+    if (options->folder != NULL)
+        rc = pl_pair_directory_list(options->folder, &local->stored_pairs, why);
+    return rc != 0 ? rc : pl_local_database_open(&local->main, empty, NULL, why);
 }
 
 int pl_local_open(const struct pl_local_options *options, struct pl_local **out, struct pl_reason *why)
@@ -203,6 +205,7 @@ void pl_local_close(struct pl_local *local)
     for (uint32_t i = 0; i < atomic_load(&local->pair_count); i++)
         pl_local_database_close(&local->pairs[i].database);
     pl_local_database_close(&local->main);
+    pl_names_deinit(&local->stored_pairs);
     pl_seed_deinit(&local->seed);
     pthread_mutex_destroy(&local->lock);
     pl_faults_deinit(&local->faults);
@@ -236,7 +239,7 @@ struct pl_node *pl_local_pair_node(const struct pl_local *local, uint32_t i)
     return local != NULL && i < atomic_load(&local->pair_count) ? local->pairs[i].database.node : NULL;
 }
 
-struct pl_bytes pl_local_pair_name(const struct pl_local *local, uint32_t i)
+static struct pl_bytes pair_name(const struct pl_local *local, uint32_t i)
 {
     return pl_bytes(local->pairs[i].name, local->pairs[i].name_len);
 }
@@ -246,31 +249,43 @@ struct pl_node *pl_local_find(const struct pl_local *local, struct pl_bytes pair
     if (!local->options.mode.separates_pairs)
         return local->main.node;
     for (uint32_t i = 0, count = atomic_load(&local->pair_count); i < count; i++)
-        if (pl_bytes_equal(pair, pl_local_pair_name(local, i)))
+        if (pl_bytes_equal(pair, pair_name(local, i)))
             return local->pairs[i].database.node;
     return NULL;
 }
 
-enum { HASH_BYTES = 16 };
-
-/* The client chooses the key and the region, so neither may be part of a path. */
-static void name_directory(struct pl_bytes pair, char out[2 * HASH_BYTES + 1])
+static bool was_stored(const struct pl_local *local, struct pl_bytes pair)
 {
-    uint8_t hash[SHA256_DIGEST_SIZE];
-    struct sha256_ctx context;
+    for (size_t i = 0; i < local->stored_pairs.count; i++)
+        if (pl_bytes_equal(pair, pl_str(local->stored_pairs.names[i])))
+            return true;
+    return false;
+}
 
-    sha256_init(&context);
-    sha256_update(&context, pair.len, (const uint8_t *)pair.data);
-    sha256_digest(&context, sizeof hash, hash);
-    for (size_t i = 0; i < HASH_BYTES; i++)
-        snprintf(out + 2 * i, 3, "%02x", hash[i]);
+void pl_local_visit_pairs(const struct pl_local *local, void (*visit)(void *state, struct pl_bytes pair),
+                          void *state)
+{
+    for (size_t i = 0; i < local->stored_pairs.count; i++)
+        visit(state, pl_str(local->stored_pairs.names[i]));
+    for (uint32_t i = 0, count = atomic_load(&local->pair_count); i < count; i++)
+        if (!was_stored(local, pair_name(local, i)))
+            visit(state, pair_name(local, i));
+}
+
+/* Only the console needs the label, so a full disk must not keep clients from their tables. */
+static void label_directory(const struct pl_local *local, const char *path, struct pl_bytes pair)
+{
+    struct pl_reason why;
+
+    if (path != NULL && !was_stored(local, pair) && pl_pair_directory_label(path, pair, &why) != 0)
+        pl_log(local->options.node.logger, PL_LOG_WARN, "could not record a pair", "%s", why.text);
 }
 
 static int add_pair(struct pl_local *local, struct pl_bytes name, struct pl_reason *why)
 {
     uint32_t count = atomic_load(&local->pair_count);
     struct pair *pair = &local->pairs[count];
-    char directory[2 * HASH_BYTES + 1];
+    char directory[PL_PAIR_DIRECTORY_NAME_BYTES];
     int rc;
 
     if (name.len > PL_LOCAL_PAIR_BYTES_MAX)
@@ -282,10 +297,11 @@ static int add_pair(struct pl_local *local, struct pl_bytes name, struct pl_reas
                              "this server has reached its limit of %u pairs of access key and region: use "
                              "one key for each worker, -sharedDb, or --max-pairs",
                              count);
-    name_directory(name, directory);
+    pl_pair_directory_name(name, directory);
     rc = open_database(local, directory, &pair->database, why);
     if (rc != 0)
         return rc;
+    label_directory(local, pair->database.path, name);
     memcpy(pair->name, name.data, name.len);
     pair->name_len = name.len;
     atomic_store(&local->pair_count, count + 1);

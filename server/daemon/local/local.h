@@ -3,6 +3,7 @@
 #define PL_DAEMON_LOCAL_LOCAL_H
 
 #include "daemon/local/faults.h"
+#include "daemon/local/pair_directory.h"
 #include "daemon/local/seed.h"
 
 /**
@@ -18,7 +19,7 @@
  */
 struct pl_local;
 
-enum { PL_LOCAL_PAIRS_MAX = 256, PL_LOCAL_PAIR_BYTES_MAX = 256 };
+enum { PL_LOCAL_PAIRS_MAX = 256 };
 
 /** Where `perilune local` differs from `perilune serve`. */
 struct pl_local_mode {
@@ -68,7 +69,9 @@ int pl_local_reload_pairs(struct pl_local *local, struct pl_reason *why);
 
 /** The node of the pair that came as number `i`, from 0. NULL after the last, and if `local` is NULL. */
 struct pl_node *pl_local_pair_node(const struct pl_local *local, uint32_t i);
-/** The name of such a pair, which must exist. Good until pl_local_close(). */
-struct pl_bytes pl_local_pair_name(const struct pl_local *local, uint32_t i);
+
+/** Call `visit` once for each pair that is open or has a directory. Does not wait. */
+void pl_local_visit_pairs(const struct pl_local *local, void (*visit)(void *state, struct pl_bytes pair),
+                          void *state);
 
 #endif

@@ -2,7 +2,7 @@
 // The server's side of the console. tests/console/ has the tests in a browser.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { ask, itRunsLines, jsonOf, send } from "../lib/console.js";
@@ -56,7 +56,7 @@ describe("the console without keys", () => {
       assert.equal((await get(server, `/console/${path}`, { "if-none-match": headers.etag })).status, 304);
       assert.equal((await get(server, `/console/${path}`, { "if-none-match": 'W/"0"' })).status, 200);
     }
-    assert.equal((await get(server, "/console")).headers.location, "/console/");
+    assert.equal((await get(server, "/console")).headers.location, "console/");
     for (const path of ["none.js", "../LICENSE", "lines", "vendor/"]) assert.equal((await get(server, `/console/${path}`)).status, 404);
   });
 
@@ -119,7 +119,10 @@ describe("who may use the console", () => {
 
   it("is gone with --console off", async (t) => {
     const server = await serve(t, startNode("--console", "off"));
-    assert.equal((await get(server, "/console/")).status, 404);
+    for (const path of ["/console", "/console/", "/console/main.js"]) {
+      const { status, body } = await get(server, path);
+      assert.deepEqual([status, body.includes("--console on")], [404, true]);
+    }
     assert.equal((await send(server, "/console/lines", "PING")).status, 404);
     assert.doesNotMatch(server.said.join(""), /\n {2}console /);
   });
@@ -143,6 +146,24 @@ describe("who may use the console", () => {
 });
 
 describe("the console of perilune local", () => {
+  it("offers each stored pair once after a restart, and learns again one whose label is damaged", async () => {
+    const folder = folderWith({});
+    async function keysAfterUsing(...ids) {
+      const server = await startLocal("-dbPath", folder);
+      try {
+        for (const id of ids) assert.match((await ask(server, "PING", { id }))[0], /^OK/);
+        return (await startOf(server)).pairs.map((pair) => pair.key).join();
+      } finally {
+        await server.stop();
+      }
+    }
+    assert.equal(await keysAfterUsing("b", "a"), "b,a");
+    assert.equal(await keysAfterUsing("c", "a"), "a,b,c");
+    for (const name of readdirSync(folder)) writeFileSync(join(folder, name, "pair"), "other/region");
+    assert.equal(await keysAfterUsing("b"), "b");
+    assert.equal(await keysAfterUsing(), "b");
+  });
+
   it("works on the tables of the pair that has signed", async (t) => {
     const server = await serve(t, startLocal("-inMemory", "--max-pairs", "2"));
     const [mine, other] = [{ id: "mine", region: "eu-west-1" }, { id: "other" }];
