@@ -109,7 +109,7 @@ describe("who may use the console", () => {
   });
 
   it("is open to any name with keys and TLS", async (t) => {
-    const folder = folderWith({});
+    const folder = folderWith({}), data = join(folder, "perilune-local");
     execFileSync(near("../../certificates"), [folder], { stdio: "pipe" });
     const server = await serve(t, startNode("--access-keys", "root:secret", "--tls-cert", join(folder, "server.pem"), "--tls-key", join(folder, "server.key")));
     const ca = readFileSync(join(folder, "ca.pem"));
@@ -147,7 +147,7 @@ describe("who may use the console", () => {
 
 describe("the console of perilune local", () => {
   it("offers each stored pair once after a restart, and learns again one whose label is damaged", async () => {
-    const folder = folderWith({});
+    const folder = folderWith({}), data = join(folder, "perilune-local");
     async function keysAfterUsing(...ids) {
       const server = await startLocal("-dbPath", folder);
       try {
@@ -159,7 +159,7 @@ describe("the console of perilune local", () => {
     }
     assert.equal(await keysAfterUsing("b", "a"), "b,a");
     assert.equal(await keysAfterUsing("c", "a"), "a,b,c");
-    for (const name of readdirSync(folder)) writeFileSync(join(folder, name, "pair"), "other/region");
+    for (const name of readdirSync(data)) writeFileSync(join(data, name, "pair"), "other/region");
     assert.equal(await keysAfterUsing("b"), "b");
     assert.equal(await keysAfterUsing(), "b");
   });
