@@ -129,14 +129,16 @@ describe("an index with lists (PL_SEED=" .. seed .. ") #direct", function()
     scratch.write_scripts(model.scripts, { ["drafts.lua"] = DRAFTS })
     ring.must("n1", "RELOAD")
     cluster.stop "n3"
+    for _, at in ipairs { "n1", "n2" } do
+      cluster.wait_until(at .. " misses n3", function() return cluster.row(at, "n3").state == "missing" end)
+    end
     model:define(1)
     ring.must("n1", "RELOAD")
     cluster.wait_until("the backfill says why it waits", function()
       return cluster.logs():find "an index waits for a feature"
     end)
-    -- After an interrupted RELOAD, only the group of that backfill is known to have the index.
     scratch.refused("RequestLimitExceeded", "the feature index-lists cannot be enabled while node n3 is missing: " ..
-      "start, replace or remove that node first", db:put("Posts", { Id = "a", N = 1, Tags = model.posts.a.Tags }))
+      "start, replace or remove that node first", db:put("Posts", { Id = "b", Tags = model.posts.a.Tags }))
     model.posts.c = { Id = "c", Tags = model.posts.a.Tags }
     assert(db:put("Drafts", model.posts.c))
     cluster.wait_until("the trigger says why it waits", function()
