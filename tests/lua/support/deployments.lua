@@ -92,12 +92,24 @@ function Deployment:await_migration(name, migration, state)
   end)
 end
 
+-- db:load keeps the order across groups, so a ring commits its items one at a time.
+local function import(self, name, count, make, is_raw)
+  local path = scratch.directory() .. "/items.json"
+  local file = assert(io.open(path, "w"))
+  for i = 1, count do file:write(perilune.json.encode(make(i)), "\n") end
+  file:close()
+  local said, code = server.execute(("%s import --connect %s %s %s %s")
+    :format(server.program, self.node.address, is_raw and "--raw" or "", name, path))
+  assert(code == 0, said)
+end
+
 --- Put `count` items, which `make` returns for the numbers from 1 on.
 ---@param name string
 ---@param count integer
 ---@param make fun(i: integer): table
 ---@param options? table of db:load
 function Deployment:fill(name, count, make, options)
+  if self.kind == "ring" then return import(self, name, count, make, options and options.raw) end
   local i = 0
   assert(self.db:load(name, function()
     i = i + 1
