@@ -3,8 +3,7 @@
 #include "processor_clock.h"
 #include "test.h"
 
-/* Memory short enough to be used up within the time on any machine. */
-static const struct pl_script_limits limits = { .memory_bytes = 2 << 20 };
+static struct pl_script_limits limits = { .memory_bytes = 2 << 20 };
 
 static struct pl_script_file file(const char *name, const char *text)
 {
@@ -389,6 +388,7 @@ static void a_worn_state_is_made_anew(void)
     size_t used;
     struct fixture f;
 
+    limits.time_ms = 60000; /* so that memory ends first, even on an emulated processor */
     setup(&f, "local kept = {}\n"
               "return { table = 'Messages', partition_key = 'A:S',\n"
               "  before_write = function(old, new)\n"
@@ -397,6 +397,7 @@ static void a_worn_state_is_made_anew(void)
               "    end\n"
               "    return new\n"
               "  end }");
+    limits.time_ms = 0;
     used = pl_script_used_bytes(f.script);
     for (int i = 0; i < 3; i++) {
         int rc;
