@@ -34,7 +34,8 @@ add_library(pl_storage_store STATIC
   store_reader.c
   store_room.c
   store_verifier.c
-  write_behind.c)
+  write_behind.c
+  write_check.c)
 target_link_libraries(pl_storage_store PUBLIC pl_storage_journal PkgConfig::LMDB)
 if(PL_XXHASH_DISPATCHES)
   set_source_files_properties(piece.c store.c PROPERTIES COMPILE_DEFINITIONS PL_XXHASH_DISPATCHES)

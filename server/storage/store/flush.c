@@ -65,8 +65,11 @@ static int put_into_tree(struct flush *flush, struct round *round, const struct 
         fetch_pages(flush, round, PL_STORE_FETCH_MAX);
     round->fetched_count -= round->fetched_count > 0;
     round->tree_bytes += entry->key.len + entry->value.len;
-    return entry->tombstone ? pl_leaf_filler_delete(&flush->filler, round->txn, entry->key)
-                            : pl_leaf_filler_put(&flush->filler, round->txn, entry->key, entry->value);
+    rc = entry->tombstone ? pl_leaf_filler_delete(&flush->filler, round->txn, entry->key)
+                          : pl_leaf_filler_put(&flush->filler, round->txn, entry->key, entry->value);
+    if (rc == PL_ECORRUPT)
+        flush->store->refused_span = pl_span_of(entry->key);
+    return rc;
 }
 
 static int flush_node(struct flush *flush, struct round *round)
@@ -235,4 +238,9 @@ int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t d
         pl_store_punch_holes(store);
     pl_store_spend_headroom(store);
     return flush_all(store, table, dirty_bytes_max, done_count);
+}
+
+uint64_t pl_flush_refused_span(const struct pl_store *store)
+{
+    return store->refused_span;
 }

@@ -13,4 +13,7 @@
 int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
              atomic_size_t *done_count);
 
+/** Between flushes: the span (discards.h) of the last key whose write needed a damaged page, or PL_SPAN_NONE. */
+uint64_t pl_flush_refused_span(const struct pl_store *store);
+
 #endif

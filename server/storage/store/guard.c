@@ -11,29 +11,45 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { LINE_BYTES = PATH_MAX + 128 };
+enum { LINE_BYTES = PATH_MAX + 128, NULL_PAGE_BYTES = 4096 };
+
+struct guard {
+    sigjmp_buf jump;
+    volatile bool is_for_lmdb;
+};
 
 /* This is file-level state because a signal's handler belongs to the process. */
-static struct sigaction previous_action;
-static _Thread_local sigjmp_buf *volatile innermost;
+static struct sigaction previous_bus_action, previous_segv_action;
+static _Thread_local struct guard *volatile innermost;
 
-int pl_guard_run(int (*volatile body)(void *arg), void *volatile arg)
+static int run(int (*volatile body)(void *arg), void *volatile arg, bool is_for_lmdb)
 {
-    sigjmp_buf jump, *volatile outer = innermost;
+    struct guard guard, *volatile outer = innermost;
     volatile int rc = PL_ECORRUPT;
 
-    if (sigsetjmp(jump, 0) == 0) {
-        innermost = &jump;
+    guard.is_for_lmdb = is_for_lmdb;
+    if (sigsetjmp(guard.jump, 0) == 0) {
+        innermost = &guard;
         rc = body(arg);
     }
     innermost = outer;
     return rc;
 }
 
+int pl_guard_run(int (*body)(void *arg), void *arg)
+{
+    return run(body, arg, false);
+}
+
+int pl_guard_run_lmdb(int (*body)(void *arg), void *arg)
+{
+    return run(body, arg, true);
+}
+
 void pl_guard_escape(void)
 {
     if (innermost != NULL)
-        siglongjmp(*innermost, 1);
+        siglongjmp(innermost->jump, 1);
 }
 
 /* ---- the handler, which must not allocate or lock ---- */
@@ -81,7 +97,7 @@ static void exit_if_in_store(uintptr_t address)
     _exit(EXIT_FAILURE);
 }
 
-/* A guard saves no signal mask, which would cost a system call. If SIGBUS stayed blocked, the next one would kill the process. */
+/* A guard saves no signal mask, which would cost a system call. If the signal stayed blocked, the next one would kill the process. */
 static void escape_from_handler(const ucontext_t *interrupted)
 {
     if (innermost != NULL)
@@ -89,32 +105,50 @@ static void escape_from_handler(const ucontext_t *interrupted)
     pl_guard_escape();
 }
 
-static void on_bus_error(int number, siginfo_t *info, void *context)
+static struct sigaction *previous_action_of(int number)
 {
-    if (info->si_code > 0) { /* a fault, and not kill() */
+    return number == SIGBUS ? &previous_bus_action : &previous_segv_action;
+}
+
+static void on_fault(int number, siginfo_t *info, void *context)
+{
+    const struct sigaction *previous = previous_action_of(number);
+    bool is_fault = info->si_code > 0; /* and not kill() */
+
+    if (is_fault && number == SIGBUS) {
         escape_from_handler(context);
         exit_if_in_store((uintptr_t)info->si_addr);
+    } else if (is_fault && (uintptr_t)info->si_addr < NULL_PAGE_BYTES && innermost != NULL &&
+               innermost->is_for_lmdb) {
+        escape_from_handler(context);
     }
-    if ((previous_action.sa_flags & SA_SIGINFO) != 0) {
-        previous_action.sa_sigaction(number, info, context);
+    if ((previous->sa_flags & SA_SIGINFO) != 0) {
+        previous->sa_sigaction(number, info, context);
         return;
     }
-    sigaction(number, &previous_action, NULL);
+    sigaction(number, previous, NULL);
     raise(number);
 }
 
 void pl_guard_install(void)
 {
-    struct sigaction action = { .sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO };
+    struct sigaction action = { .sa_sigaction = on_fault, .sa_flags = SA_SIGINFO };
 
-    sigaction(SIGBUS, &action, &previous_action);
+    sigaction(SIGBUS, &action, &previous_bus_action);
+    sigaction(SIGSEGV, &action, &previous_segv_action);
+}
+
+static void restore_action(int number)
+{
+    struct sigaction action;
+
+    if (sigaction(number, NULL, &action) == 0 && action.sa_sigaction == on_fault)
+        sigaction(number, previous_action_of(number), NULL);
 }
 
 /* Lua unloads the module that has the handler's code. */
 __attribute__((destructor)) static void uninstall(void)
 {
-    struct sigaction action;
-
-    if (sigaction(SIGBUS, NULL, &action) == 0 && action.sa_sigaction == on_bus_error)
-        sigaction(SIGBUS, &previous_action, NULL);
+    restore_action(SIGBUS);
+    restore_action(SIGSEGV);
 }

@@ -17,6 +17,12 @@ void pl_guard_install(void);
  */
 int pl_guard_run(int (*body)(void *arg), void *arg);
 
+/**
+ * The same for a read through LMDB, which follows a null pointer if a damaged node claims to have several values. That SIGSEGV becomes
+ * PL_ECORRUPT too. Any other goes to the handler that the program had before.
+ */
+int pl_guard_run_lmdb(int (*body)(void *arg), void *arg);
+
 /** Leave this thread's innermost guard as a read error would. Returns only if there is none. */
 void pl_guard_escape(void);
 

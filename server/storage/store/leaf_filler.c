@@ -25,8 +25,12 @@ static int write_taken(const struct pl_leaf_filler *filler, struct pl_txn *txn, 
     while (in.rest.len > 0 && rc == 0) {
         MDB_val key = take_val(&in), value = take_val(&in);
 
-        rc = deletes ? mdb_del(txn->mdb, txn->store->dbi, &key, NULL)
-                     : mdb_put(txn->mdb, txn->store->dbi, &key, &value, 0);
+        if (deletes)
+            rc = mdb_del(txn->mdb, txn->store->dbi, &key, NULL);
+        else if (pl_write_check_put(txn, view_of(key), value.mv_size) != 0)
+            rc = MDB_CORRUPTED;
+        else
+            rc = mdb_put(txn->mdb, txn->store->dbi, &key, &value, 0);
     }
     return rc == 0 ? 0 : pl_txn_write_failed(txn, rc == MDB_NOTFOUND ? MDB_CORRUPTED : rc);
 }
@@ -59,7 +63,8 @@ static bool step_in_leaf(struct pl_txn *txn, uintptr_t leaf, MDB_val *key, MDB_v
     uint32_t page_bytes = txn->store->page_bytes;
     struct pl_bytes unused;
 
-    return mdb_cursor_get(txn->putting, key, value, MDB_NEXT) == 0 && value->mv_size < page_bytes / 2 &&
+    return pl_write_check_step(txn, view_of(*key)) == 0 &&
+           mdb_cursor_get(txn->putting, key, value, MDB_NEXT) == 0 && value->mv_size < page_bytes / 2 &&
            (uintptr_t)key->mv_data + page_bytes - leaf < 2 * (uintptr_t)page_bytes &&
            pl_store_verify(view_of(*key), view_of(*value), &unused) == 0;
 }
@@ -81,6 +86,8 @@ static int look_at_leaf(struct pl_leaf_filler *filler, struct pl_txn *txn)
         return pl_buf_status(&filler->follower);
     }
     do {
+        if (pl_write_check_delete(txn, view_of(key)) != 0)
+            break;
         pl_fields_put_sized(&filler->taken, view_of(key));
         pl_fields_put_sized(&filler->taken, view_of(value));
     } while (step_in_leaf(txn, leaf, &key, &value));

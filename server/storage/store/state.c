@@ -169,8 +169,8 @@ int pl_state_flush(struct pl_state *state)
                  : pl_flush(state->store, state->frozen, state->dirty_bytes_max, &state->flushed_count);
 
     state->is_flushed = rc == 0;
-    /* A table that was dropped since the freeze may have the space that this flush needs. The journal has its marker. */
-    if (rc == PL_EFULL)
+    /* A table that was dropped since the freeze may have the space that this flush needs, or its damage. The journal has its marker. */
+    if (rc == PL_EFULL || rc == PL_ECORRUPT)
         (void)pl_store_add_discards(state->store, state->active);
     return rc;
 }

@@ -293,7 +293,7 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     store->path = strdup(path);
     store->writing = calloc(1, sizeof *store->writing);
     store->logger = options->logger;
-    store->purge_from = PL_SPAN_NONE;
+    store->purge_from = store->refused_span = PL_SPAN_NONE;
     store->read_only = options->read_only;
     store->knows_layout = is_library_known(options->logger);
     store->punched_txn_id = options->punches_holes && store->knows_layout ? 0 : UINT64_MAX;
@@ -549,6 +549,7 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out)
     store->writing->mdb = mdb;
     store->writing->dirty_bytes = 0;
     store->writing->failed = 0;
+    pl_write_check_begin(store->writing);
     *out = store->writing;
     return 0;
 }
@@ -561,9 +562,8 @@ void pl_txn_close_cursor(struct pl_txn *txn)
 }
 
 /*
- * After a delete, LMDB may refill the leaf from its neighbour, which it does not check. If that page is destroyed, nonsense gets into
- * the branches, up to the root. LMDB then also frees the number in the page's header, which gives it away. Such a tree must be neither
- * read nor checkpointed: the last checkpoint and the journal still have everything else.
+ * The last defence, for damage that write_check.h has not seen. LMDB frees the number in the header of each page that it changes, which
+ * gives a destroyed one away. Such a tree must be neither read nor checkpointed: the last checkpoint and the journal have everything else.
  */
 static void stop_if_damage_has_spread(struct pl_store *store)
 {
@@ -615,6 +615,8 @@ int pl_txn_write_failed(struct pl_txn *txn, int rc)
 {
     if (rc == EIO && disk_is_full(txn->store, txn->dirty_bytes))
         rc = ENOSPC;
+    if (rc == MDB_BAD_TXN && txn->failed == 0)
+        rc = MDB_CORRUPTED; /* a read of this transaction has met a destroyed page */
     rc = pl_store_error_from_mdb(rc);
     if (rc != PL_ENOTFOUND && txn->failed == 0)
         txn->failed = rc;
@@ -649,7 +651,7 @@ static int put(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)
     uint64_t sum = pl_store_checksum(key, value);
     int rc;
 
-    rc = reserve(txn, &k, &v);
+    rc = pl_write_check_put(txn, key, v.mv_size) != 0 ? MDB_CORRUPTED : reserve(txn, &k, &v);
     if (rc != 0)
         return pl_txn_write_failed(txn, rc);
     pl_put_le64(v.mv_data, sum);
@@ -687,7 +689,7 @@ int pl_txn_delete(struct pl_txn *txn, struct pl_bytes key)
     if (key.len == 0 || key.len > PL_STORE_KEY_MAX || pl_store_is_own_key(key))
         return PL_ENOTFOUND;
     pl_txn_close_cursor(txn); /* what it stands on may go */
-    rc = mdb_del(txn->mdb, txn->store->dbi, &k, NULL);
+    rc = pl_write_check_delete(txn, key) != 0 ? MDB_CORRUPTED : mdb_del(txn->mdb, txn->store->dbi, &k, NULL);
     if (rc != 0)
         return pl_txn_write_failed(txn, rc);
     count_dirty(txn, 0);
@@ -709,8 +711,8 @@ struct pl_bytes pl_store_next_kind(struct pl_bytes key, char room[PL_STORE_KIND_
     return pl_bytes(room, len);
 }
 
-static int delete_kinds(MDB_cursor *cursor, const struct pl_run_list *list, struct pl_bytes from,
-                        const struct pl_bytes *to)
+static int delete_kinds(struct pl_txn *txn, MDB_cursor *cursor, const struct pl_run_list *list,
+                        struct pl_bytes from, const struct pl_bytes *to)
 {
     MDB_val k = { .mv_size = from.len, .mv_data = (void *)(uintptr_t)from.data }, v;
     char room[PL_STORE_KIND_AT + 2];
@@ -722,7 +724,7 @@ static int delete_kinds(MDB_cursor *cursor, const struct pl_run_list *list, stru
         if (pl_store_is_own_key(key) || (to != NULL && pl_bytes_compare(key, *to) >= 0))
             return 0;
         if (pl_run_list_takes(list, key)) {
-            rc = mdb_cursor_del(cursor, 0);
+            rc = pl_write_check_delete(txn, key) != 0 ? MDB_CORRUPTED : mdb_cursor_del(cursor, 0);
             rc = rc != 0 ? rc : mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
         } else {
             k = (MDB_val){ .mv_size = pl_store_next_kind(key, room).len, .mv_data = room };
@@ -739,7 +741,7 @@ int pl_txn_delete_kinds(struct pl_txn *txn, const struct pl_run_list *list, stru
     int rc = mdb_cursor_open(txn->mdb, txn->store->dbi, &cursor);
 
     if (rc == 0) {
-        rc = delete_kinds(cursor, list, from, to);
+        rc = delete_kinds(txn, cursor, list, from, to);
         mdb_cursor_close(cursor);
     }
     txn->dirty_bytes += DELETE_KINDS_DIRTY_BYTES;

@@ -269,7 +269,7 @@ struct move {
 static int run_move(int (*body)(void *arg), struct move *move)
 {
     struct pl_cursor *cursor = move->cursor;
-    int rc = pl_guard_run(body, move);
+    int rc = pl_guard_run_lmdb(body, move);
 
     if (rc == PL_ECORRUPT) {
         cursor->page = NULL;
@@ -282,7 +282,12 @@ static int run_move(int (*body)(void *arg), struct move *move)
 static int seek_in_tree(void *arg)
 {
     const struct move *m = arg;
+    struct pl_bytes unused;
 
+    /* Only a store that is known to be damaged pays for a second search. */
+    if (pl_store_is_corrupt(m->cursor->store) && m->at.len > 0 &&
+        pl_txn_prefetched(m->cursor->txn, m->at, &unused) == PL_PREFETCHED_DESTROYED)
+        return PL_ECORRUPT;
     return (m->by > 0 ? seek_up : seek_down)(m->cursor, m->at, m->key, m->value);
 }
 

@@ -77,7 +77,7 @@ static bool run_free_walk(struct pl_store *store, struct free_walk walk)
     if (!store->knows_layout || mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn) != 0)
         return false;
     if (mdb_cursor_open(txn, FREE_LIST_DBI, &walk.cursor) == 0) {
-        is_sound = pl_guard_run(walk_free_list, &walk) == 0;
+        is_sound = pl_guard_run_lmdb(walk_free_list, &walk) == 0;
         mdb_cursor_close(walk.cursor);
     }
     mdb_txn_abort(txn);

@@ -5,6 +5,7 @@
 #include "storage/store/discards.h"
 #include "storage/store/guard.h"
 #include "storage/store/store.h"
+#include "storage/store/write_check.h"
 
 #include <lmdb.h>
 #include <pthread.h>
@@ -44,7 +45,9 @@ struct pl_store {
     uint64_t
         purge_from; /* the span at which the tree may next have discarded records; PL_SPAN_NONE: it has none */
     bool is_partly_flushed; /* a flush has failed after one of its commits */
-    bool is_unwritable;     /* a write has met damage */
+    bool is_unwritable;     /* a write has met damage, and nothing was discarded since */
+    uint64_t refused_span;  /* see pl_flush_refused_span() */
+    struct pl_write_check write_check;
     bool
         is_stranded; /* a read error has interrupted LMDB within a write, so its state must not be touched again */
 
@@ -170,7 +173,7 @@ int pl_store_add_discards(struct pl_store *store, const struct pl_memtable *tabl
 /* Delete some of the tree's discarded records, and advance `purge_from`. Failures are those of pl_txn_commit(). */
 int pl_store_purge(struct pl_store *store, bool *has_committed);
 
-/* pl_guard_run() for work that writes the tree. After PL_ECORRUPT, every later call fails in the same way. */
+/* pl_guard_run() for work that writes the tree. After PL_ECORRUPT, later calls fail in the same way, until a keyspace is discarded. */
 int pl_store_guard_write(struct pl_store *store, int (*body)(void *arg), void *arg);
 
 int pl_store_error_from_mdb(int rc);
@@ -185,9 +188,15 @@ static inline int pl_store_note_read(struct pl_store *store, int rc)
 
 /*
  * What pl_txn_prefetch() has found out about `key`. With PL_PREFETCHED_FOUND `*stored` is its value with the
- * checksum, still unverified.
+ * checksum, still unverified. With PL_PREFETCHED_DESTROYED, LMDB must not search for the key: it would come to a page that is
+ * neither branch nor leaf, and refuse all further reads in the transaction.
  */
-enum pl_prefetched { PL_PREFETCHED_NOTHING, PL_PREFETCHED_FOUND, PL_PREFETCHED_ABSENT };
+enum pl_prefetched {
+    PL_PREFETCHED_NOTHING,
+    PL_PREFETCHED_FOUND,
+    PL_PREFETCHED_ABSENT,
+    PL_PREFETCHED_DESTROYED
+};
 enum pl_prefetched pl_txn_prefetched(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *stored);
 
 /* Fill in `txn->tree`. A write transaction gets the commit that it began from. False: only LMDB can read it. */

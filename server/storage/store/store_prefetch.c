@@ -367,7 +367,9 @@ static enum pl_prefetched search(struct pl_txn *txn, struct pl_bytes key, struct
     struct descent d = { .key = key };
 
     if (!pl_txn_find_tree(txn) || !go_down(&txn->tree, &d))
-        return PL_PREFETCHED_NOTHING;
+        return d.page != NULL && (pl_page_flags(d.page) & (PL_PAGE_BRANCH | PL_PAGE_LEAF)) == 0
+                   ? PL_PREFETCHED_DESTROYED
+                   : PL_PREFETCHED_NOTHING;
     return tell(&txn->tree, &(struct pl_store_place){ .at = d.node, .exact = d.exact }, stored);
 }
 

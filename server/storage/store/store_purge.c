@@ -19,6 +19,7 @@ enum {
 static void start_over(struct pl_store *store)
 {
     store->purge_from = pl_discards_next(&store->discards, 0);
+    store->is_unwritable = store->is_stranded; /* a flush may no longer need the damaged page */
     if (store->runs == NULL || store->runs->current == NULL)
         return;
     store->runs->has_damage = false; /* it may lie in what is discarded now */
@@ -93,25 +94,6 @@ struct purge {
     uint64_t next_span; /* the same if it has more */
 };
 
-static bool is_leaf_sound(const uint8_t *page, uint32_t page_bytes)
-{
-    uint32_t lower = pl_page_lower(page), upper = pl_page_upper(page);
-    uint64_t total = 0;
-
-    if (pl_page_flags(page) != PL_PAGE_LEAF || lower < PL_PAGE_HEADER_BYTES || lower > upper ||
-        upper > page_bytes)
-        return false;
-    for (uint32_t i = 0; i < (lower - PL_PAGE_HEADER_BYTES) / 2; i++) {
-        uint32_t at = pl_page_slot(page, i);
-
-        if (at < upper || at + PL_PAGE_NODE_HEADER_BYTES > page_bytes ||
-            pl_page_node_flags(page + at) > PL_PAGE_NODE_BIG)
-            return false;
-        total += (pl_page_node_bytes(page + at, true) + 1) & ~1u;
-    }
-    return total == page_bytes - upper;
-}
-
 /* A delete frees the pages that a header names, so a wrong number there would give another record's pages away. */
 static bool is_in_place(const struct pl_store_tree *tree, const uint8_t *page)
 {
@@ -150,7 +132,7 @@ static bool can_delete(struct purge *purge, struct pl_bytes key, struct pl_bytes
     if (tree->txn_id == 0) /* only LMDB can read the pages */
         return pl_store_verify(key, stored, NULL) == 0;
     leaf = (const uint8_t *)key.data - (size_t)((const uint8_t *)key.data - tree->map) % tree->page_bytes;
-    if (leaf != purge->sound_leaf && !(is_in_place(tree, leaf) && is_leaf_sound(leaf, tree->page_bytes)))
+    if (leaf != purge->sound_leaf && !pl_write_check_page(tree, leaf, PL_PAGE_LEAF))
         return false;
     purge->sound_leaf = leaf;
     return stored.data == key.data + key.len || is_long_value_sound(tree, key, stored);
@@ -206,6 +188,10 @@ static int delete_records(struct purge *purge)
         return rc;
     rc = seek_span(cursor, purge->span, room, &k, &v);
     for (size_t left = purge->count; rc == 0 && left > 0 && span_of(k) == purge->span; left--) {
+        if (pl_write_check_delete(purge->txn, pl_bytes(k.mv_data, k.mv_size)) != 0) {
+            purge->next_span = purge->span + 1;
+            break;
+        }
         rc = mdb_cursor_del(cursor, 0);
         rc = rc != 0 ? rc : mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
     }
@@ -221,7 +207,7 @@ static int purge_spans(struct purge *purge, bool *has_deleted)
          cost += SEEK_COST_RECORDS + purge->count) {
         int rc;
 
-        if (pl_store_note_read(purge->store, pl_guard_run(scout_span, purge)) != 0) {
+        if (pl_store_note_read(purge->store, pl_guard_run_lmdb(scout_span, purge)) != 0) {
             purge->span = pl_discards_next(discards, purge->span + 1);
             break; /* LMDB refuses further reads in that transaction */
         }

@@ -25,16 +25,26 @@ bool pl_store_is_corrupt(const struct pl_store *store)
     return atomic_load(&store->corrupt);
 }
 
-static int get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
-{
-    MDB_val k = { .mv_size = key.len, .mv_data = (void *)(uintptr_t)key.data };
-    MDB_val v;
-    int rc;
+struct lookup {
+    struct pl_txn *txn;
+    struct pl_bytes key, *out;
+};
 
-    rc = mdb_get(txn->mdb, txn->store->dbi, &k, &v);
+static int ask_lmdb(void *arg)
+{
+    const struct lookup *l = arg;
+    MDB_val k = { .mv_size = l->key.len, .mv_data = (void *)(uintptr_t)l->key.data };
+    MDB_val v;
+    int rc = mdb_get(l->txn->mdb, l->txn->store->dbi, &k, &v);
+
     if (rc != 0)
         return pl_store_error_from_mdb(rc);
-    return pl_store_verify(key, pl_bytes(v.mv_data, v.mv_size), out);
+    return pl_store_verify(l->key, pl_bytes(v.mv_data, v.mv_size), l->out);
+}
+
+static int get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
+{
+    return pl_guard_run_lmdb(ask_lmdb, &(struct lookup){ txn, key, out });
 }
 
 /* False: the tree has the answer. */
@@ -68,32 +78,28 @@ static int get_newest(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *
         return pl_store_verify(key, stored, out);
     case PL_PREFETCHED_ABSENT:
         return PL_ENOTFOUND;
+    case PL_PREFETCHED_DESTROYED:
+        return PL_ECORRUPT;
     default:
         return get(txn, key, out);
     }
 }
 
-struct lookup {
-    struct pl_txn *txn;
-    struct pl_bytes key, *out;
-    bool is_own;
-};
-
 static int look_up(void *arg)
 {
     const struct lookup *l = arg;
 
-    return l->is_own ? get(l->txn, l->key, l->out) : get_newest(l->txn, l->key, l->out);
+    return get_newest(l->txn, l->key, l->out);
 }
 
 int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
-    return pl_store_note_read(txn->store, pl_guard_run(look_up, &(struct lookup){ txn, key, out, false }));
+    return pl_store_note_read(txn->store, pl_guard_run(look_up, &(struct lookup){ txn, key, out }));
 }
 
 int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
-    return pl_guard_run(look_up, &(struct lookup){ txn, key, out, true });
+    return get(txn, key, out);
 }
 
 int pl_txn_get_identity(struct pl_txn *txn, struct pl_bytes *out)

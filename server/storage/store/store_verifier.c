@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/store/discards.h"
 #include "storage/store/page.h"
 #include "storage/store/store.h"
 
@@ -59,6 +60,8 @@ struct pl_store_verifier {
     struct pl_reason *why;
     const struct pl_store_visitor *visitor; /* may be NULL */
     int visitor_rc;
+    struct pl_discards discards; /* their markers come before their keyspaces */
+    bool has_skipped_damage;     /* within those, so the totals cannot agree */
 };
 
 /* ---- saying what is wrong ---- */
@@ -75,10 +78,25 @@ __attribute__((format(printf, 2, 3))) static int damage(struct pl_store_verifier
     return pl_reason_set(verifier->why, PL_ECORRUPT, "%s is damaged: %s", verifier->path, what);
 }
 
-/* With a visitor, damage is no failure. */
+/* True if the branches above the current page allow it only keys of one discarded keyspace. */
+static bool is_discarded(const struct pl_store_verifier *verifier)
+{
+    const struct level *level = &verifier->levels[verifier->depth - 1];
+
+    return level->has_low && level->has_high && pl_span_of(level->low) == pl_span_of(level->high) &&
+           pl_discards_have(&verifier->discards, pl_span_of(level->low));
+}
+
+/* Damage is no failure where nobody reads or writes any more, and nowhere with a visitor. */
 static int forgive(struct pl_store_verifier *verifier, int rc)
 {
-    if (verifier->visitor == NULL || verifier->visitor_rc != 0 || (rc != PL_ECORRUPT && rc != PL_EIO))
+    if (verifier->visitor_rc != 0 || (rc != PL_ECORRUPT && rc != PL_EIO))
+        return rc;
+    if (is_discarded(verifier)) {
+        verifier->has_skipped_damage = true;
+        return pl_reason_set(verifier->why, 0, "%s", "");
+    }
+    if (verifier->visitor == NULL)
         return rc;
     if (verifier->phase == MAIN_TREE)
         verifier->visitor->damage(verifier->visitor->arg, pl_reason_text(verifier->why, rc));
@@ -324,6 +342,9 @@ static int check_checksum(struct pl_store_verifier *verifier, const struct level
     if (pl_get_le64(value.data) != pl_store_checksum(key_of(level, i), own))
         return damage(verifier, "page %" PRIu64 " has node %u with a value that fails its checksum",
                       level->number, i);
+    if (pl_discard_is_marker(key_of(level, i)) &&
+        pl_discards_set(&verifier->discards, key_of(level, i), false) != 0)
+        return PL_ENOMEM;
     verifier->report.entry_count++;
     verifier->report.value_bytes += own.len;
     if (verifier->visitor != NULL)
@@ -529,7 +550,7 @@ static bool is_empty(const struct pl_store_verifier *verifier)
 
 static int end_phase(struct pl_store_verifier *verifier)
 {
-    int rc = verifier->visitor != NULL ? 0 : check_totals(verifier);
+    int rc = verifier->visitor != NULL || verifier->has_skipped_damage ? 0 : check_totals(verifier);
 
     return rc != 0 ? rc : begin_phase(verifier, verifier->phase + 1);
 }
@@ -679,6 +700,7 @@ void pl_store_verifier_close(struct pl_store_verifier *verifier)
         return;
     for (int i = 0; i < DEPTH_MAX; i++)
         free(verifier->levels[i].page);
+    pl_discards_deinit(&verifier->discards);
     free(verifier->value);
     free(verifier->nodes_seen);
     free(verifier->seen);

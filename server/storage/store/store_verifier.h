@@ -14,7 +14,7 @@
  * Each page is used once, with the right number and kind. Its nodes lie inside it and do not overlap. Keys
  * grow, and stay between those of the branch above. All leaves are equally deep. Long values have their
  * pages, and each value has its checksum. The free list names pages in order, once, and none that is in use.
- * The counts in the meta page agree.
+ * The counts in the meta page agree. A leaf that can only have records of a discarded keyspace (discards.h) may be damaged.
  *
  *     rc = pl_store_verifier_open(disk, path, NULL, &verifier, &why);
  *     while (rc == 0 && !pl_store_verifier_done(verifier))

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "runs_rig.h"
 
+#include "storage/store/flush.h"
+#include "storage/store/page.h"
 #include "storage/store/rescue.h"
 #include "storage/store/store_internal.h"
+#include "storage/store/store_verifier.h"
 
 #include <signal.h>
 #include <sys/mman.h>
@@ -51,14 +54,14 @@ static void make_unreadable(const char *address)
           close(fd) == 0);
 }
 
-/* In this process's map of a piece. */
-static void flip_bit(const char *address)
+/* In this process's map of a file. */
+static void flip_bits(const char *address, char bits)
 {
     static char copy[1 << 16];
     char *page = page_of(address);
 
     memcpy(copy, page, (size_t)getpagesize());
-    copy[address - page] ^= 1;
+    copy[address - page] ^= bits;
     CHECK(mmap(page, 1, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) == page);
     memcpy(page, copy, (size_t)getpagesize());
 }
@@ -106,7 +109,7 @@ static void a_merge_leaves_an_unreadable_piece_alone(void)
     end(r);
 }
 
-/* In a child, because such a store is never freed. Returns the exit status. */
+/* Returns the exit status. */
 static int run_in_child(void (*body)(void))
 {
     pid_t pid;
@@ -172,7 +175,7 @@ static void a_merge_passes_damage_only_within_a_discarded_keyspace(void)
 {
     for (uint32_t n = 0; n < SPAN; n += 29) {
         begin_with_items(true);
-        flip_bit(address_of(n) - 1);
+        flip_bits(address_of(n) - 1, 1);
         discard(r, 16);
         flush(r);
         compact_all(r, false);
@@ -199,6 +202,119 @@ static void an_unreadable_leaf_of_a_discarded_keyspace_stops_no_write(void)
     flush(r);
     compact_all(r, false);
     set_all(r, false);
+    flush(r);
+    end(r);
+}
+
+/* ---- destroyed pages ---- */
+
+/* Overwrite the page with a key's value in the file, from byte `from` of the page on. */
+static void destroy_page(uint32_t n, size_t from, int byte)
+{
+    static char bytes[1 << 16];
+    size_t page_bytes = pl_store_page_bytes(r->store);
+    uint64_t number = pl_page_number((const uint8_t *)page_of(address_of(n) - 1));
+    int fd = open(scratch_path(r->folder, "0.mdb"), O_WRONLY);
+
+    memset(bytes, byte, page_bytes);
+    CHECK(pwrite(fd, bytes, page_bytes - from, (off_t)(number * page_bytes + from)) > 0 && close(fd) == 0);
+}
+
+static void a_destroyed_leaf_fails_no_other_read_of_its_transaction(void)
+{
+    int damaged;
+
+    begin_with_items(false);
+    destroy_page(100, 0, 0);
+    damaged = compare_store(r, &r->model);
+    CHECK(damaged > 0 && damaged < KEYS / 8);
+    end(r);
+}
+
+static void a_node_that_claims_several_values_fails_only_its_own_reads(void)
+{
+    enum { FLAGS_BEFORE_VALUE = 4 + KEY_BYTES + PL_STORE_CHECKSUM_BYTES, HAS_SEVERAL_VALUES = 4 };
+    int damaged;
+
+    begin_with_items(false);
+    flip_bits(address_of(100) - FLAGS_BEFORE_VALUE, HAS_SEVERAL_VALUES);
+    damaged = compare_store(r, &r->model);
+    CHECK(damaged > 0 && damaged < 16);
+    end(r);
+}
+
+/* Nothing is really deleted here, so LMDB never meets the page. */
+static void emptying_the_neighbour_of_a_destroyed_leaf_is_refused(void)
+{
+    char key[KEY_BYTES];
+    struct pl_txn *txn;
+    uint32_t n = 150;
+    int rc = 0;
+
+    begin_with_items(false);
+    while (page_of(address_of(n)) == page_of(address_of(150)))
+        n++;
+    destroy_page(150, 0, 0);
+    CHECK(pl_txn_begin(r->store, &txn) == 0);
+    for (; n < KEYS && rc == 0; n++)
+        rc = pl_write_check_delete(txn, key_of(n, key));
+    pl_txn_abort(txn);
+    CHECK(rc == PL_ECORRUPT);
+    end(r);
+}
+
+/* Writes come nearer from one side, in flushes of random sizes, until one is refused. The last one is a put of the damaged key. */
+static void write_towards(uint32_t damaged, int by, uint32_t deletes_in_ten)
+{
+    for (uint32_t n = damaged - 100 * (uint32_t)by, end = damaged + (uint32_t)by; n != end;) {
+        int rc;
+
+        for (uint32_t left = 1 + draw(r, 40); left > 0 && n != end; left--, n += (uint32_t)by)
+            set(r, n, n != damaged && draw(r, 10) < deletes_in_ten);
+        CHECK(pl_state_freeze(r->state) == 0);
+        rc = pl_state_flush(r->state);
+        if (rc != 0)
+            return;
+        pl_state_drop_frozen(r->state);
+    }
+}
+
+static void writes_at_a_destroyed_leaf_stop_until_its_keyspace_is_discarded(void)
+{
+    for (int round = 0; round < test_count(36, 180); round++) {
+        uint32_t damaged = SPAN + SPAN / 2 + (uint32_t)round % 3 * 7;
+        char key[KEY_BYTES];
+
+        begin_with_items(false);
+        destroy_page(damaged, draw(r, 3) == 0 ? 512 : 0, draw(r, 2) == 0 ? 0 : 0x42);
+        write_towards(damaged, round % 2 == 0 ? 1 : -1, round % 5 == 0 ? 0 : 8 + draw(r, 3));
+        CHECK_MSG(pl_state_flush(r->state) == PL_ECORRUPT, "PL_SEED=%llu", (unsigned long long)test_seed());
+        CHECK(!r->store->is_stranded && pl_store_usable(r->store) == 0);
+        CHECK(pl_flush_refused_span(r->store) == pl_span_of(key_of(damaged, key)));
+        CHECK(pl_store_verify_file(&r->fault.disk, pl_store_path(r->store), NULL, NULL, NULL) == PL_ECORRUPT);
+
+        discard(r, 17);
+        (void)pl_state_flush(r->state); /* this one finds the marker */
+        CHECK(pl_state_flush(r->state) == 0);
+        pl_state_drop_frozen(r->state);
+        flush(r);
+        compact_all(r, false);
+        CHECK_MSG(pl_store_verify_file(&r->fault.disk, pl_store_path(r->store), NULL, NULL, &r->why) == 0,
+                  "%s", r->why.text);
+        end(r);
+    }
+}
+
+static void deletes_that_leave_their_leaves_full_enough_need_no_neighbour(void)
+{
+    const char *page;
+
+    begin_with_items(false);
+    page = page_of(address_of(150));
+    for (uint32_t n = 100; n < 200; n += 5)
+        if (page_of(address_of(n)) != page)
+            set(r, n, true);
+    destroy_page(150, 0, 0);
     flush(r);
     end(r);
 }
@@ -295,6 +411,11 @@ int main(void)
     RUN(a_page_that_fails_after_it_was_verified_ends_the_process_with_its_name);
     RUN(a_merge_passes_damage_only_within_a_discarded_keyspace);
     RUN(an_unreadable_leaf_of_a_discarded_keyspace_stops_no_write);
+    RUN(a_destroyed_leaf_fails_no_other_read_of_its_transaction);
+    RUN(a_node_that_claims_several_values_fails_only_its_own_reads);
+    RUN(emptying_the_neighbour_of_a_destroyed_leaf_is_refused);
+    RUN(writes_at_a_destroyed_leaf_stop_until_its_keyspace_is_discarded);
+    RUN(deletes_that_leave_their_leaves_full_enough_need_no_neighbour);
     RUN(a_salvage_has_the_newest_value_of_a_key_or_reports_its_loss);
     return test_summary();
 }
