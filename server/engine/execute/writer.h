@@ -29,6 +29,7 @@ struct pl_writer {
     bool copies_catalog;               /* from the meta group, so it must not change it */
     const struct pl_lock_table *locks; /* NULL: no transaction across groups holds any */
     bool is_full;                      /* the store must not grow */
+    bool is_damaged;                   /* the store has met damage */
     uint64_t run_kinds;                /* a bit for each kind of key that this store keeps in sorted runs */
     uint64_t last_batch;               /* the batch with this writer's last change; 0: it has made none */
 

@@ -153,8 +153,11 @@ static int sweep(struct pl_walk *walk, struct pl_writer *writer)
     return end_step(walk, writer, rc == PL_ENOTFOUND ? 0 : rc, &change, has_more);
 }
 
+/* In a damaged store, the flush of a tombstone may need the damaged page. */
 static bool prefers_marker(const struct pl_walk *walk, const struct pl_writer *writer)
 {
+    if (writer->is_damaged)
+        return true;
     return walk->done >= TOMBSTONES_MAX && walk->space.kind < 64 &&
            (writer->run_kinds >> walk->space.kind & 1) != 0;
 }

@@ -10,7 +10,7 @@
  * Deletes the records of a dropped table, index, trigger or stream, which the catalog lists as garbage. After an
  * interruption it starts again at the first partition.
  *
- * A keyspace that is damaged, or that has many records in sorted runs, gets one marker instead (storage/store/discards.h).
+ * A keyspace of a damaged store, or one that has many records in sorted runs, gets one marker instead (storage/store/discards.h).
  */
 
 /** Point an empty `walk` at the catalog's first garbage. False: there is none. */

@@ -162,7 +162,9 @@ static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
         return rc;
     rc = apply_schema(shard, op, &next, &change);
     grows = pl_shard_grows(op) && !pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
-    if (rc == 0 && grows)
+    if (rc == 0 && grows && pl_shard_is_stopped_by_damage(shard))
+        rc = next.garbage_count > pl_shard_catalog(shard)->garbage_count ? 0 : PL_EREADONLY;
+    else if (rc == 0 && grows)
         rc = pl_shard_check_space(shard);
     return pl_shard_adopt_catalog(shard, rc, &next, &change, grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
                                   pl_operation_why(op));

@@ -8,6 +8,7 @@
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
+#include "storage/store/flush.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -36,6 +37,7 @@ struct pl_health {
     bool files_missing; /* the store or the journal was deleted while open */
     bool is_rejected;
     bool has_reported_damage;
+    uint64_t refused_span; /* that the log has named last */
 };
 
 struct pl_health *pl_health_new(void)
@@ -103,6 +105,15 @@ int pl_shard_check_writable(const struct pl_shard *shard)
     return pl_shard_memory_has_room(shard) ? 0 : shard->health->starved;
 }
 
+int pl_shard_check_writable_for(const struct pl_shard *shard, const struct pl_operation *op)
+{
+    if (pl_shard_is_stopped_by_damage(shard) && pl_shard_memory_has_room(shard) &&
+        (op->name == PL_OP_DROP || op->name == PL_OP_ALTER ||
+         (op->name == PL_OP_RECOVER && op->asked.recovery->action == PL_RECOVERY_DELETE_BACKUP)))
+        return pl_shard_check_running(shard);
+    return pl_shard_check_writable(shard);
+}
+
 /* ---- disk space --------------------------------------------------------------------------------------- */
 
 static void log_space(struct pl_shard *shard, bool full, bool full_here, uint64_t free_bytes)
@@ -154,17 +165,69 @@ void pl_shard_watch_growth(struct pl_shard *shard)
         pl_shard_measure_space(shard);
 }
 
+/* What has to be dropped to discard the keyspace `id`. False: nothing can. */
+static bool name_owner(const struct pl_tables *tables, uint32_t id, struct pl_reason *out)
+{
+    const struct pl_table *table;
+
+    for (uint32_t t = 0; id != 0 && (table = pl_tables_stored_at(tables, t)) != NULL; t++) {
+        bool is_owner = id == table->id || id == table->expiry_id || id == table->collection_id ||
+                        id == table->history.id || id == table->versions_id;
+
+        if (is_owner)
+            pl_reason_set(out, 0, "%s %.*s",
+                          table->backup.kind == PL_BACKUP_NONE ? "drop the table" : "delete the backups of",
+                          (int)table->name.len, table->name.data);
+        for (uint32_t i = 0; i < table->index_count && !is_owner; i++) {
+            const struct pl_index *index = &table->indexes[i];
+
+            is_owner = id == index->id;
+            if (is_owner)
+                pl_reason_set(out, 0, "remove the index %.*s/%.*s", (int)table->name.len, table->name.data,
+                              (int)index->name.len, index->name.data);
+        }
+        if (is_owner)
+            return true;
+    }
+    return false;
+}
+
+/* CHECK needs a checkpoint, so only this message can tell the operator what to drop. */
+static void log_stop_by_damage(struct pl_shard *shard)
+{
+    uint64_t span = pl_flush_refused_span(shard->files.store);
+    struct pl_reason remedy = { .text = "" };
+    bool has_owner;
+
+    if (shard->health->starved == PL_ECORRUPT && shard->health->refused_span == span)
+        return;
+    shard->health->refused_span = span;
+    has_owner = name_owner(pl_shard_catalog(shard)->tables, (uint32_t)span, &remedy);
+    pl_log(
+        shard->options.logger, PL_LOG_ERROR, "the store is damaged: writes stop",
+        "a checkpoint needs a damaged page of %s: %s%ssave what is readable with perilune backup --salvage",
+        pl_store_path(shard->files.store), remedy.text, has_owner ? ", or " : "");
+}
+
 void pl_shard_set_starved(struct pl_shard *shard, int rc)
 {
     bool changed = (rc != 0) != (shard->health->starved != 0);
 
-    if (rc == PL_ECORRUPT && shard->health->starved != rc)
-        pl_log(shard->options.logger, PL_LOG_ERROR, "the store is damaged: writes stop",
-               "a checkpoint needs a damaged page of %s: perilune backup --salvage saves the rest",
+    if (rc == PL_ECORRUPT) {
+        log_stop_by_damage(shard);
+    } else if (rc == 0 && shard->health->starved == PL_ECORRUPT) {
+        pl_log(shard->options.logger, PL_LOG_INFO, "the damage was dropped: writes go on", "file=%s",
                pl_store_path(shard->files.store));
+        shard->health->is_full = false;
+    }
     shard->health->starved = rc;
     if (changed)
         pl_shard_measure_space(shard);
+}
+
+bool pl_shard_is_stopped_by_damage(const struct pl_shard *shard)
+{
+    return shard->health->starved == PL_ECORRUPT;
 }
 
 bool pl_shard_is_starved(const struct pl_shard *shard)

@@ -10,12 +10,14 @@
  *     writes are taken ◂──────────────────────────────────────────────────────────────────────────────┐
  *       ├─ little space on the disk or in the journal ▸ full ───── there is space again ──────────────┤
  *       ├─ a checkpoint lacks space or memory ────────▸ starved ── a later checkpoint succeeds ───────┤
+ *       ├─ a checkpoint needs a damaged page ─────────▸ damaged ── its table is dropped ──────────────┤
  *       ├─ no memory to apply a durable batch ────────▸ stuck ──── a later pl_shard_apply() succeeds ─┘
  *       └─ the disk fails, or data is damaged ────────▸ failed     until the next start
  *
  *     state     what a client gets
  *     full      PL_EFULL for writes that make the store larger. Deletes work
  *     starved   as full, with PL_ENOMEM when memory was missing. Deletes are refused too once memory is full
+ *     damaged   PL_EREADONLY for all but the removal of a table, index or backup
  *     stuck     PL_ENOMEM for new writes. Those in the batch wait, and get PL_EUNSURE when that takes too long
  *     failed    PL_EREADONLY for new writes, PL_EUNSURE for those on their way to the disk
  *
@@ -37,15 +39,18 @@ bool pl_shard_has_failed(const struct pl_shard *shard);
 
 void pl_shard_set_stuck(struct pl_shard *shard, bool is_stuck);
 
-/** `rc` is PL_EFULL or PL_ENOMEM, or 0 after a checkpoint that lacked neither. */
+/** `rc` is PL_EFULL, PL_ENOMEM or PL_ECORRUPT, or 0 after a checkpoint that had none of these. */
 void pl_shard_set_starved(struct pl_shard *shard, int rc);
 bool pl_shard_is_starved(const struct pl_shard *shard);
+bool pl_shard_is_stopped_by_damage(const struct pl_shard *shard);
 
 /** 0, PL_EREADONLY if the shard has failed, or PL_ENOMEM if it is stuck. */
 int pl_shard_check_running(const struct pl_shard *shard);
 
 /** 0, or the error for every operation. Unlike pl_shard_check_running(), it includes a starved shard with full memory. */
 int pl_shard_check_writable(const struct pl_shard *shard);
+/** The same for one operation. One that may remove damage passes. */
+int pl_shard_check_writable_for(const struct pl_shard *shard, const struct pl_operation *op);
 
 /** 0, or the error for a write that makes the store larger. */
 int pl_shard_check_space(const struct pl_shard *shard);

@@ -61,6 +61,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .copies_catalog = !shard->is_meta,
                                .locks = shard->crosses_groups ? pl_shard_locks(shard) : NULL,
                                .is_full = pl_shard_check_space(shard) != 0,
+                               .is_damaged = pl_store_is_corrupt(shard->files.store),
                                .run_kinds = pl_shard_run_kinds(shard),
                                .renew_view = renew_view,
                                .append = append,

@@ -59,7 +59,7 @@ static bool takes_up(struct pl_shard *shard)
 {
     if (shard->queue->operations.first == NULL)
         return false;
-    if (pl_shard_check_writable(shard) != 0)
+    if (pl_shard_check_writable_for(shard, shard->queue->operations.first) != 0)
         return true;
     if (!pl_shard_leads(shard))
         return !pl_shard_will_lead(shard);
@@ -76,7 +76,7 @@ static struct pl_operation *pop(struct pl_shard *shard)
 
 static void take_up(struct pl_shard *shard, struct pl_operation *op)
 {
-    int rc = pl_shard_check_writable(shard);
+    int rc = pl_shard_check_writable_for(shard, op);
 
     if (rc == 0 && pl_shard_leads(shard) && !shard->holds_writes) {
         pl_shard_dispatch(shard, op);
