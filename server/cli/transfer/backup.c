@@ -4,6 +4,7 @@
 #include "cli/transfer/backup_reader.h"
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
+#include "engine/shard/run_gate.h"
 #include "node/scripts.h"
 #include "storage/disk/backup_block.h"
 #include "storage/store/rescue.h"
@@ -87,6 +88,45 @@ static int fill(struct pl_database *db, struct pl_bytes modules, const char *fol
     return rc != 0 ? rc : pl_backup_verify(folder, why);
 }
 
+/* The items of a table whose definition is lost. */
+struct orphan {
+    struct pl_backup_reader reader;
+    uint32_t id;
+    unsigned long long count;
+};
+
+static int next_orphaned_item(void *state, struct pl_item *out, struct pl_reason *why)
+{
+    struct orphan *orphan = state;
+    int rc = pl_backup_reader_next_item(&orphan->reader, orphan->id, out, why);
+
+    orphan->count += rc == 1;
+    return rc;
+}
+
+/* The backup has them only as garbage, which no restore brings back. */
+static int export_orphan(struct pl_rescue *rescue, uint32_t id, struct pl_reason *why)
+{
+    struct orphan orphan = { .id = id };
+    char path[PATH_MAX];
+    struct pl_write_job job = {
+        .path = path, .format = PL_FORMAT_JSON, .next = next_orphaned_item, .state = &orphan
+    };
+    int rc = pl_path_format(path, why, "%s/table-%u.jsonl", rescue->folder, id);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_backup_reader_open(&orphan.reader, rescue->folder, why);
+    if (rc == 0)
+        rc = pl_format_write(&job, why);
+    pl_backup_reader_close(&orphan.reader);
+    pl_buf_append_format(&rescue->report,
+                         "table-%u.jsonl has %llu readable item%s of a table whose definition is lost: "
+                         "create the table again, and import them\n",
+                         id, orphan.count, orphan.count == 1 ? "" : "s");
+    return rc;
+}
+
 /* The backup keeps the list too, for whoever restores it later. */
 static int report_losses(struct pl_rescue *rescue, struct pl_reason *why)
 {
@@ -117,6 +157,8 @@ static int fill_by_salvage(struct pl_database_options options, struct pl_bytes m
     if (rc == 0)
         rc = fill(&db, modules, folder, meter, why);
     pl_database_close(&db);
+    for (size_t at = 0; rc == 0 && at < rescue->orphans.len; at += 4)
+        rc = export_orphan(rescue, pl_get_le32(rescue->orphans.data + at), why);
     return rc == 0 && rescue->losses.len > 0 ? report_losses(rescue, why) : rc;
 }
 
@@ -147,7 +189,7 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
 int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, struct pl_reason *why)
 {
     struct pl_transfer salvage = *transfer;
-    struct pl_rescue rescue = { 0 };
+    struct pl_rescue rescue = { .run_kinds = pl_runs_kinds() };
     int rc;
 
     salvage.database.directory.rescue = &rescue;

@@ -79,8 +79,8 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
         rc = pl_node_open(&options, &directory->node, why);
     directory->logger.out = NULL;
     if (rc == PL_ELOCKED)
-        return pl_reason_set(why, rc, "another process has %s open: if it is a server, use --connect",
-                             given->path);
+        return pl_reason_set(why, rc, "another process has %s open: if it is a server, %s", given->path,
+                             given->rescue != NULL ? "stop it first" : "use --connect");
     return rc;
 }
 

@@ -1,6 +1,7 @@
 add_library(pl_engine_shard STATIC
   applier.c
   backup.c
+  backup_orphans.c
   backup_overlay.c
   backup_salvage.c
   backup_survey.c

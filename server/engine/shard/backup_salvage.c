@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/backup_salvage.h"
 
+#include "engine/records/change.h"
+#include "engine/records/token.h"
+#include "engine/shard/backup_orphans.h"
 #include "engine/shard/internal.h"
 #include "model/record.h"
 #include "storage/store/rescue.h"
@@ -47,13 +50,13 @@ bool pl_shard_is_partial(const struct pl_shard *shard)
 
 int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why)
 {
-    if (!may_lack(shard, 0, PL_KIND_CATALOG, 0) &&
-        !(shard->member && (may_lack(shard, 0, PL_KIND_GROUP, 0) || may_lack(shard, 0, PL_KIND_OWNER, 0))))
+    if (!shard->member || !(may_lack(shard, 0, PL_KIND_CATALOG, 0) || may_lack(shard, 0, PL_KIND_GROUP, 0) ||
+                            may_lack(shard, 0, PL_KIND_OWNER, 0)))
         return 0;
-    return pl_reason_set(
-        why, PL_ECORRUPT,
-        "%s. The definitions of the tables%s may have been there, so nothing can be salvaged",
-        shard->options.recovery.rescue->cause.text, shard->member ? " or of the cluster" : "");
+    return pl_reason_set(why, PL_ECORRUPT,
+                         "%s may have lost the definitions of the tables or of the cluster, so it cannot be "
+                         "salvaged: use the other nodes' directories without this one, or restore a backup",
+                         pl_datadir_store_path(shard->options.dir, shard->options.number));
 }
 
 void pl_shard_repair_head(struct pl_shard *shard, uint16_t partition, uint64_t index)
@@ -198,6 +201,71 @@ static void report_other_records(const struct pl_shard *shard, const struct pl_t
                             pl_str("cannot be restored to a time before this backup\n"));
 }
 
+/* A token has two records. A lost age is written again, and the age of a lost token is deleted. */
+static int pair_token(const struct pl_backup_salvage *salvage, struct pl_bytes key, struct pl_bytes value,
+                      struct pl_buf *change)
+{
+    struct pl_write_view view = { .inflight = salvage->overlay->records, .snapshot = salvage->snapshot };
+    struct pl_bytes name = pl_bytes(key.data + PL_KEY_PREFIX_BYTES, key.len - PL_KEY_PREFIX_BYTES);
+    struct pl_token token;
+    const char *fault;
+    int rc = pl_token_verify(&view, key, value, salvage->shard->partition_count, &fault);
+
+    if (rc != 0 || fault == NULL)
+        return rc;
+    if (key.data[2] == PL_KIND_TOKEN_AGE) {
+        pl_change_delete(change, key);
+        return 0;
+    }
+    rc = pl_token_find(&view, name, pl_get_be16(key.data), &token);
+    if (rc == 0)
+        pl_token_set(name, pl_get_be16(key.data), &token, &token.digest, token.time_ms, change);
+    return rc;
+}
+
+static int pair_tokens(const struct pl_backup_salvage *salvage, uint16_t partition)
+{
+    char room[PL_KEY_SPACE_BYTES];
+    struct pl_buf change = { 0 };
+    struct pl_bytes key, value;
+    int rc = pl_snapshot_seek(salvage->snapshot, prefix_of(partition, PL_KIND_TOKEN, 0, room), &key, &value);
+
+    while (rc == 0 && pl_token_is_in(key) && pl_get_be16(key.data) == partition) {
+        rc = pair_token(salvage, key, value, &change);
+        if (rc == 0)
+            rc = pl_snapshot_next(salvage->snapshot, &key, &value);
+    }
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = change.failed ? PL_ENOMEM : pl_backup_overlay_apply(salvage->overlay, pl_buf_view(&change));
+    pl_buf_deinit(&change);
+    return rc;
+}
+
+/* The records of a partition that belong to no table. */
+static int salvage_partition(const struct pl_backup_salvage *salvage, uint16_t partition)
+{
+    const struct pl_shard *shard = salvage->shard;
+    struct pl_buf *report = &shard->options.recovery.rescue->report;
+    bool lacks_tokens = may_lack(shard, partition, PL_KIND_TOKEN, 0);
+
+    if ((salvage->catalog->features & PL_FEATURE_TASKS) != 0 && may_lack(shard, partition, PL_KIND_JOB, 0) &&
+        pl_ownership_epoch(salvage->ownership, 0) != 0)
+        pl_buf_append_format(report, "partition %u may have lost the state of jobs\n", partition);
+    if (pl_ownership_epoch(salvage->ownership, partition) == 0)
+        return 0;
+    if (lacks_tokens)
+        pl_buf_append_format(report,
+                             "partition %u may have lost request tokens: a transaction or call that is "
+                             "repeated may run twice\n",
+                             partition);
+    if (shard->may_lack_partitions &&
+        (may_lack(shard, partition, PL_KIND_LOCK, 0) || may_lack(shard, partition, PL_KIND_COMMIT, 0)))
+        pl_buf_append_format(
+            report, "partition %u may have lost a part of a transaction that was under way\n", partition);
+    return lacks_tokens || may_lack(shard, partition, PL_KIND_TOKEN_AGE, 0) ? pair_tokens(salvage, partition)
+                                                                            : 0;
+}
+
 /* ---- what is derived from items ---- */
 
 static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *table)
@@ -211,7 +279,8 @@ static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *t
             is_affected(shard, PL_KIND_INDEX_PLACE, index->id) || is_affected(shard, PL_KIND_HEAD, index->id))
             return true;
     }
-    return is_affected(shard, PL_KIND_ITEM, table->id) ||
+    /* The catalog may have lost the record of a rebuild that was under way. */
+    return may_lack(shard, 0, PL_KIND_CATALOG, 0) || is_affected(shard, PL_KIND_ITEM, table->id) ||
            is_affected(shard, PL_KIND_EXPIRY, table->expiry_id) ||
            is_affected(shard, PL_KIND_COLLECTION, table->collection_id);
 }
@@ -273,11 +342,21 @@ static int salvage_table(const struct pl_backup_salvage *salvage, const struct p
 int pl_backup_salvage(const struct pl_backup_salvage *salvage)
 {
     struct pl_tables *before = pl_tables_ref(salvage->catalog->tables);
+    struct pl_rescue *rescue = salvage->shard->options.recovery.rescue;
     const struct pl_table *table;
     int rc = 0;
 
+    if (may_lack(salvage->shard, 0, PL_KIND_CATALOG, 0)) {
+        pl_buf_append_bytes(
+            &rescue->report,
+            pl_str("definitions of tables may be lost: manifest.json lists the saved ones\n"));
+        rc = pl_backup_adopt_orphans(salvage, &rescue->orphans);
+    }
     for (uint32_t i = 0; rc == 0 && (table = pl_tables_stored_at(before, i)) != NULL; i++)
         rc = salvage_table(salvage, table);
     pl_tables_unref(before);
-    return rc != 0 ? rc : pl_buf_status(&salvage->shard->options.recovery.rescue->report);
+    for (uint32_t p = 0;
+         rc == 0 && pl_shard_is_partial(salvage->shard) && p < salvage->shard->partition_count; p++)
+        rc = salvage_partition(salvage, (uint16_t)p);
+    return rc != 0 ? rc : pl_buf_status(&rescue->report);
 }

@@ -12,7 +12,7 @@ bool pl_shard_has_losses(const struct pl_shard *shard);
 /** After recovery: true if some of that was in this shard's own store. */
 bool pl_shard_is_partial(const struct pl_shard *shard);
 
-/** After recovery. PL_ECORRUPT: records may be lost without which the others have no meaning, such as the catalog. */
+/** After recovery. PL_ECORRUPT: a member of a cluster may have lost its catalog, its partitions or its place in the log. */
 int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why);
 
 /** Before change `index` of the journal is applied: if the partition's head may be lost, let it continue there. */

@@ -22,6 +22,11 @@ uint64_t pl_runs_piece_bytes(const struct pl_engine_settings *settings)
     return bytes < RUNS_AFTER_BYTES_MIN ? (bytes + PIECES_AT_FIRST - 1) / PIECES_AT_FIRST : 0;
 }
 
+uint64_t pl_runs_kinds(void)
+{
+    return run_kinds;
+}
+
 uint64_t pl_shard_run_kinds(const struct pl_shard *shard)
 {
     return shard->memory_limits.has_runs ? run_kinds : 0;

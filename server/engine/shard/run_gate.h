@@ -15,6 +15,9 @@ uint64_t pl_runs_piece_bytes(const struct pl_engine_settings *settings);
 /** True if the next flush should begin them. If only the default setting or an earlier release prevents that, it logs the reason once. */
 bool pl_shard_should_begin_runs(struct pl_shard *shard);
 
+/** A bit for each kind of key that belongs in runs. */
+uint64_t pl_runs_kinds(void);
+
 /** A bit for each kind of key that the store keeps in runs; 0 without them. */
 uint64_t pl_shard_run_kinds(const struct pl_shard *shard);
 

@@ -14,6 +14,15 @@ void pl_rescue_deinit(struct pl_rescue *rescue)
     pl_buf_deinit(&rescue->losses);
     pl_buf_deinit(&rescue->stores);
     pl_buf_deinit(&rescue->report);
+    pl_buf_deinit(&rescue->orphans);
+}
+
+static int add_loss(struct pl_rescue *rescue, struct pl_rescue_loss loss)
+{
+    pl_fields_put(&rescue->losses, loss.kinds, 8);
+    pl_fields_put_sized(&rescue->losses, loss.from);
+    pl_fields_put_sized(&rescue->losses, loss.to);
+    return pl_buf_status(&rescue->losses);
 }
 
 bool pl_rescue_take_loss(struct pl_fields *losses, struct pl_rescue_loss *out)
@@ -156,16 +165,15 @@ static int delete_older(struct copy *copy, struct pl_bytes to)
 
 static int close_gap(struct copy *copy, struct pl_bytes to)
 {
-    struct pl_buf *losses = &copy->rescue->losses;
     bool is_loss = copy->is_in_gap && pl_bytes_compare(view_of(&copy->next), to) < 0;
 
     copy->is_in_gap = false;
     if (!is_loss)
         return 0;
-    pl_fields_put(losses, copy->piece == NULL ? UINT64_MAX : copy->list->kinds, 8);
-    pl_fields_put_sized(losses, view_of(&copy->next));
-    pl_fields_put_sized(losses, to);
-    return losses->failed ? PL_ENOMEM : copy->piece == NULL ? 0 : delete_older(copy, to);
+    if (add_loss(copy->rescue, (struct pl_rescue_loss){ copy->piece == NULL ? UINT64_MAX : copy->list->kinds,
+                                                        view_of(&copy->next), to }) != 0)
+        return PL_ENOMEM;
+    return copy->piece == NULL ? 0 : delete_older(copy, to);
 }
 
 /* ---- the tree and the runs ---- */
@@ -248,6 +256,24 @@ static int copy_runs(struct copy *copy, const struct pl_piece_folder *folder)
     return rc;
 }
 
+/* Only the list says which pieces count, and which are newer. Any of them may have replaced the items of the tree. */
+static int lose_runs(struct copy *copy, const char *path)
+{
+    struct pl_rescue *rescue = copy->rescue;
+    int rc =
+        add_loss(rescue, (struct pl_rescue_loss){ rescue->run_kinds, pl_str(""), pl_str(PL_RUN_LIST_KEY) });
+
+    pl_buf_append_format(
+        &rescue->report,
+        "%s has lost its list of sorted runs, without which old values cannot be told from new ones. "
+        "Of its items, only those in the journal are saved: take the others from an earlier backup\n",
+        path);
+    pl_txn_close_cursor(copy->txn);
+    return rc != 0 ? rc
+                   : pl_txn_delete_kinds(copy->txn, &(struct pl_run_list){ .kinds = rescue->run_kinds },
+                                         pl_str(""), NULL);
+}
+
 int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_checkpoint_facts *facts,
                    const struct pl_store_run_options *options, struct pl_store *to, struct pl_reason *why)
 {
@@ -257,10 +283,9 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     if (rc == 0)
         rc = pl_store_visit_file(options->disk, path, facts,
                                  &(struct pl_store_visitor){ take_from_tree, open_gap, &copy }, why);
-    /* The list is the tree's last record. Without it, the tree's items may be outdated. */
+    /* The list is the tree's last record. */
     if (rc == 0 && copy.is_in_gap && options->may_have_pieces)
-        rc =
-            pl_reason_set(why, PL_ECORRUPT, "%s has lost its list of runs, so nothing can be salvaged", path);
+        rc = lose_runs(&copy, path);
     if (rc == 0)
         rc = close_gap(&copy, pl_str(PL_RUN_LIST_KEY));
     if (rc == 0 && copy.list != NULL)

@@ -13,12 +13,16 @@
  */
 struct pl_rescue {
     const char *folder; /* for the copies, whose names are removed once they are open */
+    uint64_t
+        run_kinds; /* see pl_store_begin_runs(). All records of these kinds are lost with a list of runs */
 
     /* Results, which start as zeroes. */
     struct pl_buf losses;   /* see pl_rescue_take_loss() */
     struct pl_buf stores;   /* the addresses of the open copies that have losses */
     struct pl_reason cause; /* the last damage */
     struct pl_buf report;   /* lines for the user, from engine/shard/backup_salvage.h */
+    struct pl_buf
+        orphans; /* from there too: the ids of tables that have items but no definition, each as a u32 */
 };
 
 void pl_rescue_deinit(struct pl_rescue *rescue);
@@ -42,8 +46,8 @@ int pl_rescue_mark_partial(struct pl_rescue *rescue, const struct pl_store *copy
 bool pl_rescue_is_partial(const struct pl_rescue *rescue, const struct pl_store *copy);
 
 /**
- * Copy the store at `path`, as of the checkpoint `facts`, into the empty store `to`. PL_ECORRUPT: its list of runs may be lost. Other
- * failures are those of opening the file, and of pl_txn_commit().
+ * Copy the store at `path`, as of the checkpoint `facts`, into the empty store `to`. Failures are those of opening the file,
+ * and of pl_txn_commit().
  */
 int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_checkpoint_facts *facts,
                    const struct pl_store_run_options *options, struct pl_store *to, struct pl_reason *why);

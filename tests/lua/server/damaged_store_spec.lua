@@ -65,6 +65,48 @@ local function serve_restored()
   return count
 end
 
+local function row_text(k)
+  return ("row-%d-%s"):format(k, ("x"):rep(200))
+end
+
+local function fill_rows(fields)
+  start(data, "--runs", "off")
+  says(client:ask('CREATE Rows {"partition_key":"P:N","sort_key":"K:N"%s}', fields), "OK")
+  says(client:ask 'CREATE Users {"partition_key":"Id:N"}', "OK")
+  assert.is_nil(store.each(client, 1, 600, function(k)
+    return ('PUT Rows {"P":1,"K":%d,"Text":"%s"}'):format(k, row_text(k))
+  end))
+  stop()
+  start(data, "--runs", "off")
+end
+
+--- Empty the leaves behind row 300. CHECK asks for their checkpoint.
+local function delete_rows(advice)
+  assert.are.equal("OK", client:ask 'PUT Users {"Id":1}')
+  store.each(client, 300, 399, function(k) return ('DEL Rows {"P":1,"K":%d}'):format(k) end)
+  assert.is_false((store.is_sound(client)))
+  says(client:ask 'PUT Users {"Id":2}', "stopped taking writes")
+  says(client:ask 'GET Users {"Id":1}', '"Id":1')
+  store.await(client, "the log has advice", function()
+    return server.execute("cat " .. folder .. "/log"):find(advice, 1, true)
+  end)
+end
+
+local function stop_writes(fields)
+  fill_rows(fields)
+  store.spoil(data, "row-300-", true)
+  delete_rows "drop the table Rows"
+end
+
+local function expect_writes_again()
+  store.await(client, "writes go on", function() return client:ask 'PUT Users {"Id":2}' == "OK" end)
+  assert(store.is_sound(client))
+  stop()
+  start(data, "--runs", "off")
+  assert.are.equal(2, store.count(client, "Users"))
+  says(server.run("backup", "--connect", running.address, folder .. "/saved"), "backed up")
+end
+
 describe("a damaged store #direct", function()
   before_each(function()
     folder = server.new_folder()
@@ -141,27 +183,99 @@ describe("a damaged store #direct", function()
   end
 
   it("is salvaged after deletes have emptied the neighbour of a destroyed page", function()
-    start(data, "--runs", "off")
-    says(client:ask 'CREATE Rows {"partition_key":"P:N","sort_key":"K:N"}', "OK")
-    assert.is_nil(store.each(client, 1, 600, function(k)
-      return ('PUT Rows {"P":1,"K":%d,"Text":"row-%d-%s"}'):format(k, k, ("x"):rep(200))
-    end))
+    stop_writes("")
     stop()
-    start(data, "--runs", "off")
-    store.spoil(data, "row-300-", true)
-    store.each(client, 300, 399, function(k) return ('DEL Rows {"P":1,"K":%d}'):format(k) end)
-    running:stop() -- its checkpoint fails, and LMDB may abort
-    running = nil
     assert.is_true(tonumber(salvage(3):match "backed up (%d+) items") > 480)
   end)
 
-  it("is not salvaged without the definitions of its tables", function()
+  it("takes writes again after the DROP of the table that has stopped them #threads", function()
+    stop_writes("")
+    says(client:ask 'ALTER Users {"stream":"new_image"}', "stopped taking writes")
+    assert.are.equal("OK", client:ask "DROP Rows")
+    expect_writes_again()
+  end)
+
+  it("takes writes again after the system backup of that table is deleted", function()
+    stop_writes(',"recovery_days":1')
+    assert.are.equal("OK", client:ask "DROP Rows")
+    says(client:ask("RECOVERY DELETE Rows %s", client:ask("RECOVERY LIST Rows"):match '"id":(%d+)'), "OK")
+    expect_writes_again()
+  end)
+
+  it("takes writes again after the removal of the index that has stopped them", function()
+    fill_rows ',"indexes":{"ByText":{"partition_key":"P:N","sort_key":"Text:S"}}'
+    store.spoil(data, row_text(300) .. "\0\1", true) -- as it ends in a key
+    delete_rows "remove the index Rows/ByText"
+    says(client:ask 'ALTER Rows {"indexes":{}}', "OK")
+    expect_writes_again()
+  end)
+
+  it("names the table of a destroyed page in CHECK, and no other", function()
+    fill_rows ',"indexes":{"ByK":{"partition_key":"K:N","project":"keys_only"}}'
+    store.spoil(data, "row-300-", true)
+    local said = client:ask "CHECK"
+    says(said, '"Rows: partition')
+    assert.is_nil(said:find "Users")
+  end)
+
+  it("is salvaged only when its server has stopped", function()
     fill(STORES.LMDB)
     says(server.run("backup", "--salvage", folder .. "/saved"), "requires --data")
+    says(server.run("backup", "--salvage", "--data", data, folder .. "/saved"), "stop it first")
     stop()
     says(salvage(0), "backed up 220 items")
-    server.remove(folder .. "/saved")
-    store.spoil(data, "Users")
-    says(salvage(1), "nothing can be salvaged")
   end)
+
+  it("is salvaged without a table's definition, and its items can be imported", function()
+    fill(STORES.LMDB)
+    stop()
+    store.spoil(data, "Users")
+    local file = assert(salvage(3):match "(table%-%d+%.jsonl) has 20 readable items")
+    assert.are.equal(200, serve_restored())
+    says(client:ask 'CREATE Users {"partition_key":"Id:N"}', "OK")
+    says(server.run("import", "--connect", running.address, "Users", folder .. "/saved/" .. file), "20 items")
+    assert.are.equal(20, store.count(client, "Users"))
+  end)
+
+  it("is salvaged without its whole catalog, and new tables inherit no items", function()
+    fill(STORES["sorted runs"])
+    stop()
+    store.spoil(data, "Users", true)
+    says(salvage(3), "table-1.jsonl has 200 readable items")
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
+    start(folder .. "/restored")
+    says(client:ask 'CREATE New {"partition_key":"Id:N"}', "OK")
+    assert.are.equal(0, store.count(client, "New"))
+    assert(store.is_sound(client))
+  end)
+
+  it("of a cluster's node is not salvaged without its catalog", function()
+    fill { "--runs", "off", "--peer", "127.0.0.1:0" }
+    stop()
+    store.spoil(data, "Users")
+    says(salvage(1), "use the other nodes' directories")
+  end)
+
+  it("is salvaged without the items of its runs if their list is lost", function()
+    fill(STORES["sorted runs"])
+    stop()
+    store.spoil(data, "\255\255runs")
+    says(salvage(3), "has lost its list of sorted runs")
+    assert.are.equal(0, serve_restored())
+  end)
+
+  for what, kind in pairs { token = "\24", ["token's age"] = "\25" } do
+    it("is salvaged without a " .. what, function()
+      local request = 'TRANSACT TOKEN "once" [{"update":"Users","key":{"Id":1},"set":"ADD Visits 1"}]'
+      fill(STORES.LMDB)
+      says(client:ask(request), "OK")
+      stop()
+      local file <close> = assert(io.open(data .. "/data/0.mdb", "rb"))
+      store.spoil(data, file:read("a"):match(kind .. "\0\0\0\0........(once........)")) -- with its checksum
+      says(salvage(3), "may have lost request tokens")
+      assert.are.equal(200, serve_restored())
+      says(client:ask(request), "OK")
+      says(client:ask 'GET Users {"Id":1}', what == "token" and '"Visits":2' or '"Visits":1')
+    end)
+  end
 end)
