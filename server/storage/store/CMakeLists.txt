@@ -17,6 +17,7 @@ add_library(pl_storage_store STATIC
   recovery.c
   rescue.c
   run_cursor.c
+  run_gaps.c
   run_list.c
   run_lookup.c
   run_walk.c

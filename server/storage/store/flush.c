@@ -208,6 +208,8 @@ static int flush_all(struct pl_store *store, const struct pl_memtable *table, ui
     }
     pl_write_behind_init(&flush.behind, store);
     rc = pl_store_guard_write(store, write_all, &flush);
+    if (rc == 0 && flush.run.runs != NULL)
+        pl_run_gaps_note_flush(&store->runs->gaps, store->runs->current, table);
     pl_leaf_filler_deinit(&flush.filler);
     if (flush.run.runs != NULL)
         pl_run_writer_deinit(&flush.run);

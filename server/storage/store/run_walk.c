@@ -7,12 +7,7 @@
 
 #include <stdlib.h>
 
-enum { GAP_COUNT = 4, LONG_GAP_KEYS = 256 };
-
-/* No key from `low` up to `high`, which is excluded, has a value. */
-struct gap {
-    struct pl_run_key low, high;
-};
+enum { STEPS_BETWEEN_JUMPS = 8, STEPS_WORTH_A_GAP = 32, STEPS_WORTH_A_MERGE = 256 };
 
 struct pl_run_walk {
     struct pl_cursor *tree;
@@ -21,10 +16,6 @@ struct pl_run_walk {
     struct pl_run_sources sources;
     int by;
     struct pl_bytes key; /* that was given last */
-
-    uint64_t flush_count; /* of the lists in which the gaps hold */
-    uint32_t gap_count;   /* ever found in those; the newest replaces the oldest */
-    struct gap gaps[GAP_COUNT];
 };
 
 struct pl_run_walk *pl_run_walk_new(struct pl_cursor *tree)
@@ -48,52 +39,42 @@ void pl_run_walk_free(struct pl_run_walk *walk)
     free(walk);
 }
 
-/* ---- gaps ---- */
-
-/* Among keys of one kind that belongs in runs, only a flush changes what is deleted. */
-static bool keeps_gaps(const struct pl_run_walk *walk, struct pl_bytes at)
+/* Only a walk within one kind of keys has gaps, because the tree's other kinds change without a new run. */
+static int pass_tombstones(struct pl_run_walk *walk, const struct pl_run_record **record)
 {
-    return walk->sources.prefix_len > PL_STORE_KIND_AT && at.len <= PL_STORE_KEY_MAX;
-}
+    const struct pl_run_sources *sources = &walk->sources;
+    struct pl_runs *runs = walk->txn->store->runs;
+    struct pl_bytes first = (*record)->key, last = first;
+    struct pl_bytes prefix = pl_bytes(first.data, sources->prefix_len);
+    bool has_gaps = prefix.len > PL_STORE_KIND_AT;
+    struct pl_run_key end;
+    uint64_t steps = 0;
+    int rc = 0;
 
-/* Where a walk from `at` can begin instead. A gap of another prefix may have been found without some of the runs. */
-static struct pl_bytes skip_gaps(const struct pl_run_walk *walk, struct pl_bytes at)
-{
-    struct pl_bytes prefix = pl_bytes(at.data, walk->sources.prefix_len);
-
-    for (uint32_t i = 0; i < walk->gap_count && i < GAP_COUNT; i++) {
-        struct pl_bytes low = pl_run_key_view(&walk->gaps[i].low),
-                        high = pl_run_key_view(&walk->gaps[i].high);
-        struct pl_bytes end = walk->by > 0 ? high : low;
-
-        if (pl_bytes_compare(low, at) <= 0 && pl_bytes_compare(at, high) <= 0 &&
-            pl_bytes_has_prefix(end, prefix))
-            at = end;
+    while (rc == 0 && (*record)->is_tombstone) {
+        last = (*record)->key;
+        if (++steps % STEPS_BETWEEN_JUMPS == 0 && has_gaps &&
+            pl_run_gaps_find(&runs->gaps, sources->list, prefix, last, walk->by, &end)) {
+            last = pl_run_key_view(&end);
+            rc = pl_run_cursor_seek(walk->cursor, sources, last, walk->by, record);
+        } else {
+            rc = pl_run_cursor_step(walk->cursor, record);
+        }
     }
-    return at;
+    if (steps >= STEPS_WORTH_A_GAP && has_gaps)
+        pl_run_gaps_add(&runs->gaps, sources->list, prefix, walk->by > 0 ? first : last,
+                        walk->by > 0 ? last : first);
+    if (steps >= STEPS_WORTH_A_MERGE)
+        pl_runs_note_skipped(runs, steps);
+    return rc;
 }
 
-static void keep_gap(struct pl_run_walk *walk, struct pl_bytes at, struct pl_bytes last_tombstone)
+/* `rc` and `record` are the result of a move. */
+static int arrive(struct pl_run_walk *walk, int rc, const struct pl_run_record *record, struct pl_bytes *key,
+                  struct pl_bytes *value)
 {
-    struct gap *gap = &walk->gaps[walk->gap_count++ % GAP_COUNT];
-
-    pl_run_key_set(walk->by > 0 ? &gap->low : &gap->high, at);
-    pl_run_key_set(walk->by > 0 ? &gap->high : &gap->low, last_tombstone);
-}
-
-/* ---- walking ---- */
-
-/* Go on from `record` to a key that has a value. `last_tombstone` is set only if the way there was long. */
-static int arrive(struct pl_run_walk *walk, int rc, const struct pl_run_record *record,
-                  struct pl_bytes *last_tombstone, struct pl_bytes *key, struct pl_bytes *value)
-{
-    uint64_t skipped = 0;
-
-    for (; rc == 0 && record->is_tombstone; rc = pl_run_cursor_step(walk->cursor, &record))
-        if (++skipped >= LONG_GAP_KEYS)
-            *last_tombstone = record->key;
-    if (skipped >= LONG_GAP_KEYS)
-        pl_runs_note_skipped(walk->txn->store->runs, skipped);
+    if (rc == 0 && record->is_tombstone)
+        rc = pass_tombstones(walk, &record);
     if (rc != 0)
         return pl_store_note_read(walk->txn->store, rc);
     walk->key = record->key;
@@ -108,16 +89,10 @@ static int seek(struct pl_run_walk *walk, struct pl_bytes at, int by, struct pl_
                 struct pl_bytes *value)
 {
     const struct pl_run_record *record = NULL;
-    struct pl_bytes last_tombstone = { 0 };
-    int rc;
+    int rc = pl_run_cursor_seek(walk->cursor, &walk->sources, at, by, &record);
 
     walk->by = by;
-    rc = pl_run_cursor_seek(walk->cursor, &walk->sources, keeps_gaps(walk, at) ? skip_gaps(walk, at) : at, by,
-                            &record);
-    rc = arrive(walk, rc, record, &last_tombstone, key, value);
-    if (last_tombstone.len > 0 && keeps_gaps(walk, at))
-        keep_gap(walk, at, last_tombstone);
-    return rc;
+    return arrive(walk, rc, record, key, value);
 }
 
 int pl_run_walk_seek(struct pl_run_walk *walk, struct pl_txn *txn, struct pl_bytes at, size_t prefix_len,
@@ -126,9 +101,8 @@ int pl_run_walk_seek(struct pl_run_walk *walk, struct pl_txn *txn, struct pl_byt
     const struct pl_run_list *list = txn->runs;
     bool needs_tree = prefix_len <= PL_STORE_KIND_AT || list->tree_has_items;
 
-    if (walk->flush_count != list->flush_count)
-        walk->gap_count = 0;
-    walk->flush_count = list->flush_count;
+    if (prefix_len > PL_PIECE_PREFIX_BYTES)
+        prefix_len = PL_PIECE_PREFIX_BYTES;
     walk->txn = txn;
     walk->sources = (struct pl_run_sources){
         .list = list, .count = list->count, .tree = needs_tree ? walk->tree : NULL, .prefix_len = prefix_len
@@ -139,7 +113,6 @@ int pl_run_walk_seek(struct pl_run_walk *walk, struct pl_txn *txn, struct pl_byt
 int pl_run_walk_step(struct pl_run_walk *walk, int by, struct pl_bytes *key, struct pl_bytes *value)
 {
     const struct pl_run_record *record = NULL;
-    struct pl_bytes last_tombstone;
     int rc = 0;
 
     if (by != walk->by && by < 0)
@@ -148,5 +121,5 @@ int pl_run_walk_step(struct pl_run_walk *walk, int by, struct pl_bytes *key, str
         rc = seek(walk, walk->key, by, NULL, NULL);
     if (rc == 0)
         rc = pl_run_cursor_step(walk->cursor, &record);
-    return arrive(walk, rc, record, &last_tombstone, key, value);
+    return arrive(walk, rc, record, key, value);
 }

@@ -7,8 +7,8 @@
 /**
  * What a reader's cursor does in a store with runs: it walks over them and the tree, and skips deleted keys.
  *
- * Skipping takes time until a merge has removed the tombstones. So a walk remembers the last long gaps with which it began, for programs that
- * take the first row of a collection and delete it. It also reports long gaps, which start a merge.
+ * Skipping takes time until a merge has removed the tombstones. So a walk jumps over the gaps that earlier ones have found (run_gaps.h).
+ * It also reports the long ways that it had to go, which start a merge.
  */
 struct pl_run_walk;
 

@@ -367,6 +367,7 @@ static struct pl_runs *new_runs(struct pl_store *store, const struct pl_store_ru
     if (runs == NULL)
         return NULL;
     pthread_mutex_init(&runs->lock, NULL);
+    pl_run_gaps_init(&runs->gaps);
     runs->store = store;
     runs->folder = (struct pl_piece_folder){ options->disk, store->path, pl_filter_hash(options->identity),
                                              &store->pacer };
@@ -419,6 +420,7 @@ void pl_runs_free(struct pl_runs *runs)
     }
     pl_disk_close(runs->folder.disk, runs->names);
     pthread_mutex_destroy(&runs->lock);
+    pl_run_gaps_deinit(&runs->gaps);
     free(runs->folder_path);
     free(runs);
 }

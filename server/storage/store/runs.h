@@ -2,7 +2,7 @@
 #ifndef PL_STORAGE_STORE_RUNS_H
 #define PL_STORAGE_STORE_RUNS_H
 
-#include "storage/store/run_list.h"
+#include "storage/store/run_gaps.h"
 
 #include <pthread.h>
 
@@ -22,6 +22,7 @@ struct pl_runs {
     uint64_t piece_bytes_min;
     uint64_t next_number;
     struct pl_run_list *current; /* NULL: there are no runs yet */
+    struct pl_run_gaps gaps;     /* any thread */
 
     /* For merge.c. */
     bool has_damage;
