@@ -206,7 +206,7 @@ describe("a damaged store #direct", function()
     fill_rows ',"indexes":{"ByText":{"partition_key":"P:N","sort_key":"Text:S"}}'
     store.spoil(data, row_text(300) .. "\0\1", true) -- as it ends in a key
     delete_rows "remove the index Rows/ByText"
-    says(client:ask 'ALTER Rows {"indexes":{}}', "OK")
+    says(client:ask 'ALTER Rows {"indexes":{"ByText":null}}', "OK")
     expect_writes_again()
   end)
 
@@ -240,7 +240,7 @@ describe("a damaged store #direct", function()
   it("is salvaged without its whole catalog, and new tables inherit no items", function()
     fill(STORES["sorted runs"])
     stop()
-    store.spoil(data, "Users", true)
+    store.spoil(data, "Logs", true)
     says(salvage(3), "table-1.jsonl has 200 readable items")
     assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
     start(folder .. "/restored")
@@ -259,19 +259,21 @@ describe("a damaged store #direct", function()
   it("is salvaged without the items of its runs if their list is lost", function()
     fill(STORES["sorted runs"])
     stop()
-    store.spoil(data, "\255\255runs")
+    store.spoil(data, "\0\0\15\132") -- the list begins with the bits of the kinds in runs
     says(salvage(3), "has lost its list of sorted runs")
     assert.are.equal(0, serve_restored())
   end)
 
-  for what, kind in pairs { token = "\24", ["token's age"] = "\25" } do
+  -- How their nodes begin in a leaf: the lengths of value and key, the partition, and the kind.
+  for what, node in pairs { token = "\33\0\0\0\0\0\19\0..\24", ["token's age"] = "\9\0\0\0\0\0\19\0..\25" } do
     it("is salvaged without a " .. what, function()
       local request = 'TRANSACT TOKEN "once" [{"update":"Users","key":{"Id":1},"set":"ADD Visits 1"}]'
       fill(STORES.LMDB)
       says(client:ask(request), "OK")
       stop()
       local file <close> = assert(io.open(data .. "/data/0.mdb", "rb"))
-      store.spoil(data, file:read("a"):match(kind .. "\0\0\0\0........(once........)")) -- with its checksum
+      local checksum = file:read("a"):match(node .. "\0\0\0\0........once(........)\1")
+      store.spoil(data, checksum:match "[^?].*")
       says(salvage(3), "may have lost request tokens")
       assert.are.equal(200, serve_restored())
       says(client:ask(request), "OK")
