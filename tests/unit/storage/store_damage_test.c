@@ -408,7 +408,8 @@ int main(void)
     RUN(read_errors_are_survived_if_the_handler_runs_with_all_signals_blocked);
     RUN(a_merge_leaves_an_unreadable_piece_alone);
     RUN(a_flush_that_needs_an_unreadable_page_leaves_the_store_readable);
-    RUN(a_page_that_fails_after_it_was_verified_ends_the_process_with_its_name);
+    RUN_UNLESS_EMULATED(a_page_that_fails_after_it_was_verified_ends_the_process_with_its_name,
+                        "with a reserved address space, qemu-user names the wrong file of a mapping");
     RUN(a_merge_passes_damage_only_within_a_discarded_keyspace);
     RUN(an_unreadable_leaf_of_a_discarded_keyspace_stops_no_write);
     RUN(a_destroyed_leaf_fails_no_other_read_of_its_transaction);
