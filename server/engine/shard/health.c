@@ -17,6 +17,7 @@
 enum {
     SPACE_INTERVAL_MS = 250,
     SPACE_INTERVAL_BYTES = 1 << 20,
+    TIGHT_INTERVAL_BYTES = 32 << 10, /* of small writes, which can need a MiB of pages */
     CHECK_FILES_MS = 200,
     READ_ERROR_MS =
         10000, /* a follower rarely reads its journal, so it cannot tell when an error has passed */
@@ -134,15 +135,16 @@ void pl_shard_measure_space(struct pl_shard *shard)
 {
     struct pl_health *health = shard->health;
     struct pl_store_room room = { .low = true }; /* deleted files can keep nothing */
+    uint64_t needed_bytes;
     bool full_here, full;
 
     health->space_position = pl_shard_applied(shard)->position;
     if (!health->files_missing && pl_store_room(shard->files.store, &room) != 0)
         return;
     pl_shard_set_memory_limits(shard, &room);
-    full_here = room.low ||
-                room.disk_free_bytes + room.headroom_bytes + room.reusable_bytes <
-                    PL_FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
+    needed_bytes = pl_shard_memory_disk_bytes(shard);
+    pl_journal_leave_free(shard->files.journal, shard->memory_limits.has_runs ? 0 : needed_bytes);
+    full_here = room.low || room.disk_free_bytes + room.headroom_bytes + room.reusable_bytes < needed_bytes ||
                 pl_journal_full(shard->files.journal) || health->starved != 0;
     pl_group_set_full(shard->group, full_here);
     full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
@@ -161,7 +163,10 @@ void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns)
 
 void pl_shard_watch_growth(struct pl_shard *shard)
 {
-    if (pl_shard_applied(shard)->position - shard->health->space_position >= SPACE_INTERVAL_BYTES)
+    uint64_t bytes = pl_shard_applied(shard)->position - shard->health->space_position;
+
+    if (bytes >= TIGHT_INTERVAL_BYTES &&
+        (bytes >= SPACE_INTERVAL_BYTES || pl_shard_memory_outgrows_disk(shard)))
         pl_shard_measure_space(shard);
 }
 

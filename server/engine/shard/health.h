@@ -25,7 +25,7 @@
  */
 struct pl_health;
 
-/** What is in memory needs about so many times its bytes in the store, with the copies of the pages around it. */
+/** What is in memory needs about so many times its bytes in the store, where pages are not full. */
 enum { PL_FLUSH_FACTOR = 2 };
 
 /** NULL: no memory. */

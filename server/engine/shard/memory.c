@@ -14,6 +14,8 @@ enum {
     ACTIVE_FACTOR_MAX = 2,     /* times the journal bytes between two checkpoints */
     RUN_BYTES_MAX = 256 << 20, /* of journal for one run: a restart replays that in two seconds */
     RUN_SHARE_DIVISOR = 4,
+    FLUSH_DISK_DIVISOR = 4, /* two flushes are pending, and each may pass its limit until the next tick */
+    FLUSH_DISK_BYTES_MIN = 4 << 20,
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -37,6 +39,14 @@ static uint64_t run_bytes(const struct pl_shard *shard)
     return after_bytes != 0 ? smaller(bytes, after_bytes) : bytes;
 }
 
+/* The journal may take its next segment at any time. */
+static uint64_t flush_disk_bytes_max(const struct pl_store_room *room)
+{
+    uint64_t bytes = room->disk_free_bytes + room->headroom_bytes;
+
+    return FLUSH_DISK_BYTES_MIN + (bytes - smaller(bytes, PL_JOURNAL_SEGMENT_BYTES)) / FLUSH_DISK_DIVISOR;
+}
+
 void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_room *room)
 {
     const struct pl_shard_options *options = &shard->options;
@@ -58,13 +68,44 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
         wanted =
             options->checkpoint_journal_bytes != 0 ? options->checkpoint_journal_bytes : CHECKPOINT_BYTES_MIN;
     limits->checkpoint_bytes = smaller(wanted, frozen_bytes_max(limits));
+    limits->flush_disk_bytes = flush_disk_bytes_max(room);
     pl_journal_keep_spares(shard->files.journal, limits->is_store_large ? limits->checkpoint_bytes : 0);
+}
+
+/* Each key may lie in another page, which the flush copies. */
+static uint64_t tree_flush_bytes(const struct pl_shard *shard, uint64_t bytes, uint64_t count)
+{
+    return PL_FLUSH_FACTOR * bytes +
+           smaller(count * pl_store_page_bytes(shard->files.store), shard->room.live_bytes);
+}
+
+static uint64_t next_flush_bytes(const struct pl_shard *shard)
+{
+    return tree_flush_bytes(shard, pl_state_active_bytes(shard->state), pl_state_active_count(shard->state));
+}
+
+uint64_t pl_shard_memory_disk_bytes(const struct pl_shard *shard)
+{
+    const struct pl_state *state = shard->state;
+
+    if (shard->memory_limits.has_runs)
+        return PL_FLUSH_FACTOR * pl_state_active_bytes(state);
+    if (pl_state_frozen_count(state) == 0)
+        return next_flush_bytes(shard);
+    return next_flush_bytes(shard) +
+           tree_flush_bytes(shard, pl_state_frozen_bytes(state), pl_state_frozen_count(state));
+}
+
+bool pl_shard_memory_outgrows_disk(const struct pl_shard *shard)
+{
+    return !shard->memory_limits.has_runs && next_flush_bytes(shard) >= shard->memory_limits.flush_disk_bytes;
 }
 
 bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard)
 {
     return pl_shard_unflushed_bytes(shard) >= shard->memory_limits.checkpoint_bytes ||
-           pl_state_active_bytes(shard->state) >= frozen_bytes_max(&shard->memory_limits);
+           pl_state_active_bytes(shard->state) >= frozen_bytes_max(&shard->memory_limits) ||
+           pl_shard_memory_outgrows_disk(shard);
 }
 
 /* A restart may freeze a whole share at once. Writes then get an eighth on top of it. */
@@ -78,6 +119,8 @@ static uint64_t active_bytes_max(const struct pl_shard *shard)
     /* A step of compaction ends as soon as a checkpoint is due. Only a disk that hangs lets memory fill meanwhile. */
     if (pl_shard_is_compacting(shard))
         return limits->share_bytes;
+    if (!pl_shard_is_starved(shard) && pl_shard_memory_outgrows_disk(shard))
+        return 0;
     /* The last part is for the time of the checkpoint's sync. A starved flush does not advance, and only deletes can end that. */
     if (progress >= 1 || pl_shard_is_starved(shard))
         return room;

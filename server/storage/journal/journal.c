@@ -400,6 +400,11 @@ void pl_journal_keep_spares(struct pl_journal *journal, uint64_t bytes)
     atomic_store(&journal->pool.extra_spares, count < EXTRA_MAX ? count : EXTRA_MAX);
 }
 
+void pl_journal_leave_free(struct pl_journal *journal, uint64_t bytes)
+{
+    atomic_store(&journal->pool.leave_free_bytes, bytes);
+}
+
 bool pl_journal_wants_prepare(struct pl_journal *journal)
 {
     bool low = journal->plan_room < journal->plan_bytes / 4 * 3;

@@ -202,6 +202,9 @@ void pl_journal_trim(struct pl_journal *journal, uint64_t position);
 /** Use about `bytes` more of the trimmed segments again. A new segment costs twice the writing, as it is filled with zeros first. */
 void pl_journal_keep_spares(struct pl_journal *journal, uint64_t bytes);
 
+/** Make a new segment only if `bytes` of the disk stay free, because the store needs them for the records that are already here. */
+void pl_journal_leave_free(struct pl_journal *journal, uint64_t bytes);
+
 /** True when pl_journal_prepare() has something to do. Cheap; ask after each turn. */
 bool pl_journal_wants_prepare(struct pl_journal *journal);
 

@@ -80,7 +80,7 @@ static int check_space(struct pl_journal_pool *pool, uint64_t bytes, struct pl_r
 
     if (rc != 0)
         return rc;
-    if (left < bytes + bytes / MARGIN_SHARE)
+    if (left < bytes + bytes / MARGIN_SHARE || left - bytes < atomic_load(&pool->leave_free_bytes))
         return pl_reason_set(why, PL_EFULL,
                              "%s: a journal segment of %llu bytes does not fit into the %llu left",
                              files->dir, (unsigned long long)bytes, (unsigned long long)left);

@@ -22,6 +22,7 @@ struct pl_journal_pool {
     size_t spare_count;
     atomic_size_t
         extra_spares; /* trimmed segments are recycled up to so many more than PL_JOURNAL_SPARES_KEPT */
+    _Atomic uint64_t leave_free_bytes;  /* see pl_journal_leave_free() */
     struct pl_journal_segment *trimmed; /* oldest first, still named *.journal, not open */
     size_t trimmed_count;
     size_t trimmed_capacity;

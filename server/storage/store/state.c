@@ -102,6 +102,16 @@ uint64_t pl_state_spare_bytes(const struct pl_state *state)
     return pl_store_room(state->store, &room) == 0 ? room.spare_bytes : UINT64_MAX;
 }
 
+size_t pl_state_active_count(const struct pl_state *state)
+{
+    return pl_memtable_count(state->active);
+}
+
+size_t pl_state_frozen_count(const struct pl_state *state)
+{
+    return state->frozen == NULL ? 0 : pl_memtable_count(state->frozen);
+}
+
 size_t pl_state_active_bytes(const struct pl_state *state)
 {
     return pl_memtable_size_bytes(state->active) - (state->frozen == NULL ? 0 : state->reserved_bytes);

@@ -50,6 +50,9 @@ uint64_t pl_state_spare_bytes(const struct pl_state *state);
 /** The memory that each of the two tables takes. What a freeze allocates for the next table counts as frozen. */
 size_t pl_state_active_bytes(const struct pl_state *state);
 size_t pl_state_frozen_bytes(const struct pl_state *state);
+/** How many keys each of them has. */
+size_t pl_state_active_count(const struct pl_state *state);
+size_t pl_state_frozen_count(const struct pl_state *state);
 
 /** The share of the frozen table's keys that is in the store, from 0 to 1. */
 double pl_state_flush_progress(const struct pl_state *state);

@@ -155,6 +155,37 @@ describe("a checkpoint that lacks space #long #direct", function()
   end)
 end)
 
+describe("a disk that fast puts have filled, with LMDB and the default memory #long #direct", function()
+  for _, bytes in ipairs { 400, 1800 } do
+    it(("recovers after a DROP of items with %d bytes"):format(bytes), function()
+      disk = new_disk(tonumber(os.getenv "PL_DISK_MB") or 240)
+      running = assert(disk:serve "")
+      finally(function()
+        running:kill()
+        disk:remove()
+      end)
+      client = line_client.connect(running.address)
+      create "Bulk"
+      create "Kept"
+      local first = 1
+      for _ = 1, 3 do -- a checkpoint can make room for more puts
+        local refusal
+        repeat
+          refusal = store.each(client, first, first + 999, function(p) return put("Bulk", p, 0, bytes) end)
+          first = first + 1000
+        until refusal
+        cluster.says(refusal, "StorageFullException")
+        store.await(client, "the checkpoint fits", function() return store.stat(client, "unflushed_bytes") == 0 end)
+      end
+      assert.are.equal("OK", client:ask "DROP Bulk")
+      store.await(client, "puts go on", function()
+        return not store.each(client, 1, 100, function(p) return put("Kept", p, 0, 20000) end)
+      end)
+      store.await(client, "CHECK finds no fault", function() return store.is_sound(client) end)
+    end)
+  end
+end)
+
 for name, flag in pairs(STORES) do
   describe("a small disk with " .. name .. " #long #direct", function()
     it("is enough for a server, and recovers from being full", function()
