@@ -68,7 +68,9 @@ static int put_into_tree(struct flush *flush, struct round *round, const struct 
     rc = entry->tombstone ? pl_leaf_filler_delete(&flush->filler, round->txn, entry->key)
                           : pl_leaf_filler_put(&flush->filler, round->txn, entry->key, entry->value);
     if (rc == PL_ECORRUPT)
-        flush->store->refused_span = pl_span_of(entry->key);
+        flush->store->refused_span = flush->store->write_check.has_shrunk_near_damage
+                                         ? flush->store->write_check.shrunk_span
+                                         : pl_span_of(entry->key);
     return rc;
 }
 

@@ -135,6 +135,7 @@ void pl_guard_install(void)
     struct sigaction action = { .sa_sigaction = on_fault, .sa_flags = SA_SIGINFO };
 
     sigaction(SIGBUS, &action, &previous_bus_action);
+    action.sa_flags |= SA_ONSTACK; /* so that the previous handler still hears of a stack overflow */
     sigaction(SIGSEGV, &action, &previous_segv_action);
 }
 

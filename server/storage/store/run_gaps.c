@@ -56,11 +56,11 @@ static void insert(struct pl_run_gaps *gaps, struct pl_run_gap **bucket, const s
 
 /* ---- flushes ---- */
 
-/* Keep the parts below the table's first value in the gap, and above its last one. Walks find those in between again. */
+/* Keep the parts below the table's first value in the gap, and above its last key there. Walks find those in between again. */
 static void split(struct pl_run_gaps *gaps, struct pl_run_gap **bucket, struct pl_run_gap *gap,
                   const struct pl_memtable *table)
 {
-    struct pl_bytes first = { 0 }, last = { 0 };
+    struct pl_bytes first = { 0 }, last;
     struct pl_memtable_entry entry;
     struct pl_run_gap above;
 
@@ -69,11 +69,12 @@ static void split(struct pl_run_gaps *gaps, struct pl_run_gap **bucket, struct p
         pl_memtable_read(node, &entry);
         if (entry.tombstone)
             continue;
-        first = first.len == 0 ? entry.key : first;
-        last = entry.key;
+        first = entry.key;
+        break;
     }
     if (first.len == 0)
         return;
+    last = pl_memtable_key(pl_memtable_seek_before(table, pl_run_key_view(&gap->high)));
     above = *gap;
     pl_run_key_set(&gap->high, first);
     if (last.len >= PL_STORE_KEY_MAX)

@@ -242,6 +242,8 @@ static int check_write(void *arg)
         return 0;
     if (!is_put)
         return PL_ECORRUPT;
+    if (!check->has_shrunk_near_damage)
+        check->shrunk_span = pl_span_of(write->key);
     check->has_shrunk_near_damage = true;
     return 0;
 }

@@ -36,6 +36,7 @@ struct pl_write_check {
     bool has_written;
     struct pl_bytes changed_low; /* leaves whose `low` is above this are unchanged */
     bool has_shrunk_near_damage; /* a put has, so merges of leaves may reach further than a delete expects */
+    uint64_t shrunk_span;        /* of the first such put, which is to blame for refused deletes */
 };
 
 /** Call it before the transaction's first write. */
