@@ -8,6 +8,7 @@
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
+#include "storage/store/flush.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 enum {
     SPACE_INTERVAL_MS = 250,
     SPACE_INTERVAL_BYTES = 1 << 20,
+    TIGHT_INTERVAL_BYTES = 32 << 10, /* of small writes, which can need a MiB of pages */
     CHECK_FILES_MS = 200,
     READ_ERROR_MS =
         10000, /* a follower rarely reads its journal, so it cannot tell when an error has passed */
@@ -36,6 +38,7 @@ struct pl_health {
     bool files_missing; /* the store or the journal was deleted while open */
     bool is_rejected;
     bool has_reported_damage;
+    uint64_t refused_span; /* that the log has named last */
 };
 
 struct pl_health *pl_health_new(void)
@@ -103,6 +106,15 @@ int pl_shard_check_writable(const struct pl_shard *shard)
     return pl_shard_memory_has_room(shard) ? 0 : shard->health->starved;
 }
 
+int pl_shard_check_writable_for(const struct pl_shard *shard, const struct pl_operation *op)
+{
+    if (pl_shard_is_stopped_by_damage(shard) && pl_shard_memory_has_room(shard) &&
+        (op->name == PL_OP_DROP || op->name == PL_OP_ALTER ||
+         (op->name == PL_OP_RECOVER && op->asked.recovery->action == PL_RECOVERY_DELETE_BACKUP)))
+        return pl_shard_check_running(shard);
+    return pl_shard_check_writable(shard);
+}
+
 /* ---- disk space --------------------------------------------------------------------------------------- */
 
 static void log_space(struct pl_shard *shard, bool full, bool full_here, uint64_t free_bytes)
@@ -123,15 +135,16 @@ void pl_shard_measure_space(struct pl_shard *shard)
 {
     struct pl_health *health = shard->health;
     struct pl_store_room room = { .low = true }; /* deleted files can keep nothing */
+    uint64_t needed_bytes;
     bool full_here, full;
 
     health->space_position = pl_shard_applied(shard)->position;
     if (!health->files_missing && pl_store_room(shard->files.store, &room) != 0)
         return;
     pl_shard_set_memory_limits(shard, &room);
-    full_here = room.low ||
-                room.disk_free_bytes + room.headroom_bytes + room.reusable_bytes <
-                    PL_FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
+    needed_bytes = pl_shard_memory_disk_bytes(shard);
+    pl_journal_leave_free(shard->files.journal, shard->memory_limits.has_runs ? 0 : needed_bytes);
+    full_here = room.low || room.disk_free_bytes + room.headroom_bytes + room.reusable_bytes < needed_bytes ||
                 pl_journal_full(shard->files.journal) || health->starved != 0;
     pl_group_set_full(shard->group, full_here);
     full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
@@ -150,21 +163,76 @@ void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns)
 
 void pl_shard_watch_growth(struct pl_shard *shard)
 {
-    if (pl_shard_applied(shard)->position - shard->health->space_position >= SPACE_INTERVAL_BYTES)
+    uint64_t bytes = pl_shard_applied(shard)->position - shard->health->space_position;
+
+    if (bytes >= TIGHT_INTERVAL_BYTES &&
+        (bytes >= SPACE_INTERVAL_BYTES || pl_shard_memory_outgrows_disk(shard)))
         pl_shard_measure_space(shard);
+}
+
+/* What has to be dropped to discard the keyspace `id`. False: nothing can. */
+static bool name_owner(const struct pl_tables *tables, uint32_t id, struct pl_reason *out)
+{
+    const struct pl_table *table;
+
+    for (uint32_t t = 0; id != 0 && (table = pl_tables_stored_at(tables, t)) != NULL; t++) {
+        bool is_owner = id == table->id || id == table->expiry_id || id == table->collection_id ||
+                        id == table->history.id || id == table->versions_id;
+
+        if (is_owner)
+            pl_reason_set(out, 0, "%s %.*s",
+                          table->backup.kind == PL_BACKUP_NONE ? "drop the table" : "delete the backups of",
+                          (int)table->name.len, table->name.data);
+        for (uint32_t i = 0; i < table->index_count && !is_owner; i++) {
+            const struct pl_index *index = &table->indexes[i];
+
+            is_owner = id == index->id;
+            if (is_owner)
+                pl_reason_set(out, 0, "remove the index %.*s/%.*s", (int)table->name.len, table->name.data,
+                              (int)index->name.len, index->name.data);
+        }
+        if (is_owner)
+            return true;
+    }
+    return false;
+}
+
+/* CHECK needs a checkpoint, so only this message can tell the operator what to drop. */
+static void log_stop_by_damage(struct pl_shard *shard)
+{
+    uint64_t span = pl_flush_refused_span(shard->files.store);
+    struct pl_reason remedy = { .text = "" };
+    bool has_owner;
+
+    if (shard->health->starved == PL_ECORRUPT && shard->health->refused_span == span)
+        return;
+    shard->health->refused_span = span;
+    has_owner = name_owner(pl_shard_catalog(shard)->tables, (uint32_t)span, &remedy);
+    pl_log(
+        shard->options.logger, PL_LOG_ERROR, "the store is damaged: writes stop",
+        "a checkpoint needs a damaged page of %s: %s%ssave what is readable with perilune backup --salvage",
+        pl_store_path(shard->files.store), remedy.text, has_owner ? ", or " : "");
 }
 
 void pl_shard_set_starved(struct pl_shard *shard, int rc)
 {
     bool changed = (rc != 0) != (shard->health->starved != 0);
 
-    if (rc == PL_ECORRUPT && shard->health->starved != rc)
-        pl_log(shard->options.logger, PL_LOG_ERROR, "the store is damaged: writes stop",
-               "a checkpoint needs a damaged page of %s: perilune backup --salvage saves the rest",
+    if (rc == PL_ECORRUPT) {
+        log_stop_by_damage(shard);
+    } else if (rc == 0 && shard->health->starved == PL_ECORRUPT) {
+        pl_log(shard->options.logger, PL_LOG_INFO, "the damage was dropped: writes go on", "file=%s",
                pl_store_path(shard->files.store));
+        shard->health->is_full = false;
+    }
     shard->health->starved = rc;
     if (changed)
         pl_shard_measure_space(shard);
+}
+
+bool pl_shard_is_stopped_by_damage(const struct pl_shard *shard)
+{
+    return shard->health->starved == PL_ECORRUPT;
 }
 
 bool pl_shard_is_starved(const struct pl_shard *shard)

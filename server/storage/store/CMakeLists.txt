@@ -17,6 +17,7 @@ add_library(pl_storage_store STATIC
   recovery.c
   rescue.c
   run_cursor.c
+  run_gaps.c
   run_list.c
   run_lookup.c
   run_walk.c
@@ -34,7 +35,8 @@ add_library(pl_storage_store STATIC
   store_reader.c
   store_room.c
   store_verifier.c
-  write_behind.c)
+  write_behind.c
+  write_check.c)
 target_link_libraries(pl_storage_store PUBLIC pl_storage_journal PkgConfig::LMDB)
 if(PL_XXHASH_DISPATCHES)
   set_source_files_properties(piece.c store.c PROPERTIES COMPILE_DEFINITIONS PL_XXHASH_DISPATCHES)

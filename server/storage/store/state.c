@@ -102,6 +102,16 @@ uint64_t pl_state_spare_bytes(const struct pl_state *state)
     return pl_store_room(state->store, &room) == 0 ? room.spare_bytes : UINT64_MAX;
 }
 
+size_t pl_state_active_count(const struct pl_state *state)
+{
+    return pl_memtable_count(state->active);
+}
+
+size_t pl_state_frozen_count(const struct pl_state *state)
+{
+    return state->frozen == NULL ? 0 : pl_memtable_count(state->frozen);
+}
+
 size_t pl_state_active_bytes(const struct pl_state *state)
 {
     return pl_memtable_size_bytes(state->active) - (state->frozen == NULL ? 0 : state->reserved_bytes);
@@ -169,8 +179,8 @@ int pl_state_flush(struct pl_state *state)
                  : pl_flush(state->store, state->frozen, state->dirty_bytes_max, &state->flushed_count);
 
     state->is_flushed = rc == 0;
-    /* A table that was dropped since the freeze may have the space that this flush needs. The journal has its marker. */
-    if (rc == PL_EFULL)
+    /* A table that was dropped since the freeze may have the space that this flush needs, or its damage. The journal has its marker. */
+    if (rc == PL_EFULL || rc == PL_ECORRUPT)
         (void)pl_store_add_discards(state->store, state->active);
     return rc;
 }
