@@ -210,13 +210,19 @@ void pl_tables_unref(struct pl_tables *tables)
     free(tables);
 }
 
+static int compare_name(const void *name, const void *table)
+{
+    return pl_bytes_compare(*(const struct pl_bytes *)name, (*(struct pl_table *const *)table)->name);
+}
+
+/* Every request comes here. Unlike lower_bound(), this search ends at the match. */
 struct pl_table *pl_tables_find(const struct pl_tables *tables, struct pl_bytes name)
 {
-    uint32_t at = lower_bound(tables, name);
+    struct pl_table *const *found = NULL;
 
-    if (at < tables->count && pl_bytes_equal(tables->tables[at]->name, name))
-        return tables->tables[at];
-    return NULL;
+    if (tables->count > 0)
+        found = bsearch(&name, tables->tables, tables->count, sizeof(struct pl_table *), compare_name);
+    return found == NULL ? NULL : *found;
 }
 
 struct pl_table *pl_tables_find_id(const struct pl_tables *tables, uint32_t id)
