@@ -109,7 +109,7 @@ describe("who may use the console", () => {
   });
 
   it("is open to any name with keys and TLS", async (t) => {
-    const folder = folderWith({}), data = join(folder, "perilune-local");
+    const folder = folderWith({});
     execFileSync(near("../../certificates"), [folder], { stdio: "pipe" });
     const server = await serve(t, startNode("--access-keys", "root:secret", "--tls-cert", join(folder, "server.pem"), "--tls-key", join(folder, "server.key")));
     const ca = readFileSync(join(folder, "ca.pem"));
