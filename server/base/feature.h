@@ -41,7 +41,10 @@
     X(INDEX_LISTS, 17, "index-lists")       /* lists of index entries, in records of places and of locks */  \
     X(LIBRARY_2, 18, "library-2") /* a cluster's modules that use writer, refuse, lower or words */          \
     X(DISCARDS, 19,                                                                                          \
-      "discards") /* markers that delete a whole keyspace. Backups leave them out, and lack it */
+      "discards") /* markers that delete a whole keyspace. Backups leave them out, and lack it */            \
+    X(SHARED_LOCKS, 20, "shared-locks") /* lock records that hold amounts to add */                          \
+    X(ARCHIVE, 21, "archive")           /* stamps in each batch of the log, and the archive's progress */    \
+    X(VECTORS, 22, "vectors")           /* vector indexes */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };
