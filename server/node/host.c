@@ -64,13 +64,15 @@ static void shard_turned(void *state, struct pl_shard *shard)
 
 static void shard_finished(void *state, struct pl_operation *first)
 {
-    (void)state;
+    struct pl_host *host = state;
+
     while (first != NULL) {
         struct pl_attachment *attachment = first->origin;
         struct pl_operation *last = first, *next;
 
         if (attachment == NULL) {
             next = first->next;
+            atomic_fetch_sub(&host->pending_reloads, 1);
             pl_attachment_post(first->owner); /* a reload's */
             first = next;
             continue;
@@ -105,6 +107,7 @@ static struct pl_workers_options workers_options(struct pl_host *host)
                                         .script_log = node->script_log,
                                         .http = node->options.http,
                                         .run_lock = &host->run_lock,
+                                        .pending_reloads = &host->pending_reloads,
                                         .relay = &node->relay };
 }
 

@@ -136,6 +136,7 @@ static void update_script(struct worker *worker)
                                                 &worker->context.script, &why) == 0)
         worker->generation = pool->source_generation;
     pthread_mutex_unlock(&pool->source_lock);
+    pl_worker_await_tables(worker->base);
 }
 
 /* ---- a worker --------------------------------------------------------------------------------------- */

@@ -28,6 +28,8 @@ void pl_workers_deinit(struct pl_workers *pool)
 
 /* ---- modules ---------------------------------------------------------------------------------------- */
 
+enum { RELOAD_POLL_NS = 200000 };
+
 static uint64_t script_monotonic_ns(void *state)
 {
     struct pl_workers *pool = state;
@@ -93,7 +95,20 @@ struct pl_script *pl_worker_script(struct pl_worker *worker)
     worker->next_script = NULL;
     atomic_store(&worker->has_next_script, false);
     pthread_mutex_unlock(&worker->lock);
+    pl_worker_await_tables(worker);
     return worker->script;
+}
+
+void pl_worker_await_tables(struct pl_worker *worker)
+{
+    const struct pl_workers *pool = worker->pool;
+
+    /* Only a worker with its own thread can run beside the shard. */
+    if (!pool->options.threads || worker->attachment == NULL)
+        return;
+    while (atomic_load(pool->options.pending_reloads) > 0 && !atomic_load(&pool->stopping))
+        nanosleep(&(struct timespec){ .tv_nsec = RELOAD_POLL_NS }, NULL);
+    pl_router_renew_tables(pl_attachment_router(worker->attachment));
 }
 
 /* ---- the executor ----------------------------------------------------------------------------------- */
