@@ -90,6 +90,7 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     const struct pl_node *node = host->node;
     struct pl_script_limits limits = { .time_ms = (uint32_t)node->options.settings.script_time_ms,
                                        .memory_bytes = node->options.settings.script_memory_bytes,
+                                       .counts_cpu_time = true,
                                        .settings = scripts->settings != NULL ? scripts->settings
                                                                              : node->script_settings,
                                        .program = node->options.program };

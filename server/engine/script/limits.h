@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SCRIPT_LIMITS_H
 #define PL_ENGINE_SCRIPT_LIMITS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -11,6 +12,7 @@ struct pl_script_limits {
     uint32_t load_time_ms; /* 1000: running a whole file, at load */
     uint64_t instructions; /* 1,000,000,000: it ends a loop even when the clock does not advance */
     size_t memory_bytes;   /* 64 MiB: the whole state, all modules together */
+    bool counts_cpu_time;  /* time in which the thread does not run is free. For functions that never wait */
 
     struct pl_script_settings *settings; /* those that it may read, or NULL; they outlive the script */
     const struct pl_program *program;    /* whose parts it contains too (program.h), or NULL */

@@ -9,6 +9,7 @@
 #include <lauxlib.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <time.h>
 
 /*
  * How a call ends early (┄▸ means: at the next instruction of the script):
@@ -27,6 +28,7 @@ enum {
     CREDIT_BYTES = 1 << 20,      /* bytes that may be moved or allocated between two looks at the clock */
     BIG_BLOCK_BYTES = 64 * 1024, /* comparing two of them takes microseconds: run the hook more often */
     HUGE_BLOCK_BYTES = 1 << 20,  /* comparing two takes milliseconds: run the hook at each instruction */
+    CPU_CLOCK_AFTER_NS = 500000, /* reading it takes a system call, which short calls should not pay for */
     RESERVE_FRACTION = 16,
     BLOCK_FRACTION = 4,
 };
@@ -52,6 +54,7 @@ struct pl_sandbox {
     enum ending ending;
     bool running;
     uint32_t time_ms;
+    uint64_t cpu_deadline_ns; /* on the thread's CPU clock; 0: that has not been read yet */
     uint64_t deadline_ns;
     uint64_t instructions_left;
     int64_t credit_bytes;
@@ -96,11 +99,33 @@ static void end(struct pl_sandbox *s, enum ending ending)
     set_tick(s, 1);
 }
 
+/*
+ * A busy machine or a paused process must not fail a function, because a backfill would leave its item out. So with
+ * `counts_cpu_time` the deadline only says when to read the CPU clock, and moves on while CPU time is left.
+ */
+static bool extend_by_cpu_time(struct pl_sandbox *s, uint64_t now_ns)
+{
+    struct timespec used;
+    uint64_t used_ns;
+
+    if (!s->limits.counts_cpu_time || clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
+        return false;
+    used_ns = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
+    if (s->cpu_deadline_ns == 0)
+        s->cpu_deadline_ns = used_ns + (uint64_t)s->time_ms * 1000000u - CPU_CLOCK_AFTER_NS;
+    if (used_ns >= s->cpu_deadline_ns)
+        return false;
+    s->deadline_ns = now_ns + (s->cpu_deadline_ns - used_ns);
+    return true;
+}
+
 static void look_at_clock(struct pl_sandbox *s)
 {
+    uint64_t now_ns = pl_clock_monotonic_ns(&s->clock);
+
     publish(s);
     s->credit_bytes = CREDIT_BYTES;
-    if (pl_clock_monotonic_ns(&s->clock) >= s->deadline_ns)
+    if (now_ns >= s->deadline_ns && !extend_by_cpu_time(s, now_ns))
         end(s, OUT_OF_TIME);
     else if (s->limits.stop != NULL && *s->limits.stop != 0)
         end(s, ABORTED);
@@ -345,7 +370,9 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
     s->where[0] = s->traceback.position[0] = s->traceback.calls[0] = '\0';
     s->pressed = s->refused = s->capped = false;
     s->time_ms = time_ms;
-    s->deadline_ns = pl_clock_monotonic_ns(&s->clock) + (uint64_t)time_ms * 1000000u;
+    s->cpu_deadline_ns = 0;
+    s->deadline_ns = pl_clock_monotonic_ns(&s->clock) +
+                     (s->limits.counts_cpu_time ? CPU_CLOCK_AFTER_NS : (uint64_t)time_ms * 1000000u);
     s->instructions_left = s->limits.instructions;
     s->credit_bytes = CREDIT_BYTES;
     s->running = true;

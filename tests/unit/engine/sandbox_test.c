@@ -361,8 +361,29 @@ static void nothing_is_reachable_but_what_is_on_the_list(void)
     pl_sandbox_free(sandbox);
 }
 
+/* As if the process were stopped for a minute between any two looks at the clock. */
+static uint64_t stalling_ns(void *state)
+{
+    return *(uint64_t *)state += UINT64_C(60000000000);
+}
+
+static void a_stalled_thread_uses_no_cpu_time(void)
+{
+    static const char short_loop[] = "for i = 1, 2000 do end";
+    uint64_t now_ns = 0;
+    struct pl_clock clock = { .monotonic_ns = stalling_ns, .state = &now_ns };
+    struct pl_sandbox *sandbox = make(&(struct pl_script_limits){ .counts_cpu_time = true }, clock);
+    struct pl_reason why;
+
+    CHECK_MSG(run(sandbox, short_loop, &why) == 0, "%s", why.text);
+    CHECK(run_within(sandbox, 20, "while true do end", &why) == PL_ESCRIPT);
+    CHECK_MSG(strstr(why.text, "ran longer than 20 ms") != NULL, "%s", why.text);
+    pl_sandbox_free(sandbox);
+}
+
 int main(void)
 {
+    RUN(a_stalled_thread_uses_no_cpu_time);
     RUN(what_is_left_is_lua);
     RUN(one_module_sees_no_globals_of_another);
     RUN(nothing_is_reachable_but_what_is_on_the_list);
