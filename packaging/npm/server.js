@@ -62,6 +62,26 @@ function resultOf({ status, body }) {
   throw Object.assign(error, { status, code: output.code ?? output.__type?.split("#")[1] });
 }
 
+/**
+ * A misspelt or misplaced token would be ignored, and the repeat of a call would write again.
+ * @param {import("./index.d.ts").CallOptions} [options]
+ */
+function tokenOf(options = {}) {
+  if (typeof options !== "object" || options === null || Object.keys(options).some((name) => name !== "token"))
+    throw new TypeError('the third argument of call() must be an object such as { token: "order-17" }');
+  return options.token;
+}
+
+/**
+ * As a hook, settle() gets the runner's context, so other members are no mistake.
+ * @param {import("./index.d.ts").SettleOptions} [options]
+ */
+function settleOptionsOf(options = {}) {
+  if (Object(options) !== options || Object.hasOwn(options, "timeout"))
+    throw new TypeError("the argument of settle() must be an object such as { timeout_ms: 500 }");
+  return { timeout_ms: options.timeout_ms, retries: options.retries };
+}
+
 class ServerProcess {
   log = "";
   #partialLine = "";
@@ -115,12 +135,10 @@ class ServerProcess {
       endpoint,
       config: { endpoint, region: "us-east-1", credentials: { accessKeyId: "local", secretAccessKey: "local" } },
       log: () => this.log,
-      call: async (name, args = {}, { token } = {}) =>
-        resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args, { mayWait: true, token })),
+      call: async (name, args = {}, options) =>
+        resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args, { mayWait: true, token: tokenOf(options) })),
       failNext: async (failure) => void resultOf(await post(`${endpoint}/fail`, failure)),
-      // As a hook, this gets the runner's context, of which nothing may be sent.
-      settle: async ({ timeout_ms, retries } = {}) =>
-        void resultOf(await post(`${endpoint}/settle`, { timeout_ms, retries }, { mayWait: true })),
+      settle: async (options) => void resultOf(await post(`${endpoint}/settle`, settleOptionsOf(options), { mayWait: true })),
       reset: async () => {
         const { status, body } = await post(`${endpoint}/reset`, {});
         if (status !== 200) throw new Error(`the reset failed: ${body}`);

@@ -42,6 +42,12 @@ describe("settle()", () => {
   beforeEach(reset);
   after(stop);
 
+  it("refuses options that it would otherwise ignore", async () => {
+    for (const options of ["token", { Token: "t" }, null])
+      await assert.rejects(call("put", { table: "Plain" }, options), /third argument of call/);
+    for (const options of [500, { timeout: 5 }]) await assert.rejects(settle(options), /timeout_ms/);
+  });
+
   it("waits for triggers that fire each other, but not for one that is paused", async () => {
     await call("put", { table: "Paused" });
     for (let i = 0; i < 20; i++) {
