@@ -182,6 +182,8 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
     }
     if (rc == 0)
         pl_progress_end(&meter, meter.total, "to", transfer->path);
+    else if (db != NULL && strstr(pl_reason_text(why, rc), pl_error_sentence(PL_ECORRUPT)) != NULL)
+        pl_progress_note("hint: CHECK names the damaged table, and backup --salvage saves what is readable");
     pl_scripts_deinit(&scripts);
     return rc;
 }

@@ -309,6 +309,7 @@ describe("a plain copy of a live directory #direct", function()
     at:run "perilune import --data copy Things rows && cp -r copy second && sed -i s/needle/noodle/g */data/0.mdb"
     at:run "perilune export --data copy Users"
     at:fails("perilune backup --data copy b", "stored data failed its checksum")
+    at:fails("perilune backup --data copy b", "backup --salvage saves what is readable")
     at:fails("perilune export --data second Users", "This directory is a copy")
   end)
 end)
