@@ -296,13 +296,17 @@ static int check_owner(const struct pl_shard *shard, struct pl_operation *op)
     return epochs[op->plan.partition] != 0 ? 0 : PL_EMOVED;
 }
 
-/* A function that has had a conflict may need a reservation, which only an attempt can get or use. */
+static bool is_rerun(const struct pl_operation *op)
+{
+    return op->plan.commit != NULL && op->plan.commit->history.conflicts > 0;
+}
+
+/* A function that conflicts again needs a reservation, which only an attempt can get. */
 static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
 {
     const struct pl_cross_group *x = shard->cross_group;
     struct pl_bytes reads = op->plan.commit != NULL ? op->plan.commit->reads : pl_str("");
-    bool needs = pl_coordinator_has_token(x->coordinator, op) ||
-                 (shard->is_spread && reads.len > 0 && op->plan.commit->history.conflicts > 0);
+    bool needs = pl_coordinator_has_token(x->coordinator, op);
     struct pl_read read;
 
     for (struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
@@ -311,7 +315,26 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
     }
     while (!needs && pl_read_set_take(&reads, &read))
         needs = x->routes.epochs[pl_get_be16(read.place.key.data)] == 0;
-    return needs;
+    return needs || (shard->is_spread && is_rerun(op) &&
+                     pl_read_set_validate(op->plan.commit->reads, op->plan.commit->seed,
+                                          &shard->evaluator.view) == PL_ECONFLICT);
+}
+
+/* The owner of a reservation goes before those who wait for it. True: no lock is in its way either. */
+static bool use_reservation(struct pl_cross_group *x, const struct pl_operation *op)
+{
+    struct pl_lock_request *request = NULL;
+    struct pl_buf keys = { 0 };
+    bool is_free;
+
+    pl_coordinator_end_reservation(x->coordinator, op);
+    pl_lock_keys_of(op, PL_LOCK_READ, &keys);
+    if (pl_buf_status(&keys) == 0)
+        request = pl_lock_request_new(pl_buf_view(&keys), op->plan.commit->history.priority);
+    is_free = request != NULL && pl_lock_table_check(x->locks, request) == PL_LOCK_FREE;
+    free(request);
+    pl_buf_deinit(&keys);
+    return is_free;
 }
 
 static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waited)
@@ -333,6 +356,9 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
     }
     if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
         return rc;
+    if (is_transaction(op) && is_rerun(op) && op->plan.commit->history.reservation.term != 0 &&
+        use_reservation(x, op))
+        return 0;
     return pl_participant_admit(x->participant, op,
                                 pl_coordinator_next_priority(x->coordinator, &shard->options.clock),
                                 pl_shard_now_ns(shard));

@@ -159,16 +159,21 @@ static void release(struct pl_coordinator *c, struct transaction *t)
 
 /* ---- ending without a commit -------------------------------------------------------------------------- */
 
-static void end_reservation(struct pl_coordinator *c, struct transaction *t)
+void pl_coordinator_end_reservation(struct pl_coordinator *c, const struct pl_operation *op)
 {
-    struct pl_commit *commit = t->op->plan.commit;
+    const struct pl_commit *commit = op->plan.commit;
     struct transaction *reservation = commit == NULL ? NULL : find(c, commit->history.reservation);
 
-    t->attempt.has_reservation = false;
     if (reservation == NULL || reservation->state != RESERVED)
         return;
     pl_attempt_abort(&reservation->attempt, c->rpcs);
     set_state(c, reservation, ENDED);
+}
+
+static void end_reservation(struct pl_coordinator *c, struct transaction *t)
+{
+    t->attempt.has_reservation = false;
+    pl_coordinator_end_reservation(c, t->op);
 }
 
 static void abort_transaction(struct pl_coordinator *c, struct transaction *t)

@@ -62,6 +62,9 @@ void pl_coordinator_step(struct pl_coordinator *c, struct pl_leader_turn *turn);
 /** The group owns this partition from now on, and all its records are applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_coordinator_load(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t partition);
 
+/** `op` commits without an attempt. If an earlier run of its function has a reservation, release that. */
+void pl_coordinator_end_reservation(struct pl_coordinator *c, const struct pl_operation *op);
+
 /** With one group no commit uses a reservation, so it would only be in the way. Those who wait for one get PL_ECONFLICT. */
 void pl_coordinator_end_reservations(struct pl_coordinator *c);
 

@@ -14,6 +14,7 @@ struct pl_hold {
     struct pl_lock_request *request;
     struct pl_lock_id attempt, prepare;
     uint16_t partition, coordinator;
+    bool is_stored; /* false: a reservation */
     uint32_t inquiries;
     uint64_t since_ns; /* of the prepare, or of the last inquiry */
     uint64_t batch;    /* that has released it */
@@ -36,7 +37,7 @@ bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt)
 /* ---- adding and releasing ----------------------------------------------------------------------------- */
 
 static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct pl_bytes key,
-               struct pl_bytes value)
+               struct pl_bytes value, bool is_stored)
 {
     struct pl_lock_record record;
     struct pl_lock_request *request;
@@ -56,6 +57,7 @@ static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct
                               .prepare = record.prepare,
                               .partition = record.partition,
                               .coordinator = record.coordinator,
+                              .is_stored = is_stored,
                               .since_ns = turn->now_ns };
     holds->buckets[bucket_of(record.attempt)] = hold;
     holds->count++;
@@ -102,7 +104,7 @@ int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uin
     pl_key_partition_start(&first, &space, partition, 0);
     rc = pl_snapshot_seek_in(snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
     while (rc == 0 && pl_key_in_partition(key, &space, partition)) {
-        rc = add(holds, turn, key, value);
+        rc = add(holds, turn, key, value, true);
         if (rc == 0)
             rc = pl_snapshot_next(snapshot, &key, &value);
     }
@@ -119,7 +121,7 @@ int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct 
     int rc = 0;
 
     while (rc == 0 && pl_change_take(&rest, &effect) == 1)
-        rc = add(holds, turn, effect.key, effect.value);
+        rc = add(holds, turn, effect.key, effect.value, true);
     if (holds->count == before || pl_lock_record_read(effect.key, effect.value, &last) != 0)
         return rc;
     if (rc == 0)
@@ -127,6 +129,16 @@ int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct 
                                  grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK);
     while (rc != 0 && holds->count > before)
         release(holds, &holds->buckets[bucket_of(last.attempt)], 0);
+    return rc;
+}
+
+int pl_holds_reserve(struct pl_holds *holds, const struct pl_leader_turn *turn, struct pl_bytes change)
+{
+    struct pl_effect effect;
+    int rc = 0;
+
+    while (rc == 0 && pl_change_take(&change, &effect) == 1)
+        rc = add(holds, turn, effect.key, effect.value, false);
     return rc;
 }
 
@@ -209,10 +221,12 @@ static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct 
 {
     uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
     struct pl_bytes key = pl_lock_record_key(bytes, PL_KIND_LOCK, (*at)->partition, (*at)->prepare);
-    bool is_complete = !resolution->commits;
-    int rc = resolution->commits ? write_intents(holds, turn, key, resolution->time_ms, &is_complete)
-                                 : delete_record(turn, (*at)->partition, key);
+    bool is_complete = true;
+    int rc = 0;
 
+    if ((*at)->is_stored)
+        rc = resolution->commits ? write_intents(holds, turn, key, resolution->time_ms, &is_complete)
+                                 : delete_record(turn, (*at)->partition, key);
     if (rc != 0 || !is_complete)
         return false;
     release(holds, at, turn->newest_batch(turn));

@@ -35,6 +35,12 @@ int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uin
 /** Append a change of LOCK records, and add them. A failure changes nothing. */
 int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes change, bool grows);
 
+/**
+ * Add the LOCK records of a reservation, but do not store them. It only prevents starvation, so it may end with the leadership
+ * or with a move. After PL_ENOMEM some are added, and are released by the abort like all others.
+ */
+int pl_holds_reserve(struct pl_holds *holds, const struct pl_leader_turn *turn, struct pl_bytes change);
+
 /** Forget a partition's. Readers go on when `batch` is applied. */
 void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch);
 

@@ -237,6 +237,8 @@ static int store_locks(struct pl_participant *participant, struct pl_leader_turn
     }
     if (pl_buf_status(keys) != 0 || pl_buf_status(change) != 0)
         return PL_ENOMEM;
+    if (prepare->purpose == PL_PREPARE_RESERVATION)
+        return pl_holds_reserve(&participant->holds, turn, pl_buf_view(change));
     if (change->len > LOCK_BYTES_MAX)
         return pl_operation_refuse(
             &prepare->op, PL_ELIMIT,
