@@ -30,6 +30,8 @@ static bool enqueue(struct pl_relay *relay, struct pl_relay_request *request)
 void pl_relay_post(struct pl_relay *relay, struct pl_relay_request *request)
 {
     sem_init(&request->finished, 0, 0);
+    if (pl_operation_kind(request->op->name) == PL_OPERATION_READ)
+        atomic_fetch_add(&relay->read_count, 1);
     if (enqueue(relay, request))
         return;
     pl_operation_fail(request->op, PL_ECLOSED, NULL);

@@ -30,6 +30,7 @@ struct pl_relay_request {
 
 struct pl_relay {
     struct pl_relay_request *running; /* the I/O thread's own */
+    atomic_uint_fast64_t read_count;  /* posted since the start */
 
     atomic_bool is_filled;     /* the I/O thread looks in each turn, and takes no lock for that */
     pthread_mutex_t lock;      /* of what follows */

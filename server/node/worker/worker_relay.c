@@ -29,6 +29,112 @@ bool pl_worker_is_spread(const struct pl_worker *worker)
            (replica->group != PL_META_GROUP || atomic_load(&replica->routing->is_spread));
 }
 
+/* ---- reads of the worker's own replica ---------------------------------------------------------------- */
+
+/*
+ * The router makes the same checks as for a read from another node: the lease, the partition's owner, and locks. If one fails,
+ * the read is left as it was, and takes the way through the relay, where it can wait or follow its partition.
+ */
+
+static int finish_read(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set);
+
+static bool get_here(struct pl_worker *worker, struct pl_operation *get, struct pl_read_set *read_set)
+{
+    get->plan.read_set = read_set;
+    if (pl_router_try_get(pl_attachment_router(worker->attachment), get))
+        return true;
+    get->plan.read_set = NULL;
+    return false;
+}
+
+/* A query may fail after some of its rows. So a copy of it runs, and keeps its results until it has succeeded. */
+struct trial {
+    struct pl_operation query;
+    struct pl_read_set reads;
+    struct pl_buf rows; /* each a struct pl_item, and then its bytes */
+};
+
+static int keep_row(struct pl_operation *op, struct pl_item item)
+{
+    struct pl_buf *rows = &pl_container_of(op, struct trial, query)->rows;
+
+    pl_buf_append(rows, &item, sizeof item);
+    pl_buf_append_bytes(rows, item.bytes);
+    return pl_buf_status(rows);
+}
+
+static int give_rows(struct pl_operation *query, const struct pl_buf *rows)
+{
+    struct pl_item item;
+    int rc = 0;
+
+    for (size_t at = 0; at < rows->len && rc == 0; at += sizeof item + item.bytes.len) {
+        memcpy(&item, rows->data + at, sizeof item);
+        item.bytes.data = rows->data + at + sizeof item;
+        rc = query->row(query, item);
+    }
+    return rc;
+}
+
+static int adopt_trial(struct pl_worker *worker, const struct trial *trial, struct pl_operation *query,
+                       struct pl_read_set *read_set)
+{
+    struct pl_reply_reads reads = { pl_buf_view(&trial->reads.entries), trial->reads.item_count,
+                                    trial->reads.size_bytes };
+    struct pl_bytes *last_key = &query->reply.last_key.bytes;
+    int rc = pl_buf_status(&trial->reads.entries);
+
+    query->reply = trial->query.reply;
+    if (query->reply.rc != 0)
+        return query->reply.rc;
+    if (query->reply.has_last_key && (*last_key = pl_arena_copy(&query->arena, *last_key)).data == NULL)
+        rc = PL_ENOMEM;
+    query->reply.reads = &reads;
+    if (rc == 0)
+        rc = finish_read(worker, query, read_set);
+    query->reply.reads = NULL;
+    return rc != 0 ? rc : give_rows(query, &trial->rows);
+}
+
+/* The copy borrows the query's arena, where the reply's message and capacity must stay. */
+static bool query_here(struct pl_worker *worker, struct pl_operation *query, struct pl_read_set *read_set)
+{
+    struct trial trial = { .query = { .name = PL_OP_QUERY,
+                                      .asked = query->asked,
+                                      .plan = query->plan,
+                                      .row = query->row != NULL ? keep_row : NULL,
+                                      .arena = query->arena },
+                           .reads.seed = read_set != NULL ? read_set->seed : 0 };
+    bool is_done;
+
+    trial.query.asked.params.arena = &trial.query.arena;
+    trial.query.plan.read_set = read_set != NULL ? &trial.reads : NULL;
+    is_done = pl_router_run(pl_attachment_router(worker->attachment), &trial.query);
+    PL_ASSERT(is_done); /* only a read that names its partitions waits for a lock */
+    query->arena = trial.query.arena;
+    trial.query.arena = (struct pl_arena){ 0 };
+    is_done = trial.query.reply.rc == 0 || trial.query.reply.rc == PL_ETHROUGHPUT;
+    if (is_done)
+        query->reply.rc = adopt_trial(worker, &trial, query, read_set);
+    pl_operation_deinit(&trial.query);
+    pl_read_set_deinit(&trial.reads);
+    pl_buf_deinit(&trial.rows);
+    return is_done;
+}
+
+/* True: `op` has its reply. */
+static bool read_here(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set)
+{
+    bool has_lost_lead = worker->term != 0 && worker->term != pl_lease_term(replica_of(worker)->lease);
+
+    if (op->plan.table != NULL || op->asked.run.epochs.len > 0 || has_lost_lead ||
+        atomic_load(&worker->pool->stopping))
+        return false;
+    if (op->name == PL_OP_GET)
+        return get_here(worker, op, read_set);
+    return op->name == PL_OP_QUERY && query_here(worker, op, read_set);
+}
+
 /* ---- sending ------------------------------------------------------------------------------------------ */
 
 /* A write needs the lease, because the next leader may already run the same function. */
@@ -123,7 +229,8 @@ bool pl_worker_relay_submit(struct pl_worker *worker, struct pl_operation *op)
         return true;
     if (pl_operation_kind(op->name) == PL_OPERATION_READ)
         ask_for_newest(op, of_global_index);
-    post(worker, op, read_set);
+    if (!read_here(worker, op, read_set))
+        post(worker, op, read_set);
     return true;
 }
 
@@ -155,15 +262,14 @@ static int prepare_read(struct pl_executor *executor, struct pl_operation *op)
     return rc == 0 || rc == PL_ENOMEM ? rc : PL_ECONFLICT;
 }
 
-static int finish_read(struct pl_worker_relayed *relayed)
+static int finish_read(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set)
 {
-    struct pl_operation *op = relayed->request.op;
-    int rc = prepare_read(&relayed->worker->executor, op);
+    int rc = prepare_read(&worker->executor, op);
 
-    if (rc != 0 || relayed->read_set == NULL)
+    if (rc != 0 || read_set == NULL)
         return rc;
-    op->plan.read_set = relayed->read_set;
-    if (op->reply.reads == NULL || !pl_read_set_merge(relayed->read_set, op->reply.reads))
+    op->plan.read_set = read_set;
+    if (op->reply.reads == NULL || !pl_read_set_merge(read_set, op->reply.reads))
         return pl_operation_refuse(op, PL_EIO, "another node's reply has no valid read set");
     /* An older release stops recording after 1,000 fetched items. A complete set also counts the range. */
     if (op->plan.walk.fetches_item && op->reply.reads->item_count <= op->reply.scanned)
@@ -178,7 +284,7 @@ static void finish(struct pl_worker_relayed *relayed)
     if (op->reply.rc == PL_ECLOSED && check_lead(relayed) != 0)
         op->reply = (struct pl_reply){ .rc = PL_ENOTLEADER };
     else if (op->reply.rc == 0 && !relayed->writes && !op->asked.is_free)
-        op->reply.rc = finish_read(relayed);
+        op->reply.rc = finish_read(relayed->worker, op, relayed->read_set);
 }
 
 void pl_worker_relay_wait(struct pl_worker *worker)

@@ -6,7 +6,8 @@
 
 /**
  * The part of a worker's executor that reaches other groups (relay.h). To the caller an operation looks as if the worker's
- * own router had run it: a read sees the newest data, comes back prepared, and has joined its read set.
+ * own router had run it: a read sees the newest data, comes back prepared, and has joined its read set. A get or
+ * query that the worker's own replica can answer at once runs on the worker's thread.
  */
 
 /** True if the worker's own replica may lack some partitions. */
