@@ -87,6 +87,7 @@ static void free_loop(struct pl_loop *loop)
     pl_buf_deinit(&loop->words);
     pl_buf_deinit(&loop->key_parts[0]);
     pl_buf_deinit(&loop->key_parts[1]);
+    free(loop->key_predictor);
     uv_sem_destroy(&loop->started);
     uv_mutex_destroy(&loop->mailbox_lock);
     free(loop->mailbox);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/rpc_operation.h"
 
+#include "daemon/forward/call_key.h"
 #include "daemon/forward/remote_operation.h"
 #include "daemon/line/request.h"
 #include "daemon/region/region_poll.h"
@@ -64,6 +65,8 @@ static void answer(struct pl_request *request, size_t begun)
         pl_rpc_server_fail(server, request->number, PL_ENOTLEADER, NULL);
     } else {
         write_reply(&request->op, request->rows);
+        if (request->wants_key && pl_call_key_write(&request->op, request->rows))
+            reply.status = PL_RPC_DONE_WITH_KEY;
         pl_rpc_server_end_reply(server, begun, request->number, reply);
     }
     if (wants_read_set(&request->op))
@@ -211,6 +214,8 @@ void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
     request->number = number;
     request->frame_bytes = asked->body.len;
     request->rows = pl_rpc_server_out(server);
+    request->wants_key =
+        request->op.name == PL_OP_CALL && pl_bytes_equal(asked->head, pl_str(PL_CALL_KEY_REQUEST));
     if (request->op.name == PL_OP_REGION_READ) {
         run_region_read(request);
         return;

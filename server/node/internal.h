@@ -70,6 +70,7 @@ struct pl_node {
     struct pl_relay relay;
     struct pl_limiters limiters;
     atomic_uint_fast64_t order_waits; /* see pl_node_count_order_wait() */
+    atomic_uint_fast64_t misrouted_calls;
 
     pthread_mutex_t lock;                 /* of the next four */
     struct pl_buf applied_ring;           /* see pl_node_take_applied_ring() */

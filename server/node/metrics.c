@@ -104,6 +104,8 @@ static void read_ring(struct pl_node *node, uint32_t replica_count, double *valu
 
     values[PL_METRIC_NODE_replicas] = replica_count;
     values[PL_METRIC_NODE_order_waits] = (double)atomic_load(&node->order_waits);
+    values[PL_METRIC_NODE_misrouted_calls] = (double)atomic_load(&node->misrouted_calls);
+    values[PL_METRIC_NODE_relayed_reads] = (double)atomic_load(&node->relay.read_count);
     for (uint32_t p = 0; p < node->partition_count; p++) {
         struct pl_route route = pl_routing_table_route(&node->routing, (uint16_t)p, 0);
 

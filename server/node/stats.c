@@ -58,6 +58,11 @@ void pl_node_count_order_wait(struct pl_node *node)
     atomic_fetch_add_explicit(&node->order_waits, 1, memory_order_relaxed);
 }
 
+void pl_node_count_misrouted_call(struct pl_node *node)
+{
+    atomic_fetch_add_explicit(&node->misrouted_calls, 1, memory_order_relaxed);
+}
+
 static void add_defined_procedures(cJSON *json, struct pl_host *host)
 {
     pthread_mutex_lock(&host->lock);

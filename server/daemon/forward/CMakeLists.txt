@@ -1,5 +1,7 @@
 add_library(pl_daemon_forward STATIC
   broadcast.c
+  call_key.c
+  key_predictor.c
   leg.c
   relayed.c
   remote_operation.c

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/leg.h"
 
+#include "daemon/forward/call_key.h"
+#include "daemon/forward/key_predictor.h"
 #include "daemon/forward/remote_operation.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/read.h"
 #include "model/wire.h"
+#include "node/stats.h"
 
 #include <limits.h>
 
@@ -107,6 +110,13 @@ static bool is_led_here(const struct pl_loop *loop, uint16_t group)
     return port != NULL && pl_role_lead_term(port->role) != 0;
 }
 
+static bool has_leader(struct pl_loop *loop, uint16_t group)
+{
+    const struct pl_port *port = pl_port_of(loop, group);
+
+    return port != NULL && pl_role_leader(port->role).node != 0;
+}
+
 /* A partition of a group that is led here, if there is one and none has refused. Otherwise one whose group has a leader. */
 static uint16_t choose_partition(const struct pl_leg *leg)
 {
@@ -114,32 +124,46 @@ static uint16_t choose_partition(const struct pl_leg *leg)
     uint64_t now_ns = uv_hrtime();
     uint32_t count = partition_count(loop), previous = UINT32_MAX;
     uint16_t start = pl_key_partition(pl_key_hash(pl_bytes(&now_ns, sizeof now_ns)), count), chosen = start;
-    bool has_leader = false;
+    bool is_chosen = false;
 
     for (uint32_t i = 0; i < count; i++) {
         uint16_t partition = (uint16_t)((start + i) % count);
         uint16_t group = pl_routing_table_route(loop->routing, partition, leg->refusals).group;
-        const struct pl_port *port;
 
         if (group == previous)
             continue;
         previous = group;
         if (leg->refusals == 0 && is_led_here(loop, group))
             return partition;
-        port = has_leader ? NULL : pl_port_of(loop, group);
-        if (port != NULL && pl_role_leader(port->role).node != 0) {
-            has_leader = true;
+        if (!is_chosen && has_leader(loop, group)) {
+            is_chosen = true;
             chosen = partition;
         }
     }
     return chosen;
 }
 
+/* The prediction may be wrong, so the call must not wait for a group that has no leader or has refused it. */
+static uint16_t predict_partition(const struct pl_leg *leg)
+{
+    struct pl_loop *loop = leg->loop;
+    uint16_t partition;
+    uint64_t hash;
+
+    if (leg->refusals > 0 || loop->key_predictor == NULL ||
+        !pl_key_predictor_predict(loop->key_predictor, leg->op, &hash))
+        return choose_partition(leg);
+    partition = pl_key_partition(hash, partition_count(loop));
+    return has_leader(loop, pl_routing_table_route(loop->routing, partition, 0).group)
+               ? partition
+               : choose_partition(leg);
+}
+
 /* A token is stored in a new kind of record, and aim() must know that before the procedure has run. */
 static uint16_t locate_call(const struct pl_leg *leg)
 {
     if (may_run_anywhere(leg->op))
-        return choose_partition(leg);
+        return predict_partition(leg);
     leg->op->features |= PL_FEATURE_PROCEDURES;
     return pl_key_partition(pl_key_hash(leg->op->asked.token), partition_count(leg->loop));
 }
@@ -253,6 +277,8 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     leg->op->asked.needs_lease = leg->forward.raises_watermark || needs_lease;
     rc = pl_remote_operation_prepare(&leg->forward, port->role, leg->op, leg->tables, &leg->request);
     leg->op->asked.needs_lease = needs_lease;
+    if (may_run_anywhere(leg->op))
+        leg->forward.request.head = pl_str(PL_CALL_KEY_REQUEST);
     if (leg->refusals > 0)
         leg->forward.is_eventual = false; /* the leader knows best */
     if (leg->refusals > 1)
@@ -361,6 +387,20 @@ static void learn(struct pl_leg *leg)
         pl_routing_table_learn(routing, leg->partitions[i], leg->group, op->children[i].reply.epoch);
 }
 
+/* Without memory for a predictor, calls run at any group. */
+static void learn_key(struct pl_leg *leg, struct pl_bytes key)
+{
+    struct pl_loop *loop = leg->loop;
+    uint16_t partition = pl_key_partition(pl_key_hash(key), partition_count(loop));
+
+    if (pl_routing_table_route(loop->routing, partition, 0).group != leg->group)
+        pl_node_count_misrouted_call(loop->options.node);
+    if (loop->key_predictor == NULL)
+        loop->key_predictor = pl_key_predictor_new();
+    if (loop->key_predictor != NULL)
+        pl_key_predictor_learn(loop->key_predictor, leg->op, key);
+}
+
 /* A group without a leader may have given the partition away, or have been dissolved. */
 static bool has_other_route(const struct pl_leg *leg)
 {
@@ -405,8 +445,11 @@ static void returned(struct pl_forward *forward, int rc, const struct pl_reason 
 {
     struct pl_leg *leg = pl_container_of(forward, struct pl_leg, forward);
     bool is_stale = rc == 0 && forward->status == PL_RPC_STALE;
+    struct pl_bytes key = rc == 0 ? pl_call_key_take(forward) : pl_str("");
     struct pl_operation *op = leg->op;
 
+    if (key.len > 0 && op->name == PL_OP_CALL)
+        learn_key(leg, key);
     op->reply = (struct pl_reply){ 0 };
     if (rc != 0 || is_stale)
         pl_operation_fail(op, is_stale ? PL_EMOVED : rc, why);

@@ -7,7 +7,7 @@
 
 /**
  * An operation as an RPC (model/wire.h). The node that has the client parses the request and writes the reply; the node that
- * has the data runs it. The RPC's body is the operation, and its head is empty.
+ * has the data runs it. The RPC's body is the operation, and its head is empty except in call_key.h.
  */
 
 /** What the log advises when either end cannot read the other. */

@@ -27,6 +27,7 @@ struct pl_client;
 struct pl_client_kind;
 struct pl_dax_shared;
 struct pl_dynamo_leniency;
+struct pl_key_predictor;
 struct pl_link_pool;
 struct pl_local;
 struct pl_long_poll;
@@ -170,6 +171,7 @@ struct pl_loop {
     struct pl_routing_table *routing;
     struct pl_tables *tables;                   /* see pl_loop_tables() */
     struct pl_buf key_parts[2];                 /* scratch of leg.c */
+    struct pl_key_predictor *key_predictor;     /* of leg.c; NULL before the first call */
     uint32_t scatters;                          /* under way (scatter.h) */
     uint64_t remote_backups;                    /* how many it has begun */
     struct pl_rpc_server *rpc_servers;          /* of nodes that forward to this one, newest first */

@@ -139,7 +139,7 @@ static bool is_whole(const struct pl_rpc_reply *reply, enum pl_rpc_protocol prot
     if (protocol == PL_RPC_HTTP)
         return reply->status == 200 || reply->status == 400 || reply->status == 500 || reply->status == 503;
     if (protocol != PL_RPC_LINE)
-        return reply->status <= PL_RPC_FAILED;
+        return reply->status <= (protocol == PL_RPC_OPERATION ? PL_RPC_DONE_WITH_KEY : PL_RPC_FAILED);
     return reply->bytes.len > 0 && reply->bytes.data[reply->bytes.len - 1] == '\n';
 }
 

@@ -41,8 +41,9 @@ enum pl_rpc_protocol {
 /** The status of the reply to an RPC. */
 enum pl_rpc_status {
     PL_RPC_DONE,
-    PL_RPC_STALE,  /* nothing was done, because the sender's tables differ */
-    PL_RPC_FAILED, /* the reply's bytes are a failure: see below */
+    PL_RPC_STALE,         /* nothing was done, because the sender's tables differ */
+    PL_RPC_FAILED,        /* the reply's bytes are a failure: see below */
+    PL_RPC_DONE_WITH_KEY, /* only if the request asks for it: see daemon/forward/call_key.h */
 };
 
 struct pl_rpc_request {
