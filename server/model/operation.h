@@ -288,6 +288,7 @@ struct pl_plan {
     struct pl_bytes pk, tail; /* encoded: the primary key of one item; QUERY: pk only */
     struct pl_place place;    /* of one item */
     uint16_t partition;       /* a write goes to its shard */
+    bool shares_lock;         /* an UPDATE in a ring: see engine/execute/shared_lock.h */
 
     /* Function transactions: see engine/execute/commit.h. */
     bool is_final;   /* a write whose item came from a dry run, so before_write has run already */

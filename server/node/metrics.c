@@ -184,6 +184,7 @@ static struct pl_metric_values of_shard(const struct pl_node *node, const struct
         [PL_METRIC_LARGEST_index_lag_ms] = (double)across->outbox.lag_ms,
         [PL_METRIC_SUM_locks] = across->locks,
         [PL_METRIC_SUM_lock_waits] = (double)across->lock_waits,
+        [PL_METRIC_SUM_shared_adds] = (double)across->shared_adds,
         [PL_METRIC_SUM_commit_attempts] = (double)across->attempts,
         [PL_METRIC_SUM_commit_retries] = (double)across->retries,
         [PL_METRIC_SUM_unresolved_commits] = across->unresolved,

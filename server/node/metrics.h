@@ -82,6 +82,7 @@ struct pl_host;
     X(index_lag_ms, GAUGE, LARGEST, RING, "Longest time for which an outbox has not advanced.")              \
     X(locks, GAUGE, SUM, RING, "Locks of transactions across groups.")                                       \
     X(lock_waits, COUNTER, SUM, RING, "Requests that waited for a lock.")                                    \
+    X(shared_adds, COUNTER, SUM, RING, "Updates that were prepared under a shared lock.")                    \
     X(commit_attempts, COUNTER, SUM, RING, "Attempts to commit a transaction across groups.")                \
     X(commit_retries, COUNTER, SUM, RING, "Those attempts that were repetitions.")                           \
     X(unresolved_commits, GAUGE, SUM, RING, "Committed transactions that may still hold locks.")             \

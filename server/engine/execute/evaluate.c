@@ -9,6 +9,7 @@
 #include "engine/execute/item_mistakes.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_plan.h"
+#include "engine/execute/shared_lock.h"
 #include "engine/records/change.h"
 #include "engine/records/collection.h"
 #include "engine/records/early_expiry.h"
@@ -580,13 +581,28 @@ static int write_decided(struct write *w)
     return w->table->global != NULL ? write_version(w) : 0;
 }
 
+/* Applied to the bare key, an update that only adds gives its amounts. No before_write needs `script_bytes` then. */
+static int make_amounts(struct write *w, struct pl_item *out)
+{
+    struct pl_evaluator *e = w->evaluator;
+
+    pl_buf_clear(&e->script_bytes);
+    return pl_update_apply(w->op->plan.update, w->op->asked.item, true, &e->arena, &e->script_bytes, out,
+                           &e->why);
+}
+
 /* The effects of a prepare are dropped. They only show that the write keeps all limits. */
 static int write_intent(struct write *w)
 {
     struct pl_buf *intents = w->evaluator->intents;
-    size_t begun = pl_intent_begin(intents, w->op, w->table, w->has_new ? &w->new : NULL);
-    int rc = changes_nothing(w) ? 0 : write_effects(w);
+    struct pl_item item = w->new;
+    int rc = w->op->plan.shares_lock ? make_amounts(w, &item) : 0;
+    size_t begun;
 
+    if (rc != 0)
+        return rc;
+    begun = pl_intent_begin(intents, w->op, w->table, w->has_new ? &item : NULL);
+    rc = changes_nothing(w) ? 0 : write_effects(w);
     pl_fields_end_sized(intents, begun);
     return rc != 0 ? rc : pl_buf_status(intents);
 }
@@ -730,6 +746,8 @@ int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *i
     rc = pl_place_make(&op.plan.place, &space, intent->pk, intent->tail, &evaluator->arena);
     if (rc == 0)
         rc = find_old(&w);
+    if (rc == 0 && intent->adds && w.has_old)
+        rc = pl_shared_lock_add(table, w.old, intent->item, &evaluator->arena, &evaluator->new_bytes, &w.new);
     return rc != 0 ? rc : write_decided(&w);
 }
 

@@ -54,7 +54,7 @@ bool pl_lock_key_take(struct pl_fields *in, struct pl_lock_key *out)
 {
     if (!pl_fields_remain(in))
         return false;
-    out->mode = (enum pl_lock_mode)pl_fields_take(in, 1, PL_LOCK_WRITE);
+    out->mode = (enum pl_lock_mode)pl_fields_take(in, 1, PL_LOCK_ADD);
     out->pk_hash = pl_fields_take_u64(in);
     out->item_hash = pl_fields_take_u64(in);
     return !in->failed;
@@ -105,7 +105,8 @@ void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode,
     case PL_OP_PUT:
     case PL_OP_UPDATE:
     case PL_OP_DELETE:
-        pl_lock_key_put(keys, pl_lock_key_of(&op->plan.place, PL_LOCK_WRITE));
+        pl_lock_key_put(keys,
+                        pl_lock_key_of(&op->plan.place, op->plan.shares_lock ? PL_LOCK_ADD : PL_LOCK_WRITE));
         break;
     case PL_OP_GET:
     case PL_OP_CONDITION_CHECK:
@@ -128,18 +129,18 @@ void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode,
 
 /* ---- intents ------------------------------------------------------------------------------------------ */
 
-enum { HAS_VERSION = 0x80 };
+enum { HAS_VERSION = 0x80, ADDS = 0x40, FLAGS = HAS_VERSION | ADDS };
 
 size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, const struct pl_table *table,
                        const struct pl_item *item)
 {
+    unsigned flags = (table->history.id != 0 ? HAS_VERSION : 0) | (write->plan.shares_lock ? ADDS : 0);
     size_t begun;
 
     pl_fields_put(intents, write->plan.partition, 2);
     begun = pl_fields_begin_sized(intents);
     pl_fields_put(intents, table->id, 4);
-    pl_fields_put(intents, pl_actor_stored(write->asked.actor) | (table->history.id != 0 ? HAS_VERSION : 0),
-                  1);
+    pl_fields_put(intents, pl_actor_stored(write->asked.actor) | flags, 1);
     pl_fields_put(intents, write->asked.cascade_depth, 1);
     if (table->history.id != 0)
         pl_fields_put(intents, table->version, 8);
@@ -160,15 +161,16 @@ bool pl_intent_take(struct pl_fields *in, struct pl_intent *out)
     body.rest = pl_fields_take_sized(in);
     out->table_id = pl_fields_take_u32(&body);
     actor = (uint8_t)pl_fields_take(&body, 1, UINT8_MAX);
-    pl_fields_require(&body, (actor & ~HAS_VERSION) <= PL_ACTOR_RAW);
-    out->actor = (enum pl_actor)(actor & ~HAS_VERSION);
+    pl_fields_require(&body, (actor & ~FLAGS) <= PL_ACTOR_RAW);
+    out->actor = (enum pl_actor)(actor & ~FLAGS);
+    out->adds = (actor & ADDS) != 0;
     out->cascade_depth = (uint8_t)pl_fields_take(&body, 1, UINT8_MAX);
     out->table_version = (actor & HAS_VERSION) != 0 ? pl_fields_take_u64(&body) : 0;
     out->pk = pl_fields_take_sized(&body);
     out->tail = pl_fields_take_sized(&body);
     out->has_item = pl_item_field_take(&body, &out->item);
     out->results = body.rest;
-    pl_fields_require(in, !body.failed);
+    pl_fields_require(in, !body.failed && (out->has_item || !out->adds));
     return !in->failed;
 }
 

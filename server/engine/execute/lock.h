@@ -21,6 +21,7 @@
  * Numbers after the kind are little-endian, times are milliseconds of the wall clock, and items have the form of item_field.h.
  * In a table with a history, the actor has its highest bit set, and the table's version u64 follows the cascade depth.
  * An intent holds the new item and no effects, because buckets, counts and sequence numbers change until it is resolved.
+ * Under a shared lock (shared_lock.h), the actor has the bit 0x40 set, and the item has only the key and the amounts to add.
  *
  * Writers append, and failures show in pl_buf_status(). Readers return views.
  */
@@ -54,8 +55,8 @@ static inline bool pl_priority_is_older(struct pl_priority a, struct pl_priority
 
 /* ---- lock keys ---- */
 
-/** The numbers are on disk. lock_table.h says which modes conflict. */
-enum pl_lock_mode { PL_LOCK_READ, PL_LOCK_RESERVE, PL_LOCK_WRITE };
+/** The numbers are on disk. lock_table.h says which modes conflict. PL_LOCK_ADD needs PL_FEATURE_SHARED_LOCKS. */
+enum pl_lock_mode { PL_LOCK_READ, PL_LOCK_RESERVE, PL_LOCK_WRITE, PL_LOCK_ADD };
 
 /** Equal hashes of different keys only make a request wait in vain. */
 struct pl_lock_key {
@@ -84,12 +85,16 @@ struct pl_intent {
     uint8_t cascade_depth;
     struct pl_bytes pk, tail;
     bool has_item;
+    bool adds; /* `item` has the key and the amounts */
     struct pl_item item;
     uint64_t table_version;  /* at the prepare; 0: the table had no history */
     struct pl_bytes results; /* of the indexes' functions */
 };
 
-/** `item` is NULL for a delete. Append the results, and then call pl_fields_end_sized() with what this has returned. */
+/**
+ * `item` is NULL for a delete, and has the amounts if the write shares its lock. Append the results, and then call
+ * pl_fields_end_sized() with what this has returned.
+ */
 size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, const struct pl_table *table,
                        const struct pl_item *item);
 /** False at the end, or if `in` fails. */

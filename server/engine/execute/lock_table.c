@@ -64,11 +64,18 @@ static bool is_reserved(const struct pl_lock *wanted, const struct pl_lock *buck
     return false;
 }
 
+static bool writes(enum pl_lock_mode mode)
+{
+    return mode >= PL_LOCK_WRITE;
+}
+
 static bool modes_conflict(enum pl_lock_mode wanted, enum pl_lock_mode other, bool other_is_older)
 {
     if (other == PL_LOCK_RESERVE)
-        return wanted == PL_LOCK_RESERVE || (wanted == PL_LOCK_WRITE && other_is_older);
-    return wanted == PL_LOCK_WRITE || other == PL_LOCK_WRITE;
+        return wanted == PL_LOCK_RESERVE || (writes(wanted) && other_is_older);
+    if (wanted == PL_LOCK_ADD && other == PL_LOCK_ADD)
+        return false;
+    return writes(wanted) || writes(other);
 }
 
 static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock *bucket)
@@ -128,6 +135,17 @@ bool pl_lock_table_is_written(const struct pl_lock_table *table, const struct pl
     return is_held(table, place, PL_LOCK_WRITE);
 }
 
+uint32_t pl_lock_table_count_sharers(const struct pl_lock_table *table, const struct pl_place *place)
+{
+    struct pl_lock_key key = pl_lock_key_of(place, PL_LOCK_ADD);
+    uint32_t count = 0;
+
+    for (const struct pl_lock *other = table->buckets[key.pk_hash % BUCKETS]; other != NULL;
+         other = other->next)
+        count += other->request->is_held && other->key.mode == PL_LOCK_ADD && overlap(&key, &other->key);
+    return count;
+}
+
 /* ---- adding and removing ------------------------------------------------------------------------------ */
 
 void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request)
@@ -138,7 +156,7 @@ void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *requ
         if (lock->next != NULL)
             lock->next->at = &lock->next;
         *lock->at = lock;
-        if (request->is_held && lock->key.mode == PL_LOCK_WRITE)
+        if (request->is_held && writes(lock->key.mode))
             atomic_fetch_add(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
     }
     table->request_count++;
@@ -159,7 +177,7 @@ void pl_lock_table_remove(struct pl_lock_table *table, struct pl_lock_request *r
 void pl_lock_table_admit_readers(struct pl_lock_table *table, const struct pl_lock_request *request)
 {
     for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
-        if (lock->key.mode == PL_LOCK_WRITE)
+        if (writes(lock->key.mode))
             atomic_fetch_sub(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
 }
 

@@ -8,10 +8,14 @@
  * The locks in a leader's memory: those of its LOCK records, and those that requests wait for. Conflicts are settled by
  * wait-die: a request that holds locks elsewhere waits only for younger ones, so there is no deadlock.
  *
- *                    READ   RESERVE   WRITE       held, or wanted by an older waiter
- *     wants READ      -        -        x
- *           RESERVE   -        x        x
- *           WRITE     x      if older   x
+ *                    READ   RESERVE   WRITE   ADD       held, or wanted by an older waiter
+ *     wants READ      -        -        x      x
+ *           RESERVE   -        x        x      x
+ *           WRITE     x      if older   x      x
+ *           ADD       x      if older   x      -
+ *
+ * ADD is a write lock that its holders share (shared_lock.h). Since a waiter keeps younger requests away, a stream of new
+ * holders cannot starve a reader or another writer.
  *
  * A reservation keeps younger writers away from what a function is about to read again. It only prevents starvation. Its
  * owner's own locks pass it, and also pass those who wait for it.
@@ -57,6 +61,9 @@ bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_plac
 
 /** True if a transaction holds a write lock on this item. */
 bool pl_lock_table_is_written(const struct pl_lock_table *table, const struct pl_place *place);
+
+/** The number of ADD locks that are held on this item. */
+uint32_t pl_lock_table_count_sharers(const struct pl_lock_table *table, const struct pl_place *place);
 
 /** As a holder if `request->is_held`, and otherwise as a waiter. */
 void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request);

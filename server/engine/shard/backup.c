@@ -213,6 +213,7 @@ static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct
 static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const struct pl_backup_plan *plan,
                         struct pl_catalog *catalog, struct pl_reason *why)
 {
+    const uint32_t unneeded = PL_FEATURE_DISCARDS | PL_FEATURE_SHARED_LOCKS; /* no backup has their records */
     struct pl_buf change = { 0 };
     int rc = plan->catalog.len > 0 ? pl_catalog_sync(plan->catalog, backup->snapshot, catalog, &change, why)
                                    : pl_catalog_load(catalog, backup->snapshot, why);
@@ -224,8 +225,8 @@ static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const 
     if (rc == 0 && plan->rebuilds_indexes && plan->table.len == 0)
         rc = pl_schema_rebuild_indexes(catalog, plan->catalog.len > 0, &change);
     backup->rebuilds_indexes = change.len > synced_len;
-    if (rc == 0 && (catalog->features & PL_FEATURE_DISCARDS) != 0) {
-        catalog->features &= ~(uint32_t)PL_FEATURE_DISCARDS;
+    if (rc == 0 && (catalog->features & unneeded) != 0) {
+        catalog->features &= ~unneeded;
         rc = pl_catalog_write_features(catalog, &change);
     }
     if (rc == 0 && owns(backup, 0))

@@ -333,9 +333,9 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
     }
     if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
         return rc;
-    return pl_participant_admit(x->participant, op,
-                                pl_coordinator_next_priority(x->coordinator, &shard->options.clock),
-                                pl_shard_now_ns(shard));
+    turn = turn_of(shard);
+    return pl_participant_admit(x->participant, &turn, op,
+                                pl_coordinator_next_priority(x->coordinator, &shard->options.clock));
 }
 
 int pl_shard_admit(struct pl_shard *shard, struct pl_operation *op)
@@ -502,6 +502,7 @@ struct pl_cross_group_stats pl_shard_cross_group_stats(const struct pl_shard *sh
         .outbox = pl_outbox_stats(x->outbox),
         .locks = participant.locks,
         .lock_waits = participant.waits,
+        .shared_adds = participant.shared_adds,
         .attempts = coordinator.attempts,
         .retries = coordinator.retries,
         .unresolved = coordinator.unresolved,

@@ -371,7 +371,7 @@ struct pl_cross_group_stats {
     uint32_t locks;      /* LOCK records */
     uint32_t unresolved; /* transactions that have committed here, and may still hold locks */
     uint32_t waiting;    /* requests and replies, for locks or for other groups */
-    uint64_t lock_waits, attempts, retries; /* since the start */
+    uint64_t lock_waits, shared_adds, attempts, retries; /* since the start */
     bool is_idle;
 };
 

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "engine/catalog/catalog.h"
 #include "engine/execute/migrate.h"
+#include "engine/execute/shared_lock.h"
 #include "engine/records/history.h"
 #include "engine/two_phase/holds.h"
 #include "model/wire.h"
@@ -13,6 +14,8 @@
 enum {
     WAITERS_MAX = 4096,
     LOOK_MS = 50,
+    CONTENTION_MS = 1000,
+    CONTENTION_PREPARES = 16, /* in that time, whose ADDs have met a lock. Then shared locks are enabled */
     LOCK_BYTES_MAX =
         16 << 20, /* of one prepare's records: a resolve may have to write them again, with effects */
 };
@@ -22,6 +25,7 @@ struct waiter {
     struct pl_lock_request *request;
     uint64_t since_ns;
     struct pl_operation *op; /* NULL: it has a prepare instead */
+    uint32_t shared_count;   /* of its writes */
     uint16_t from;
     struct pl_prepare_message prepare[];
 };
@@ -30,8 +34,13 @@ struct pl_participant {
     struct pl_participant_options options;
     struct waiter *waiters; /* the oldest priority first */
     uint32_t waiter_count;
-    uint64_t waits, prepares;
+    uint64_t waits, prepares, shared_adds;
     uint64_t look_ns;
+    struct {
+        uint64_t end_ns;
+        uint32_t prepares;
+        bool wants_feature;
+    } contention;
     struct pl_buf keys, intents, change; /* scratch */
     struct pl_holds holds;
 };
@@ -58,8 +67,56 @@ struct pl_participant_stats pl_participant_stats(const struct pl_participant *pa
         .locks = holds->count,
         .waiters = participant->waiter_count,
         .waits = participant->waits,
+        .shared_adds = participant->shared_adds,
         .is_idle = holds->count == 0 && holds->released == NULL && participant->waiters == NULL,
     };
+}
+
+/* ---- shared locks ------------------------------------------------------------------------------------- */
+
+static bool has_shared_locks(const struct pl_leader_turn *turn)
+{
+    return (turn->writer.catalog->features & PL_FEATURE_SHARED_LOCKS) != 0;
+}
+
+static uint32_t choose_shared(const struct pl_participant *participant, const struct pl_leader_turn *turn,
+                              struct pl_operation *op)
+{
+    if (!has_shared_locks(turn))
+        return 0;
+    return pl_shared_lock_choose(turn->writer.view, participant->options.locks, turn->writer.catalog->tables,
+                                 op);
+}
+
+static bool has_commuting_write(const struct pl_operation *op)
+{
+    for (const struct pl_operation *child = op->children; child < op->children + op->child_count; child++)
+        if (pl_write_commutes(child, child->plan.table))
+            return true;
+    return false;
+}
+
+/* A feature ends the way back to older releases, so it is enabled only in a ring that gains from it. */
+static void note_contention(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                            const struct pl_operation *op)
+{
+    if (has_shared_locks(turn) || !has_commuting_write(op))
+        return;
+    if (turn->now_ns >= participant->contention.end_ns) {
+        participant->contention.end_ns = turn->now_ns + CONTENTION_MS * PL_MS_NS;
+        participant->contention.prepares = 0;
+    }
+    if (++participant->contention.prepares == CONTENTION_PREPARES)
+        participant->contention.wants_feature = true;
+}
+
+/* While a node is older or missing, this has no effect, and lasting contention asks again. */
+static void ask_for_feature(struct pl_participant *participant, struct pl_leader_turn *turn)
+{
+    if (!participant->contention.wants_feature || turn->is_blocked || !turn->may_write(turn))
+        return;
+    participant->contention.wants_feature = false;
+    (void)turn->writer.enable_features(&turn->writer, PL_FEATURE_SHARED_LOCKS);
 }
 
 /* ---- the queue ---------------------------------------------------------------------------------------- */
@@ -108,9 +165,10 @@ static struct pl_lock_request *request_of(struct pl_participant *participant, co
     return pl_lock_request_new(pl_buf_view(&participant->keys), priority);
 }
 
-int pl_participant_admit(struct pl_participant *participant, struct pl_operation *op,
-                         struct pl_priority priority, uint64_t now_ns)
+int pl_participant_admit(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                         struct pl_operation *op, struct pl_priority priority)
 {
+    uint32_t shared_count = choose_shared(participant, turn, op);
     struct pl_lock_request *request = request_of(participant, op, PL_LOCK_READ, priority);
     struct waiter *waiter;
 
@@ -127,7 +185,9 @@ int pl_participant_admit(struct pl_participant *participant, struct pl_operation
         free(request);
         return participant->waiter_count < WAITERS_MAX ? PL_ENOMEM : PL_EOVERLOAD;
     }
-    *waiter = (struct waiter){ .request = request, .since_ns = now_ns, .op = op };
+    *waiter = (struct waiter){
+        .request = request, .since_ns = turn->now_ns, .op = op, .shared_count = shared_count
+    };
     enqueue(participant, waiter);
     return 1;
 }
@@ -282,6 +342,7 @@ static void run_prepare(struct pl_participant *participant, struct pl_leader_tur
     }
     op->reply.rc = rc != 0 ? rc : store_locks(participant, turn, waiter, prepared.prepare);
     prepared.result = op->reply.rc == 0 ? PL_PREPARED_LOCKED : PL_PREPARED_REFUSED;
+    participant->shared_adds += op->reply.rc == 0 ? waiter->shared_count : 0;
     answer(participant, turn, waiter, prepared);
     if (participant->change.capacity > LOCK_BYTES_MAX / 16) {
         pl_buf_deinit(&participant->change);
@@ -305,6 +366,7 @@ static bool begin_prepare(struct pl_participant *participant, struct pl_leader_t
     struct pl_prepare_message *prepare = waiter->prepare;
     enum pl_lock_verdict verdict;
 
+    waiter->shared_count = choose_shared(participant, turn, &prepare->op);
     waiter->request = request_of(participant, &prepare->op,
                                  prepare->purpose == PL_PREPARE_RESERVATION ? PL_LOCK_RESERVE : PL_LOCK_READ,
                                  prepare->priority);
@@ -316,6 +378,8 @@ static bool begin_prepare(struct pl_participant *participant, struct pl_leader_t
         run_prepare(participant, turn, waiter);
         return false;
     }
+    if (verdict != PL_LOCK_FREE)
+        note_contention(participant, turn, &prepare->op);
     if (verdict == PL_LOCK_DIE || participant->waiter_count == WAITERS_MAX) {
         answer(
             participant, turn, waiter,
@@ -415,13 +479,34 @@ static bool has_stale_reads(const struct pl_leader_turn *turn, const struct wait
            pl_read_set_validate(commit->reads, commit->seed, turn->writer.view) == PL_ECONFLICT;
 }
 
+/*
+ * While it has waited, its items or their tables may have changed, so that a lock can no longer be shared. The locks of an
+ * operation's parts come first, in their order.
+ */
+static enum pl_lock_verdict check_waiter(struct pl_participant *participant,
+                                         const struct pl_leader_turn *turn, struct waiter *waiter)
+{
+    enum pl_lock_verdict verdict = pl_lock_table_check(participant->options.locks, waiter->request);
+    struct pl_operation *op = waiter->op != NULL ? waiter->op : &waiter->prepare->op;
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(op, &count);
+
+    if (verdict != PL_LOCK_FREE || waiter->shared_count == 0)
+        return verdict;
+    waiter->shared_count = choose_shared(participant, turn, op);
+    for (uint32_t i = 0; i < count; i++)
+        if (parts[i].name == PL_OP_UPDATE)
+            waiter->request->locks[i].key.mode = parts[i].plan.shares_lock ? PL_LOCK_ADD : PL_LOCK_WRITE;
+    return pl_lock_table_check(participant->options.locks, waiter->request);
+}
+
 /* What one waiter does matters only to those behind it, so one pass is enough. */
 static void serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
     bool is_held_up = false;
 
     for (struct waiter **at = &participant->waiters; *at != NULL;) {
-        enum pl_lock_verdict verdict = pl_lock_table_check(participant->options.locks, (*at)->request);
+        enum pl_lock_verdict verdict = check_waiter(participant, turn, *at);
         struct waiter *waiter = *at;
 
         if (verdict == PL_LOCK_WAIT && has_stale_reads(turn, waiter))
@@ -446,6 +531,7 @@ static void serve_waiters(struct pl_participant *participant, struct pl_leader_t
 
 void pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
+    ask_for_feature(participant, turn);
     pl_holds_step(&participant->holds, turn);
     if (!participant->holds.has_changed && turn->now_ns < participant->look_ns && !turn->is_stopping)
         return;

@@ -12,7 +12,8 @@
  *     PREPARE ─▸ (wait) ─▸ evaluate ─▸ LOCK records ┄▸ PREPARED          RESOLVE ─▸ the writes ┄▸ RESOLVED
  *
  * Waiters go on in the order of their priorities. Single writes, transactions within the group and consistent reads hold
- * nothing, so they always wait. All functions belong to the shard's thread.
+ * nothing, so they always wait. Their ADDs pass a shared lock (engine/execute/shared_lock.h), like a holder that is resolved
+ * at once. All functions belong to the shard's thread.
  */
 struct pl_participant;
 
@@ -44,8 +45,8 @@ void pl_participant_drop(struct pl_participant *participant, const struct pl_lea
 void pl_participant_lose_lead(struct pl_participant *participant);
 
 /** 0: no lock is in the way of the prepared operation. 1: it waits, and is resumed later. PL_EOVERLOAD, PL_ENOMEM. */
-int pl_participant_admit(struct pl_participant *participant, struct pl_operation *op,
-                         struct pl_priority priority, uint64_t now_ns);
+int pl_participant_admit(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                         struct pl_operation *op, struct pl_priority priority);
 
 /** A PREPARE or RESOLVE from group `from`. The turn must allow writes. What is malformed is dropped. */
 void pl_participant_hear(struct pl_participant *participant, struct pl_leader_turn *turn, uint16_t from,
@@ -55,9 +56,10 @@ void pl_participant_hear(struct pl_participant *participant, struct pl_leader_tu
 void pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn);
 
 struct pl_participant_stats {
-    uint32_t locks;   /* LOCK records */
-    uint32_t waiters; /* now */
-    uint64_t waits;   /* since the start */
+    uint32_t locks;       /* LOCK records */
+    uint32_t waiters;     /* now */
+    uint64_t waits;       /* since the start */
+    uint64_t shared_adds; /* writes that were prepared under a shared lock, since the start */
     bool is_idle;
 };
 struct pl_participant_stats pl_participant_stats(const struct pl_participant *participant);

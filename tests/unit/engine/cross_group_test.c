@@ -454,8 +454,8 @@ static void a_page_waits_for_the_locks_on_its_items(void)
     pl_version_row_put(&kept, &row);
     prepare_region(&page, (struct pl_region_request){ PL_REGION_APPLY, .own = 1, .other = 2, .arc = { 1, 2 },
                                                       .rows = pl_buf_view(&kept) });
-    CHECK(pl_participant_admit(participant.participant, &page, (struct pl_priority){ 9, 9 },
-                               participant.turn.now_ns) == 1);
+    CHECK(pl_participant_admit(participant.participant, &participant.turn, &page,
+                               (struct pl_priority){ 9, 9 }) == 1);
     exchange();
     CHECK(participant.replies == 1 && page.reply.rc == 0);
     pl_operation_deinit(&page);

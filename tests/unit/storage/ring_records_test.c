@@ -98,6 +98,34 @@ static void a_lock_record(void)
     pl_buf_deinit(&change);
 }
 
+/* With the feature shared-locks. */
+static void a_shared_lock_and_its_intent(void)
+{
+    struct pl_operation write = {
+        .asked = { .actor = PL_ACTOR_TRIGGER, .cascade_depth = 2 },
+        .plan = { .partition = 9, .pk = pl_str("pk"), .tail = pl_str("tai"), .shares_lock = true }
+    };
+    struct pl_buf keys = { 0 }, intents = { 0 };
+    struct pl_lock_key key;
+    struct pl_intent intent;
+
+    pl_lock_key_put(&keys, (struct pl_lock_key){ 0x9000000000000014, 0x25, PL_LOCK_ADD });
+    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &(struct pl_table){ .id = 11 }, &item));
+    CHECK(is(pl_buf_view(&keys), "03 1400000000000090 2500000000000000"));
+    CHECK(is(pl_buf_view(&intents), "0900 1d000000 0b000000 41 02 02000000 706b 03000000 746169" ITEM_FIELD));
+
+    CHECK(pl_lock_key_take(&(struct pl_fields){ .rest = pl_buf_view(&keys) }, &key) &&
+          key.mode == PL_LOCK_ADD);
+    CHECK(pl_intent_take(&(struct pl_fields){ .rest = pl_buf_view(&intents) }, &intent));
+    CHECK(intent.adds && intent.actor == PL_ACTOR_TRIGGER && pl_bytes_equal(intent.item.bytes, item.bytes));
+    CHECK(!pl_intent_take(
+        &(struct pl_fields){ .rest =
+                                 golden("0900 14000000 0c000000 40 02 02000000 706b 03000000 746169 00") },
+        &intent)); /* a delete has no amounts */
+    pl_buf_deinit(&keys);
+    pl_buf_deinit(&intents);
+}
+
 /* A stored lock must still block the item that it was taken for. */
 static void the_lock_key_of_an_item(void)
 {
@@ -235,6 +263,7 @@ static void the_ring_metadata(void)
 int main(void)
 {
     RUN(a_lock_record);
+    RUN(a_shared_lock_and_its_intent);
     RUN(the_lock_key_of_an_item);
     RUN(a_commit_record);
     RUN(the_head_of_an_outbox);
