@@ -84,6 +84,9 @@ enum ring_note {
     X(TRIMMED_STREAMS, "streams that were trimmed past their reader")                                        \
     X(TOKENS, "transactions with a token")                                                                   \
     X(PREPARES, "lock records")                                                                              \
+    X(SHARED_PREPARES, "of them with amounts to add")                                                        \
+    X(MOVED_AMOUNTS, "such records that were copied in a move")                                              \
+    X(REORDERED_ADDS, "ADDs that took effect after one that was decided later")                              \
     X(COMMITS, "commits across groups")                                                                      \
     X(COMMITTED, "requests that have written accounts")                                                      \
     X(ACCOUNT_READS, "consistent reads of accounts")                                                         \
@@ -242,6 +245,7 @@ struct ring_request {
     int16_t reads[RING_REGISTERS];  /* the version that it has seen or requires, or RING_UNREAD */
     uint8_t writes[RING_REGISTERS]; /* how many versions it adds */
     bool has_token;
+    bool only_adds; /* its writes may share their locks, so they need not be in the serial order */
     bool has_succeeded, is_cancelled, has_effects, is_ordered;
     uint32_t handoffs;       /* of the ring, when it began */
     uint32_t open_sends;     /* that were not refused */
@@ -257,6 +261,7 @@ struct ring_history {
     uint16_t half_written; /* a request that has just had its first effect; 0: none */
     struct ring_register {
         int16_t version;
+        uint64_t writer_sum;
         uint16_t writers[2 * RING_REQUESTS_MAX]; /* by version */
     } registers[RING_REGISTERS];
 };
@@ -386,6 +391,7 @@ struct ring {
     struct ring_copy copy;
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
+    bool has_shared_adds; /* the variant RING_SHARED_ADDS */
     uint32_t teller_think_ms, hot_branches;
     uint64_t calm_ms;         /* what is sent from then on must succeed */
     uint64_t abandoned_ms[2]; /* when tellers last lost track of a reservation, the newest first */
@@ -615,8 +621,14 @@ void ring_check_data(struct ring *ring);
 
 /* ring_run.c */
 
+enum ring_variant {
+    RING_PLAIN,
+    RING_WITH_OLD_COPIES,
+    RING_SHARED_ADDS, /* most writes of accounts only add, and their table lets them share locks */
+};
+
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */
-void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t events[RING_EVENTS],
+void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint64_t events[RING_EVENTS],
               char failure[512]);
 
 #endif

@@ -61,10 +61,16 @@ static void name_account(struct pl_operation *op, int account)
 }
 
 /* G and H are the keys of global indexes. They have few values, so that an entry moves away and comes back. */
-static void ask_to_write(struct pl_operation *op, int account, unsigned request)
+static void ask_to_write(const struct ring *ring, struct pl_operation *op, int account, unsigned request)
 {
     name_account(op, account);
-    op->asked.update_text = text(op, "SET W = %u, G = %u, H = %u ADD V 1", request, request % 4, request % 7);
+    if (ring->history.requests[request].only_adds)
+        op->asked.update_text = text(op, "ADD V 1, W %u", request);
+    else if (ring->has_shared_adds)
+        op->asked.update_text = text(op, "SET G = %u ADD V 1, W %u", request % 4, request);
+    else
+        op->asked.update_text =
+            text(op, "SET W = %u, G = %u, H = %u ADD V 1", request, request % 4, request % 7);
 }
 
 static struct pl_operation *add_child(struct pl_operation *op, enum pl_operation_name name)
@@ -79,14 +85,14 @@ static struct pl_operation *add_child(struct pl_operation *op, enum pl_operation
     return &op->children[op->child_count++];
 }
 
-static void add_action(struct pl_operation *op, const struct ring_request *request, int account,
-                       unsigned number)
+static void add_action(const struct ring *ring, struct pl_operation *op, int account, unsigned number)
 {
+    const struct ring_request *request = &ring->history.requests[number];
     struct pl_operation *child =
         add_child(op, request->writes[account] > 0 ? PL_OP_UPDATE : PL_OP_CONDITION_CHECK);
 
     if (child->name == PL_OP_UPDATE)
-        ask_to_write(child, account, number);
+        ask_to_write(ring, child, account, number);
     else
         name_account(child, account);
     if (request->reads[account] != RING_UNREAD)
@@ -95,13 +101,15 @@ static void add_action(struct pl_operation *op, const struct ring_request *reque
                                           : text(child, "V = %d", request->reads[account]);
 }
 
-static void build_transaction(const struct ring_request *request, unsigned number, struct pl_operation *op)
+static void build_transaction(const struct ring *ring, unsigned number, struct pl_operation *op)
 {
+    const struct ring_request *request = &ring->history.requests[number];
+
     for (int a = 0; a < RING_ACCOUNTS; a++)
         if (touches(request, a) && op->name == PL_OP_TRANSACT_GET)
             name_account(add_child(op, PL_OP_GET), a);
         else if (touches(request, a))
-            add_action(op, request, a, number);
+            add_action(ring, op, a, number);
 }
 
 static void build_commit(const struct ring *ring, struct ring_call_memory *memory,
@@ -113,7 +121,7 @@ static void build_commit(const struct ring *ring, struct ring_call_memory *memor
         for (int i = 0; i < ring->history.requests[number].writes[a]; i++) {
             struct pl_operation *child = add_child(op, PL_OP_UPDATE);
 
-            ask_to_write(child, a, number);
+            ask_to_write(ring, child, a, number);
             if (pl_prepare(child, tables, RING_PARTITIONS) != 0)
                 abort();
         }
@@ -181,12 +189,15 @@ bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, c
         build_read(request, memory, op);
         return true;
     }
+    /* So few tellers seldom contend enough to enable the feature. */
+    if (ring->has_shared_adds && memory->call.envelope.group == PL_META_GROUP)
+        op->features = PL_FEATURE_SHARED_LOCKS;
     if (request->has_token)
         op->asked.token = pl_arena_copy(&op->arena, token_of(token, number));
     if (op->name == PL_OP_UPDATE)
-        ask_to_write(op, memory->call.account, number);
+        ask_to_write(ring, op, memory->call.account, number);
     else if (op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE)
-        build_transaction(request, number, op);
+        build_transaction(ring, number, op);
     else
         build_commit(ring, memory, tables, op);
     if (op->name == PL_OP_UPDATE_PROGRESS)

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
+#include "engine/records/stream.h"
 #include "model/record.h"
 
 /*
  * Every write of an account adds 1 to V and sets W to its request's number, and a trigger's step sets the position to that
  * number. So the groups' logs show the order of each register's writers. Reads are known only from their replies.
+ *
+ * With shared ADDs, a write adds its number to W instead, so the difference names the writer. Requests that only add may
+ * reach a register in any order. A read of version V must still come after exactly its first V writers.
  */
 
 static unsigned number_of(const struct ring *ring, const struct ring_request *request)
@@ -72,7 +76,11 @@ static void add_version(struct ring *ring, unsigned r, uint64_t version, uint64_
                   (unsigned)version, r, reg->version);
     } else {
         reg->writers[++reg->version] = (uint16_t)writer;
+        reg->writer_sum += writer;
         request->has_effects = true;
+        ring->events[RING_REORDERED_ADDS] +=
+            request->decided != 0 &&
+            ring->history.requests[reg->writers[reg->version - 1]].decided > request->decided;
     }
     if (ring->history.is_at_leader && request->decided == 0) {
         ring->history.half_written = (uint16_t)writer;
@@ -80,9 +88,32 @@ static void add_version(struct ring *ring, unsigned r, uint64_t version, uint64_
     }
 }
 
+static void note_account(struct ring *ring, struct pl_item item)
+{
+    uint16_t account = ring_account_of(item);
+    uint64_t before = ring->has_shared_adds ? ring->history.registers[account].writer_sum : 0;
+
+    add_version(ring, account, ring_number_in(item, "V"), ring_number_in(item, "W") - before);
+}
+
+/* A stream record follows its item in the same change. */
+static void check_images(struct ring *ring, const struct pl_stream_record *record)
+{
+    const struct ring_register *reg = &ring->history.registers[ring_account_of(record->new)];
+    struct pl_item old = record->has_old ? record->old : (struct pl_item){ .bytes = pl_str("") };
+
+    if (ring_number_in(record->new, "V") != (uint64_t)reg->version ||
+        ring_number_in(record->new, "W") != reg->writer_sum ||
+        ring_number_in(old, "V") + 1 != (uint64_t)reg->version ||
+        ring_number_in(old, "W") + reg->writers[reg->version] != reg->writer_sum)
+        RING_FAIL(ring, "the stream record of version %d of account %u has wrong images", reg->version,
+                  ring_account_of(record->new));
+}
+
 void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes value)
 {
     unsigned slot = RING_ACCOUNTS + pl_get_be16(key.data);
+    struct pl_stream_record record;
     struct pl_progress progress;
     struct pl_item item;
 
@@ -90,7 +121,10 @@ void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes v
         add_version(ring, slot, (uint64_t)ring->history.registers[slot].version + 1, progress.sequence);
     if (key.data[2] == PL_KIND_ITEM && pl_record_find(value, pl_str(""), &item) &&
         ring_account_of(item) < RING_ACCOUNTS)
-        add_version(ring, ring_account_of(item), ring_number_in(item, "V"), ring_number_in(item, "W"));
+        note_account(ring, item);
+    if (key.data[2] == PL_KIND_STREAM && pl_stream_record_read(key, value, &record) == 0 && record.has_new &&
+        ring_account_of(record.new) < RING_ACCOUNTS)
+        check_images(ring, &record);
 }
 
 /* ---- each request by itself --------------------------------------------------------------------------- */
@@ -131,6 +165,25 @@ struct replay {
     uint16_t readers[RING_REGISTERS][2 * RING_REQUESTS_MAX]; /* of each version, that are not replayed yet */
 };
 
+/* It may pass the earlier writers of an account that only add, but no other writer, and no reader that has not seen it. */
+static bool may_add(const struct ring *ring, const struct replay *replay, const struct ring_request *request,
+                    int r)
+{
+    const struct ring_register *reg = &ring->history.registers[r];
+
+    for (int version = 0; version < reg->version; version++) {
+        const struct ring_request *next = &ring->history.requests[reg->writers[version + 1]];
+
+        if (replay->readers[r][version] > (request->reads[r] == version))
+            return false;
+        if (next == request)
+            return true;
+        if (!next->is_ordered && !next->only_adds)
+            return false;
+    }
+    return false;
+}
+
 /* Returns the register that is in its way, or RING_REGISTERS. */
 static int find_obstacle(const struct ring *ring, const struct replay *replay,
                          const struct ring_request *request)
@@ -140,6 +193,11 @@ static int find_obstacle(const struct ring *ring, const struct replay *replay,
 
         if (reads && request->reads[r] != version)
             return r;
+        if (request->only_adds && request->writes[r] > 0 && r < RING_ACCOUNTS) {
+            if (!may_add(ring, replay, request, r))
+                return r;
+            continue;
+        }
         for (int i = 1; i <= request->writes[r]; i++)
             if (ring->history.registers[r].writers[version + i] != number_of(ring, request) ||
                 replay->readers[r][version] > reads)

@@ -535,6 +535,10 @@ static void draw_settings(struct run *run)
     ring->think_ms = 30 + (uint32_t)chance(run, 220);
     ring->teller_think_ms = chance(run, 4) == 0 ? 10 : 20 + (uint32_t)chance(run, 100);
     ring->hot_branches = 2 + (uint32_t)chance(run, RING_BRANCHES - 1);
+    if (ring->has_shared_adds) {
+        ring->teller_think_ms = 10 + ring->teller_think_ms / 4; /* so that holders meet */
+        ring->hot_branches = 2 + ring->hot_branches % 2;
+    }
     ring->scribble_bytes = chance(run, 3) == 0 ? 2000 : 100;
     ring->schema.pause_ms = chance(run, 5) == 0 ? 0 : 100 + (uint32_t)chance(run, 1500);
     ring->barrier.pause_ms = chance(run, 2) == 0 ? 0 : 50 + (uint32_t)chance(run, 600);
@@ -596,14 +600,15 @@ static bool has_faults(const struct ring *ring)
            (ring->copy.node != NULL && ring->copy.put_back_ms != 0);
 }
 
-void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t events[RING_EVENTS],
+void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint64_t events[RING_EVENTS],
               char failure[512])
 {
     struct run *run = calloc(1, sizeof *run);
 
     if (run == NULL)
         abort();
-    run->ring.machines.needs_admission = has_old_copies;
+    run->ring.machines.needs_admission = variant == RING_WITH_OLD_COPIES;
+    run->ring.has_shared_adds = variant == RING_SHARED_ADDS;
     begin(run, seed, folder);
     while (has_faults(&run->ring) && !failed(run))
         pass_ms(run);

@@ -36,6 +36,23 @@ static const struct ring_schema_change changes[] = {
 
 enum { ADD_ACCOUNTS = 1, ADD_INDEX, DROP_INDEX, OTHERS, CHANGES = sizeof changes / sizeof changes[0] };
 
+/*
+ * For shared ADDs the accounts have no local index. They are all in ByG. ByH is on an attribute that is added to, so it ends the
+ * sharing, perhaps while there are holders.
+ */
+static const char *definition_of(const struct ring *ring, const struct ring_schema_change *change)
+{
+    if (ring->has_shared_adds && change == &changes[ADD_ACCOUNTS])
+        return "{\"table\":\"Accounts\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\","
+               "\"stream\":\"new_and_old_images\",\"indexes\":{\"ByG\":{\"partition_key\":\"S:N\","
+               "\"project\":\"all\"},"
+               "\"Sparse\":{\"partition_key\":\"G:N\",\"project\":\"all\"}},"
+               "\"triggers\":{\"steps\":{\"run\":{\"$function\":true}}}}";
+    if (ring->has_shared_adds && change == &changes[ADD_INDEX])
+        return "{\"indexes\":{\"ByH\":{\"partition_key\":\"V:N\",\"project\":\"all\"}}}";
+    return change->definition;
+}
+
 /* Only a Lua module may define a trigger. There is none here, because the tellers take the trigger's steps. */
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
 int __wrap_pl_definition_check_function(void);
@@ -129,5 +146,5 @@ void ring_schema_pass_ms(struct ring *ring)
             ring->machines.now_ms + ring_chance(ring, 500); /* the others hear of it late */
         ring->flooded = RING_NOBODY;
     }
-    ring_server_change_schema(node, change->name, change->table, change->definition);
+    ring_server_change_schema(node, change->name, change->table, definition_of(ring, change));
 }

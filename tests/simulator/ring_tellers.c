@@ -52,7 +52,7 @@ static void draw_transaction(struct ring *ring, struct ring_request *request)
 {
     for (uint64_t count = 2 + ring_chance(ring, 2); count > 0; count--) {
         uint16_t account = choose_account(ring);
-        uint64_t way = ring_chance(ring, 6);
+        uint64_t way = ring_chance(ring, request->only_adds ? 16 : 6);
 
         request->writes[account] = request->kind == RING_TRANSACT_WRITE && way != 0;
         if (request->writes[account] == 0 || way == 1)
@@ -73,6 +73,8 @@ static void draw_function(struct ring *ring, struct ring_teller *teller, struct 
             teller->reads[teller->read_count++] = (struct ring_read){ account, ring_chance(ring, 3) == 0 };
         branches |= UINT64_C(1) << (account / RING_BRANCH_ACCOUNTS);
     }
+    if (request->only_adds && ring_chance(ring, 2) == 0)
+        teller->read_count = 0;
     for (uint64_t count = ring_chance(ring, 4), left = 2; count > 0 && left > 0; count--, left--)
         request->writes[choose_account(ring)]++;
     if (request->kind != RING_STEP)
@@ -102,7 +104,7 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
     call->name = teller->reads[teller->next_read].is_range ? PL_OP_QUERY : PL_OP_GET;
     call->account = teller->reads[teller->next_read].account;
     call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
-    call->uses_index = ring_chance(ring, 2) == 0;
+    call->uses_index = ring_chance(ring, 2) == 0 && !ring->has_shared_adds;
     call->waits_for_locks = call->history.conflicts > 0 || ring_chance(ring, 2) == 0;
 }
 
@@ -129,8 +131,10 @@ static void begin(struct ring *ring, struct ring_teller *teller)
         RING_FUNCTION, RING_FUNCTION, RING_STEP,           RING_TRANSACT_GET,   RING_GET,
         RING_GET,      RING_QUERY,    RING_QUERY
     };
-    struct ring_request *request =
-        ring_history_begin(ring, kinds[ring_chance(ring, sizeof kinds / sizeof kinds[0])]);
+    enum ring_kind kind = ring->has_shared_adds && ring_chance(ring, 2) == 0
+                              ? RING_TRANSACT_WRITE
+                              : kinds[ring_chance(ring, sizeof kinds / sizeof kinds[0])];
+    struct ring_request *request = ring_history_begin(ring, kind);
 
     if (request == NULL)
         return;
@@ -138,6 +142,7 @@ static void begin(struct ring *ring, struct ring_teller *teller)
     request->writes[teller->call.account] = request->kind == RING_UPDATE;
     request->has_token =
         (request->kind == RING_TRANSACT_WRITE || request->kind == RING_FUNCTION) && ring_chance(ring, 2) == 0;
+    request->only_adds = ring->has_shared_adds && ring_chance(ring, 8) != 0;
     if (request->kind == RING_TRANSACT_WRITE || request->kind == RING_TRANSACT_GET)
         draw_transaction(ring, request);
     if (request->kind == RING_FUNCTION || request->kind == RING_STEP)
@@ -160,6 +165,7 @@ static void run_again(struct ring *ring, struct ring_teller *teller)
     memcpy(request->reads + RING_ACCOUNTS, last->reads + RING_ACCOUNTS,
            RING_PARTITIONS * sizeof request->reads[0]);
     request->has_token = last->has_token;
+    request->only_adds = last->only_adds;
     adopt(ring, teller, request);
 }
 

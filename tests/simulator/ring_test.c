@@ -12,10 +12,12 @@
  *     ring_simulator [COUNT [FIRST_SEED]]
  *
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
- * PL_GROUPS=1 all do. Otherwise the seed decides.
+ * PL_GROUPS=1 all do. Otherwise the seed decides. With PL_RING_ADDS set, each seed runs only in the variant with shared ADDs.
  */
 enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
-enum { OLD_COPY_SEEDS = 4 }; /* one seed of so many runs a second time, with old copies */
+enum {
+    VARIANT_SEEDS = 4
+}; /* of so many seeds, one runs a second time with old copies, and one with shared ADDs */
 
 static const char *const descriptions[] = {
 #define RING_EVENT_DESCRIPTION(name, description) description,
@@ -29,6 +31,7 @@ int main(int argc, char **argv)
     uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(5, COUNT);
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
     uint64_t events[RING_EVENTS] = { 0 };
+    bool only_adds = getenv("PL_RING_ADDS") != NULL;
     char failure[512] = "";
     bool well;
 
@@ -38,9 +41,10 @@ int main(int argc, char **argv)
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
     for (; seed - first < count && failure[0] == '\0'; seed++) {
-        ring_run(seed, false, scratch(), events, failure);
-        if (seed % OLD_COPY_SEEDS == 1 && failure[0] == '\0')
-            ring_run(seed, true, scratch(), events, failure);
+        ring_run(seed, only_adds ? RING_SHARED_ADDS : RING_PLAIN, scratch(), events, failure);
+        if (seed % 2 == 1 && !only_adds && failure[0] == '\0')
+            ring_run(seed, seed % VARIANT_SEEDS == 1 ? RING_WITH_OLD_COPIES : RING_SHARED_ADDS, scratch(),
+                     events, failure);
     }
     well = failure[0] == '\0';
     if (!well)
@@ -49,7 +53,7 @@ int main(int argc, char **argv)
     /* A long run that lacks one of them tests less than it says. */
     for (int i = 0; i < RING_EVENTS; i++) {
         printf("%10llu %s\n", (unsigned long long)events[i], descriptions[i]);
-        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && failure[0] == '\0') {
+        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && !only_adds && failure[0] == '\0') {
             fprintf(stderr, "there were no %s\n", descriptions[i]);
             well = false;
         }

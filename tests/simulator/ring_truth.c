@@ -264,6 +264,20 @@ static void note_local_effect(struct ring *ring, uint16_t group, const struct pl
         note_move(ring, group, effect->value);
 }
 
+static bool has_amounts(const struct pl_effect *effect)
+{
+    struct pl_lock_record lock;
+    struct pl_intent intent;
+
+    if (effect->kind != PL_EFFECT_PUT || effect->key.data[2] != PL_KIND_LOCK ||
+        pl_lock_record_read(effect->key, effect->value, &lock) != 0)
+        return false;
+    for (struct pl_fields in = { .rest = lock.intents }; pl_intent_take(&in, &intent);)
+        if (intent.adds)
+            return true;
+    return false;
+}
+
 static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *effect)
 {
     enum pl_key_kind kind = (enum pl_key_kind)effect->key.data[2];
@@ -271,7 +285,7 @@ static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *
 
     if (kind == PL_KIND_STREAM)
         note_stream_record(ring, pl_get_be16(effect->key.data), effect->key);
-    else if (kind == PL_KIND_GLOBAL_INDEX)
+    if (kind == PL_KIND_GLOBAL_INDEX)
         ring_indexes_note(ring, effect->key, effect->value);
     else
         ring_history_note(ring, effect->key, effect->value);
@@ -303,6 +317,8 @@ static void note_effect(struct ring *ring, uint16_t group, const struct pl_effec
         note_put(ring, group, effect);
     else if (effect->kind == PL_EFFECT_PUT)
         ring->events[RING_MOVED_RECORDS] += effect->key.data[2] >= PL_KIND_OUTBOX;
+    if (has_amounts(effect))
+        ring->events[ring->partitions[p].owner == group ? RING_SHARED_PREPARES : RING_MOVED_AMOUNTS]++;
     ring->partitions[p].effects +=
         ring->partitions[p].owner == group && !is_count && stops_in_barrier(effect->key);
 }
