@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 enum { PIECE_RECORDS = 4096, STEPS_MAX = 8, SAME_WINDOW_CONFLICTS_MAX = 4 };
+enum { BEHIND_MS = 30 }; /* the age of its next record from which a lane does not wait for its commit */
 enum { OUTAGE_PAUSES_MAX = 5 }; /* so that a lane continues within seconds when an absent group is back */
 
 /*
@@ -132,8 +133,8 @@ struct pl_progress_update pl_trigger_progress_update(const struct pl_trigger_sou
     return (struct pl_progress_update){ .table_id = source->table->id, .trigger_id = source->trigger.id };
 }
 
-static int move_lane(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                     const struct pl_trigger_lane *at, uint64_t to, struct pl_reason *why)
+static struct pl_progress_update lane_update(const struct pl_trigger_source *source,
+                                             const struct pl_trigger_lane *at, uint64_t to)
 {
     struct pl_progress_update progress_update = pl_trigger_progress_update(source);
 
@@ -144,6 +145,14 @@ static int move_lane(struct pl_trigger_context *context, const struct pl_trigger
         (struct pl_progress){ .sequence = to, .parallel = (uint8_t)source->trigger.parallel };
     if (to == at->lane.position)
         progress_update.to.failing_since_ms = at->lane.failing_since_ms;
+    return progress_update;
+}
+
+static int move_lane(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                     const struct pl_trigger_lane *at, uint64_t to, struct pl_reason *why)
+{
+    struct pl_progress_update progress_update = lane_update(source, at, to);
+
     progress_update.effects = pl_buf_view(&context->effects);
     return pl_trigger_move(context, at->partition, &progress_update, why);
 }
@@ -405,6 +414,31 @@ static int finish_records(struct pl_trigger_context *context, const struct pl_tr
     return rc;
 }
 
+/* More commits at once would only make the functions that read conflict more often. */
+static bool may_leave_commit(const struct pl_trigger_run *run)
+{
+    const struct pl_runner *runner = &run->context->runner;
+
+    return run->commit != NULL && runner->buffer.count > 0 && runner->reads.entries.len == 0;
+}
+
+/* The whole window has passed. */
+static int leave_commit(struct pl_trigger_run *run, const struct pl_trigger_lane *at, struct pl_reason *why)
+{
+    struct pl_trigger_commit *left = run->commit;
+    int rc;
+
+    left->progress_update = lane_update(run->source, at, pl_lane_sequence(&at->lane, pl_lane_end(&at->lane)));
+    left->has_rejoin_record = run->has_rejoin_record;
+    left->op.asked.progress_update = &left->progress_update;
+    left->op.plan.partition = at->partition;
+    left->op.plan.commit = &left->commit;
+    rc = pl_runner_hand_over(&run->context->runner, &left->op, 0, why);
+    pl_runner_end(&run->context->runner);
+    left->is_ready = rc == 0;
+    return rc;
+}
+
 /* Run the window once, and commit. `*named`: the error is that the function named the lane's first record. */
 static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bool *named,
                       struct pl_reason *why)
@@ -426,6 +460,8 @@ static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bo
         pl_runner_end(runner);
         pl_lane_shorten(lane, good);
         return 0;
+    } else if (may_leave_commit(run)) {
+        rc = leave_commit(run, at, why);
     } else {
         rc = finish_records(run->context, run->source, at, good, run->autocommit, why);
     }
@@ -444,7 +480,36 @@ static bool may_win_next_run(const struct pl_trigger_run *run, int rc)
     return rc == PL_ECONFLICT && run->conflicts <= SAME_WINDOW_CONFLICTS_MAX && is_spread(run->context);
 }
 
-/* True: the window has had a conflict, and its records may run again now. */
+/* The first run of a window of `size` records has ended with `rc`. True: it has had a conflict, and may run again now. */
+static bool end_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, uint32_t size, int rc,
+                       bool named, struct pl_reason *why)
+{
+    bool did_not_fit;
+
+    run->commit = NULL;
+    while (size == 1 && pl_trigger_run_again(run, rc, why))
+        rc = try_window(run, at, &named, why);
+    did_not_fit = size > 1 && pl_trigger_run_did_not_fit(run, rc);
+    if (did_not_fit)
+        at->window_max = may_win_next_run(run, rc) ? at->window_max : size / 2;
+    else if (rc != 0)
+        fail(run->context, run->source, at, rc, named, why);
+    else if (at->window_max == size)
+        at->window_max *= 2;
+    if (rc == PL_ETHROUGHPUT && size > 1)
+        at->window_max = size / 2; /* its own reads may use up all the throughput that a pause gathers */
+    at->conflicts = rc == PL_ECONFLICT ? run->conflicts : 0;
+    at->history = run->history;
+    return did_not_fit && rc == PL_ECONFLICT;
+}
+
+/* While lanes keep up, waiting for each commit gives larger batches, and so fewer commits. */
+static bool is_behind(const struct pl_trigger_context *context, const struct pl_trigger_lane *at)
+{
+    return wall_ms(context) - at->lane.records[at->lane.first].record.at_ms >= BEHIND_MS;
+}
+
+/* Returns the same as end_window(), or false if the commit was left to the caller. */
 static bool run_window(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                        struct pl_trigger_lane *at)
 {
@@ -455,28 +520,17 @@ static bool run_window(struct pl_trigger_context *context, const struct pl_trigg
                                   .history = at->history };
     uint32_t size = pl_lane_end(&at->lane) - at->lane.first;
     struct pl_reason why;
-    bool named = false, did_not_fit;
+    bool named = false;
     int rc;
 
     if (at->window_max != 0 && size > at->window_max) {
         size = at->window_max;
         pl_lane_shorten(&at->lane, at->lane.first + size);
     }
-    do
-        rc = try_window(&run, at, &named, &why);
-    while (size == 1 && pl_trigger_run_again(&run, rc, &why));
-    did_not_fit = size > 1 && pl_trigger_run_did_not_fit(&run, rc);
-    if (did_not_fit)
-        at->window_max = may_win_next_run(&run, rc) ? at->window_max : size / 2;
-    else if (rc != 0)
-        fail(context, source, at, rc, named, &why);
-    else if (at->window_max == size)
-        at->window_max *= 2;
-    if (rc == PL_ETHROUGHPUT && size > 1)
-        at->window_max = size / 2; /* its own reads may use up all the throughput that a pause gathers */
-    at->conflicts = rc == PL_ECONFLICT ? run.conflicts : 0;
-    at->history = run.history;
-    return did_not_fit && rc == PL_ECONFLICT;
+    if (at->conflicts == 0 && is_spread(context) && is_behind(context, at))
+        run.commit = context->commit;
+    rc = try_window(&run, at, &named, &why);
+    return (run.commit == NULL || !run.commit->is_ready) && end_window(&run, at, size, rc, named, &why);
 }
 
 /* With several groups a conflict leaves a reservation, which blocks other writers. So the lane keeps its worker. */
@@ -657,6 +711,28 @@ enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const stru
 
     charge(source, at);
     return step;
+}
+
+void pl_trigger_finish_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                            struct pl_trigger_lane *at, const struct pl_trigger_commit *commit)
+{
+    struct pl_trigger_run run = { .context = context,
+                                  .source = source,
+                                  .partition = at->partition,
+                                  .history = commit->commit.history,
+                                  .has_rejoin_record = commit->has_rejoin_record };
+    uint32_t end = pl_lane_end(&at->lane), size = end - at->lane.first;
+    struct pl_reason why = { .text = "" };
+    int rc = commit->op.reply.rc;
+
+    if (rc == 0)
+        pl_lane_done(&at->lane, end, commit->progress_update.to.sequence);
+    else
+        pl_reason_set(&why, rc, "%s", pl_reply_sentence(&commit->op.reply));
+    context->runner.exceeds_limit = commit->commit.exceeds_limit;
+    if (end_window(&run, at, size, rc, false, &why) && is_spread(context))
+        run_records(context, source, at);
+    charge(source, at);
 }
 
 /* ---- dead letters ----------------------------------------------------------------------------------- */

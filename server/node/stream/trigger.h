@@ -21,7 +21,7 @@
  *     move   one change: the function's transaction (node/procedure/runner.h), the checkpoint, dead letters
  *
  * A step waits for its reads and writes like any client. So it belongs on a thread that has nothing else to
- * do.
+ * do. Only the commit across groups of a lane that is behind may be left to the caller: see struct pl_trigger_commit.
  */
 
 /** What a trigger has done since the server started. */
@@ -53,6 +53,21 @@ struct pl_trigger_source {
 struct pl_trigger_source pl_trigger_source_of(struct pl_table *table, const struct pl_trigger *trigger,
                                               const struct pl_engine_settings *settings);
 
+/**
+ * The commit of a step, for a caller that steps other lanes while it is under way. The caller initializes `op` as an
+ * UPDATE_PROGRESS and lends it in the context. If the step sets `is_ready`, the caller submits `op`, and calls
+ * pl_trigger_finish_step() when that has its reply. Until then the lane must not be used. In the end the caller deinitializes `op`.
+ */
+struct pl_trigger_commit {
+    struct pl_operation op;
+    bool is_ready;
+
+    /* Private. */
+    struct pl_commit commit;
+    struct pl_progress_update progress_update;
+    bool has_rejoin_record;
+};
+
 /** What a worker lends to its steps. All of it belongs to the worker, or may be used by any thread. */
 struct pl_trigger_context {
     struct pl_snapshot *snapshot; /* renewed and reset within a step */
@@ -60,9 +75,10 @@ struct pl_trigger_context {
     uint32_t partition_count;
     bool is_member; /* of a cluster: then `group` may own only some partitions */
     uint16_t group;
-    struct pl_script *script; /* NULL: none is loaded */
-    struct pl_runner runner;  /* with the worker's executor */
-    struct pl_task *task;     /* node/task/task.h; NULL unless the worker runs `deliver` triggers */
+    struct pl_script *script;         /* NULL: none is loaded */
+    struct pl_runner runner;          /* with the worker's executor */
+    struct pl_task *task;             /* node/task/task.h; NULL unless the worker runs `deliver` triggers */
+    struct pl_trigger_commit *commit; /* for the next step; NULL: that waits for its commit */
     void *state;
     /** True while the server ends: failures then are not the function's. */
     bool (*is_ending)(void *state);
@@ -115,6 +131,10 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
  */
 enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                                   struct pl_trigger_lane *at, uint64_t applied);
+
+/** The rest of the step that has left `commit`. It may run the function again, and `context->commit` must be NULL. */
+void pl_trigger_finish_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                            struct pl_trigger_lane *at, const struct pl_trigger_commit *commit);
 
 /** Move the checkpoint over the records that the lane has passed without a write, if there are any. */
 int pl_trigger_save(struct pl_trigger_context *context, const struct pl_trigger_source *source,

@@ -20,7 +20,8 @@ struct pl_trigger_run {
     uint16_t partition;
     uint32_t conflicts; /* of earlier runs, in a row */
     struct pl_commit_history history;
-    uint32_t lone_conflicts; /* those of them that had a single record */
+    uint32_t lone_conflicts;          /* those of them that had a single record */
+    struct pl_trigger_commit *commit; /* not NULL: the run may leave its commit there */
     bool autocommit;
     bool has_rejoin_record; /* the last window had a record that is from a rejoin */
 };

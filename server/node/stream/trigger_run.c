@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/trigger_internal.h"
 
+#include "engine/execute/shared_lock.h"
+#include "engine/records/place.h"
+
 #include <stdlib.h>
 
 int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
@@ -106,12 +109,40 @@ static bool may_write_twice(const struct pl_runner *runner, int rc)
     return pl_trigger_is_failure(rc) && runner->exceeds_limit;
 }
 
+/* A stream would show each step. */
+static bool can_fold(const struct pl_operation *write)
+{
+    return write->plan.table->stream_id == 0 && pl_write_commutes(write, write->plan.table);
+}
+
+/* False: the buffered write at `later` stays. */
+static bool fold_into_earlier(struct pl_write_buffer *buffer, uint32_t later)
+{
+    const struct pl_operation *writes = buffer->writes;
+
+    if (!can_fold(&writes[later]))
+        return false;
+    for (uint32_t i = later; i-- > 0;)
+        if (pl_place_equal(&writes[i].plan.place, &writes[later].plan.place))
+            return can_fold(&writes[i]) &&
+                   pl_write_buffer_combine(buffer, NULL, (struct pl_write_repeat){ i, later }) == 1;
+    return false;
+}
+
+/* Across groups each write is sent, locked and evaluated twice. So the ADDs of a batch to one item become one. */
+static void fold_additions(struct pl_write_buffer *buffer)
+{
+    for (uint32_t i = 1; i < buffer->count;)
+        i += !fold_into_earlier(buffer, i);
+}
+
 int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_record *records,
                            uint32_t record_count, struct pl_script_batch *batch, struct pl_reason *why)
 {
     struct pl_script_record *shown = calloc(record_count, sizeof *shown);
     struct pl_runner *runner = &run->context->runner;
-    struct pl_runner_options options = { .actor = PL_ACTOR_TRIGGER,
+    struct pl_runner_options options = { .arena = run->commit != NULL ? &run->commit->op.arena : NULL,
+                                         .actor = PL_ACTOR_TRIGGER,
                                          .cascade_depth = depth_of(records, record_count),
                                          .conflicts = run->conflicts,
                                          .history = &run->history,
@@ -137,6 +168,8 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
         rc = pl_reason_set(why, PL_EREJECTED, PL_STREAM_REJOIN_ERROR);
     if (rc != 0)
         rc = pl_runner_rollback(runner, rc, why);
+    else if (runner->executor->is_spread(runner->executor))
+        fold_additions(&runner->buffer);
     if (run->source->stats != NULL && rc != PL_ECLOSED) {
         atomic_fetch_add_explicit(&run->source->stats->runs, 1, memory_order_relaxed);
         atomic_fetch_add_explicit(&run->source->stats->records, batch->handled, memory_order_relaxed);

@@ -5,6 +5,7 @@
 #include "model/json/tree.h"
 #include "node/stream/dead_letters.h"
 #include "node/stream/feed.h"
+#include "node/worker/worker_relay.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,11 +17,21 @@
  *     do_next       learn the newest tables and owners; take a request for dead letters, or the lane that is due
  *     step_lane     one step of that lane (node/stream/trigger.h), without the lock; then it is given back
  *
- * A step's reads and writes go through the worker's executor (worker.h).
+ * A step's reads and writes go through the worker's executor (worker.h). A commit across groups takes several round trips, so a
+ * step may leave it to the worker, which takes other lanes meanwhile. The lane is given back when the commit has its reply.
  */
 
 enum { LAG_RECORDS_MAX = 10000, LEARN_PAUSE_NS = 200 * 1000 * 1000, ROUND_NS = 10 * 1000 * 1000 };
 enum { LAG_SAMPLE_RECORDS = 64, SAVE_MS = 1000, LAST_SAVE_MS_MAX = 5000 };
+enum { OPEN_STEPS_MAX = 8 }; /* of a worker. Beyond that, a step waits for its commit */
+
+/* A step whose commit is under way. */
+struct open_step {
+    struct pl_trigger_commit commit;
+    struct pl_schedule_task task;
+    uint64_t term;
+    enum { UNUSED, SUBMITTED, ANSWERED } state;
+};
 
 struct worker {
     struct pl_triggers *triggers;
@@ -28,6 +39,8 @@ struct worker {
     struct pl_watch watch;
     uint64_t round_ns; /* when it last began to look for work after a pause */
     struct pl_trigger_context context;
+    struct open_step *open_steps; /* OPEN_STEPS_MAX of them, allocated when first needed */
+    uint32_t open_count;
 
     /* Under the lock. */
     bool woken;
@@ -50,6 +63,8 @@ struct pl_triggers {
     struct pl_operation_queue requests;
     bool request_runs; /* only one worker at a time handles dead letters */
 };
+
+static void finish_all(struct worker *worker);
 
 /* ---- new and free ----------------------------------------------------------------------------------- */
 
@@ -308,6 +323,8 @@ static void do_request(struct worker *worker, struct pl_operation *op)
 {
     struct pl_triggers *triggers = worker->triggers;
 
+    finish_all(worker); /* a replay may take long, and their lanes would wait for it */
+    worker->base->term = 0;
     pl_triggers_serve_dead_letters(triggers, &worker->context, op);
     pthread_mutex_lock(&triggers->lock);
     triggers->request_runs = false;
@@ -389,15 +406,109 @@ bool pl_triggers_take_delivery(struct pl_triggers *triggers, uint64_t now_ns, st
     return taken;
 }
 
+/* ---- commits that are under way --------------------------------------------------------------------- */
+
+/* NULL: the step must wait for its commit. */
+static struct open_step *find_unused(struct worker *worker)
+{
+    if (!worker->triggers->pool.options.threads || !pl_worker_is_spread(worker->base))
+        return NULL;
+    if (worker->open_steps == NULL)
+        worker->open_steps = calloc(OPEN_STEPS_MAX, sizeof *worker->open_steps);
+    for (int i = 0; worker->open_steps != NULL && i < OPEN_STEPS_MAX; i++)
+        if (worker->open_steps[i].state == UNUSED)
+            return &worker->open_steps[i];
+    return NULL;
+}
+
+/* This may be in the middle of another step, so the rest is done later. */
+static void answered(struct pl_operation *op)
+{
+    pl_container_of(op, struct open_step, commit.op)->state = ANSWERED;
+}
+
+static void submit_commit(struct worker *worker, struct open_step *open)
+{
+    open->state = SUBMITTED;
+    open->commit.op.done = answered;
+    worker->open_count++;
+    if (pl_worker_run_here(worker->base, &open->commit.op))
+        open->state = ANSWERED;
+    pl_attachment_flush(worker->base->attachment);
+    worker->base->executor.wait(&worker->base->executor); /* releases the snapshot */
+}
+
+static void begin_step(struct worker *worker, const struct pl_schedule_task *task)
+{
+    struct open_step *open = task->lanes == NULL ? find_unused(worker) : NULL;
+    enum pl_lane_step step;
+
+    if (open == NULL) {
+        pl_triggers_run_step(worker->triggers, &worker->context, task);
+        return;
+    }
+    *open = (struct open_step){ .task = *task, .term = worker->base->term };
+    pl_operation_init(&open->commit.op, PL_OP_UPDATE_PROGRESS);
+    worker->context.commit = &open->commit;
+    step = step_lane(&worker->context, task);
+    worker->context.commit = NULL;
+    if (open->commit.is_ready) {
+        submit_commit(worker, open);
+        return;
+    }
+    pl_operation_deinit(&open->commit.op);
+    give_back(worker->triggers, task, 0, step);
+}
+
+static void finish_step(struct worker *worker, struct open_step *open)
+{
+    worker->base->term = open->term;
+    pl_trigger_finish_step(&worker->context, open->task.source, open->task.lane, &open->commit);
+    pl_operation_deinit(&open->commit.op);
+    open->state = UNUSED;
+    worker->open_count--;
+    give_back(worker->triggers, &open->task, 0, PL_LANE_RUN);
+}
+
+/* Finishing one may deliver the reply of another, so none is left answered. */
+static void finish_answered(struct worker *worker)
+{
+    if (worker->open_count > 0)
+        pl_attachment_deliver(worker->base->attachment);
+    for (int i = 0; worker->open_count > 0 && i < OPEN_STEPS_MAX; i++)
+        if (worker->open_steps[i].state == ANSWERED) {
+            finish_step(worker, &worker->open_steps[i]);
+            i = -1;
+        }
+}
+
+/* The shard answers every operation, also when it stops. */
+static void finish_all(struct worker *worker)
+{
+    struct pl_triggers *triggers = worker->triggers;
+
+    for (finish_answered(worker); worker->open_count > 0; finish_answered(worker)) {
+        pthread_mutex_lock(&triggers->lock);
+        while (!worker->woken)
+            pthread_cond_wait(&triggers->wake, &triggers->lock);
+        worker->woken = false;
+        pthread_mutex_unlock(&triggers->lock);
+    }
+}
+
+/* ---- the next task ---------------------------------------------------------------------------------- */
+
 /* Do the next task, of any kind. False: nothing is due before `*due_ns`. */
 static bool do_next(struct worker *worker, uint64_t *due_ns)
 {
     struct pl_triggers *triggers = worker->triggers;
-    uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
     struct pl_schedule_task task;
     struct pl_operation *request;
+    uint64_t now_ns;
     bool taken;
 
+    finish_answered(worker);
+    now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
     pthread_mutex_lock(&triggers->lock);
     request = take_request(triggers);
     taken = request == NULL && take_step(triggers, false, now_ns, &task, due_ns);
@@ -408,7 +519,7 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
     if (request != NULL)
         do_request(worker, request);
     else if (taken)
-        pl_triggers_run_step(triggers, &worker->context, &task);
+        begin_step(worker, &task);
     return request != NULL || taken;
 }
 
@@ -463,8 +574,12 @@ static void *work(void *arg)
     while (!atomic_load(&worker->triggers->pool.stopping))
         if (!do_next(worker, &due_ns)) {
             sleep_until(worker, due_ns);
-            keep_apart(worker);
+            if (worker->open_count == 0)
+                keep_apart(worker);
         }
+    finish_all(worker);
+    free(worker->open_steps);
+    worker->open_steps = NULL;
     return NULL;
 }
 

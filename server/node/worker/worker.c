@@ -115,21 +115,27 @@ static void finished(struct pl_operation *op)
     worker->pending--;
 }
 
+bool pl_worker_run_here(struct pl_worker *worker, struct pl_operation *op)
+{
+    /* A trigger gets its new script only between two steps. After a conflict it would run again in the old one. */
+    if (op->name == PL_OP_UPDATE_PROGRESS && op->child_count > 0 &&
+        pl_migrate_has_outdated(&worker->executor, worker->script, atomic_load(&worker->has_next_script),
+                                op)) {
+        op->reply.rc = pl_operation_refuse(op, PL_EOVERLOAD, "a migration was loaded during its run");
+        return true;
+    }
+    return pl_router_run(pl_attachment_router(worker->attachment), op);
+}
+
 static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
-    /* A trigger gets its new script only between two steps. After a conflict it would run again in the old one. */
-    if (op->name == PL_OP_UPDATE_PROGRESS && op->child_count > 0 &&
-        pl_migrate_has_outdated(executor, worker->script, atomic_load(&worker->has_next_script), op)) {
-        op->reply.rc = pl_operation_refuse(op, PL_EOVERLOAD, "a migration was loaded during its run");
-        return;
-    }
     if (pl_worker_relay_submit(worker, op))
         return;
     op->owner = worker;
     op->done = finished;
-    if (!pl_router_run(pl_attachment_router(worker->attachment), op)) {
+    if (!pl_worker_run_here(worker, op)) {
         worker->pending++;
         pl_attachment_flush(worker->attachment);
         return;

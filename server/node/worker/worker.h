@@ -90,6 +90,12 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
 /** Run `body(arg)` on the attached worker's own thread. PL_ENOMEM. */
 int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg);
 
+/**
+ * Like pl_router_run(), at the worker's own replica. The executor does not wait for the operation, so the caller sets its `done`,
+ * and flushes the attachment.
+ */
+bool pl_worker_run_here(struct pl_worker *worker, struct pl_operation *op);
+
 /** Wait until the threads have ended. A second call does nothing. */
 void pl_workers_join(struct pl_workers *pool);
 /** Close the attachments, once the threads have ended. A second call does nothing. */
