@@ -3,11 +3,21 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+uint32_t pl_machine_core_count(void)
+{
+    cpu_set_t allowed;
+    long count = sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed)
+                                                                     : sysconf(_SC_NPROCESSORS_ONLN);
+
+    return count > 1 ? (uint32_t)count : 1;
+}
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {

@@ -4,6 +4,9 @@
 
 #include <stdint.h>
 
+/** The number of cores on which this process may run. At least 1. */
+uint32_t pl_machine_core_count(void);
+
 /** The memory that this process may use: that of the machine, or the limit of its container if that is lower. */
 uint64_t pl_machine_memory_bytes(void);
 

@@ -151,8 +151,8 @@
            "hosts to which webhooks and jobs may send requests", 1)                                          \
     ENGINE(script_ca, TEXT, "script-ca", "", 0, 0, "FILE",                                                   \
            "certificate authority that webhooks and jobs trust", 1)                                          \
-    ENGINE(trigger_threads, NUMBER, "trigger-threads", "2", 1, 16, "N",                                      \
-           "number of threads for triggers, and as many for procedures")                                     \
+    ENGINE(trigger_threads, NUMBER, "trigger-threads", "0", 0, 16, "N",                                      \
+           "number of threads for triggers, and as many for procedures; 0 takes one for each core")          \
     ENGINE(trigger_time_ms, NUMBER, "trigger-time-ms", "5000", 1, 600000, "MS",                              \
            "time limit for one run of a trigger or procedure")                                               \
     ENGINE(task_threads, NUMBER, "task-threads", "4", 1, 32, "N", "concurrent deliveries of one trigger")    \

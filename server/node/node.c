@@ -139,6 +139,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pl_engine_settings_complete(&node->options.settings);
     if (options->settings.memory_bytes == 0)
         node->options.settings.memory_bytes = default_memory_bytes(options);
+    if (options->settings.trigger_threads == 0)
+        node->options.settings.trigger_threads = pl_workers_default_count(pl_machine_core_count());
     if (options->cluster != NULL)
         node->cluster = *options->cluster;
     pl_node_init_clock(node);

@@ -5,6 +5,15 @@
 #include "node/procedure/migrated.h"
 #include "node/worker/worker_relay.h"
 
+enum { DEFAULT_COUNT_MIN = 2, DEFAULT_COUNT_MAX = 16 };
+
+uint32_t pl_workers_default_count(uint32_t core_count)
+{
+    if (core_count < DEFAULT_COUNT_MIN)
+        return DEFAULT_COUNT_MIN;
+    return core_count < DEFAULT_COUNT_MAX ? core_count : DEFAULT_COUNT_MAX;
+}
+
 void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count)
 {
     pool->options = *options;

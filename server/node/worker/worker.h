@@ -59,6 +59,9 @@ struct pl_workers {
     struct pl_worker all[PL_WORKERS_MAX];
 };
 
+/** One for each core up to 16, but at least two, so that one slow function does not stop all others. */
+uint32_t pl_workers_default_count(uint32_t core_count);
+
 /** `pool` must be zeroed, and must not move afterwards. */
 void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count);
 /** The workers must be detached. */
