@@ -88,6 +88,8 @@ struct pl_host;
     /* Members of the objects in STATS and STATS table, which their own modules make. */                     \
     X(calls, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures.")                                             \
     X(conflicts, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures that conflicted with other writes.")        \
+    X(direct_runs, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures on the thread that evaluates writes.")    \
+    X(abandoned_runs, COUNTER, PROCEDURE, ALWAYS, "Direct runs that had to start again on a worker.")        \
     X(failures, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures that failed.")                              \
     X(runs, COUNTER, JOB, ALWAYS, "Finished runs of the job.")                                               \
     X(failures, COUNTER, JOB, ALWAYS, "Failed runs of the job.")                                             \

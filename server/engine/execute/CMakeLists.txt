@@ -1,5 +1,6 @@
 add_library(pl_engine_execute STATIC
   admission.c
+  call_queue.c
   commit.c
   computed_entries.c
   computed_index.c

@@ -11,6 +11,21 @@ void pl_request_set_actor(struct pl_operation *request, enum pl_actor actor, uin
         pl_request_set_actor(&request->children[i], actor, cascade_depth);
 }
 
+void pl_commit_discard(struct pl_operation *call)
+{
+    struct pl_commit *commit = call->plan.commit;
+
+    for (; call->child_count > 0; call->child_count--)
+        pl_operation_deinit(&call->children[call->child_count - 1]);
+    call->reply = (struct pl_reply){ 0 };
+    *commit = (struct pl_commit){ .reads = pl_str(""),
+                                  .failure = PL_ECONFLICT,
+                                  .message = "",
+                                  .direct = commit->direct,
+                                  .is_discarded = true,
+                                  .history = commit->history };
+}
+
 const struct pl_operation *pl_commit_find_refused(const struct pl_operation *op, int rc)
 {
     for (uint32_t i = 0; i < op->child_count; i++)

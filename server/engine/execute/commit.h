@@ -22,6 +22,19 @@ struct pl_commit {
     struct pl_dry_run *dry_run;
     struct pl_index_preview *preview; /* a DRY_RUN has this instead of `dry_run`: see index_preview.h */
     bool exceeds_limit; /* out: the writes are too large, or their hooks too slow, for one transaction */
+    /*
+     * A run that has the run lock to itself asks direct runs not to write the tables that it reads. Each of its dry runs names
+     * them, and so does a commit without writes before a query. Its own commit names none, which ends the claim.
+     */
+    struct pl_claim {
+        uint64_t run;    /* the seed of its read set. 0: there is no claim */
+        uint64_t tables; /* see pl_claim_bit() */
+    } claim;
+
+    /* Of a CALL. */
+    struct pl_direct_runner *direct; /* not NULL: the shard runs the function with this (direct.h) */
+    bool is_current;                 /* nothing was written since the run, so the read set is valid */
+    bool is_discarded;               /* see pl_commit_discard() */
 
     /* With several groups. */
     bool awaits_indexes; /* answer only when the index entries that this group has queued are delivered */
@@ -54,6 +67,14 @@ static inline struct pl_operation *pl_request_parts(struct pl_operation *request
     *count = request->child_count > 0 ? request->child_count : 1;
     return request->child_count > 0 ? request->children : request;
 }
+
+static inline uint64_t pl_claim_bit(struct pl_bytes table_name)
+{
+    return UINT64_C(1) << pl_key_hash(table_name) % 64;
+}
+
+/** Forget the reads, the writes and the reply of a CALL's run. Unless it runs again, its commit is then a conflict. */
+void pl_commit_discard(struct pl_operation *call);
 
 /** Mark the request and its children, for their stream records. */
 void pl_request_set_actor(struct pl_operation *request, enum pl_actor actor, uint8_t cascade_depth);

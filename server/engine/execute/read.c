@@ -17,12 +17,26 @@ void pl_read_context_deinit(struct pl_read_context *context)
 
 /* ---- one item --------------------------------------------------------------------------------------- */
 
+static int get_overlaid(struct pl_read_context *context, struct pl_bytes key, struct pl_bytes *record)
+{
+    struct pl_read_overlay *overlay = context->overlay;
+    enum pl_inflight_found found = pl_inflight_get(overlay->inflight, key, record);
+    int rc = found == PL_INFLIGHT_TOMBSTONE ? PL_ENOTFOUND : 0;
+
+    if (found == PL_INFLIGHT_UNKNOWN)
+        rc = pl_snapshot_get(context->snapshot, key, record);
+    else
+        overlay->has_met_write = true;
+    return rc != 0 || pl_run_budget_spend(overlay->budget, record->len) ? rc : PL_EOVERLOAD;
+}
+
 /* PL_ENOTFOUND when there is no such item. `read_set` may be NULL. */
 static int look_up(struct pl_read_context *context, const struct pl_place *place,
                    struct pl_read_set *read_set, struct pl_item *out)
 {
     struct pl_bytes record;
-    int rc = pl_snapshot_get(context->snapshot, place->key, &record);
+    int rc = context->overlay == NULL ? pl_snapshot_get(context->snapshot, place->key, &record)
+                                      : get_overlaid(context, place->key, &record);
 
     if (rc == 0 && !pl_record_find(record, place->full, out))
         rc = PL_ENOTFOUND;
@@ -332,12 +346,140 @@ static int seek_up(struct walk *walk, struct pl_bytes *key, struct pl_bytes *rec
     return pl_snapshot_seek_in(walk->context->snapshot, pl_key_view(&at), PL_KEY_PREFIX_BYTES, key, record);
 }
 
+/* ---- queries that see the writes in flight ---------------------------------------------------------- */
+
+enum { WORK_OF_KEY = 64 }; /* in flight, for each query */
+
+struct record {
+    struct pl_bytes key, value;
+};
+
+/* The records under one prefix: those of the snapshot's walk, merged with those in flight. */
+struct merge {
+    struct pl_read_context *context;
+    struct pl_bytes prefix;
+    bool descending;
+    int stored_rc; /* of the snapshot's last step */
+    struct record stored;
+    const struct record *low, *high; /* those in flight that are still to come, without `high` itself */
+};
+
+static void collect(void *state, struct pl_bytes key, struct pl_bytes value)
+{
+    struct merge *merge = state;
+
+    if (pl_bytes_has_prefix(key, merge->prefix))
+        pl_buf_append(&merge->context->overlay->records, &(struct record){ key, value },
+                      sizeof(struct record));
+}
+
+static int compare_records(const void *a, const void *b)
+{
+    return pl_bytes_compare(((const struct record *)a)->key, ((const struct record *)b)->key);
+}
+
+static int sort_inflight(struct merge *merge)
+{
+    struct pl_read_overlay *overlay = merge->context->overlay;
+    size_t count;
+
+    if (!pl_run_budget_spend(overlay->budget, pl_inflight_count(overlay->inflight) * WORK_OF_KEY))
+        return PL_EOVERLOAD;
+    pl_buf_clear(&overlay->records);
+    pl_inflight_each(overlay->inflight, collect, merge);
+    count = overlay->records.len / sizeof(struct record);
+    if (count == 0 || pl_buf_status(&overlay->records) != 0)
+        return pl_buf_status(&overlay->records);
+    qsort(overlay->records.data, count, sizeof(struct record), compare_records);
+    merge->low = (const void *)overlay->records.data;
+    merge->high = merge->low + count;
+    return 0;
+}
+
+static bool has_stored(const struct merge *merge)
+{
+    return merge->stored_rc == 0 && pl_bytes_has_prefix(merge->stored.key, merge->prefix);
+}
+
+static void step_stored(struct merge *merge)
+{
+    struct pl_snapshot *snapshot = merge->context->snapshot;
+    struct record *stored = &merge->stored;
+
+    merge->stored_rc = merge->descending ? pl_snapshot_prev(snapshot, &stored->key, &stored->value)
+                                         : pl_snapshot_next(snapshot, &stored->key, &stored->value);
+}
+
+/* The next record, which is `&merge->stored` or one in flight. NULL at the end, and after a failure in `stored_rc`. */
+static const struct record *peek(struct merge *merge)
+{
+    struct pl_read_overlay *overlay = merge->context->overlay;
+    const struct record *next;
+    struct pl_bytes unused;
+
+    for (; has_stored(merge) &&
+           pl_inflight_get(overlay->inflight, merge->stored.key, &unused) != PL_INFLIGHT_UNKNOWN;
+         step_stored(merge))
+        overlay->has_met_write = true;
+    if (merge->low == merge->high || (merge->stored_rc != 0 && merge->stored_rc != PL_ENOTFOUND))
+        return has_stored(merge) ? &merge->stored : NULL;
+    next = merge->descending ? merge->high - 1 : merge->low;
+    return has_stored(merge) && (compare_records(&merge->stored, next) < 0) != merge->descending
+               ? &merge->stored
+               : next;
+}
+
+static void step_past(struct merge *merge, const struct record *record)
+{
+    if (record == &merge->stored)
+        step_stored(merge);
+    else if (merge->descending)
+        merge->high--;
+    else
+        merge->low++;
+}
+
+/* A record in flight may lie before the page's start. visit_record() passes over it, and it costs little. */
+static int visit_merged(struct walk *walk, struct merge *merge, const struct record *record)
+{
+    struct pl_read_overlay *overlay = walk->context->overlay;
+    const struct pl_condition *filter = walk->op->plan.filter;
+    uint64_t scanned = walk->op->reply.scanned, work = WORK_OF_KEY;
+    int rc = visit_record(walk, record->key, record->value, (uint16_t)merge->prefix.len);
+
+    if (walk->op->reply.scanned > scanned) {
+        work = PL_WORK_OF_ROW + record->value.len +
+               (filter == NULL ? 0 : pl_condition_cost(filter, record->value.len));
+        overlay->has_met_write |= record != &merge->stored;
+    }
+    return pl_run_budget_spend(overlay->budget, work) ? rc : PL_EOVERLOAD;
+}
+
+static int query_merged(struct walk *walk, struct pl_read_range *range, struct merge *merge)
+{
+    const struct record *record;
+    int rc = sort_inflight(merge);
+
+    while (rc == GO_ON && (record = peek(merge)) != NULL) {
+        rc = visit_merged(walk, merge, record);
+        if (range != NULL)
+            pl_read_range_visit(range, record->key, record->value, rc == STOP);
+        if (rc == GO_ON)
+            step_past(merge, record);
+    }
+    if (rc == GO_ON)
+        rc = merge->stored_rc;
+    return rc == PL_ENOTFOUND || rc == STOP ? 0 : rc;
+}
+
+/* ---- a page of a query ------------------------------------------------------------------------------ */
+
 /* `range` is NULL outside a function transaction. */
 static int query(struct walk *walk, struct pl_read_range *range)
 {
     struct pl_operation *op = walk->op;
     struct pl_snapshot *snapshot = walk->context->snapshot;
-    struct pl_bytes key, record;
+    struct pl_bytes key = { 0 }, record = { 0 };
     struct pl_key prefix;
     uint16_t prefix_len;
     int rc;
@@ -345,6 +487,13 @@ static int query(struct walk *walk, struct pl_read_range *range)
     pl_key_seek(&prefix, &walk->space, op->plan.pk, pl_bytes(NULL, 0), &prefix_len);
     rc = walk->asked->descending ? seek_down(walk, &key, &record, &prefix_len)
                                  : seek_up(walk, &key, &record, &prefix_len);
+    if (walk->context->overlay != NULL)
+        return query_merged(walk, range,
+                            &(struct merge){ .context = walk->context,
+                                             .prefix = pl_bytes(prefix.bytes, prefix_len),
+                                             .descending = walk->asked->descending,
+                                             .stored_rc = rc,
+                                             .stored = { key, record } });
     while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(prefix.bytes, prefix_len))) {
         rc = visit_record(walk, key, record, prefix_len);
         if (range != NULL)

@@ -3,6 +3,8 @@
 #define PL_ENGINE_EXECUTE_READ_H
 
 #include "base/clock.h"
+#include "engine/records/inflight.h"
+#include "engine/script/run_budget.h"
 #include "model/operation.h"
 #include "storage/store/state.h"
 
@@ -18,11 +20,21 @@
  * counted before the filter. A filter that takes long ends it sooner (model/expr/cost.h).
  */
 struct pl_read_context {
-    struct pl_snapshot *snapshot; /* renewed */
+    struct pl_snapshot *snapshot;    /* renewed */
+    struct pl_read_overlay *overlay; /* NULL, except in a direct run (direct.h) */
     uint32_t partition_count;
     struct pl_clock clock;   /* read only for provisioned tables and costly filters */
     struct pl_arena scratch; /* a row's projection; emptied for each row */
     struct pl_buf row_bytes;
+};
+
+/** With this, a GET or QUERY on the shard's thread also sees the writes in flight. */
+struct pl_read_overlay {
+    const struct pl_inflight *inflight;
+    struct pl_run_budget
+        *budget;           /* pays for each record. A read that it does not cover fails with PL_EOVERLOAD */
+    bool has_met_write;    /* out: a read has come to a key in flight */
+    struct pl_buf records; /* scratch memory, which the owner frees */
 };
 
 enum { PL_READ_PAGE_BYTES_MAX = 1 << 20 };

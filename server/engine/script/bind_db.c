@@ -117,7 +117,7 @@ static int run(lua_State *L, struct pl_call *call)
         pl_sandbox_abort(L);
     if (callbacks->paused_ms != NULL && *callbacks->paused_ms > 0)
         pl_sandbox_extend(L, *callbacks->paused_ms);
-    pl_sandbox_charge(L, 1 << 20); /* waiting took time, so look at the clock */
+    pl_sandbox_charge_slow(L, PL_WORK_OF_REQUEST);
     return rc;
 }
 

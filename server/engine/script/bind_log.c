@@ -132,6 +132,20 @@ static void keep(struct pl_buf *printed, struct message *message)
         pl_buf_append_bytes(printed, pl_str("...\n"));
 }
 
+/* Each message is its level in one byte, and its text with the final zero. */
+static void hold(lua_State *L, struct pl_buf *held, enum pl_log_level level, const char *text)
+{
+    pl_buf_append(held, &(char){ (char)level }, 1);
+    pl_buf_append(held, text, strlen(text) + 1);
+    pl_sandbox_charge(L, PL_WORK_OF_REQUEST);
+}
+
+void pl_log_write_held(struct pl_script_log *log, const struct pl_buf *held)
+{
+    for (size_t at = 0; at < held->len && pl_buf_status(held) == 0; at += strlen(held->data + at + 1) + 2)
+        pl_script_log_message(log, (enum pl_log_level)held->data[at], held->data + at + 1);
+}
+
 static int log_message(lua_State *L)
 {
     const struct pl_log_outlet *outlet = lua_touserdata(L, lua_upvalueindex(1));
@@ -151,6 +165,8 @@ static int log_message(lua_State *L)
     finish(&message);
     if (printed != NULL)
         keep(printed, &message);
+    else if (outlet != NULL && outlet->held != NULL)
+        hold(L, outlet->held, level, message.text);
     else
         pl_script_log_message(outlet == NULL ? NULL : outlet->log, level, message.text);
     pl_sandbox_charge(L, message.len);

@@ -87,6 +87,8 @@ static int run(struct call *call, lua_CFunction body)
     rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
     if (rc != PL_ESCRIPT)
         return rc != 0 ? rc : call->rc;
+    if (call->routine != NULL && call->routine->budget != NULL && call->routine->budget->is_abandoned)
+        return rc;
     if (call->routine != NULL || call->batch != NULL)
         name_function(call);
     pl_sentence_name_file(call->why, f->file);

@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "engine/script/bind_db.h"
 #include "engine/script/routine.h"
+#include "engine/script/run_budget.h"
 #include "model/item.h"
 
 #include <lua.h>
@@ -74,10 +75,11 @@ struct pl_script_http {
 struct pl_routine_call {
     /* A procedure. */
     struct pl_item args;
-    struct pl_arena *arena; /* scratch memory for building the result */
-    struct pl_buf *buf;     /* receives the result's bytes */
-    struct pl_value result; /* out: `whole` is empty if it returned nothing */
-    bool has_wrong_args;    /* out: they do not have the declared types, so it has not run */
+    struct pl_arena *arena;       /* scratch memory for building the result */
+    struct pl_buf *buf;           /* receives the result's bytes */
+    struct pl_run_budget *budget; /* may be NULL */
+    struct pl_value result;       /* out: `whole` is empty if it returned nothing */
+    bool has_wrong_args;          /* out: they do not have the declared types, so it has not run */
 
     /* A job. */
     const struct pl_script_http *http;

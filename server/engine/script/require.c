@@ -10,7 +10,10 @@
 #include <lauxlib.h>
 #include <limits.h>
 
-enum { LOOKUP_CHARGE_BYTES = 16 }; /* for each file that a name is compared with */
+enum {
+    LOOKUP_CHARGE_BYTES = 16,  /* for each file that a name is compared with */
+    COMPILE_CHARGE_BYTES = 64, /* for each byte of a file */
+};
 
 /* The files that are running, innermost first. The chain is on the C stack. */
 struct running {
@@ -83,7 +86,7 @@ static void push_chunk(lua_State *L, const struct pl_lua_file *file)
         lua_pushstring(L, file->problem);
         lua_error(L);
     }
-    pl_sandbox_charge(L, SIZE_MAX); /* compiling is slow, so look at the clock before each file */
+    pl_sandbox_charge_slow(L, file->text.len * COMPILE_CHARGE_BYTES);
     if (luaL_loadbufferx(L, file->text.data, file->text.len, lua_pushfstring(L, "@%s", file->name), "t") !=
         LUA_OK) {
         explain_foreign_character(L, file);

@@ -55,6 +55,7 @@ struct pl_sandbox {
     uint64_t deadline_ns;
     uint64_t instructions_left;
     int64_t credit_bytes;
+    struct pl_run_budget *budget; /* may be NULL */
     int tick;
     char where[128]; /* the script's line at which it ended */
     struct pl_traceback traceback;
@@ -89,6 +90,8 @@ static void set_tick(struct pl_sandbox *s, int instructions)
 
 static void end(struct pl_sandbox *s, enum ending ending)
 {
+    if (s->ending == RUNNING && ending != ABORTED && s->budget != NULL)
+        s->budget->is_abandoned = s->worn = true;
     if (s->ending == RUNNING)
         s->ending = ending;
     if (ending == OUT_OF_MEMORY)
@@ -106,10 +109,17 @@ static void look_at_clock(struct pl_sandbox *s)
         end(s, ABORTED);
 }
 
+static void spend_budget(struct pl_sandbox *s, uint64_t work)
+{
+    if (s->budget != NULL && !pl_run_budget_spend(s->budget, work))
+        end(s, OUT_OF_INSTRUCTIONS);
+}
+
 static void spend(struct pl_sandbox *s, size_t bytes)
 {
     if (!s->running)
         return;
+    spend_budget(s, bytes);
     s->credit_bytes -= bytes > CREDIT_BYTES ? CREDIT_BYTES : (int64_t)bytes;
     if (s->credit_bytes <= 0)
         look_at_clock(s);
@@ -249,6 +259,7 @@ static void hook(lua_State *L, lua_Debug *ar)
             end(s, OUT_OF_INSTRUCTIONS);
         else
             s->instructions_left -= (uint64_t)s->tick;
+        spend_budget(s, (uint64_t)s->tick * PL_WORK_OF_INSTRUCTION);
         look_at_clock(s);
     }
     if (s->ending == RUNNING) {
@@ -397,6 +408,11 @@ void pl_sandbox_clean_up(lua_State *L)
         pl_sandbox_fail_memory(L);
 }
 
+void pl_sandbox_set_budget(struct pl_sandbox *s, struct pl_run_budget *budget)
+{
+    s->budget = budget;
+}
+
 const struct pl_traceback *pl_sandbox_traceback(const struct pl_sandbox *s)
 {
     return &s->traceback;
@@ -410,7 +426,7 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
     int status, rc = 0;
 
     PL_ASSERT(!s->running);
-    begin(s, time_ms);
+    begin(s, s->budget != NULL && s->budget->time_ms < time_ms ? s->budget->time_ms : time_ms);
     lua_pushcfunction(L, handle_error);
     lua_pushcfunction(L, body);
     lua_pushlightuserdata(L, arg);
@@ -445,6 +461,15 @@ void pl_sandbox_charge(lua_State *L, size_t bytes)
         return;
     spend(s, bytes);
     pl_sandbox_check(L);
+}
+
+void pl_sandbox_charge_slow(lua_State *L, size_t bytes)
+{
+    struct pl_sandbox *s = pl_sandbox_of(L);
+
+    if (s != NULL)
+        s->credit_bytes = 0;
+    pl_sandbox_charge(L, bytes);
 }
 
 void pl_sandbox_reserve(lua_State *L, size_t bytes)

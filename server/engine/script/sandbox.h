@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "engine/script/limits.h"
 #include "engine/script/loan.h"
+#include "engine/script/run_budget.h"
 
 #include <lua.h>
 #include <stdbool.h>
@@ -45,6 +46,12 @@ const struct pl_clock *pl_sandbox_clock(const struct pl_sandbox *sandbox);
 int pl_sandbox_call(struct pl_sandbox *sandbox, uint32_t time_ms, lua_CFunction body, void *arg,
                     struct pl_reason *why);
 
+/**
+ * The following calls also spend from `budget`; NULL: from none. With a budget, a call that exceeds any limit is abandoned, and
+ * leaves the sandbox exhausted.
+ */
+void pl_sandbox_set_budget(struct pl_sandbox *sandbox, struct pl_run_budget *budget);
+
 /** Where the last call has raised its error (diagnostics.h). Empty if it has not. */
 const struct pl_traceback *pl_sandbox_traceback(const struct pl_sandbox *sandbox);
 
@@ -82,6 +89,9 @@ struct pl_sandbox *pl_sandbox_of(lua_State *L);
  * nothing in the state of an embedding program.
  */
 void pl_sandbox_charge(lua_State *L, size_t bytes);
+
+/** The same around a step that may take much longer than `bytes` suggests. It always looks at the clock. */
+void pl_sandbox_charge_slow(lua_State *L, size_t bytes);
 
 /**
  * Count `bytes` that a C function holds for the script as its memory, until pl_sandbox_give_back(). May collect garbage. If they

@@ -348,13 +348,17 @@ uint32_t pl_script_features(const struct pl_script *script)
     return features;
 }
 
-/* Before a call: replace the state if an earlier call has used up its memory. */
-static int refresh(struct pl_script *script, struct pl_reason *why)
+bool pl_script_needs_refresh(const struct pl_script *script)
+{
+    return script->sandbox == NULL || pl_sandbox_is_exhausted(script->sandbox);
+}
+
+int pl_script_refresh(struct pl_script *script, struct pl_reason *why)
 {
     struct pl_reason inner = { 0 };
     int rc;
 
-    if (script->sandbox != NULL && !pl_sandbox_is_exhausted(script->sandbox))
+    if (!pl_script_needs_refresh(script))
         return 0;
     drop_state(script);
     script->outlet.log = NULL;
@@ -382,7 +386,7 @@ int pl_script_before_write(struct pl_table_script *table, struct pl_write_contex
                            const struct pl_item *old, const struct pl_item *new, struct pl_arena *arena,
                            struct pl_buf *buf, struct pl_item *out, bool *unchanged, struct pl_reason *why)
 {
-    int rc = refresh(table->script, why);
+    int rc = pl_script_refresh(table->script, why);
 
     if (rc != 0)
         return rc;
@@ -394,7 +398,7 @@ int pl_script_condition(struct pl_table_script *table, uint32_t i, const struct 
                         const struct pl_item *new, const struct pl_value *args, bool *holds,
                         struct pl_reason *why)
 {
-    int rc = refresh(table->script, why);
+    int rc = pl_script_refresh(table->script, why);
 
     if (rc != 0)
         return rc;
@@ -419,7 +423,7 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
                       struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
                       enum pl_projected *kind, struct pl_reason *why)
 {
-    int rc = refresh(table->script, why);
+    int rc = pl_script_refresh(table->script, why);
 
     if (rc != 0)
         return rc;
@@ -434,7 +438,7 @@ int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const
 {
     const struct pl_module *module = &table->module;
     uint32_t i = module->table->migration_count;
-    int rc = refresh(table->script, why);
+    int rc = pl_script_refresh(table->script, why);
 
     if (rc != 0)
         return rc;
@@ -448,7 +452,7 @@ int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const
 int pl_script_trigger(struct pl_table_script *table, uint32_t i, struct pl_script_batch *batch,
                       const struct pl_db_callbacks *callbacks, struct pl_reason *why)
 {
-    int rc = refresh(table->script, why);
+    int rc = pl_script_refresh(table->script, why);
 
     if (rc != 0)
         return rc;
@@ -477,12 +481,20 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
                            struct pl_routine_call *call, const struct pl_db_callbacks *callbacks,
                            struct pl_reason *why)
 {
-    int rc = refresh(script, why);
+    struct pl_buf held = { 0 };
+    int rc = pl_script_refresh(script, why);
 
     if (rc != 0)
         return rc;
     script->db.callbacks = callbacks;
+    script->outlet.held = call->budget != NULL ? &held : NULL;
+    pl_sandbox_set_budget(script->sandbox, call->budget);
     rc = pl_functions_routine(script->sandbox, script->log, routine, &script->db, call, why);
+    pl_sandbox_set_budget(script->sandbox, NULL);
+    script->outlet.held = NULL;
+    if (call->budget != NULL && !call->budget->is_abandoned)
+        pl_log_write_held(script->log, &held);
+    pl_buf_deinit(&held);
     script->db.callbacks = NULL;
     return rc;
 }

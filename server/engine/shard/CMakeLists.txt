@@ -12,6 +12,8 @@ add_library(pl_engine_shard STATIC
   checkpoint.c
   commit.c
   cross_group.c
+  direct.c
+  direct_queue.c
   dispatch.c
   features.c
   heads.c

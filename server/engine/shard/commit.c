@@ -4,6 +4,7 @@
 #include "engine/execute/commit.h"
 #include "engine/execute/index_preview.h"
 #include "engine/shard/catalog_state.h"
+#include "engine/shard/direct.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/migrations.h"
@@ -51,7 +52,9 @@ int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op)
     int rc = pl_shard_migrate_for(shard, op, op->children, op->child_count,
                                   commit == NULL ? pl_str("") : commit->reads);
 
-    if (rc == 0 && commit != NULL)
+    if (commit != NULL)
+        pl_shard_claim(shard, commit->claim);
+    if (rc == 0 && commit != NULL && !commit->is_current)
         rc = pl_read_set_validate(commit->reads, commit->seed, &shard->evaluator.view);
     if (rc == 0 && commit != NULL && commit->failure != 0)
         return pl_operation_refuse(op, commit->failure, "%s", commit->message);
@@ -70,6 +73,7 @@ static int try_request(struct pl_shard *shard, struct pl_operation *op)
     struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
     int rc = 0;
 
+    pl_shard_claim(shard, op->plan.commit->claim);
     for (uint32_t i = 0; i < dry_run->write_count && rc == 0; i++)
         rc = refresh_table(shard, dry_run->writes[i]);
     for (uint32_t i = 0; i < count && rc == 0; i++)

@@ -11,6 +11,7 @@
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/cross_group.h"
+#include "engine/shard/direct.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
@@ -202,6 +203,9 @@ static int enable_features(struct pl_shard *shard, struct pl_operation *op)
 
 void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
 {
+    if (rc == 0 && pl_is_direct_call(op) && op->plan.commit->is_discarded &&
+        !pl_shard_rerun_direct(shard, op))
+        return;
     if (rc == 0)
         rc = evaluate(shard, op);
     if (rc == 1) {
@@ -223,7 +227,7 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
     pl_shard_finish_when_durable(shard, op);
 }
 
-void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
+int pl_shard_begin_evaluation(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc = (op->features & ~pl_shard_catalog(shard)->features) == 0 ? 0 : enable_features(shard, op);
 
@@ -233,6 +237,18 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
         rc = pl_shard_admit(shard, op);
     if (rc == 0 && op->name == PL_OP_RECOVER)
         rc = pl_shard_ask_about_gaps(shard, op);
+    return rc;
+}
+
+void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc;
+
+    if (pl_is_direct_call(op)) {
+        pl_shard_run_direct(shard, op);
+        return;
+    }
+    rc = pl_shard_begin_evaluation(shard, op);
     if (rc != 1)
         pl_shard_evaluate(shard, op, rc);
 }

@@ -9,7 +9,10 @@
 /** Evaluate the operation, and finish it with its reply. */
 void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op);
 
-/** The same for one that is admitted (cross_group.h). If `rc` is not 0, it fails with that instead. */
+/** The first half of that: enable its features, renew the view, and admit it. Returns as pl_shard_admit() in cross_group.h. */
+int pl_shard_begin_evaluation(struct pl_shard *shard, struct pl_operation *op);
+
+/** The second half, for one that is admitted. If `rc` is not 0, it fails with that instead. */
 void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc);
 
 /** True for operations that make the store larger. They are refused early, so that deletes still find space. */

@@ -9,6 +9,7 @@
 #include "engine/execute/invalidations.h"
 #include "engine/execute/transact.h"
 #include "engine/records/counters.h"
+#include "engine/shard/direct_queue.h"
 #include "engine/shard/heads.h"
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/memory.h"
@@ -60,6 +61,7 @@ struct pl_shard {
 
     /* The parts. */
     struct pl_gap_watch gap_watch;
+    struct pl_direct_queue direct;
     struct pl_turn_queue *queue;            /* turn.h */
     struct pl_pipeline *pipeline;           /* pipeline.h */
     struct pl_applier *applier;             /* applier.h */

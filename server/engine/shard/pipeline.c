@@ -540,7 +540,8 @@ void pl_shard_lose_batches(struct pl_shard *shard)
 static void fail_batch(struct pl_shard *shard, struct pl_batch *batch, int rc)
 {
     for (struct pl_operation *op = batch->operations.first; op != NULL; op = op->next) {
-        bool refused = op->reply.rc == PL_ECONDITION || op->reply.rc == PL_ECANCELLED;
+        bool refused = op->reply.rc == PL_ECONDITION || op->reply.rc == PL_ECANCELLED ||
+                       (op->reply.rc != 0 && op->reply.rc != PL_EUNSURE && op->name == PL_OP_CALL);
 
         if (op->reply.rc != 0 && !refused)
             continue;

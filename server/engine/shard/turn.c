@@ -6,6 +6,7 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/cross_group.h"
+#include "engine/shard/direct.h"
 #include "engine/shard/dispatch.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
@@ -38,7 +39,7 @@ void pl_turn_queue_free(struct pl_turn_queue *queue)
 
 size_t pl_shard_queue_length(const struct pl_shard *shard)
 {
-    return shard->queue->length;
+    return shard->queue->length + shard->direct.count;
 }
 
 void pl_shard_submit(struct pl_shard *shard, struct pl_operation *first)
@@ -49,9 +50,35 @@ void pl_shard_submit(struct pl_shard *shard, struct pl_operation *first)
         struct pl_operation *op = first;
 
         first = op->next;
+        if (pl_is_direct_call(op)) {
+            pl_direct_queue_push(&shard->direct, op);
+            continue;
+        }
         pl_operation_queue_push(&queue->operations, op);
         queue->length++;
     }
+}
+
+void pl_shard_submit_first(struct pl_shard *shard, struct pl_operation_queue operations)
+{
+    struct pl_turn_queue *queue = shard->queue;
+
+    for (const struct pl_operation *op = operations.first; op != NULL; op = op->next)
+        queue->length++;
+    if (queue->operations.first != NULL)
+        pl_operation_queue_append(&operations, queue->operations.first, queue->operations.last);
+    queue->operations = operations;
+}
+
+static void release_direct_calls(struct pl_shard *shard)
+{
+    struct pl_turn_queue *queue = shard->queue;
+    size_t count = shard->direct.count;
+
+    if (count == 0)
+        return;
+    pl_direct_queue_release(&shard->direct, &queue->operations, queue->length, pl_shard_now_ns(shard));
+    queue->length += count - shard->direct.count;
 }
 
 /* Operations that will be refused need no room, so they do not have to wait for it. */
@@ -71,6 +98,7 @@ static bool takes_up(struct pl_shard *shard)
 static struct pl_operation *pop(struct pl_shard *shard)
 {
     shard->queue->length--;
+    pl_direct_queue_note_taken(&shard->direct, shard->queue->operations.first);
     return pl_operation_queue_pop(&shard->queue->operations);
 }
 
@@ -133,11 +161,13 @@ bool pl_shard_turn(struct pl_shard *shard)
     pl_shard_watch_growth(shard);
     pl_shard_pace_worker(shard);
     if (shard->member) {
+        shard->direct.overtime_ns = 0;
         pl_shard_rebalance(shard);
         pl_shard_step_cross_group(shard);
         if (shard->gap_watch.questions != NULL)
             pl_shard_step_gap_questions(shard);
     }
+    release_direct_calls(shard);
     queue->looked_ahead = 0;
     while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
         if (queue->looked_ahead == 0)
@@ -145,11 +175,11 @@ bool pl_shard_turn(struct pl_shard *shard)
         queue->looked_ahead--;
         take_up(shard, pop(shard));
     }
-    more = pl_shard_maintain(shard, queue->operations.first != NULL);
+    more = pl_shard_maintain(shard, pl_shard_queue_length(shard) > 0);
     pl_shard_seal(shard);
     if (pl_shard_is_idle(shard))
         pl_shard_drop_view(shard);
-    return more || takes_up(shard);
+    return more || takes_up(shard) || pl_direct_queue_is_ready(&shard->direct);
 }
 
 void pl_shard_tick(struct pl_shard *shard)
@@ -181,12 +211,12 @@ void pl_shard_tick(struct pl_shard *shard)
 
 bool pl_shard_is_idle(const struct pl_shard *shard)
 {
-    return shard->queue->operations.first == NULL && pl_shard_pipeline_is_empty(shard);
+    return pl_shard_queue_length(shard) == 0 && pl_shard_pipeline_is_empty(shard);
 }
 
 bool pl_shard_has_waiting(const struct pl_shard *shard)
 {
-    return shard->queue->operations.first != NULL || pl_shard_pipeline_has_waiting(shard) ||
+    return pl_shard_queue_length(shard) > 0 || pl_shard_pipeline_has_waiting(shard) ||
            pl_shard_has_hooks(shard) || shard->gap_watch.questions != NULL ||
            (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
 }

@@ -14,6 +14,9 @@ void pl_turn_queue_free(struct pl_turn_queue *queue);
 
 size_t pl_shard_queue_length(const struct pl_shard *shard);
 
+/** Put operations at the front of the queue, whatever their kind. */
+void pl_shard_submit_first(struct pl_shard *shard, struct pl_operation_queue operations);
+
 /** True if a member has worked since `start_ns` for so long that it must first hear and answer the others. */
 bool pl_shard_must_yield(const struct pl_shard *shard, uint64_t start_ns);
 

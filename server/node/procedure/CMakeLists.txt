@@ -3,6 +3,7 @@ add_library(pl_node_procedure STATIC
   fetch.c
   migrated.c
   page.c
+  profile.c
   read_ahead.c
   repeat.c
   run_lock.c

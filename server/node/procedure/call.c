@@ -51,14 +51,13 @@ static int call_named(const struct pl_operation *op, struct pl_script *script,
 
 static int call_function(struct pl_operation *op, struct pl_script *script,
                          const struct pl_eval_options *eval, const struct pl_db_callbacks *db,
-                         struct pl_buf *scratch, struct pl_reason *why)
+                         struct pl_routine_call arguments, struct pl_reason *why)
 {
-    struct pl_routine_call arguments = { .args = op->asked.item, .arena = &op->arena, .buf = scratch };
     struct pl_value *result = &pl_procedure_call_of(op)->result;
     struct pl_bytes bytes;
     int rc;
 
-    pl_buf_clear(scratch);
+    pl_buf_clear(arguments.buf);
     rc = pl_operation_is_eval(op) ? pl_eval(eval, op->asked.lua_source, &arguments, db, &op->reply.text, why)
                                   : call_named(op, script, &arguments, db, why);
     pl_procedure_call_of(op)->has_wrong_args = arguments.has_wrong_args;
@@ -83,12 +82,15 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .history = &op->plan.commit->history,
                                          .strict = true,
                                          .fails_on_error = true };
+    struct pl_routine_call arguments = {
+        .args = op->asked.item, .arena = &op->arena, .buf = scratch, .budget = runner->executor->budget
+    };
     struct pl_db_callbacks db = pl_runner_begin(runner, &options);
     struct pl_reason why;
     int rc;
 
     why.text[0] = '\0';
-    rc = pl_runner_outcome(runner, call_function(op, script, eval, &db, scratch, &why), &why);
+    rc = pl_runner_outcome(runner, call_function(op, script, eval, &db, arguments, &why), &why);
     /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
     if (runner->failure != 0 && rc != PL_EREJECTED && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);
@@ -101,10 +103,10 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
 
 bool pl_procedure_retry(struct pl_operation *op)
 {
-    for (; op->child_count > 0; op->child_count--)
-        pl_operation_deinit(&op->children[op->child_count - 1]);
-    op->reply = (struct pl_reply){ 0 };
-    if (++pl_procedure_call_of(op)->conflicts < PL_RUNNER_CONFLICTS_MAX)
+    struct pl_procedure_call *call = pl_procedure_call_of(op);
+
+    pl_commit_discard(op);
+    if (call->needs_worker || ++call->conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;
     op->reply.rc = pl_operation_refuse(
         op, PL_ECONFLICT, "the procedure conflicted with other writes %d times, and wrote nothing",

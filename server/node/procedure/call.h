@@ -13,13 +13,15 @@
  *                                    ▴                                                     │
  *                                    └───────────────── retry, after a conflict ───────────┘
  *
- * Errors and refusals go to the shard too. There they are validated, and a known token replaces them with the
- * first result.
+ * In a direct run (engine/execute/direct.h) the shard takes the worker's place. Errors and refusals go to the shard too.
+ * There they are validated, and a known token replaces them with the first result.
  */
 struct pl_procedure_call {
     struct pl_commit commit;
     struct pl_value result;
     uint32_t conflicts;
+    uint32_t abandoned_runs;
+    bool needs_worker;    /* its PL_ECONFLICT is no conflict: the shard could not run it directly */
     bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */
 };

@@ -3,12 +3,13 @@
 #define PL_NODE_PROCEDURE_EXECUTOR_H
 
 #include "base/clock.h"
+#include "engine/script/run_budget.h"
 #include "model/operation.h"
 #include "model/tables.h"
 
 enum { PL_MIGRATED_KEYS_MAX = 64 };
 
-/** How the thread of a Lua function reaches the database. node/worker/worker.c implements it. */
+/** How the thread of a Lua function reaches the database. worker.c and direct_executor.c in node/worker/ implement it. */
 struct pl_executor {
     /** Start the operation. It must stay where it is until `wait` has returned. */
     void (*submit)(struct pl_executor *executor, struct pl_operation *op);
@@ -22,7 +23,8 @@ struct pl_executor {
     bool (*pause)(struct pl_executor *executor, uint32_t time_ms);
     uint64_t patience_ms;             /* for how long one request may be repeated (repeat.h) */
     struct pl_script_log *script_log; /* may be NULL */
-    struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads */
+    struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads, and in a direct run */
+    struct pl_run_budget *budget;     /* of a direct run (engine/execute/direct.h). NULL on a worker */
     uint32_t partition_count;
     struct pl_random random;
     uint64_t migrated_keys

@@ -35,8 +35,11 @@ uint64_t pl_run_lock_acquire(struct pl_run_lock *lock, bool exclusive)
     ticket = lock->next_ticket++;
     while (ticket != lock->first_ticket)
         pthread_cond_wait(&lock->changed, &lock->mutex);
-    if (exclusive || lock->exclusive)
+    if (exclusive || lock->exclusive) {
+        atomic_store(&lock->looks_exclusive, true);
         wait_for_holders(lock);
+        atomic_store(&lock->looks_exclusive, exclusive);
+    }
     lock->holders++;
     lock->exclusive = exclusive;
     lock->first_ticket++;
@@ -49,7 +52,10 @@ uint64_t pl_run_lock_acquire(struct pl_run_lock *lock, bool exclusive)
 void pl_run_lock_release(struct pl_run_lock *lock, uint64_t generation)
 {
     pthread_mutex_lock(&lock->mutex);
-    if (generation == lock->generation && --lock->holders == 0)
+    if (generation == lock->generation && --lock->holders == 0) {
+        if (lock->first_ticket == lock->next_ticket)
+            atomic_store(&lock->looks_exclusive, false);
         pthread_cond_broadcast(&lock->changed);
+    }
     pthread_mutex_unlock(&lock->mutex);
 }

@@ -25,6 +25,30 @@ static bool is_spread(const struct pl_runner *runner)
     return runner->executor->is_spread(runner->executor);
 }
 
+/* Only a worker of the only group can see more by asking the shard. */
+static bool has_conflicts_on_worker(const struct pl_runner *runner, uint32_t conflicts)
+{
+    return runner->options.conflicts >= conflicts && runner->executor->budget == NULL && !is_spread(runner);
+}
+
+/* Add the tables of `request` to the claim of an exclusive run. Other runs claim nothing. */
+static struct pl_claim claim_tables(struct pl_runner *runner, struct pl_operation *request)
+{
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(request, &count);
+
+    if (!has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))
+        return (struct pl_claim){ 0 };
+    for (uint32_t i = 0; i < count; i++)
+        runner->claimed_tables |= pl_claim_bit(parts[i].asked.table_name);
+    return (struct pl_claim){ .run = runner->reads.seed, .tables = runner->claimed_tables };
+}
+
+static struct pl_claim end_claim(const struct pl_runner *runner)
+{
+    return (struct pl_claim){ .run = runner->claimed_tables != 0 ? runner->reads.seed : 0 };
+}
+
 /* ---- failures --------------------------------------------------------------------------------------- */
 
 bool pl_runner_is_transient(int rc)
@@ -74,7 +98,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
     struct pl_dry_run asked = {
         .writes = writes, .request = request, .images = images, .read_set = &runner->reads
     };
-    struct pl_commit commit = { .dry_run = &asked };
+    struct pl_commit commit = { .dry_run = &asked, .claim = claim_tables(runner, request) };
     uint32_t count;
     struct pl_operation *parts = pl_request_parts(request, &count);
     int rc;
@@ -86,6 +110,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
     pl_operation_init(&op, PL_OP_DRY_RUN);
     op.plan.commit = &commit;
     op.plan.partition = parts[0].plan.partition;
+    runner->has_dry_run = true;
     rc = is_spread(runner) ? pl_fetch_stored(runner->executor, &op) : 0;
     if (rc == 0)
         rc = pl_executor_run(runner->executor, &op);
@@ -237,7 +262,7 @@ static int run_write(struct pl_runner *runner, struct pl_operation *request, str
 /* The ordinary read checks and charges the request, also when a dry run then replaces its result. */
 static int run_get(struct pl_runner *runner, struct pl_operation *get)
 {
-    bool reads_at_shard = runner->options.conflicts > 0 && !is_spread(runner);
+    bool reads_at_shard = has_conflicts_on_worker(runner, 1);
     int rc;
 
     if (!reads_at_shard)
@@ -356,15 +381,15 @@ static int run_query(struct pl_runner *runner, struct pl_operation *query, uint3
 }
 
 /* A query sees only applied writes. An empty commit returns when all commits before it are applied. */
-static int wait_for_earlier_commits(struct pl_runner *runner)
+static int wait_for_earlier_commits(struct pl_runner *runner, struct pl_operation *walk)
 {
-    struct pl_commit nothing = { 0 };
+    struct pl_commit nothing = { .claim = claim_tables(runner, walk) };
     struct pl_operation op;
     int rc;
 
-    if (runner->options.conflicts < EXCLUSIVE_AFTER_CONFLICTS || runner->has_waited || is_spread(runner))
+    if (nothing.claim.tables == 0 || (runner->awaited_tables & pl_claim_bit(walk->asked.table_name)) != 0)
         return 0;
-    runner->has_waited = true;
+    runner->awaited_tables = runner->claimed_tables;
     pl_operation_init(&op, PL_OP_COMMIT);
     op.plan.commit = &nothing;
     rc = pl_executor_run(runner->executor, &op);
@@ -375,7 +400,7 @@ static int wait_for_earlier_commits(struct pl_runner *runner)
 static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
 {
     uint32_t write_count = count_visible_writes(runner, walk);
-    int rc = wait_for_earlier_commits(runner);
+    int rc = wait_for_earlier_commits(runner, walk);
 
     if (rc != 0)
         return rc;
@@ -510,7 +535,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     struct pl_executor *executor = runner->executor;
 
     runner->options = *options;
-    runner->exceeds_limit = runner->aborted = runner->has_waited = false;
+    runner->exceeds_limit = runner->aborted = runner->has_dry_run = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
@@ -554,6 +579,7 @@ void pl_runner_end(struct pl_runner *runner)
 {
     unlock(runner);
     runner->options.history = NULL;
+    runner->claimed_tables = runner->awaited_tables = 0;
     pl_write_buffer_clear(&runner->buffer);
     pl_arena_reset(&runner->arena);
     pl_read_set_clear(&runner->reads);
@@ -575,6 +601,7 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
 {
     struct pl_commit commit = { .reads = pl_buf_view(&runner->reads.entries),
                                 .seed = runner->reads.seed,
+                                .claim = end_claim(runner),
                                 .history = history_of(runner) };
 
     op->plan.commit = &commit;
@@ -623,6 +650,8 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
     *commit =
         (struct pl_commit){ .reads = pl_arena_copy(&op->arena, pl_buf_view(&runner->reads.entries)),
                             .seed = runner->reads.seed,
+                            .claim = end_claim(runner),
+                            .direct = commit->direct,
                             .history = history_of(runner),
                             .failure = rc,
                             .message =

@@ -20,6 +20,7 @@
  *
  * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
  * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
+ * A direct run needs neither, because all its reads see those writes.
  * With several groups, reads go to their owners, a dry run first fetches its items (fetch.h), and a commit that
  * conflicts again reserves its read set for the next run.
  *
@@ -53,12 +54,14 @@ struct pl_runner {
     struct pl_write_buffer buffer;
     struct pl_read_set reads;
     bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
+    bool has_dry_run;   /* the run has made one */
 
     /* Private. */
     struct pl_arena arena;    /* of the buffered writes, unless the options have one */
     uint64_t lock_generation; /* 0: the run lock is not held */
     bool aborted;             /* the function must end at once */
-    bool has_waited;          /* for the commits before this exclusive run */
+    uint64_t claimed_tables;  /* by this exclusive run (engine/execute/commit.h) */
+    uint64_t awaited_tables;  /* those of them whose earlier writes are all applied */
     int failure;              /* makes the run fail, whatever the function does */
     uint32_t paused_ms;       /* of the current request */
     struct pl_read_ahead ahead;

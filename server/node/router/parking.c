@@ -37,6 +37,12 @@ static struct pl_store_range range_of_query(struct pl_operation *op, uint32_t pa
     return range;
 }
 
+static struct pl_store_range range_of(struct pl_operation *op, uint32_t partition_count)
+{
+    return op->name == PL_OP_QUERY ? range_of_query(op, partition_count)
+                                   : (struct pl_store_range){ .key = op->plan.place.key };
+}
+
 static void add_if_cold(struct pl_parked *parked, struct pl_snapshot *snapshot, struct pl_store_range range)
 {
     if (range.key.data != NULL && parked->range_count < PL_STORE_FETCH_MAX &&
@@ -47,22 +53,21 @@ static void add_if_cold(struct pl_parked *parked, struct pl_snapshot *snapshot, 
 static void find_cold_ranges(struct pl_parked *parked, struct pl_snapshot *snapshot, uint32_t partition_count,
                              struct pl_operation *op)
 {
-    if (op->name == PL_OP_QUERY)
-        add_if_cold(parked, snapshot, range_of_query(op, partition_count));
-    else
-        add_if_cold(parked, snapshot, (struct pl_store_range){ .key = op->plan.place.key });
+    add_if_cold(parked, snapshot, range_of(op, partition_count));
     for (uint32_t i = 0; i < op->child_count; i++)
         add_if_cold(parked, snapshot, (struct pl_store_range){ .key = op->children[i].plan.place.key });
 }
 
-bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot,
-                        const struct pl_operation *get)
+bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                        struct pl_operation *op)
 {
+    struct pl_store_range range;
     bool is_cold;
 
     if (!pl_cold_sampler_is_due(&parking->sampler))
         return false;
-    is_cold = pl_snapshot_is_cold(snapshot, &(struct pl_store_range){ .key = get->plan.place.key });
+    range = range_of(op, partition_count);
+    is_cold = range.key.data != NULL && pl_snapshot_is_cold(snapshot, &range);
     pl_cold_sampler_note(&parking->sampler, 1, is_cold);
     return is_cold;
 }

@@ -45,9 +45,9 @@ static inline bool pl_parking_is_due(struct pl_parking *parking, const struct pl
 int pl_parking_add(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
                    struct pl_operation *op);
 
-/** Would a prepared GET be parked, if it had `resume`? After true, the next operations are all looked at. */
-bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot,
-                        const struct pl_operation *get);
+/** Would a prepared operation without children be parked, if it had `resume`? After true, the next ones are all looked at. */
+bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                        struct pl_operation *op);
 
 /** Park an operation without a sequence, whose cold ranges the caller has found. False: no memory, so it must run now. */
 bool pl_parking_add_ranges(struct pl_parking *parking, struct pl_operation *op,

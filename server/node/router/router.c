@@ -643,6 +643,10 @@ static bool call(struct pl_router *router, struct pl_operation *op)
 {
     if (!router->options.callbacks.call(router->options.callbacks.state, op))
         return false;
+    if (op->reply.rc == 0) {
+        submit(router, op);
+        return false;
+    }
     if (op->reply.rc == PL_ENOTLEADER || is_unrouted(op, op->reply.rc))
         refuse_without_lead(router, op); /* the data may have spread while it ran: it is sent again */
     return true;
@@ -784,10 +788,11 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op)
     return complete;
 }
 
-static bool is_cold(struct pl_router *router, const struct pl_operation *op)
+static bool is_cold(struct pl_router *router, struct pl_operation *op)
 {
     return router->options.callbacks.fetch != NULL &&
-           pl_parking_is_cold(&router->parking, router->read_context.snapshot, op);
+           pl_parking_is_cold(&router->parking, router->read_context.snapshot,
+                              router->options.partition_count, op);
 }
 
 static int get_at_once(struct pl_router *router, struct pl_operation *op)

@@ -44,7 +44,10 @@ struct pl_router_callbacks {
     int (*metrics)(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out);
     /** RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: the code that runs triggers owns `op` until pl_router_returned(). */
     void (*dead_letters)(void *state, struct pl_operation *op);
-    /** A new CALL, or one that came back with an error. True: it is complete. False: pl_router_returned() follows. */
+    /**
+     * A new CALL, or one that came back with an error. False: pl_router_returned() follows. True: it has its final error, or else it
+     * is for the shard to run.
+     */
     bool (*call)(void *state, struct pl_operation *op);
     /** PL_ENOTLEADER: write the sentence that says where it can be done. `why` may be NULL. */
     void (*tell_leader)(void *state, struct pl_reason *why);

@@ -1,4 +1,6 @@
 add_library(pl_node_worker STATIC
+  direct.c
+  direct_executor.c
   jobs.c
   procedures.c
   relay.c

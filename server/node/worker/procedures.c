@@ -2,9 +2,11 @@
 #include "node/worker/procedures.h"
 
 #include "base/deadline.h"
+#include "engine/execute/call_queue.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
 #include "node/procedure/migrated.h"
+#include "node/worker/direct.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,11 +25,14 @@ struct pl_procedures {
     struct pl_procedure_counts *counts;
     struct pl_eval_options eval;
     atomic_bool awaits_modules;
+    uint32_t worker_count;
+    struct pl_direct
+        *direct; /* NULL without threads. Otherwise the pool has one more member, for its Lua state */
 
     pthread_mutex_t lock; /* protects the fields below */
     pthread_cond_t wake;
-    struct pl_operation *first, *last;
-    struct pl_operation *last_reserved; /* calls with a reservation are at the front. NULL: there is none */
+    struct pl_call_queue calls;
+    struct pl_operation_queue reserved; /* calls with a reservation, which go first */
     uint32_t queued;
     uint32_t started; /* workers */
     struct worker workers[];
@@ -41,13 +46,20 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
 
     if (procedures == NULL)
         return PL_ENOMEM;
-    pl_workers_init(&procedures->pool, options, count);
+    pl_workers_init(&procedures->pool, options, count + 1);
+    procedures->worker_count = options->threads ? count : 1;
     procedures->counts = counts;
     procedures->eval = (struct pl_eval_options){ .time_ms = (uint32_t)options->settings->trigger_time_ms,
                                                  .memory_bytes = options->settings->script_memory_bytes,
                                                  .clock = pl_workers_script_clock(&procedures->pool) };
     pthread_mutex_init(&procedures->lock, NULL);
     pthread_cond_init(&procedures->wake, NULL);
+    if (options->threads &&
+        (procedures->direct =
+             pl_direct_new(&procedures->pool.all[count], &procedures->awaits_modules, counts)) == NULL) {
+        pl_procedures_free(procedures);
+        return PL_ENOMEM;
+    }
     *out = procedures;
     return 0;
 }
@@ -60,6 +72,7 @@ void pl_procedures_free(struct pl_procedures *procedures)
         pl_runner_deinit(&procedures->workers[i].runner);
         pl_buf_deinit(&procedures->workers[i].scratch);
     }
+    pl_direct_free(procedures->direct);
     pl_workers_deinit(&procedures->pool);
     pthread_mutex_destroy(&procedures->lock);
     pthread_cond_destroy(&procedures->wake);
@@ -77,6 +90,8 @@ int pl_procedures_load(struct pl_procedures *procedures, const struct pl_script 
 void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scripts *scripts)
 {
     pl_workers_switch(&procedures->pool, scripts);
+    if (procedures->direct != NULL)
+        pl_direct_forget(procedures->direct);
 }
 
 void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits)
@@ -108,6 +123,8 @@ static void run(struct worker *worker, struct pl_operation *op)
     if (rc == 0)
         rc = pl_procedure_run(op, pl_worker_script(worker->base), &worker->procedures->eval, &worker->runner,
                               &worker->scratch);
+    if (rc == 0 && worker->runner.has_dry_run && worker->procedures->direct != NULL)
+        pl_direct_note_dry_run(worker->procedures->direct, op);
     if (rc == 0)
         rc = check_serving(worker->procedures); /* a stop looks like a time-out to the function */
     if (rc == 0 && pl_migrate_has_outdated(&worker->base->executor, worker->base->script,
@@ -125,18 +142,16 @@ static void run(struct worker *worker, struct pl_operation *op)
 /* NULL: the pool is stopping, and the queue is empty. */
 static struct pl_operation *dequeue(struct pl_procedures *procedures)
 {
-    struct pl_operation *op;
+    struct pl_operation *op = NULL;
 
     pthread_mutex_lock(&procedures->lock);
-    while (procedures->first == NULL && !atomic_load(&procedures->pool.stopping))
+    while (procedures->queued == 0 && !atomic_load(&procedures->pool.stopping))
         pthread_cond_wait(&procedures->wake, &procedures->lock);
-    op = procedures->first;
-    if (op != NULL) {
-        procedures->first = op->next;
-        if (procedures->last_reserved == op)
-            procedures->last_reserved = NULL;
-        procedures->queued--;
-    }
+    if (procedures->reserved.first != NULL)
+        op = pl_operation_queue_pop(&procedures->reserved);
+    else if (procedures->queued > 0)
+        op = pl_call_queue_pop(&procedures->calls, pl_call_queue_take_turn(&procedures->calls));
+    procedures->queued -= op != NULL;
     pthread_mutex_unlock(&procedures->lock);
     return op;
 }
@@ -146,15 +161,17 @@ static void *work(void *arg)
     struct worker *worker = arg;
     struct pl_operation *op;
 
-    while ((op = dequeue(worker->procedures)) != NULL)
+    while ((op = dequeue(worker->procedures)) != NULL) {
+        pl_direct_repair(worker->procedures->direct);
         run(worker, op);
+    }
     return NULL;
 }
 
 /* The caller holds the lock. After a failure the next call continues with the missing workers. */
 static int start_workers(struct pl_procedures *procedures)
 {
-    for (; procedures->started < procedures->pool.count; procedures->started++) {
+    for (; procedures->started < procedures->worker_count; procedures->started++) {
         struct worker *worker = &procedures->workers[procedures->started];
         struct pl_worker *base = &procedures->pool.all[procedures->started];
         int rc = base->attachment != NULL ? 0 : pl_worker_attach(base, NULL, NULL);
@@ -195,17 +212,10 @@ int pl_procedures_executor(struct pl_procedures *procedures, struct pl_executor 
 /* Other writers wait for a reservation, and it expires soon. The caller holds the lock. */
 static void insert(struct pl_procedures *procedures, struct pl_operation *op)
 {
-    bool is_reserved = op->plan.commit->history.reservation.term != 0;
-    struct pl_operation *previous = is_reserved ? procedures->last_reserved : procedures->last;
-    struct pl_operation **at =
-        procedures->first == NULL || previous == NULL ? &procedures->first : &previous->next;
-
-    op->next = *at;
-    *at = op;
-    if (op->next == NULL)
-        procedures->last = op;
-    if (is_reserved)
-        procedures->last_reserved = op;
+    if (op->plan.commit->history.reservation.term != 0)
+        pl_operation_queue_push(&procedures->reserved, op);
+    else
+        pl_call_queue_push(&procedures->calls, op);
     procedures->queued++;
 }
 
@@ -214,6 +224,7 @@ static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
     const struct pl_workers_options *options = &procedures->pool.options;
     int rc;
 
+    op->plan.commit->direct = NULL;
     pl_procedure_call_of(op)->deadline_ns = pl_clock_monotonic_ns(&options->clock) + QUEUE_WAIT_MS * PL_MS_NS;
     pthread_mutex_lock(&procedures->lock);
     rc = procedures->queued == QUEUED_MAX ? PL_EOVERLOAD : check_serving(procedures);
@@ -248,18 +259,32 @@ static void log_failure(struct pl_procedures *procedures, const struct pl_operat
                           pl_str(function), pl_reply_sentence(&op->reply));
 }
 
+static bool runs_directly(struct pl_procedures *procedures, struct pl_operation *op)
+{
+    return procedures->direct != NULL && check_serving(procedures) == 0 &&
+           pl_direct_choose(procedures->direct, op);
+}
+
+/* The caller submits new calls together with its other writes. It may not do so again soon after a reply. */
 bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *op)
 {
+    bool is_new = op->reply.rc == 0;
     int rc = op->reply.rc;
 
-    if (rc == 0) {
+    if (is_new) {
         atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
     } else if (rc == PL_ECONFLICT) {
-        atomic_fetch_add(&procedures->counts->conflicts, 1);
+        atomic_fetch_add(&procedures->counts->conflicts, !pl_procedure_call_of(op)->needs_worker);
         rc = pl_procedure_retry(op) ? 0 : PL_ECONFLICT;
     } else {
         log_failure(procedures, op);
+    }
+    if (rc == 0 && runs_directly(procedures, op)) {
+        op->next = NULL;
+        if (!is_new)
+            pl_driver_submit(procedures->pool.options.attachments->replica->driver, op, op);
+        return is_new;
     }
     if (rc == 0)
         rc = enqueue(procedures, op);
@@ -279,5 +304,7 @@ int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
     pl_json_add_number(at, "calls", calls);
     pl_json_add_number(at, "conflicts", atomic_load(&counts->conflicts));
     pl_json_add_number(at, "failures", atomic_load(&counts->failures));
+    pl_json_add_number(at, "direct_runs", atomic_load(&counts->direct_runs));
+    pl_json_add_number(at, "abandoned_runs", atomic_load(&counts->abandoned_runs));
     return pl_json_status(at);
 }

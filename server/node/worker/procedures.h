@@ -6,14 +6,15 @@
 
 /**
  * The queue and the workers that run a host's procedures (node/procedure/call.h). The threads start with the first
- * call. In an engine without threads a call runs in its caller's thread.
+ * call. Short and contended calls run on the shard's thread instead (direct.h). In an engine without threads a call
+ * runs in its caller's thread.
  */
 struct pl_procedures;
 struct cJSON;
 
 /** Since the start. All hosts of a node share them. */
 struct pl_procedure_counts {
-    atomic_uint_fast64_t calls, conflicts, failures;
+    atomic_uint_fast64_t calls, conflicts, failures, direct_runs, abandoned_runs;
 };
 
 int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
@@ -32,8 +33,8 @@ void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scr
 void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits);
 
 /**
- * Take a new CALL, or one that has come back with an error. True: `op` has its final reply. False: it will come
- * back through pl_attachment_return(). Any thread.
+ * Take a new CALL, or one that has come back with an error. False: it will come back through pl_attachment_return().
+ * True: it has its final error, or else it is new, and the caller must submit it to the shard. Any thread.
  */
 bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *op);
 

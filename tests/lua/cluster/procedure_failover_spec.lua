@@ -11,7 +11,8 @@ local CLIENTS, ACCOUNTS, STOCK, SEATS = 64, 6, 5, 3
 local FAULTS = tonumber(os.getenv "PL_KILLS") or os.getenv "PL_QUICK" and 3 or 12
 local SEED = tonumber(os.getenv "PL_SEED") or os.time()
 
--- Every procedure reads and then writes without a condition, so only isolation keeps its rule.
+-- Every procedure reads and then writes without a condition, so only isolation keeps its rule. Half of the calls go to
+-- a twin whose scan keeps it on a worker, while the others run directly.
 local MODULE = [[
   local function get(db, kind, id) return (db:get("Data", { kind = kind, id = id }) or { n = 0 }).n end
   local function put(db, kind, id, n) db:put("Data", { kind = kind, id = id, n = n }) end
@@ -49,6 +50,10 @@ local MODULE = [[
       db:update("Data", { kind = "applied", id = a.token }, "ADD n 1")
       return a.token
     end
+    procedures[name .. "_on_worker"] = function(db, a)
+      db:scan("Data", { unvalidated = true, limit = 1 })()
+      return procedures[name](db, a)
+    end
   end
   return { table = "Data", partition_key = "kind:S", sort_key = "id:S", procedures = procedures }]]
 
@@ -59,7 +64,8 @@ local function new_call(round, i)
   local call = { name = NAMES[i % #NAMES + 1], token = round .. "-" .. i, amount = math.random(40),
     from = tostring(math.random(ACCOUNTS)), to = tostring(math.random(ACCOUNTS)) }
   call.line = ('CALL %s {"subject":"%d","token":"%s","limit":%d,"from":"%s","to":"%s","amount":%d} TOKEN "%s"')
-    :format(call.name, round, call.token, LIMITS[call.name] or 0, call.from, call.to, call.amount, call.token)
+    :format(call.name .. (i % 2 == 0 and "_on_worker" or ""), round, call.token, LIMITS[call.name] or 0, call.from,
+      call.to, call.amount, call.token)
   return call
 end
 

@@ -47,7 +47,7 @@ local FOLDERS = {
   { "node/replica", "storage/store", "storage/raft", "storage/ring", "engine/shard", "node/router",
     "node/stream" },
   { "node/worker", "engine/script", "engine/records", "engine/execute", "node/procedure", "node/task",
-    "node/stream", "node/replica" },
+    "node/stream", "node/replica", "node/router" },
   { "node", "storage/disk", "storage/ring", "engine/script", "engine/records", "engine/shard", "node/router",
     "node/procedure", "node/stream", "node/replica", "node/worker" },
   { "node/backup", "storage/disk", "engine/verify", "engine/shard", "node/replica", "node" },

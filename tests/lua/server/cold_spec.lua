@@ -4,6 +4,7 @@ local cluster = require "cluster"
 local http = require "ways.http"
 local line_client = require "line_client"
 local regions = require "regions"
+local scratch = require "scratch"
 local server = require "server"
 
 local GROUPS, GROUP_ITEMS = 2000, 10
@@ -104,14 +105,18 @@ end
 
 describe("a cold store #direct #threads", function()
   describe("on one server", function()
-    local folder, running, versions, before
+    local folder, scripts, running, versions, before
 
     local function start()
-      running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--partitions", "4"))
+      running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--partitions", "4",
+        "--scripts", scripts))
     end
 
     setup(function()
       folder = server.new_folder()
+      -- Its dry run makes it run directly.
+      scripts = scratch.scripts { ["p.lua"] = [[return { procedures = { version = function(db, key)
+        return db:update("Things", key, "ADD V 0", { returns = "ALL_NEW" }).V end } }]] }
       start()
       versions = fill(running.address)
     end)
@@ -126,6 +131,14 @@ describe("a cold store #direct #threads", function()
     teardown(function()
       assert.equal(0, running:stop())
       server.remove(folder)
+      scratch.clean()
+    end)
+
+    on_disk("sends a procedure from the shard's thread to a worker", function()
+      local steps = {}
+      for p = 1, 600 do steps[p] = { line = "CALL version " .. key(p, 7), reply = "OK " .. versions[p][7] } end
+      run(running.address, steps)
+      assert.is_true(tonumber(running:shell("-c", "STATS"):match '"abandoned_runs":(%d+)') > 10)
     end)
 
     on_disk("runs a connection's requests in their order", function()

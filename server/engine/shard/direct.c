@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/direct.h"
+
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/dispatch.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/rebalance.h"
+#include "engine/shard/turn.h"
+
+#include <stdlib.h>
+
+enum { OVERTIME_NS_MAX = 5000000 };
+
+static int evaluate_request(struct pl_shard *shard, struct pl_operation *op)
+{
+    return op->name == PL_OP_DRY_RUN ? pl_shard_dry_run(shard, op) : pl_transact_get(&shard->evaluator, op);
+}
+
+static struct pl_direct_view view_of(struct pl_shard *shard)
+{
+    bool may_lack_data = shard->crosses_groups || !shard->is_meta;
+
+    return (struct pl_direct_view){ .data = &shard->evaluator.view,
+                                    .tables = pl_shard_catalog(shard)->tables,
+                                    .epochs = may_lack_data ? pl_shard_own_epochs(shard) : NULL,
+                                    .locks = may_lack_data ? pl_shard_locks(shard) : NULL,
+                                    .evaluate = evaluate_request,
+                                    .shard = shard };
+}
+
+/* A run that fails here has changed nothing, and its reply shows nothing that it has read. */
+static void fail(struct pl_shard *shard, struct pl_operation *op, int rc)
+{
+    pl_commit_discard(op);
+    op->reply.rc = rc;
+    pl_shard_finish(shard, op);
+}
+
+/* False: it has failed, and is finished. */
+static bool run(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_direct_runner *runner = op->plan.commit->direct;
+    struct pl_direct_view view = view_of(shard);
+    uint64_t conditions_failed = shard->stats.conditions_failed;
+    int rc = pl_shard_renew_view(shard);
+
+    if (rc == 0)
+        rc = runner->run(runner, op, &view);
+    if (rc == 0)
+        return true;
+    shard->stats.conditions_failed = conditions_failed;
+    fail(shard, op, rc);
+    return false;
+}
+
+static bool writes_elsewhere(struct pl_shard *shard, const struct pl_operation *op)
+{
+    struct pl_direct_view view = view_of(shard);
+
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (!pl_direct_view_owns(&view, op->children[i].plan.partition))
+            return true;
+    return false;
+}
+
+static void commit(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_commit *commit = op->plan.commit;
+    int rc;
+
+    /* Earlier conflicts would ask for a reservation, which a commit within this step does not need. */
+    if (commit->history.conflicts > 0 && commit->history.reservation.term == 0 &&
+        !writes_elsewhere(shard, op))
+        commit->history.conflicts = 0;
+    rc = pl_shard_begin_evaluation(shard, op);
+    commit->is_current = rc == 0;
+    if (rc != 1)
+        pl_shard_evaluate(shard, op, rc);
+    else if (!op->reply.crosses_groups) /* it waits for a lock, and not for its coordinator */
+        pl_commit_discard(op);
+}
+
+static void commit_or_block(struct pl_shard *shard, struct pl_operation *op)
+{
+    if (!pl_direct_queue_is_claimed(&shard->direct, op)) {
+        commit(shard, op);
+        return;
+    }
+    pl_commit_discard(op);
+    pl_direct_queue_block(&shard->direct, op);
+}
+
+void pl_shard_run_direct(struct pl_shard *shard, struct pl_operation *op)
+{
+    uint64_t began_ns = pl_shard_now_ns(shard);
+
+    if (run(shard, op))
+        commit_or_block(shard, op);
+    pl_direct_queue_note_cost(&shard->direct, pl_call_flow(op), pl_shard_now_ns(shard) - began_ns);
+}
+
+/* ---- after a wait for locks --------------------------------------------------------------------------- */
+
+/* The new run may need other items than the first. It passes those who wait, because it has had to wait itself. */
+static int check_holders(struct pl_shard *shard, const struct pl_operation *op)
+{
+    static const struct pl_priority youngest = { UINT64_MAX, UINT64_MAX };
+    struct pl_lock_request *request = NULL;
+    struct pl_buf keys = { 0 };
+    int rc = PL_ENOMEM;
+
+    pl_lock_keys_of(op, PL_LOCK_READ, &keys);
+    if (pl_buf_status(&keys) == 0)
+        request = pl_lock_request_new(pl_buf_view(&keys), youngest);
+    if (request != NULL) {
+        request->holds_nothing = request->is_plain_read = true;
+        rc = pl_lock_table_check(pl_shard_locks(shard), request) == PL_LOCK_FREE ? 0 : PL_ECONFLICT;
+    }
+    free(request);
+    pl_buf_deinit(&keys);
+    return rc;
+}
+
+static bool rerun(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc;
+
+    if (!run(shard, op))
+        return false;
+    rc = writes_elsewhere(shard, op) || (op->features & ~pl_shard_catalog(shard)->features) != 0
+             ? PL_ECONFLICT
+             : check_holders(shard, op);
+    op->plan.commit->is_current = rc == 0;
+    if (rc != 0)
+        fail(shard, op, rc);
+    return rc == 0;
+}
+
+/* One lock may have thousands of waiters. Those that do not fit into this turn wait for a slice again. */
+bool pl_shard_rerun_direct(struct pl_shard *shard, struct pl_operation *op)
+{
+    uint64_t began_ns = pl_shard_now_ns(shard);
+    bool has_run;
+
+    if (shard->direct.overtime_ns >= OVERTIME_NS_MAX) {
+        pl_direct_queue_push(&shard->direct, op);
+        return false;
+    }
+    has_run = rerun(shard, op);
+    shard->direct.overtime_ns += pl_shard_now_ns(shard) - began_ns;
+    return has_run;
+}
+
+/* ---- claims ------------------------------------------------------------------------------------------- */
+
+void pl_shard_claim(struct pl_shard *shard, struct pl_claim claim)
+{
+    if (claim.run != 0)
+        pl_shard_submit_first(shard, pl_direct_queue_claim(&shard->direct, claim));
+}

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/procedure/profile.h"
+
+/* The unit is calls. So a procedure runs directly if one call in 16 gains, and one that is always long is tried once in 256. */
+enum {
+    CREDIT_OF_GAIN = 16,
+    CREDIT_MAX = 1024,
+    DEBT_OF_WAIT = 16,
+    DEBT_OF_LATE = 64,
+    DEBT_OF_LONG = 256,
+    DEBT_REPAID = 4,
+    DEBT_MAX = 384,
+    DEBT_MAX_AFTER_CONFLICT = 512,
+};
+
+/* Returns false if there was nothing to take. Threads that race may take a little too much, which does no harm. */
+static bool take(atomic_int *amount, int part)
+{
+    int left = atomic_load_explicit(amount, memory_order_relaxed);
+
+    if (left > 0)
+        atomic_fetch_sub_explicit(amount, part < left ? part : left, memory_order_relaxed);
+    return left > 0;
+}
+
+static void add(atomic_int *amount, int part, int limit)
+{
+    if (atomic_load_explicit(amount, memory_order_relaxed) <= limit)
+        atomic_fetch_add_explicit(amount, part, memory_order_relaxed);
+}
+
+void pl_profile_note(struct pl_profile *profile, enum pl_run_event event)
+{
+    static const int debts[] = {
+        [PL_RUN_NEEDS_WAIT] = DEBT_OF_WAIT, [PL_RUN_IS_LATE] = DEBT_OF_LATE, [PL_RUN_IS_LONG] = DEBT_OF_LONG
+    };
+
+    if (event == PL_RUN_GAINS)
+        add(&profile->credit, CREDIT_OF_GAIN, CREDIT_MAX);
+    else if (event == PL_RUN_FITS)
+        take(&profile->debt, DEBT_REPAID);
+    else
+        add(&profile->debt, debts[event], DEBT_MAX_AFTER_CONFLICT);
+}
+
+bool pl_profile_take_credit(struct pl_profile *profile)
+{
+    take(&profile->debt, 1);
+    return take(&profile->credit, 1);
+}
+
+bool pl_profile_may_fit(const struct pl_profile *profile, bool has_conflicted)
+{
+    return atomic_load_explicit(&profile->debt, memory_order_relaxed) <
+           (has_conflicted ? DEBT_MAX_AFTER_CONFLICT : DEBT_MAX);
+}
+
+void pl_profile_reset(struct pl_profile *profile)
+{
+    atomic_store_explicit(&profile->credit, 0, memory_order_relaxed);
+    atomic_store_explicit(&profile->debt, 0, memory_order_relaxed);
+}

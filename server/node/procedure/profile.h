@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_PROCEDURE_PROFILE_H
+#define PL_NODE_PROCEDURE_PROFILE_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+/**
+ * What a procedure's recent calls say about where its next one should run. A direct run (engine/execute/direct.h) avoids
+ * conflicts and round trips to the shard, but it takes the shard's time, while workers can use other cores.
+ *
+ *     credit   rises with each run that gains from being direct, or would have. A call runs directly while there is any
+ *     debt     rises with each direct run that is abandoned. With too much of it, calls run on workers whatever the credit
+ *
+ * Every call lowers both, so the choice follows the load. Zeroes are a new profile. Any thread may use it.
+ */
+struct pl_profile {
+    atomic_int credit, debt;
+};
+
+enum pl_run_event {
+    PL_RUN_GAINS,      /* it conflicted, read a write in flight, or needed a dry run */
+    PL_RUN_FITS,       /* a direct run came to its end */
+    PL_RUN_NEEDS_WAIT, /* abandoned for a request that only a worker can make */
+    PL_RUN_IS_LATE,    /* abandoned for lack of time or memory, which may not be its own fault */
+    PL_RUN_IS_LONG,    /* abandoned for too much work */
+};
+
+void pl_profile_note(struct pl_profile *profile, enum pl_run_event event);
+
+/** Count a new call. True if the procedure has credit for it. */
+bool pl_profile_take_credit(struct pl_profile *profile);
+
+/** Whether a direct run is likely to come to its end. A call that has conflicted takes a greater risk. */
+bool pl_profile_may_fit(const struct pl_profile *profile, bool has_conflicted);
+
+void pl_profile_reset(struct pl_profile *profile);
+
+#endif

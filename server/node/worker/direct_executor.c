@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/direct_executor.h"
+
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
+#include "node/router/gather.h"
+
+enum {
+    WORK_MAX = 4 << 20, /* about a millisecond */
+    TIME_MS_MAX = 20,
+    NEEDS_WAIT = 1, /* in place of an error */
+};
+
+static struct pl_direct_executor *direct_of(struct pl_executor *executor)
+{
+    return pl_container_of(executor, struct pl_direct_executor, executor);
+}
+
+/* ---- what can be read here ---------------------------------------------------------------------------- */
+
+static bool is_enforced(const struct pl_allowances *allowances)
+{
+    return allowances != NULL && !atomic_load(&allowances->read.described);
+}
+
+/* Other groups deliver the entries of a global index. Only the commit waits for locks, and only for those of the read set. */
+static bool has_own_data(const struct pl_direct_executor *direct, const struct pl_operation *part)
+{
+    const struct pl_direct_view *view = direct->view;
+
+    if (view->epochs == NULL)
+        return true;
+    if (part->name != PL_OP_QUERY)
+        return pl_direct_view_owns(view, part->plan.partition);
+    return (part->plan.index == NULL || !part->plan.index->global) &&
+           pl_direct_view_owns(view, pl_read_span(part, direct->executor.partition_count).first) &&
+           (part->plan.read_set != NULL || !pl_lock_table_may_block(view->locks, pl_key_hash(part->plan.pk)));
+}
+
+static bool can_read(struct pl_direct_executor *direct, struct pl_operation *request)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(request, &count);
+
+    for (struct pl_operation *part = parts; part < parts + count; part++)
+        if (part->plan.table == NULL || pl_table_migration_id(part->plan.table) != 0 ||
+            is_enforced(part->plan.table->allowances) || !has_own_data(direct, part) ||
+            pl_parking_is_cold(&direct->parking, direct->context.snapshot, direct->executor.partition_count,
+                               part))
+            return false;
+    return pl_run_budget_spend(&direct->budget, (uint64_t)request->child_count * PL_WORK_OF_REQUEST);
+}
+
+/* ---- requests ----------------------------------------------------------------------------------------- */
+
+static int read_part(struct pl_direct_executor *direct, struct pl_operation *part)
+{
+    int rc = pl_read(&direct->context, part);
+
+    pl_hot_keys_note(direct->hot_keys, part);
+    return rc;
+}
+
+static int read_batch(struct pl_direct_executor *direct, struct pl_operation *batch)
+{
+    uint64_t size_bytes = 0;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < batch->child_count && rc == 0; i++) {
+        batch->children[i].parent = batch;
+        rc = read_part(direct, &batch->children[i]);
+        if (rc == 0)
+            rc = pl_gather_read(batch, &batch->children[i], &size_bytes);
+    }
+    return rc;
+}
+
+static int prepare_read(struct pl_direct_executor *direct, struct pl_operation *op)
+{
+    const struct pl_tables *tables = direct->view->tables;
+    uint32_t partition_count = direct->executor.partition_count;
+
+    switch (op->name) {
+    case PL_OP_GET:
+    case PL_OP_QUERY:
+        return pl_prepare(op, tables, partition_count);
+    case PL_OP_BATCH_GET:
+        return pl_prepare_batch(op, tables, partition_count);
+    case PL_OP_TRANSACT_GET:
+        return pl_prepare_transaction(op, tables, partition_count);
+    default:
+        return NEEDS_WAIT;
+    }
+}
+
+/* A read that fails is left to a worker too, which knows what else to try. */
+static int run_read(struct pl_direct_executor *direct, struct pl_operation *op)
+{
+    int rc;
+
+    if (prepare_read(direct, op) != 0 || !can_read(direct, op))
+        return NEEDS_WAIT;
+    if (op->name == PL_OP_TRANSACT_GET)
+        rc = direct->view->evaluate(direct->view->shard, op);
+    else
+        rc = op->name == PL_OP_BATCH_GET ? read_batch(direct, op) : read_part(direct, op);
+    return rc == 0 ? 0 : NEEDS_WAIT;
+}
+
+static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
+{
+    struct pl_dry_run *dry_run = op->plan.commit->dry_run;
+    uint32_t count;
+    const struct pl_operation *parts;
+    struct pl_bytes unused;
+
+    if (dry_run == NULL) /* the preview of an index reads no items */
+        return direct->view->evaluate(direct->view->shard, op);
+    if (!can_read(direct, dry_run->request))
+        return NEEDS_WAIT;
+    parts = pl_request_parts(dry_run->request, &count);
+    for (uint32_t i = 0; i < count; i++)
+        direct->overlay.has_met_write |= pl_write_view_overlaid(direct->view->data, parts[i].plan.place.key,
+                                                                &unused) != PL_INFLIGHT_UNKNOWN;
+    return direct->view->evaluate(direct->view->shard, op);
+}
+
+/* Items in a reply need no copy, because nothing is applied or appended during the run. */
+static void submit(struct pl_executor *executor, struct pl_operation *op)
+{
+    struct pl_direct_executor *direct = direct_of(executor);
+    int rc = NEEDS_WAIT;
+
+    if (!direct->budget.is_abandoned)
+        rc = op->name == PL_OP_DRY_RUN ? run_dry(direct, op) : run_read(direct, op);
+    op->reply.rc = rc;
+    if (rc != NEEDS_WAIT)
+        return;
+    direct->needs_wait = direct->budget.is_abandoned = true;
+    op->reply.has_item = false;
+    op->reply.rc = PL_ECONFLICT; /* the runner then ends the function, whatever that catches */
+}
+
+static void wait_for_nothing(struct pl_executor *executor)
+{
+    (void)executor;
+}
+
+static const struct pl_tables *tables(struct pl_executor *executor)
+{
+    return direct_of(executor)->view->tables;
+}
+
+/* Dry runs need not fetch their items, because those of other groups end the run. */
+static bool is_spread(struct pl_executor *executor)
+{
+    (void)executor;
+    return false;
+}
+
+/* ---- the beginning and the end ------------------------------------------------------------------------ */
+
+static int init(struct pl_direct_executor *direct, const struct pl_workers_options *options)
+{
+    direct->executor = (struct pl_executor){ .submit = submit,
+                                             .wait = wait_for_nothing,
+                                             .tables = tables,
+                                             .is_spread = is_spread,
+                                             .script_log = options->script_log,
+                                             .budget = &direct->budget,
+                                             .partition_count = options->attachments->partition_count,
+                                             .random = options->random };
+    direct->overlay.budget = &direct->budget;
+    direct->context = (struct pl_read_context){ .overlay = &direct->overlay,
+                                                .partition_count = direct->executor.partition_count,
+                                                .clock = options->clock };
+    direct->hot_keys = pl_hot_keys_new(options->attachments->hot_keys, &options->clock);
+    return direct->hot_keys == NULL ? PL_ENOMEM : 0;
+}
+
+int pl_direct_executor_begin(struct pl_direct_executor *direct, const struct pl_workers_options *options,
+                             const struct pl_direct_view *view)
+{
+    if (direct->hot_keys == NULL && init(direct, options) != 0)
+        return PL_ENOMEM;
+    direct->view = view;
+    direct->context.snapshot = view->data->snapshot;
+    direct->overlay.inflight = view->data->inflight;
+    direct->overlay.has_met_write = direct->needs_wait = false;
+    direct->budget = (struct pl_run_budget){ .work_left = WORK_MAX, .time_ms = TIME_MS_MAX };
+    return 0;
+}
+
+void pl_direct_executor_deinit(struct pl_direct_executor *direct)
+{
+    pl_read_context_deinit(&direct->context);
+    pl_buf_deinit(&direct->overlay.records);
+    pl_hot_keys_free(direct->hot_keys);
+}
