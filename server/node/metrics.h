@@ -78,7 +78,7 @@ struct pl_host;
     X(moves, COUNTER, SUM, RING, "Partitions that the group has received while this node led it.")           \
     X(order_waits, COUNTER, NODE, RING, "Requests that waited for an earlier one of their connection.")      \
     X(misrouted_calls, COUNTER, NODE, RING, "Calls without a token that ran away from their key's group.")   \
-    X(relayed_reads, COUNTER, NODE, RING, "Reads of Lua functions that their own group could not answer.")   \
+    X(relayed_reads, COUNTER, NODE, RING, "Reads that Lua functions left to an I/O thread.")                 \
     X(index_queued, GAUGE, SUM, RING, "Changes of global indexes in outboxes.")                              \
     X(index_queued_bytes, GAUGE, SUM, RING, "Size of the changes in outboxes.")                              \
     X(index_lag_ms, GAUGE, LARGEST, RING, "Longest time for which an outbox has not advanced.")              \

@@ -301,6 +301,11 @@ static bool is_rerun(const struct pl_operation *op)
     return op->plan.commit != NULL && op->plan.commit->history.conflicts > 0;
 }
 
+static bool has_reservation(const struct pl_operation *op)
+{
+    return is_rerun(op) && op->plan.commit->history.reservation.term != 0;
+}
+
 /* A function that conflicts again needs a reservation, which only an attempt can get. */
 static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
 {
@@ -320,7 +325,7 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
                                           &shard->evaluator.view) == PL_ECONFLICT);
 }
 
-/* The owner of a reservation goes before those who wait for it. True: no lock is in its way either. */
+/* End the function's reservation. True if no lock is in its way: then it commits before those who have waited for that. */
 static bool use_reservation(struct pl_cross_group *x, const struct pl_operation *op)
 {
     struct pl_lock_request *request = NULL;
@@ -354,11 +359,10 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
         rc = pl_coordinator_begin(x->coordinator, &turn, op);
         return rc != 0 ? rc : 1;
     }
+    if (rc == 0 && !has_waited && is_transaction(op) && has_reservation(op) && use_reservation(x, op))
+        return 0;
     if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
         return rc;
-    if (is_transaction(op) && is_rerun(op) && op->plan.commit->history.reservation.term != 0 &&
-        use_reservation(x, op))
-        return 0;
     turn = turn_of(shard);
     return pl_participant_admit(x->participant, &turn, op,
                                 pl_coordinator_next_priority(x->coordinator, &shard->options.clock));
