@@ -6,7 +6,7 @@ local scratch = require "scratch"
 local server = require "server"
 
 local says = cluster.says
-local nodes, scripts, client
+local folder, nodes, scripts, client
 
 local PROCEDURES = [[
 local function count(db, id)
@@ -39,7 +39,7 @@ return { procedures = {
 ---@return table
 local function stats() return cluster.ask("n1", "STATS") end
 
---- Make some calls from which the node can learn. The following ones must use neither two-phase commit nor other groups' items.
+--- Make some calls for the node to learn from. The next ones must use neither two-phase commit nor other groups.
 ---@param call fun(id: string, i: integer): string makes one call, and returns its reply
 local function expect_routed(call)
   local function call_some(first, last)
@@ -74,9 +74,8 @@ describe("a call in a ring with several groups", function()
       ["things.lua"] = 'return { table = "Things", partition_key = "id:S" }',
       ["lines.lua"] = 'return { table = "Lines", partition_key = "id:S", sort_key = "n:N" }',
     }
-    nodes = select(2, ring.open("--partitions", "8", "--scripts", scripts, "--voters", "1", "--groups", "4",
-      "--trigger-time-ms", "120000"))
-    ring.start("n1", "--ring", "--bootstrap-expect", "1")
+    folder, nodes = ring.open("--partitions", "8", "--scripts", scripts, "--voters", "1", "--trigger-time-ms", "120000")
+    ring.start("n1", "--ring", "--bootstrap-expect", "1", "--groups", "4")
     cluster.wait_until("4 groups", function()
       local now = cluster.ask("n1", "RING")
       return now.balanced and #now.groups == 4, now.step
@@ -97,7 +96,8 @@ describe("a call in a ring with several groups", function()
   end
 
   it("runs where its data is if several nested arguments make the key", function()
-    expect_routed(function(id, i) return client:ask('CALL nested {"order":{"shop":"%s","numbers":[%d]}}', id, 7 * i) end)
+    local CALL = 'CALL nested {"order":{"shop":"%s","numbers":[%d]}}'
+    expect_routed(function(id, i) return client:ask(CALL, id, 7 * i) end)
   end)
 
   it("reads its own group's items on the worker, as an EVAL does", function()
@@ -110,11 +110,19 @@ describe("a call in a ring with several groups", function()
       "-H 'Content-Type: application/x-amz-json-1.0' -H 'Authorization: AWS4-HMAC-SHA256 " ..
       "Credential=a/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0'"
     expect_routed(function(id, i)
-      local reply = i % 2 == 0 and post("/call/plain", "-H 'Content-Type: application/json'", ('{"id":"web%s"}'):format(id))
+      local reply = i % 2 == 0
+        and post("/call/plain", "-H 'Content-Type: application/json'", ('{"id":"web%s"}'):format(id))
         or post("/", DYNAMO, ('{"Statement":"CALL plain(?)","Parameters":[{"M":{"id":{"S":"web%s"}}}]}'):format(id))
       says(client:ask('GET Things {"id":"web%s"}', id), '"n":1')
       return reply
     end)
+  end)
+
+  it("is routed through a cache", function()
+    local cache = assert(server.start_cache(folder .. "/cache.log", nodes.n1, "--io-threads", "1"))
+    finally(function() cache:stop() end)
+    local cached <close> = line_client.connect(cache.address)
+    expect_routed(function(id) return cached:ask('CALL plain {"id":"cached%s"}', id) end)
   end)
 
   it("follows a reloaded procedure to another argument", function()
@@ -126,7 +134,8 @@ describe("a call in a ring with several groups", function()
   end)
 
   it("follows its partition to another group", function()
-    local id, place = 0, nil
+    local id = 0
+    local place
     repeat
       id = id + 1
       place = cluster.ask("n1", ('RING WHERE Things {"id":"moved%d"}'):format(id))
@@ -154,11 +163,40 @@ describe("a call in a ring with several groups", function()
 
   it("writes only its own change when it conflicts within its group", function()
     expect_routed(function(id) return client:ask('CALL slow {"id":"warm%s"}', id) end)
-    local before, results, expected = stats(), {}, {}
-    client:send(('#s CALL slow {"id":"hot"}'):rep(16, "\n"))
-    for i = 1, 16 do results[client:reply()], expected["#s OK " .. i] = true, true end
-    assert.are.same(expected, results)
+    local before, count = stats(), 0
+    cluster.wait_until("a call has asked for a reservation", function()
+      local results, expected = {}, {}
+      client:send(('#s CALL slow {"id":"hot"}'):rep(16, "\n"))
+      for i = 1, 16 do results[client:reply()], expected["#s OK " .. count + i] = true, true end
+      assert.are.same(expected, results)
+      count = count + 16
+      return stats().commit_attempts > before.commit_attempts
+    end)
     -- Two-phase commit makes four changes for a call. The ring may make a few of its own meanwhile.
-    assert.is_true(stats().changes - before.changes < 2 * 16)
+    assert.is_true(stats().changes - before.changes < 1.5 * count)
+  end)
+
+  it("happens once for each token, whichever group has the token and whichever the item", function()
+    local first = {}
+    for pass = 1, 2 do
+      local results = {}
+      for i = 1, 48 do client:send('#%d CALL plain {"id":"limited"} TOKEN "t%d"', i, i) end
+      for _ = 1, 48 do
+        local tag, result = assert(client:reply()):match "^#(%d+) (.*)"
+        results[tonumber(result:match "^OK (%d+)$") or error(result)] = tag
+      end
+      if pass == 1 then first = results else assert.are.same(first, results) end
+    end
+    assert.are.equal(48, #first)
+    says(client:ask 'GET Things {"id":"limited"}', '"n":48')
+  end)
+
+  it("is routed by a spare #long", function()
+    ring.must("n1", "RING PAUSE")
+    ring.start("n2", "--groups", "0")
+    local spare <close> = line_client.connect(nodes.n2.address)
+    cluster.wait_until("the spare serves", function() return spare:ask 'CALL plain {"id":"spare"}':find "^OK" end)
+    assert.are.equal(0, cluster.ask("n2", "STATS").replicas)
+    expect_routed(function(id) return spare:ask('CALL plain {"id":"spare%s"}', id) end)
   end)
 end)

@@ -1,0 +1,242 @@
+--- A bank on a ring whose procedures take every way to a commit together: direct runs, runs on workers, shared locks,
+-- reservations and tokens. The upgrade needs PL_PREVIOUS_RING, the path of an earlier release's server.
+local cluster = require "cluster"
+local line_client = require "line_client"
+local ring = require "ring"
+local scratch = require "scratch"
+local trio = require "trio"
+
+local PREVIOUS = os.getenv "PL_PREVIOUS_RING"
+local NAMES, ACCOUNTS, BALANCE = { "n1", "n2", "n3" }, 6, 1000
+local ROUNDS = tonumber(os.getenv "PL_ROUNDS") or 1
+local must = ring.must
+local nodes
+
+-- Account 0 collects fees. Each call counts itself in the account that it takes from, and leaves a receipt beside it.
+local BANK = [[
+local procedures = {}
+local function sign(db, args) db:update("Receipts", { Id = args.from, Call = args.id }, "ADD Times 1") end
+
+local function move(db, args, cents, work)
+  local from = db:get("Accounts", { Id = args.from })
+  local to = args.to ~= args.from and db:get("Accounts", { Id = args.to })
+  for _ = 1, work do end
+  cents = to and (cents or from.Cents) or 0
+  db:put("Accounts", { Id = from.Id, Cents = from.Cents - cents, Calls = from.Calls + 1 })
+  if to then db:put("Accounts", { Id = to.Id, Cents = to.Cents + cents, Calls = to.Calls }) end
+  sign(db, args)
+  return from.Calls + 1
+end
+
+function procedures.touch(db, args) return move(db, { from = args.from, to = args.from, id = args.id }, 0, 0) end
+function procedures.transfer(db, args) return move(db, args, 3, 0) end
+function procedures.slow_transfer(db, args) return move(db, args, 5, 300000) end
+function procedures.collect_fees(db, args) return move(db, args, nil, 0) end
+
+function procedures.pay_fee(db, args)
+  db:update("Accounts", { Id = args.from }, "ADD Cents -1, Calls 1")
+  db:update("Accounts", { Id = 0 }, "ADD Cents 1")
+  sign(db, args)
+end
+
+function procedures.audit(db, args)
+  local cents = 0
+  for id = 0, args.last do
+    local account = db:get("Accounts", { Id = id })
+    cents = cents + account.Cents
+    if db:count("Receipts", { Id = id }) ~= account.Calls then return "the receipts of " .. id .. " differ" end
+  end
+  return cents
+end
+
+return { procedures = procedures }]]
+
+local AUDIT, TOTAL = ('CALL audit {"last":%d}'):format(ACCOUNTS), "OK " .. (ACCOUNTS + 1) * BALANCE
+local MIX = { "touch", "pay_fee", "transfer", "pay_fee", "slow_transfer", "pay_fee", "touch", "collect_fees" }
+
+local calls -- by id: `line`, `from`, `has_token`, `reply`, and `outcome`, which is "done", "not done" or "unknown"
+local numbers -- by account: the values of Calls that were returned, and the `highest` of them
+
+---@param name string
+---@return integer id
+local function new_call(name)
+  local id = #calls + 1
+  local call = { from = name == "collect_fees" and 0 or math.random(ACCOUNTS), has_token = math.random(3) == 1 }
+  call.line = ('CALL %s {"from":%d,"to":%d,"id":%d}%s'):format(name, call.from, math.random(ACCOUNTS), id,
+    call.has_token and (' TOKEN "t%d"'):format(id) or "")
+  call.floor = numbers[call.from].highest
+  calls[id] = call
+  return id
+end
+
+---@param reply string
+---@return boolean
+local function is_temporary(reply)
+  return trio.is_interrupted { error = reply:match "^ERR (.*)" } or reply:find "^ERR TransactionConflict" ~= nil or
+    reply:find "^ERR TransactionInProgress" ~= nil
+end
+
+--- No two calls may see the same state of an account, and a call must see all that were answered before it was sent.
+---@param call table
+---@param reply string
+local function note_reply(call, reply)
+  local number, seen = tonumber(reply:match "^OK (%d+)"), numbers[call.from]
+  assert(reply:find "^OK" or is_temporary(reply), call.line .. ": " .. reply)
+  call.reply = reply
+  call.outcome = reply:find "^OK" and "done" or reply:find "may or may not" and "unknown" or "not done"
+  if not number then return end
+  assert(not seen[number] and number > call.floor, ("%s: a stale read gave %s"):format(call.line, reply))
+  seen[number], seen.highest = true, math.max(seen.highest, number)
+end
+
+---@param at string
+---@param line string
+---@return string reply the first that is no temporary error
+local function insist(at, line)
+  local client <close> = line_client.connect(nodes[at].address)
+  return cluster.wait_until(line, function()
+    local reply = client:ask("%s", line)
+    return not is_temporary(reply) and reply, reply
+  end)
+end
+
+--- Send many calls and an audit to each node, and cause a fault after the first reply. Repeat calls with tokens.
+---@param mix string[] the procedures
+---@param victim? string a node that gets no calls
+---@param fault? function
+local function round(mix, victim, fault)
+  local clients, first = {}, #calls + 1
+  for _, name in ipairs(NAMES) do
+    if name ~= victim then clients[#clients + 1] = line_client.connect(nodes[name].address) end
+  end
+  for i = 1, 24 do
+    for _, client in ipairs(clients) do
+      local id = new_call(mix[i % #mix + 1])
+      client:send("#%d %s", id, calls[id].line)
+      if i == 12 then client:send("#audit %s", AUDIT) end
+    end
+  end
+  for c, client in ipairs(clients) do
+    local audit
+    for i = 1, 25 do
+      local tag, reply = client:reply():match "^#(%w+) (.*)"
+      if tag == "audit" then audit = reply else note_reply(calls[tonumber(tag)], reply) end
+      if fault and c == 1 and i == 1 then fault() end
+    end
+    client:close()
+    assert(audit == TOTAL or is_temporary(audit), audit)
+  end
+  for id = first, #calls do
+    local call = calls[id]
+    if call.has_token and (call.outcome ~= "done" or id % 4 == 0) then
+      local reply = insist(victim == "n1" and "n2" or "n1", call.line)
+      if call.outcome == "done" then assert.are.equal(call.reply, reply) else note_reply(call, reply) end
+    end
+  end
+end
+
+local function expect_one_receipt_for_each_call()
+  local times = {}
+  assert.are.equal(TOTAL, insist("n1", AUDIT))
+  for account = 0, ACCOUNTS do
+    for id, count in must("n1", ("QUERY Receipts WHERE Id = %d CONSISTENT"):format(account))
+      :gmatch '"Call":(%d+),"Id":%d+,"Times":(%d+)' do
+      times[tonumber(id)] = tonumber(count)
+    end
+  end
+  for id, call in ipairs(calls) do
+    local expected = call.outcome == "done" and 1 or call.outcome == "unknown" and times[id] and 1 or nil
+    assert.are.equal(expected, times[id], call.line .. " is " .. call.outcome)
+  end
+  cluster.says(must("n1", "CHECK"), '"ok":true')
+end
+
+--- Go on until the nodes have counted each way to a commit. Shared locks begin only after some contention.
+local function use_every_way()
+  cluster.wait_until("every way to a commit was taken", function()
+    local direct, relayed, shared = 0, 0, 0
+    round { "pay_fee" }
+    round(MIX)
+    for _, name in ipairs(NAMES) do
+      local stats = cluster.ask(name, "STATS")
+      direct = direct + (stats.procedures and stats.procedures.direct_runs or 0)
+      relayed, shared = relayed + stats.relayed_reads, shared + stats.shared_adds
+    end
+    return direct > 0 and relayed > 0 and shared > 0, ("%d, %d and %d"):format(direct, relayed, shared)
+  end)
+end
+
+---@param account integer
+local function move_partition_of(account)
+  local place = cluster.ask("n1", ('RING WHERE Accounts {"Id":%d}'):format(account))
+  if place.partition == 0 then return move_partition_of(account + 1) end
+  round(MIX, nil, function()
+    must("n1", ("RING MOVE %d %s"):format(place.partition, place.group == "g0" and "g1" or "g0"))
+  end)
+  cluster.wait_until("the partition has moved", function()
+    round(MIX)
+    return #cluster.ask("n1", "RING").moves == 0
+  end)
+end
+
+--- Kill a node while calls are under way, and start it with this build.
+---@param name string
+local function kill_and_start(name)
+  round(MIX, name, function() cluster.kill(name) end)
+  ring.programs[name] = nil
+  ring.start(name)
+  cluster.wait_until_safe(name)
+  round(MIX)
+end
+
+---@param program? string
+local function open_bank(program)
+  local scripts = scratch.scripts {
+    ["bank.lua"] = BANK,
+    ["accounts.lua"] = 'return { table = "Accounts", partition_key = "Id:N" }',
+    ["receipts.lua"] = 'return { table = "Receipts", partition_key = "Id:N", sort_key = "Call:N" }',
+  }
+  nodes = select(2, ring.open("--partitions", "8", "--scripts", scripts, "--groups", "1",
+    "--trigger-time-ms", "120000"))
+  for _, name in ipairs(NAMES) do ring.programs[name] = program end
+  ring.start_in_zones(3)
+  assert.are.equal(3, #ring.wait_for_balance("n1", 3).groups)
+  cluster.wait_until_safe "n1"
+  must("n1", "RING PAUSE")
+  calls, numbers = {}, {}
+  for id = 0, ACCOUNTS do
+    must("n1", ('PUT Accounts {"Id":%d,"Cents":%d,"Calls":0}'):format(id, BALANCE))
+    numbers[id] = { highest = 0 }
+  end
+end
+
+describe("the calls of a bank on a ring are serializable and happen once #long", function()
+  after_each(function()
+    ring.close()
+    scratch.clean()
+  end)
+
+  it("while leaders are killed and partitions move", function()
+    open_bank()
+    use_every_way()
+    for _ = 1, ROUNDS do
+      for account = 0, 1 do
+        kill_and_start(cluster.ask("n1", ('RING WHERE Accounts {"Id":%d}'):format(account)).leader or "n1")
+        move_partition_of(account)
+      end
+    end
+    expect_one_receipt_for_each_call()
+  end)
+
+  if not PREVIOUS then return pending "upgrades need PL_PREVIOUS_RING #long" end
+
+  it("while the nodes are upgraded one at a time #direct", function()
+    open_bank(PREVIOUS)
+    for i, name in ipairs(NAMES) do
+      kill_and_start(name)
+      if i == 2 then move_partition_of(0) end
+    end
+    use_every_way()
+    expect_one_receipt_for_each_call()
+  end)
+end)
