@@ -65,7 +65,7 @@ static bool is_short_number(struct pl_value value, int digits_before_point)
     return number.coefficient < limit;
 }
 
-/* `stored` has no attributes if the item is absent. */
+/* `stored` is only the key if the item is absent. */
 static bool has_room(const struct pl_update *update, struct pl_item stored)
 {
     size_t growth_bytes = 0;

@@ -23,7 +23,7 @@
 
 enum { LAG_RECORDS_MAX = 10000, LEARN_PAUSE_NS = 200 * 1000 * 1000, ROUND_NS = 10 * 1000 * 1000 };
 enum { LAG_SAMPLE_RECORDS = 64, SAVE_MS = 1000, LAST_SAVE_MS_MAX = 5000 };
-enum { OPEN_STEPS_MAX = 8 }; /* of a worker. Beyond that, a step waits for its commit */
+enum { OPEN_STEPS_MAX = 16 }; /* of a worker. Beyond that, a step waits for its commit */
 
 /* A step whose commit is under way. */
 struct open_step {

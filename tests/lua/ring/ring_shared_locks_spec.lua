@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local line_client = require "line_client"
 local markdown = require "markdown"
+local recovery = require "recovery"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -118,7 +119,15 @@ describe("shared locks in a ring", function()
     cluster.wait_until("transfers share locks", function() return shared_adds "n1" > before + 20 end)
   end
 
-  --- Back up and restore. Transfers do not change the sum of the balances.
+  --- Transfers do not change the sum of the balances.
+  ---@param items string
+  local function expect_total(items)
+    local total = 0
+    for balance in items:gmatch '"Balance":([-.%d]+)' do total = total + tonumber(balance) end
+    assert.are.equal(ACCOUNTS * paid / 4, total)
+  end
+
+  --- Back up and restore.
   ---@param ... string which database
   ---@return string report of the restored directory
   local function expect_total_in_backup(...)
@@ -127,11 +136,7 @@ describe("shared locks in a ring", function()
     run("backup", folder .. "/backup", ...)
     assert.is_nil(run("check", folder .. "/backup"):find("shared-locks", 1, true))
     run("restore", folder .. "/backup", folder .. "/restored")
-    local total = 0
-    for balance in run("export", "--data", folder .. "/restored", "Accounts", "-"):gmatch '"Balance":([-.%d]+)' do
-      total = total + tonumber(balance)
-    end
-    assert.are.equal(ACCOUNTS * paid / 4, total)
+    expect_total(run("export", "--data", folder .. "/restored", "Accounts", "-"))
     return run("check", folder .. "/restored")
   end
 
@@ -154,6 +159,10 @@ describe("shared locks in a ring", function()
       assert.are.equal(paid, get("Accounts", ('{"Id":"a%d"}'):format(i)).Payments)
       must("n1", ('UPDATE Accounts {"Id":"a%d"} SET Seen = true'):format(i))
     end
+    local at = recovery.connect(nodes.n1)
+    at:restore("Accounts", "Saved", "BACKUP " .. at:back_up "Accounts")
+    expect_total(table.concat(at:rows "Saved"))
+    at.client:close()
     says(must("n1", "CHECK"), '"ok":true')
   end)
 
@@ -171,11 +180,9 @@ describe("shared locks in a ring", function()
       return tonumber(after:match(writes)) > tonumber(before:match(writes))
     end)
     ring.start "n1"
-    local total = 0
-    for i = 1, ACCOUNTS do
-      total = total + tonumber(must("n1", ('GET Accounts {"Id":"a%d"} CONSISTENT'):format(i)):match '"Balance":([-.%d]+)')
-    end
-    assert.are.equal(ACCOUNTS * paid / 4, total)
+    local items = {}
+    for i = 1, ACCOUNTS do items[i] = must("n1", ('GET Accounts {"Id":"a%d"} CONSISTENT'):format(i)) end
+    expect_total(table.concat(items))
   end)
 
   it("wait for the upgrade of the last node, without any error #long #direct", function()
@@ -227,7 +234,8 @@ describe("triggers that are behind in a ring", function()
       for _, r in ipairs(records) do
         db:update("Totals", { P = "sum" }, { add = { N = r.new.N } })
         db:update("Steps", { P = "all" }, "ADD N 1")
-        db:update("Totals", r.keys, "SET Seen = list_append(if_not_exists(Seen, []), :n)", { values = { n = { r.new.N } } })
+        db:update("Totals", r.keys, "SET Seen = list_append(if_not_exists(Seen, []), :n)",
+          { values = { n = { r.new.N } } })
       end
     end }]], 400, function(i) return ('{"P":"k%d","N":%d}'):format(i % 20, i) end)
     cluster.wait_until("the trigger has begun", function() return must("n1", 'GET Totals {"P":"sum"}'):find '"N"' end)
@@ -249,6 +257,15 @@ describe("triggers that are behind in a ring", function()
         assert.are.equal(step, tonumber(n))
       end
     end
+  end)
+
+  it("write a total once for each run", function()
+    resume_with_backlog([[count = { paused = %s, batch = 50, run = function(records, db)
+      for _, r in ipairs(records) do db:update("Totals", { P = "sum" }, { add = { N = r.new.N, Count = 1 } }) end
+    end }]], 100, function(i) return ('{"P":"k","N":%d}'):format(i) end)
+    settle()
+    assert.is_true(cluster.ask("n1", "STATS Totals").hot_keys.capacity[1].capacity < 10)
+    assert.are.same({ P = "sum", N = 5050, Count = 100 }, get("Totals", '{"P":"sum"}'))
   end)
 
   it("make dead letters of just the records whose writes are refused at the commit #threads", function()
