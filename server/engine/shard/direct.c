@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/direct.h"
 
+#include "engine/execute/shared_lock.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/dispatch.h"
 #include "engine/shard/internal.h"
@@ -103,13 +104,16 @@ void pl_shard_run_direct(struct pl_shard *shard, struct pl_operation *op)
 /* ---- after a wait for locks --------------------------------------------------------------------------- */
 
 /* The new run may need other items than the first. It passes those who wait, because it has had to wait itself. */
-static int check_holders(struct pl_shard *shard, const struct pl_operation *op)
+static int check_holders(struct pl_shard *shard, struct pl_operation *op)
 {
     static const struct pl_priority youngest = { UINT64_MAX, UINT64_MAX };
+    const struct pl_catalog *catalog = pl_shard_catalog(shard);
     struct pl_lock_request *request = NULL;
     struct pl_buf keys = { 0 };
     int rc = PL_ENOMEM;
 
+    if ((catalog->features & PL_FEATURE_SHARED_LOCKS) != 0)
+        pl_shared_lock_choose(&shard->evaluator.view, pl_shard_locks(shard), catalog->tables, op);
     pl_lock_keys_of(op, PL_LOCK_READ, &keys);
     if (pl_buf_status(&keys) == 0)
         request = pl_lock_request_new(pl_buf_view(&keys), youngest);
