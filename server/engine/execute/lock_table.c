@@ -81,7 +81,8 @@ static bool modes_conflict(enum pl_lock_mode wanted, enum pl_lock_mode other, bo
 static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock *bucket)
 {
     const struct pl_lock_request *request = wanted->request;
-    bool passes_waiters = request->is_plain_read || (!request->holds_nothing && is_reserved(wanted, bucket));
+    bool passes_waiters = request->is_plain_read || ((!request->holds_nothing || request->has_reservation) &&
+                                                     is_reserved(wanted, bucket));
     enum pl_lock_verdict verdict = PL_LOCK_FREE;
 
     for (const struct pl_lock *other = bucket; other != NULL; other = other->next) {

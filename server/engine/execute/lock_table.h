@@ -36,6 +36,7 @@ struct pl_lock_request {
     bool holds_nothing; /* elsewhere, so it may wait for anybody */
     bool
         is_plain_read; /* it waits only for holders: a waiter may be waiting for the reader's own reservation */
+    bool has_reservation; /* and yet holds nothing, because it commits within one group */
     bool is_held;
     bool is_awaited; /* it was in the way of another */
     uint32_t count;

@@ -301,11 +301,6 @@ static bool is_rerun(const struct pl_operation *op)
     return op->plan.commit != NULL && op->plan.commit->history.conflicts > 0;
 }
 
-static bool has_reservation(const struct pl_operation *op)
-{
-    return is_rerun(op) && op->plan.commit->history.reservation.term != 0;
-}
-
 /* A function that conflicts again needs a reservation, which only an attempt can get. */
 static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
 {
@@ -325,23 +320,6 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
                                           &shard->evaluator.view) == PL_ECONFLICT);
 }
 
-/* End the function's reservation. True if no lock is in its way: then it commits before those who have waited for that. */
-static bool use_reservation(struct pl_cross_group *x, const struct pl_operation *op)
-{
-    struct pl_lock_request *request = NULL;
-    struct pl_buf keys = { 0 };
-    bool is_free;
-
-    pl_coordinator_end_reservation(x->coordinator, op);
-    pl_lock_keys_of(op, PL_LOCK_READ, &keys);
-    if (pl_buf_status(&keys) == 0)
-        request = pl_lock_request_new(pl_buf_view(&keys), op->plan.commit->history.priority);
-    is_free = request != NULL && pl_lock_table_check(x->locks, request) == PL_LOCK_FREE;
-    free(request);
-    pl_buf_deinit(&keys);
-    return is_free;
-}
-
 static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waited)
 {
     struct pl_cross_group *x = shard->cross_group;
@@ -359,8 +337,8 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
         rc = pl_coordinator_begin(x->coordinator, &turn, op);
         return rc != 0 ? rc : 1;
     }
-    if (rc == 0 && !has_waited && is_transaction(op) && has_reservation(op) && use_reservation(x, op))
-        return 0;
+    if (rc == 0 && is_transaction(op))
+        pl_coordinator_end_reservation(x->coordinator, op);
     if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
         return rc;
     turn = turn_of(shard);

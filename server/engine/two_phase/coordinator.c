@@ -162,7 +162,8 @@ static void release(struct pl_coordinator *c, struct transaction *t)
 void pl_coordinator_end_reservation(struct pl_coordinator *c, const struct pl_operation *op)
 {
     const struct pl_commit *commit = op->plan.commit;
-    struct transaction *reservation = commit == NULL ? NULL : find(c, commit->history.reservation);
+    struct transaction *reservation =
+        commit == NULL || commit->history.reservation.term == 0 ? NULL : find(c, commit->history.reservation);
 
     if (reservation == NULL || reservation->state != RESERVED)
         return;

@@ -176,6 +176,10 @@ int pl_participant_admit(struct pl_participant *participant, const struct pl_lea
         return PL_ENOMEM;
     request->holds_nothing = true;
     request->is_plain_read = op->name == PL_OP_GET || op->name == PL_OP_QUERY;
+    request->has_reservation =
+        !request->is_plain_read && op->plan.commit != NULL && op->plan.commit->history.reservation.term != 0;
+    if (request->has_reservation)
+        request->priority = op->plan.commit->history.priority;
     if (pl_lock_table_check(participant->options.locks, request) == PL_LOCK_FREE) {
         free(request);
         return 0;

@@ -44,7 +44,10 @@ void pl_participant_drop(struct pl_participant *participant, const struct pl_lea
 /** Operations that wait fail with PL_ENOTLEADER. */
 void pl_participant_lose_lead(struct pl_participant *participant);
 
-/** 0: no lock is in the way of the prepared operation. 1: it waits, and is resumed later. PL_EOVERLOAD, PL_ENOMEM. */
+/**
+ * 0: no lock is in the way of the prepared operation. 1: it waits, and is resumed later. PL_EOVERLOAD, PL_ENOMEM. A function
+ * with a reservation uses that reservation's priority instead.
+ */
 int pl_participant_admit(struct pl_participant *participant, const struct pl_leader_turn *turn,
                          struct pl_operation *op, struct pl_priority priority);
 

@@ -92,6 +92,22 @@ static void a_reservation_stops_only_younger_writers(void)
     CHECK(ask(PL_LOCK_WRITE, ITEM, MIDDLE) == PL_LOCK_FREE); /* its owner passes who waits for it */
 }
 
+static void a_reserved_commit_within_a_group_passes_waiters_but_no_holder(void)
+{
+    struct pl_lock_request *commit;
+
+    begin();
+    hold(PL_LOCK_RESERVE, ITEM, YOUNG);
+    pl_lock_table_add(table, request(PL_LOCK_RESERVE, ITEM, OLD));
+    commit = request(PL_LOCK_WRITE, ITEM, YOUNG);
+    commit->holds_nothing = true;
+    CHECK(pl_lock_table_check(table, commit) == PL_LOCK_WAIT);
+    commit->has_reservation = true;
+    CHECK(pl_lock_table_check(table, commit) == PL_LOCK_FREE);
+    hold(PL_LOCK_READ, ITEM, MIDDLE);
+    CHECK(pl_lock_table_check(table, commit) == PL_LOCK_WAIT);
+}
+
 static void readers_wait_until_the_result_can_be_seen(void)
 {
     struct pl_lock_request *held;
@@ -145,6 +161,7 @@ int main(void)
     RUN(readers_share_an_item_until_an_older_writer_waits);
     RUN(a_lock_on_a_partition_key_covers_all_its_items);
     RUN(a_reservation_stops_only_younger_writers);
+    RUN(a_reserved_commit_within_a_group_passes_waiters_but_no_holder);
     RUN(readers_wait_until_the_result_can_be_seen);
     RUN(items_under_one_shortened_key_have_locks_of_their_own);
     RUN(a_query_of_a_function_locks_its_whole_partition_key);
