@@ -13,7 +13,7 @@ enum { KEY = 1, TRANSACTIONS_MAX = PL_SHARED_LOCK_WRITES_MAX + 1 };
 static struct rig coordinator, participant;
 static struct pl_operation transactions[TRANSACTIONS_MAX];
 static struct pl_buf answers[TRANSACTIONS_MAX], messages, json;
-static uint32_t begun, feature_requests;
+static uint32_t begun;
 
 static void end(void)
 {
@@ -25,21 +25,12 @@ static void end(void)
     }
 }
 
-static bool refuse_features(struct pl_writer *writer, uint32_t features)
-{
-    (void)writer;
-    feature_requests += features == PL_FEATURE_SHARED_LOCKS;
-    return false;
-}
-
 static void begin(void)
 {
     end();
     rig_open(&coordinator, 0);
     rig_open(&participant, 1);
     participant.catalog.features = PL_FEATURE_SHARED_LOCKS;
-    participant.turn.writer.enable_features = refuse_features;
-    feature_requests = 0;
 }
 
 static void carry(struct rig *from, struct rig *to)
@@ -365,10 +356,10 @@ static void without_the_feature_additions_take_turns_and_only_contention_asks_fo
         prepare("ADD V 1");
     while (begun < 40)
         prepare("ADD G 1");
-    CHECK(stats().locks == 1 && feature_requests == 0);
+    CHECK(stats().locks == 1 && participant.feature_requests == 0);
     while (begun < 80)
         prepare("ADD V 1");
-    CHECK(feature_requests == 1);
+    CHECK(participant.feature_requests == 1);
     commit(0);
     CHECK(coordinator.replies == 80 && stats().shared_adds == 0 && item_is("{\"G\":32,\"P\":1,\"V\":48}"));
 }
