@@ -15,6 +15,8 @@
 struct pl_run_budget {
     int64_t work_left; /* negative: the run needed more */
     uint32_t time_ms;
+    uint32_t
+        grace_ms; /* more time, once, from when the run is first found late: it may only have been preempted */
     bool is_abandoned; /* the caller may set this too, during a request that it then aborts */
 };
 

@@ -99,11 +99,24 @@ static void end(struct pl_sandbox *s, enum ending ending)
     set_tick(s, 1);
 }
 
+static bool is_late(struct pl_sandbox *s)
+{
+    uint64_t now_ns = pl_clock_monotonic_ns(&s->clock);
+
+    if (now_ns < s->deadline_ns)
+        return false;
+    if (s->budget == NULL || s->budget->grace_ms == 0)
+        return true;
+    s->deadline_ns = now_ns + (uint64_t)s->budget->grace_ms * 1000000u;
+    s->budget->grace_ms = 0;
+    return false;
+}
+
 static void look_at_clock(struct pl_sandbox *s)
 {
     publish(s);
     s->credit_bytes = CREDIT_BYTES;
-    if (pl_clock_monotonic_ns(&s->clock) >= s->deadline_ns)
+    if (is_late(s))
         end(s, OUT_OF_TIME);
     else if (s->limits.stop != NULL && *s->limits.stop != 0)
         end(s, ABORTED);

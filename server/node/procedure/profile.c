@@ -5,7 +5,7 @@
 enum {
     CREDIT_OF_GAIN = 16,
     CREDIT_MAX = 1024,
-    DEBT_OF_WAIT = 16,
+    DEBT_OF_REQUEST = 16,
     DEBT_OF_LATE = 64,
     DEBT_OF_LONG = 256,
     DEBT_REPAID = 4,
@@ -31,9 +31,9 @@ static void add(atomic_int *amount, int part, int limit)
 
 void pl_profile_note(struct pl_profile *profile, enum pl_run_event event)
 {
-    static const int debts[] = {
-        [PL_RUN_NEEDS_WAIT] = DEBT_OF_WAIT, [PL_RUN_IS_LATE] = DEBT_OF_LATE, [PL_RUN_IS_LONG] = DEBT_OF_LONG
-    };
+    static const int debts[] = { [PL_RUN_NEEDS_WORKER] = DEBT_OF_REQUEST,
+                                 [PL_RUN_IS_LATE] = DEBT_OF_LATE,
+                                 [PL_RUN_IS_LONG] = DEBT_OF_LONG };
 
     if (event == PL_RUN_GAINS)
         add(&profile->credit, CREDIT_OF_GAIN, CREDIT_MAX);

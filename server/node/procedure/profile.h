@@ -19,11 +19,11 @@ struct pl_profile {
 };
 
 enum pl_run_event {
-    PL_RUN_GAINS,      /* it conflicted, read a write in flight, or needed a dry run */
-    PL_RUN_FITS,       /* a direct run came to its end */
-    PL_RUN_NEEDS_WAIT, /* abandoned for a request that only a worker can make */
-    PL_RUN_IS_LATE,    /* abandoned for lack of time or memory, which may not be its own fault */
-    PL_RUN_IS_LONG,    /* abandoned for too much work */
+    PL_RUN_GAINS,        /* it conflicted, read a write in flight, or needed a dry run */
+    PL_RUN_FITS,         /* a direct run came to its end */
+    PL_RUN_NEEDS_WORKER, /* abandoned for a request that only a worker can make */
+    PL_RUN_IS_LATE,      /* abandoned for lack of time or memory, which may not be its own fault */
+    PL_RUN_IS_LONG,      /* abandoned for too much work */
 };
 
 void pl_profile_note(struct pl_profile *profile, enum pl_run_event event);

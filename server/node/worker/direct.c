@@ -114,7 +114,7 @@ static int abandon(struct pl_direct *direct, struct pl_operation *op)
     const struct pl_direct_executor *executor = &direct->executor;
 
     pl_profile_note(profile_of(direct, op), executor->budget.work_left < 0 ? PL_RUN_IS_LONG
-                                            : executor->needs_wait         ? PL_RUN_NEEDS_WAIT
+                                            : executor->needs_worker       ? PL_RUN_NEEDS_WORKER
                                                                            : PL_RUN_IS_LATE);
     pl_procedure_call_of(op)->abandoned_runs++;
     atomic_fetch_add(&direct->counts->abandoned_runs, 1);

@@ -6,9 +6,10 @@
 #include "node/router/gather.h"
 
 enum {
-    WORK_MAX = 4 << 20, /* about a millisecond */
-    TIME_MS_MAX = 20,
-    NEEDS_WAIT = 1, /* in place of an error */
+    WORK_MAX = 4 << 20, /* docs/procedures.md says what that covers */
+    TIME_MS_MAX = 10,
+    GRACE_MS = 5,
+    NEEDS_WORKER = 1, /* in place of an error */
 };
 
 static struct pl_direct_executor *direct_of(struct pl_executor *executor)
@@ -89,7 +90,7 @@ static int prepare_read(struct pl_direct_executor *direct, struct pl_operation *
     case PL_OP_TRANSACT_GET:
         return pl_prepare_transaction(op, tables, partition_count);
     default:
-        return NEEDS_WAIT;
+        return NEEDS_WORKER;
     }
 }
 
@@ -99,12 +100,12 @@ static int run_read(struct pl_direct_executor *direct, struct pl_operation *op)
     int rc;
 
     if (prepare_read(direct, op) != 0 || !can_read(direct, op))
-        return NEEDS_WAIT;
+        return NEEDS_WORKER;
     if (op->name == PL_OP_TRANSACT_GET)
         rc = direct->view->evaluate(direct->view->shard, op);
     else
         rc = op->name == PL_OP_BATCH_GET ? read_batch(direct, op) : read_part(direct, op);
-    return rc == 0 ? 0 : NEEDS_WAIT;
+    return rc == 0 ? 0 : NEEDS_WORKER;
 }
 
 static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
@@ -117,7 +118,7 @@ static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
     if (dry_run == NULL) /* the preview of an index reads no items */
         return direct->view->evaluate(direct->view->shard, op);
     if (!can_read(direct, dry_run->request))
-        return NEEDS_WAIT;
+        return NEEDS_WORKER;
     parts = pl_request_parts(dry_run->request, &count);
     for (uint32_t i = 0; i < count; i++)
         direct->overlay.has_met_write |= pl_write_view_overlaid(direct->view->data, parts[i].plan.place.key,
@@ -129,14 +130,14 @@ static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
 static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
     struct pl_direct_executor *direct = direct_of(executor);
-    int rc = NEEDS_WAIT;
+    int rc = NEEDS_WORKER;
 
     if (!direct->budget.is_abandoned)
         rc = op->name == PL_OP_DRY_RUN ? run_dry(direct, op) : run_read(direct, op);
     op->reply.rc = rc;
-    if (rc != NEEDS_WAIT)
+    if (rc != NEEDS_WORKER)
         return;
-    direct->needs_wait = direct->budget.is_abandoned = true;
+    direct->needs_worker = direct->budget.is_abandoned = true;
     op->reply.has_item = false;
     op->reply.rc = PL_ECONFLICT; /* the runner then ends the function, whatever that catches */
 }
@@ -186,8 +187,9 @@ int pl_direct_executor_begin(struct pl_direct_executor *direct, const struct pl_
     direct->view = view;
     direct->context.snapshot = view->data->snapshot;
     direct->overlay.inflight = view->data->inflight;
-    direct->overlay.has_met_write = direct->needs_wait = false;
-    direct->budget = (struct pl_run_budget){ .work_left = WORK_MAX, .time_ms = TIME_MS_MAX };
+    direct->overlay.has_met_write = direct->needs_worker = false;
+    direct->budget =
+        (struct pl_run_budget){ .work_left = WORK_MAX, .time_ms = TIME_MS_MAX, .grace_ms = GRACE_MS };
     return 0;
 }
 

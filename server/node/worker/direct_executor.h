@@ -20,7 +20,7 @@
 struct pl_direct_executor {
     struct pl_executor executor;
     struct pl_run_budget budget;
-    bool needs_wait; /* the run was abandoned for one of its requests */
+    bool needs_worker; /* the run was abandoned for one of its requests */
 
     /* Private. */
     const struct pl_direct_view *view;

@@ -19,14 +19,17 @@ local MODULE = [[
     end
   end
   return { table = "Lines", partition_key = "id:S", sort_key = "n:N", %s
-    before_write = function(_, new) return new and new.by and { id = new.id, n = new.n, by = perilune.writer() } or true end,
-    procedures = { p = warmed(body), add = warmed(function(db) db:update("Lines", { id = "a", n = 1 }, "ADD v 1") end) } }]]
+    before_write = function(_, new)
+      return new and new.by and { id = new.id, n = new.n, by = perilune.writer() } or true
+    end,
+    procedures = { p = warmed(body),
+      add = warmed(function(db) db:update("Lines", { id = "a", n = 1 }, "ADD v 1") end) } }]]
 
 local folder, scripts, running, client
 
 local function serve(...)
-  running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts, "--partitions", "2",
-    "--trigger-time-ms", "120000", ...))
+  running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts,
+    "--partitions", "2", "--trigger-time-ms", "120000", ...))
   client = line_client.connect(running.address)
 end
 
@@ -210,7 +213,7 @@ describe("a direct run #threads #direct", function()
     end)
   end)
 
-  it("is serializable beside runs on workers, and shows only durable writes, through kills, with seed " .. SEED, function()
+  it("is serializable beside workers and shows only durable writes, through kills, with seed " .. SEED, function()
     local history, direct_runs = serial.new(), 0
     local function kill()
       direct_runs = direct_runs + metric "direct_runs"

@@ -36,7 +36,7 @@ static void a_procedure_that_does_not_fit_is_seldom_tried_until_it_does(void)
     struct pl_profile profile = { 0 };
 
     CHECK(count_direct(&profile, 1, PL_RUN_IS_LONG) < CALLS / 200);
-    CHECK(count_direct(&profile, 1, PL_RUN_NEEDS_WAIT) < CALLS / 10);
+    CHECK(count_direct(&profile, 1, PL_RUN_NEEDS_WORKER) < CALLS / 10);
     CHECK(count_direct(&profile, 1, PL_RUN_FITS) > CALLS * 9 / 10);
 }
 
