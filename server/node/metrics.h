@@ -77,17 +77,22 @@ struct pl_host;
     X(moves_under_way, GAUGE, NODE, RING, "Partitions of the ring that are moving to another group.")        \
     X(moves, COUNTER, SUM, RING, "Partitions that the group has received while this node led it.")           \
     X(order_waits, COUNTER, NODE, RING, "Requests that waited for an earlier one of their connection.")      \
+    X(misrouted_calls, COUNTER, NODE, RING, "Calls without a token that ran away from their key's group.")   \
+    X(relayed_reads, COUNTER, NODE, RING, "Reads that Lua functions left to an I/O thread.")                 \
     X(index_queued, GAUGE, SUM, RING, "Changes of global indexes in outboxes.")                              \
     X(index_queued_bytes, GAUGE, SUM, RING, "Size of the changes in outboxes.")                              \
     X(index_lag_ms, GAUGE, LARGEST, RING, "Longest time for which an outbox has not advanced.")              \
     X(locks, GAUGE, SUM, RING, "Locks of transactions across groups.")                                       \
     X(lock_waits, COUNTER, SUM, RING, "Requests that waited for a lock.")                                    \
+    X(shared_adds, COUNTER, SUM, RING, "Updates that were prepared under a shared lock.")                    \
     X(commit_attempts, COUNTER, SUM, RING, "Attempts to commit a transaction across groups.")                \
     X(commit_retries, COUNTER, SUM, RING, "Those attempts that were repetitions.")                           \
     X(unresolved_commits, GAUGE, SUM, RING, "Committed transactions that may still hold locks.")             \
     /* Members of the objects in STATS and STATS table, which their own modules make. */                     \
     X(calls, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures.")                                             \
     X(conflicts, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures that conflicted with other writes.")        \
+    X(direct_runs, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures on the thread that evaluates writes.")    \
+    X(abandoned_runs, COUNTER, PROCEDURE, ALWAYS, "Direct runs that had to start again on a worker.")        \
     X(failures, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures that failed.")                              \
     X(runs, COUNTER, JOB, ALWAYS, "Finished runs of the job.")                                               \
     X(failures, COUNTER, JOB, ALWAYS, "Failed runs of the job.")                                             \

@@ -296,13 +296,17 @@ static int check_owner(const struct pl_shard *shard, struct pl_operation *op)
     return epochs[op->plan.partition] != 0 ? 0 : PL_EMOVED;
 }
 
-/* A function that has had a conflict may need a reservation, which only an attempt can get or use. */
+static bool is_rerun(const struct pl_operation *op)
+{
+    return op->plan.commit != NULL && op->plan.commit->history.conflicts > 0;
+}
+
+/* A function that conflicts again needs a reservation, which only an attempt can get. */
 static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
 {
     const struct pl_cross_group *x = shard->cross_group;
     struct pl_bytes reads = op->plan.commit != NULL ? op->plan.commit->reads : pl_str("");
-    bool needs = pl_coordinator_has_token(x->coordinator, op) ||
-                 (shard->is_spread && reads.len > 0 && op->plan.commit->history.conflicts > 0);
+    bool needs = pl_coordinator_has_token(x->coordinator, op);
     struct pl_read read;
 
     for (struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
@@ -311,7 +315,9 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
     }
     while (!needs && pl_read_set_take(&reads, &read))
         needs = x->routes.epochs[pl_get_be16(read.place.key.data)] == 0;
-    return needs;
+    return needs || (shard->is_spread && is_rerun(op) &&
+                     pl_read_set_validate(op->plan.commit->reads, op->plan.commit->seed,
+                                          &shard->evaluator.view) == PL_ECONFLICT);
 }
 
 static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waited)
@@ -331,11 +337,13 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
         rc = pl_coordinator_begin(x->coordinator, &turn, op);
         return rc != 0 ? rc : 1;
     }
+    if (rc == 0 && is_transaction(op))
+        pl_coordinator_end_reservation(x->coordinator, op);
     if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
         return rc;
-    return pl_participant_admit(x->participant, op,
-                                pl_coordinator_next_priority(x->coordinator, &shard->options.clock),
-                                pl_shard_now_ns(shard));
+    turn = turn_of(shard);
+    return pl_participant_admit(x->participant, &turn, op,
+                                pl_coordinator_next_priority(x->coordinator, &shard->options.clock));
 }
 
 int pl_shard_admit(struct pl_shard *shard, struct pl_operation *op)
@@ -502,6 +510,7 @@ struct pl_cross_group_stats pl_shard_cross_group_stats(const struct pl_shard *sh
         .outbox = pl_outbox_stats(x->outbox),
         .locks = participant.locks,
         .lock_waits = participant.waits,
+        .shared_adds = participant.shared_adds,
         .attempts = coordinator.attempts,
         .retries = coordinator.retries,
         .unresolved = coordinator.unresolved,

@@ -60,6 +60,9 @@ struct pl_workers {
     struct pl_worker all[PL_WORKERS_MAX];
 };
 
+/** One for each core up to 16, but at least two, so that one slow function does not stop all others. */
+uint32_t pl_workers_default_count(uint32_t core_count);
+
 /** `pool` must be zeroed, and must not move afterwards. */
 void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count);
 /** The workers must be detached. */
@@ -97,6 +100,12 @@ void pl_worker_await_tables(struct pl_worker *worker);
 int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state);
 /** Run `body(arg)` on the attached worker's own thread. PL_ENOMEM. */
 int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg);
+
+/**
+ * Like pl_router_run(), at the worker's own replica. The executor does not wait for the operation, so the caller sets its `done`,
+ * and flushes the attachment.
+ */
+bool pl_worker_run_here(struct pl_worker *worker, struct pl_operation *op);
 
 /** Wait until the threads have ended. A second call does nothing. */
 void pl_workers_join(struct pl_workers *pool);
