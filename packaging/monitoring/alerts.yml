@@ -120,6 +120,22 @@ groups:
           summary: "{{ $labels.job }} has not been backed up for 26 hours"
           description: Run `perilune backup`. If the nightly backup has failed, `journalctl -u perilune-backup` says why.
 
+      - alert: PeriluneArchiveLag
+        expr: max by (job) (perilune_archive_lag_seconds) > 300
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
+          description: Newer writes would be lost with the disks. `journalctl -u perilune-archive` says why.
+
+      - alert: PeriluneArchiveBacklog
+        expr: max by (job, instance) (perilune_archive_kept_bytes) > 1024 * 1024 * 1024
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps {{ $value | humanize1024 }}B of its journal for the archive"
+          description: At --archive-keep-mb the journal is trimmed, and the archive gets a gap. Check the archiver and its storage.
+
       - alert: PeriluneClockInDoubt
         expr: perilune_clock_in_doubt == 1
         for: 1m

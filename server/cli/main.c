@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/config_file.h"
 #include "base/descriptors.h"
+#include "cli/archive/commands.h"
 #include "cli/check.h"
 #include "cli/cluster/nodes.h"
 #include "cli/cluster/regions.h"
@@ -145,7 +146,14 @@ static int backup(int count, char **args)
 
 static int restore(int count, char **args)
 {
+    if (pl_archive_is_meant(count, args))
+        return pl_archive_restore_main(count, args, find_secret);
     return pl_transfer_main("restore", count, args, find_secret);
+}
+
+static int archive(int count, char **args)
+{
+    return pl_archive_main(count, args, find_secret);
 }
 
 static int cut_journal(const char *data_path)
@@ -253,13 +261,18 @@ static const struct command commands[] = {
       "save a consistent snapshot of the database", backup },
     { "restore",
       "perilune restore [--connect HOST:PORT --table NAME [--as NAME]] FOLDER [DATA] | --table NAME --at "
-      "TIME --as NAME",
-      "restore a data directory or one table from a backup, or a table to an earlier time", restore },
+      "TIME --as NAME | ARCHIVE --key-file FILE [--at TIME] DATA",
+      "restore a data directory or one table from a backup or an archive, or a table to an earlier time",
+      restore },
+    { "archive",
+      "perilune archive run | list | verify | prune --key-file FILE [flags] s3://BUCKET/PREFIX | FOLDER",
+      "copy every change to S3 or a folder, to restore any moment from there", archive },
     { "check", "perilune check [--cut-journal] DATA",
       "verify a backup, or a data directory that is not in use", check },
     { "key", "perilune key new ID PERMISSION=NAMES... [--keys-file FILE]",
       "create an access key with the permissions read, write, call, replicate or admin", pl_key_main },
-    { "secret", "perilune secret FILE", "create the secret file that the nodes of a cluster share", secret },
+    { "secret", "perilune secret FILE",
+      "create the secret file that the nodes of a cluster share, or an archive's key", secret },
     { "version", "perilune version", "print the version", version },
     { "help", "perilune help [command]", "list the commands, or show the flags of one", help },
 };
@@ -307,6 +320,8 @@ static int help(int count, char **args)
         pl_ring_print_flags(stdout);
     else if (command->run == region)
         pl_regions_print_flags(stdout);
+    else if (command->run == archive)
+        pl_archive_print_flags(stdout);
     else if (command->run == pl_key_main)
         pl_key_print_flags(stdout);
     else if (command->run == check)
@@ -314,6 +329,8 @@ static int help(int count, char **args)
                "truncate the journal at the first damaged record; all later writes are lost");
     else
         pl_transfer_print_flags(command->name, stdout);
+    if (command->run == restore)
+        pl_archive_print_restore_flags(stdout);
     return PL_EXIT_OK;
 }
 

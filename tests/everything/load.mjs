@@ -1,6 +1,7 @@
 // The features, and the loops of their clients. A new feature needs a file in features/ and a line here.
 import { pause } from "../../bench/nodes.mjs";
 import { insist } from "./checks.mjs";
+import { Archive } from "./features/archive.mjs";
 import { Bank } from "./features/bank.mjs";
 import { Commands } from "./features/commands.mjs";
 import { Leases } from "./features/leases.mjs";
@@ -24,6 +25,7 @@ export class Load {
       leases: new Leases(world),
       stream: new Stream(world),
       commands: new Commands(world, { Items: items, Shared: us, Accounts: bank }, [us, eu]),
+      archive: new Archive(world, { Items: items, Shared: us, Accounts: bank }),
     };
   }
 

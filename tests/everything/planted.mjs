@@ -77,6 +77,8 @@ function listPlants({ world, operator, load }) {
     ["region wait", "a write that has not arrived", falsifyingRows(/^SCAN Shared /, ofFirst((row) => ({ ...row, V: row.V - 1 }))),
       inOrder(() => commands.regionWait(us))],
     ["backup", "a truncated backup", falsifying(/^backup/, cutBackup), inOrder(() => commands.backup())],
+    ["archive", "a restore that lacks an item", falsifying(/^export .*from-archive Accounts/, (text) => text.replace(/.*\n$/, "")),
+      inOrder(() => load.features.archive.audit())],
     ["export", "a truncated export", falsifying(/^export/, (text) => text.replace(/.*\n$/, "")), inOrder(() => commands.export("Items"))],
     ["restore", "a restore to another time", rewriting(/^(RECOVERY RESTORE .*) AT \d+/, "$1"),
       inOrder(() => Promise.all([commands.restoreTime("Items"), pause(50).then(() => write())]))],

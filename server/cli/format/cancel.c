@@ -51,3 +51,9 @@ int pl_cancel_wait(int fd, short events, struct pl_reason *why)
     }
     return rc;
 }
+
+void pl_cancel_sleep(uint64_t ms)
+{
+    for (uint64_t slept_ms = 0; slept_ms < ms && !requested; slept_ms += RECHECK_MS)
+        poll(NULL, 0, ms - slept_ms < RECHECK_MS ? (int)(ms - slept_ms) : RECHECK_MS);
+}

@@ -18,4 +18,7 @@ bool pl_cancel_was_requested(void);
 /** Wait until `fd` is ready for the poll() `events`. Fails as pl_cancel_check() does. */
 int pl_cancel_wait(int fd, short events, struct pl_reason *why);
 
+/** Sleep for that long, or until pl_cancel_was_requested(). */
+void pl_cancel_sleep(uint64_t ms);
+
 #endif

@@ -123,3 +123,10 @@ int pl_file_open_temporary(FILE **out, struct pl_reason *why)
     close(fd);
     return PL_ENOMEM;
 }
+
+int pl_folder_make_temporary(char out[PATH_MAX], struct pl_reason *why)
+{
+    int rc = pl_path_format(out, why, "%s/perilune-XXXXXX", temporary_folder());
+
+    return rc != 0 || mkdtemp(out) != NULL ? rc : pl_file_temporary_failed(why);
+}

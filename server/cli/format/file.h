@@ -26,6 +26,8 @@ int pl_file_read(const char *path, size_t bytes_max, struct pl_buf *out, struct 
 
 /** A file without a name in $TMPDIR, or else in /var/tmp, which is not in memory. The caller closes it. */
 int pl_file_open_temporary(FILE **out, struct pl_reason *why);
+/** A new, private folder in the same place. The caller removes it. */
+int pl_folder_make_temporary(char out[PATH_MAX], struct pl_reason *why);
 /** As pl_file_failed(), for such a file. */
 int pl_file_temporary_failed(struct pl_reason *why);
 

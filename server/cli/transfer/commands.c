@@ -72,7 +72,8 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [PROGRESS] = { "--progress", "FILE", "save the position for resuming here [FILE.progress]", IMPORT },
     [TABLE] = { "--table", "NAME", "restore only this table, into an existing database", RESTORE },
     [AS] = { "--as", "NAME", "the name of the restored table", RESTORE },
-    [AT] = { "--at", "TIME", "from the table's history: 2026-01-31T12:00:00Z, 10m (ago) or latest", RESTORE },
+    [AT] = { "--at", "TIME",
+             "from a table's history or an archive: 2026-01-31T12:00:00Z, 10m (ago) or latest", RESTORE },
 };
 
 struct arguments {

@@ -21,7 +21,9 @@ uint64_t pl_progress_now_ms(void)
 
 struct pl_progress_meter pl_progress_begin(const char *verb, uint64_t total)
 {
-    return (struct pl_progress_meter){ .verb = verb, .total = total, .start_ms = pl_progress_now_ms() };
+    return (struct pl_progress_meter){
+        .verb = verb, .total = total, .unit = "items", .start_ms = pl_progress_now_ms()
+    };
 }
 
 int pl_progress_show(struct pl_progress_meter *meter, uint64_t count, struct pl_reason *why)
@@ -35,7 +37,7 @@ int pl_progress_show(struct pl_progress_meter *meter, uint64_t count, struct pl_
         if (meter->total > 0)
             snprintf(percent, sizeof percent, " (%" PRIu64 " %%)", count * 100 / meter->total);
         if (terminal || ms / LOG_MS != meter->shown_ms / LOG_MS)
-            fprintf(stderr, "%" PRIu64 " items %s so far%s%s", count, meter->verb, percent,
+            fprintf(stderr, "%" PRIu64 " %s %s so far%s%s", count, meter->unit, meter->verb, percent,
                     terminal ? "\033[K\r" : "\n");
         meter->shown_ms = ms;
     }

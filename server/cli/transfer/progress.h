@@ -8,6 +8,7 @@
 struct pl_progress_meter {
     const char *verb; /* "exported" */
     uint64_t total;   /* items; 0: not known */
+    const char *unit; /* what pl_progress_show() counts: "items" */
     uint64_t start_ms, shown_ms;
 };
 

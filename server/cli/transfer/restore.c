@@ -15,6 +15,7 @@
 #include <time.h>
 
 #define SCRIPTS "scripts"
+#define BACKUP  "backup"
 
 /*
  * A backup becomes a one-node database. Its records go straight into the store of a new directory, and one
@@ -22,6 +23,9 @@
  */
 struct restore {
     const struct pl_transfer *transfer;
+    pl_transfer_make_fn make; /* may be NULL */
+    void *make_state;
+    char made_path[PATH_MAX];
     struct pl_backup_reader reader;
     struct pl_progress_meter meter;
     bool has_modules; /* a file was written to SCRIPTS */
@@ -166,6 +170,30 @@ static int check_directory(const char *path, struct pl_reason *why)
     return rc;
 }
 
+static int open_backup(struct restore *restore, const char *path)
+{
+    int rc = pl_backup_reader_open(&restore->reader, path, restore->why);
+
+    restore->meter = pl_progress_begin("restored", restore->reader.manifest.item_count);
+    return rc;
+}
+
+/* The reader keeps its file open, so the folder can go before the data directory is made in its place. */
+static int make_backup(struct restore *restore, const char *root)
+{
+    int rc = pl_path_format(restore->made_path, restore->why, "%s/" BACKUP, root);
+
+    if (rc == 0)
+        rc = make_folders(root, BACKUP "/", restore->why);
+    if (rc == 0)
+        rc = restore->make(restore->make_state, restore->made_path, restore->why);
+    if (rc != 0)
+        return rc;
+    rc = open_backup(restore, restore->made_path);
+    pl_folder_remove(restore->made_path);
+    return rc;
+}
+
 static int fill_folder(struct restore *restore)
 {
     struct pl_new_folder folder;
@@ -173,7 +201,10 @@ static int fill_folder(struct restore *restore)
 
     if (rc != 0)
         return rc;
-    rc = make_directory(restore, folder.staging);
+    if (restore->make != NULL)
+        rc = make_backup(restore, folder.staging);
+    if (rc == 0)
+        rc = make_directory(restore, folder.staging);
     if (rc == 0)
         rc = write_modules(restore, folder.staging);
     if (rc == 0)
@@ -193,9 +224,10 @@ static void tell_result(const struct restore *restore)
     strftime(moment, sizeof moment, "%F %T UTC", gmtime_r(&seconds, &calendar));
     pl_progress_end(&restore->meter, manifest->item_count, "to", restore->transfer->destination);
     /* The data can be older: the backup may be of directories whose nodes had stopped long before. */
-    pl_progress_note("the backup was made at %s%s", moment,
-                     manifest->needs_modules ? "; serve the data with --scripts and its tables' Lua modules"
-                                             : "");
+    if (restore->make == NULL)
+        pl_progress_note(
+            "the backup was made at %s%s", moment,
+            manifest->needs_modules ? "; serve the data with --scripts and its tables' Lua modules" : "");
     pl_backup_manifest_warn(manifest);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
@@ -205,16 +237,21 @@ static void tell_result(const struct restore *restore)
             "if all regions are lost");
 }
 
-int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why)
+int pl_transfer_restore_made(const struct pl_transfer *transfer, pl_transfer_make_fn make, void *state,
+                             struct pl_reason *why)
 {
-    struct restore restore = { .transfer = transfer, .why = why };
-    int rc = pl_backup_reader_open(&restore.reader, transfer->path, why);
+    struct restore restore = { .transfer = transfer, .make = make, .make_state = state, .why = why };
+    int rc = make != NULL ? 0 : open_backup(&restore, transfer->path);
 
-    restore.meter = pl_progress_begin("restored", restore.reader.manifest.item_count);
     if (rc == 0)
         rc = fill_folder(&restore);
     if (rc == 0)
         tell_result(&restore);
     pl_backup_reader_close(&restore.reader);
     return rc;
+}
+
+int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why)
+{
+    return pl_transfer_restore_made(transfer, NULL, NULL, why);
 }

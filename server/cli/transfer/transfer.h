@@ -36,4 +36,11 @@ int pl_transfer_restore_time(const struct pl_transfer *transfer, struct pl_datab
                              struct pl_reason *why);
 int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why);
 
+/** Writes a backup into `folder`, which exists and is empty. */
+typedef int (*pl_transfer_make_fn)(void *state, const char *folder, struct pl_reason *why);
+
+/** Restore a temporary backup, which `make` writes within the destination, instead of that of `path`. */
+int pl_transfer_restore_made(const struct pl_transfer *transfer, pl_transfer_make_fn make, void *state,
+                             struct pl_reason *why);
+
 #endif

@@ -2,6 +2,7 @@
 #include "daemon/proxy/credentials.h"
 
 #include "base/config_file.h"
+#include "protocol/http/aws_key.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -21,17 +22,6 @@ struct pl_credentials {
     struct stat loaded;
 };
 
-/* Ids and tokens become fields of a request's head. */
-static bool set(char *to, size_t room, struct pl_bytes text)
-{
-    for (size_t i = 0; i < text.len; i++)
-        if ((uint8_t)text.data[i] < ' ')
-            return false;
-    return snprintf(to, room, "%.*s", (int)text.len, text.data) < (int)room;
-}
-
-#define SET(field, text) set(field, sizeof(field), text)
-
 static void adopt(struct pl_credentials *c, struct pl_sigv4_key *key)
 {
     c->key = *key;
@@ -43,8 +33,7 @@ static void adopt(struct pl_credentials *c, struct pl_sigv4_key *key)
 static bool take(struct pl_credentials *c, struct pl_bytes id, struct pl_bytes secret, struct pl_bytes token)
 {
     struct pl_sigv4_key key;
-    bool ok =
-        id.len > 0 && secret.len > 0 && SET(key.id, id) && SET(key.secret, secret) && SET(key.token, token);
+    bool ok = pl_aws_key_make(id, secret, token, &key);
 
     if (ok)
         adopt(c, &key);
@@ -59,85 +48,27 @@ static const char *shown(const char *user)
 
 /* --- the file --- */
 
-/* The format is what botocore reads with Python's configparser. Of the two tokens it prefers the older name. */
-enum field { ID, SECRET, SECURITY_TOKEN, SESSION_TOKEN, FIELD_TOTAL };
-
-static const char *const field_names[FIELD_TOTAL] = { "aws_access_key_id", "aws_secret_access_key",
-                                                      "aws_security_token", "aws_session_token" };
-
-struct section {
-    bool has[FIELD_TOTAL];
-    char values[FIELD_TOTAL][sizeof((struct pl_sigv4_key *)NULL)->token];
-};
-
-struct reader {
-    const char *profile;
-    struct section own, inherited; /* the profile, and [DEFAULT] */
-    struct section *current;       /* NULL: another profile */
-    size_t parent_indent; /* of the last setting that is no field. Deeper lines continue it. SIZE_MAX: none */
-    char line[2 * sizeof((struct pl_sigv4_key *)NULL)->token];
-};
-
-/* Anything may follow the bracket. */
-static void begin_section(struct reader *r, const char *text)
-{
-    struct pl_bytes name = pl_bytes_trim(pl_bytes(text, strcspn(text, "]\r\n")));
-
-    r->current = pl_bytes_equal(name, pl_str(r->profile))  ? &r->own
-                 : pl_bytes_equal(name, pl_str("DEFAULT")) ? &r->inherited
-                                                           : NULL;
-}
-
-/* A comment takes a whole line, so a value may have # and ;. False: a value cannot be used. */
-static bool read_line(struct reader *r)
-{
-    size_t indent = strspn(r->line, " \t");
-    const char *text = r->line + indent, *value = text + strcspn(text, "=:");
-
-    if (strchr("#;\r\n", *text) != NULL || indent > r->parent_indent)
-        return true;
-    r->parent_indent = SIZE_MAX;
-    if (*text == '[')
-        begin_section(r, text + 1);
-    if (*text == '[' || *value == '\0')
-        return true;
-    for (int i = 0; i < FIELD_TOTAL && r->current != NULL; i++) {
-        if (!pl_http_word_equal(pl_bytes_trim(pl_bytes(text, (size_t)(value - text))),
-                                pl_str(field_names[i])))
-            continue;
-        r->current->has[i] = true;
-        return SET(r->current->values[i], pl_bytes_trim(pl_bytes(value + 1, strcspn(value + 1, "\r\n"))));
-    }
-    r->parent_indent = indent;
-    return true;
-}
-
-static struct pl_bytes value_of(const struct reader *r, enum field field)
-{
-    return pl_str((r->own.has[field] ? &r->own : &r->inherited)->values[field]);
-}
-
 static int read_file(struct pl_credentials *c, struct pl_reason *why)
 {
-    struct reader r = { .profile = c->profile != NULL ? c->profile : "default", .parent_indent = SIZE_MAX };
+    const char *profile = c->profile != NULL ? c->profile : "default";
     FILE *file = fopen(c->path, "re");
-    bool ok = true;
+    struct pl_sigv4_key key;
+    bool ok;
 
     if (file == NULL)
         return pl_reason_set(why, PL_ECONFIG, "--origin-credentials: cannot open %s: %s", c->path,
                              strerror(errno));
     fstat(fileno(file), &c->loaded);
-    while (ok && fgets(r.line, sizeof r.line, file) != NULL)
-        ok = read_line(&r);
+    ok = pl_aws_key_read(file, profile, &key);
     fclose(file);
-    ok = ok && take(c, value_of(&r, ID), value_of(&r, SECRET),
-                    value_of(&r, value_of(&r, SECURITY_TOKEN).len > 0 ? SECURITY_TOKEN : SESSION_TOKEN));
-    if (!ok)
+    if (ok)
+        adopt(c, &key);
+    else
         pl_reason_set(
             why, PL_ECONFIG,
             "--origin-credentials: expected [%s] with aws_access_key_id and aws_secret_access_key in %s",
-            shown(r.profile), c->path);
-    explicit_bzero(&r, sizeof r);
+            shown(profile), c->path);
+    explicit_bzero(&key, sizeof key);
     return ok ? 0 : PL_ECONFIG;
 }
 

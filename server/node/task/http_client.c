@@ -169,9 +169,16 @@ static size_t receive_header(char *data, size_t size, size_t count, void *header
     return line.len;
 }
 
-static size_t receive_body(char *data, size_t size, size_t count, void *body)
+static size_t body_bytes_max(const struct pl_http_client *client)
 {
-    return append_within(body, pl_bytes(data, size * count), PL_HTTP_CLIENT_BODY_MAX);
+    return client->body_bytes_max != 0 ? client->body_bytes_max : PL_HTTP_CLIENT_BODY_MAX;
+}
+
+static size_t receive_body(char *data, size_t size, size_t count, void *state)
+{
+    struct pl_http_client *client = state;
+
+    return append_within(&client->body, pl_bytes(data, size * count), body_bytes_max(client));
 }
 
 static int poll_cancelled(void *state, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
@@ -200,7 +207,7 @@ static bool set_policy(struct pl_http_client *client)
 static bool set_callbacks(struct pl_http_client *client)
 {
     return SET(client, HEADERFUNCTION, receive_header) && SET(client, HEADERDATA, &client->headers) &&
-           SET(client, WRITEFUNCTION, receive_body) && SET(client, WRITEDATA, &client->body) &&
+           SET(client, WRITEFUNCTION, receive_body) && SET(client, WRITEDATA, client) &&
            SET(client, XFERINFOFUNCTION, poll_cancelled) && SET(client, XFERINFODATA, client) &&
            SET(client, NOPROGRESS, 0L);
 }
@@ -256,7 +263,8 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
 }
 
 /* libcurl's detailed messages quote the host, so only its general ones are used. */
-static int explain(CURLcode code, uint32_t timeout_ms, struct pl_reason *why)
+static int explain(const struct pl_http_client *client, CURLcode code, uint32_t timeout_ms,
+                   struct pl_reason *why)
 {
     switch (code) {
     case CURLE_OPERATION_TIMEDOUT:
@@ -267,12 +275,13 @@ static int explain(CURLcode code, uint32_t timeout_ms, struct pl_reason *why)
     case CURLE_WRITE_ERROR:
     case CURLE_OUT_OF_MEMORY: /* also libcurl's result for an endless header line, which must count as a failure */
         return pl_reason_set(why, PL_EIO,
-                             "the response is too large: the limits are %d MB of body and %d KB of headers",
-                             PL_HTTP_CLIENT_BODY_MAX >> 20, PL_HTTP_CLIENT_HEADERS_MAX >> 10);
+                             "the response is too large: the limits are %zu MB of body and %d KB of headers",
+                             body_bytes_max(client) >> 20, PL_HTTP_CLIENT_HEADERS_MAX >> 10);
     case CURLE_PEER_FAILED_VERIFICATION:
         return pl_reason_set(why, PL_EIO,
                              "the server's certificate is expired, for another host, or from an unknown "
-                             "authority (see --script-ca)");
+                             "authority (see %s)",
+                             client->ca_flag != NULL ? client->ca_flag : "--script-ca");
     default:
         return pl_reason_set(why, PL_EIO, "%s", curl.easy_strerror(code));
     }
@@ -301,7 +310,7 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
     code = transfer(client, request);
     if (client->headers.failed || client->body.failed)
         return PL_ENOMEM;
-    return code == CURLE_OK ? 0 : explain(code, request->timeout_ms, why);
+    return code == CURLE_OK ? 0 : explain(client, code, request->timeout_ms, why);
 }
 
 bool pl_http_client_take_header(struct pl_bytes *headers, struct pl_bytes *name, struct pl_bytes *value)

@@ -23,13 +23,15 @@ struct pl_http_sender {
     void *state;
 };
 
-/** Set the first five fields and zero the rest. The strings must outlive the client. */
+/** Set the fields before `curl`, and zero the rest. The strings must outlive the client. */
 struct pl_http_client {
     const char *hosts;                   /* --script-hosts; NULL: none */
     const char *ca_file;                 /* --script-ca; NULL: the system's authorities only */
     const struct pl_http_sender *sender; /* NULL: libcurl. With a sender, no `hosts` means all hosts */
     bool (*is_cancelled)(void *state);   /* polled at least once a second during a request */
     void *state;
+    size_t body_bytes_max; /* of a response; 0: PL_HTTP_CLIENT_BODY_MAX */
+    const char *ca_flag;   /* what error messages call `ca_file`; NULL: --script-ca */
 
     void *curl;
     struct pl_buf request_headers; /* each one ends with a NUL */

@@ -1,4 +1,5 @@
 add_library(pl_protocol_http STATIC
+  aws_key.c
   encoding.c
   http.c
   http_chunks.c

@@ -73,24 +73,25 @@ static bool is_signed(const struct pl_sigv4_verifier *v, const char *wanted)
 
 /* --- the canonical request --- */
 
-static void append_encoded(struct pl_buf *out, struct pl_bytes text)
+void pl_sigv4_append_escaped(struct pl_buf *out, uint8_t c)
 {
     static const char digits[] = "0123456789ABCDEF";
+    char code[3] = { '%', digits[c >> 4], digits[c & 15] };
 
+    if ((c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
+        c == '.' || c == '~')
+        pl_buf_append_byte(out, c);
+    else
+        pl_buf_append(out, code, sizeof code);
+}
+
+static void append_encoded(struct pl_buf *out, struct pl_bytes text)
+{
     while (text.len > 0) {
         bool space = text.data[0] == '+';
         uint8_t c = (uint8_t)pl_sigv4_take_decoded(&text);
 
-        if (space)
-            c = ' ';
-        if ((c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
-            c == '_' || c == '.' || c == '~') {
-            pl_buf_append_byte(out, c);
-        } else {
-            char code[3] = { '%', digits[c >> 4], digits[c & 15] };
-
-            pl_buf_append(out, code, sizeof code);
-        }
+        pl_sigv4_append_escaped(out, space ? ' ' : c);
     }
 }
 
@@ -455,14 +456,30 @@ static void append_fields(struct pl_buf *out, const char *const fields[][2], siz
         }
 }
 
-/* `signer->text` has the canonical request up to its last line. */
-static bool sign_text(struct pl_sigv4_signer *signer, const char *time, struct pl_bytes body,
+static void write_hash(struct pl_bytes bytes, char hex[HEX_BYTES])
+{
+    uint8_t digest[HASH_BYTES];
+
+    hash(bytes, digest);
+    write_hex(digest, hex);
+}
+
+static void write_time(int64_t now_ms, char out[PL_SIGV4_TIME_LEN + 1])
+{
+    time_t now_s = (time_t)(now_ms / 1000);
+    struct tm calendar;
+
+    strftime(out, PL_SIGV4_TIME_LEN + 1, "%Y%m%dT%H%M%SZ", gmtime_r(&now_s, &calendar));
+}
+
+/* `signer->text` has the canonical request up to its last line. `hex` has the body's hash, and receives the signature. */
+static bool sign_text(struct pl_sigv4_signer *signer, const char *service, const char *time,
                       char hex[HEX_BYTES])
 {
     struct pl_access_key key = { .secret = pl_str(signer->key.secret) };
     struct pl_sigv4_signature s = { .scope = { [1] = pl_bytes(time, sizeof signer->day),
                                                signer->region,
-                                               pl_str("dynamodb"),
+                                               pl_str(service),
                                                pl_str("aws4_request") },
                                     .key = &key };
     struct pl_buf *text = &signer->text;
@@ -470,8 +487,6 @@ static bool sign_text(struct pl_sigv4_signer *signer, const char *time, struct p
     size_t canonical_len;
 
     memcpy(s.time, time, sizeof s.time);
-    hash(body, digest);
-    write_hex(digest, hex);
     pl_buf_append(text, hex, HEX_BYTES);
     if (text->failed || !prepare_day(signer, &s))
         return false;
@@ -481,6 +496,16 @@ static bool sign_text(struct pl_sigv4_signer *signer, const char *time, struct p
     sign(&signer->hmac, pl_buf_view(text), digest);
     write_hex(digest, hex);
     return !text->failed;
+}
+
+static void append_authorization(const struct pl_sigv4_signer *signer, const char *service, const char *time,
+                                 const char *names, const char hex[HEX_BYTES], struct pl_buf *out)
+{
+    pl_buf_append_format(out,
+                         "Authorization: AWS4-HMAC-SHA256 Credential=%s/%.8s/%.*s/%s/aws4_request, "
+                         "SignedHeaders=%s, Signature=%.*s\r\n",
+                         signer->key.id, time, (int)signer->region.len, signer->region.data, service, names,
+                         HEX_BYTES, hex);
 }
 
 void pl_sigv4_write_call(struct pl_sigv4_signer *signer, const char *host, const char *target,
@@ -495,23 +520,46 @@ void pl_sigv4_write_call(struct pl_sigv4_signer *signer, const char *host, const
     const char *names = signer->key.token[0] != '\0'
                             ? "content-type;host;x-amz-date;x-amz-security-token;x-amz-target"
                             : "content-type;host;x-amz-date;x-amz-target";
-    time_t now_s = (time_t)(now_ms / 1000);
-    struct tm calendar;
 
-    strftime(time, sizeof time, "%Y%m%dT%H%M%SZ", gmtime_r(&now_s, &calendar));
+    write_time(now_ms, time);
+    write_hash(body, hex);
     pl_buf_clear(&signer->text);
     pl_buf_append_bytes(&signer->text, pl_str("POST\n/\n\n"));
     append_fields(&signer->text, fields, sizeof fields / sizeof fields[0], "\n");
     pl_buf_append_format(&signer->text, "\n%s\n", names);
-    if (!sign_text(signer, time, body, hex)) {
+    if (!sign_text(signer, "dynamodb", time, hex)) {
         out->failed = true;
         return;
     }
     pl_buf_append_bytes(out, pl_str("POST / HTTP/1.1\r\n"));
     append_fields(out, fields, sizeof fields / sizeof fields[0], "\r\n");
-    pl_buf_append_format(out,
-                         "Authorization: AWS4-HMAC-SHA256 Credential=%s/%.8s/%.*s/dynamodb/aws4_request, "
-                         "SignedHeaders=%s, Signature=%.*s\r\n",
-                         signer->key.id, time, (int)signer->region.len, signer->region.data, names, HEX_BYTES,
-                         hex);
+    append_authorization(signer, "dynamodb", time, names, hex, out);
+}
+
+void pl_sigv4_write_s3_fields(struct pl_sigv4_signer *signer, const struct pl_sigv4_s3_request *request,
+                              struct pl_buf *out)
+{
+    char time[PL_SIGV4_TIME_LEN + 1] = "", body_hash[HEX_BYTES + 1] = "", hex[HEX_BYTES];
+    const char *const fields[][2] = { { "host:", request->host },
+                                      { "x-amz-content-sha256:", body_hash },
+                                      { "x-amz-date:", time },
+                                      { "x-amz-security-token:", signer->key.token } };
+    const char *names = signer->key.token[0] != '\0'
+                            ? "host;x-amz-content-sha256;x-amz-date;x-amz-security-token"
+                            : "host;x-amz-content-sha256;x-amz-date";
+    const size_t count = sizeof fields / sizeof fields[0];
+
+    write_time(request->now_ms, time);
+    write_hash(request->body, body_hash);
+    memcpy(hex, body_hash, sizeof hex);
+    pl_buf_clear(&signer->text);
+    pl_buf_append_format(&signer->text, "%s\n%s\n%s\n", request->method, request->path, request->query);
+    append_fields(&signer->text, fields, count, "\n");
+    pl_buf_append_format(&signer->text, "\n%s\n", names);
+    if (!sign_text(signer, "s3", time, hex)) {
+        out->failed = true;
+        return;
+    }
+    append_fields(out, fields + 1, count - 1, "\r\n");
+    append_authorization(signer, "s3", time, names, hex, out);
 }

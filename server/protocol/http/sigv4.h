@@ -64,14 +64,14 @@ int pl_sigv4_append_signer(const struct pl_http_head *head, struct pl_buf *words
 /** Append the decoded value of a parameter of the query. False: there is no such parameter. */
 bool pl_sigv4_append_parameter(const struct pl_http_head *head, const char *name, struct pl_buf *out);
 
-/* --- signing, for a cache's own requests --- */
+/* --- signing, for the requests of a cache and of an archive --- */
 
 struct pl_sigv4_key {
     char id[128], secret[512];
     char token[8192]; /* of a session; empty: none */
 };
 
-/** For one thread. Zeroed memory with a region, after pl_sigv4_signer_use(). */
+/** For one thread and one service. Zeroed memory with a region, after pl_sigv4_signer_use(). */
 struct pl_sigv4_signer {
     struct pl_bytes region;
     struct pl_sigv4_key key;
@@ -89,5 +89,19 @@ void pl_sigv4_signer_deinit(struct pl_sigv4_signer *signer);
  */
 void pl_sigv4_write_call(struct pl_sigv4_signer *signer, const char *host, const char *target,
                          struct pl_bytes body, int64_t now_ms, struct pl_buf *out);
+
+/** Append a byte of a path or a query, percent-encoded as a signature needs it. */
+void pl_sigv4_append_escaped(struct pl_buf *out, uint8_t c);
+
+struct pl_sigv4_s3_request {
+    const char *method, *host;
+    const char *path, *query; /* escaped. The query's parameters are sorted by name */
+    struct pl_bytes body;
+    int64_t now_ms;
+};
+
+/** Append the header lines that sign a request to S3, except for Host. A lack of memory shows in pl_buf_status(). */
+void pl_sigv4_write_s3_fields(struct pl_sigv4_signer *signer, const struct pl_sigv4_s3_request *request,
+                              struct pl_buf *out);
 
 #endif

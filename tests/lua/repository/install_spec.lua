@@ -130,7 +130,7 @@ describe("cmake --install #long", function()
 
   it_with("systemd-analyze", "leaves units that systemd accepts", function()
     for _, unit in ipairs { "perilune.service", "perilune-cache.service", "perilune-backup.service",
-      "perilune-backup.timer" } do
+      "perilune-backup.timer", "perilune-archive.service" } do
       local said = run(("systemd-analyze verify --man=no %s/lib/systemd/system/%s"):format(prefix, unit))
       assert.is_nil(said:find(unit, 1, true), said)
     end

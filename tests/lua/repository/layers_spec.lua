@@ -91,10 +91,12 @@ local FOLDERS = {
   { "cli/transfer", "storage/disk", "storage/store", "storage/raft", "engine/script", "engine/catalog",
     "engine/shard", "node", "node/backup", "daemon/backup", "daemon/line", "daemon", "cli/format",
     "cli/client" },
+  { "cli/repository", "node/task", "protocol/net", "protocol/http", "cli/format" },
+  { "cli/archive", "storage/disk", "node/archive", "cli/format", "cli/client", "cli/transfer", "cli/repository" },
   { "cli/local", "storage/disk", "daemon/local", "daemon", "cli/format", "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
     "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
-    "cli/cluster", "cli/transfer", "cli/local" },
+    "cli/cluster", "cli/transfer", "cli/archive", "cli/local" },
 }
 
 local function part_of(folder)

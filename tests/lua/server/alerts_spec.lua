@@ -19,7 +19,14 @@ tests:
       - { series: 'perilune_last_backup_timestamp_seconds{job="ring",instance="b"}', values: 0x240 72000x160 }
       - { series: 'perilune_any_node_may_stop{job="degraded"}', values: 1 0 0 0 0 0 }
       - { series: 'perilune_any_node_may_stop{job="upgraded"}', values: 1 0 1 0 1 0 }
+      - { series: 'perilune_archive_lag_seconds{job="dead"}', values: 0+300x5 }
+      - { series: 'perilune_archive_lag_seconds{job="healthy"}', values: 4x5 }
+      - { series: 'perilune_archive_kept_bytes{job="dead"}', values: 2000000000x5 }
+      - { series: 'perilune_archive_kept_bytes{job="healthy"}', values: 60000000x5 }
     promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname=~"PeriluneArchive.*",alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{job="dead"}', value: 2 }]
       - expr: count by (job) (ALERTS{alertname="PeriluneBackupOld",alertstate="firing"})
         eval_time: 30h
         exp_samples: [{ labels: '{job="stopped"}', value: 1 }, { labels: '{job="never"}', value: 1 }]
@@ -29,7 +36,7 @@ tests:
 ]]
 
 describe("the alerts #long #direct", function()
-  it("fire when backups stop, and when no node may stop for long", function()
+  it("fire when backups or the archive stop, and when no node may stop for long", function()
     local folder = server.new_folder()
     finally(function() server.remove(folder) end)
     assert(io.open(folder .. "/test.yml", "w")):write(TEST:format(lfs.currentdir())):close()

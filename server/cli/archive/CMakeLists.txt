@@ -1,0 +1,11 @@
+add_library(pl_cli_archive STATIC
+  archiver.c
+  collector.c
+  commands.c
+  commit.c
+  inspect.c
+  prune.c
+  restore.c
+  source.c
+  timeline.c)
+target_link_libraries(pl_cli_archive PUBLIC pl_node_archive pl_cli_repository pl_cli_transfer)

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLI_ARCHIVE_ARCHIVE_H
+#define PL_CLI_ARCHIVE_ARCHIVE_H
+
+#include "cli/archive/timeline.h"
+#include "cli/transfer/transfer.h"
+
+/** What the command line asks for. Texts are NULL where it says nothing. */
+struct pl_archive_options {
+    struct pl_repository_options repository;
+    const char *key_path; /* NULL: --unencrypted */
+    const char *timeline;
+    struct pl_transfer transfer; /* the database, and what a restore makes */
+    uint64_t commit;             /* 0: none */
+    uint64_t interval_ms, base_interval_ms, keep_ms;
+    bool runs_once, needs_base;
+};
+
+/* The commands. `timeline` is open. Each reports its progress and its result, and the caller prints a failure. */
+int pl_archive_run(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                   struct pl_reason *why);
+int pl_archive_list(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                    struct pl_reason *why);
+int pl_archive_verify(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                      struct pl_reason *why);
+int pl_archive_prune(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                     struct pl_reason *why);
+int pl_archive_restore(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                       struct pl_reason *why);
+
+/**
+ * Prune the current timeline, and add the number of deleted objects to `deleted_count`. PL_EDENIED: the credentials may not
+ * delete, and nothing has changed.
+ */
+int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
+                              uint64_t *deleted_count, struct pl_reason *why);
+
+#endif

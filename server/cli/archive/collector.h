@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLI_ARCHIVE_COLLECTOR_H
+#define PL_CLI_ARCHIVE_COLLECTOR_H
+
+#include "base/logger.h"
+#include "cli/archive/archive.h"
+#include "cli/archive/source.h"
+
+/**
+ * Continues one timeline, in rounds:
+ *
+ *     begin a base if one is due ─▸ read each group's log ─▸ read pages ─▸ look for new groups ─▸ commit ─▸ ARCHIVE DONE
+ *
+ * It also commits within a round, whenever some megabytes have gathered. A group that does not answer is left out of the round,
+ * so the others are archived, but the restorable time stands still.
+ */
+enum { PL_COLLECTOR_LABEL_MAX = 200 };
+
+/** Set the members before `head`, and zero the rest. */
+struct pl_collector {
+    const struct pl_archive_options *options;
+    const struct pl_logger *logger;
+    struct pl_timeline *timeline;
+    struct pl_archive_source *source;
+    char id[PL_COMMIT_ID_MAX];          /* of this process */
+    char label[PL_COLLECTOR_LABEL_MAX]; /* what the database calls the destination and the timeline */
+    bool needs_base;                    /* begin one as soon as none is unfinished */
+
+    struct pl_commit head; /* the newest commit; the caller sets it, and then calls pl_collector_rewind() */
+    struct pl_commit next;
+    struct pl_buf pieces;  /* of `next` */
+    bool has_changes;      /* they have more than stamps */
+    uint64_t committed_ms; /* monotonic */
+
+    /* The result of the last round. */
+    bool has_backlog;
+    int skipped_rc; /* the first failure of a group that was left out; 0: none */
+    struct pl_reason skipped_why;
+};
+
+void pl_collector_deinit(struct pl_collector *collector);
+
+/** Forget all that is not in `head`. Call it after every round that has not returned 0. PL_ENOMEM. */
+int pl_collector_rewind(struct pl_collector *collector);
+
+/**
+ * Returns 0, a failure, or the reason why the timeline cannot be continued as it is: PL_ARCHIVE_FORKED, PL_ARCHIVE_OFF,
+ * PL_ARCHIVE_TAKEN, or PL_ARCHIVE_STALE if another archiver writes it.
+ */
+int pl_collector_run_round(struct pl_collector *collector, struct pl_reason *why);
+
+#endif

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/archive/archive.h"
+#include "cli/format/cancel.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/*
+ *     choose the oldest base to keep ─▸ verify the two newest ─▸ commit the new beginning ─▸ delete what is before it
+ *
+ * Ages are counted back from the newest commit, both by the database's stamps and by the storage's clock. So one wrong clock
+ * deletes nothing early, and an archive whose database is lost does not age at all.
+ */
+enum { BASES_MIN = 2, TRIES_MAX = 100 };
+
+static bool was_stored_before(const struct pl_timeline_objects *objects, uint64_t number, int64_t limit_ms)
+{
+    for (size_t i = 0; i < objects->count; i++)
+        if (objects->each[i].number == number)
+            return objects->each[i].modified_ms > 0 && objects->each[i].modified_ms <= limit_ms;
+    return false;
+}
+
+/* The newest base that is usable at the beginning of the window. NULL: no base may go. */
+static const struct pl_commit_base *choose_oldest(const struct pl_commit *head,
+                                                  const struct pl_timeline_objects *objects, uint64_t keep_ms)
+{
+    int64_t stored_limit_ms = objects->each[objects->count - 1].modified_ms - (int64_t)keep_ms;
+
+    for (size_t i = head->base_count > BASES_MIN ? head->base_count - BASES_MIN : 0; i > 0; i--) {
+        const struct pl_commit_base *base = &head->bases[i];
+
+        if (base->from_ms + keep_ms <= pl_commit_newest_base(head)->until_ms &&
+            was_stored_before(objects, base->usable_commit, stored_limit_ms))
+            return base;
+    }
+    return NULL;
+}
+
+static int verify_newest(struct pl_timeline *timeline, const struct pl_commit *head, bool shows_progress,
+                         struct pl_reason *why)
+{
+    struct pl_timeline_walk walk = { .first = head->bases[head->base_count - BASES_MIN].first_commit,
+                                     .last = head->number,
+                                     .verb = shows_progress ? "verified" : NULL };
+    struct pl_reason failure = { { 0 } };
+    int rc = pl_timeline_walk(timeline, &walk, &failure);
+
+    return rc == 0
+               ? 0
+               : pl_reason_set(why, rc,
+                               "nothing was deleted, because the two newest bases could not be verified: %s",
+                               pl_reason_text(&failure, rc));
+}
+
+static void forget_before(struct pl_commit *commit, const struct pl_commit_base *oldest)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < commit->base_count; i++)
+        if (commit->bases[i].id >= oldest->id)
+            commit->bases[kept++] = commit->bases[i];
+    commit->base_count = kept;
+    kept = 0;
+    for (size_t i = 0; i < commit->unsure_count; i++)
+        if (commit->unsure[i].until_ms >= oldest->from_ms)
+            commit->unsure[kept++] = commit->unsure[i];
+    commit->unsure_count = kept;
+    if (commit->first_kept < oldest->first_commit)
+        commit->first_kept = oldest->first_commit;
+}
+
+/* The commit keeps the archiver's ID, so a running archiver continues after it. `head` becomes that commit. */
+static int commit_beginning(struct pl_timeline *timeline, struct pl_commit *head,
+                            struct pl_commit_base oldest, struct pl_reason *why)
+{
+    int rc = pl_timeline_read_head(timeline, head, why);
+
+    for (int i = 0; rc == 0; i++) {
+        pl_commit_advance(head);
+        forget_before(head, &oldest);
+        rc = pl_timeline_write(timeline, head, pl_str(""), why);
+        if (rc != PL_EEXISTS || i == TRIES_MAX)
+            break;
+        rc = pl_timeline_read(timeline, head->number, head, NULL, why);
+    }
+    return rc;
+}
+
+static int delete_before(struct pl_timeline *timeline, const struct pl_timeline_objects *objects,
+                         uint64_t first_kept, bool shows_progress, uint64_t *deleted_count,
+                         struct pl_reason *why)
+{
+    struct pl_progress_meter meter = pl_progress_begin("deleted", 0);
+    int rc = 0;
+
+    meter.unit = "commits";
+    for (size_t i = 0; rc == 0 && i < objects->count && objects->each[i].number < first_kept; i++) {
+        rc = pl_cancel_was_requested() ? pl_reason_set(why, PL_ECANCELLED, "interrupted")
+                                       : pl_timeline_delete(timeline, objects->each[i].number, why);
+        *deleted_count += rc == 0;
+        if (rc == 0 && shows_progress)
+            rc = pl_progress_show(&meter, *deleted_count, why);
+    }
+    return rc;
+}
+
+int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
+                              uint64_t *deleted_count, struct pl_reason *why)
+{
+    const struct pl_commit_base *oldest = NULL;
+    struct pl_timeline_objects objects;
+    struct pl_commit head = { 0 };
+    int rc = pl_timeline_list_objects(timeline, &objects, why);
+
+    if (rc == 0)
+        rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, &head, NULL, why);
+    if (rc == 0)
+        oldest = choose_oldest(&head, &objects, keep_ms);
+    if (oldest != NULL) {
+        rc = pl_timeline_delete(timeline, 0,
+                                why); /* there is no commit 0, so this only tests the permission */
+        if (rc == 0)
+            rc = verify_newest(timeline, &head, shows_progress, why);
+        if (rc == 0)
+            rc = commit_beginning(timeline, &head, *oldest, why);
+    }
+    if (rc == 0)
+        rc = delete_before(timeline, &objects, head.first_kept, shows_progress, deleted_count, why);
+    pl_commit_deinit(&head);
+    free(objects.each);
+    return rc;
+}
+
+int pl_archive_prune(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                     struct pl_reason *why)
+{
+    uint64_t count = 0;
+    int rc = pl_timeline_choose(timeline, options->timeline, why);
+
+    if (rc == 0)
+        rc = pl_archive_prune_timeline(timeline, options->keep_ms, true, &count, why);
+    if (rc == 0)
+        pl_progress_note("deleted %" PRIu64 " commit%s of the timeline %s", count, count == 1 ? "" : "s",
+                         timeline->name);
+    return rc;
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/archive/timeline.h"
+
+#include "base/text.h"
+#include "cli/format/cancel.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { NUMBER_DIGITS = 20 };
+
+int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
+                     const char *key_path, struct pl_reason *why)
+{
+    int rc;
+
+    *timeline = (struct pl_timeline){ .is_encrypted = key_path != NULL };
+    rc = key_path == NULL ? 0 : pl_secrets_read(key_path, &timeline->secrets, why);
+    return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
+}
+
+void pl_timeline_close(struct pl_timeline *timeline)
+{
+    pl_repository_close(timeline->repository);
+    pl_secrets_wipe(&timeline->secrets);
+    pl_buf_deinit(&timeline->sealed);
+    pl_buf_deinit(&timeline->content);
+}
+
+/* ---- names ------------------------------------------------------------------------------------------ */
+
+bool pl_timeline_is_name(const char *text)
+{
+    return strlen(text) == PL_TIMELINE_NAME_MAX - 1 && text[strspn(text, "0123456789abcdefTZ-")] == '\0';
+}
+
+void pl_timeline_make_name(char out[PL_TIMELINE_NAME_MAX])
+{
+    char id[PL_COMMIT_ID_MAX], moment[32];
+    time_t now_s = time(NULL);
+    struct tm calendar;
+
+    pl_commit_make_id(id);
+    strftime(moment, sizeof moment, "%Y%m%dT%H%M%SZ", gmtime_r(&now_s, &calendar));
+    snprintf(out, PL_TIMELINE_NAME_MAX, "%.16s-%.8s", moment, id);
+}
+
+static void note_name(void *names, const struct pl_repository_entry *entry)
+{
+    if (entry->is_folder && pl_timeline_is_name(entry->name))
+        pl_buf_append(names, entry->name, PL_TIMELINE_NAME_MAX);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* `visit` appends elements of `size` bytes to `out`. It is empty after a failure. */
+static int list_sorted(struct pl_timeline *timeline, const char *folder, pl_repository_visit_fn visit,
+                       size_t size, int (*compare)(const void *, const void *), struct pl_buf *out,
+                       struct pl_reason *why)
+{
+    int rc = pl_repository_list(timeline->repository, folder, visit, out, why);
+
+    if (rc == 0)
+        rc = pl_buf_status(out);
+    if (rc != 0)
+        pl_buf_deinit(out);
+    else if (out->len > 0)
+        qsort(out->data, out->len / size, size, compare);
+    return rc;
+}
+
+int pl_timeline_list_names(struct pl_timeline *timeline, struct pl_timeline_names *out, struct pl_reason *why)
+{
+    struct pl_buf names = { 0 };
+    int rc = list_sorted(timeline, "", note_name, sizeof *out->each, compare_names, &names, why);
+
+    *out = (struct pl_timeline_names){ (void *)names.data, names.len / sizeof *out->each };
+    if (rc == 0 && out->count == 0)
+        return pl_reason_set(why, PL_ENOTFOUND, "there is no archive in %s",
+                             timeline->repository->destination);
+    return rc;
+}
+
+int pl_timeline_choose(struct pl_timeline *timeline, const char *name, struct pl_reason *why)
+{
+    struct pl_timeline_names names;
+    int rc = pl_timeline_list_names(timeline, &names, why);
+
+    if (rc == 0 && name == NULL && names.count > 1)
+        rc = pl_reason_set(
+            why, PL_EINVALID,
+            "%s has %zu timelines: choose one with --timeline. perilune archive list shows them",
+            timeline->repository->destination, names.count);
+    else if (rc == 0 && name != NULL &&
+             bsearch(name, names.each, names.count, sizeof *names.each, compare_names) == NULL)
+        rc = pl_reason_set(why, PL_ENOTFOUND, "%s has no timeline %s", timeline->repository->destination,
+                           name);
+    else if (rc == 0)
+        pl_text_fill(timeline->name, sizeof timeline->name, name != NULL ? name : names.each[0]);
+    free(names.each);
+    return rc;
+}
+
+/* ---- commits ---------------------------------------------------------------------------------------- */
+
+static void name_object(const struct pl_timeline *timeline, uint64_t number, char out[PL_REPOSITORY_NAME_MAX])
+{
+    snprintf(out, PL_REPOSITORY_NAME_MAX, "%s/%0*" PRIu64, timeline->name, NUMBER_DIGITS, number);
+}
+
+static const struct pl_secrets *secrets_of(const struct pl_timeline *timeline)
+{
+    return timeline->is_encrypted ? &timeline->secrets : NULL;
+}
+
+static void note_object(void *objects, const struct pl_repository_entry *entry)
+{
+    struct pl_timeline_object object = { strtoull(entry->name, NULL, 10), entry->modified_ms };
+
+    if (!entry->is_folder && strspn(entry->name, "0123456789") == NUMBER_DIGITS &&
+        entry->name[NUMBER_DIGITS] == '\0')
+        pl_buf_append(objects, &object, sizeof object);
+}
+
+static int compare_objects(const void *left, const void *right)
+{
+    const struct pl_timeline_object *a = left, *b = right;
+
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+int pl_timeline_list_objects(struct pl_timeline *timeline, struct pl_timeline_objects *out,
+                             struct pl_reason *why)
+{
+    struct pl_buf objects = { 0 };
+    char folder[PL_REPOSITORY_NAME_MAX];
+    int rc;
+
+    snprintf(folder, sizeof folder, "%s/", timeline->name);
+    rc = list_sorted(timeline, folder, note_object, sizeof *out->each, compare_objects, &objects, why);
+    *out = (struct pl_timeline_objects){ (void *)objects.data, objects.len / sizeof *out->each };
+    if (rc == 0 && out->count == 0)
+        return pl_reason_set(why, PL_ENOTFOUND, "the timeline %s has no commit", timeline->name);
+    return rc;
+}
+
+int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
+                     struct pl_bytes *pieces, struct pl_reason *why)
+{
+    char name[PL_REPOSITORY_NAME_MAX];
+    struct pl_bytes ignored;
+    int rc;
+
+    name_object(timeline, number, name);
+    rc = pl_repository_get(timeline->repository, name, &timeline->sealed, why);
+    if (rc == 0)
+        rc = pl_envelope_open(secrets_of(timeline), name, &timeline->sealed, &timeline->content, why);
+    if (rc != 0)
+        return rc;
+    rc = pl_commit_decode(pl_buf_view(&timeline->content), out, pieces != NULL ? pieces : &ignored);
+    if (rc == PL_ECORRUPT || (rc == 0 && out->number != number))
+        return pl_reason_set(why, PL_ECORRUPT, "the object %s is not a commit", name);
+    return rc;
+}
+
+int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, struct pl_reason *why)
+{
+    struct pl_timeline_objects objects;
+    int rc = pl_timeline_list_objects(timeline, &objects, why);
+
+    if (rc == 0)
+        rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, out, NULL, why);
+    free(objects.each);
+    return rc;
+}
+
+int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *commit, struct pl_bytes pieces,
+                      struct pl_reason *why)
+{
+    char name[PL_REPOSITORY_NAME_MAX];
+    int rc;
+
+    name_object(timeline, commit->number, name);
+    pl_buf_clear(&timeline->content);
+    pl_commit_encode(commit, &timeline->content);
+    pl_buf_append_bytes(&timeline->content, pieces);
+    rc = pl_buf_status(&timeline->content);
+    if (rc == 0)
+        rc = pl_envelope_seal(secrets_of(timeline), name, pl_buf_view(&timeline->content), &timeline->sealed);
+    return rc != 0 ? rc : pl_repository_put(timeline->repository, name, pl_buf_view(&timeline->sealed), why);
+}
+
+int pl_timeline_delete(struct pl_timeline *timeline, uint64_t number, struct pl_reason *why)
+{
+    char name[PL_REPOSITORY_NAME_MAX];
+
+    name_object(timeline, number, name);
+    return pl_repository_delete(timeline->repository, name, why);
+}
+
+/* `commit` is the one before `number`, or zeroed. */
+static int step(struct pl_timeline *timeline, const struct pl_timeline_walk *walk, uint64_t number,
+                struct pl_commit *commit, struct pl_reason *why)
+{
+    char previous_id[PL_COMMIT_ID_MAX];
+    struct pl_bytes pieces = { 0 };
+    int rc;
+
+    if (pl_cancel_was_requested())
+        return pl_reason_set(why, PL_ECANCELLED, "interrupted");
+    memcpy(previous_id, commit->id, sizeof previous_id);
+    rc = pl_timeline_read(timeline, number, commit, &pieces, why);
+    if (rc == 0 && number > walk->first && strcmp(previous_id, commit->previous_id) != 0)
+        return pl_reason_set(why, PL_ECORRUPT,
+                             "commit %" PRIu64 " of the timeline %s does not follow the commit before it",
+                             number, timeline->name);
+    return rc != 0 || walk->visit == NULL ? rc : walk->visit(walk->state, commit, pieces, why);
+}
+
+int pl_timeline_walk(struct pl_timeline *timeline, const struct pl_timeline_walk *walk, struct pl_reason *why)
+{
+    struct pl_progress_meter meter = pl_progress_begin(walk->verb, walk->last - walk->first + 1);
+    struct pl_commit commit = { 0 };
+    int rc = 0;
+
+    meter.unit = "commits";
+    for (uint64_t number = walk->first; rc == 0 && number <= walk->last; number++) {
+        rc = step(timeline, walk, number, &commit, why);
+        if (rc == 0 && walk->verb != NULL)
+            rc = pl_progress_show(&meter, number - walk->first + 1, why);
+    }
+    pl_commit_deinit(&commit);
+    return rc < 0 ? rc : 0;
+}

@@ -1,0 +1,313 @@
+--- `perilune archive` and `perilune restore`, with one server and a folder.
+local archive = require "archive"
+local eventually = require "eventually"
+local lfs = require "lfs"
+local server = require "server"
+local workbench = require "workbench"
+
+local at, store
+
+local function put(id) at:ask(('PUT Things {"Id":%d,"V":"confidential"}'):format(id)) end
+
+local function once(more) return store:run("archive run", ("--once --connect %s %s"):format(at.server.address, more or "")) end
+
+local function object(number, timeline)
+  return ("archive/%s/%020d"):format(timeline or store:timelines()[1].name, number)
+end
+
+local function expect_latest(more) assert.are.equal(at:items "Things", store:restored("Things", more)) end
+
+--- Write an item, and wait until a running archiver has it.
+local function put_and_wait(id)
+  local before_ms = archive.now_ms()
+  put(id)
+  eventually("the write is restorable", function()
+    store:wait_for_time(before_ms)
+    return store:restored "Things" == at:items "Things"
+  end)
+end
+
+local function refuses_restore(more, sentence)
+  store:fails("restore", "new " .. more, sentence)
+  assert.is_nil(lfs.attributes(at.folder .. "/new"))
+end
+
+--- The present, which is later than all earlier writes and earlier than all later ones.
+local function mark_time()
+  local start_ms, ms = archive.now_ms(), nil
+  repeat ms = archive.now_ms() until ms > start_ms + 2
+  repeat until archive.now_ms() > ms + 2
+  return archive.format_time(ms)
+end
+
+describe("an archive in a folder #direct", function()
+  before_each(function()
+    at = workbench.open()
+    store = archive.open(at.folder)
+    at:ask 'CREATE Things {"partition_key":"Id:N"}'
+    put(1)
+  end)
+
+  after_each(function()
+    store:close()
+    at:close()
+  end)
+
+  it("restores each moment, each commit and one table", function()
+    local too_early = mark_time()
+    local commit, first = once():match "in commit (%d+)", at:items "Things"
+    put(2)
+    local time, second = mark_time(), at:items "Things"
+    at:ask 'DEL Things {"Id":1}'
+    once()
+    expect_latest()
+    assert.are.equal(first, store:restored("Things", "--commit " .. commit))
+    assert.are.equal(second, store:restored("Things", "--at " .. time))
+    store:run("restore", ("--at %s --table Things --as Old --connect %s"):format(time, at.server.address))
+    assert.are.equal(second, at:items "Old")
+    store:fails("restore", "--table Absent --connect " .. at.server.address, "there was no table Absent")
+    refuses_restore("--at " .. too_early, "the archive reaches from")
+    refuses_restore("--at 2999-01-01T00:00Z", "Use --at latest")
+    store:fails("restore", "data", "is not empty")
+  end)
+
+  it("continues after the archiver or the server is killed, and prunes meanwhile #threads", function()
+    local address = at.server.address
+    store:start(address)
+    put_and_wait(2)
+    store:close()
+    put(3)
+    local archiver = store:start(address, "--base-interval 300ms --keep-days 0")
+    store:wait_for_log "pruned the archive"
+    at:kill()
+    store:wait_for_log "cannot archive, and will try again"
+    at:serve("data", "--listen", address)
+    put(4)
+    store:wait_for_log "archiving works again"
+    store:stop(archiver)
+    once()
+    expect_latest()
+    assert.are.equal(1, #store:timelines())
+    assert.is_true(store:timelines()[1].first > 1)
+    store:run "archive verify"
+  end)
+
+  it("has one of two archivers stand by, which takes over when the other dies", function()
+    local first, second = store:start(at.server.address), store:start(at.server.address)
+    local id = 1
+    eventually("an archiver stands by", function()
+      id = id + 1
+      put(id)
+      return store:log():find "standing by"
+    end)
+    for _, archiver in ipairs { first, second } do
+      server.pause(archiver.pid)
+      id = id + 1
+      put_and_wait(id)
+      server.execute("kill -CONT " .. archiver.pid)
+    end
+    assert.are.equal(1, #store:timelines())
+    store:run "archive verify"
+  end)
+
+  it("refuses a second destination until ARCHIVE OFF", function()
+    once()
+    local other = archive.open(at.folder, "other")
+    other:fails("archive run", "--connect " .. at.server.address, ("is archived to %s/archive/"):format(at.folder))
+    at:ask "ARCHIVE OFF"
+    other:run("archive run", "--once --connect " .. at.server.address)
+    assert.are.equal(at:items "Things", other:restored "Things")
+  end)
+
+  describe("begins a new timeline, and keeps the old one, for", function()
+    local function expect_new_timeline(cause, old_items)
+      local old = store:timelines()[1].name
+      assert.is_truthy(once():find("began a new timeline.*" .. cause))
+      local timelines = store:timelines()
+      assert.are.equal(2, #timelines)
+      refuses_restore("", "choose one with --timeline")
+      store:fails("archive prune", "", "choose one with --timeline")
+      expect_latest("--timeline " .. timelines[timelines[1].name == old and 2 or 1].name)
+      assert.are.equal(old_items, store:restored("Things", "--timeline " .. old))
+    end
+
+    it("a server that has lost its disk", function()
+      once()
+      local items = at:items "Things"
+      at:serve "empty"
+      at:ask 'CREATE Things {"partition_key":"Id:N"}'
+      expect_new_timeline("is new", items)
+    end)
+
+    it("a restored server", function()
+      once()
+      store:run("restore", "new.data")
+      at:serve "new.data"
+      expect_new_timeline("restored", at:items "Things")
+    end)
+
+    it("an old snapshot", function()
+      once()
+      at:stop()
+      at:run "cp -a data snapshot"
+      at:serve "data"
+      put(2)
+      once()
+      local items = at:items "Things"
+      at:serve "snapshot"
+      for id = 3, 9 do put(id) end
+      expect_new_timeline("earlier state", items)
+    end)
+
+    it("a server that has founded a cluster", function()
+      once()
+      at:serve("data", "--found", "--peer", "127.0.0.1:0", "--name", "n1")
+      expect_new_timeline("", at:items "Things")
+    end)
+
+    it("an archive whose newest commit was deleted", function()
+      local kept, items = tonumber(once():match "in commit (%d+)"), at:items "Things"
+      put(2)
+      for number = kept + 1, tonumber(once():match "in commit (%d+)") do at:run("rm " .. object(number)) end
+      expect_new_timeline("are missing", items)
+    end)
+  end)
+
+  it("catches up after the folder was away, and records a gap if the journal was trimmed #long", function()
+    at:serve("data", "--archive-keep-mb", "1", "--memory-mb", "8")
+    once()
+    local before, items = store:timelines()[1].windows[1][2], at:items "Things"
+    put(2)
+    local during = mark_time()
+    at:run "mv archive away && touch archive"
+    local archiver = store:start(at.server.address)
+    store:wait_for_log "cannot archive, and will try again"
+    at:write_rows("rows", 100, ("v"):rep(300000))
+    eventually("the journal is trimmed", function()
+      at:run "perilune import $AT Things rows"
+      return not at:run "ls data/*/ -R":find "never"
+    end)
+    at:run "rm archive && mv away archive"
+    store:wait_for_log "the archive has a gap"
+    store:wait_for_log "archived a base"
+    store:stop(archiver)
+    expect_latest()
+    refuses_restore("--at " .. during, "the archive has a gap from")
+    assert.are.equal(items, store:restored("Things", "--at " .. before))
+  end)
+
+  it("refuses a wrong key and a missing, changed or moved object, and restores nothing", function()
+    local good, items = tonumber(once():match "in commit (%d+)"), at:items "Things"
+    for id = 2, 4 do
+      put(id)
+      once()
+    end
+    local victim, next_one = object(good + 1), object(good + 2)
+    local function refuses(sentence)
+      refuses_restore("", sentence)
+      store:fails("archive verify", "", sentence)
+      assert.are.equal(items, store:restored("Things", "--commit " .. good))
+    end
+    at:run("mv " .. victim .. " saved")
+    refuses(victim .. " is missing")
+    at:run(("cp %s %s"):format(next_one, victim))
+    refuses "is damaged, or was changed or renamed"
+    at:write(victim, at:read "saved":sub(1, -2))
+    refuses "is damaged, or was changed or renamed"
+    once "--new-base"
+    expect_latest()
+
+    at:run "mv key right && perilune secret key"
+    refuses_restore("", "wrong key")
+    store:fails("archive run", "--connect " .. at.server.address, "wrong key")
+    at:fails("perilune restore archive new --unencrypted", "is encrypted: use --key-file")
+    assert.are.equal(1, #at:run "ls -d archive/*/":gsub("[^\n]", ""))
+  end)
+
+  it("changes its key, and shows neither keys nor items", function()
+    local said = once()
+    at:run "mv key old && perilune secret new && cat new old >key && chmod 600 key"
+    put(2)
+    said = said .. once() .. store:run "archive list" .. store:run "archive verify"
+    expect_latest()
+    for line in at:read "key":gmatch "%S+" do assert.is_nil(said:find(line, 1, true)) end
+    at:expect(1, "grep -r -e confidential -e Things archive")
+    at:run "cp new key"
+    store:fails("archive verify", "", "wrong key")
+    once "--new-base"
+    expect_latest()
+  end)
+
+  it("works without a key only if asked to", function()
+    at:expect(2, "perilune archive run plain $AT", "either --key-file FILE or --unencrypted")
+    at:run "perilune archive run plain $AT --unencrypted --once"
+    at:expect(2, "perilune restore plain new", "either --key-file FILE or --unencrypted")
+    at:fails("perilune restore plain new --key-file key", "is not encrypted")
+    at:run "perilune restore plain new --unencrypted"
+    assert.are.equal(at:items "Things", store:export("new", "Things"))
+  end)
+
+  it("prunes only what is old by both clocks, and never the last two good bases", function()
+    local times = {}
+    for id = 1, 4 do
+      put(id)
+      once "--new-base"
+      times[id] = store:timelines()[1].windows[1][2]
+    end
+    store:run("archive prune", "", "deleted 0 commits")
+    local last = object(store:timelines()[1].last)
+    at:run("touch -d '1 year ago' archive/*/* && touch " .. last)
+    store:run("archive prune", "", "deleted 0 commits")
+    at:run("touch archive/*/* && touch -d '1 hour ago' " .. last)
+    store:run("archive prune", "--keep-days 0", "deleted 0 commits")
+
+    local victim = object(store:timelines()[1].last - 1)
+    at:run(("touch %s && mv %s saved"):format(last, victim))
+    store:fails("archive prune", "--keep-days 0", "nothing was deleted")
+    at:run(("test -e %s && mv saved %s && cp %s stale"):format(object(1), victim, object(1)))
+    for _ = 1, 2 do store:run("archive prune", "--keep-days 0") end
+    assert.are.equal(2, store:timelines()[1].bases)
+    at:run(("test ! -e %s && cp stale %s"):format(object(1), object(1))) -- as a stalled archiver could
+    refuses_restore("--at " .. times[2], "the archive reaches from")
+    assert.are.equal(3, select(2, store:restored("Things", "--at " .. times[3]):gsub("Id", "")))
+    put(5)
+    once()
+    expect_latest()
+    store:run "archive verify"
+  end)
+
+  it("needs admin=*, and keeps the Lua modules", function()
+    local keys = "boss:0123456789abcdef0123,clerk:0123456789abcdef4567"
+    at:run "perilune key new reader 'read=*' --keys-file keys"
+    at:serve("chat", "--scripts", lfs.currentdir() .. "/examples/chat", "--access-keys", keys, "--keys-file", at.folder .. "/keys")
+    local connect = "--once --connect " .. at.server.address
+    store:fails("archive run", connect, "add --user ID")
+    store.environment = "PERILUNE_KEYS_FILE=keys PERILUNE_ACCESS_KEYS=" .. keys
+    store:fails("archive run", connect .. " --user reader", "admin")
+    store:run("archive run", connect .. " --user boss")
+    store:run("restore", "new", "the Lua modules are in new/scripts")
+    at:run(("diff new/scripts/users.lua %s/examples/chat/users.lua"):format(lfs.currentdir()))
+  end)
+
+  it("explains wrong arguments", function()
+    for line, sentence in pairs {
+      ["archive"] = "expected run, list, verify or prune",
+      ["archive list a b --unencrypted"] = "expected run, list, verify or prune",
+      ["archive list a --unencrypted --once"] = "list has no flag --once",
+      ["archive run a --unencrypted --interval 5"] = "expected a duration",
+      ["archive prune a --unencrypted --keep-days -1"] = "expected a number of days",
+      ["restore a --unencrypted"] = "expected ARCHIVE DATA",
+      ["restore a b --unencrypted --at 5m --commit 1"] = "either --at or --commit",
+      ["restore a b --unencrypted --at yesterday"] = "expected a time after --at",
+      ["restore a b --unencrypted --as B"] = "need --table",
+    } do
+      at:expect(2, "perilune " .. line, sentence)
+    end
+    store:fails("archive list", "", "there is no archive in archive")
+    at:fails("perilune archive list ftp://a --unencrypted", "must be a folder or s3://")
+    at:fails("perilune archive list a --key-file absent", "absent")
+    at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted", "add --s3-endpoint URL")
+    at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted --s3-endpoint http://" .. at.server.address,
+      "S3 needs credentials")
+  end)
+end)

@@ -1,0 +1,137 @@
+--- All processes are killed under load and all data directories are deleted. The archive must bring the database back.
+local archive = require "archive"
+local cluster = require "cluster"
+local eventually = require "eventually"
+local ring = require "ring"
+local server = require "server"
+local workbench = require "workbench"
+
+local ACCOUNTS = 20
+local MODULES = {
+  accounts = [[return { table = "Accounts", partition_key = "Id:N" }]],
+  counts = [[return { table = "Counts", partition_key = "Id:N" }]],
+  transfers = [[return {
+    table = "Transfers", partition_key = "Id:S", indexes = { ByFrom = { partition_key = "From:N" } },
+    triggers = { count = { on = { "insert" }, atomic = true, run = function(records, db)
+      for _, record in ipairs(records) do db:update("Counts", { Id = record.new.From }, "ADD N 1") end
+    end } },
+  }]],
+}
+local folder, nodes, store, writers, restored
+
+local function open()
+  local scripts = server.new_folder()
+  for name, text in pairs(MODULES) do assert(io.open(("%s/%s.lua"):format(scripts, name), "w")):write(text):close() end
+  folder, nodes = ring.open("--scripts", scripts, "--partitions", "8")
+  store, writers, restored = archive.open(folder), {}, nil
+  return scripts
+end
+
+local function start_writer(name)
+  local line = 'echo $$; exec "$PL_LUA" tests/lua/support/archive_writer.lua %s w%d %d >>%s/acknowledged'
+  local pipe = assert(io.popen(line:format(nodes[name].address, #writers + 1, ACCOUNTS, folder)))
+  writers[#writers + 1] = { pipe = pipe, pid = pipe:read "l" }
+end
+
+local function stop_writers()
+  while #writers > 0 do
+    local writer = table.remove(writers)
+    server.execute("kill -KILL " .. writer.pid)
+    writer.pipe:close()
+  end
+end
+
+--- The transfers that were acknowledged, as soon as there are `count` more than in `earlier`.
+local function acknowledged(earlier, count)
+  return cluster.wait_until("transfers are acknowledged", function()
+    local ids = {}
+    for id in server.execute(("cat %s/acknowledged"):format(folder)):gmatch "(w%d+%-%d+)\n" do ids[#ids + 1] = id end
+    return #ids >= #earlier + count and ids
+  end)
+end
+
+local function expect_bank(ids)
+  local balances, has, count = {}, {}, 0
+  for row in restored:items "Transfers":gmatch "[^\n]+" do
+    local from, to, amount = row:match '"From":(%d+)', row:match '"To":(%d+)', row:match '"Amount":(%d+)'
+    balances[from], balances[to] = (balances[from] or 0) - amount, (balances[to] or 0) + amount
+    has[row:match '"Id":"(.-)"'], count = true, count + 1
+  end
+  for _, id in ipairs(ids) do assert(has[id], id .. " is lost") end
+  local found = {}
+  for row in restored:items "Accounts":gmatch "[^\n]+" do
+    found[row:match '"Id":(%d+)'] = tonumber(row:match '"Balance":(-?%d+)')
+  end
+  assert.are.same(balances, found)
+  restored.server:wait_for_triggers "Transfers"
+  for n in restored:items "Counts":gmatch '"N":(%d+)' do count = count - n end
+  assert.are.equal(0, count, "the trigger has missed so many transfers")
+  eventually("the index is built", function() return not restored:ask "DESCRIBE Transfers":find "backfilling" end)
+  cluster.says(restored:ask "CHECK", '"ok":true')
+end
+
+---@param disturb? fun()
+local function lose_everything(disturb)
+  local addresses = {}
+  for _, node in pairs(nodes) do addresses[#addresses + 1] = node.address end
+  start_writer "n1"
+  start_writer(nodes.n2 and "n2" or "n1")
+  local ids = acknowledged({}, 20)
+  store:start(table.concat(addresses, ","))
+  store:wait_for_log "archived a base"
+  if disturb then disturb() end
+  ids = acknowledged(acknowledged(ids, 0), 100)
+  store:wait_for_time(archive.now_ms() + 2)
+
+  store:close()
+  for name, node in pairs(nodes) do
+    if not node.down then cluster.kill(name) end
+    server.remove(folder .. "/" .. name)
+  end
+  stop_writers()
+  store:run("restore", "new")
+  restored = setmetatable({ folder = folder }, workbench)
+  restored:serve("new", "--scripts", folder .. "/new/scripts")
+  expect_bank(ids)
+end
+
+describe("the archive restores a bank and its counting trigger after the loss of #long", function()
+  local scripts
+  before_each(function() scripts = open() end)
+
+  after_each(function()
+    stop_writers()
+    if restored then restored:stop() end
+    store:close()
+    ring.close()
+    server.remove(scripts)
+  end)
+
+  it("one server", function()
+    nodes.n1 = assert(server.start(folder .. "/n1.log", "--data", folder .. "/n1", "--scripts", scripts))
+    lose_everything()
+  end)
+
+  it("three nodes, whose leader has died before", function()
+    ring.start("n1", "--bootstrap-expect", "1")
+    ring.start "n2"
+    ring.start "n3"
+    cluster.wait_for_list(cluster.ALL_VOTE)
+    cluster.lead "n3"
+    lose_everything(function() cluster.kill "n3" end)
+  end)
+
+  it("six nodes, whose groups have changed before", function()
+    ring.start_in_zones(6)
+    assert.is_true(#ring.wait_for_balance("n1", 6).groups > 1)
+    lose_everything(function()
+      for _, count in ipairs { 4, 2 } do
+        ring.must("n1", "RING GROUPS " .. count)
+        cluster.wait_until(("there are %d groups"):format(count), function()
+          local now = cluster.ask("n1", "RING")
+          return now.balanced and #now.groups == count, now.step
+        end)
+      end
+    end)
+  end)
+end)
