@@ -45,6 +45,7 @@ struct archiver {
     struct pl_archive_source source;
     struct pl_collector collector;
     struct pruner pruner;
+    struct pl_progress_meter meter; /* of an unfinished base */
     enum mode mode;
     char forked_timeline[PL_TIMELINE_NAME_MAX]; /* which must not be continued */
     bool is_probed, has_worked, is_finished;
@@ -256,11 +257,22 @@ static bool has_caught_up(struct archiver *a)
     return pl_commit_newest_base(&c->head)->until_ms >= a->goal_ms;
 }
 
+static void show_progress(struct archiver *a)
+{
+    const struct pl_commit_base *base = &a->collector.next.unfinished;
+
+    if (base->id == 0 || a->meter.verb == NULL)
+        a->meter = pl_progress_begin("of a base copied", 0);
+    a->meter.unit = "MB";
+    (void)pl_progress_show(&a->meter, base->bytes >> 20, NULL); /* the main loop looks for a signal */
+}
+
 static int run_round(struct archiver *a, struct pl_reason *why)
 {
     struct pl_collector *c = &a->collector;
     int rc = pl_collector_run_round(c, why);
 
+    show_progress(a);
     if (rc == 0 && c->skipped_rc != 0) {
         pl_archive_source_leave_node(&a->source);
         *why = c->skipped_why;

@@ -86,7 +86,7 @@ static int report(struct pl_collector *c, uint64_t through_ms, struct pl_reason 
 /* A commit with this process's ID is either its own, whose upload seemed to fail, or that of a prune. */
 static int follow_winner(struct pl_collector *c, struct pl_reason *why)
 {
-    int rc = pl_timeline_read(c->timeline, c->next.number, &c->head, NULL, why);
+    int rc = pl_timeline_read(c->timeline, c->next.number, &c->head, why);
 
     return rc != 0 ? rc : strcmp(c->head.archiver, c->id) == 0 ? PL_EEXISTS : PL_ARCHIVE_STALE;
 }

@@ -82,7 +82,7 @@ static int commit_beginning(struct pl_timeline *timeline, struct pl_commit *head
         rc = pl_timeline_write(timeline, head, pl_str(""), why);
         if (rc != PL_EEXISTS || i == TRIES_MAX)
             break;
-        rc = pl_timeline_read(timeline, head->number, head, NULL, why);
+        rc = pl_timeline_read(timeline, head->number, head, why);
     }
     return rc;
 }
@@ -114,7 +114,7 @@ int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bo
     int rc = pl_timeline_list_objects(timeline, &objects, why);
 
     if (rc == 0)
-        rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, &head, NULL, why);
+        rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, &head, why);
     if (rc == 0)
         oldest = choose_oldest(&head, &objects, keep_ms);
     if (oldest != NULL) {

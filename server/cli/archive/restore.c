@@ -66,9 +66,8 @@ static int choose(struct restore *restore, struct pl_reason *why)
     int rc = pl_timeline_choose(restore->timeline, options->timeline, why);
 
     if (rc == 0)
-        rc = options->commit != 0
-                 ? pl_timeline_read(restore->timeline, options->commit, &restore->head, NULL, why)
-                 : pl_timeline_read_head(restore->timeline, &restore->head, why);
+        rc = options->commit != 0 ? pl_timeline_read(restore->timeline, options->commit, &restore->head, why)
+                                  : pl_timeline_read_head(restore->timeline, &restore->head, why);
     if (rc != 0)
         return rc;
     if (restore->head.base_count == 0)

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cli/format/cancel.h"
+#include "cli/repository/read_ahead.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@ int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_op
 {
     int rc;
 
-    *timeline = (struct pl_timeline){ .is_encrypted = key_path != NULL };
+    *timeline = (struct pl_timeline){ .options = options, .is_encrypted = key_path != NULL };
     rc = key_path == NULL ? 0 : pl_secrets_read(key_path, &timeline->secrets, why);
     return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
 }
@@ -107,8 +108,10 @@ int pl_timeline_choose(struct pl_timeline *timeline, const char *name, struct pl
 
 /* ---- commits ---------------------------------------------------------------------------------------- */
 
-static void name_object(const struct pl_timeline *timeline, uint64_t number, char out[PL_REPOSITORY_NAME_MAX])
+static void name_object(const void *state, uint64_t number, char out[PL_REPOSITORY_NAME_MAX])
 {
+    const struct pl_timeline *timeline = state;
+
     snprintf(out, PL_REPOSITORY_NAME_MAX, "%s/%0*" PRIu64, timeline->name, NUMBER_DIGITS, number);
 }
 
@@ -148,23 +151,34 @@ int pl_timeline_list_objects(struct pl_timeline *timeline, struct pl_timeline_ob
     return rc;
 }
 
-int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
-                     struct pl_bytes *pieces, struct pl_reason *why)
+/* The object is in `timeline->sealed`. */
+static int unseal(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
+                  struct pl_bytes *pieces, struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
-    struct pl_bytes ignored;
+    int rc;
+
+    name_object(timeline, number, name);
+
+    rc = pl_envelope_open(secrets_of(timeline), name, &timeline->sealed, &timeline->content, why);
+    if (rc != 0)
+        return rc;
+    rc = pl_commit_decode(pl_buf_view(&timeline->content), out, pieces);
+    if (rc == PL_ECORRUPT || (rc == 0 && out->number != number))
+        return pl_reason_set(why, PL_ECORRUPT, "the object %s is not a commit", name);
+    return rc;
+}
+
+int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
+                     struct pl_reason *why)
+{
+    char name[PL_REPOSITORY_NAME_MAX];
+    struct pl_bytes pieces;
     int rc;
 
     name_object(timeline, number, name);
     rc = pl_repository_get(timeline->repository, name, &timeline->sealed, why);
-    if (rc == 0)
-        rc = pl_envelope_open(secrets_of(timeline), name, &timeline->sealed, &timeline->content, why);
-    if (rc != 0)
-        return rc;
-    rc = pl_commit_decode(pl_buf_view(&timeline->content), out, pieces != NULL ? pieces : &ignored);
-    if (rc == PL_ECORRUPT || (rc == 0 && out->number != number))
-        return pl_reason_set(why, PL_ECORRUPT, "the object %s is not a commit", name);
-    return rc;
+    return rc != 0 ? rc : unseal(timeline, number, out, &pieces, why);
 }
 
 int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, struct pl_reason *why)
@@ -173,7 +187,7 @@ int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, s
     int rc = pl_timeline_list_objects(timeline, &objects, why);
 
     if (rc == 0)
-        rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, out, NULL, why);
+        rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, out, why);
     free(objects.each);
     return rc;
 }
@@ -202,7 +216,7 @@ int pl_timeline_delete(struct pl_timeline *timeline, uint64_t number, struct pl_
     return pl_repository_delete(timeline->repository, name, why);
 }
 
-/* `commit` is the one before `number`, or zeroed. */
+/* `commit` is the one before `number`, or zeroed. The next one is in `timeline->sealed`. */
 static int step(struct pl_timeline *timeline, const struct pl_timeline_walk *walk, uint64_t number,
                 struct pl_commit *commit, struct pl_reason *why)
 {
@@ -213,7 +227,7 @@ static int step(struct pl_timeline *timeline, const struct pl_timeline_walk *wal
     if (pl_cancel_was_requested())
         return pl_reason_set(why, PL_ECANCELLED, "interrupted");
     memcpy(previous_id, commit->id, sizeof previous_id);
-    rc = pl_timeline_read(timeline, number, commit, &pieces, why);
+    rc = unseal(timeline, number, commit, &pieces, why);
     if (rc == 0 && number > walk->first && strcmp(previous_id, commit->previous_id) != 0)
         return pl_reason_set(why, PL_ECORRUPT,
                              "commit %" PRIu64 " of the timeline %s does not follow the commit before it",
@@ -224,15 +238,20 @@ static int step(struct pl_timeline *timeline, const struct pl_timeline_walk *wal
 int pl_timeline_walk(struct pl_timeline *timeline, const struct pl_timeline_walk *walk, struct pl_reason *why)
 {
     struct pl_progress_meter meter = pl_progress_begin(walk->verb, walk->last - walk->first + 1);
+    struct pl_read_ahead_series series = { walk->first, walk->last, name_object, timeline };
+    struct pl_read_ahead *ahead = NULL;
     struct pl_commit commit = { 0 };
-    int rc = 0;
+    int rc = pl_read_ahead_open(timeline->options, &series, &ahead, why);
 
     meter.unit = "commits";
     for (uint64_t number = walk->first; rc == 0 && number <= walk->last; number++) {
-        rc = step(timeline, walk, number, &commit, why);
+        rc = pl_read_ahead_take(ahead, &timeline->sealed, why);
+        if (rc == 0)
+            rc = step(timeline, walk, number, &commit, why);
         if (rc == 0 && walk->verb != NULL)
             rc = pl_progress_show(&meter, number - walk->first + 1, why);
     }
+    pl_read_ahead_close(ahead);
     pl_commit_deinit(&commit);
     return rc < 0 ? rc : 0;
 }

@@ -19,6 +19,7 @@ enum { PL_TIMELINE_NAME_MAX = sizeof "20260131T120000Z-1a2b3c4d" };
 
 /** One thread's access to the timelines of a destination. */
 struct pl_timeline {
+    const struct pl_repository_options *options;
     struct pl_repository *repository;
     char name[PL_TIMELINE_NAME_MAX]; /* of the current one; the caller may change it */
     bool is_encrypted;
@@ -39,7 +40,7 @@ struct pl_timeline_objects {
     size_t count;
 };
 
-/** `key_path` is NULL for no encryption. Close it after a failure too. */
+/** `options` are kept. `key_path` is NULL for no encryption. Close it after a failure too. */
 int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
                      const char *key_path, struct pl_reason *why);
 void pl_timeline_close(struct pl_timeline *timeline);
@@ -56,12 +57,9 @@ int pl_timeline_choose(struct pl_timeline *timeline, const char *name, struct pl
 int pl_timeline_list_objects(struct pl_timeline *timeline, struct pl_timeline_objects *out,
                              struct pl_reason *why);
 
-/**
- * Replace `out`. `pieces` may be NULL, and is good until the next read or write. PL_ENOTFOUND, and the failures of
- * pl_envelope_open().
- */
+/** Replace `out`. PL_ENOTFOUND, and the failures of pl_envelope_open(). */
 int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
-                     struct pl_bytes *pieces, struct pl_reason *why);
+                     struct pl_reason *why);
 
 /** Read the commit with the highest number. PL_ENOTFOUND: there is none. */
 int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, struct pl_reason *why);
@@ -72,7 +70,7 @@ int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *comm
 
 int pl_timeline_delete(struct pl_timeline *timeline, uint64_t number, struct pl_reason *why);
 
-/** Returns 0 to go on, 1 to stop, or a failure. */
+/** The arguments are lent. Returns 0 to go on, 1 to stop, or a failure. */
 typedef int (*pl_timeline_visit_fn)(void *state, const struct pl_commit *commit, struct pl_bytes pieces,
                                     struct pl_reason *why);
 
