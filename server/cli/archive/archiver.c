@@ -141,7 +141,7 @@ static void make_label(const struct archiver *a, char out[PL_COLLECTOR_LABEL_MAX
     len = strnlen(destination, PL_COLLECTOR_LABEL_MAX - PL_TIMELINE_NAME_MAX - 1);
     for (size_t i = 0; i < len; i++)
         out[i] = (char)(destination[i] > ' ' && destination[i] <= '~' ? destination[i] : '_');
-    if (out[len - 1] != '/')
+    if (len == 0 || out[len - 1] != '/')
         out[len++] = '/';
     memcpy(out + len, a->timeline->name, PL_TIMELINE_NAME_MAX);
 }

@@ -29,11 +29,15 @@ end
 
 local function put(id) at:ask(('PUT Things {"Id":%d}'):format(id)) end
 
-local function once(more) return store:run("archive run", ("--once --connect %s %s"):format(at.server.address, more or "")) end
+local function once(more)
+  return store:run("archive run", ("--once --connect %s %s"):format(at.server.address, more or ""))
+end
 
 local function expect_latest() assert.are.equal(at:items "Things", store:restored "Things") end
 
-if not lfs.attributes(MINIO) then return pending "an archive in S3 #long: ./dev needs micromamba to install minio-server" end
+if not lfs.attributes(MINIO) then
+  return pending "an archive in S3 #long: ./dev needs micromamba to install minio-server"
+end
 
 describe("an archive in S3 #long #direct", function()
   setup(function()
@@ -74,7 +78,8 @@ describe("an archive in S3 #long #direct", function()
   end)
 
   it("is written, listed over several pages, verified, pruned and restored", function()
-    at:run [[head -c 9000000 /dev/urandom | base64 -w 300000 | awk '{ print "{\"Id\":" NR ",\"V\":\"" $0 "\"}" }' >rows]]
+    at:run [[head -c 9000000 /dev/urandom | base64 -w 300000 |
+      awk '{ print "{\"Id\":" NR ",\"V\":\"" $0 "\"}" }' >rows]]
     at:run "perilune import $AT Things rows"
     once()
     -- These names come before those of the commits.

@@ -9,7 +9,9 @@ local at, store
 
 local function put(id) at:ask(('PUT Things {"Id":%d,"V":"confidential"}'):format(id)) end
 
-local function once(more) return store:run("archive run", ("--once --connect %s %s"):format(at.server.address, more or "")) end
+local function once(more)
+  return store:run("archive run", ("--once --connect %s %s"):format(at.server.address, more or ""))
+end
 
 local function object(number, timeline)
   return ("archive/%s/%020d"):format(timeline or store:timelines()[1].name, number)
@@ -32,10 +34,9 @@ local function refuses_restore(more, sentence)
   assert.is_nil(lfs.attributes(at.folder .. "/new"))
 end
 
---- The present, which is later than all earlier writes and earlier than all later ones.
+--- A time that is later than all earlier writes and earlier than all later ones.
 local function mark_time()
-  local start_ms, ms = archive.now_ms(), nil
-  repeat ms = archive.now_ms() until ms > start_ms + 2
+  local ms = archive.now_ms() + 3
   repeat until archive.now_ms() > ms + 2
   return archive.format_time(ms)
 end
@@ -279,7 +280,8 @@ describe("an archive in a folder #direct", function()
   it("needs admin=*, and keeps the Lua modules", function()
     local keys = "boss:0123456789abcdef0123,clerk:0123456789abcdef4567"
     at:run "perilune key new reader 'read=*' --keys-file keys"
-    at:serve("chat", "--scripts", lfs.currentdir() .. "/examples/chat", "--access-keys", keys, "--keys-file", at.folder .. "/keys")
+    at:serve("chat", "--scripts", lfs.currentdir() .. "/examples/chat", "--access-keys", keys,
+      "--keys-file", at.folder .. "/keys")
     local connect = "--once --connect " .. at.server.address
     store:fails("archive run", connect, "add --user ID")
     store.environment = "PERILUNE_KEYS_FILE=keys PERILUNE_ACCESS_KEYS=" .. keys

@@ -1,5 +1,5 @@
---- A ring is archived under faults, and then restored to PL_RESTORES random times. One client writes, so each restore must
--- equal the model after one of its writes, and that write must fit the time.
+--- A ring is archived under faults, and then restored to PL_RESTORES random times. One client writes, so each
+-- restore must equal the model after one of its writes, and that write must fit the time.
 local archive = require "archive"
 local cluster = require "cluster"
 local line_client = require "line_client"
@@ -38,7 +38,8 @@ end
 local function write_some()
   for _ = 1, 6 do
     local key, kind = math.random(KEYS), math.random(4)
-    local write = { keys = kind <= 2 and { key, key % KEYS + 1 } or { key }, deletes = kind == 3, from_ms = archive.now_ms() }
+    local keys = kind <= 2 and { key, key % KEYS + 1 } or { key }
+    local write = { keys = keys, deletes = kind == 3, from_ms = archive.now_ms() }
     local function item(i) return ('{"Id":%d,"N":%d}'):format(write.keys[i], #writes + 1) end
     cluster.says(ask(kind == 3 and ('DEL Things {"Id":%d}'):format(key) or kind == 4 and "PUT Things " .. item(1) or
       ('TRANSACT [{"put":"Things","item":%s},{"put":"Things","item":%s}]'):format(item(1), item(2))), "OK")
@@ -90,7 +91,7 @@ local function possible_values(first, last)
   return states
 end
 
---- Without skew all keys must be of one state. With it, writes to different groups may swap, but transactions stay whole.
+--- Without skew all keys are of one state. With it, writes to different groups may swap, but transactions stay whole.
 local function fits(found, at_ms)
   local first, last, matched = 0, 0, {}
   for i, write in ipairs(writes) do

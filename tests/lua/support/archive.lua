@@ -87,7 +87,7 @@ function archive:wait_for_log(sentence)
     function() return self:log() end)
 end
 
---- The timelines in the order of their names, each with its `name`, `windows` of two times, `bases`, `first` and `last`.
+--- The timelines in order, each with its `name`, `windows` of two times, `bases`, `first` and `last`.
 ---@return table[]
 function archive:timelines()
   local timelines = {}

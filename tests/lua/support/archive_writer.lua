@@ -1,5 +1,5 @@
---- A client in a process of its own: archive_writer.lua ADDRESS NAME ACCOUNTS. Until its connection ends, it transfers money
--- in transactions that also put an item into Transfers, and prints the Id of each one that is acknowledged.
+--- A client in a process of its own: archive_writer.lua ADDRESS NAME ACCOUNTS. Until its connection ends, it
+-- transfers money in transactions that also put an item into Transfers, and prints each Id that is acknowledged.
 local line_client = require "line_client"
 
 local address, name, count = arg[1], arg[2], tonumber(arg[3])
