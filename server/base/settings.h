@@ -115,6 +115,10 @@
     ENGINE(memory_bytes, MEGABYTES, "memory-mb", "0", 0, 1048576, "MB",                                      \
            "memory for writes between checkpoints; 0 takes an eighth of what is available, up to 1024",      \
            INT64_MAX)                                                                                        \
+    ENGINE(archive_keep_bytes, MEGABYTES, "archive-keep-mb", "0", 0, 1073741824, "MB",                       \
+           "journal that is kept for an archive that lags; 0 takes a quarter of the free disk space")        \
+    ENGINE(is_held, CHOICE, "hold", "no", 0, 0, "no|yes",                                                    \
+           "pause expiry, trimming, triggers and jobs, to inspect a restored database")                      \
     ENGINE(runs, CHOICE, "runs", "keep", 0, 0, "keep|auto|on|off",                                           \
            "whether a large store moves from LMDB to sorted runs; keep stays with what is in use", 1)        \
     ENGINE(runs_after_bytes, NUMBER, "runs-after-bytes", "0", 0, UINT64_C(1) << 50, "N",                     \

@@ -1,5 +1,6 @@
 add_subdirectory(script)
 add_subdirectory(records)
+add_subdirectory(archive)
 add_subdirectory(execute)
 add_subdirectory(catalog)
 add_subdirectory(verify)

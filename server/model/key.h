@@ -40,6 +40,7 @@ enum pl_key_kind {
     PL_KIND_RING = 4,    /* the ring metadata, in partition 0 */
     PL_KIND_OWNER = 5,   /* which partitions a group of a ring owns, and its last move, in partition 0 */
     PL_KIND_DISCARD = 6, /* the markers of storage/store/discards.h, in partition 0 */
+    PL_KIND_ARCHIVE = 7, /* a group's last stamp and how far it is archived, in partition 0 */
     PL_KIND_ITEM = 16,
     PL_KIND_LOCAL_INDEX = 17,
     PL_KIND_GLOBAL_INDEX = 18,

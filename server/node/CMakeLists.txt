@@ -5,6 +5,7 @@ add_subdirectory(stream)
 add_subdirectory(replica)
 add_subdirectory(worker)
 add_subdirectory(backup)
+add_subdirectory(archive)
 add_subdirectory(embed)
 
 add_library(pl_node STATIC

@@ -88,7 +88,8 @@ static void shard_finished(void *state, struct pl_operation *first)
 /* A member may get modules from its cluster at any time. */
 static bool may_run_triggers(const struct pl_node_options *options)
 {
-    return !options->no_background_work && (options->settings.scripts != NULL || options->cluster != NULL);
+    return !options->no_background_work && !options->settings.is_held &&
+           (options->settings.scripts != NULL || options->cluster != NULL);
 }
 
 static struct pl_workers_options workers_options(struct pl_host *host)

@@ -36,6 +36,7 @@ struct pl_host {
     uint64_t report_ns;                      /* when the shard's thread made the report */
     atomic_uint_fast64_t scrubbed_ns; /* when its last scrub ended (node/backup/scrub.h); 0: none has */
     atomic_uint snapshot_parts;       /* that are open (snapshot_part.h) */
+    atomic_bool reads_archive_page;   /* node/archive/call.h */
 };
 
 /** Group 0 loads the node's `--scripts`. It needs no data directory, so a wrong definition changes nothing there. */

@@ -83,6 +83,7 @@ struct pl_node {
     struct pl_procedure_counts procedure_counts;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_uint backups;       /* under way */
+    atomic_uint archive_calls; /* the same (node/archive/call.h) */
 };
 
 #endif

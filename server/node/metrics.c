@@ -160,6 +160,8 @@ static struct pl_metric_values of_shard(const struct pl_node *node, const struct
         [PL_METRIC_SUM_batches] = (double)shard->batches,
         [PL_METRIC_SUM_changes] = (double)shard->changes,
         [PL_METRIC_SUM_checkpoints] = (double)shard->checkpoints,
+        [PL_METRIC_LARGEST_archive_lag_ms] = (double)shard->archive_lag_ms,
+        [PL_METRIC_SUM_archive_kept_bytes] = (double)shard->archive_kept_bytes,
         [PL_METRIC_SUM_unflushed_bytes] = (double)shard->unflushed_bytes,
         [PL_METRIC_SUM_queued] = (double)shard->queued,
         [PL_METRIC_SUM_inflight_keys] = (double)shard->inflight_keys,

@@ -27,6 +27,8 @@ struct pl_host;
     X(checkpoints, COUNTER, SUM, ALWAYS, "Completed checkpoints.")                                           \
     X(checkpoint_ms, COUNTER, SUM, SERVER, "Time spent on checkpoints.")                                     \
     X(backpressure_ms, COUNTER, SUM, SERVER, "Time in which writes waited for a checkpoint to free memory.") \
+    X(archive_lag_ms, GAUGE, LARGEST, SERVER, "Time since the moment up to which the archive is complete.")  \
+    X(archive_kept_bytes, GAUGE, SUM, SERVER, "Journal that the archive does not have yet.")                 \
     X(unflushed_bytes, GAUGE, SUM, ALWAYS, "Memory of writes that no checkpoint has saved yet.")             \
     X(memory_budget_bytes, GAUGE, NODE, ALWAYS, "Limit of that memory, for all replicas together.")          \
     X(cold_requests, COUNTER, SUM, ALWAYS, "Requests that waited for items outside the page cache.")         \

@@ -18,9 +18,10 @@ static void handle_dead_letters(struct pl_replica *replica, struct pl_operation 
     struct pl_host *host = replica->owner;
 
     if (host->triggers == NULL)
-        op->reply.rc =
-            pl_operation_refuse(op, PL_EINVALID, "no %s are run here: there is no scripts directory",
-                                op->name == PL_OP_RUN_JOB ? "jobs" : "triggers");
+        op->reply.rc = pl_operation_refuse(
+            op, PL_EINVALID, "no %s are run here: %s", op->name == PL_OP_RUN_JOB ? "jobs" : "triggers",
+            host->node->options.settings.is_held ? "the server was started with --hold"
+                                                 : "there is no scripts directory");
     else
         op->reply.rc = pl_host_start_triggers(host);
     if (op->reply.rc == 0)

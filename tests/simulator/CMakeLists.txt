@@ -67,7 +67,7 @@ pl_test(simulator/shards shard_simulator)
 # A ring of them, with routers, rosters and the planner.
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
                               ring_tellers.c ring_calls.c ring_history.c ring_indexes.c ring_schema.c ring_barrier.c
-                              ring_copies.c machines.c lossy_disk.c)
+                              ring_copies.c ring_archive.c ring_restore.c machines.c lossy_disk.c)
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)

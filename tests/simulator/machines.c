@@ -61,9 +61,9 @@ static uint64_t monotonic_ns(void *state)
 
 static int64_t wall_ms(void *state)
 {
-    const struct machines *machines = ((struct machine *)state)->all;
+    const struct machine *machine = state;
 
-    return machines->wall_ms + (int64_t)machines->now_ms;
+    return machine->all->wall_ms + (int64_t)machine->all->now_ms + machine->skew_ms;
 }
 
 bool machine_runs(const struct machine *machine)

@@ -57,6 +57,7 @@ struct machine {
     struct replica meta; /* of group 0, which is the only one outside a ring. The others follow it */
     struct pl_clock clock;
     struct pl_trusted_clock *trust; /* whose source is `clock`; NULL: that is always believed */
+    int64_t skew_ms;                /* by which its wall clock is ahead */
     uint64_t rate;                  /* of its clock, in 1000 */
     uint64_t paused_until_ms, slow_until_ms, full_until_ms, failing_until_ms;
 };

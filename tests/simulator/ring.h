@@ -30,6 +30,7 @@
  *     ring_schema.c    changes of tables
  *     ring_barrier.c   barriers for backups
  *     ring_copies.c    old copies of a node's directory, and what must be true of their admission
+ *     ring_archive.c   an archiver, and in ring_restore.c what must be true of its restores
  *     ring_truth.c     what the groups have committed, and what must be true of it
  *     ring_run.c       faults and operators
  *     ring_rest.c      what must be true in the end
@@ -126,6 +127,8 @@ enum ring_note {
     X(BARRIERS, "barriers that were accepted")                                                               \
     X(BARRIERS_IN_MOVES, "barriers that were accepted during a move")                                        \
     X(BROKEN_BARRIERS, "barriers that failed")                                                               \
+    X(RESTORES, "restores from an archive")                                                                  \
+    X(ARCHIVE_GAPS, "gaps in an archive")                                                                    \
     X(GONE, "nodes that no longer counted as missing")                                                       \
     X(RETURNS, "nodes that returned after that")                                                             \
     X(CRASHES, "crashes")                                                                                    \
@@ -384,6 +387,7 @@ struct ring {
     struct ring_schema schema;
     struct ring_barrier barrier;
     struct ring_copy copy;
+    struct ring_archive *archive;        /* NULL: this run has none */
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
     uint32_t teller_think_ms, hot_branches;
@@ -615,8 +619,10 @@ void ring_check_data(struct ring *ring);
 
 /* ring_run.c */
 
+enum ring_variant { RING_PLAIN, RING_WITH_OLD_COPIES, RING_WITH_ARCHIVE };
+
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */
-void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t events[RING_EVENTS],
+void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint64_t events[RING_EVENTS],
               char failure[512]);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "ring.h"
+#include "ring_archive.h"
 
 #include "engine/execute/leader_turn.h"
 
@@ -375,6 +375,8 @@ static void pass_ms(struct run *run)
         ring_order(&run->ring, (struct pl_planner_order){ PL_PLANNER_RESUME });
     ring_schema_pass_ms(&run->ring);
     ring_barrier_pass_ms(&run->ring);
+    if (run->ring.archive != NULL)
+        ring_archive_pass_ms(&run->ring);
     if (run->ring.is_silent)
         return;
     ring_clients_pass_ms(&run->ring);
@@ -471,6 +473,16 @@ static void drain(struct run *run)
     ring_history_check(ring);
 }
 
+static void end_archive(struct run *run)
+{
+    uint64_t end_ms = run->ring.machines.now_ms;
+
+    for (int waited_ms = 0; !failed(run) && !ring_archive_has_reached(&run->ring, end_ms); pass_ms(run))
+        if (++waited_ms == REST_MS)
+            RING_FAIL(&run->ring, "the archive does not catch up within %d ms", REST_MS);
+    ring_archive_end(&run->ring);
+}
+
 /* ---- the run ------------------------------------------------------------------------------------------ */
 
 /* Only the operator acts, and every request must succeed. */
@@ -557,7 +569,7 @@ static void draw_groups(struct run *run, uint64_t seed, uint16_t i)
         node->groups = count < 6 ? 2 : 1;
 }
 
-static void begin(struct run *run, uint64_t seed, const char *folder)
+static void begin(struct run *run, uint64_t seed, enum ring_variant variant, const char *folder)
 {
     struct ring *ring = &run->ring;
     struct machines *machines = &ring->machines;
@@ -582,6 +594,8 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
         run->pair_cuts = 50 + (uint32_t)chance(run, 200);
     for (uint16_t i = 1; i <= machines->count; i++)
         ring->nodes[i].machine = &machines->at[i];
+    if (variant == RING_WITH_ARCHIVE)
+        ring_archive_begin(ring, folder);
     machines_open(machines, folder, (uint32_t)chance(run, 20));
     for (uint16_t i = 1; i <= machines->count; i++) {
         draw_groups(run, seed, i);
@@ -596,15 +610,15 @@ static bool has_faults(const struct ring *ring)
            (ring->copy.node != NULL && ring->copy.put_back_ms != 0);
 }
 
-void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t events[RING_EVENTS],
+void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint64_t events[RING_EVENTS],
               char failure[512])
 {
     struct run *run = calloc(1, sizeof *run);
 
     if (run == NULL)
         abort();
-    run->ring.machines.needs_admission = has_old_copies;
-    begin(run, seed, folder);
+    run->ring.machines.needs_admission = variant == RING_WITH_OLD_COPIES;
+    begin(run, seed, variant, folder);
     while (has_faults(&run->ring) && !failed(run))
         pass_ms(run);
     ring_copies_end(&run->ring);
@@ -612,6 +626,8 @@ void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t e
     settle(run);
     verify(run);
     drain(run);
+    if (run->ring.archive != NULL)
+        end_archive(run);
     run->ring.events[RING_ONE_GROUP] = run->ring.last_group == 0;
     run->ring.events[RING_MS] = run->ring.machines.now_ms;
     memcpy(failure, run->ring.machines.failure, sizeof run->ring.machines.failure);

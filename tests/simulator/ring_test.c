@@ -9,13 +9,15 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive] [COUNT [FIRST_SEED]]
  *
+ * With --archive every seed has an archiver, and otherwise some run a second time with one.
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
  * PL_GROUPS=1 all do. Otherwise the seed decides.
  */
 enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
 enum { OLD_COPY_SEEDS = 4 }; /* one seed of so many runs a second time, with old copies */
+enum { ARCHIVE_SEEDS = 12 }; /* and with an archive */
 
 static const char *const descriptions[] = {
 #define RING_EVENT_DESCRIPTION(name, description) description,
@@ -23,7 +25,7 @@ static const char *const descriptions[] = {
 #undef RING_EVENT_DESCRIPTION
 };
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv, bool is_archived)
 {
     const char *asked = argc > 1 ? argv[1] : getenv("PL_RING_SEEDS");
     uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(5, COUNT);
@@ -38,9 +40,11 @@ int main(int argc, char **argv)
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
     for (; seed - first < count && failure[0] == '\0'; seed++) {
-        ring_run(seed, false, scratch(), events, failure);
-        if (seed % OLD_COPY_SEEDS == 1 && failure[0] == '\0')
-            ring_run(seed, true, scratch(), events, failure);
+        ring_run(seed, is_archived ? RING_WITH_ARCHIVE : RING_PLAIN, scratch(), events, failure);
+        if (!is_archived && seed % OLD_COPY_SEEDS == 1 && failure[0] == '\0')
+            ring_run(seed, RING_WITH_OLD_COPIES, scratch(), events, failure);
+        if (!is_archived && seed % ARCHIVE_SEEDS == 2 && failure[0] == '\0')
+            ring_run(seed, RING_WITH_ARCHIVE, scratch(), events, failure);
     }
     well = failure[0] == '\0';
     if (!well)
@@ -49,11 +53,18 @@ int main(int argc, char **argv)
     /* A long run that lacks one of them tests less than it says. */
     for (int i = 0; i < RING_EVENTS; i++) {
         printf("%10llu %s\n", (unsigned long long)events[i], descriptions[i]);
-        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && failure[0] == '\0') {
+        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && !is_archived && failure[0] == '\0') {
             fprintf(stderr, "there were no %s\n", descriptions[i]);
             well = false;
         }
     }
     printf("%d passed, %d failed\n", well, !well);
     return !well;
+}
+
+int main(int argc, char **argv)
+{
+    bool is_archived = argc > 1 && strcmp(argv[1], "--archive") == 0;
+
+    return run(argc - is_archived, argv + is_archived, is_archived);
 }

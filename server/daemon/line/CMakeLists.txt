@@ -13,4 +13,4 @@ add_library(pl_daemon_line STATIC
   tail.c
   watch.c
   watch_reply.c)
-target_link_libraries(pl_daemon_line PUBLIC pl_daemon_backup pl_daemon_region)
+target_link_libraries(pl_daemon_line PUBLIC pl_daemon_archive pl_daemon_backup pl_daemon_region)

@@ -157,11 +157,17 @@ static int remember(struct pl_buf *name, struct pl_bytes text)
     return pl_buf_status(name);
 }
 
-/* Programs poll these, and they change nothing. */
+static bool switches_archive(const struct pl_line *line)
+{
+    return pl_bytes_equal(line->word, pl_str("START")) || pl_bytes_equal(line->word, pl_str("OFF"));
+}
+
+/* Programs poll these, and they change no data. */
 static bool is_status_query(const struct pl_line *line)
 {
     return line->verb == &pl_verbs[PL_VERB_STATS] || line->verb == &pl_verbs[PL_VERB_METRICS] ||
            (line->verb == &pl_verbs[PL_VERB_REGION] && line->region == PL_LINE_REGION_LIST) ||
+           (line->verb == &pl_verbs[PL_VERB_ARCHIVE] && !switches_archive(line)) ||
            (line->verb == &pl_verbs[PL_VERB_RING] && line->ring.action == PL_LINE_RING_SHOW) ||
            (line->verb == &pl_verbs[PL_VERB_NODE] && line->word.len == 0 && !line->confirms_clock);
 }

@@ -2,6 +2,7 @@
 #include "daemon/line/handlers.h"
 
 #include "base/trusted_clock.h"
+#include "daemon/archive/route.h"
 #include "daemon/backup/ring_snapshot.h"
 #include "daemon/forward/scatter.h"
 #include "daemon/line/reload.h"
@@ -155,6 +156,20 @@ static bool run_check(struct pl_request *request)
                  : pl_node_check(pl_request_attachment(request), checked, request);
 
     return rc != 0 && pl_request_end(request, rc);
+}
+
+static bool run_archive(struct pl_request *request)
+{
+    struct pl_archive_route_options options = { .loop = request->loop,
+                                                .attachment = pl_request_attachment(request),
+                                                .client = request->link,
+                                                .text = request->line.rest,
+                                                .done = commanded,
+                                                .state = request };
+    struct pl_reason why = { 0 };
+    int rc = pl_archive_route(&options, &why);
+
+    return rc != 0 && pl_request_end(request, pl_operation_fail(&request->op, rc, &why));
 }
 
 static void stats_summed(struct pl_operation *op)
@@ -350,6 +365,7 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_STATS].run = run_stats,
     [PL_VERB_RELOAD].run = pl_reload_run,
     [PL_VERB_CHECK].run = run_check,
+    [PL_VERB_ARCHIVE].run = run_archive,
     [PL_VERB_WATCH].run = pl_watch_run,
     [PL_VERB_INVALIDATE].run = run_invalidate,
     [PL_VERB_SYNC].run = pl_line_sync_run,

@@ -1,5 +1,8 @@
 add_library(pl_engine_shard STATIC
   applier.c
+  archive.c
+  archive_log.c
+  archive_replay.c
   backup.c
   backup_orphans.c
   backup_overlay.c
@@ -32,9 +35,10 @@ add_library(pl_engine_shard STATIC
   ring.c
   run_gate.c
   shard.c
+  stamps.c
   state_receiver.c
   state_source.c
   transaction.c
   turn.c)
 target_link_libraries(pl_engine_shard PUBLIC pl_engine_verify pl_engine_maintenance pl_engine_move
-  pl_engine_two_phase)
+  pl_engine_two_phase pl_engine_archive)

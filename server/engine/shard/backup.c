@@ -149,7 +149,7 @@ static bool owns(const struct pl_backup *backup, uint16_t partition)
 static bool is_left_out(struct pl_bytes key)
 {
     return pl_heads_is_in(key) || pl_shard_is_ring_key(key) || pl_key_is_between_groups(key) ||
-           pl_discard_is_marker(key);
+           pl_discard_is_marker(key) || pl_archive_is_in(key);
 }
 
 static void add_overlaid(void *state, struct pl_bytes key, struct pl_bytes value)

@@ -4,6 +4,7 @@
 #include "engine/catalog/sync.h"
 #include "engine/move/move.h"
 #include "engine/records/transit.h"
+#include "engine/shard/applier.h"
 #include "engine/shard/backup_salvage.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
@@ -74,7 +75,7 @@ static int survey(struct pl_shard *shard, struct pl_snapshot *snapshot, struct p
     if (rc == 0)
         rc = pl_transit_count(snapshot, NULL, shard->partition_count, &transit);
     out->has_queued = transit.queued > 0;
-    out->applied_entry = pl_shard_role(shard).applied_entry;
+    out->applied_entry = pl_shard_applied(shard)->entry;
     out->catalog_version = pl_shard_catalog(shard)->tables->catalog_version;
     return rc != 0 ? rc : pl_catalog_pack(snapshot, &out->catalog);
 }

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/shard/applier.h"
+#include "engine/shard/archive_log.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
@@ -531,7 +532,8 @@ void pl_shard_finish_checkpoint(struct pl_shard *shard)
         pl_journal_durable(shard->files.journal) <= checkpointer->record)
         return;
     pl_checkpoint_finish(shard->files.checkpoint, &keep_from);
-    pl_journal_trim(shard->files.journal, pl_group_keep_from(shard->group, keep_from));
+    pl_journal_trim(shard->files.journal,
+                    pl_shard_keep_for_archive(shard, pl_group_keep_from(shard->group, keep_from)));
     pl_group_trimmed(shard->group);
     end_phases(checkpointer);
     if (compacts) {

@@ -12,6 +12,7 @@
 #include "engine/shard/heads.h"
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/memory.h"
+#include "engine/shard/stamps.h"
 
 /**
  * What the parts of a shard share. Only files of this folder include it. Each part keeps its own state private, and
@@ -34,6 +35,7 @@ struct pl_shard {
     bool holds_writes;                 /* for this turn (rebalance.c) */
     bool is_paused;                    /* the same without barriers, so also for other groups' messages */
     bool crosses_groups;               /* cross_group.h */
+    bool is_stamping;                  /* stamps.h; also on a single server */
     uint64_t ring_batch;               /* with a change of the metadata that was not announced yet (ring.c) */
     struct pl_shard_barrier *barriers; /* that block it now (barrier.h) */
 
@@ -60,6 +62,8 @@ struct pl_shard {
 
     /* The parts. */
     struct pl_gap_watch gap_watch;
+    struct pl_stamper stamper;
+    uint64_t archive_watched_ns;            /* archive_log.h */
     struct pl_turn_queue *queue;            /* turn.h */
     struct pl_pipeline *pipeline;           /* pipeline.h */
     struct pl_applier *applier;             /* applier.h */

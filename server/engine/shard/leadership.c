@@ -81,7 +81,8 @@ bool pl_shard_prepare_lead(struct pl_shard *shard)
     if (pl_group_lead_term(shard->group) == 0 ||
         pl_shard_applied(shard)->entry < pl_group_lead_index(shard->group) ||
         pl_shard_reload_catalog(shard, NULL) != 0 || pl_shard_load_ownership(shard) != 0 ||
-        pl_shard_load_history_clock(shard) != 0 || pl_shard_load_cross_group(shard) != 0)
+        pl_shard_load_history_clock(shard) != 0 || pl_shard_load_stamps(shard) != 0 ||
+        pl_shard_load_cross_group(shard) != 0)
         return false;
     for (uint32_t p = 0; p < shard->partition_count; p++)
         shard->heads[p].last = shard->heads[p].applied;

@@ -98,7 +98,8 @@ static struct pl_maintenance_conditions conditions_of(const struct pl_shard *sha
         .applied_batch = pl_shard_applied_batch(shard),
         .is_full = lacks_space(shard),
         .has_memory = pl_shard_memory_has_room(shard),
-        .allows_timed_work = pl_shard_memory_has_slack(shard) && !pl_shard_doubts_clock(shard),
+        .allows_timed_work = pl_shard_memory_has_slack(shard) && !pl_shard_doubts_clock(shard) &&
+                             !shard->options.settings.is_held,
         .has_clients = has_queued_operations || gathering->operation_count > 0 ||
                        (in_flight != NULL && in_flight->operation_count > 0),
         .joins_client_batch = gathering->operation_count > 0,

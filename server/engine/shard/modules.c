@@ -330,6 +330,7 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
     }
     use(shard, script, pl_shard_catalog(shard)->modules_hash);
     shard->modules->packed = copy;
+    (void)pl_shard_archive_modules(shard, NULL); /* the archiver's next request tries again */
     pl_shard_finish_when_durable(shard, op);
     return 0;
 }

@@ -180,18 +180,26 @@ static size_t effect_count(struct pl_bytes change)
     return count;
 }
 
+/* A stamp stays even if the change then fails. */
+static int prepare_append(struct pl_shard *shard, struct pl_bytes change, struct pl_reason *why)
+{
+    int rc = shard->is_stamping ? pl_shard_stamp_if_due(shard, why) : 0;
+
+    return rc == 0 && shard->crosses_groups ? pl_shard_reserve_queues(shard, change) : rc;
+}
+
 /* Everything that can fail comes first, because the group cannot take a change back. */
 static int append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change, enum pl_journal_use use,
                   struct pl_reason *why)
 {
     struct pl_head *head = &shard->heads[partition];
     struct pl_bytes copy;
-    int rc = reserve_batch(shard);
+    int rc = shard->crosses_groups || shard->is_stamping ? prepare_append(shard, change, why) : 0;
 
     if (rc == 0)
+        rc = reserve_batch(shard);
+    if (rc == 0)
         rc = pl_inflight_reserve(shard->inflight, effect_count(change));
-    if (rc == 0 && shard->crosses_groups)
-        rc = pl_shard_reserve_queues(shard, change);
     if (rc == 0)
         rc = pl_batch_copy_change(shard->pipeline->gathering, change, &copy);
     if (rc == 0)

@@ -136,8 +136,10 @@ static void step_mover(struct pl_shard *shard)
 
     pl_shard_drop_view(shard); /* a page must be as of the applied entry */
     pl_mover_step(&rebalance->mover, &step);
-    if (writer.last_batch != 0)
+    if (writer.last_batch != 0) {
         rebalance->move_batch = writer.last_batch;
+        pl_shard_note_placement(shard);
+    }
     if (step.rpc.len > 0 || step.rpc.failed)
         pl_rpc_queue_add(&shard->rpcs, step.rpc_to, &step.rpc);
     if (!step.has_changed_owner)
@@ -170,16 +172,18 @@ void pl_shard_rebalance(struct pl_shard *shard)
 
 struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 {
-    return pl_rpc_queue_take(&shard->rpcs, pl_shard_applied_batch(shard));
+    struct pl_group_rpc *first = pl_rpc_queue_take(&shard->rpcs, pl_shard_applied_batch(shard));
+
+    return shard->is_stamping ? pl_shard_stamp_rpcs(shard, first) : first;
 }
 
-void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
+static void hear_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
     enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_TELL_GAP);
     uint16_t from = pl_fields_take_u16(&in);
 
-    if (in.failed || !shard->member || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
+    if (in.failed)
         return;
     if (kind == PL_GROUP_RPC_MESSAGES)
         pl_shard_receive_messages(shard, from, in.rest);
@@ -201,6 +205,13 @@ void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
         pl_shard_take_migration_report(shard, in.rest);
     else if (kind == PL_GROUP_RPC_FEATURES)
         pl_shard_take_feature_request(shard, in.rest);
+}
+
+void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
+{
+    if (shard->member && pl_shard_leads(shard) && pl_shard_check_running(shard) == 0 &&
+        pl_shard_take_rpc_stamp(shard, &bytes))
+        hear_rpc(shard, bytes);
 }
 
 /* ---- members, and the report -------------------------------------------------------------------------- */
@@ -270,6 +281,8 @@ struct pl_group_report pl_shard_report_lead(struct pl_shard *shard)
     note_applied(shard);
     report = shard->rebalance->applied;
     report.term = pl_shard_lead_term(shard);
+    report.stamp_ms = pl_shard_stamp_ms(shard);
+    report.awaits_archive = report.move_epoch != 0 && pl_shard_awaits_archive(shard, PL_ARCHIVE_WAIT_MS);
     report.members = pl_shard_members(shard);
     if (!pl_shard_members_are_settled(shard))
         report.version = 0;

@@ -14,6 +14,8 @@
 #include "engine/shard/rebalance.h"
 #include "engine/shard/state_receiver.h"
 
+enum { TRANSFER_WAIT_MS = 30000 }; /* see pl_shard_awaits_archive() */
+
 struct pl_bytes pl_shard_ring_key(void)
 {
     static const char key[7] = { 0, 0, PL_KIND_RING };
@@ -27,6 +29,22 @@ bool pl_shard_is_ring_key(struct pl_bytes key)
                            pl_bytes_equal(key, pl_catalog_version_key()));
 }
 
+/* The last stamp that is applied is not earlier than the entry that has made the metadata. */
+static int add_stamp(struct pl_shard *shard, struct pl_buf *metadata)
+{
+    struct pl_stamp stamp;
+    struct pl_bytes value;
+    int rc = pl_snapshot_get(shard->evaluator.view.snapshot, pl_archive_key(PL_ARCHIVE_STAMP), &value);
+
+    if (rc != 0)
+        return rc;
+    if (!pl_stamp_read(value, &stamp))
+        return PL_ECORRUPT;
+    if ((stamp.flags & PL_STAMP_OFF) == 0)
+        pl_ring_add_stamp(metadata, stamp.at_ms);
+    return 0;
+}
+
 int pl_shard_read_ring(struct pl_shard *shard, uint64_t known, struct pl_buf *out)
 {
     struct pl_bytes value;
@@ -34,8 +52,10 @@ int pl_shard_read_ring(struct pl_shard *shard, uint64_t known, struct pl_buf *ou
 
     if (rc == 0)
         rc = pl_snapshot_get(shard->evaluator.view.snapshot, pl_shard_ring_key(), &value);
-    if (rc == 0 && pl_ring_version_of(value) > known)
+    if (rc == 0 && pl_ring_version_of(value) > known) {
         pl_buf_append_bytes(out, value);
+        rc = add_stamp(shard, out);
+    }
     pl_shard_drop_view(shard);
     return rc == 0 || rc == PL_ENOTFOUND ? pl_buf_status(out) : rc;
 }
@@ -134,6 +154,9 @@ static void complete_view(struct pl_shard *shard, struct pl_ring_request *reques
     own.health.store_bytes = known == NULL ? 0 : known->health.store_bytes;
     own.health.live_bytes = known == NULL ? 0 : known->health.live_bytes;
     pl_board_hear(&view->board, pl_datadir_facts(shard->options.dir)->node, &own, view->now_ms);
+    /* Only the meta group acts on reports, and there this cannot fail. The others just keep up with a clock that is ahead. */
+    for (uint32_t i = 0; i < view->board.group_count; i++)
+        (void)pl_shard_hear_stamp(shard, view->board.groups[i].report.stamp_ms);
     view->wall_s = (uint32_t)(pl_clock_wall_ms(&shard->options.clock) / 1000);
     view->needs_maintenance =
         pl_finished_count_missing(&(struct pl_finished){ 0 }, pl_shard_catalog(shard)) > 0;
@@ -144,11 +167,15 @@ static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *
                           struct pl_planner_step *step)
 {
     const struct pl_ring_group *group = pl_ring_find_group(&request->ring, (uint16_t)shard->options.number);
+    const struct pl_ring_move *move;
     bool has_begun = false;
 
     if (group == NULL)
         return;
-    pl_shard_follow_move(shard, pl_ring_move_of(&request->ring, group->id));
+    move = pl_ring_move_of(&request->ring, group->id);
+    if (move != NULL && pl_shard_hear_stamp(shard, request->ring.stamp_ms) != 0)
+        return;
+    pl_shard_follow_move(shard, move);
     for (uint32_t i = 0; i < group->replica_count; i++)
         if (!is_up(&request->view, group->replicas[i].node))
             pl_shard_forget_follower(shard, group->replicas[i].id);
@@ -157,9 +184,11 @@ static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *
     pl_planner_next_in_group(&request->ring, group->id, &request->view, step);
     if (step->action == PL_PLAN_MEMBERS)
         has_begun = pl_shard_change_members(shard, &step->members);
-    else if (step->action == PL_PLAN_TRANSFER)
+    else if (step->action == PL_PLAN_TRANSFER && !pl_shard_awaits_archive(shard, TRANSFER_WAIT_MS))
         has_begun = pl_shard_give_lead(shard, step->heir);
-    if (!has_begun)
+    if (has_begun)
+        pl_shard_note_placement(shard);
+    else
         *step = (struct pl_planner_step){ .action = PL_PLAN_NOTHING };
 }
 

@@ -20,7 +20,7 @@ struct pl_bytes pl_shard_ring_key(void);
 /** True for the records that belong to the ring, and not to the database. */
 bool pl_shard_is_ring_key(struct pl_bytes key);
 
-/** Append the encoded metadata that is applied here, if it is newer than version `known`. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
+/** Put the encoded metadata that is applied here into the empty `out`, if it is newer than version `known`. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_shard_read_ring(struct pl_shard *shard, uint64_t known, struct pl_buf *out);
 
 /** True if this leader has changed the metadata since the last call that returned true, and that is applied. */

@@ -3,6 +3,7 @@
 
 #include "engine/records/history.h"
 #include "engine/shard/applier.h"
+#include "engine/shard/archive_log.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
@@ -202,6 +203,8 @@ static int open_parts(struct pl_shard *shard, struct pl_reason *why)
         rc = pl_shard_load_catalog(shard, why);
     if (rc == 0 && !shard->member)
         rc = pl_shard_load_history_clock(shard);
+    if (rc == 0 && !shard->member)
+        rc = pl_shard_load_stamps(shard);
     if (rc != 0)
         return rc;
     pl_shard_set_applied(shard, shard->stored.index);
@@ -330,11 +333,11 @@ static void free_parts(struct pl_shard *shard)
     pl_turn_queue_free(shard->queue);
 }
 
-/* On a full disk the journal keeps its room, which deletes will need. */
+/* On a full disk the journal keeps its room, which deletes will need. An archive may still need its records. */
 static int close_cleanly(struct pl_shard *shard, struct pl_reason *why)
 {
     bool shrinks = shard->options.shrinks_journal && pl_shard_check_running(shard) == 0 &&
-                   pl_shard_check_space(shard) == 0;
+                   pl_shard_check_space(shard) == 0 && !pl_shard_is_archived(shard);
     int rc;
 
     if (shrinks && pl_journal_begin_small_segment(shard->files.journal))
@@ -372,6 +375,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     if (shard->options.shard_count != NULL)
         atomic_fetch_sub(shard->options.shard_count, 1);
     pl_tables_unref(shard->gap_watch.before_behind);
+    pl_buf_deinit(&shard->stamper.change);
     free(shard->heads);
     free(shard);
     return rc;

@@ -379,7 +379,8 @@ struct pl_shard_stats {
     uint64_t writes, transactions, conditions_failed, batches, changes, checkpoints;
     uint64_t moves; /* partitions that it has gained as a leader */
     uint64_t journal_start, journal_end, journal_durable, applied_position;
-    uint64_t unflushed_bytes; /* of memory, for writes that no checkpoint has completed */
+    uint64_t unflushed_bytes;                    /* of memory, for writes that no checkpoint has completed */
+    uint64_t archive_lag_ms, archive_kept_bytes; /* zeroes without an archive */
     size_t queued, inflight_keys, script_bytes;
     uint64_t applied_entry, last_entry; /* of a cluster's log */
     uint16_t leader;                    /* of the cluster, as far as this node knows; 0: it does not */

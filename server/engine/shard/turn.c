@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/shard/applier.h"
+#include "engine/shard/archive_log.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/cross_group.h"
@@ -172,6 +173,7 @@ void pl_shard_tick(struct pl_shard *shard)
     pl_shard_end_schema_waits(shard, false);
     pl_shard_watch_space(shard, now_ns);
     pl_shard_watch_history_gaps(shard, now_ns);
+    pl_shard_watch_archive(shard, now_ns);
     pl_shard_report_migrations(shard, now_ns);
     pl_shard_begin_checkpoint(shard, now_ns);
     pl_shard_tick_pipeline(shard, now_ns);

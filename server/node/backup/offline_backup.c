@@ -7,6 +7,7 @@
 #include "engine/shard/backup_survey.h"
 #include "node/backup/snapshot_sum.h"
 #include "node/internal.h"
+#include "storage/disk/backup_block.h"
 
 #include <stdlib.h>
 
@@ -14,7 +15,7 @@ enum { POSITION_BYTES = 2, NAMED_BYTES_MAX = 300 };
 
 struct source {
     struct source *next;
-    struct pl_host *host; /* held */
+    struct pl_host *host; /* held; NULL for the shard of a cut */
     struct pl_driver_job job;
     struct pl_shard *shard;
     struct pl_backup_log log;
@@ -29,6 +30,7 @@ struct pl_offline_backup {
     struct source *sources;
     struct pl_buf prepares, records;
     uint64_t chain;
+    bool is_cut;
 };
 
 /* ---- the replicas ------------------------------------------------------------------------------------- */
@@ -228,17 +230,18 @@ static struct pl_backup_plan make_plan(const struct pl_offline_backup *backup, s
 {
     struct pl_backup_plan plan = { .table = table, .prepares = pl_buf_view(&backup->prepares) };
     const struct pl_backup_survey *newest = NULL;
-    bool do_catalogs_differ = false;
+    bool do_catalogs_differ = false, is_lagging = plan.prepares.len > 0;
 
     for (const struct source *s = backup->sources; s != NULL; s = s->next) {
         if (!s->is_chosen)
             continue;
-        plan.is_mixed = newest != NULL;
-        plan.rebuilds_indexes = plan.is_mixed || s->survey.has_queued || plan.prepares.len > 0;
+        plan.is_mixed = newest != NULL && !backup->is_cut;
+        is_lagging |= s->survey.has_queued;
         do_catalogs_differ |= newest != NULL && s->survey.catalog_version != newest->catalog_version;
         if (newest == NULL || s->survey.catalog_version > newest->catalog_version)
             newest = &s->survey;
     }
+    plan.rebuilds_indexes = plan.is_mixed || is_lagging || do_catalogs_differ;
     if (do_catalogs_differ)
         plan.catalog = pl_buf_view(&newest->catalog);
     return plan;
@@ -283,6 +286,41 @@ int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct p
     return 0;
 }
 
+static int add_cut(struct pl_offline_backup *backup, const struct pl_offline_cut *cut)
+{
+    int rc = 0;
+
+    backup->is_cut = true;
+    for (uint32_t i = 0; i < cut->count && rc == 0; i++) {
+        struct source *source = malloc(sizeof *source);
+
+        if (source == NULL)
+            return PL_ENOMEM;
+        *source = (struct source){ .next = backup->sources, .shard = cut->shards[i] };
+        backup->sources = source;
+        rc = pl_backup_survey(source->shard, &backup->prepares, &source->survey);
+    }
+    for (uint32_t p = 0; p < cut->partition_count && rc == 0; p++)
+        rc = choose_copy(backup, p) ? 0 : PL_EMOVED;
+    return rc;
+}
+
+int pl_offline_backup_open_cut(const struct pl_offline_cut *cut, struct pl_bytes table,
+                               struct pl_buf *manifest, struct pl_offline_backup **out, struct pl_reason *why)
+{
+    struct pl_offline_backup *backup = calloc(1, sizeof *backup);
+    int rc = backup == NULL ? PL_ENOMEM : add_cut(backup, cut);
+
+    if (rc == 0)
+        rc = open_parts(backup, table, manifest, why);
+    if (rc != 0) {
+        pl_offline_backup_close(backup);
+        return rc;
+    }
+    *out = backup;
+    return 0;
+}
+
 void pl_offline_backup_close(struct pl_offline_backup *backup)
 {
     if (backup == NULL)
@@ -312,7 +350,8 @@ static struct source *find_next(const struct pl_offline_backup *backup)
     return next;
 }
 
-int pl_offline_backup_read(struct pl_offline_backup *backup, struct pl_buf *json, bool *last)
+/* `out` is a view until the next call. */
+static int read_records(struct pl_offline_backup *backup, struct pl_bytes *out, bool *last)
 {
     struct pl_bytes records = pl_str("");
 
@@ -330,5 +369,30 @@ int pl_offline_backup_read(struct pl_offline_backup *backup, struct pl_buf *json
         }
     }
     *last = records.len == 0;
-    return pl_snapshot_sum_block(records, &backup->chain, json);
+    *out = records;
+    return 0;
+}
+
+int pl_offline_backup_read(struct pl_offline_backup *backup, struct pl_buf *json, bool *last)
+{
+    struct pl_bytes records;
+    int rc = read_records(backup, &records, last);
+
+    return rc != 0 ? rc : pl_snapshot_sum_block(records, &backup->chain, json);
+}
+
+int pl_offline_backup_read_block(struct pl_offline_backup *backup, struct pl_buf *block, bool *last)
+{
+    static const char header[PL_BACKUP_HEADER_BYTES];
+    struct pl_bytes records;
+    int rc = read_records(backup, &records, last);
+
+    if (rc != 0)
+        return rc;
+    pl_buf_clear(block);
+    pl_buf_append(block, header, sizeof header);
+    pl_buf_append_bytes(block, records);
+    if (pl_buf_status(block) == 0)
+        pl_backup_block_seal(block, &backup->chain);
+    return pl_buf_status(block);
 }

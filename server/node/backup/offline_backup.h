@@ -28,8 +28,22 @@ int pl_offline_backup_prepare(struct pl_node *node, bool *may_lack_writes, struc
 int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct pl_buf *manifest,
                            struct pl_offline_backup **out, struct pl_reason *why);
 
+/** One shard for each group of a database, all as of the same moment. They belong to the calling thread, and outlive the backup. */
+struct pl_offline_cut {
+    struct pl_shard *const *shards;
+    uint32_t count, partition_count;
+};
+
+/** The same from such shards. Global indexes are rebuilt only if entries were on their way. PL_EMOVED: none has some partition. */
+int pl_offline_backup_open_cut(const struct pl_offline_cut *cut, struct pl_bytes table,
+                               struct pl_buf *manifest, struct pl_offline_backup **out,
+                               struct pl_reason *why);
+
 /** Replace `json` with the next row (backup.h). Fails as pl_backup_read(). */
 int pl_offline_backup_read(struct pl_offline_backup *backup, struct pl_buf *json, bool *last);
+
+/** The same, but `block` gets the block itself. */
+int pl_offline_backup_read_block(struct pl_offline_backup *backup, struct pl_buf *block, bool *last);
 
 /** NULL is allowed. */
 void pl_offline_backup_close(struct pl_offline_backup *backup);

@@ -567,6 +567,10 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return take_region(p);
     case PL_ARGUMENT_RECOVERY:
         return pl_line_take_recovery(p);
+    case PL_ARGUMENT_ARCHIVE:
+        p->line->word = pl_line_word_at(p->at, p->end);
+        p->at = p->end;
+        return 0;
     case PL_ARGUMENT_WATCH:
         return take_object_text(p, "request", &p->line->word);
     case PL_ARGUMENT_NODE:

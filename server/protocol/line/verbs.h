@@ -38,6 +38,7 @@ enum pl_verb_name {
     PL_VERB_RELOAD,
     PL_VERB_CHECK,
     PL_VERB_BACKUP,
+    PL_VERB_ARCHIVE,
     PL_VERB_PING,
     PL_VERB_HELLO,
     PL_VERB_AUTH,
@@ -76,6 +77,7 @@ enum pl_argument {
     PL_ARGUMENT_RING,         /* what RING is to do; may be left out */
     PL_ARGUMENT_REGION,       /* what REGION is to do, and the rest of the line */
     PL_ARGUMENT_RECOVERY,     /* what RECOVERY is to do, and the rest of the line */
+    PL_ARGUMENT_ARCHIVE,      /* what ARCHIVE is to do, and the rest of the line */
     PL_ARGUMENT_WATCH,        /* a JSON object, which daemon/line/watch.h reads */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */

@@ -816,6 +816,11 @@ uint64_t pl_group_term_of(const struct pl_group *group, uint64_t index)
     return pl_consensus_term_of(group->consensus, index);
 }
 
+uint64_t pl_group_first(const struct pl_group *group)
+{
+    return group->entries.first;
+}
+
 int pl_group_entry(struct pl_group *group, uint64_t index, struct pl_bytes *out, struct pl_reason *why)
 {
     return pl_entries_read(&group->entries, group->journal, index, out, why);

@@ -186,6 +186,9 @@ void pl_group_learn_commit(struct pl_group *group, uint64_t index);
 /** A leader's: this member has its state, as far as is known. Only such a one should get a vote. */
 bool pl_group_is_whole(const struct pl_group *group, uint16_t node);
 
+/** The oldest entry that is not trimmed. */
+uint64_t pl_group_first(const struct pl_group *group);
+
 /** The newest entry in the log, and the newest that is committed and stored here: up to it all may be applied. */
 uint64_t pl_group_last(const struct pl_group *group);
 uint64_t pl_group_applicable(const struct pl_group *group);

@@ -5,6 +5,9 @@
 
 enum { RECENT_MS = 1500, SAMPLE_MS = 2000 };
 
+/* Older releases read only the first flag. With the second, the stamp and `awaits_archive` follow. */
+enum { IS_MAINTAINED = 1, IS_STAMPED = 2 };
+
 /* ---- reports ------------------------------------------------------------------------------------------ */
 
 static void put_lead(struct pl_buf *out, const struct pl_group_report *lead)
@@ -18,7 +21,11 @@ static void put_lead(struct pl_buf *out, const struct pl_group_report *lead)
     for (int i = 0; i < PL_RING_REPLICAS_MAX; i++)
         pl_fields_put(out, lead->whole[i], 2);
     pl_fields_put(out, lead->catalog_version, 8);
-    pl_fields_put(out, lead->is_maintained, 1);
+    pl_fields_put(out, (lead->is_maintained ? IS_MAINTAINED : 0) | (lead->stamp_ms != 0 ? IS_STAMPED : 0), 1);
+    if (lead->stamp_ms != 0) {
+        pl_fields_put(out, (uint64_t)lead->stamp_ms, 8);
+        pl_fields_put(out, lead->awaits_archive, 1);
+    }
     pl_fields_put(out, lead->move_epoch, 4);
     pl_fields_put(out, lead->move_state, 1);
 }
@@ -49,6 +56,7 @@ void pl_replica_report_encode(const struct pl_replica_report *report, struct pl_
 static void take_lead(struct pl_fields *in, struct pl_group_report *lead)
 {
     struct pl_bytes members;
+    uint64_t flags;
 
     lead->version = pl_fields_take_u64(in);
     members = pl_fields_take_bytes(in, pl_fields_take(in, 1, PL_MEMBERS_BYTES_MAX));
@@ -56,7 +64,13 @@ static void take_lead(struct pl_fields *in, struct pl_group_report *lead)
     for (int i = 0; i < PL_RING_REPLICAS_MAX; i++)
         lead->whole[i] = pl_fields_take_u16(in);
     lead->catalog_version = pl_fields_take_u64(in);
-    lead->is_maintained = pl_fields_take_bool(in);
+    flags = pl_fields_take(in, 1, IS_MAINTAINED | IS_STAMPED);
+    lead->is_maintained = (flags & IS_MAINTAINED) != 0;
+    if ((flags & IS_STAMPED) != 0) {
+        lead->stamp_ms = (int64_t)pl_fields_take(in, 8, INT64_MAX / 2);
+        lead->awaits_archive = pl_fields_take_bool(in);
+        pl_fields_require(in, lead->stamp_ms != 0);
+    }
     lead->move_epoch = pl_fields_take_u32(in);
     lead->move_state = (enum pl_move_state)pl_fields_take(in, 1, PL_MOVE_GIVEN);
 }
@@ -89,7 +103,7 @@ bool pl_group_report_equal(const struct pl_group_report *a, const struct pl_grou
     return a->term == b->term && a->version == b->version && pl_members_equal(&a->members, &b->members) &&
            memcmp(a->whole, b->whole, sizeof a->whole) == 0 && a->catalog_version == b->catalog_version &&
            a->is_maintained == b->is_maintained && a->move_epoch == b->move_epoch &&
-           a->move_state == b->move_state;
+           a->move_state == b->move_state && a->awaits_archive == b->awaits_archive;
 }
 
 /* ---- the board ---------------------------------------------------------------------------------------- */

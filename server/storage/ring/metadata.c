@@ -8,7 +8,7 @@
  *
  *     revision u8 ▸ version u64 ▸ group count u8 ▸ last id u16 ▸ last group u16 ▸ last epoch u32 ▸ groups wanted u16 ▸
  *     paused u8 ▸ old ids ▸ nodes ▸ groups, without their length ▸ owners, behind a u16 ▸ moves ▸
- *     gathered entry u64
+ *     gathered entry u64 ▸ only in revision 4: stamp u64
  *
  *     node      id u16 ▸ state u8 ▸ groups u8 ▸ has set them u8 ▸ directory ▸ name ▸ zone, each text as a list of bytes
  *     group     id, home, founder, guest u16 ▸ dissolving, uneven u8 ▸ guest term, version u64 ▸ last epoch u32 ▸
@@ -163,7 +163,7 @@ static void put_partitions(struct pl_buf *out, const struct pl_ring *ring)
 
 void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out)
 {
-    pl_fields_put(out, PL_RING_REVISION, 1);
+    pl_fields_put(out, ring->stamp_ms != 0 ? PL_RING_REVISION_STAMPED : PL_RING_REVISION, 1);
     pl_fields_put(out, ring->version, 8);
     pl_fields_put(out, ring->group_count, 1);
     pl_fields_put(out, ring->last_id, 2);
@@ -181,6 +181,15 @@ void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out)
         put_group(out, &ring->groups[i]);
     put_partitions(out, ring);
     pl_fields_put(out, ring->gathered_entry, 8);
+    if (ring->stamp_ms != 0)
+        pl_fields_put(out, (uint64_t)ring->stamp_ms, 8);
+}
+
+void pl_ring_add_stamp(struct pl_buf *encoded, int64_t stamp_ms)
+{
+    pl_fields_put(encoded, (uint64_t)stamp_ms, 8);
+    if (pl_buf_status(encoded) == 0)
+        encoded->data[0] = PL_RING_REVISION_STAMPED;
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------ */
@@ -289,11 +298,11 @@ int pl_ring_decode(struct pl_bytes bytes, struct pl_ring *out, struct pl_reason 
     unsigned revision = (unsigned)pl_fields_take(&in, 1, UINT8_MAX);
     uint64_t group_count;
 
-    if (!in.failed && revision != PL_RING_REVISION)
+    if (!in.failed && revision != PL_RING_REVISION && revision != PL_RING_REVISION_STAMPED)
         return pl_reason_set(why, PL_EFORMAT,
-                             "the ring has revision %u, and this build reads only revision %d: "
+                             "the ring has revision %u, and this build reads only revisions %d and %d: "
                              "make a backup with the build that created it, and restore that",
-                             revision, PL_RING_REVISION);
+                             revision, PL_RING_REVISION, PL_RING_REVISION_STAMPED);
     memset(out, 0, sizeof *out);
     out->version = pl_fields_take_u64(&in);
     group_count = pl_fields_take(&in, 1, PL_RING_GROUPS_MAX);
@@ -310,6 +319,10 @@ int pl_ring_decode(struct pl_bytes bytes, struct pl_ring *out, struct pl_reason 
         take_group(&in, out);
     take_partitions(&in, out);
     out->gathered_entry = pl_fields_take_u64(&in);
+    if (revision == PL_RING_REVISION_STAMPED) {
+        out->stamp_ms = (int64_t)pl_fields_take(&in, 8, INT64_MAX);
+        pl_fields_require(&in, out->stamp_ms != 0);
+    }
     pl_fields_require(&in, in.rest.len == 0 && out->version != 0);
     return in.failed ? pl_reason_set(why, PL_ECORRUPT, "the ring metadata is damaged") : 0;
 }

@@ -15,6 +15,7 @@
  */
 enum {
     PL_RING_REVISION = 3, /* of the stored form, which is frozen: metadata.c says how it may be extended */
+    PL_RING_REVISION_STAMPED = 4, /* the same with `stamp_ms`. It needs PL_FEATURE_ARCHIVE */
     PL_RING_NODES_MAX = 128,
     PL_RING_SLOTS = PL_RING_NODES_MAX + 8, /* a node that drains leaves room for its replacement */
     PL_RING_GROUPS_MAX = 192,
@@ -96,6 +97,8 @@ struct pl_ring {
     bool is_paused;         /* by `ring pause`: the planner founds no group and begins no move */
     /* If the ring had several groups and has one again: from this entry of its log on, that owns all partitions. */
     uint64_t gathered_entry;
+    /* Only in the nodes' copies: the archive's time when this version was read from the log (engine/shard/stamps.h); 0: none. */
+    int64_t stamp_ms;
     uint16_t old_ids[PL_RING_OLD_IDS_MAX]; /* of the members before `ring on`, which were node numbers */
     struct pl_ring_node nodes[PL_RING_SLOTS];
     struct pl_ring_group groups[PL_RING_GROUPS_MAX]; /* ordered by id, so the meta group is the first */
@@ -120,6 +123,9 @@ bool pl_ring_add_replica(struct pl_ring *ring, struct pl_ring_group *group, uint
 
 /** Failures show in pl_buf_status(). */
 void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out);
+
+/** Give encoded metadata without a stamp this one, which is not 0. Failures show in pl_buf_status(). */
+void pl_ring_add_stamp(struct pl_buf *encoded, int64_t stamp_ms);
 
 /** PL_EFORMAT: another revision. PL_ECORRUPT: anything else. After a failure `out` is written in part. */
 int pl_ring_decode(struct pl_bytes bytes, struct pl_ring *out, struct pl_reason *why);

@@ -327,6 +327,15 @@ static bool has_failed_to_start(struct pl_plan *plan, const struct pl_ring_group
     return false;
 }
 
+/* Its leader ends the wait in time, unless it has none any more. */
+static bool awaits_archive(const struct pl_plan *plan, const struct pl_ring_group *group)
+{
+    const struct pl_board_group *known = pl_board_find(&plan->view->board, group->id);
+
+    return group->is_dissolving && known != NULL && known->report.awaits_archive &&
+           plan->view->now_ms < known->led_ms + PL_ARCHIVE_WAIT_MS;
+}
+
 bool pl_plan_remove_groups(struct pl_plan *plan)
 {
     struct pl_ring *ring = plan->ring;
@@ -335,7 +344,8 @@ bool pl_plan_remove_groups(struct pl_plan *plan)
     for (uint32_t i = 1; i < ring->group_count; i++) {
         const struct pl_ring_group *group = &ring->groups[i];
 
-        if (pl_plan_is_empty(plan, group) && (group->is_dissolving || has_failed_to_start(plan, group)))
+        if (pl_plan_is_empty(plan, group) && !awaits_archive(plan, group) &&
+            (group->is_dissolving || has_failed_to_start(plan, group)))
             pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "removing g%u", group->id);
         else if (kept++ != i)
             ring->groups[kept - 1] = *group;
@@ -352,6 +362,10 @@ bool pl_plan_explain_groups(struct pl_plan *plan)
 {
     uint32_t count = plan->ring->group_count, wanted = pl_plan_groups_wanted(plan);
 
+    for (const struct pl_ring_group *group = plan->ring->groups; group < plan->ring->groups + count; group++)
+        if (awaits_archive(plan, group))
+            return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "waiting until the archive has the log of g%u",
+                                  group->id);
     if (count >= wanted)
         return false;
     plan->step->is_stuck = true;

@@ -124,6 +124,7 @@ const LINES = [
   ["RELOAD", [SERVER]],
   ["RELOAD CHECK", [SERVER]],
   ["CHECK", [SERVER]],
+  ["ARCHIVE INFO", [SERVER]],
   ["BACKUP", ["read *"]],
   ["BACKUP Mine", [R]],
   ...["PING", "HELLO", "HELP", "AUTH root", "ORDER ALL", "WHOAMI", "SYNC"].map((line) => [line, []]),

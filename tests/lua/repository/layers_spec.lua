@@ -28,6 +28,7 @@ local FOLDERS = {
 
   { "engine/script" },
   { "engine/records", "storage/store" },
+  { "engine/archive", "engine/records" },
   { "engine/execute", "storage/journal", "storage/store", "engine/script", "engine/records" },
   { "engine/catalog", "storage/store", "engine/script", "engine/records", "engine/execute" },
   { "engine/verify", "engine/records", "engine/execute" },
@@ -38,7 +39,7 @@ local FOLDERS = {
   { "engine/region", "engine/catalog" },
   { "engine/shard", "storage/disk", "storage/store", "storage/raft", "storage/ring", "engine/script",
     "engine/records", "engine/execute", "engine/catalog", "engine/verify", "engine/maintenance",
-    "engine/move", "engine/outbox", "engine/two_phase" },
+    "engine/move", "engine/outbox", "engine/two_phase", "engine/archive" },
 
   { "node/router", "storage/disk", "storage/store", "storage/raft", "engine/records", "engine/execute" },
   { "node/procedure", "engine/script", "engine/records", "engine/execute" },
@@ -51,6 +52,7 @@ local FOLDERS = {
   { "node", "storage/disk", "storage/ring", "engine/script", "engine/records", "engine/shard", "node/router",
     "node/procedure", "node/stream", "node/replica", "node/worker" },
   { "node/backup", "storage/disk", "engine/verify", "engine/shard", "node/replica", "node" },
+  { "node/archive", "storage/disk", "engine/archive", "engine/shard", "node/replica", "node", "node/backup" },
   { "node/embed", "storage/disk", "engine/script", "engine/records", "node/procedure", "node", "node/backup" },
 
   { "protocol/net" },
@@ -69,10 +71,12 @@ local FOLDERS = {
   { "daemon/rpc", "node/replica", "node", "protocol/net", "protocol/peer", "daemon/loop" },
   { "daemon/forward", "engine/execute", "node/router", "node/worker", "node", "daemon/loop", "daemon/rpc" },
   { "daemon/backup", "node/backup", "daemon/loop", "daemon/rpc" },
+  { "daemon/archive", "node/archive", "daemon/loop", "daemon/rpc", "daemon/backup" },
   { "daemon/region", "engine/region", "protocol/net", "protocol/line", "daemon/loop", "daemon/rpc",
     "daemon/forward" },
   { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "node/backup", "protocol/access",
-    "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region" },
+    "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region",
+    "daemon/archive" },
   { "daemon/http", "node", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
     "protocol/line", "daemon/local", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region", "daemon/line" },
   { "daemon/cache" },
@@ -82,7 +86,7 @@ local FOLDERS = {
     "daemon/membership" },
   { "daemon", "storage/disk", "engine/execute", "node", "node/backup", "protocol/net", "protocol/access",
     "daemon/membership", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region",
-    "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin", "daemon/local" },
+    "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin", "daemon/local", "daemon/archive" },
 
   { "cli/format" },
   { "cli/client", "protocol/net", "protocol/access", "protocol/line" },

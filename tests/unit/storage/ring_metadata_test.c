@@ -67,6 +67,8 @@ static void metadata_that_is_cut_short_or_of_another_revision_is_refused(void)
     pl_ring_encode(&ring, &bytes);
     for (size_t len = 0; len < bytes.len; len++)
         CHECK(pl_ring_decode(pl_bytes(bytes.data, len), &read_back, NULL) == PL_ECORRUPT);
+    pl_ring_add_stamp(&bytes, 7);
+    CHECK(pl_ring_decode(pl_buf_view(&bytes), &read_back, NULL) == 0 && read_back.stamp_ms == 7);
     bytes.data[0]++;
     CHECK(pl_ring_decode(pl_buf_view(&bytes), &read_back, &why) == PL_EFORMAT);
     CHECK(strstr(why.text, "make a backup with the build that created it") != NULL);

@@ -1,0 +1,3 @@
+add_library(pl_daemon_archive STATIC
+  route.c)
+target_link_libraries(pl_daemon_archive PUBLIC pl_node_archive pl_daemon_backup)

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/archive/chunk.h"
+
+#include "base/feature.h"
+#include "engine/archive/stamp.h"
+
+void pl_archive_chunk_write(const struct pl_archive_chunk *chunk, struct pl_buf *out)
+{
+    pl_fields_put(out, PL_ARCHIVE_FORMAT, 1);
+    pl_fields_put(out, chunk->kind, 1);
+    pl_fields_put(out, chunk->group, 2);
+    pl_fields_put(out, chunk->partition_count, 4);
+    pl_fields_put(out, chunk->features, 4);
+    pl_fields_put(out, (uint64_t)chunk->at_ms, 8);
+    pl_archive_cursor_write(&chunk->cursor, out);
+    pl_buf_append_bytes(out, chunk->body);
+}
+
+int pl_archive_chunk_read(struct pl_bytes bytes, struct pl_archive_chunk *out, struct pl_reason *why)
+{
+    struct pl_fields in = { .rest = bytes };
+    uint64_t format = pl_fields_take(&in, 1, UINT8_MAX);
+    struct pl_archive_chunk chunk = { .kind = (enum pl_archive_chunk_kind)pl_fields_take(
+                                          &in, 1, PL_ARCHIVE_CHUNK_LOG) };
+
+    chunk.group = pl_fields_take_u16(&in);
+    chunk.partition_count = pl_fields_take_u32(&in);
+    chunk.features = pl_fields_take_u32(&in);
+    chunk.at_ms = (int64_t)pl_fields_take(&in, 8, PL_ARCHIVE_MS_MAX);
+    chunk.cursor = pl_archive_cursor_take(&in);
+    chunk.body = in.rest;
+    if (format > PL_ARCHIVE_FORMAT || (chunk.features & ~pl_features_supported()) != 0)
+        return pl_reason_set(why, PL_EFORMAT,
+                             "a newer release has made this archive: restore it with that one");
+    if (in.failed || format == 0 || chunk.kind == 0 || chunk.partition_count == 0)
+        return pl_reason_set(why, PL_ECORRUPT, "a part of the archive cannot be read");
+    *out = chunk;
+    return 0;
+}
