@@ -174,19 +174,19 @@ describe("an archive in a folder #direct", function()
     end)
   end)
 
-  it("catches up after the folder was away, and records a gap if the journal was trimmed #long", function()
+  it("records a gap if the journal was trimmed while the folder was away #long", function()
     at:serve("data", "--archive-keep-mb", "1", "--memory-mb", "8")
     once()
     local before, items = store:timelines()[1].windows[1][2], at:items "Things"
     put(2)
-    local during = mark_time()
+    local during, cursor = mark_time(), at:ask "ARCHIVE PAGE 0":match '"cursor":"(.-)"'
     at:run "mv archive away && touch archive"
     local archiver = store:start(at.server.address)
     store:wait_for_log "cannot archive, and will try again"
-    at:write_rows("rows", 100, ("v"):rep(300000))
+    at:write_rows("rows", 20, ("v"):rep(300000))
     eventually("the journal is trimmed", function()
       at:run "perilune import $AT Things rows"
-      return not at:run "ls data/*/ -R":find "never"
+      return at:ask("ARCHIVE LOG 0 " .. cursor):find '"state":"trimmed"'
     end)
     at:run "rm archive && mv away archive"
     store:wait_for_log "the archive has a gap"
