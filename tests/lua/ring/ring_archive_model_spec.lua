@@ -74,9 +74,15 @@ local FAULTS = {
     note("%s: %s", request, ask(request))
   end,
   function()
+    local function count_failures() return select(2, store:log():gsub("cannot archive[^\n]*Not a directory", "")) end
+    store:wait_for_time(writes[#writes].from_ms - slack_ms)
+    local before = count_failures()
     note "the folder is away"
     server.execute(("cd %s && ln -sfT key archive"):format(folder))
-    write_some()
+    cluster.wait_until("an archiver fails", function()
+      write_some()
+      return count_failures() > before
+    end)
     server.execute(("cd %s && ln -sfT storage archive"):format(folder))
   end,
 }

@@ -11,7 +11,8 @@ local MODULES = {
   accounts = [[return { table = "Accounts", partition_key = "Id:N" }]],
   counts = [[return { table = "Counts", partition_key = "Id:N" }]],
   transfers = [[return {
-    table = "Transfers", partition_key = "Id:S", indexes = { ByFrom = { partition_key = "From:N" } },
+    table = "Transfers", partition_key = "Id:S", stream = "new_image",
+    indexes = { ByFrom = { partition_key = "From:N" } },
     triggers = { count = { on = { "insert" }, atomic = true, run = function(records, db)
       for _, record in ipairs(records) do db:update("Counts", { Id = record.new.From }, "ADD N 1") end
     end } },
