@@ -291,6 +291,7 @@ static int run_round(struct archiver *a, struct pl_reason *why)
         pl_log(&a->logger, PL_LOG_INFO, "standing by", "another archiver writes the timeline %s",
                a->timeline->name);
         a->mode = STANDING_BY;
+        a->has_worked = true;
     } else if (rc > 0 || pl_collector_rewind(c) != 0) {
         a->mode = DETACHED;
     }

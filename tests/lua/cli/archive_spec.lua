@@ -291,6 +291,12 @@ describe("an archive in a folder #direct", function()
     at:run(("diff new/scripts/users.lua %s/examples/chat/users.lua"):format(lfs.currentdir()))
   end)
 
+  it("restores an archive that the first version with archives has written", function()
+    at:write("key", "this-key-only-protects-a-sample-for-the-tests\n")
+    at:run(("cp -r %s/tests/formats/archive_commits archive"):format(lfs.currentdir()))
+    assert.are.equal('{"Id":1,"In":"base"}\n{"Id":3,"In":"log"}', store:restored "Things")
+  end)
+
   it("explains wrong arguments", function()
     for line, sentence in pairs {
       ["archive"] = "expected run, list, verify or prune",

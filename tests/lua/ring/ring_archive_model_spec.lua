@@ -55,6 +55,14 @@ local function connect(name)
   client = line_client.connect(nodes[name].address)
 end
 
+local function wait_for_groups(count, meanwhile)
+  cluster.wait_until("the groups are in balance", function()
+    meanwhile()
+    local now = cluster.ask("n1", "RING")
+    return now.balanced and #now.groups == count, now.step
+  end)
+end
+
 local FAULTS = {
   function()
     local name = "n" .. math.random(NODES)
@@ -148,7 +156,13 @@ local function compare(step)
       cluster.says(ask "RELOAD", "OK")
     end
   end
+  for _, count in ipairs { GROUPS + 1, GROUPS } do
+    note("RING GROUPS %d: %s", count, ask("RING GROUPS " .. count))
+    wait_for_groups(count, write_some)
+  end
   store:close()
+  store:run("archive run", "--once --new-base --connect " .. addresses)
+  write_some()
   store:run("archive run", "--once --connect " .. addresses)
   local windows = store:timelines()[1].windows
   assert.are.equal(1, #windows)
@@ -181,10 +195,7 @@ describe("the archive of a ring #long (PL_SEED=" .. seed .. ")", function()
     end
     ring.wait_for_balance("n1", NODES)
     ring.must("n1", "RING GROUPS " .. GROUPS)
-    cluster.wait_until("the groups are in balance", function()
-      local now = cluster.ask("n1", "RING")
-      return now.balanced and #now.groups == GROUPS, now.step
-    end)
+    wait_for_groups(GROUPS, function() end)
     server.execute(("cd %s && mkdir storage && ln -s storage archive"):format(folder))
     store, addresses = archive.open(folder), table.concat(listed, ",")
     archivers = { start_archiver(), start_archiver() }
@@ -199,7 +210,7 @@ describe("the archive of a ring #long (PL_SEED=" .. seed .. ")", function()
     server.remove(scripts)
   end)
 
-  it("equals a model after kills, moves, a migration and outages of the folder, with two archivers", function()
+  it("equals a model after kills, moves, new groups, a migration and outages, with two archivers", function()
     assert.are.equal(0, compare(function() end))
   end)
 

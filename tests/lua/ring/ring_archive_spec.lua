@@ -96,7 +96,7 @@ local function lose_everything(disturb)
   expect_bank(ids)
 end
 
-describe("the archive restores a bank and its counting trigger after the loss of #long", function()
+describe("the archive #long", function()
   local scripts
   before_each(function() scripts = open() end)
 
@@ -108,12 +108,12 @@ describe("the archive restores a bank and its counting trigger after the loss of
     server.remove(scripts)
   end)
 
-  it("one server", function()
+  it("restores a bank and its counting trigger after the loss of one server", function()
     nodes.n1 = assert(server.start(folder .. "/n1.log", "--data", folder .. "/n1", "--scripts", scripts))
     lose_everything()
   end)
 
-  it("three nodes, whose leader has died before", function()
+  it("does so for three nodes, whose leader has died before", function()
     ring.start("n1", "--bootstrap-expect", "1")
     ring.start "n2"
     ring.start "n3"
@@ -122,7 +122,7 @@ describe("the archive restores a bank and its counting trigger after the loss of
     lose_everything(function() cluster.kill "n3" end)
   end)
 
-  it("six nodes, whose groups have changed before", function()
+  it("does so for six nodes, whose groups have changed before", function()
     ring.start_in_zones(6)
     assert.is_true(#ring.wait_for_balance("n1", 6).groups > 1)
     lose_everything(function()
@@ -134,5 +134,33 @@ describe("the archive restores a bank and its counting trigger after the loss of
         end)
       end
     end)
+  end)
+
+  it("takes the other groups while one has no leader, but its restorable time stands still", function()
+    ring.start_in_zones(6)
+    local groups, in_meta = ring.wait_for_balance("n1", 6).groups, {}
+    for _, name in ipairs { groups[1].leader, table.unpack(groups[1].followers) } do in_meta[name] = true end
+    local victims
+    for _, group in ipairs(groups) do
+      local members = { group.leader, table.unpack(group.followers) }
+      table.sort(members, function(a, b) return not in_meta[a] and in_meta[b] or false end)
+      if not in_meta[members[1]] then victims = { members[1], members[2] } end
+    end
+    for _, name in ipairs(victims) do in_meta[name] = nil end
+    local at, id = next(in_meta), 0
+    repeat id = id + 1 until cluster.ask(at, ('RING WHERE Counts {"Id":%d}'):format(id)).group == "g0"
+    store:start(nodes[at].address)
+    store:wait_for_log "archived a base"
+
+    for _, name in ipairs(victims) do cluster.kill(name) end
+    local killed_ms, before = archive.now_ms(), store:timelines()[1].last
+    cluster.wait_until("more commits are made", function()
+      ring.must(at, ('PUT Counts {"Id":%d}'):format(id))
+      return store:timelines()[1].last > before + 1
+    end)
+    assert.is_true(store:timelines()[1].windows[1][2] <= archive.format_time(killed_ms))
+    for _, name in ipairs(victims) do ring.start(name) end
+    store:run("archive run", "--once --connect " .. nodes[at].address)
+    assert.are.equal(('{"Id":%d}'):format(id), store:restored "Counts")
   end)
 end)
