@@ -1097,6 +1097,24 @@ return {
     ask = go_on,
   },
   {
+    name = "archive", format = 4, -- stamps, the archive's progress and modules, in the store and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS)
+      tell(stage, THINGS .. "ARCHIVE START 0 first")
+      put_things(stage, 1, 10)
+      local cursor = stage:ask "ARCHIVE PAGE 0"[1]:match '"cursor":"(.-)"'
+      tell(stage, ("CHECK\nARCHIVE DONE 0 first 7 %s %d"):format(cursor, BEGIN_MS))
+      put_things(stage, 11, 20)
+      stage:kill()
+      return { cursor }
+    end,
+    ask = function(say, cursors)
+      go_on(say)
+      say "ARCHIVE START 0 second"
+      for number = 6, 7 do say(("ARCHIVE DONE 0 first %d %s %d"):format(number, cursors[1], BEGIN_MS)) end
+    end,
+  },
+  {
     name = "discards", format = 4, -- markers of dropped tables, in the store and in the journal
     make = function(stage)
       stage:serve(BEGIN_MS, "--runs-after-bytes", "16384")

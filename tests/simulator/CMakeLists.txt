@@ -78,6 +78,13 @@ pl_test(simulator/ring_before_metadata ring_simulator 1 700058 ENV PL_GROUPS=def
 pl_mutant_program(metadata_decides ring_simulator $<TARGET_OBJECTS:planted_metadata_decides>)
 pl_must_fail(metadata_decides metadata_decides 1 700058 ENV PL_GROUPS=default)
 
+# An archiver in every seed, and errors that let an effect get an earlier time than its cause.
+pl_test(simulator/ring_archive ring_simulator --archive 4 1)
+foreach(name stamps_not_heard reports_without_stamps)
+  pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
+  pl_must_fail(${name} ${name} --archive 1000 1)
+endforeach()
+
 # Each directory that an older version wrote founds a cluster.
 file(GLOB archives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/formats/2/*.tar.gz)
 foreach(archive ${archives})

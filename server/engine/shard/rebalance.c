@@ -138,7 +138,7 @@ static void step_mover(struct pl_shard *shard)
     pl_mover_step(&rebalance->mover, &step);
     if (writer.last_batch != 0) {
         rebalance->move_batch = writer.last_batch;
-        pl_shard_note_placement(shard);
+        pl_shard_begin_archive_wait(shard, &shard->stamper.after_move);
     }
     if (step.rpc.len > 0 || step.rpc.failed)
         pl_rpc_queue_add(&shard->rpcs, step.rpc_to, &step.rpc);
@@ -282,7 +282,8 @@ struct pl_group_report pl_shard_report_lead(struct pl_shard *shard)
     report = shard->rebalance->applied;
     report.term = pl_shard_lead_term(shard);
     report.stamp_ms = pl_shard_stamp_ms(shard);
-    report.awaits_archive = report.move_epoch != 0 && pl_shard_awaits_archive(shard, PL_ARCHIVE_WAIT_MS);
+    report.awaits_archive = report.move_epoch != 0 &&
+                            pl_shard_awaits_archive(shard, &shard->stamper.after_move, PL_ARCHIVE_WAIT_MS);
     report.members = pl_shard_members(shard);
     if (!pl_shard_members_are_settled(shard))
         report.version = 0;

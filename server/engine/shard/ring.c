@@ -184,11 +184,12 @@ static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *
     pl_planner_next_in_group(&request->ring, group->id, &request->view, step);
     if (step->action == PL_PLAN_MEMBERS)
         has_begun = pl_shard_change_members(shard, &step->members);
-    else if (step->action == PL_PLAN_TRANSFER && !pl_shard_awaits_archive(shard, TRANSFER_WAIT_MS))
+    else if (step->action == PL_PLAN_TRANSFER &&
+             !pl_shard_awaits_archive(shard, &shard->stamper.after_members, TRANSFER_WAIT_MS))
         has_begun = pl_shard_give_lead(shard, step->heir);
-    if (has_begun)
-        pl_shard_note_placement(shard);
-    else
+    if (has_begun && step->action == PL_PLAN_MEMBERS)
+        pl_shard_begin_archive_wait(shard, &shard->stamper.after_members);
+    if (!has_begun)
         *step = (struct pl_planner_step){ .action = PL_PLAN_NOTHING };
 }
 

@@ -44,7 +44,7 @@ int pl_shard_load_stamps(struct pl_shard *shard)
         rc = load(stamper, shard->evaluator.view.snapshot);
     pl_shard_drop_view(shard);
     shard->is_stamping = rc == 0 && stamper->last.id != 0 && (stamper->last.flags & PL_STAMP_OFF) == 0;
-    pl_shard_note_placement(shard); /* the last leader may have taken a step */
+    pl_shard_begin_archive_wait(shard, &stamper->after_move); /* the last leader may have taken a step */
     return rc;
 }
 
@@ -200,18 +200,17 @@ bool pl_shard_take_rpc_stamp(struct pl_shard *shard, struct pl_bytes *rpc)
 
 /* ---- waiting for the archive -------------------------------------------------------------------------- */
 
-void pl_shard_note_placement(struct pl_shard *shard)
+void pl_shard_begin_archive_wait(struct pl_shard *shard, struct pl_archive_wait *wait)
 {
     if (!shard->is_stamping)
         return;
-    shard->stamper.placed_ms = later(read_wall_ms(shard), earliest_next_ms(&shard->stamper));
-    shard->stamper.placed_ns = pl_shard_now_ns(shard);
+    wait->through_ms = later(read_wall_ms(shard), earliest_next_ms(&shard->stamper));
+    wait->began_ns = pl_shard_now_ns(shard);
 }
 
-bool pl_shard_awaits_archive(const struct pl_shard *shard, uint64_t patience_ms)
+bool pl_shard_awaits_archive(const struct pl_shard *shard, const struct pl_archive_wait *wait,
+                             uint64_t patience_ms)
 {
-    const struct pl_stamper *stamper = &shard->stamper;
-
-    return shard->is_stamping && stamper->archived_ms < stamper->placed_ms &&
-           !pl_deadline_passed(pl_shard_now_ns(shard), stamper->placed_ns, patience_ms);
+    return shard->is_stamping && shard->stamper.archived_ms < wait->through_ms &&
+           !pl_deadline_passed(pl_shard_now_ns(shard), wait->began_ns, patience_ms);
 }

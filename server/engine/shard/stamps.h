@@ -6,6 +6,12 @@
 #include "engine/shard/shard.h"
 #include "storage/ring/rpc.h"
 
+/** A ring's step that waits until the archive has the log up to `through_ms`. */
+struct pl_archive_wait {
+    int64_t through_ms;
+    uint64_t began_ns;
+};
+
 /**
  * While a database is archived, each leader puts a stamp (engine/archive/stamp.h) before a change whenever its time has advanced.
  * That time is the wall clock's, or the latest that another group has told it, whichever is later. A group tells its time with
@@ -23,10 +29,11 @@ struct pl_stamper {
     uint64_t modules_hash; /* of a single server's set in the log; 0: none */
     struct pl_buf change;
 
-    /* See pl_shard_awaits_archive(). */
-    int64_t archived_ms;
-    int64_t placed_ms;
-    uint64_t placed_ns;
+    int64_t archived_ms; /* as the archiver has last told this leader */
+    struct pl_archive_wait
+        after_move; /* a dissolved group is not removed, or its last handoff would be missing */
+    struct pl_archive_wait
+        after_members; /* the lead is not handed over, because the log of a new replica begins too late */
 };
 
 /** This replica is about to lead, and all of its log is applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
@@ -56,13 +63,11 @@ struct pl_group_rpc *pl_shard_stamp_rpcs(struct pl_shard *shard, struct pl_group
 /** If the RPC is stamped, hear its time and step over that. False: drop it. */
 bool pl_shard_take_rpc_stamp(struct pl_shard *shard, struct pl_bytes *rpc);
 
-/** The leader has taken a step of a move, or has changed the members. */
-void pl_shard_note_placement(struct pl_shard *shard);
+/** Begin one of the stamper's waits, after a step of a move or a change of the members. */
+void pl_shard_begin_archive_wait(struct pl_shard *shard, struct pl_archive_wait *wait);
 
-/**
- * True until the archive has the log up to that step, but for at most `patience_ms` after it. Meanwhile the group is not removed, and
- * the lead is not handed to a new replica, whose log begins too late.
- */
-bool pl_shard_awaits_archive(const struct pl_shard *shard, uint64_t patience_ms);
+/** True until the archive has the log up to that step, but for at most `patience_ms` after it. */
+bool pl_shard_awaits_archive(const struct pl_shard *shard, const struct pl_archive_wait *wait,
+                             uint64_t patience_ms);
 
 #endif

@@ -197,6 +197,7 @@ static int open_backup(struct pl_archive_replay *replay, struct pl_shard **shard
     struct pl_offline_cut cut = { .shards = shards,
                                   .partition_count = pl_datadir_facts(replay->dir)->partition_count };
     const struct group *incomplete = NULL;
+    char time[PL_TIMESTAMP_BYTES];
     int rc = 0;
 
     for (struct group *group = replay->groups; group != NULL && rc == 0; group = group->next) {
@@ -211,9 +212,11 @@ static int open_backup(struct pl_archive_replay *replay, struct pl_shard **shard
         rc = pl_offline_backup_open_cut(&cut, table, manifest, &replay->backup, why);
     if (rc != PL_EMOVED)
         return rc;
-    return incomplete != NULL ? refuse_time(replay, "the archive lacks the log", incomplete->id, why)
-                              : refuse_time(replay, "the archive lacks a group that has taken partitions",
-                                            PL_META_GROUP, why);
+    if (incomplete != NULL)
+        return refuse_time(replay, "the archive lacks the log", incomplete->id, why);
+    pl_timestamp_format(replay->at_ms, time);
+    return pl_reason_set(why, PL_EINVALID,
+                         "%s cannot be restored: the archive has no copy of some partitions", time);
 }
 
 int pl_archive_replay_finish(struct pl_archive_replay *replay, struct pl_bytes table, struct pl_buf *manifest,
