@@ -1,4 +1,5 @@
---- The verb ARCHIVE in a ring: any node finds a group's leader, and groups come and go. The ring's simulator checks the restores.
+--- The verb ARCHIVE in a ring: any node finds a group's leader, and groups come and go.
+-- The ring's simulator checks the restores.
 local cluster = require "cluster"
 local ring = require "ring"
 

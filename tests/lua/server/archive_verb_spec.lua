@@ -117,7 +117,8 @@ describe("a single server #direct", function()
     must("ARCHIVE DONE 0 first 1 %s %d", field(json, "cursor"), field(json, "through_ms") - 3600000)
     cluster.wait_until("the metrics follow", function()
       local stats = must "STATS"
-      return tonumber(field(stats, "archive_kept_bytes")) < 10000 and tonumber(field(stats, "archive_lag_ms")) >= 3600000
+      return tonumber(field(stats, "archive_kept_bytes")) < 10000
+        and tonumber(field(stats, "archive_lag_ms")) >= 3600000
     end)
     fill(1)
     assert.are.equal('{"state":"trimmed"}', read_log(cursor))
@@ -156,8 +157,9 @@ describe("a single server #direct", function()
 
   it("reports the times around a step of its clock as unsure", function()
     surroundings.set_clock(folder .. "/clock", 0)
-    running = assert(server.start_by(("echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log")
-      :format(surroundings.environment(folder .. "/clock"), server.quote(server.program), folder, folder)))
+    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
+    running = assert(server.start_by(
+      line:format(surroundings.environment(folder .. "/clock"), server.quote(server.program), folder, folder)))
     client = line_client.connect(running.address)
     local before = read_log(begin())
     assert.not_matches("unsure", before)
