@@ -32,6 +32,8 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
             lua/server/cold_spec lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long sanitized SECONDS 30)
 pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long sanitized)
+pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
+pl_schedule(lua/cli/archive_spec SECONDS 30)
 pl_schedule(lua/server/damaged_store_spec SECONDS 30)
 pl_schedule(lua/repository/docs_spec SECONDS 60)
 pl_schedule(lua/scripts/embedding_spec GROUPS quick long)
@@ -64,7 +66,7 @@ pl_schedule(simulator/ crash/ GROUPS long WEIGHT 5 SECONDS 10 DEADLINE 1800)
 pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/regions simulator/region_clocks
             crash/journal_powerloss crash/engine_powerloss
             GROUPS quick extended)
-pl_schedule(simulator/ring_before_metadata simulator/region_unseen_tombstone GROUPS quick)
+pl_schedule(simulator/ring_before_metadata simulator/ring_archive simulator/region_unseen_tombstone GROUPS quick)
 pl_schedule(crash/engine_powerloss_concurrent GROUPS sanitized)
 
 # Some of the planted bugs are races, which show sooner when each test has a core.

@@ -67,7 +67,7 @@ pl_test(simulator/shards shard_simulator)
 # A ring of them, with routers, rosters and the planner.
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
                               ring_tellers.c ring_calls.c ring_history.c ring_indexes.c ring_schema.c ring_barrier.c
-                              ring_copies.c machines.c lossy_disk.c)
+                              ring_copies.c ring_archive.c ring_restore.c machines.c lossy_disk.c)
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
@@ -77,6 +77,13 @@ pl_test(simulator/ring ring_simulator)
 pl_test(simulator/ring_before_metadata ring_simulator 1 700058 ENV PL_GROUPS=default)
 pl_mutant_program(metadata_decides ring_simulator $<TARGET_OBJECTS:planted_metadata_decides>)
 pl_must_fail(metadata_decides metadata_decides 1 700058 ENV PL_GROUPS=default)
+
+# An archiver in every seed, and errors that let an effect get an earlier time than its cause.
+pl_test(simulator/ring_archive ring_simulator --archive 4 1)
+foreach(name stamps_not_heard reports_without_stamps)
+  pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
+  pl_must_fail(${name} ${name} --archive 1000 1)
+endforeach()
 
 # Each directory that an older version wrote founds a cluster.
 file(GLOB archives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/formats/2/*.tar.gz)

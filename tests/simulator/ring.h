@@ -30,6 +30,7 @@
  *     ring_schema.c    changes of tables
  *     ring_barrier.c   barriers for backups
  *     ring_copies.c    old copies of a node's directory, and what must be true of their admission
+ *     ring_archive.c   an archiver, and in ring_restore.c what must be true of its restores
  *     ring_truth.c     what the groups have committed, and what must be true of it
  *     ring_run.c       faults and operators
  *     ring_rest.c      what must be true in the end
@@ -129,6 +130,8 @@ enum ring_note {
     X(BARRIERS, "barriers that were accepted")                                                               \
     X(BARRIERS_IN_MOVES, "barriers that were accepted during a move")                                        \
     X(BROKEN_BARRIERS, "barriers that failed")                                                               \
+    X(RESTORES, "restores from an archive")                                                                  \
+    X(ARCHIVE_GAPS, "gaps in an archive")                                                                    \
     X(GONE, "nodes that no longer counted as missing")                                                       \
     X(RETURNS, "nodes that returned after that")                                                             \
     X(CRASHES, "crashes")                                                                                    \
@@ -389,6 +392,7 @@ struct ring {
     struct ring_schema schema;
     struct ring_barrier barrier;
     struct ring_copy copy;
+    struct ring_archive *archive;        /* NULL: this run has none */
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
     bool has_shared_adds; /* the variant RING_SHARED_ADDS */
@@ -625,6 +629,7 @@ enum ring_variant {
     RING_PLAIN,
     RING_WITH_OLD_COPIES,
     RING_SHARED_ADDS, /* most writes of accounts only add, and their table lets them share locks */
+    RING_WITH_ARCHIVE,
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

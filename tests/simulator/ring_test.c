@@ -9,15 +9,15 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive] [COUNT [FIRST_SEED]]
  *
+ * With --archive every seed has an archiver, and otherwise some run a second time with one.
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
  * PL_GROUPS=1 all do. Otherwise the seed decides. With PL_RING_ADDS set, each seed runs only in the variant with shared ADDs.
  */
 enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
-enum {
-    VARIANT_SEEDS = 4
-}; /* of so many seeds, one runs a second time with old copies, and one with shared ADDs */
+/* Of so many seeds, one runs a second time with old copies and one with shared ADDs, or one with an archive. */
+enum { VARIANT_SEEDS = 4, ARCHIVE_SEEDS = 12 };
 
 static const char *const descriptions[] = {
 #define RING_EVENT_DESCRIPTION(name, description) description,
@@ -25,13 +25,16 @@ static const char *const descriptions[] = {
 #undef RING_EVENT_DESCRIPTION
 };
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv, bool is_archived)
 {
     const char *asked = argc > 1 ? argv[1] : getenv("PL_RING_SEEDS");
     uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(5, COUNT);
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
     uint64_t events[RING_EVENTS] = { 0 };
     bool only_adds = getenv("PL_RING_ADDS") != NULL;
+    enum ring_variant first_variant = is_archived ? RING_WITH_ARCHIVE
+                                      : only_adds ? RING_SHARED_ADDS
+                                                  : RING_PLAIN;
     char failure[512] = "";
     bool well;
 
@@ -41,10 +44,14 @@ int main(int argc, char **argv)
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
     for (; seed - first < count && failure[0] == '\0'; seed++) {
-        ring_run(seed, only_adds ? RING_SHARED_ADDS : RING_PLAIN, scratch(), events, failure);
-        if (seed % 2 == 1 && !only_adds && failure[0] == '\0')
+        ring_run(seed, first_variant, scratch(), events, failure);
+        if (first_variant != RING_PLAIN || failure[0] != '\0')
+            continue;
+        if (seed % 2 == 1)
             ring_run(seed, seed % VARIANT_SEEDS == 1 ? RING_WITH_OLD_COPIES : RING_SHARED_ADDS, scratch(),
                      events, failure);
+        else if (seed % ARCHIVE_SEEDS == 2)
+            ring_run(seed, RING_WITH_ARCHIVE, scratch(), events, failure);
     }
     well = failure[0] == '\0';
     if (!well)
@@ -53,11 +60,19 @@ int main(int argc, char **argv)
     /* A long run that lacks one of them tests less than it says. */
     for (int i = 0; i < RING_EVENTS; i++) {
         printf("%10llu %s\n", (unsigned long long)events[i], descriptions[i]);
-        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && !only_adds && failure[0] == '\0') {
+        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && first_variant == RING_PLAIN &&
+            failure[0] == '\0') {
             fprintf(stderr, "there were no %s\n", descriptions[i]);
             well = false;
         }
     }
     printf("%d passed, %d failed\n", well, !well);
     return !well;
+}
+
+int main(int argc, char **argv)
+{
+    bool is_archived = argc > 1 && strcmp(argv[1], "--archive") == 0;
+
+    return run(argc - is_archived, argv + is_archived, is_archived);
 }

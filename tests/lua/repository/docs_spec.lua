@@ -13,6 +13,7 @@ local NOT_RUN = {
   ["./dev bench"] = "it takes minutes",
   ["useradd --system --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune"] = "it changes the machine",
   ["systemctl enable --now perilune-backup.timer"] = "it changes the machine",
+  ["set -a && . ./archive.env && set +a"] = "it changes the machine",
   ["systemctl stop perilune"] = "package_spec runs it on a copy of the machine",
   ["perilune backup --data n1 --data n3 --data n6 rescued"] = "ring_bank_backup_spec runs it on a stopped ring",
   ['aws dynamodb export-table-to-point-in-time --table-arn "$ARN" --s3-bucket "$BUCKET" --s3-prefix users'] =
