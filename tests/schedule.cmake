@@ -51,6 +51,7 @@ pl_schedule(lua/cluster/ lua/ring/ lua/regions/ lua/repository/cluster_docs_spec
 pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/cache_histories dynamo/cluster/follower
             dynamo/cluster/groups dynamo/cluster/regions dynamo/cluster/spare dynamo/permissions/matrix lua/ring/ring_space_spec
             WEIGHT 4 SECONDS 120)
+pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
 pl_schedule(everything GROUPS long WEIGHT 6 SECONDS 200)
 

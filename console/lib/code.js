@@ -14,7 +14,7 @@ const words = (/** @type {string} */ text) => text.split(" ");
 const FUNCTIONS = words("attribute_exists attribute_not_exists attribute_type begins_with contains size if_not_exists list_append");
 const CONDITIONS = words("AND OR NOT IN BETWEEN");
 const PARTIQL = [...words("SELECT FROM WHERE INSERT INTO VALUE UPDATE SET REMOVE DELETE RETURNING ALL MODIFIED OLD NEW ORDER BY ASC DESC IS MISSING"), ...CONDITIONS];
-const METHODS = words("get put update delete query query_page scan scan_page count batch_get batch_write transact");
+const METHODS = words("get put update delete query query_page scan scan_page count search batch_get batch_write transact");
 const LIBRARY = words("base64 begins_with between binary copy decimal ge gt hex hmac_sha256 id json le list lt map now null set sha256 type unbase64");
 const LUA = words("args db perilune ipairs pairs print tostring tonumber and break do else elseif end false for function if in local nil not or return then true while");
 

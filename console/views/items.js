@@ -32,6 +32,8 @@ const importEditor = () => importLater("views/item_editor.js");
 const importExport = () => importLater("views/item_export.js");
 /** @returns {Promise<typeof import("./item_deletion.js")>} */
 const importDeletion = () => importLater("views/item_deletion.js");
+/** @returns {Promise<typeof import("./item_nearest.js")>} */
+const importNearest = () => importLater("views/item_nearest.js");
 
 /** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
 function fromAddress(table, query) {
@@ -103,6 +105,7 @@ function showItems(table, { query, signal }) {
   /** Where the pages before this one began. @type {(Item | undefined)[]} */
   let earlier = [];
   const columns = columnSettings(name), denied = denial("write", name);
+  const hasVectors = Object.values(table.indexes ?? {}).some((index) => index.vector);
 
   /** Keeps the place to which the grid is scrolled. @param {() => unknown} redraw */
   async function inPlace(redraw) {
@@ -137,9 +140,11 @@ function showItems(table, { query, signal }) {
       const remove = () => importDeletion()
         .then(({ deleteAll, deleteSelected }) => (chosen.length > 0 ? deleteSelected(table, chosen) : deleteAll(table, search)))
         .then((hasChanged) => void (hasChanged && !signal.aborted && showWritten()), showError);
+      const showNearest = () => importNearest().then((nearest) => nearest.showNearest(table, pick(chosen[0], keys), signal), showError);
       all.checked = chosen.length === items.length;
       all.indeterminate = chosen.length > 0 && !all.checked;
-      fill(action, button(chosen.length > 0 ? `Delete ${count(chosen.length)} selected…` : "Delete all…", remove, { kind: chosen.length > 0 ? "danger" : "quiet" }));
+      fill(action, button(chosen.length > 0 ? `Delete ${count(chosen.length)} selected…` : "Delete all…", remove, { kind: chosen.length > 0 ? "danger" : "quiet" }),
+        hasVectors && chosen.length === 1 && button("Nearest items", showNearest, { kind: "quiet" }));
     }
     draw();
     return { boxes, controls: [choice("Select this page", all), action] };

@@ -50,9 +50,9 @@ function indexTable(table, denied, after) {
   const rows = Object.entries(table.indexes ?? {}).map(([name, index]) => {
     const state = table.index_state[name];
     return [
-      h("a", { href: address(["items", table.table], { index: name }) }, name),
-      index.partition_key ? "global" : "local",
-      keyLabel(index.partition_key ?? table.partition_key), keyLabel(index.sort_key), projection(index.project),
+      h("a", { href: address(["items", table.table], { index: index.vector ? "" : name }) }, name),
+      index.vector ? `vector (${index.vector}, ${index.dimensions})` : index.partition_key ? "global" : "local",
+      keyLabel(index.vector ? index.partition_key : index.partition_key ?? table.partition_key), keyLabel(index.sort_key), projection(index.project),
       count(state.items), bytes(state.size_bytes),
       state.state === "active" ? badge("active", "good") : [badge(state.state, "warn"), " ", progress(table, state)],
       button("Remove", () => after(removeIndex(table, name)), { kind: "quiet", denied, name: `Remove ${name}` }),

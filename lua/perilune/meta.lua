@@ -170,6 +170,7 @@ function perilune.json.decode(text) end
 ---@field script_time_ms? integer     time limit of one call of a module's function; 100 by default
 ---@field script_memory_bytes? integer
 ---@field memory_bytes? integer       for writes between checkpoints; at most 128 MiB if unset
+---@field vector_memory_bytes? integer  for cached parts of vector indexes; an eighth of the memory if unset
 ---@field runs? "keep"|"auto"|"on"|"off" whether a large store moves from LMDB to sorted runs; "keep" if unset
 ---@field runs_after_bytes? integer   asks for runs from this size on; at least 256 MiB if unset
 ---@field item_collection_bytes? integer  of one partition key in a table with local indexes; 10 GiB
@@ -253,6 +254,18 @@ local database = {}
 ---@field segment? integer            counted from 0
 ---@field segments? integer
 
+---@class perilune.search_options
+---@field where? string|table         about the index's partition key and filters, in the forms of a query's `where`
+---@field limit? integer              1 to 100; 10 if unset
+---@field project? string|string[]
+---@field names? table<string, string>
+---@field values? table<string, perilune.value>
+---@field unvalidated? boolean        lets a procedure that writes rely on the search
+
+---@class perilune.hit
+---@field score number
+---@field item perilune.item
+
 ---@class perilune.page
 ---@field items perilune.item[]
 ---@field count integer
@@ -316,6 +329,14 @@ function database:scan(source, options) end
 ---@return string? sentence
 ---@return string? code
 function database:scan_page(source, options) end
+---The items that are nearest to a vector, the nearest first.
+---@param source string               "table/index", of a vector index
+---@param vector number[]
+---@param options? perilune.search_options
+---@return perilune.hit[]? hits
+---@return string? sentence
+---@return string? code
+function database:search(source, vector, options) end
 ---@param source string
 ---@param where? string|table
 ---@param options? perilune.walk_options
@@ -436,11 +457,15 @@ function tail:close() end
 function database:tail(table, options) end
 
 ---@class perilune.index_definition
----@field partition_key? string|string[]   "Name:S"; absent: a local index
+---@field partition_key? string|string[]   "Name:S"; absent: a local index, unless it has a vector
 ---@field sort_key? string|string[]
 ---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): (perilune.item|perilune.item[])?
 ---@field version? integer                 with a project function: the index is rebuilt only when this changes
 ---@field throughput? { read: integer, write: integer }
+---@field vector? string                   makes it a vector index of this attribute
+---@field dimensions? integer              of a vector index: 1 to 4096
+---@field distance? "cosine"|"euclidean"|"dot_product"  of a vector index; "cosine" if unset
+---@field filters? string[]                of a vector index: attributes for the `where` of searches, such as "Year:N"
 
 ---@class perilune.http_request
 ---@field url string

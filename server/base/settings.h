@@ -115,6 +115,8 @@
     ENGINE(memory_bytes, MEGABYTES, "memory-mb", "0", 0, 1048576, "MB",                                      \
            "memory for writes between checkpoints; 0 takes an eighth of what is available, up to 1024",      \
            INT64_MAX)                                                                                        \
+    ENGINE(vector_memory_bytes, MEGABYTES, "vector-memory-mb", "0", 0, 1048576, "MB",                        \
+           "memory for cached parts of vector indexes; 0 takes an eighth of what is available", INT64_MAX)   \
     ENGINE(runs, CHOICE, "runs", "keep", 0, 0, "keep|auto|on|off",                                           \
            "whether a large store moves from LMDB to sorted runs; keep stays with what is in use", 1)        \
     ENGINE(runs_after_bytes, NUMBER, "runs-after-bytes", "0", 0, UINT64_C(1) << 50, "N",                     \

@@ -1,6 +1,7 @@
 add_subdirectory(script)
 add_subdirectory(records)
 add_subdirectory(execute)
+add_subdirectory(vector)
 add_subdirectory(catalog)
 add_subdirectory(verify)
 add_subdirectory(maintenance)

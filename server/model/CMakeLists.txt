@@ -71,5 +71,11 @@ add_library(pl_model STATIC
   partiql/term.c
   partiql/translate.c
   partiql/type.c
-  partiql/update.c)
-target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON)
+  partiql/update.c
+  vector/code.c
+  vector/condition.c
+  vector/floats.c
+  vector/hits.c)
+target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON m)
+# Codes are stored, so every compiler and processor must round alike. Their loops are vectorised only with -O3.
+set_source_files_properties(vector/code.c vector/floats.c PROPERTIES COMPILE_OPTIONS "-O3;-ffp-contract=off")

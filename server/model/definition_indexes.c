@@ -78,8 +78,21 @@ static const struct pl_key_attribute *find_known(const struct pl_table *table, s
     const struct pl_key_attribute *found = pl_key_schema_find(&table->keys, name);
 
     for (uint32_t i = 0; found == NULL && i < table->index_count; i++)
-        found = pl_key_schema_find(&table->indexes[i].keys, name);
+        found = pl_index_find_attribute(&table->indexes[i], name);
     return found;
+}
+
+static int check_type(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                      const struct pl_key_attribute *attribute)
+{
+    const struct pl_key_attribute *known = find_known(l->table, attribute->name);
+
+    if (known == NULL || known->type == attribute->type)
+        return 0;
+    return pl_definition_wrong(
+        l, at, "the attribute \"%.*s\" is of type %s here and %s elsewhere: it can have only one",
+        (int)attribute->name.len, attribute->name.data, pl_type_name(attribute->type),
+        pl_type_name(known->type));
 }
 
 static int check_attributes(const struct pl_definition_reader *l, const struct pl_definition_place *at,
@@ -88,16 +101,12 @@ static int check_attributes(const struct pl_definition_reader *l, const struct p
 {
     for (uint8_t i = 0; i < count; i++) {
         const struct pl_key_attribute *attribute = &attributes[i];
-        const struct pl_key_attribute *known = find_known(l->table, attribute->name);
 
         if (pl_key_schema_find(keys, attribute->name) != attribute)
             return pl_definition_wrong(l, at, "the attribute \"%.*s\" stands in the key twice",
                                        (int)attribute->name.len, attribute->name.data);
-        if (known != NULL && known->type != attribute->type)
-            return pl_definition_wrong(
-                l, at, "the attribute \"%.*s\" is of type %s here and %s elsewhere: it can have only one",
-                (int)attribute->name.len, attribute->name.data, pl_type_name(attribute->type),
-                pl_type_name(known->type));
+        if (check_type(l, at, attribute) != 0)
+            return PL_EINVALID;
     }
     return 0;
 }
@@ -261,22 +270,147 @@ static int take_global_keys(const struct pl_definition_reader *l, const struct p
     return 0;
 }
 
+/* --- vector indexes --- */
+
+static int take_vector_shape(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                             const cJSON *object, struct pl_vector_index *vector)
+{
+    struct pl_definition_place attribute = { .outer = outer, .name = "vector" };
+    struct pl_definition_place dimensions = { .outer = outer, .name = "dimensions" };
+    const cJSON *json = pl_json_get(object, "vector");
+    int64_t count = 0;
+    int rc;
+
+    if (!cJSON_IsString(json))
+        return pl_definition_expected(l, &attribute, "the name of the attribute that holds the vector", json);
+    rc = pl_definition_take_text(l, &attribute, json->valuestring, PL_KEY_ATTRIBUTE_NAME_MAX,
+                                 &vector->attribute);
+    if (rc == 0)
+        rc = pl_definition_take_integer(l, outer, object, "dimensions", 1, PL_VECTOR_DIMENSIONS_MAX, &count);
+    if (rc == 0 && count == 0)
+        return pl_definition_expected(l, &dimensions, "the number of elements in each vector", NULL);
+    vector->dimensions = (uint32_t)count;
+    return rc;
+}
+
+static int take_distance(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                         const cJSON *object, struct pl_vector_index *vector)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "distance" };
+    const cJSON *json = pl_json_get(object, "distance");
+
+    if (json == NULL)
+        return 0;
+    for (; cJSON_IsString(json) && vector->distance < PL_DISTANCE_COUNT; vector->distance++)
+        if (strcmp(json->valuestring, pl_distance_name(vector->distance)) == 0)
+            return 0;
+    return pl_definition_expected(l, &at, "\"cosine\", \"euclidean\" or \"dot_product\"", json);
+}
+
+/* `vector` belongs to `index`, which has its partition key already. */
+static int take_filters(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                        const cJSON *object, const struct pl_index *index, struct pl_vector_index *vector)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "filters" };
+    const cJSON *json = pl_json_get(object, "filters");
+
+    if (json == NULL || (pl_definition_is_object(json) && json->child == NULL))
+        return 0;
+    if (!cJSON_IsArray(json))
+        return pl_definition_expected(l, &at, "a list of attributes with their types, like [\"Year:N\"]",
+                                      json);
+    if (cJSON_GetArraySize(json) > PL_VECTOR_FILTERS_MAX)
+        return pl_definition_wrong(l, &at, "expected at most %d attributes, found %d", PL_VECTOR_FILTERS_MAX,
+                                   cJSON_GetArraySize(json));
+    for (const cJSON *child = json->child; child != NULL; child = child->next) {
+        struct pl_definition_place here = { .outer = &at, .index = vector->filter_count };
+        struct pl_key_attribute *filter = &vector->filters[vector->filter_count];
+        int rc = take_key_attribute(l, &here, child, filter);
+
+        if (rc == 0)
+            rc = check_type(l, &here, filter);
+        if (rc != 0)
+            return rc;
+        if (pl_index_find_attribute(index, filter->name) != NULL)
+            return pl_definition_wrong(l, &here, "the index names the attribute \"%.*s\" twice",
+                                       (int)filter->name.len, filter->name.data);
+        vector->filter_count++;
+    }
+    return 0;
+}
+
+static int take_vector_index(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                             const cJSON *json, struct pl_index *index)
+{
+    struct pl_definition_place project = { .outer = at, .name = "project" };
+    struct pl_vector_index *vector = pl_arena_zalloc(&l->table->arena, 1, sizeof *vector);
+    int rc;
+
+    if (vector == NULL)
+        return PL_ENOMEM;
+    if (l->table->throughput.provisioned)
+        return pl_definition_wrong(l, at,
+                                   "a table with a vector index is on demand, so it cannot have throughput");
+    if (pl_definition_is_function(pl_json_get(json, "project")))
+        return pl_definition_wrong(
+            l, &project, "a vector index cannot have a function: compute attributes in before_write");
+    index->vector = vector;
+    rc = take_vector_shape(l, at, json, vector);
+    if (rc == 0)
+        rc = take_distance(l, at, json, vector);
+    if (rc == 0 && pl_json_get(json, "partition_key") != NULL)
+        rc = pl_definition_take_keys(l, at, json, 1, &index->keys);
+    if (rc == 0)
+        rc = take_filters(l, at, json, index, vector);
+    return rc != 0 ? rc : take_projection(l, at, json, index);
+}
+
+/* No item could satisfy two indexes that disagree about an attribute. */
+static int check_vector_attribute(const struct pl_definition_reader *l,
+                                  const struct pl_definition_place *outer,
+                                  const struct pl_vector_index *vector)
+{
+    const struct pl_bytes name = vector->attribute;
+
+    if (pl_table_find_key(l->table, name) != NULL)
+        return pl_definition_wrong(l, outer,
+                                   "the attribute \"%.*s\" cannot be both a vector and a key or filter",
+                                   (int)name.len, name.data);
+    for (uint32_t i = 0; i < l->table->index_count; i++) {
+        const struct pl_vector_index *other = l->table->indexes[i].vector;
+
+        if (other != NULL && other->dimensions != vector->dimensions &&
+            pl_bytes_equal(other->attribute, name))
+            return pl_definition_wrong(l, outer,
+                                       "the vector \"%.*s\" has %u dimensions in one index and %u in another",
+                                       (int)name.len, name.data, vector->dimensions, other->dimensions);
+    }
+    return 0;
+}
+
+/* --- all indexes --- */
+
 static int take_index(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                       const cJSON *json, struct pl_index *index)
 {
     static const char *const known[] = {
         "partition_key", "sort_key", "project", "throughput", "version", NULL
     };
+    static const char *const known_of_vectors[] = { "vector",  "dimensions", "distance", "partition_key",
+                                                    "filters", "project",    NULL };
+    bool is_vector = pl_json_get(json, "vector") != NULL;
     int rc;
 
     if (!cJSON_IsObject(json))
         return pl_definition_expected(l, at, "an object with the index's keys", json);
-    rc = pl_definition_check_fields(l, at, json, known);
+    rc = pl_definition_check_fields(l, at, json, is_vector ? known_of_vectors : known);
     if (rc == 0)
         rc = pl_definition_take_table_name(l, at, json->string, &index->name);
     if (rc != 0)
         return rc;
     index->state = PL_INDEX_ACTIVE;
+    if (is_vector)
+        return take_vector_index(l, at, json, index);
     rc = pl_json_get(json, "partition_key") != NULL ? take_global_keys(l, at, json, index)
                                                     : take_local_keys(l, at, json, index);
     if (rc == 0)
@@ -286,12 +420,13 @@ static int take_index(const struct pl_definition_reader *l, const struct pl_defi
 
 static int check_index_limits(const struct pl_definition_reader *l, const struct pl_definition_place *at)
 {
-    uint32_t locals = 0, globals = 0, names = 0;
+    uint32_t locals = 0, globals = 0, vectors = 0, names = 0;
 
     for (uint32_t i = 0; i < l->table->index_count; i++) {
         const struct pl_index *index = &l->table->indexes[i];
 
-        locals += !index->global;
+        locals += pl_index_is_local(index);
+        vectors += index->vector != NULL;
         globals += index->global;
         names += index->name_count;
     }
@@ -301,6 +436,9 @@ static int check_index_limits(const struct pl_definition_reader *l, const struct
     if (globals > PL_GLOBAL_INDEXES_MAX)
         return pl_definition_wrong(l, at, "a table has at most %d global indexes, this one %u",
                                    PL_GLOBAL_INDEXES_MAX, globals);
+    if (vectors > PL_VECTOR_INDEXES_MAX)
+        return pl_definition_wrong(l, at, "a table has at most %d vector indexes, this one %u",
+                                   PL_VECTOR_INDEXES_MAX, vectors);
     if (names > PL_NON_KEY_ATTRIBUTES_MAX)
         return pl_definition_wrong(l, at, "all indexes together project at most %d names, these %u",
                                    PL_NON_KEY_ATTRIBUTES_MAX, names);
@@ -309,7 +447,6 @@ static int check_index_limits(const struct pl_definition_reader *l, const struct
 
 int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON *json)
 {
-    enum { INDEXES_MAX = PL_LOCAL_INDEXES_MAX + PL_GLOBAL_INDEXES_MAX };
     struct pl_definition_place at = { .name = "indexes" };
     struct pl_table *table = l->table;
     size_t count;
@@ -321,7 +458,7 @@ int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON
         return pl_definition_expected(l, &at, "an object with an index under each name", json);
     /* An index is large, and the loop ends with the first one that is too many. */
     count = (size_t)cJSON_GetArraySize(json);
-    table->indexes = pl_arena_zalloc(&table->arena, count <= INDEXES_MAX ? count : INDEXES_MAX + 1,
+    table->indexes = pl_arena_zalloc(&table->arena, count <= PL_INDEXES_MAX ? count : PL_INDEXES_MAX + 1,
                                      sizeof *table->indexes);
     if (table->indexes == NULL)
         return PL_ENOMEM;
@@ -336,5 +473,8 @@ int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON
         if (rc != 0)
             return rc;
     }
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].vector != NULL && check_vector_attribute(l, &at, table->indexes[i].vector) != 0)
+            return PL_EINVALID;
     return pl_definition_sort(l, &at, table->indexes, table->index_count, sizeof *table->indexes);
 }

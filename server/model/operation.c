@@ -107,8 +107,8 @@ int pl_operation_parse(struct pl_operation *op)
         rc = pl_key_condition_parse(&op->asked.params, op->asked.key_condition_text, &op->plan.walk.key_parts,
                                     why);
     if (rc == 0 && op->asked.filter_text.data != NULL)
-        rc = pl_condition_parse(&op->asked.params, PL_EXPR_FILTER, op->asked.filter_text, &op->plan.filter,
-                                why);
+        rc = pl_condition_parse(&op->asked.params, op->name == PL_OP_SEARCH ? PL_EXPR_SEARCH : PL_EXPR_FILTER,
+                                op->asked.filter_text, &op->plan.filter, why);
     if (rc == 0 && op->asked.projection_text.data != NULL)
         rc = pl_projection_parse(&op->asked.params, op->asked.projection_text, &op->plan.projection, why);
     return rc != 0 ? rc : pl_expr_check_used(&op->asked.params, why);

@@ -22,6 +22,7 @@
     X(DELETE, WRITE)                                                                                         \
     X(QUERY, READ)                                                                                           \
     X(SCAN, READ)                                                                                            \
+    X(SEARCH, READ) /* of a vector index */                                                                  \
     X(BATCH_GET, READ)                                                                                       \
     X(BATCH_WRITE, WRITE)                                                                                    \
     X(TRANSACT_GET, READ)                                                                                    \
@@ -163,11 +164,15 @@ struct pl_asked {
     };
     struct pl_bytes projection_text;
     struct pl_bytes key_condition_text; /* QUERY */
-    struct pl_bytes filter_text;        /* QUERY, SCAN */
+    struct pl_bytes filter_text;        /* QUERY, SCAN, SEARCH */
 
     /* Writes of one item. */
-    struct pl_bytes condition_name;  /* a Lua condition of the table (IF @name args); empty: none */
-    struct pl_value *condition_args; /* its arguments; NULL: none */
+    struct pl_bytes condition_name; /* a Lua condition of the table (IF @name args); empty: none */
+    union {
+        struct pl_value *condition_args; /* its arguments; NULL: none */
+        struct pl_value
+            *vector; /* SEARCH: what is searched for. It also uses `walk.index_name` and `walk.limit` */
+    };
     enum pl_return_values returns;
     bool return_old_on_failure; /* ReturnValuesOnConditionCheckFailure: ALL_OLD */
     bool failure_costs_old;     /* PartiQL: a failed write is charged by the stored item alone */
@@ -285,9 +290,13 @@ struct pl_plan {
     struct pl_update *update;
     struct pl_projection *projection;
 
-    struct pl_bytes pk, tail; /* encoded: the primary key of one item; QUERY: pk only */
-    struct pl_place place;    /* of one item */
-    uint16_t partition;       /* a write goes to its shard */
+    struct pl_bytes pk; /* encoded, with `tail`: the primary key of one item; QUERY: pk only */
+    union {
+        struct pl_bytes tail;
+        struct pl_bytes tenant; /* SEARCH: the index's encoded partition key; empty if it has none */
+    };
+    struct pl_place place; /* of one item */
+    uint16_t partition;    /* a write goes to its shard */
 
     /* Function transactions: see engine/execute/commit.h. */
     bool is_final;   /* a write whose item came from a dry run, so before_write has run already */
@@ -343,7 +352,7 @@ struct pl_reply {
     uint32_t epoch;          /* in a ring: in which the group owns the operation's first partition */
     struct pl_item last_key; /* where the next page starts */
     uint32_t unprocessed; /* BATCH_*: children that were left out, with rc PL_ETHROUGHPUT: to be sent again */
-    /* Of an EVAL, also one that has failed, `text` has the lines that it has printed. */
+    /* Of an EVAL, also one that has failed, `text` has the lines that it has printed. Of a SEARCH it has the hits (vector/hits.h). */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */
     const struct pl_value *result; /* CALL; NULL: the procedure returned nothing */
     uint64_t position;             /* RECORDS: of the last record given, or the one that was asked for */

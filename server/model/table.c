@@ -95,6 +95,14 @@ const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_by
     return NULL;
 }
 
+const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name)
+{
+    for (uint8_t i = 0; index->vector != NULL && i < index->vector->filter_count; i++)
+        if (pl_bytes_equal(index->vector->filters[i].name, name))
+            return &index->vector->filters[i];
+    return pl_key_schema_find(&index->keys, name);
+}
+
 static bool is_name_character(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
@@ -115,7 +123,7 @@ const struct pl_key_attribute *pl_table_find_key(const struct pl_table *table, s
 
     for (uint32_t i = 0; key == NULL && i < table->index_count; i++)
         if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
-            key = pl_key_schema_find(&table->indexes[i].keys, name);
+            key = pl_index_find_attribute(&table->indexes[i], name);
     return key;
 }
 
@@ -148,6 +156,17 @@ const char *pl_stream_view_name(enum pl_stream_view view)
     };
 
     return names[view];
+}
+
+const char *pl_distance_name(enum pl_distance distance)
+{
+    static const char *const names[] = {
+        [PL_DISTANCE_COSINE] = "cosine",
+        [PL_DISTANCE_EUCLIDEAN] = "euclidean",
+        [PL_DISTANCE_DOT_PRODUCT] = "dot_product",
+    };
+
+    return names[distance];
 }
 
 /* --- key schemas --- */

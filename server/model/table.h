@@ -49,10 +49,28 @@ struct pl_throughput {
     uint64_t write_units;
 };
 
+enum pl_distance { PL_DISTANCE_COSINE, PL_DISTANCE_EUCLIDEAN, PL_DISTANCE_DOT_PRODUCT, PL_DISTANCE_COUNT };
+
+/** "cosine", "euclidean" or "dot_product", as definitions write them. */
+const char *pl_distance_name(enum pl_distance distance);
+
+enum { PL_VECTOR_INDEXES_MAX = 5, PL_VECTOR_DIMENSIONS_MAX = 4096, PL_VECTOR_FILTERS_MAX = 18 };
+
+/** What only a vector index has. Its `keys` are one partition key, called the tenant, or nothing. */
+struct pl_vector_index {
+    struct pl_bytes attribute;
+    uint32_t dimensions;
+    enum pl_distance distance;
+    struct pl_key_attribute filters[PL_VECTOR_FILTERS_MAX]; /* in the order given */
+    uint8_t filter_count;
+};
+
 struct pl_index {
     struct pl_bytes name;
     uint32_t id; /* of the keyspace; never reused */
     bool global;
+    const struct pl_vector_index
+        *vector; /* NULL unless it is a vector index, which is neither global nor local */
     enum pl_index_state state;
     struct pl_key_schema keys;
     enum pl_projection_kind projection;
@@ -66,6 +84,14 @@ struct pl_index {
     uint32_t rebuild_id; /* of the latest rebuild, drawn like a keyspace's id; 0: there was none */
     bool is_rebuilding;  /* some entries may still come from an earlier function */
 };
+
+static inline bool pl_index_is_local(const struct pl_index *index)
+{
+    return !index->global && index->vector == NULL;
+}
+
+/** The key attribute of that name, or the filter attribute of a vector index. NULL when there is none. */
+const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name);
 
 /** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
 static inline uint32_t pl_index_fill_id(const struct pl_index *index)
@@ -192,6 +218,7 @@ enum {
     PL_TABLE_NAME_MAX = 255,
     PL_LOCAL_INDEXES_MAX = 5,
     PL_GLOBAL_INDEXES_MAX = 20,
+    PL_INDEXES_MAX = PL_LOCAL_INDEXES_MAX + PL_GLOBAL_INDEXES_MAX + PL_VECTOR_INDEXES_MAX,
     PL_NON_KEY_ATTRIBUTES_MAX = 100, /* summed over all indexes */
     PL_TABLE_DYNAMODB_MAX = 65536,   /* bytes of `dynamodb` */
 };
@@ -225,6 +252,9 @@ enum {
  *
  * An index without partition_key is local. Several key attributes are a list: "partition_key":
  * ["Country:S","City:S"] (global indexes only, up to 4 + 4).
+ *
+ * A vector index is { "vector": "Embedding", "dimensions": 768, "distance": "cosine", "partition_key": "Tenant:S",
+ * "filters": ["Year:N"], "project": ... }. Only the first two are required.
  *
  * Computed keys need no special form: an index still names its key attributes and their types. When its
  * `project` is a function, a key attribute that the function returns takes the place of the item's attribute
@@ -316,7 +346,7 @@ void pl_table_provision(const struct pl_table *table, bool all_enforced, uint64_
 /** NULL when there is none. */
 const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_bytes name);
 
-/** The key attribute of that name in the table, or in an index that no function computes. NULL when there is none. */
+/** The key or filter attribute of that name in the table, or in an index that no function computes. NULL when there is none. */
 const struct pl_key_attribute *pl_table_find_key(const struct pl_table *table, struct pl_bytes name);
 
 /** NULL when there is none, or `table` is NULL. */

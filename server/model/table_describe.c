@@ -67,6 +67,18 @@ static void add_projection(cJSON *to, const struct pl_index *index)
     }
 }
 
+static void add_vector(cJSON *to, const struct pl_vector_index *vector)
+{
+    cJSON *filters;
+
+    pl_json_add_bytes(to, "vector", vector->attribute);
+    pl_json_add_number(to, "dimensions", vector->dimensions);
+    pl_json_add_text(to, "distance", pl_distance_name(vector->distance));
+    filters = vector->filter_count > 0 ? pl_json_add_array(to, "filters") : NULL;
+    for (uint8_t i = 0; i < vector->filter_count; i++)
+        add_key_attribute(filters, NULL, &vector->filters[i]);
+}
+
 static void add_indexes(cJSON *to, const struct pl_table *table)
 {
     cJSON *indexes = table->index_count > 0 ? pl_json_add_object(to, "indexes") : NULL;
@@ -75,7 +87,9 @@ static void add_indexes(cJSON *to, const struct pl_table *table)
         const struct pl_index *index = &table->indexes[i];
         cJSON *json = pl_json_add_named_object(indexes, index->name);
 
-        if (index->global)
+        if (index->vector != NULL)
+            add_vector(json, index->vector);
+        if (!pl_index_is_local(index))
             add_key_attributes(json, "partition_key", index->keys.partition, index->keys.partition_count);
         add_key_attributes(json, "sort_key", index->keys.sort, index->keys.sort_count);
         add_projection(json, index);

@@ -17,7 +17,7 @@
  *
  *     keys        partition count u8 ▸ sort count u8 ▸ for each: type u8 ▸ name
  *     throughput  provisioned u8 ▸ read u64 ▸ write u64
- *     index       name ▸ id u32 ▸ global u8 ▸ state u8 ▸ keys ▸ projection u8 ▸ count ▸ names ▸ throughput
+ *     index       name ▸ id u32 ▸ kind u8 ▸ state u8 ▸ keys ▸ projection u8 ▸ count ▸ names ▸ throughput
  *     trigger     name ▸ id u32 ▸ created_ms u64 ▸ flags u8 ▸ batch u32 ▸ batch_window_ms u32 ▸
  *                 retries u64 ▸ max_age_s u64 ▸ parallel u32
  *     regions     count ▸ names ▸ for each trigger: on_conflict u8 ▸ from_all u8 ▸ region; then versions_id u32 ▸
@@ -33,6 +33,9 @@
  *
  * PL_FEATURE_DECLARED_TYPES adds 128, and right after `dynamodb`: count ▸ for each attribute: name ▸ type u8 ▸ is_optional u8.
  *
+ * A vector index (PL_FEATURE_VECTORS) has the kind 2, and ends with: attribute ▸ dimensions u32 ▸ distance u8 ▸ count u8 ▸
+ * for each filter: type u8 ▸ name.
+ *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
 enum {
@@ -47,6 +50,7 @@ enum {
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
 enum { ALL_FLAGS = 127 };
+enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX };
 
 static bool uses_regions(const struct pl_table *table)
 {
@@ -102,6 +106,9 @@ uint32_t pl_table_features(const struct pl_table *table)
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].version != 0)
             features |= PL_FEATURE_INDEX_VERSIONS;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].vector != NULL)
+            features |= PL_FEATURE_VECTORS;
     return features;
 }
 
@@ -175,16 +182,29 @@ static void put_throughput(struct pl_buf *out, struct pl_throughput throughput)
     put_u64(out, throughput.write_units);
 }
 
+static void put_vector(struct pl_buf *out, const struct pl_vector_index *vector)
+{
+    put_text(out, vector->attribute);
+    put_u32(out, vector->dimensions);
+    pl_buf_append_byte(out, (uint8_t)vector->distance);
+    pl_buf_append_byte(out, vector->filter_count);
+    put_attributes(out, vector->filters, vector->filter_count);
+}
+
 static void put_index(struct pl_buf *out, const struct pl_index *index)
 {
     put_text(out, index->name);
     put_u32(out, index->id);
-    pl_buf_append_byte(out, index->global);
+    pl_buf_append_byte(out, index->vector != NULL ? VECTOR_INDEX
+                            : index->global       ? GLOBAL_INDEX
+                                                  : LOCAL_INDEX);
     pl_buf_append_byte(out, (uint8_t)index->state);
     put_keys(out, &index->keys);
     pl_buf_append_byte(out, (uint8_t)index->projection);
     put_texts(out, index->names, index->name_count);
     put_throughput(out, index->throughput);
+    if (index->vector != NULL)
+        put_vector(out, index->vector);
 }
 
 static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
@@ -481,11 +501,11 @@ static void take_attributes(struct decoder *d, struct pl_key_attribute *attribut
     }
 }
 
-static void take_keys(struct decoder *d, struct pl_key_schema *keys)
+static void take_keys(struct decoder *d, bool of_vectors, struct pl_key_schema *keys)
 {
-    keys->partition_count = take_u8(d, PL_KEY_COMPONENTS_MAX);
-    keys->sort_count = take_u8(d, PL_KEY_COMPONENTS_MAX);
-    if (keys->partition_count == 0)
+    keys->partition_count = take_u8(d, of_vectors ? 1 : PL_KEY_COMPONENTS_MAX);
+    keys->sort_count = take_u8(d, of_vectors ? 0 : PL_KEY_COMPONENTS_MAX);
+    if (keys->partition_count == 0 && !of_vectors)
         fail(d, PL_ECORRUPT);
     take_attributes(d, keys->partition, keys->partition_count);
     take_attributes(d, keys->sort, keys->sort_count);
@@ -501,16 +521,37 @@ static struct pl_throughput take_throughput(struct decoder *d)
     return throughput;
 }
 
+static const struct pl_vector_index *take_vector(struct decoder *d)
+{
+    struct pl_vector_index *vector = take_room(d, 1, sizeof *vector);
+
+    if (vector == NULL)
+        return NULL;
+    vector->attribute = take_name(d);
+    vector->dimensions = take_u32(d);
+    vector->distance = take_u8(d, PL_DISTANCE_COUNT - 1);
+    vector->filter_count = take_u8(d, PL_VECTOR_FILTERS_MAX);
+    take_attributes(d, vector->filters, vector->filter_count);
+    if (vector->dimensions == 0 || vector->dimensions > PL_VECTOR_DIMENSIONS_MAX)
+        fail(d, PL_ECORRUPT);
+    return vector;
+}
+
 static void take_index(struct decoder *d, struct pl_index *index)
 {
+    uint8_t kind;
+
     index->name = take_name(d);
     index->id = take_u32(d);
-    index->global = take_u8(d, 1);
+    kind = take_u8(d, VECTOR_INDEX);
+    index->global = kind == GLOBAL_INDEX;
     index->state = take_u8(d, PL_INDEX_BACKFILLING);
-    take_keys(d, &index->keys);
-    index->projection = take_u8(d, PL_PROJECT_FUNCTION);
+    take_keys(d, kind == VECTOR_INDEX, &index->keys);
+    index->projection = take_u8(d, kind == VECTOR_INDEX ? PL_PROJECT_NAMES : PL_PROJECT_FUNCTION);
     index->names = take_texts(d, &index->name_count);
     index->throughput = take_throughput(d);
+    if (kind == VECTOR_INDEX)
+        index->vector = take_vector(d);
 }
 
 static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
@@ -539,7 +580,7 @@ static void take_indexes(struct decoder *d, struct pl_table *table)
 {
     uint32_t count = take_count(d);
 
-    if (count > PL_LOCAL_INDEXES_MAX + PL_GLOBAL_INDEXES_MAX) {
+    if (count > PL_INDEXES_MAX) {
         fail(d, PL_ECORRUPT);
         return;
     }
@@ -705,7 +746,7 @@ static void take_table(struct decoder *d, struct pl_table *table)
     table->version = take_u64(d);
     table->created_ms = (int64_t)take_u64(d);
     table->changed_ms = (int64_t)take_u64(d);
-    take_keys(d, &table->keys);
+    take_keys(d, false, &table->keys);
     table->ttl_attribute = take_text(d);
     table->expiry_id = take_u32(d);
     table->expiry_filling = take_u8(d, 1);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/wire.h"
 
+#include "model/vector/hits.h"
 #include "model/wire_format.h"
 
 #define OP    PL_WIRE_OPERATION
@@ -239,7 +240,7 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.scanned), .max = UINT64_MAX },
     { MEMBER(reply.page_bytes), .max = UINT32_MAX },
     { MEMBER(reply.last_key), PL_WIRE_ITEM, .operations = WALKS | PL_WIRE_DEAD_LETTERS },
-    { MEMBER(has_index), .max = 1, .operations = WALKS },
+    { MEMBER(has_index), .max = 1, .operations = WALKS | OP(SEARCH) },
     { MEMBERS(reply.capacity.indexes, reply.capacity.index_count), .put = put_indexes, .take = take_indexes },
     { MEMBER(reply.has_collection), .max = 1 },
     { MEMBER(reply.collection_bytes), .max = UINT64_MAX },
@@ -251,7 +252,7 @@ static const struct pl_wire_field result_fields[] = {
       .operations = OP(DESCRIBE) },
     { MEMBER(reply.crosses_groups), .max = 1 },
     { MEMBER(reply.text), PL_WIRE_BYTES,
-      .operations = OP(DESCRIBE) | OP(CALL) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
+      .operations = OP(DESCRIBE) | OP(CALL) | OP(SEARCH) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
     { MEMBER(reply.is_verbatim), .max = 1 }, /* only with PL_FEATURE_LIBRARY_2 */
@@ -371,6 +372,7 @@ static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables
     op->reply.rc = -(int)result.error;
     op->reply.has_item = op->reply.item.bytes.data != NULL;
     op->reply.has_last_key = op->reply.last_key.bytes.data != NULL;
+    pl_wire_require(r, op->name != PL_OP_SEARCH || pl_hits_are_valid(op->reply.text), "a hit is malformed");
     pl_wire_require(r, op->reply.unprocessed <= op->child_count, "it leaves out more than was asked for");
     if (pl_wire_require(r, is_known(op->reply.rc), "it has an unknown error code") && tables != NULL &&
         !is_parent(op) && (PL_WIRE_REGIONS >> op->name & 1) == 0)

@@ -262,6 +262,7 @@ static const struct kind {
     { PL_OP_REGION_READ },
     { PL_OP_REGION_WRITE },
     { PL_OP_REGION_ALTER },
+    { PL_OP_SEARCH },
 };
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
 

@@ -47,7 +47,7 @@ static bool is_simple(const struct pl_key_schema *keys)
 static bool has_valid_keys(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (!table->indexes[i].global && !is_simple(&table->indexes[i].keys))
+        if (pl_index_is_local(&table->indexes[i]) && !is_simple(&table->indexes[i].keys))
             return false;
     return is_simple(&table->keys);
 }

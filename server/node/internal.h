@@ -10,6 +10,7 @@
 #include "node/host.h"
 #include "node/placement.h"
 #include "node/replica/replica_set.h"
+#include "node/replica/search_pool.h"
 #include "node/worker/relay.h"
 
 struct pl_group_role {
@@ -80,6 +81,7 @@ struct pl_node {
     struct pl_watchers watchers;
     atomic_uint pending_readers; /* of streams: they wait for this node to catch up, and have no timer */
     struct pl_hot_keys_set hot_keys;
+    struct pl_search_pool search_pool;
     struct pl_procedure_counts procedure_counts;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_uint backups;       /* under way */

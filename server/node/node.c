@@ -40,6 +40,7 @@ static void prepare_attachments(struct pl_node *node)
                                                        .replicas = &node->replicas,
                                                        .watchers = &node->watchers,
                                                        .hot_keys = &node->hot_keys,
+                                                       .search_pool = &node->search_pool,
                                                        .partition_count = node->partition_count,
                                                        .clock = node->options.clock,
                                                        .threads = node->options.threads,
@@ -139,6 +140,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pl_engine_settings_complete(&node->options.settings);
     if (options->settings.memory_bytes == 0)
         node->options.settings.memory_bytes = default_memory_bytes(options);
+    if (options->settings.vector_memory_bytes == 0)
+        node->options.settings.vector_memory_bytes = pl_machine_memory_bytes() / 8;
     if (options->cluster != NULL)
         node->cluster = *options->cluster;
     pl_node_init_clock(node);
@@ -146,6 +149,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     node->opened_ns = pl_clock_monotonic_ns(&options->clock);
     pthread_mutex_init(&node->lock, NULL);
     pl_hot_keys_set_init(&node->hot_keys);
+    pl_search_pool_init(&node->search_pool);
     pl_limiters_init(&node->limiters);
     pthread_mutex_init(&node->reloading, NULL);
     pl_watchers_init(&node->watchers);
@@ -181,6 +185,7 @@ void pl_node_close(struct pl_node *node)
         pl_node_hear_gaps(node, &(struct pl_gap_list){ 0 });
     pl_placement_stop(node->placement);
     pl_host_close(node->host);
+    pl_search_pool_deinit(&node->search_pool);
     if (node->dir != NULL)
         pl_node_write_clock_file(node);
     pl_placement_free(node->placement);

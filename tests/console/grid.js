@@ -50,6 +50,21 @@ suite("the grid", () => {
     await inspect(page, "selection");
   });
 
+  it("shows the items that are nearest to a selected one", async () => {
+    const near = { vector: "V", dimensions: 2, distance: "euclidean", partition_key: "T:S", project: "keys_only" };
+    const page = await showNew("Points", [{ Id: "a", T: "t", V: [0, 0] }, { Id: "b", T: "t", V: [3, 4] }, { Id: "c", V: [0, 1] }], { indexes: { Near: near } });
+    await page.getByLabel('Select "a"').check();
+    await press(page, "Nearest items");
+    await eventually(() => cellsOf(page, "Nearest items"), [["0", "a", "t"], ["5", "b", "t"]]);
+    await inspect(page, "nearest");
+    await press(page, "Close");
+    await page.getByLabel('Select "a"').uncheck();
+    await page.getByLabel('Select "c"').check();
+    await press(page, "Nearest items");
+    await page.getByText("This item is not in the index").waitFor();
+    await press(page, "Close");
+  });
+
   it("deletes the selected items, the results of a filter on a nested number, and everything", async () => {
     const page = await showNew("Many", numbered(130, (i) => ({ lines: [{ qty: i % 2 }] })));
     const kept = (await cellsOf(page, "Items"))[0][0];

@@ -1070,6 +1070,34 @@ return {
       all(say, 'DESCRIBE Typed\nPUT Typed {"P":"a","Title":"t"}\ncheck')
     end,
   },
+  {
+    name = "vectors", format = 4, scripts = "index_lists", -- in the store, and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Docs {"partition_key":"Id:S","indexes":{"All":{"vector":"V","dimensions":3,"filters":["Year:N"]},
+          "Own":{"vector":"V","dimensions":3,"distance":"euclidean","partition_key":"Tenant:S","project":["Title"]}}}
+        PUT Docs {"Id":"a","V":[1,0,0],"Tenant":"t","Year":2024,"Title":"A"}
+        PUT Docs {"Id":"b","V":[0.6,0.8,0],"Tenant":"u","Year":2025}
+        PUT Docs {"Id":"c","V":[0,0,0]}
+        CHECK
+        PUT Docs {"Id":"d","V":[-3,0.25,4],"Tenant":"t"}
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, [[
+        DESCRIBE Docs
+        SEARCH Docs/All [1,0,0]
+        SEARCH Docs/All [1,0,0] WHERE Year > 2024
+        UPDATE Docs {"Id":"b"} SET Tenant = "t"
+        DEL Docs {"Id":"a"}
+        SEARCH Docs/Own [0,0,0] WHERE Tenant = "t"
+        check
+      ]])
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

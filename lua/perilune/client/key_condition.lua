@@ -1,4 +1,4 @@
---- The `where` of a query as a key condition.
+--- The `where` of a query or search as an expression.
 local clauses = require "perilune.client.clauses"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
@@ -69,12 +69,13 @@ end
 ---@param where any
 ---@param options table
 ---@param placeholders perilune.placeholders gets those that the expression uses
+---@param kind? string what error messages call the expression
 ---@return string
-function key_condition.expression(where, options, placeholders)
+function key_condition.expression(where, options, placeholders, kind)
   if type(where) == "table" and type(where.where) == "string" and next(where, (next(where))) == nil then
     where = where.where
   end
-  if type(where) == "string" then return syntax.expression(where, "KeyConditionExpression") end
+  if type(where) == "string" then return syntax.expression(where, kind or "KeyConditionExpression") end
   if type(where) ~= "table" then failure.misuse("where: expected a table or a string, got %s", type(where)) end
   return from_table(where, options, placeholders)
 end

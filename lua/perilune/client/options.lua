@@ -52,6 +52,12 @@ local function projection(value, name)
   end
 end
 
+local function where(value, name)
+  if type(value) ~= "table" and type(value) ~= "string" then
+    failure.misuse("%s: expected a table or a string, got a %s", name, type(value))
+  end
+end
+
 local function update(value, name)
   if type(value) ~= "table" then text(value, name) end
 end
@@ -66,7 +72,7 @@ local RULES = {
   on_failure = one_of "ALL_OLD",
   capacity = of_type("table", "a table to add to"),
 
-  project = projection, filter = text, consistent = flag, descending = flag, unvalidated = flag,
+  project = projection, filter = text, where = where, consistent = flag, descending = flag, unvalidated = flag,
   select = one_of("ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES", "SPECIFIC_ATTRIBUTES", "COUNT"),
   limit = integer(1, 2147483647), page_size = integer(1, 2147483647),
   segment = integer(0, 1000000), segments = integer(1, 1000000),

@@ -6,12 +6,14 @@
 /* The properties that make a table. The others do not change what a test sees, and often refer to other resources. */
 #define SCHEMA                                                                                               \
     " AttributeDefinitions KeySchema GlobalSecondaryIndexes LocalSecondaryIndexes StreamSpecification "      \
-    "TimeToLiveSpecification "
+    "TimeToLiveSpecification VectorIndexes "
 /* The members of those properties, at any depth. */
 #define SCHEMA_MEMBERS                                                                                       \
     " AttributeName AttributeType KeySchema KeyType IndexName Projection ProjectionType NonKeyAttributes "   \
     "StreamEnabled StreamViewType Enabled ReadCapacityUnits WriteCapacityUnits MaxReadRequestUnits "         \
-    "MaxWriteRequestUnits ReadUnitsPerSecond WriteUnitsPerSecond "
+    "MaxWriteRequestUnits ReadUnitsPerSecond WriteUnitsPerSecond VectorAttribute Dimensions "                \
+    "DistanceFunction "                                                                                      \
+    "SearchSchema SearchSchemaElementType "
 /* A table works without these, so one that cannot be resolved is left out. */
 #define CAPACITY " BillingMode ProvisionedThroughput OnDemandThroughput WarmThroughput "
 /* A property that is neither here nor above gets a warning, because it may be a misspelled index or a source of items. */

@@ -144,7 +144,8 @@ static void deinit_sent(struct pl_sent_statement *sent)
 static bool is_read(const struct pl_verb *verb)
 {
     return verb == &pl_verbs[PL_VERB_GET] || verb == &pl_verbs[PL_VERB_QUERY] ||
-           verb == &pl_verbs[PL_VERB_SCAN] || verb == &pl_verbs[PL_VERB_COUNT];
+           verb == &pl_verbs[PL_VERB_SCAN] || verb == &pl_verbs[PL_VERB_COUNT] ||
+           verb == &pl_verbs[PL_VERB_SEARCH];
 }
 
 /*

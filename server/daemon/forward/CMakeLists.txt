@@ -4,6 +4,7 @@ add_library(pl_daemon_forward STATIC
   relayed.c
   remote_operation.c
   remote_tail.c
+  ring_search.c
   ring_walk.c
   scatter.c)
 target_link_libraries(pl_daemon_forward PUBLIC pl_daemon_rpc)

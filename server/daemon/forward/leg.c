@@ -168,6 +168,8 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
         return PL_ENOMEM;
     if (leg->first > out->first)
         out->first = (uint16_t)leg->first;
+    if (leg->end != 0 && leg->end <= out->last)
+        out->last = (uint16_t)(leg->end - 1);
     return 0;
 }
 

@@ -7,7 +7,7 @@
 
 /**
  * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a
- * partition is moving or their tables differ from this node's. Only scatter.c and ring_walk.c use this.
+ * partition is moving or their tables differ from this node's. Only scatter.c, ring_search.c and ring_walk.c use this.
  */
 struct pl_leg {
     /* The owner sets these. The rest begins as zeroes, and pl_leg_deinit() frees it. */
@@ -15,7 +15,8 @@ struct pl_leg {
     struct pl_operation *op;      /* which no router has seen */
     const struct pl_link *client; /* as in struct pl_forward */
     bool needs_plan;              /* the reply also sets `plan.table` and `plan.index` */
-    uint32_t first;               /* SCAN, DESCRIBE: no earlier partition is read */
+    uint32_t first;               /* SCAN, SEARCH, DESCRIBE: no earlier partition is read */
+    uint32_t end; /* SEARCH: neither this partition nor a later one is read; 0: no such limit */
     /** `op` has its rows and its reply. PL_ENOTLEADER: its group has no leader. Never called within pl_leg_send(). */
     void (*done)(struct pl_leg *leg);
     void *owner;

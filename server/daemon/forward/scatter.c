@@ -2,6 +2,7 @@
 #include "daemon/forward/scatter.h"
 
 #include "daemon/forward/leg.h"
+#include "daemon/forward/ring_search.h"
 #include "daemon/forward/ring_walk.h"
 #include "node/router/describe.h"
 #include "node/router/gather.h"
@@ -277,6 +278,8 @@ bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct 
 
     if (op->name == PL_OP_GET && pl_leg_get_directly(loop, op))
         return true;
+    if (op->name == PL_OP_SEARCH)
+        return pl_ring_search_run(loop, op, client, needs_plan);
     if (pl_ring_walk_takes(op))
         return pl_ring_walk_run(loop, op, client);
     scatter = pl_arena_zalloc(&op->arena, 1, sizeof *scatter + count * sizeof scatter->legs[0]);

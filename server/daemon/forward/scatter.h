@@ -15,6 +15,7 @@
  *     a batch                   all children at once. Those of a group without a leader come back unprocessed
  *     SCAN                      runs of adjacent partitions in turn, until the page is full. It fails if any does
  *     DESCRIBE                  the same, but the sizes leave out a group without a leader, and say so
+ *     SEARCH                    see ring_search.h
  *     dead letters, metrics     see ring_walk.h
  *
  * Operations do not keep their order among each other. order.h sees to that.

@@ -125,7 +125,8 @@ static bool ends_at_once(const struct pl_request *request)
     if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
         return false;
     return verb->kind == PL_VERB_OPERATION && pl_operation_kind(verb->operation) == PL_OPERATION_READ &&
-           !is_verb(request, PL_VERB_BATCH) && !is_verb(request, PL_VERB_COUNT);
+           !is_verb(request, PL_VERB_BATCH) && !is_verb(request, PL_VERB_COUNT) &&
+           !is_verb(request, PL_VERB_SEARCH);
 }
 
 /* False: the request has failed. */
@@ -328,10 +329,20 @@ static bool travels_unparsed(struct pl_request *request)
 }
 
 /* A leader of an older release closes the link for a verb that it does not know, but only refuses a wrong CALL. */
+static int write_as_call(struct pl_request *request, const char *words)
+{
+    struct pl_buf *text = &request->text;
+
+    pl_buf_append_bytes(text, request->line.tag);
+    pl_buf_append(text, " ", request->line.tag.len > 0);
+    pl_buf_append_bytes(text, pl_str(words));
+    pl_buf_append_bytes(text, request->line.rest);
+    return pl_buf_status(text);
+}
+
 static int admit_eval(struct pl_request *request)
 {
     unsigned setting = request->eval != NULL ? *request->eval : request->loop->options.settings.eval;
-    struct pl_buf *text = &request->text;
 
     if (request->is_from_node)
         return 0;
@@ -343,10 +354,7 @@ static int admit_eval(struct pl_request *request)
                                    "require keys, or start with --eval on");
     if (request->loop->role == NULL || !is_verb(request, PL_VERB_EVAL))
         return 0;
-    pl_buf_append_bytes(text, request->line.tag);
-    pl_buf_append_bytes(text, pl_str(request->line.tag.len > 0 ? " CALL EVAL" : "CALL EVAL"));
-    pl_buf_append_bytes(text, request->line.rest);
-    return pl_buf_status(text);
+    return write_as_call(request, "CALL EVAL");
 }
 
 static bool run(struct pl_request *request)
@@ -363,6 +371,9 @@ static bool run(struct pl_request *request)
         return true;
     if (pl_operation_is_eval(&request->op) && (request->op.reply.rc = admit_eval(request)) != 0)
         return true;
+    if (request->op.name == PL_OP_SEARCH && request->loop->role != NULL &&
+        write_as_call(request, "CALL /SEARCH") != 0)
+        return pl_request_end(request, PL_ENOMEM);
     if (request->loop->options.backend != NULL)
         return request->loop->options.backend->lines->run(request);
     if (request->line.verb->kind == PL_VERB_OPERATION)
@@ -468,7 +479,7 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     forward->is_eventual = false;
     forward->kind = kind_of(request);
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
-    if (is_verb(request, PL_VERB_EVAL))
+    if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH))
         forward->request.head = pl_buf_view(&request->text);
     if (is_verb(request, PL_VERB_RELOAD))
         forward->request.body = pl_buf_view(&request->answer);

@@ -144,9 +144,19 @@ static bool same_projection(const struct pl_index *a, const struct pl_index *b)
     return true;
 }
 
+/* A search takes the distance function and the projection from the definition, so the entries do not depend on them. */
+static bool same_vectors(const struct pl_vector_index *a, const struct pl_vector_index *b)
+{
+    return a != NULL && b != NULL && pl_bytes_equal(a->attribute, b->attribute) &&
+           a->dimensions == b->dimensions && a->filter_count == b->filter_count &&
+           same_attributes(a->filters, b->filters, a->filter_count);
+}
+
 /* True when the entries stored for `old` are those that `new` would have, unless a function has changed. */
 static bool same_entries(const struct pl_index *old, const struct pl_index *new)
 {
+    if (old->vector != NULL || new->vector != NULL)
+        return same_vectors(old->vector, new->vector) && same_keys(&old->keys, &new->keys);
     return old->global == new->global &&same_keys(&old->keys, &new->keys) && same_projection(old, new);
 }
 
@@ -216,7 +226,7 @@ static void carry_over_stream(struct pl_catalog *catalog, const struct pl_table 
 static bool has_local_index(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (!table->indexes[i].global)
+        if (pl_index_is_local(&table->indexes[i]))
             return true;
     return false;
 }

@@ -8,6 +8,7 @@ add_library(pl_engine_execute STATIC
   expiry.c
   index.c
   index_preview.c
+  index_vector.c
   invalidations.c
   item_mistakes.c
   kept.c
@@ -17,6 +18,7 @@ add_library(pl_engine_execute STATIC
   migration_record.c
   prepare.c
   prepare_request.c
+  prepare_search.c
   prepare_transaction.c
   prepare_walk.c
   read.c

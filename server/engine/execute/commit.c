@@ -34,6 +34,8 @@ static const char *action_of(enum pl_operation_name name)
         return "query of ";
     case PL_OP_SCAN:
         return "scan of ";
+    case PL_OP_SEARCH:
+        return "search of ";
     default:
         return "";
     }

@@ -2,6 +2,7 @@
 #include "engine/execute/index.h"
 
 #include "engine/execute/computed_index.h"
+#include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
 #include "engine/records/change.h"
 
@@ -65,7 +66,7 @@ uint64_t pl_index_local_bytes_of(const struct pl_table *table, struct pl_item it
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
 
-        if (index->global || index->projection == PL_PROJECT_FUNCTION ||
+        if (!pl_index_is_local(index) || index->projection == PL_PROJECT_FUNCTION ||
             !has_attributes(item, index->keys.sort, index->keys.sort_count))
             continue;
         bytes += index->projection == PL_PROJECT_ALL ? item.size_bytes : named_bytes(table, index, item);
@@ -182,6 +183,8 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
 
     if (is_computed(index))
         return first_computed(work, index, item, out, why);
+    if (index->vector != NULL)
+        return pl_vector_entry_of(work, index, *item, out, why);
     rc = entry_item(work, index, item, &out->item, why);
     if (rc == 0)
         rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, why);
@@ -220,8 +223,9 @@ int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index
     else
         pl_change_count(work->change, pl_get_be16(place->key.data), index->id,
                         (after != NULL) - (before != NULL), (int64_t)new_bytes - old_bytes);
-    pl_capacity_add_index(work->capacity, index->name, index->global,
-                          pl_capacity_write(old_bytes, new_bytes));
+    if (index->vector == NULL) /* as in DynamoDB, those cost no capacity units */
+        pl_capacity_add_index(work->capacity, index->name, index->global,
+                              pl_capacity_write(old_bytes, new_bytes));
     return !queued;
 }
 
@@ -308,7 +312,7 @@ static bool stays(const struct pl_index_work *work, const struct pl_index *index
 {
     const struct pl_key_schema *keys = &index->keys;
 
-    return before != NULL && after != NULL && index->state == PL_INDEX_ACTIVE &&
+    return before != NULL && after != NULL && index->state == PL_INDEX_ACTIVE && index->vector == NULL &&
            share(work->table, keys->partition, keys->partition_count, *before, *after) &&
            share(work->table, keys->sort, keys->sort_count, *before, *after);
 }
@@ -348,9 +352,9 @@ static int update_plain(const struct pl_index_work *work, const struct pl_index 
         return had;
     if (has != 0 && has != PL_ENOTFOUND)
         return has;
-    if (had == 0 && !index->global)
+    if (had == 0 && pl_index_is_local(index))
         local->before += old.item.size_bytes;
-    if (has == 0 && !index->global)
+    if (has == 0 && pl_index_is_local(index))
         local->after += new.item.size_bytes;
     if (had != 0)
         return has != 0 ? 0 : set_entry(work, index, NULL, &new);
@@ -368,6 +372,9 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
                       const struct pl_item *before, const struct pl_item *after,
                       struct pl_index_local_bytes *local, struct pl_reason *why)
 {
+    if (index->vector != NULL && before != NULL && after != NULL &&
+        pl_vector_entry_is_same(index, *before, *after))
+        return 0;
     return is_computed(index) ? pl_computed_index_update(work, index, before, after, local, why)
                               : update_plain(work, index, before, after, local, why);
 }

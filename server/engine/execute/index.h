@@ -16,6 +16,7 @@
  *     item after  ──▸ entry after  ┘
  *
  * computed_index.h does the same for the entries of a Lua function, of which an item can have several.
+ * index_vector.h makes the entries of vector indexes.
  */
 struct pl_index_work {
     const struct pl_write_view *view;

@@ -93,6 +93,13 @@ bool pl_item_mistake_in_index(const struct pl_table *table, const struct pl_inde
 
     if (index->projection == PL_PROJECT_FUNCTION)
         return false;
+    if (index->vector != NULL && !pl_item_find(item, index->vector->attribute, &value) &&
+        find_other_spelling(item, index->vector->attribute, &other)) {
+        pl_reason_set(out, 0,
+                      "index %.*s/%.*s: its vector is %.*s, but the item has %.*s: check the spelling",
+                      NAME(table->name), NAME(index->name), NAME(index->vector->attribute), NAME(other));
+        return true;
+    }
     for (int i = 0; i < keys->partition_count + keys->sort_count; i++) {
         struct pl_bytes key =
             i < keys->partition_count ? keys->partition[i].name : keys->sort[i - keys->partition_count].name;

@@ -2,6 +2,7 @@
 #include "engine/execute/prepare_internal.h"
 
 #include "engine/execute/index.h"
+#include "engine/execute/index_vector.h"
 #include "engine/records/place.h"
 #include "engine/records/version.h"
 #include "model/exceeded.h"
@@ -205,6 +206,10 @@ static int check_index_keys(struct pl_operation *op)
 
         if (index->projection == PL_PROJECT_FUNCTION)
             continue;
+        if (index->vector != NULL) {
+            rc = pl_vector_entry_check(index, op->asked.item, pl_operation_why(op));
+            continue;
+        }
         pl_buf_clear(&pk);
         pl_buf_clear(&sk);
         found = pl_key_schema_encode(&index->keys, op->asked.item, &pk, &sk, &bad);
@@ -267,7 +272,7 @@ static int check_constant(struct pl_operation *op, struct pl_bytes name, const s
         const struct pl_index *index = &op->plan.table->indexes[i];
         const struct pl_key_attribute *key = pl_key_schema_find(&index->keys, name);
 
-        if (index->projection == PL_PROJECT_FUNCTION || key == NULL)
+        if (index->projection == PL_PROJECT_FUNCTION || index->vector != NULL || key == NULL)
             continue;
         if (key->type != value->type)
             return pl_operation_refuse(
@@ -448,6 +453,8 @@ static int prepare_by_name(struct pl_operation *op)
     case PL_OP_DELETE:
     case PL_OP_CONDITION_CHECK:
         return check_exact_key(op);
+    case PL_OP_SEARCH:
+        return pl_prepare_search(op);
     default:
         return pl_prepare_walk(op);
     }
@@ -467,7 +474,7 @@ int pl_prepare_keys(struct pl_operation *op, uint32_t partition_count)
     if (rc == PL_EINVALID && pl_prepare_names_causes(op) && is_about_keys(op))
         return name_keys(op);
     /* A walk finds its place as it starts. */
-    return rc != 0 || op->name == PL_OP_QUERY || op->name == PL_OP_SCAN
+    return rc != 0 || op->name == PL_OP_QUERY || op->name == PL_OP_SCAN || op->name == PL_OP_SEARCH
                ? rc
                : find_place(op, op->plan.table, partition_count);
 }

@@ -53,6 +53,12 @@ int pl_prepare_index_key_failure(enum pl_key_found found, const struct pl_index 
                                  const struct pl_key_attribute *bad, struct pl_item item,
                                  struct pl_reason *why);
 
+/** The only partition that a prepared SEARCH reads, if its tenant is the table's partition key. False: it reads all. */
+bool pl_prepare_search_partition(const struct pl_operation *op, uint32_t partition_count, uint16_t *out);
+
+/** Does the index of a prepared SEARCH return the attribute, unless a projection asks for others? */
+bool pl_prepare_search_returns(const struct pl_operation *op, struct pl_bytes name);
+
 /** True for the condition `@= {item}`, which every table has: the stored item is exactly that one. */
 bool pl_prepare_expects_item(const struct pl_operation *op);
 

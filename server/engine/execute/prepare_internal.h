@@ -10,12 +10,14 @@
  *     prepare_request.c   what can be checked without the table; expressions are parsed
  *     prepare.c           against the table: reads and writes of one item, batches
  *     prepare_walk.c      against the table: queries and scans
+ *     prepare_search.c    searches of vector indexes
  */
 
 /* Beginnings of DynamoDB's sentences, and the arguments of "%.*s". */
-#define P               "One or more parameter values were invalid: "
-#define SCHEMA_MISMATCH "The provided key element does not match the schema"
-#define NAME(bytes)     (int)(bytes).len, (bytes).data
+#define P                   "One or more parameter values were invalid: "
+#define SCHEMA_MISMATCH     "The provided key element does not match the schema"
+#define BACKFILLING_VECTORS "Cannot search backfilling vector index: "
+#define NAME(bytes)         (int)(bytes).len, (bytes).data
 
 /** The operation is refused with `sentence`. Returns PL_EINVALID. */
 int pl_prepare_refuse(struct pl_operation *op, const char *sentence);
@@ -35,6 +37,12 @@ int pl_prepare_check_key_paths(struct pl_operation *op, struct pl_path_list path
 
 /** A QUERY or SCAN whose table is found: its index, range of keys and start. */
 int pl_prepare_walk(struct pl_operation *op);
+
+/** The checks of a SEARCH that need no table. Its expressions are parsed. */
+int pl_prepare_search_request(struct pl_operation *op);
+
+/** A SEARCH whose table is found: its index, vector and tenant. */
+int pl_prepare_search(struct pl_operation *op);
 
 /** Refuse a PUT whose item is too large. */
 int pl_prepare_check_size(struct pl_operation *op);

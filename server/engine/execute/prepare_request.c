@@ -91,6 +91,8 @@ static const char *missing_for_values(const struct pl_operation *op)
         return "FilterExpression and KeyConditionExpression are null";
     case PL_OP_SCAN:
         return "FilterExpression is null";
+    case PL_OP_SEARCH:
+        return "SearchConditionExpression is null";
     default:
         return "ConditionExpression is null";
     }
@@ -140,6 +142,8 @@ int pl_prepare_request(struct pl_operation *op)
 {
     int rc = check_placeholders(op);
 
+    if (rc == 0 && op->name == PL_OP_SEARCH)
+        return pl_prepare_search_request(op);
     if (rc == 0)
         rc = op->name == PL_OP_QUERY || op->name == PL_OP_SCAN ? check_walk(op) : check_item(op);
     if (rc != 0 || (!takes_values(op) && op->asked.projection_text.data == NULL))

@@ -7,7 +7,8 @@
 bool pl_prepare_met_backfill(const struct pl_operation *op, int rc)
 {
     return rc == PL_EINVALID &&
-           pl_bytes_has_prefix(pl_str(pl_reason_text(op->reply.why, rc)), pl_str(BACKFILLING));
+           pl_bytes_has_prefix(pl_str(pl_reason_text(op->reply.why, rc)),
+                               pl_str(op->name == PL_OP_SEARCH ? BACKFILLING_VECTORS : BACKFILLING));
 }
 
 static int find_index(struct pl_operation *op)
@@ -18,6 +19,10 @@ static int find_index(struct pl_operation *op)
     if (op->plan.index == NULL)
         return pl_operation_refuse(op, PL_EINVALID, "The table does not have the specified index: %.*s",
                                    NAME(op->asked.walk.index_name));
+    if (op->plan.index->vector != NULL)
+        return pl_prepare_refuse(op, op->name == PL_OP_QUERY
+                                         ? "Query operation not supported on this index type."
+                                         : "Scan operation not supported on this index type");
     if (op->plan.index->state == PL_INDEX_BACKFILLING)
         return pl_operation_refuse(op, PL_EINVALID, BACKFILLING "%s secondary index: %.*s",
                                    op->plan.index->global ? "global" : "local",

@@ -2,6 +2,7 @@
 #include "engine/execute/read.h"
 
 #include "engine/execute/admission.h"
+#include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
 #include "engine/records/place.h"
 #include "model/expr/cost.h"
@@ -441,6 +442,10 @@ struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_co
 
     if (op->name == PL_OP_QUERY)
         span.first = span.last = pl_key_partition(pl_key_hash(op->plan.pk), partition_count);
+    if (op->name == PL_OP_SEARCH && pl_prepare_search_partition(op, partition_count, &span.first))
+        return (struct pl_span){ span.first, span.first };
+    if (op->name == PL_OP_SEARCH)
+        return pl_run_span(run, partition_count);
     if (op->name != PL_OP_SCAN)
         return span;
     segment_range(&op->asked.walk, &first, &last);

@@ -183,7 +183,7 @@ static int fill_index(struct pl_backfill *job, const struct pl_index_work *work,
         return leave_out(job, work, index, item, &why);
     if (is_left_out)
         rc = pl_index_replace(work, index, &item, true, NULL);
-    if (rc == 0 && !index->global)
+    if (rc == 0 && pl_index_is_local(index))
         rc = grow_collection(job, work, item);
     return rc == 0 && is_left_out ? leave_out(job, work, index, item, &why) : rc;
 }

@@ -23,7 +23,7 @@ static void begin(struct pl_collection_parts *parts, const struct pl_table *tabl
     parts->parts[0] = (struct pl_collection_part){ PL_KIND_ITEM, table->id, 0 };
     parts->count = 1;
     for (uint32_t i = 0; i < table->index_count && parts->count < PARTS_MAX; i++)
-        if (!table->indexes[i].global)
+        if (pl_index_is_local(&table->indexes[i]))
             parts->parts[parts->count++] =
                 (struct pl_collection_part){ PL_KIND_LOCAL_INDEX, table->indexes[i].id, 0 };
 }
@@ -244,7 +244,7 @@ int pl_collection_size(const struct pl_collection_work *work, struct pl_bytes pk
 static bool is_filling(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (!table->indexes[i].global && table->indexes[i].state == PL_INDEX_BACKFILLING)
+        if (pl_index_is_local(&table->indexes[i]) && table->indexes[i].state == PL_INDEX_BACKFILLING)
             return true;
     return false;
 }

@@ -19,6 +19,7 @@ add_library(pl_engine_script STATIC
   call_keys.c
   call_options.c
   call_pages.c
+  call_search.c
   call_transactions.c
   call_update.c
   closure_hash.c

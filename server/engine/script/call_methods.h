@@ -12,6 +12,9 @@ extern const luaL_Reg pl_transaction_methods[]; /* transact */
 extern const luaL_Reg pl_table_methods[];       /* create_table alter_table drop_table describe tables */
 extern const luaL_Reg pl_dead_letter_methods[]; /* dead_letters replay_.. purge_dead_letters run_triggers */
 
+/** db:search, which is among the page methods. */
+int pl_call_search(lua_State *L);
+
 /** db:eval. It is in no list, because modules must not load code. */
 int pl_call_eval(lua_State *L);
 

@@ -351,6 +351,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
     case PL_LUA_LIMIT:
         op->asked.walk.limit = take_count(L, "limit", 1, INT32_MAX);
         break;
+    case PL_LUA_WHERE:     /* read after the placeholders */
     case PL_LUA_PAGE_SIZE: /* read where the pages are made */
         break;
     case PL_LUA_DESCENDING:

@@ -22,6 +22,7 @@
     X(PROJECT, "project")       /* a projection expression, or a list of attributes' names */                \
     X(SELECT, "select")         /* "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES", ... as in DynamoDB */       \
     X(FILTER, "filter")         /* a condition on what was read */                                           \
+    X(WHERE, "where")           /* a search's condition: a table or an expression */                         \
     X(LIMIT, "limit")           /* a page: items read; an iterator or a count: items in all */               \
     X(PAGE_SIZE, "page_size")   /* an iterator or a count: items read at a time */                           \
     X(DESCENDING, "descending")                                                                              \

@@ -341,6 +341,11 @@ static int count(lua_State *L)
 }
 
 const luaL_Reg pl_page_methods[] = {
-    { "query", query },         { "scan", scan },   { "query_page", query_page },
-    { "scan_page", scan_page }, { "count", count }, { NULL, NULL },
+    { "query", query },
+    { "scan", scan },
+    { "query_page", query_page },
+    { "scan_page", scan_page },
+    { "count", count },
+    { "search", pl_call_search },
+    { NULL, NULL },
 };

@@ -48,7 +48,8 @@ static bool is_one_of(struct pl_bytes token, const char *const *words)
 static void warn_of_missing_return(struct pl_bytes source, struct pl_buf *lines)
 {
     static const char *const writes[] = { "put", "update", "delete", "batch_write", "transact", NULL };
-    static const char *const reads[] = { "get", "batch_get", "count", "query_page", "scan_page", NULL };
+    static const char *const reads[] = { "get",       "batch_get", "count", "query_page",
+                                         "scan_page", "search",    NULL };
     struct pl_source_scan s = pl_source_scan_begin(source);
     const char *last = NULL;
     bool has_purpose = false;

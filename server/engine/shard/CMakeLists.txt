@@ -37,4 +37,4 @@ add_library(pl_engine_shard STATIC
   transaction.c
   turn.c)
 target_link_libraries(pl_engine_shard PUBLIC pl_engine_verify pl_engine_maintenance pl_engine_move
-  pl_engine_two_phase)
+  pl_engine_two_phase pl_engine_vector)

@@ -152,10 +152,21 @@ static void report_to_caches(struct pl_shard *shard, const struct pl_batch *batc
         shard->applier->invalidated = true;
 }
 
+/* A search that begins after the acknowledgement must see the batch. */
+static void invalidate_vector_blocks(struct pl_shard *shard, const struct pl_batch *batch)
+{
+    uint64_t watched = pl_vector_blocks_watched(shard->vector_blocks);
+
+    for (size_t i = 0; i < batch->change_count && watched != 0; i++)
+        pl_vector_blocks_invalidate(shard->vector_blocks, watched, batch->changes[i].bytes);
+}
+
 static int apply_changes(struct pl_shard *shard, const struct pl_batch *batch)
 {
     int rc = set_changes(shard, batch);
 
+    if (rc == 0)
+        invalidate_vector_blocks(shard, batch);
     for (size_t i = 0; i < batch->change_count && rc == 0; i++)
         finish_applied_change(shard, batch, &batch->changes[i]);
     if (rc == 0)

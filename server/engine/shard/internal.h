@@ -12,6 +12,7 @@
 #include "engine/shard/heads.h"
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/memory.h"
+#include "engine/vector/blocks.h"
 
 /**
  * What the parts of a shard share. Only files of this folder include it. Each part keeps its own state private, and
@@ -48,6 +49,7 @@ struct pl_shard {
     struct pl_counters *counters;
     struct pl_left_out *left_out;
     struct pl_invalidations *invalidations;
+    struct pl_vector_blocks *vector_blocks;
     struct pl_memory_limits memory_limits; /* set by memory.c */
     struct pl_store_room room;             /* from which they were computed */
     bool has_suggested_runs;               /* run_gate.h */

@@ -146,6 +146,11 @@ static int open_memory(struct pl_shard *shard)
         shard->invalidations = pl_invalidations_new(PL_INVALIDATIONS_CAPACITY);
         rc = shard->invalidations == NULL ? PL_ENOMEM : 0;
     }
+    if (rc == 0) {
+        shard->vector_blocks =
+            pl_vector_blocks_new(shard->options.settings.vector_memory_bytes, shard->options.shard_count);
+        rc = shard->vector_blocks == NULL ? PL_ENOMEM : 0;
+    }
     if (rc == 0)
         rc = pl_inflight_new(shard->seed, &shard->inflight);
     return rc != 0 ? rc : new_parts(shard);
@@ -268,6 +273,11 @@ struct pl_left_out *pl_shard_left_out(struct pl_shard *shard)
     return shard->left_out;
 }
 
+struct pl_vector_blocks *pl_shard_vector_blocks(struct pl_shard *shard)
+{
+    return shard->vector_blocks;
+}
+
 struct pl_invalidations *pl_shard_invalidations(struct pl_shard *shard)
 {
     return shard->invalidations;
@@ -368,6 +378,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     pl_counters_free(shard->counters);
     pl_left_out_free(shard->left_out);
     pl_invalidations_free(shard->invalidations);
+    pl_vector_blocks_free(shard->vector_blocks);
     pl_sequences_deinit(&shard->sequences);
     if (shard->options.shard_count != NULL)
         atomic_fetch_sub(shard->options.shard_count, 1);

@@ -117,6 +117,7 @@ struct pl_state *pl_shard_state(struct pl_shard *shard);
 struct pl_counters *pl_shard_counters(struct pl_shard *shard);
 const struct pl_sequences *pl_shard_sequences(struct pl_shard *shard);
 struct pl_left_out *pl_shard_left_out(struct pl_shard *shard);
+struct pl_vector_blocks *pl_shard_vector_blocks(struct pl_shard *shard);  /* engine/vector/blocks.h */
 struct pl_invalidations *pl_shard_invalidations(struct pl_shard *shard);  /* engine/execute/invalidations.h */
 const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard); /* NULL on a single server */
 

@@ -187,6 +187,7 @@ static int drop_state(struct pl_shard *shard)
     pl_shard_drop_view(shard);
     pl_sequences_suspend(&shard->sequences, true);
     pl_shard_publish_partial_batch(shard);
+    pl_vector_blocks_reset(shard->vector_blocks);
     pl_buf_deinit(&receiver->transfer.after);
     receiver->transfer = (struct pl_state_transfer){ .under_way = true };
     receiver->needs_checkpoint = receiver->is_complete_in_checkpoint = false;
@@ -241,6 +242,7 @@ static int take_page(struct pl_shard *shard, const struct pl_state_transfer_answ
         return PL_EINVALID;
     rc = pl_state_transfer_put_page(&receiver->transfer, shard->state, snapshot, page, pl_heads_is_in);
     pl_shard_count_applied_page(shard);
+    pl_vector_blocks_reset(shard->vector_blocks);
     if (rc != 0 && rc != PL_ENOMEM)
         pl_shard_fail(shard, rc, &why);
     return 0;

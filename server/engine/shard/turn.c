@@ -177,6 +177,7 @@ void pl_shard_tick(struct pl_shard *shard)
     pl_shard_tick_pipeline(shard, now_ns);
     pl_maintenance_tick(shard->maintenance, now_ns);
     pl_invalidations_tick(shard->invalidations, now_ns);
+    pl_vector_blocks_tick(shard->vector_blocks, now_ns);
 }
 
 bool pl_shard_is_idle(const struct pl_shard *shard)

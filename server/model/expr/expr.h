@@ -45,6 +45,7 @@ enum pl_expr_kind {
     PL_EXPR_KEY_CONDITION,
     PL_EXPR_PROJECTION,
     PL_EXPR_UPDATE,
+    PL_EXPR_SEARCH,
     PL_EXPR_STATEMENT /* of PartiQL: its sentences do not say which expression is meant */
 };
 
@@ -77,7 +78,7 @@ struct pl_update;
  * Sentences quote the text, so it must be UTF-8 already.
  */
 
-/** `kind` is PL_EXPR_CONDITION or PL_EXPR_FILTER: they differ in the prefix of their sentences. */
+/** `kind` is PL_EXPR_CONDITION, PL_EXPR_FILTER or PL_EXPR_SEARCH: they differ in the prefix of their sentences. */
 int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, struct pl_bytes text,
                        struct pl_condition **out, struct pl_reason *why);
 

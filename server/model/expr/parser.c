@@ -24,6 +24,7 @@ static const char *expression_name(enum pl_expr_kind kind)
         [PL_EXPR_KEY_CONDITION] = "KeyConditionExpression",
         [PL_EXPR_PROJECTION] = "ProjectionExpression",
         [PL_EXPR_UPDATE] = "UpdateExpression",
+        [PL_EXPR_SEARCH] = "SearchConditionExpression",
     };
 
     return names[kind];

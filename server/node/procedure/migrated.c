@@ -440,8 +440,9 @@ static int run_scan(struct pl_executor *executor, struct pl_table *table, struct
 int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *request)
 {
     enum pl_operation_name name = request->name;
-    struct pl_table *table =
-        name == PL_OP_QUERY || name == PL_OP_SCAN ? find_migrating(executor, request) : NULL;
+    struct pl_table *table = name == PL_OP_QUERY || name == PL_OP_SCAN || name == PL_OP_SEARCH
+                                 ? find_migrating(executor, request)
+                                 : NULL;
     bool of_index = request->asked.walk.index_name.len > 0;
 
     if ((name == PL_OP_GET || name == PL_OP_BATCH_GET || name == PL_OP_TRANSACT_GET) &&
@@ -450,6 +451,8 @@ int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *reques
     /* The commit migrates what a validated count has read, which would then be a conflict. */
     if (table == NULL || (!of_index && only_counts(request) && request->plan.read_set == NULL))
         return pl_executor_run(executor, request);
+    if (name == PL_OP_SEARCH)
+        return refuse_index(request);
     request->asked.needs_lease = true;
     if (of_index)
         return run_on_index(executor, request);

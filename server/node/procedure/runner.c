@@ -418,6 +418,7 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
         return run_gets(runner, request);
     case PL_OP_QUERY:
     case PL_OP_SCAN:
+    case PL_OP_SEARCH:
         return run_walk(runner, request, site);
     case PL_OP_PUT:
     case PL_OP_UPDATE:

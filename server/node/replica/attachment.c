@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/attachment.h"
 
+#include "node/replica/search_pool.h"
 #include "node/stream/feed.h"
 
 #include <sched.h>
@@ -94,6 +95,14 @@ static bool router_call(void *state, struct pl_operation *op)
         op->reply.rc =
             PL_ENOTLEADER; /* it came back from a replica that is gone, and must run again elsewhere */
     return true;
+}
+
+static bool router_search(void *state, struct pl_operation *op)
+{
+    struct pl_attachment *attachment = state;
+
+    op->origin = attachment;
+    return pl_search_pool_run(attachment->source, attachment->replica, op);
 }
 
 static void router_tell_leader(void *state, struct pl_reason *why)
@@ -190,6 +199,7 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
                                                       .metrics = router_metrics,
                                                       .dead_letters = router_dead_letters,
                                                       .call = router_call,
+                                                      .search = router_search,
                                                       .tell_leader = router_tell_leader,
                                                       .state = attachment };
     rc = pl_router_new(&options, &attachment->router);

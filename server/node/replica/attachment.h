@@ -27,6 +27,7 @@ struct pl_attachment_source {
     struct pl_replica *replica; /* a worker's, which outlives it. NULL: attachments follow the set */
     struct pl_watchers *watchers;
     struct pl_hot_keys_set *hot_keys;
+    struct pl_search_pool *search_pool;
     uint32_t partition_count;
     struct pl_clock clock;
     bool threads; /* false: the caller's thread does everything */

@@ -7,5 +7,6 @@ add_library(pl_node_router STATIC
   records.c
   router.c
   sketch.c
+  still_there.c
   table_stats.c)
 target_link_libraries(pl_node_router PUBLIC pl_storage_raft pl_engine_execute)

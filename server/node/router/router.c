@@ -12,6 +12,7 @@
 #include "node/router/gather.h"
 #include "node/router/parking.h"
 #include "node/router/records.h"
+#include "node/router/still_there.h"
 
 #include <stdlib.h>
 
@@ -216,6 +217,8 @@ static int read_for_region(struct pl_router *router, struct pl_operation *op)
 
 static int read_span(struct pl_router *router, struct pl_operation *op)
 {
+    if (op->name == PL_OP_SEARCH)
+        return op->reply.rc; /* see search() */
     if (op->name == PL_OP_REGION_READ)
         return read_for_region(router, op);
     if (op->name == PL_OP_RECORDS)
@@ -589,37 +592,11 @@ int pl_router_ownership(struct pl_router *router, struct pl_ownership *out)
     return rc != 0 ? rc : pl_ownership_read(router->read_context.snapshot, router->replica.group, out);
 }
 
-/* The shard checks a write's table itself. */
-static int check_still_there(struct pl_router *router, struct pl_operation *op,
-                             const struct pl_operation *read)
-{
-    const struct pl_table *table;
-    const struct pl_index *index;
-
-    if (read->name != PL_OP_GET && read->name != PL_OP_QUERY && read->name != PL_OP_SCAN)
-        return 0;
-    table = pl_tables_find_id(pl_router_tables(router), read->plan.table->id);
-    if (table == NULL)
-        return pl_operation_fail(op, PL_ENOTABLE, NULL);
-    if (read->plan.index == NULL)
-        return 0;
-    index = pl_table_index(table, read->plan.index->name);
-    if (index != NULL && index->id == read->plan.index->id)
-        return 0;
-    return pl_operation_refuse(op, PL_EINVALID, "The table does not have the specified index: %.*s",
-                               (int)read->plan.index->name.len, read->plan.index->name.data);
-}
-
 /* While a read has waited, its table or index may have been dropped, and a part of its rows swept. */
 static int check_after_wait(struct pl_router *router, struct pl_operation *op)
 {
-    int rc;
-
     pl_router_renew_tables(router);
-    rc = check_still_there(router, op, op);
-    for (uint32_t i = 0; i < op->child_count && rc == 0 && op->name == PL_OP_BATCH_GET; i++)
-        rc = check_still_there(router, op, &op->children[i]);
-    return op->reply.rc = rc;
+    return op->reply.rc = pl_check_still_there(pl_router_tables(router), op);
 }
 
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
@@ -648,12 +625,30 @@ static bool call(struct pl_router *router, struct pl_operation *op)
     return true;
 }
 
+static bool end_search(struct pl_router *router, struct pl_operation *op)
+{
+    if (router->replica.state == NULL || op->reply.rc == PL_ENOTLEADER)
+        refuse_without_lead(router, op);
+    else if (op->reply.rc != 0 || check_after_wait(router, op) == 0)
+        read_here(router, op);
+    return true;
+}
+
+/* A search runs elsewhere. read_here() checks the lease and the partitions' owner before and after it. */
+static bool search(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+
+    return read_here(router, op) != 0 || (callbacks->search(callbacks->state, op) && end_search(router, op));
+}
+
 static int prepare(struct pl_router *router, struct pl_operation *op)
 {
     switch (op->name) {
     case PL_OP_GET:
     case PL_OP_QUERY:
     case PL_OP_SCAN:
+    case PL_OP_SEARCH:
     case PL_OP_PUT:
     case PL_OP_UPDATE:
     case PL_OP_DELETE:
@@ -683,6 +678,8 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     case PL_OP_QUERY:
     case PL_OP_SCAN:
         return read_or_wait(router, op);
+    case PL_OP_SEARCH:
+        return search(router, op);
     case PL_OP_TABLES:
     case PL_OP_BACKUPS:
     case PL_OP_DESCRIBE:
@@ -860,7 +857,9 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
     pl_router_release_snapshot(router);
     if (op->reply.rc != 0 && op->name == PL_OP_CALL && !call(router, op))
         return;
-    if (!op->plan.has_waited)
+    if (op->name == PL_OP_SEARCH)
+        end_search(router, op);
+    else if (!op->plan.has_waited)
         note(router, op);
     if (op->reply.rc == PL_ENOTLEADER)
         refuse_without_lead(router, op);

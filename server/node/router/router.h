@@ -46,6 +46,8 @@ struct pl_router_callbacks {
     void (*dead_letters)(void *state, struct pl_operation *op);
     /** A new CALL, or one that came back with an error. True: it is complete. False: pl_router_returned() follows. */
     bool (*call)(void *state, struct pl_operation *op);
+    /** Run a prepared SEARCH. The result is as for `call`. */
+    bool (*search)(void *state, struct pl_operation *op);
     /** PL_ENOTLEADER: write the sentence that says where it can be done. `why` may be NULL. */
     void (*tell_leader)(void *state, struct pl_reason *why);
     void *state;

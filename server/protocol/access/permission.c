@@ -187,6 +187,7 @@ int pl_access_require_operation(struct pl_access *access, struct pl_operation *o
     case PL_OP_GET:
     case PL_OP_QUERY:
     case PL_OP_SCAN:
+    case PL_OP_SEARCH:
     case PL_OP_CONDITION_CHECK:
     case PL_OP_DEAD_LETTERS:
         return pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name);

@@ -31,6 +31,7 @@ add_library(pl_protocol_dynamo STATIC
   replies.c
   restore.c
   rules.c
+  search.c
   settings.c
   shape.c
   statement.c
@@ -44,6 +45,7 @@ add_library(pl_protocol_dynamo STATIC
   transact_statements.c
   unsupported.c
   update_table.c
+  vector_index.c
   wording.c
   wrong_value.c)
 target_link_libraries(pl_protocol_dynamo PUBLIC pl_protocol_access m)

@@ -66,6 +66,7 @@ enum pl_dynamo_effect {
     X(transact_get_items, transaction, EACH, OTHER_READ)                                                     \
     X(transact_write_items, transaction, EACH, ITEM_WRITE)                                                   \
     X(scan, table_name, READ, PAGE_READ)                                                                     \
+    X(search_vectors, table_name, READ, OTHER_READ)                                                          \
     X(batch_execute_statement, statement_batch, EACH, STATEMENTS)                                            \
     X(create_backup, table_name, ADMIN, OTHER_WRITE)                                                         \
     X(create_global_table, no_table, NONE, OTHER_WRITE)                                                      \

@@ -71,7 +71,7 @@ void pl_dynamo_consumed_write_transaction(struct pl_buf *out, struct pl_bytes ta
 bool pl_dynamo_has_collections(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (!table->indexes[i].global)
+        if (pl_index_is_local(&table->indexes[i]))
             return true;
     return false;
 }

@@ -8,12 +8,10 @@
 #include "protocol/dynamo/settings.h"
 #include "protocol/dynamo/table_shapes.h"
 #include "protocol/dynamo/tags.h"
+#include "protocol/dynamo/vector_index.h"
 
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
-
-static const struct pl_dynamo_shape vector_index = { .kind = PL_DYNAMO_STRUCTURE, .name = "VectorIndex" };
-static const struct pl_dynamo_shape vector_indexes = { .kind = PL_DYNAMO_LIST, .element = &vector_index };
 
 static const struct pl_dynamo_member members[] = {
     { "TableName", &pl_dynamo_new_table_name, false }, /* its absence has another sentence */
@@ -30,7 +28,7 @@ static const struct pl_dynamo_member members[] = {
     { "DeletionProtectionEnabled", &pl_dynamo_boolean, false },
     { "OnDemandThroughput", &pl_dynamo_on_demand_throughput, false },
     { "WarmThroughput", &pl_dynamo_warm_throughput, false },
-    { "VectorIndexes", &vector_indexes, false },
+    { "VectorIndexes", &pl_dynamo_vector_indexes, false },
     { "ResourcePolicy", &pl_dynamo_string, false },
     { "GlobalTableSettingsReplicationMode", &pl_dynamo_string, false },
     { "GlobalTableSourceArn", &pl_dynamo_string, false },
@@ -186,31 +184,39 @@ static int check_global_indexes(struct pl_dynamo_request *request)
     return rc;
 }
 
-/* The indexes of both kinds, one after the other. */
+static int check_vector_indexes(struct pl_dynamo_request *request)
+{
+    return pl_dynamo_vector_indexes_check(request, is_provisioned(request->input));
+}
+
+enum index_kind { LOCAL, GLOBAL, VECTOR };
+
+/* The indexes of all kinds, one after the other. */
 struct indexes {
-    const struct pl_dynamo_node *at, *others;
+    const struct pl_dynamo_node *next[VECTOR + 1];
+    enum index_kind kind; /* of the one that next_index() has returned */
 };
 
 static struct indexes all_indexes(const struct pl_dynamo_node *request_input)
 {
     const struct pl_dynamo_node *local = pl_dynamo_get(request_input, "LocalSecondaryIndexes");
     const struct pl_dynamo_node *global = pl_dynamo_get(request_input, "GlobalSecondaryIndexes");
+    const struct pl_dynamo_node *vector = pl_dynamo_get(request_input, "VectorIndexes");
 
-    return (struct indexes){ .at = local != NULL ? local->first : NULL,
-                             .others = global != NULL ? global->first : NULL };
+    return (struct indexes){ .next = { local != NULL ? local->first : NULL,
+                                       global != NULL ? global->first : NULL,
+                                       vector != NULL ? vector->first : NULL } };
 }
 
 static const struct pl_dynamo_node *next_index(struct indexes *indexes)
 {
     const struct pl_dynamo_node *at;
 
-    if (indexes->at == NULL) {
-        indexes->at = indexes->others;
-        indexes->others = NULL;
-    }
-    at = indexes->at;
+    while (indexes->kind < VECTOR && indexes->next[indexes->kind] == NULL)
+        indexes->kind++;
+    at = indexes->next[indexes->kind];
     if (at != NULL)
-        indexes->at = at->next;
+        indexes->next[indexes->kind] = at->next;
     return at;
 }
 
@@ -237,7 +243,8 @@ static bool is_used(const struct pl_dynamo_node *request_input, struct pl_bytes 
     if (pl_dynamo_keys_have(pl_dynamo_get(request_input, "KeySchema"), name))
         return true;
     while ((index = next_index(&indexes)) != NULL)
-        if (pl_dynamo_keys_have(pl_dynamo_get(index, "KeySchema"), name))
+        if (pl_dynamo_keys_have(pl_dynamo_get(index, indexes.kind == VECTOR ? "SearchSchema" : "KeySchema"),
+                                name))
             return true;
     return false;
 }
@@ -319,7 +326,7 @@ static int check_stream(struct pl_dynamo_request *request)
 /* Refuse what this server does not have: the table would not be as requested. */
 static int check_here(struct pl_dynamo_request *request)
 {
-    static const char *const unsupported[] = { "VectorIndexes", "ResourcePolicy", "GlobalTableSourceArn",
+    static const char *const unsupported[] = { "ResourcePolicy", "GlobalTableSourceArn",
                                                "GlobalTableSettingsReplicationMode", NULL };
 
     return pl_dynamo_check_absent(request, unsupported);
@@ -351,6 +358,7 @@ static int check(struct pl_dynamo_request *request)
         check_throughput,
         check_keys,
         check_index_keys,
+        check_vector_indexes,
         check_attributes_used,
         check_local_indexes,
         check_global_indexes,
@@ -369,15 +377,16 @@ static int check(struct pl_dynamo_request *request)
 static void write_indexes(struct pl_buf *out, const struct pl_dynamo_node *in)
 {
     const struct pl_dynamo_node *attributes = pl_dynamo_get(in, "AttributeDefinitions"), *index;
-    const struct pl_dynamo_node *global = pl_dynamo_get(in, "GlobalSecondaryIndexes");
     struct indexes indexes = all_indexes(in);
-    bool local = true, first = true;
+    bool first = true;
 
     pl_buf_append_bytes(out, pl_str(",\"indexes\":{"));
     while ((index = next_index(&indexes)) != NULL) {
-        local = local && (global == NULL || index != global->first);
         pl_buf_append(out, ",", !first);
-        pl_dynamo_index_write(out, attributes, index, local);
+        if (indexes.kind == VECTOR)
+            pl_dynamo_vector_index_write(out, attributes, index);
+        else
+            pl_dynamo_index_write(out, attributes, index, indexes.kind == LOCAL);
         first = false;
     }
     pl_buf_append_byte(out, '}');

@@ -7,6 +7,7 @@
 #include "protocol/dynamo/metadata.h"
 #include "protocol/dynamo/replicas.h"
 #include "protocol/dynamo/stream_names.h"
+#include "protocol/dynamo/vector_index.h"
 
 #include <time.h>
 
@@ -143,7 +144,7 @@ static bool is_known_before(const struct pl_table *table, uint32_t index, struct
     if (pl_key_schema_has(&table->keys, name))
         return true;
     for (uint32_t i = 0; i < index; i++)
-        if (pl_key_schema_has(&table->indexes[i].keys, name))
+        if (pl_index_find_attribute(&table->indexes[i], name) != NULL)
             return true;
     return false;
 }
@@ -171,9 +172,12 @@ static void write_attribute_definitions(const struct description *d)
     write_attributes(d->out, t->keys.sort, t->keys.sort_count, NULL, 0, &first);
     for (uint32_t i = 0; i < t->index_count; i++) {
         const struct pl_key_schema *keys = &t->indexes[i].keys;
+        const struct pl_vector_index *vector = t->indexes[i].vector;
 
         write_attributes(d->out, keys->partition, keys->partition_count, t, i, &first);
         write_attributes(d->out, keys->sort, keys->sort_count, t, i, &first);
+        if (vector != NULL)
+            write_attributes(d->out, vector->filters, vector->filter_count, t, i, &first);
     }
     pl_buf_append_bytes(d->out, pl_str("],"));
 }
@@ -286,7 +290,10 @@ static void write_index(const struct description *d, uint32_t i)
 
     write_text(d->out, "{\"IndexName\":", index->name);
     pl_buf_append_byte(d->out, ',');
-    pl_dynamo_key_schema_write(d->out, &index->keys);
+    if (index->vector != NULL)
+        pl_dynamo_vector_index_describe(d->out, index);
+    else
+        pl_dynamo_key_schema_write(d->out, &index->keys);
     write_projection(d->out, index);
     if (d->table->backup.kind != PL_BACKUP_NONE) {
         if (index->global) {
@@ -303,8 +310,9 @@ static void write_index(const struct description *d, uint32_t i)
     pl_buf_append_bytes(d->out, pl_str("/index/"));
     pl_buf_append_bytes(d->out, index->name);
     pl_buf_append_byte(d->out, '"');
-    if (index->global) {
+    if (!pl_index_is_local(index))
         write_index_state(d, index);
+    if (index->global) {
         write_throughput(d->out, metadata, index->throughput);
         write_on_demand(d->out, metadata);
         write_warm(d, metadata, index->throughput);
@@ -312,20 +320,34 @@ static void write_index(const struct description *d, uint32_t i)
     pl_buf_append_byte(d->out, '}');
 }
 
-static void write_indexes(const struct description *d, bool global)
+static const char *list_name(const struct pl_index *index)
+{
+    return index->vector != NULL ? "VectorIndexes"
+           : index->global       ? "GlobalSecondaryIndexes"
+                                 : "LocalSecondaryIndexes";
+}
+
+static void write_list(const struct description *d, const char *name)
 {
     bool first = true;
 
     for (uint32_t i = 0; i < d->table->index_count; i++) {
-        if (d->table->indexes[i].global != global)
+        if (strcmp(list_name(&d->table->indexes[i]), name) != 0)
             continue;
-        pl_buf_append_bytes(d->out, !first   ? pl_str(",")
-                                    : global ? pl_str(",\"GlobalSecondaryIndexes\":[")
-                                             : pl_str(",\"LocalSecondaryIndexes\":["));
+        pl_buf_append_byte(d->out, ',');
+        if (first)
+            pl_buf_append_format(d->out, "\"%s\":[", name);
         write_index(d, i);
         first = false;
     }
     pl_buf_append(d->out, "]", !first);
+}
+
+static void write_indexes(const struct description *d)
+{
+    write_list(d, "LocalSecondaryIndexes");
+    write_list(d, "GlobalSecondaryIndexes");
+    write_list(d, "VectorIndexes");
 }
 
 /* ---- settings --------------------------------------------------------------------------------------- */
@@ -553,8 +575,7 @@ static void write_whole(const struct description *d)
     write_table_id(d);
     write_billing(d);
     if (!deleting) {
-        write_indexes(d, false);
-        write_indexes(d, true);
+        write_indexes(d);
         write_stream(d);
         write_sse(d);
         write_class(out, d->metadata, "TableClassSummary");
@@ -615,8 +636,7 @@ static void write_source_features(const struct description *d)
 {
     size_t start = d->out->len;
 
-    write_indexes(d, false);
-    write_indexes(d, true);
+    write_indexes(d);
     write_sse(d);
     if (d->table->stream != PL_STREAM_OFF)
         write_stream_view(d, "StreamDescription");

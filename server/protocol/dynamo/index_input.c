@@ -66,7 +66,7 @@ int pl_dynamo_projection_check(struct pl_dynamo_request *request, const struct p
     return 0;
 }
 
-static void write_projection(struct pl_buf *out, const struct pl_dynamo_node *projection)
+void pl_dynamo_projection_write(struct pl_buf *out, const struct pl_dynamo_node *projection)
 {
     const struct pl_dynamo_node *names = pl_dynamo_get(projection, "NonKeyAttributes");
 
@@ -132,7 +132,7 @@ void pl_dynamo_index_write(struct pl_buf *out, const struct pl_dynamo_node *attr
     pl_buf_append_bytes(out, pl_str(":{"));
     pl_dynamo_keys_write(out, attributes, pl_dynamo_get(index, "KeySchema"), local);
     pl_buf_append_byte(out, ',');
-    write_projection(out, pl_dynamo_get(index, "Projection"));
+    pl_dynamo_projection_write(out, pl_dynamo_get(index, "Projection"));
     if (throughput != NULL) {
         pl_buf_append_byte(out, ',');
         pl_dynamo_throughput_write(out, throughput);

@@ -12,6 +12,9 @@ int pl_dynamo_local_index_check(struct pl_dynamo_request *request, const struct 
 
 int pl_dynamo_projection_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *index);
 
+/** `"project":...` from a Projection. */
+void pl_dynamo_projection_write(struct pl_buf *out, const struct pl_dynamo_node *projection);
+
 /** The limits of a global index. It must have ProvisionedThroughput if, and only if, the table has one. */
 int pl_dynamo_index_limits_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *index);
 

@@ -4,11 +4,24 @@
 #include "model/json/json.h"
 #include "protocol/dynamo/metadata.h"
 #include "protocol/dynamo/settings.h"
+#include "protocol/dynamo/table_shapes.h"
+#include "protocol/dynamo/vector_index.h"
 
 #include <cjson/cJSON.h>
 
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
+
+static bool is_of_vectors(const struct pl_dynamo_node *update)
+{
+    return update->shape == pl_dynamo_vector_index_updates.element;
+}
+
+/* The action Update, which a vector index does not have. */
+static const struct pl_dynamo_node *change_of(const struct pl_dynamo_node *update)
+{
+    return is_of_vectors(update) ? NULL : pl_dynamo_get(update, "Update");
+}
 
 /* The one action of an element, by its name. */
 static const struct pl_dynamo_node *action_of(const struct pl_dynamo_node *update)
@@ -16,7 +29,7 @@ static const struct pl_dynamo_node *action_of(const struct pl_dynamo_node *updat
     static const char *const kinds[] = { "Update", "Create", "Delete" };
 
     for (int i = 0; i < 3; i++)
-        if (pl_dynamo_get(update, kinds[i]) != NULL)
+        if (pl_dynamo_has(update, kinds[i]))
             return pl_dynamo_get(update, kinds[i]);
     return NULL;
 }
@@ -31,7 +44,7 @@ static uint32_t count_of(const struct pl_dynamo_node *updates, const char *kind)
     uint32_t count = 0;
 
     for (const struct pl_dynamo_node *at = updates->first; at != NULL; at = at->next)
-        count += pl_dynamo_get(at, kind) != NULL;
+        count += pl_dynamo_has(at, kind);
     return count;
 }
 
@@ -65,9 +78,13 @@ bool pl_dynamo_index_updates_give_up(const struct pl_table *table, const struct 
 
 static int check_one(struct pl_dynamo_request *request, const struct pl_dynamo_node *update)
 {
-    uint32_t actions = (pl_dynamo_get(update, "Update") != NULL) + (pl_dynamo_get(update, "Create") != NULL) +
+    uint32_t actions = (change_of(update) != NULL) + (pl_dynamo_get(update, "Create") != NULL) +
                        (pl_dynamo_get(update, "Delete") != NULL);
 
+    if (actions != 1 && is_of_vectors(update))
+        return pl_dynamo_invalid(
+            request,
+            P "Exactly one of VectorIndexUpdate.Create and VectorIndexUpdate.Delete must be specified");
     if (actions == 0)
         return pl_dynamo_invalid(
             request, P "One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, "
@@ -97,7 +114,7 @@ static int check_definition(struct pl_dynamo_request *request, const struct pl_d
 
 static int check_action(struct pl_dynamo_request *request, const struct pl_dynamo_node *update)
 {
-    const struct pl_dynamo_node *change = pl_dynamo_get(update, "Update");
+    const struct pl_dynamo_node *change = change_of(update);
     const struct pl_dynamo_node *warm = change != NULL ? pl_dynamo_get(change, "WarmThroughput") : NULL;
 
     if (warm != NULL && !pl_dynamo_has_members(warm))
@@ -108,7 +125,11 @@ static int check_action(struct pl_dynamo_request *request, const struct pl_dynam
             NAME(index_name(update)));
     if (pl_dynamo_get(update, "Create") == NULL)
         return 0;
-    return check_definition(request, pl_dynamo_get(update, "Create"));
+    if (!is_of_vectors(update))
+        return check_definition(request, pl_dynamo_get(update, "Create"));
+    if (pl_dynamo_attributes_check(request, pl_dynamo_get(request->input, "AttributeDefinitions")) != 0)
+        return PL_EINVALID;
+    return pl_dynamo_vector_index_check(request, pl_dynamo_get(update, "Create"));
 }
 
 int pl_dynamo_index_updates_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *updates)
@@ -141,24 +162,19 @@ int pl_dynamo_index_updates_check(struct pl_dynamo_request *request, const struc
 /* The type that the table's schemas give an attribute; 0: they do not have it. `kind` is how they use it. */
 static enum pl_type known_type(const struct pl_table *table, struct pl_bytes name)
 {
-    for (uint32_t i = 0; i <= table->index_count; i++) {
-        const struct pl_key_schema *keys = i == 0 ? &table->keys : &table->indexes[i - 1].keys;
+    const struct pl_key_attribute *found = pl_key_schema_find(&table->keys, name);
 
-        for (uint8_t k = 0; k < keys->partition_count; k++)
-            if (pl_bytes_equal(keys->partition[k].name, name))
-                return keys->partition[k].type;
-        for (uint8_t k = 0; k < keys->sort_count; k++)
-            if (pl_bytes_equal(keys->sort[k].name, name))
-                return keys->sort[k].type;
-    }
-    return 0;
+    for (uint32_t i = 0; found == NULL && i < table->index_count; i++)
+        found = pl_index_find_attribute(&table->indexes[i], name);
+    return found != NULL ? found->type : 0;
 }
 
 static int check_attribute(struct pl_dynamo_request *request, const struct pl_table *table,
                            const struct pl_dynamo_node *key)
 {
     struct pl_bytes name = pl_dynamo_get_text(key, "AttributeName"), type;
-    struct pl_bytes kind = pl_dynamo_get_text(key, "KeyType");
+    struct pl_bytes kind =
+        pl_dynamo_get_text(key, pl_dynamo_has(key, "KeyType") ? "KeyType" : "SearchSchemaElementType");
     const struct pl_dynamo_node *defined =
         pl_dynamo_attribute_find(pl_dynamo_get(request->input, "AttributeDefinitions"), name);
     enum pl_type known = known_type(table, name);
@@ -200,16 +216,20 @@ static int refuse_without_units(struct pl_dynamo_request *request, struct pl_byt
 static int check_creation(struct pl_dynamo_request *request, const struct pl_table *table,
                           const struct pl_dynamo_node *index)
 {
-    const struct pl_dynamo_node *keys = pl_dynamo_get(index, "KeySchema");
+    bool is_vector = pl_dynamo_has(index, "VectorAttribute");
+    const struct pl_dynamo_node *keys = pl_dynamo_get(index, is_vector ? "SearchSchema" : "KeySchema");
     struct pl_bytes name = pl_dynamo_get_text(index, "IndexName");
     bool provisioned = becomes_provisioned(request, table);
-    bool given = pl_dynamo_get(index, "ProvisionedThroughput") != NULL;
+    bool given = pl_dynamo_has(index, "ProvisionedThroughput");
     int rc = 0;
 
     if (pl_table_index(table, name) != NULL)
         return pl_dynamo_invalid(request, "Attempting to create an index which already exists");
-    for (const struct pl_dynamo_node *at = keys->first; rc == 0 && at != NULL; at = at->next)
+    for (const struct pl_dynamo_node *at = keys != NULL ? keys->first : NULL; rc == 0 && at != NULL;
+         at = at->next)
         rc = check_attribute(request, table, at);
+    if (is_vector)
+        return rc != 0 ? rc : pl_dynamo_vector_index_check_against(request, table, provisioned, index);
     if (rc == 0 && provisioned && !given)
         rc = refuse_without_units(request, name);
     if (rc == 0 && !provisioned && given)
@@ -318,13 +338,14 @@ static int check_change(struct pl_dynamo_request *request, const struct pl_table
 }
 
 static int check_deletion(struct pl_dynamo_request *request, const struct pl_table *table,
-                          struct pl_bytes name)
+                          const struct pl_dynamo_node *update)
 {
+    struct pl_bytes name = index_name(update);
     const struct pl_index *index = pl_table_index(table, name);
 
-    if (index == NULL)
+    if (index == NULL || (is_of_vectors(update) && index->vector == NULL))
         return refuse_unknown(request, table, name);
-    if (!index->global)
+    if (!index->global && !is_of_vectors(update))
         return pl_dynamo_invalid(request, "Cannot delete an index that is not a GlobalSecondaryIndex: %.*s",
                                  NAME(name));
     return 0;
@@ -339,7 +360,7 @@ int pl_dynamo_index_updates_check_against(struct pl_dynamo_request *request, con
         if (pl_dynamo_get(at, "Create") != NULL)
             rc = check_creation(request, table, pl_dynamo_get(at, "Create"));
         else if (pl_dynamo_get(at, "Delete") != NULL)
-            rc = check_deletion(request, table, index_name(at));
+            rc = check_deletion(request, table, at);
         else
             rc = check_change(request, table, action_of(at));
     }
@@ -350,7 +371,7 @@ static bool is_given(const struct pl_dynamo_node *updates, struct pl_bytes name)
 {
     for (const struct pl_dynamo_node *at = updates != NULL ? updates->first : NULL; at != NULL;
          at = at->next) {
-        const struct pl_dynamo_node *update = pl_dynamo_get(at, "Update");
+        const struct pl_dynamo_node *update = change_of(at);
 
         if (update != NULL && pl_bytes_equal(pl_dynamo_get_text(update, "IndexName"), name) &&
             pl_dynamo_get(update, "ProvisionedThroughput") != NULL)
@@ -362,6 +383,9 @@ static bool is_given(const struct pl_dynamo_node *updates, struct pl_bytes name)
 int pl_dynamo_index_updates_check_all_given(struct pl_dynamo_request *request, const struct pl_table *table,
                                             const struct pl_dynamo_node *updates)
 {
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].vector != NULL)
+            return pl_dynamo_invalid(request, P "Tables with vector indexes must be in PAY_PER_REQUEST mode");
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].global && !is_given(updates, table->indexes[i].name))
             return pl_dynamo_invalid(request, P "ProvisionedThroughput must be specified for index: %.*s",
@@ -377,7 +401,10 @@ static void write_update(struct pl_buf *out, const struct pl_dynamo_node *input,
     const struct pl_dynamo_node *action = action_of(update), *throughput;
 
     if (pl_dynamo_get(update, "Create") != NULL) {
-        pl_dynamo_index_write(out, pl_dynamo_get(input, "AttributeDefinitions"), action, false);
+        if (is_of_vectors(update))
+            pl_dynamo_vector_index_write(out, pl_dynamo_get(input, "AttributeDefinitions"), action);
+        else
+            pl_dynamo_index_write(out, pl_dynamo_get(input, "AttributeDefinitions"), action, false);
         return;
     }
     pl_json_write_string(out, index_name(update));
@@ -409,7 +436,7 @@ void pl_dynamo_index_updates_write(struct pl_buf *out, const struct pl_dynamo_no
     }
     for (const struct pl_dynamo_node *at = updates != NULL ? updates->first : NULL; at != NULL;
          at = at->next) {
-        if (on_demand && pl_dynamo_get(at, "Update") != NULL)
+        if (on_demand && change_of(at) != NULL)
             continue; /* it is there already, and has no throughput */
         pl_buf_append(out, ",", !first);
         write_update(out, input, at);

@@ -4,7 +4,7 @@
 
 #include "protocol/dynamo/index_input.h"
 
-/** GlobalSecondaryIndexUpdates: a list, not empty, of actions that create, update or delete an index. */
+/** GlobalSecondaryIndexUpdates or VectorIndexUpdates: a list, not empty, of actions that create, update or delete an index. */
 
 /** Each has one action, no index is named twice, and at most one action creates or deletes. */
 int pl_dynamo_index_updates_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *updates);
@@ -20,7 +20,7 @@ bool pl_dynamo_index_updates_give_up(const struct pl_table *table, const struct 
 int pl_dynamo_index_updates_check_against(struct pl_dynamo_request *request, const struct pl_table *table,
                                           const struct pl_dynamo_node *updates);
 
-/** The table becomes provisioned, so every global index must get throughput. `updates` may be NULL. */
+/** The table becomes provisioned, so every global index must get throughput, and it must have no vector index. `updates` may be NULL. */
 int pl_dynamo_index_updates_check_all_given(struct pl_dynamo_request *request, const struct pl_table *table,
                                             const struct pl_dynamo_node *updates);
 

@@ -153,7 +153,8 @@ bool pl_dynamo_keys_have(const struct pl_dynamo_node *keys, struct pl_bytes name
 /* ---- writing ---------------------------------------------------------------------------------------- */
 
 /* Write "name:T" as a JSON string: the name is escaped, and the type follows it. */
-static void write_attribute(struct pl_buf *out, const struct pl_dynamo_node *attributes, struct pl_bytes name)
+void pl_dynamo_attribute_write(struct pl_buf *out, const struct pl_dynamo_node *attributes,
+                               struct pl_bytes name)
 {
     const struct pl_dynamo_node *attribute = pl_dynamo_attribute_find(attributes, name);
 
@@ -176,7 +177,7 @@ static void write_kind(struct pl_buf *out, const struct pl_dynamo_node *attribut
         if (is_hash(at) != hash)
             continue;
         pl_buf_append(out, ",", !first);
-        write_attribute(out, attributes, name_of(at));
+        pl_dynamo_attribute_write(out, attributes, name_of(at));
         first = false;
     }
     pl_buf_append_byte(out, ']');

@@ -29,6 +29,10 @@ struct pl_bytes pl_dynamo_key_name(const struct pl_dynamo_node *keys, uint32_t n
 /** True when an element names the attribute. */
 bool pl_dynamo_keys_have(const struct pl_dynamo_node *keys, struct pl_bytes name);
 
+/** "a:S", for an attribute that is defined. */
+void pl_dynamo_attribute_write(struct pl_buf *out, const struct pl_dynamo_node *attributes,
+                               struct pl_bytes name);
+
 /** `"partition_key":"a:S","sort_key":"b:N"`; a local index has no partition key of its own. */
 void pl_dynamo_keys_write(struct pl_buf *out, const struct pl_dynamo_node *attributes,
                           const struct pl_dynamo_node *keys, bool local);

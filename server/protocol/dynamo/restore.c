@@ -7,6 +7,7 @@
 #include "protocol/dynamo/params.h"
 #include "protocol/dynamo/settings.h"
 #include "protocol/dynamo/table_shapes.h"
+#include "protocol/dynamo/vector_index.h"
 
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
@@ -18,6 +19,7 @@
         { "BillingModeOverride", &pl_dynamo_billing_mode, false },                                           \
         { "GlobalSecondaryIndexOverride", &pl_dynamo_global_indexes, false },                                \
         { "LocalSecondaryIndexOverride", &pl_dynamo_local_indexes, false },                                  \
+        { "VectorIndexOverride", &pl_dynamo_vector_indexes, false },                                         \
         { "ProvisionedThroughputOverride", &pl_dynamo_throughput, false },                                   \
         { "OnDemandThroughputOverride", &pl_dynamo_on_demand_throughput, false },                            \
     {                                                                                                        \
@@ -49,16 +51,17 @@ struct restore {
 
 /* ---- which indexes stay ----------------------------------------------------------------------------- */
 
-/* NULL: all indexes of this kind stay. */
-static const struct pl_dynamo_node *list_for(const struct restore *restore, bool global)
+/* NULL: all indexes of its kind stay. */
+static const struct pl_dynamo_node *list_for(const struct restore *restore, const struct pl_index *index)
 {
-    return pl_dynamo_get(restore->request->input,
-                         global ? "GlobalSecondaryIndexOverride" : "LocalSecondaryIndexOverride");
+    return pl_dynamo_get(restore->request->input, index->vector != NULL ? "VectorIndexOverride"
+                                                  : index->global       ? "GlobalSecondaryIndexOverride"
+                                                                        : "LocalSecondaryIndexOverride");
 }
 
 static const struct pl_dynamo_node *find_override(const struct restore *restore, const struct pl_index *index)
 {
-    const struct pl_dynamo_node *list = list_for(restore, index->global);
+    const struct pl_dynamo_node *list = list_for(restore, index);
     const struct pl_dynamo_node *at = list != NULL ? list->first : NULL;
 
     while (at != NULL && !pl_bytes_equal(pl_dynamo_get_text(at, "IndexName"), index->name))
@@ -70,7 +73,7 @@ static const struct pl_dynamo_node *find_override(const struct restore *restore,
 static bool stays(const struct restore *restore, const struct pl_index *index)
 {
     return index->projection != PL_PROJECT_FUNCTION &&
-           (list_for(restore, index->global) == NULL || find_override(restore, index) != NULL);
+           (list_for(restore, index) == NULL || find_override(restore, index) != NULL);
 }
 
 /* The member of a global index's override. NULL: there is none. */
@@ -116,7 +119,15 @@ static bool has_projection(const struct pl_index *index, const struct pl_dynamo_
     return found == names->count && found == index->name_count;
 }
 
-static int check_override(const struct restore *restore, const struct pl_dynamo_node *override, bool global)
+static bool matches(const struct pl_index *index, const struct pl_dynamo_node *override)
+{
+    return (index->vector != NULL ? pl_dynamo_vector_index_matches(override, index)
+                                  : has_keys(index, pl_dynamo_get(override, "KeySchema"))) &&
+           has_projection(index, pl_dynamo_get(override, "Projection"));
+}
+
+static int check_override(const struct restore *restore, const struct pl_dynamo_node *list,
+                          const struct pl_dynamo_node *override)
 {
     struct pl_dynamo_request *request = restore->request;
     struct pl_bytes name = pl_dynamo_get_text(override, "IndexName");
@@ -125,25 +136,24 @@ static int check_override(const struct restore *restore, const struct pl_dynamo_
 
     if (rc != 0)
         return rc;
-    if (index == NULL || index->global != global || !has_keys(index, pl_dynamo_get(override, "KeySchema")) ||
-        !has_projection(index, pl_dynamo_get(override, "Projection")))
+    if (index == NULL || list_for(restore, index) != list || !matches(index, override))
         return pl_dynamo_invalid(request,
                                  P "Index %.*s does not match a secondary index that existed in the source "
                                    "table and cannot be created during the restore",
                                  NAME(name));
     if (find_override(restore, index) != override)
         return pl_dynamo_invalid(request, P "Duplicate index name: %.*s", NAME(name));
-    return global ? pl_dynamo_index_limits_check(request, override) : 0;
+    return index->global ? pl_dynamo_index_limits_check(request, override) : 0;
 }
 
-static int check_overrides(const struct restore *restore, bool global)
+static int check_overrides(const struct restore *restore, const char *member)
 {
-    const struct pl_dynamo_node *list = list_for(restore, global);
+    const struct pl_dynamo_node *list = pl_dynamo_get(restore->request->input, member);
     int rc = 0;
 
     for (const struct pl_dynamo_node *at = list != NULL ? list->first : NULL; rc == 0 && at != NULL;
          at = at->next)
-        rc = check_override(restore, at, global);
+        rc = check_override(restore, list, at);
     return rc;
 }
 
@@ -152,6 +162,9 @@ static int check_index_rates(const struct restore *restore)
     for (uint32_t i = 0; i < restore->source->index_count; i++) {
         const struct pl_index *index = &restore->source->indexes[i];
 
+        if (index->vector != NULL && restore->is_provisioned && stays(restore, index))
+            return pl_dynamo_invalid(restore->request,
+                                     P "Tables with vector indexes must be in PAY_PER_REQUEST mode");
         if (!index->global || !stays(restore, index))
             continue;
         if (index_rate(restore, index) != NULL && !restore->is_provisioned)
@@ -196,9 +209,11 @@ static int check(const struct restore *restore)
     int rc = check_rate(restore);
 
     if (rc == 0)
-        rc = check_overrides(restore, false);
+        rc = check_overrides(restore, "LocalSecondaryIndexOverride");
     if (rc == 0)
-        rc = check_overrides(restore, true);
+        rc = check_overrides(restore, "GlobalSecondaryIndexOverride");
+    if (rc == 0)
+        rc = check_overrides(restore, "VectorIndexOverride");
     if (rc == 0)
         rc = check_index_rates(restore);
     return rc != 0 ? rc

@@ -27,6 +27,7 @@ static const struct pl_dynamo_rules rules[] = {
                                           .very_deep_order = very_deep_update, .keyless_order = keyless_update },
     { &pl_dynamo_query,                   DATA_NAME, .conditional_operator = PL_DYNAMO_OPERATOR_ALONE },
     { &pl_dynamo_scan,                    DATA_NAME },
+    { &pl_dynamo_search_vectors,          DATA_NAME },
     { &pl_dynamo_batch_write_item,        .older_values = true, .table_keys_last = true },
     { &pl_dynamo_execute_statement,       .older_values = true },
     { &pl_dynamo_batch_execute_statement, .older_values = true },

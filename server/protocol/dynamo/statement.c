@@ -76,6 +76,8 @@ static int find_table(struct pl_dynamo_request *request, struct pl_dynamo_statem
     if (s->table == NULL)
         return PL_ENOTABLE;
     refusal = s->partiql.index.len > 0 ? index_refusal(s) : NULL;
+    if (refusal == NULL && s->index != NULL && s->index->vector != NULL)
+        refusal = "Scan operation not supported on this index type";
     return refusal == NULL ? 0 : pl_dynamo_invalid(request, "%s", refusal);
 }
 

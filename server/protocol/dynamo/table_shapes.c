@@ -121,6 +121,48 @@ const struct pl_dynamo_shape pl_dynamo_global_index_updates = { .kind = PL_DYNAM
                                                                 .max = INDEX_UPDATES_MAX,
                                                                 .element = &action };
 
+/* ---- vector indexes --------------------------------------------------------------------------------- */
+
+static const char *const element_types[] = { "HASH", "INLINE_FILTER", NULL };
+static const struct pl_dynamo_shape element_type = { .kind = PL_DYNAMO_STRING, .words = element_types };
+static const struct pl_dynamo_member element_members[] = {
+    { "AttributeName", &key_attribute_name, true },
+    { "SearchSchemaElementType", &element_type, true },
+};
+static const struct pl_dynamo_shape element = PL_DYNAMO_STRUCTURE_OF("SearchSchemaElement", element_members);
+static const struct pl_dynamo_shape search_schema = { .kind = PL_DYNAMO_LIST,
+                                                      .max = ATTRIBUTES_MAX,
+                                                      .element = &element };
+
+static const struct pl_dynamo_member vector_attribute_members[] = { { "AttributeName", &key_attribute_name,
+                                                                      true } };
+static const struct pl_dynamo_shape vector_attribute =
+    PL_DYNAMO_STRUCTURE_OF("VectorAttributeDefinition", vector_attribute_members);
+static const struct pl_dynamo_shape dimensions = { .kind = PL_DYNAMO_LONG, .has_min = true, .min = 1 };
+static const char *const distances[] = { "COSINE", "DOT_PRODUCT", "EUCLIDEAN", NULL };
+static const struct pl_dynamo_shape distance = { .kind = PL_DYNAMO_STRING, .words = distances };
+static const struct pl_dynamo_member vector_members[] = {
+    { "IndexName", &pl_dynamo_index_name, true }, { "VectorAttribute", &vector_attribute, true },
+    { "SearchSchema", &search_schema, false },    { "Projection", &projection, true },
+    { "Dimensions", &dimensions, true },          { "DistanceFunction", &distance, true },
+};
+static const struct pl_dynamo_shape vector = PL_DYNAMO_STRUCTURE_OF("VectorIndex", vector_members);
+const struct pl_dynamo_shape pl_dynamo_vector_indexes = { .kind = PL_DYNAMO_LIST, .element = &vector };
+
+static const struct pl_dynamo_shape vector_creation =
+    PL_DYNAMO_STRUCTURE_OF("CreateVectorIndexAction", vector_members);
+static const struct pl_dynamo_shape vector_deletion =
+    PL_DYNAMO_STRUCTURE_OF("DeleteVectorIndexAction", deletion_members);
+static const struct pl_dynamo_member vector_action_members[] = {
+    { "Create", &vector_creation, false },
+    { "Delete", &vector_deletion, false },
+};
+static const struct pl_dynamo_shape vector_action =
+    PL_DYNAMO_STRUCTURE_OF("VectorIndexUpdate", vector_action_members);
+const struct pl_dynamo_shape pl_dynamo_vector_index_updates = { .kind = PL_DYNAMO_LIST,
+                                                                .max = INDEX_UPDATES_MAX,
+                                                                .element = &vector_action };
+
 /* ---- stream, encryption ----------------------------------------------------------------------------- */
 
 static const char *const view_types[] = { "OLD_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES", "NEW_IMAGE", NULL };

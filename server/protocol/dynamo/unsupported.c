@@ -59,8 +59,6 @@ const char *pl_dynamo_unsupported_message(struct pl_bytes target)
         REFUSAL("UpdateTableReplicaAutoScaling", NO_SCALING),
         REFUSAL("UpdateContributorInsights",
                 "Contributor Insights is not supported. STATS with a table's name shows its hot keys"),
-        REFUSAL("SearchVectors", "vector indexes are not supported. Copy the vectors to a search engine "
-                                 "from the table's stream, or with a trigger"),
     };
 
     for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)

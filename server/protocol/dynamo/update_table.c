@@ -22,9 +22,6 @@
 static const struct pl_dynamo_shape witness = { .kind = PL_DYNAMO_STRUCTURE,
                                                 .name = "GlobalTableWitnessGroupUpdate" };
 static const struct pl_dynamo_shape witnesses = { .kind = PL_DYNAMO_LIST, .element = &witness };
-static const struct pl_dynamo_shape vector_index = { .kind = PL_DYNAMO_STRUCTURE,
-                                                     .name = "VectorIndexUpdate" };
-static const struct pl_dynamo_shape vector_indexes = { .kind = PL_DYNAMO_LIST, .element = &vector_index };
 static const char *const consistencies[] = { "EVENTUAL", "STRONG", NULL };
 static const struct pl_dynamo_shape consistency = { .kind = PL_DYNAMO_STRING, .words = consistencies };
 
@@ -47,7 +44,7 @@ static const struct pl_dynamo_member members[] = {
     { "DisassociationProtectionEnabled", &pl_dynamo_boolean, false },
     { "MultiAccountReplicaReady", &pl_dynamo_boolean, false },
     { "ReplicaTransitRoleArn", &pl_dynamo_string, false },
-    { "VectorIndexUpdates", &vector_indexes, false },
+    { "VectorIndexUpdates", &pl_dynamo_vector_index_updates, false },
 };
 static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("UpdateTableInput", members);
 
@@ -59,11 +56,19 @@ static bool has(const struct pl_dynamo_request *request, const char *member)
 }
 
 /* NULL when the list is absent or empty. */
-static const struct pl_dynamo_node *index_updates(const struct pl_dynamo_request *request)
+static const struct pl_dynamo_node *list_of(const struct pl_dynamo_request *request, const char *member)
 {
-    const struct pl_dynamo_node *list = pl_dynamo_get(request->input, "GlobalSecondaryIndexUpdates");
+    const struct pl_dynamo_node *list = pl_dynamo_get(request->input, member);
 
     return list != NULL && list->count > 0 ? list : NULL;
+}
+
+/* Those of global or of vector indexes. A request with both is refused. */
+static const struct pl_dynamo_node *index_updates(const struct pl_dynamo_request *request)
+{
+    const struct pl_dynamo_node *global = list_of(request, "GlobalSecondaryIndexUpdates");
+
+    return global != NULL ? global : list_of(request, "VectorIndexUpdates");
 }
 
 /* An empty OnDemandThroughput or WarmThroughput counts as absent. */
@@ -167,12 +172,9 @@ static int check_alone(struct pl_dynamo_request *request)
 /* Without this check the call would succeed and leave out a part of what it was asked. */
 static int check_supported(struct pl_dynamo_request *request)
 {
-    static const char *const unsupported[] = { "VectorIndexUpdates",
-                                               "GlobalTableSettingsReplicationMode",
-                                               "DisassociationProtectionEnabled",
-                                               "MultiAccountReplicaReady",
-                                               "ReplicaTransitRoleArn",
-                                               NULL };
+    static const char *const unsupported[] = { "GlobalTableSettingsReplicationMode",
+                                               "DisassociationProtectionEnabled", "MultiAccountReplicaReady",
+                                               "ReplicaTransitRoleArn", NULL };
 
     return pl_dynamo_check_absent(request, unsupported);
 }
@@ -242,6 +244,11 @@ static int check_indexes(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *updates = index_updates(request);
 
+    if (list_of(request, "GlobalSecondaryIndexUpdates") != NULL &&
+        list_of(request, "VectorIndexUpdates") != NULL)
+        return pl_dynamo_error(request, "LimitExceededException",
+                               "Subscriber limit exceeded: A vector index and a global secondary index "
+                               "cannot be changed simultaneously");
     return updates != NULL ? pl_dynamo_index_updates_check(request, updates) : 0;
 }
 
@@ -427,7 +434,7 @@ static void write_metadata(struct pl_dynamo_request *request, const struct pl_ta
 
     pl_buf_append_bytes(out, pl_str(",\"dynamodb\":{"));
     pl_dynamo_metadata_write_limits(&metadata, in);
-    pl_dynamo_metadata_write_indexes(&metadata, index_updates(request));
+    pl_dynamo_metadata_write_indexes(&metadata, list_of(request, "GlobalSecondaryIndexUpdates"));
     if (wants_on_demand(request) && table->throughput.provisioned)
         pl_dynamo_metadata_write_time(&metadata, "on_demand_ms", request->context->now_ms);
     if (stream != NULL && table->stream != PL_STREAM_OFF)

@@ -197,6 +197,8 @@ static int take_segment(struct pl_line_parser *p)
 
 static int take_projection(struct pl_line_parser *p)
 {
+    if (p->op->name == PL_OP_SEARCH && p->at < p->end && *p->at == '*')
+        return pl_line_expected(p, "paths after SELECT");
     if (pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("*"))) {
         p->op->asked.walk.select = PL_SELECT_ALL;
         p->at++;
@@ -363,6 +365,8 @@ static int take_clause_body(struct pl_line_parser *p, enum pl_clause_name clause
     case PL_TAKES_RETURNS:
         return take_returns(p);
     case PL_TAKES_KEY_CONDITION:
+        if (p->op->name == PL_OP_SEARCH)
+            return take_expression(p, "a condition after WHERE", stops, &p->op->asked.filter_text);
         return take_expression(p, "a key condition after WHERE", stops, &p->op->asked.key_condition_text);
     case PL_TAKES_FILTER:
         return take_expression(p, "a condition after FILTER", stops, &p->op->asked.filter_text);

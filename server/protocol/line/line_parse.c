@@ -72,6 +72,9 @@ static int unknown_verb(struct pl_bytes word, struct pl_reason *why)
     return pl_reason_set(why, PL_EUNKNOWN, "there is no verb %s: HELP lists them all", name);
 }
 
+/* Nodes forward a SEARCH as `CALL /SEARCH`: see daemon/line/request.c. */
+#define FORWARDED_SEARCH " /SEARCH"
+
 int pl_line_read(struct pl_bytes text, struct pl_line *out, struct pl_reason *why)
 {
     const char *end = text.data + text.len, *at = pl_line_skip_space(text.data, end);
@@ -92,6 +95,11 @@ int pl_line_read(struct pl_bytes text, struct pl_line *out, struct pl_reason *wh
     if (out->verb == NULL)
         return unknown_verb(word, why);
     at += word.len;
+    if (out->verb == &pl_verbs[PL_VERB_CALL] &&
+        pl_bytes_has_prefix(pl_bytes(at, (size_t)(end - at)), pl_str(FORWARDED_SEARCH))) {
+        out->verb = &pl_verbs[PL_VERB_SEARCH];
+        at += strlen(FORWARDED_SEARCH);
+    }
     out->rest = pl_bytes(at, (size_t)(end - at));
     return 0;
 }
@@ -520,6 +528,19 @@ static int take_region(struct pl_line_parser *p)
     return 0;
 }
 
+static int take_vector(struct pl_line_parser *p)
+{
+    struct pl_json_reader r;
+    int rc;
+
+    if (p->at == p->end || *p->at != '[')
+        return pl_line_expected(p, "the vector as a JSON array [..]");
+    pl_line_reader_at(p, &r);
+    rc = pl_line_take_condition_args(p, &r, "vector"); /* the two share their place in the operation */
+    p->at = r.at;
+    return rc;
+}
+
 static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
 {
     p->at = pl_line_skip_space(p->at, p->end);
@@ -532,6 +553,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return pl_line_take_object(p, "item", &p->op->asked.item);
     case PL_ARGUMENT_KEY:
         return pl_line_take_object(p, "key", &p->op->asked.item);
+    case PL_ARGUMENT_VECTOR:
+        return take_vector(p);
     case PL_ARGUMENT_DEFINITION:
         return take_definition(p);
     case PL_ARGUMENT_CHANGES:

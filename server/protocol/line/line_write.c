@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/exceeded.h"
 #include "model/transaction.h"
+#include "model/vector/hits.h"
 #include "protocol/line/line_parser.h"
 
 static void write_tag(struct pl_buf *out, struct pl_bytes tag)
@@ -217,7 +218,7 @@ static void write_end(struct pl_buf *out, struct pl_bytes tag, const struct pl_o
     bool first = true;
 
     begin(out, tag, "END {");
-    if (is_paged(op)) {
+    if (is_paged(op) || op->name == PL_OP_SEARCH) {
         pl_buf_append_format(out, "\"count\":%llu,\"scanned\":%llu", (unsigned long long)reply->count,
                              (unsigned long long)reply->scanned);
         first = false;
@@ -296,6 +297,21 @@ static void write_items(struct pl_buf *out, struct pl_bytes tag, const struct pl
     write_end(out, tag, op);
 }
 
+static void write_hits(struct pl_buf *out, struct pl_bytes tag, const struct pl_operation *op)
+{
+    struct pl_hit hit;
+
+    for (struct pl_bytes rest = op->reply.text; pl_hits_take(&rest, &hit);) {
+        begin(out, tag, "ROW {\"score\":");
+        pl_hits_write_score(out, hit.score);
+        pl_buf_append_bytes(out, pl_str(",\"item\":"));
+        pl_json_write_item(out, PL_JSON_PLAIN, hit.item);
+        pl_buf_append_byte(out, '}');
+        end(out);
+    }
+    write_end(out, tag, op);
+}
+
 static void write_printed(struct pl_buf *out, struct pl_bytes tag, struct pl_bytes text)
 {
     for (const char *stop; text.len > 0 && (stop = memchr(text.data, '\n', text.len)) != NULL;) {
@@ -327,6 +343,10 @@ void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct p
     }
     if (op->name == PL_OP_TRANSACT_GET) {
         write_items(out, tag, op);
+        return;
+    }
+    if (op->name == PL_OP_SEARCH) {
+        write_hits(out, tag, op);
         return;
     }
     if (is_paged(op) || op->name == PL_OP_BATCH_GET || op->name == PL_OP_DEAD_LETTERS) {

@@ -84,6 +84,15 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "count the matching items across all pages",
         .example = "COUNT Messages WHERE ChatID = \"chat#123\"",
     },
+    [PL_VERB_SEARCH] = {
+        .word = "SEARCH", .kind = PL_VERB_OPERATION, .operation = PL_OP_SEARCH,
+        .arguments = { PL_ARGUMENT_SOURCE, PL_ARGUMENT_VECTOR },
+        .clauses = BIT(WHERE) | BIT(LIMIT) | BIT(SELECT) | BIT(NAMES) | BIT(VALUES), .flags = PL_VERB_PASSES_CACHE,
+        .grammar = "SEARCH table/index [number, ...] [WHERE condition] [LIMIT n] [SELECT path, ...] [NAMES {..}] "
+                   "[VALUES {..}]",
+        .summary = "find the items of a vector index that are nearest to a vector",
+        .example = "SEARCH Docs/Similar [0.1, 0.7, 0.2] WHERE Tenant = \"acme\" LIMIT 5",
+    },
     [PL_VERB_BATCH] = {
         .word = "BATCH", .kind = PL_VERB_OPERATION, .operation = PL_OP_BATCH_GET,
         .arguments = { PL_ARGUMENT_BATCH },

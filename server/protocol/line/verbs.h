@@ -17,6 +17,7 @@ enum pl_verb_name {
     PL_VERB_QUERY,
     PL_VERB_SCAN,
     PL_VERB_COUNT,
+    PL_VERB_SEARCH,
     PL_VERB_BATCH,
     PL_VERB_TRANSACT,
     PL_VERB_CALL,
@@ -60,6 +61,7 @@ enum pl_argument {
     PL_ARGUMENT_SOURCE,       /* table or table/index */
     PL_ARGUMENT_ITEM,         /* a JSON object: the item to store */
     PL_ARGUMENT_KEY,          /* a JSON object: exactly the key */
+    PL_ARGUMENT_VECTOR,       /* a JSON array of numbers */
     PL_ARGUMENT_DEFINITION,   /* [table] and a JSON object in the form of model/table.h */
     PL_ARGUMENT_CHANGES,      /* a JSON object: the members of the definition to replace */
     PL_ARGUMENT_BATCH,        /* GET or WRITE, and a JSON object with a member for each table */

@@ -36,6 +36,7 @@ const FAILED = { fails: "ConditionalCheckFailedException" };
 const CANCELLED = { fails: "TransactionCanceledException" };
 const NO_CLUSTER = { fails: "ValidationException" };
 const NO_REGIONS = { fails: "ValidationException" };
+const NO_VECTORS = { fails: "ValidationException" };
 const NO_BACKUP = { fails: "BackupNotFoundException" };
 const NO_RECOVERY = { fails: "PointInTimeRecoveryUnavailableException" };
 const NEW = '{"partition_key":"p:S"}';
@@ -66,6 +67,7 @@ const LINES = [
   ['QUERY Mine/OtherIndex WHERE g = "x"', [R]],
   ["SCAN Mine", [R]],
   ["SCAN Mine/OtherIndex", [R]],
+  ["SEARCH Mine/OtherIndex [1]", [R], NO_VECTORS],
   ["COUNT Mine", [R]],
   ['COUNT Mine WHERE p = "a"', [R]],
   [`BATCH GET {"Mine":[${KEY}]}`, [R]],
@@ -162,6 +164,7 @@ const CALLS = [
   ["Query", query("p"), [R]],
   ["Query", { ...query("g"), IndexName: "OtherIndex" }, [R]],
   ["Scan", { TableName, IndexName: "OtherIndex" }, [R]],
+  ["SearchVectors", { TableName, IndexName: "OtherIndex", SearchVector: [{ N: "1" }], TopK: 1 }, [R], NO_VECTORS],
   ["BatchGetItem", { RequestItems: { [ResourceArn]: { Keys: [Key] } } }, [R]],
   ["BatchGetItem", { RequestItems: { Mine: { Keys: [Key] }, Other: { Keys: [Key] } } }, [R, "read Other"]],
   ["BatchWriteItem", { RequestItems: { Mine: [{ PutRequest: { Item } }] } }, [W]],

@@ -77,7 +77,7 @@ describe("the rules of", () => {
     ["TransactWriteItems", "an empty name before a value that is too deep", actions({ Item: { v: nested(33), "": S("x") } }), /Empty attribute name$/],
     ["TransactWriteItems", "an expression before the size of an item", actions({ Item: { ...Key, v: S("x".repeat(409600)) } }, BAD_TEXT), /^Invalid ConditionExpression/],
     ["Scan", "values without an expression", { ...T, ExpressionAttributeValues: { ":v": S("a") } }, /: FilterExpression is null$/],
-    ...Object.entries({ VectorIndexUpdates: [{}], GlobalTableSettingsReplicationMode: "ENABLED", DisassociationProtectionEnabled: true, MultiAccountReplicaReady: true, ReplicaTransitRoleArn: "arn:" })
+    ...Object.entries({ GlobalTableSettingsReplicationMode: "ENABLED", DisassociationProtectionEnabled: true, MultiAccountReplicaReady: true, ReplicaTransitRoleArn: "arn:" })
       .map(([member, value]) => ["UpdateTable", member, { ...T, BillingMode: "PAY_PER_REQUEST", [member]: value }, `${P}${member} is not available here`]),
   ])
     it(`${call} report ${what}`, async () => (typeof sentence === "string" ? assert.equal : assert.match)(await said(call, body), sentence));

@@ -39,7 +39,7 @@ describe("what is elsewhere", () => {
     it(`${call} does not know everything`, () => db.refuses(call, input, name, sentence));
   it("an index has no insights either", async () => assert.equal((await db.ask("DescribeContributorInsights", { TableName: "Things", IndexName: "ByG" })).ContributorInsightsStatus, "DISABLED"));
 
-  for (const [what, more] of [["vectors", { VectorIndexes: [{ IndexName: "Near" }] }], ["a policy", { ResourcePolicy: "{}" }], ["another region", { GlobalTableSourceArn: arn("Things") }]])
+  for (const [what, more] of [["a policy", { ResourcePolicy: "{}" }], ["another region", { GlobalTableSourceArn: arn("Things") }]])
     it(`a table is not made with ${what}`, async () => {
       const input = { TableName: "Refused", BillingMode: "PAY_PER_REQUEST", AttributeDefinitions: [attribute("p")], KeySchema: [HASH("p")], ...more };
       const { status, json } = await db.post("CreateTable", input);

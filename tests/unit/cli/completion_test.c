@@ -44,7 +44,8 @@ static void check(const char *text, const char *typed, const char *common, const
 static void a_statement_begins_with_a_verb(void)
 {
     check("", "", "",
-          "PUT GET UPDATE DEL QUERY SCAN COUNT BATCH TRANSACT CALL EVAL TABLES DESCRIBE CREATE ALTER DROP "
+          "PUT GET UPDATE DEL QUERY SCAN COUNT SEARCH BATCH TRANSACT CALL EVAL TABLES DESCRIBE CREATE ALTER "
+          "DROP "
           "RECOVERY TAIL DEADLETTERS JOB RING NODES NODE REGION STATS RELOAD CHECK BACKUP PING HELLO AUTH "
           "HELP ORDER QUIT WATCH INVALIDATE HEALTH METRICS WHOAMI SYNC");
     check("qu", "qu", "QU", "QUERY QUIT");

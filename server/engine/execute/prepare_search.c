@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/prepare_internal.h"
+
+#include "model/vector/condition.h"
+#include "model/vector/floats.h"
+#include "model/vector/hits.h"
+
+/* It may have any length here. */
+static bool is_list_of_floats(const struct pl_value *value)
+{
+    enum { STEP = 256 };
+    struct pl_bytes rest;
+    float floats[STEP];
+
+    if (value == NULL || value->type != PL_TYPE_L)
+        return false;
+    for (rest = value->payload; rest.len > 0;)
+        if (pl_floats_from_list(rest, STEP, floats, &rest) == 0)
+            return false;
+    return true;
+}
+
+int pl_prepare_search_request(struct pl_operation *op)
+{
+    int rc;
+
+    if (op->asked.walk.index_name.len == 0)
+        return pl_prepare_refuse(op, "a search needs a vector index: name it as table/index");
+    if (op->asked.walk.limit > PL_HITS_MAX)
+        return pl_operation_refuse(
+            op, PL_EINVALID,
+            "Provided %s value '%u' is out of valid range. The value must be between 1 and %d inclusive",
+            pl_prepare_names_causes(op) ? "limit" : "TopK", op->asked.walk.limit, PL_HITS_MAX);
+    if (!is_list_of_floats(op->asked.vector))
+        return pl_prepare_refuse(op, "Search vector contains invalid values. All values in the search vector "
+                                     "must be a 32-bit floating-point number attribute");
+    rc = pl_operation_parse(op);
+    return rc != 0 || op->plan.filter == NULL
+               ? rc
+               : pl_search_condition_check(op->plan.filter, pl_operation_why(op));
+}
+
+static int find_index(struct pl_operation *op)
+{
+    struct pl_bytes name = pl_bytes_shortened(op->asked.walk.index_name, PL_TABLE_NAME_MAX);
+    const struct pl_index *index = op->plan.index = pl_table_index(op->plan.table, op->asked.walk.index_name);
+
+    if (index == NULL || index->vector == NULL)
+        return pl_operation_refuse(
+            op, PL_EINVALID, "The table does not have the specified index: %.*s%s", NAME(name),
+            index != NULL && pl_prepare_names_causes(op) ? " (it is not a vector index)" : "");
+    if (index->state == PL_INDEX_BACKFILLING)
+        return pl_operation_refuse(op, PL_EINVALID, BACKFILLING_VECTORS "%.*s", NAME(name));
+    if (pl_value_count(*op->asked.vector) != index->vector->dimensions)
+        return pl_operation_refuse(
+            op, PL_EINVALID, "Input search vector dimension %u does not match vector index dimension %u",
+            pl_value_count(*op->asked.vector), index->vector->dimensions);
+    return 0;
+}
+
+static int take_tenant(struct pl_operation *op)
+{
+    const struct pl_key_schema *keys = &op->plan.index->keys;
+    struct pl_value tenant;
+    int rc = pl_search_condition_fit(op->plan.filter, op->plan.index, &tenant, pl_operation_why(op));
+
+    if (rc == PL_EINVALID && keys->partition_count > 0 && pl_prepare_names_causes(op)) {
+        struct pl_reason said;
+
+        pl_reason_set(&said, rc, "%s", pl_reason_text(op->reply.why, rc));
+        return pl_operation_refuse(op, rc, "%s (index %.*s has the partition key %.*s)", said.text,
+                                   NAME(op->plan.index->name), NAME(keys->partition[0].name));
+    }
+    if (rc != 0)
+        return rc;
+    pl_buf_clear(&op->key_bytes);
+    if (keys->partition_count > 0)
+        pl_key_append_component(&op->key_bytes, tenant);
+    op->plan.tenant = keys->partition_count > 0 ? pl_buf_view(&op->key_bytes) : pl_str("");
+    return pl_buf_status(&op->key_bytes);
+}
+
+bool pl_prepare_search_returns(const struct pl_operation *op, struct pl_bytes name)
+{
+    const struct pl_index *index = op->plan.index;
+
+    if (pl_bytes_equal(name, index->vector->attribute))
+        return false;
+    for (uint32_t i = 0; i < index->name_count; i++)
+        if (pl_bytes_equal(index->names[i], name))
+            return true;
+    return index->projection == PL_PROJECT_ALL || pl_key_schema_has(&op->plan.table->keys, name) ||
+           pl_index_find_attribute(index, name) != NULL;
+}
+
+static int check_projection(struct pl_operation *op)
+{
+    struct pl_path_list paths = pl_projection_paths(op->plan.projection);
+
+    for (uint32_t i = 0; i < paths.count; i++) {
+        struct pl_bytes name = paths.paths[i]->steps[0].name;
+
+        if (!pl_prepare_search_returns(op, name) && !pl_bytes_equal(name, op->plan.index->vector->attribute))
+            return pl_operation_refuse(op, PL_EINVALID, P "Vector index %.*s does not project [%.*s]",
+                                       NAME(op->plan.index->name),
+                                       NAME(pl_bytes_shortened(name, PL_KEY_ATTRIBUTE_NAME_MAX)));
+    }
+    return pl_prepare_check_key_paths(op, paths);
+}
+
+int pl_prepare_search(struct pl_operation *op)
+{
+    int rc = find_index(op);
+
+    if (rc == 0)
+        rc = take_tenant(op);
+    return rc != 0 || op->plan.projection == NULL ? rc : check_projection(op);
+}
+
+bool pl_prepare_search_partition(const struct pl_operation *op, uint32_t partition_count, uint16_t *out)
+{
+    if (!pl_key_schema_has(&op->plan.index->keys, op->plan.table->keys.partition[0].name))
+        return false;
+    *out = pl_key_partition(pl_key_hash(op->plan.tenant), partition_count);
+    return true;
+}

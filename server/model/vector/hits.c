@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+#include "model/vector/hits.h"
+
+#include "model/vector/code.h"
+
+#include <math.h>
+
+struct head {
+    double score, rank;
+    uint32_t size_bytes, key_len, item_len;
+} __attribute__((packed));
+
+int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b)
+{
+    if (a->rank != b->rank)
+        return a->rank < b->rank ? -1 : 1;
+    return pl_bytes_compare(a->key, b->key);
+}
+
+bool pl_hits_take(struct pl_bytes *rest, struct pl_hit *out)
+{
+    struct head head;
+    size_t len;
+
+    if (rest->len < sizeof head)
+        return false;
+    memcpy(&head, rest->data, sizeof head);
+    len = sizeof head + (size_t)head.key_len + head.item_len;
+    if (len > rest->len)
+        return false;
+    *out = (struct pl_hit){ .score = head.score,
+                            .rank = head.rank,
+                            .key = pl_bytes(rest->data + sizeof head, head.key_len),
+                            .item = { pl_bytes(rest->data + sizeof head + head.key_len, head.item_len),
+                                      head.size_bytes } };
+    *rest = pl_bytes(rest->data + len, rest->len - len);
+    return true;
+}
+
+bool pl_hits_are_valid(struct pl_bytes hits)
+{
+    struct pl_hit hit;
+
+    for (uint32_t count = 0; count < PL_HITS_MAX && pl_hits_take(&hits, &hit); count++)
+        if (!isfinite(hit.score) || !isfinite(hit.rank) || pl_item_check(hit.item.bytes, &hit.item) != 0)
+            return false;
+    return hits.len == 0;
+}
+
+static char *copy(char *to, struct pl_bytes bytes)
+{
+    return bytes.len == 0 ? to : mempcpy(to, bytes.data, bytes.len);
+}
+
+int pl_hits_set_reply(struct pl_operation *op, const struct pl_hit *hits, uint32_t count)
+{
+    size_t len = 0, size_bytes = 0;
+    char *to;
+
+    for (uint32_t i = 0; i < count; i++) {
+        len += sizeof(struct head) + hits[i].key.len + hits[i].item.bytes.len;
+        size_bytes += hits[i].item.size_bytes;
+    }
+    if (size_bytes > PL_HITS_BYTES_MAX)
+        return pl_operation_refuse(
+            op, PL_EINVALID,
+            "the results of the search have more than 16 MB: ask for fewer results or attributes");
+    to = pl_arena_alloc(&op->arena, len);
+    if (to == NULL)
+        return PL_ENOMEM;
+    op->reply.text = pl_bytes(to, len);
+    op->reply.count = count;
+    for (const struct pl_hit *hit = hits; hit < hits + count; hit++) {
+        struct head head = { hit->score, hit->rank, hit->item.size_bytes, (uint32_t)hit->key.len,
+                             (uint32_t)hit->item.bytes.len };
+
+        to = copy(copy(copy(to, pl_bytes(&head, sizeof head)), hit->key), hit->item.bytes);
+    }
+    return 0;
+}
+
+void pl_hits_write_score(struct pl_buf *out, double score)
+{
+    char text[PL_NUMBER_TEXT_MAX];
+    struct pl_number number;
+
+    pl_score_to_number(score, &number);
+    pl_buf_append(out, text, pl_number_format(&number, text));
+}

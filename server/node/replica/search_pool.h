@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_REPLICA_SEARCH_POOL_H
+#define PL_NODE_REPLICA_SEARCH_POOL_H
+
+#include "engine/vector/search.h"
+#include "node/replica/replica_set.h"
+
+/**
+ * The threads that run a node's vector searches, so that no I/O thread or shard waits for one. They start on demand, up to half
+ * the cores. A few searches take turns in slices of 2 ms, so a short one does not wait for the end of a long one. Others wait in a
+ * queue, and need no memory until they begin.
+ */
+enum { PL_SEARCH_THREADS_MAX = 16, PL_SEARCHES_RUNNING_MAX = 16, PL_SEARCHES_WAITING_MAX = 256 };
+
+struct pl_search_queue {
+    struct pl_search_job *first, *last;
+};
+
+/** All members are private. */
+struct pl_search_pool {
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    struct pl_search_queue ready, waiting;
+    uint32_t count; /* of the searches in both queues, and on threads */
+    pthread_t threads[PL_SEARCH_THREADS_MAX];
+    uint32_t thread_count, threads_max;
+    bool stops;
+};
+
+void pl_search_pool_init(struct pl_search_pool *pool);
+/** Ends the threads. No search may be under way. */
+void pl_search_pool_deinit(struct pl_search_pool *pool);
+
+struct pl_attachment_source;
+
+/**
+ * Run a prepared SEARCH on `replica`. False: `op` comes back through pl_attachment_return(). True: it is complete, because the
+ * source has no threads, or it has failed at once. It fails with PL_EOVERLOAD if the queue is full.
+ */
+bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_replica *replica,
+                        struct pl_operation *op);
+
+#endif
