@@ -89,6 +89,15 @@ static int apply_change(struct pl_shard *shard, struct pending *pending, struct 
     return rc;
 }
 
+/* A search that begins after the acknowledgement must see the batch. */
+static void invalidate_vector_blocks(struct pl_shard *shard, const struct pl_batch *batch)
+{
+    uint64_t watched = pl_vector_blocks_watched(shard->vector_blocks);
+
+    for (size_t i = 0; i < batch->change_count && watched != 0; i++)
+        pl_vector_blocks_invalidate(shard->vector_blocks, watched, batch->changes[i].bytes);
+}
+
 /* Readers see a batch whole, so they never see a part of a transaction, or an item without its index entries. */
 static int set_changes(struct pl_shard *shard, const struct pl_batch *batch)
 {
@@ -108,6 +117,7 @@ static int set_changes(struct pl_shard *shard, const struct pl_batch *batch)
         return rc;
     pl_state_publish(shard->state);
     shard->applier->half_applied = false;
+    invalidate_vector_blocks(shard, batch);
     return 0;
 }
 
@@ -152,21 +162,10 @@ static void report_to_caches(struct pl_shard *shard, const struct pl_batch *batc
         shard->applier->invalidated = true;
 }
 
-/* A search that begins after the acknowledgement must see the batch. */
-static void invalidate_vector_blocks(struct pl_shard *shard, const struct pl_batch *batch)
-{
-    uint64_t watched = pl_vector_blocks_watched(shard->vector_blocks);
-
-    for (size_t i = 0; i < batch->change_count && watched != 0; i++)
-        pl_vector_blocks_invalidate(shard->vector_blocks, watched, batch->changes[i].bytes);
-}
-
 static int apply_changes(struct pl_shard *shard, const struct pl_batch *batch)
 {
     int rc = set_changes(shard, batch);
 
-    if (rc == 0)
-        invalidate_vector_blocks(shard, batch);
     for (size_t i = 0; i < batch->change_count && rc == 0; i++)
         finish_applied_change(shard, batch, &batch->changes[i]);
     if (rc == 0)

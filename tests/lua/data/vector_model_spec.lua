@@ -30,7 +30,7 @@ describe("searches agree with brute force (PL_SEED=" .. seed .. ") #direct", fun
         assert(db:reload())
         for _ in polling() do
           db:run_due()
-          if db:describe "Docs".migration_state[migration].state == "done" then break end
+          if db:describe "Docs".migration_state[migration].state == "finished" then break end
         end
         model:check(db)
       end

@@ -66,7 +66,7 @@ for _, kind in ipairs(deployments.KINDS) do
         return summary(db:search("Docs/Cosine", { 1, 0 }, { where = where, values = values, limit = 2 }))
       end
       assert.are.equal("east=0 west=2", filtered { Kind = "x" })
-      assert.are.equal("west=2", filtered { Kind = "x", Year = { "<", 2024 } })
+      assert.are.equal("west=2", filtered { Kind = "x", Year = perilune.lt(2024) })
       assert.are.equal("slope=0.4 north=1", filtered("Kind = :kind OR Year > 2024", { kind = "y" }))
       assert.are.equal("twin=0.4 north=1", filtered "attribute_not_exists(Kind)")
     end)
@@ -175,7 +175,7 @@ describe("a vector index #direct", function()
     end
     assert.are.equal("good=1", summary(search_after {}))
     assert.are.equal("good=5", summary(search_after { distance = "euclidean" }))
-    assert.are.equal("long=1", summary(search_after({ dimensions = 3 }, { 0, 0, 0 })))
+    assert.are.equal("long=3", summary(search_after({ dimensions = 3 }, { 1, 2, 0 })))
     is_invalid("specified index: Near", search_after(nil))
   end)
 end)

@@ -146,13 +146,15 @@ local INDEXES = {
 
 local function random_search(index)
   local year, value = math.random(2) == 1 and math.random(2020, 2025), index.key and pick(index.values)
-  local where = { Year = year and { ">=", year } or nil }
-  if value then where[index.key] = value end
+  local terms = { value and "#key = :key" }
+  if year then table.insert(terms, "#year >= :year") end
   local function matches(doc)
     return doc.V and (not value or doc[index.key] == value) and (not year or (doc.Year or 0) >= year)
   end
-  return { source = "Docs/" .. index.name, vector = random_vector(),
-    options = { where = next(where) and where or nil, limit = pick { 1, 3, 10, 100 } } }, matches
+  return { source = "Docs/" .. index.name, vector = random_vector(), options = { limit = pick { 1, 3, 10, 100 },
+    where = terms[1] and table.concat(terms, " AND "),
+    names = terms[1] and { ["#key"] = index.key, ["#year"] = year and "Year" or nil },
+    values = terms[1] and { [":key"] = value, [":year"] = year or nil } } }, matches
 end
 
 local function is_close(a, b) return math.abs(a - b) <= 1e-6 * math.max(1, math.abs(a)) end

@@ -24,6 +24,9 @@ static void put_point(struct rig *r, int id, int x)
 static void start_with_points(struct rig *r, int count)
 {
     start(r);
+    close_rig(r, true);
+    r->options.settings.vector_memory_bytes = 1 << 20;
+    open_rig(r);
     CHECK(schema(r, PL_OP_CREATE, "",
                  "{\"table\":\"Things\",\"partition_key\":\"P:N\",\"indexes\":{\"Near\":{\"vector\":\"V\","
                  "\"dimensions\":2,"
