@@ -49,6 +49,8 @@ struct pl_router_callbacks {
      * is for the shard to run.
      */
     bool (*call)(void *state, struct pl_operation *op);
+    /** Run a prepared SEARCH. The result is as for `call`. */
+    bool (*search)(void *state, struct pl_operation *op);
     /** PL_ENOTLEADER: write the sentence that says where it can be done. `why` may be NULL. */
     void (*tell_leader)(void *state, struct pl_reason *why);
     void *state;
