@@ -154,13 +154,15 @@ describe("the archive #long", function()
 
     for _, name in ipairs(victims) do cluster.kill(name) end
     local killed_ms, before = archive.now_ms(), store:timelines()[1].last
+    local written
     cluster.wait_until("more commits are made", function()
-      ring.must(at, ('PUT Counts {"Id":%d}'):format(id))
+      written = ('{"Id":%d,"N":%d}'):format(id, archive.now_ms())
+      ring.must(at, "PUT Counts " .. written)
       return store:timelines()[1].last > before + 1
     end)
     assert.is_true(store:timelines()[1].windows[1][2] <= archive.format_time(killed_ms))
     for _, name in ipairs(victims) do ring.start(name) end
     store:run("archive run", "--once --connect " .. nodes[at].address)
-    assert.are.equal(('{"Id":%d}'):format(id), store:restored "Counts")
+    assert.are.equal(written, store:restored "Counts")
   end)
 end)
