@@ -55,7 +55,8 @@ for _, kind in ipairs(deployments.KINDS) do
     it("orders by exact scores, and equal ones by key", function()
       assert.are.equal("east=0 slope=0.4 twin=0.4 north=1 zero=1 west=2", summary(db:search("Docs/Cosine", { 5, 0 })))
       assert.are.equal("slope=7 twin=7 east=2", summary(db:search("Docs/Product", { 1, 1 }, { limit = 3 })))
-      assert.are.equal("north=1 west=1 east=2", summary(db:search("Docs/Euclid", { 0, 0 }, { where = { Tenant = "a" } })))
+      assert.are.equal("north=1 west=1 east=2",
+        summary(db:search("Docs/Euclid", { 0, 0 }, { where = { Tenant = "a" } })))
       assert.are.equal("east=1 north=1", summary(db:search("Docs/Cosine", { 0, 0 }, { limit = 2 })))
       assert.are.equal("", summary(db:search("Docs/Euclid", { 0, 0 }, { where = { Tenant = "c" } })))
       assert.are.equal(2.1e39, tonumber(tostring(db:search("Docs/Product", { 3e38, 3e38 })[1].score)))

@@ -1,4 +1,4 @@
---- A model of a table with three vector indexes, random writes to both, and searches that are compared with brute force.
+--- A model of a table with three vector indexes, random writes to both, and searches compared with brute force.
 local assert = require "luassert"
 local polling = require "polling"
 local scratch = require "scratch"
@@ -24,7 +24,8 @@ local function index(distance, partition_key)
 end
 return { table = "Docs", partition_key = "Owner:S", sort_key = "Id:S", ttl = "Until", %s
   migrations = TURNS > 0 and migrations or nil,
-  indexes = { All = index "cosine", OfTenant = index("euclidean", "Tenant:S"), OfOwner = index("dot_product", "Owner:S") },
+  indexes = { All = index "cosine", OfTenant = index("euclidean", "Tenant:S"),
+    OfOwner = index("dot_product", "Owner:S") },
   procedures = {
     put_all = function(db, args) for _, doc in ipairs(args.docs) do db:put("Docs", doc) end end,
     search = function(db, args) return db:search(args.source, args.vector, args.options) end,
