@@ -1,13 +1,17 @@
 // Transfers by transactions and procedures. Each is repeated with its token until it succeeds, so it must count exactly once.
+// Bursts of transactions also add to the same counters, so that the ring enables shared locks and uses them.
 import { attempt, difference, expect, insist, pick } from "../checks.mjs";
 
 const ACCOUNTS = Array.from({ length: 8 }, (_, i) => `account${i}`), OPENING = 1000;
+const COUNTERS = ["counter0", "counter1", "counter2"], BURST = 24, STEPS_PER_BURST = 20;
 const CONFLICT = { expected: /^TransactionCanceledException .*TransactionConflict/ };
 
 export class Bank {
   #balances = new Map(ACCOUNTS.map((name) => [name, OPENING]));
   #transfers = 0;
-  clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read())];
+  #additions = 0;
+  #steps = 0;
+  clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read()), () => this.#count()];
 
   /** @param {import("../world.mjs").World} world */
   constructor(world) {
@@ -32,6 +36,20 @@ export class Bank {
     for (const [name, change] of changes) this.#balances.set(name, this.#balances.get(name) + change);
   }
 
+  async #count() {
+    if (this.#steps++ % STEPS_PER_BURST !== 0) return;
+    const actions = JSON.stringify(COUNTERS.map((P) => ({ update: "Counters", key: { P }, set: "ADD Total 1" })));
+    const lines = Array.from({ length: BURST }, () => `TRANSACT TOKEN "addition${++this.#additions}" ${actions}`);
+    await Promise.all([...lines.map((line) => insist(() => this.#ask(line))), attempt(this.#readTotal())]);
+  }
+
+  async #readTotal() {
+    const { rows } = await this.#ask(`TRANSACT ${JSON.stringify(COUNTERS.map((P) => ({ get: "Counters", key: { P } })))}`);
+    const totals = rows.map((item) => item?.Total ?? 0);
+    expect("transactions", totals.length === COUNTERS.length && new Set(totals).size === 1, `the counters differ: ${JSON.stringify(rows)}`);
+    return totals[0];
+  }
+
   async read() {
     const { rows } = await this.#ask(`TRANSACT ${JSON.stringify(ACCOUNTS.map((P) => ({ get: "Accounts", key: { P } })))}`);
     this.expectCopy("transactions", "a transaction's read", rows);
@@ -47,5 +65,7 @@ export class Bank {
   async audit() {
     const problem = difference(await insist(() => this.read()), [...this.#balances].map(([P, Balance]) => ({ P, Balance })));
     expect("tokens", !problem, `Accounts ${problem}`);
+    const total = await insist(() => this.#readTotal());
+    expect("tokens", total === this.#additions, `the counters are at ${total} after ${this.#additions} additions`);
   }
 }
