@@ -308,7 +308,10 @@ struct pl_plan {
         bool fetches_item;                    /* a local index does not hold all that is asked for */
     } walk;
 
-    struct pl_digest digest; /* TRANSACT_WRITE with a token: of what is asked (transaction.h) */
+    union {
+        struct pl_digest digest; /* TRANSACT_WRITE with a token: of what is asked (transaction.h) */
+        uint32_t shared_grants;  /* GET, QUERY: see pl_lock_table_shared_grants() */
+    };
 };
 
 /** What a keyspace holds. */

@@ -6,6 +6,9 @@
 
 enum { BUCKETS = 4096 };
 
+/* The entries of the log that are not grants. */
+enum { READ_ENDED, READ_BEGUN };
+
 struct pl_lock_table {
     size_t request_count;
     struct pl_lock *buckets[BUCKETS];
@@ -13,6 +16,8 @@ struct pl_lock_table {
     /* For readers on other threads. */
     atomic_bool is_incomplete;
     atomic_uint write_locks[BUCKETS];
+    _Atomic uint32_t position; /* of the newest entry of `log` */
+    _Atomic uint64_t log[PL_LOCK_LOG_LENGTH];
 };
 
 struct pl_lock_request *pl_lock_request_new(struct pl_bytes keys, struct pl_priority priority)
@@ -91,6 +96,10 @@ static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struc
             !modes_conflict(wanted->key.mode, other->key.mode, is_older) ||
             (other->request->is_held ? is_own_reservation(wanted, other) : !is_older || passes_waiters))
             continue;
+        if (other->request->is_reading) { /* it waits for nobody, so there is no need to die */
+            verdict = wanted->key.mode == PL_LOCK_ADD ? PL_LOCK_WAIT : verdict;
+            continue;
+        }
         other->request->is_awaited = true;
         if (request->holds_nothing)
             return PL_LOCK_WAIT;
@@ -148,6 +157,22 @@ uint32_t pl_lock_table_count_sharers(const struct pl_lock_table *table, const st
 
 /* ---- adding and removing ------------------------------------------------------------------------------ */
 
+/* The upper half stands for the partition key, and is never 0. */
+static uint64_t grant_of(struct pl_lock_key key)
+{
+    return (key.pk_hash | 1) << 32 | (uint32_t)key.item_hash;
+}
+
+static uint32_t append_to_log(struct pl_lock_table *table, uint64_t entry)
+{
+    uint32_t position = atomic_load(&table->position) + 1;
+
+    atomic_store(&table->log[position % PL_LOCK_LOG_LENGTH], entry);
+    atomic_store(&table->position, position);
+    return position;
+}
+
+/* A grant is logged last, so a reader that has noted a position after it also finds the lock. */
 void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request)
 {
     for (struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
@@ -158,6 +183,8 @@ void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *requ
         *lock->at = lock;
         if (request->is_held && writes(lock->key.mode))
             atomic_fetch_add(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
+        if (request->is_held && lock->key.mode == PL_LOCK_ADD)
+            append_to_log(table, grant_of(lock->key));
     }
     table->request_count++;
 }
@@ -189,4 +216,42 @@ void pl_lock_table_set_incomplete(struct pl_lock_table *table, bool is_incomplet
 bool pl_lock_table_may_block(const struct pl_lock_table *table, uint64_t pk_hash)
 {
     return atomic_load(&table->is_incomplete) || atomic_load(&table->write_locks[pk_hash % BUCKETS]) > 0;
+}
+
+uint32_t pl_lock_table_shared_grants(const struct pl_lock_table *table)
+{
+    return atomic_load(&table->position);
+}
+
+/* The last look at the position shows whether entries were overwritten before they were compared. */
+bool pl_lock_table_was_shared(const struct pl_lock_table *table, uint32_t position, struct pl_lock_key key)
+{
+    uint32_t count = atomic_load(&table->position) - position;
+    unsigned ignored_bits = key.item_hash == 0 ? 32 : 0;
+
+    for (uint32_t i = 1; i <= count && i < PL_LOCK_LOG_LENGTH; i++)
+        if ((atomic_load(&table->log[(position + i) % PL_LOCK_LOG_LENGTH]) ^ grant_of(key)) >> ignored_bits ==
+            0)
+            return true;
+    return atomic_load(&table->position) - position >= PL_LOCK_LOG_LENGTH;
+}
+
+uint32_t pl_lock_table_begin_read(struct pl_lock_table *table, struct pl_lock_request *request)
+{
+    request->is_reading = true;
+    pl_lock_table_add(table, request);
+    return append_to_log(table, READ_BEGUN);
+}
+
+void pl_lock_table_end_read(const struct pl_lock_table *table, uint32_t position)
+{
+    _Atomic uint64_t *entry = &((struct pl_lock_table *)table)->log[position % PL_LOCK_LOG_LENGTH];
+    uint64_t expected = READ_BEGUN;
+
+    atomic_compare_exchange_strong(entry, &expected, READ_ENDED);
+}
+
+bool pl_lock_table_is_reading(const struct pl_lock_table *table, uint32_t position)
+{
+    return atomic_load(&table->log[position % PL_LOCK_LOG_LENGTH]) == READ_BEGUN;
 }

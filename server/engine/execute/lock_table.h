@@ -20,7 +20,7 @@
  * A reservation keeps younger writers away from what a function is about to read again. It only prevents starvation. Its
  * owner's own locks pass it, and also pass those who wait for it.
  *
- * Everything belongs to the shard's thread, except pl_lock_table_may_block().
+ * Everything belongs to the shard's thread, except the functions that say otherwise.
  */
 struct pl_lock_table;
 
@@ -38,6 +38,7 @@ struct pl_lock_request {
         is_plain_read; /* it waits only for holders: a waiter may be waiting for the reader's own reservation */
     bool is_held;
     bool is_awaited; /* it was in the way of another */
+    bool is_reading; /* see pl_lock_table_begin_read() */
     uint32_t count;
     struct pl_lock locks[];
 };
@@ -76,5 +77,26 @@ void pl_lock_table_set_incomplete(struct pl_lock_table *table, bool is_incomplet
 
 /** False if no item with this partition key has a write lock. Any thread. Ask before the snapshot is taken. */
 bool pl_lock_table_may_block(const struct pl_lock_table *table, uint64_t pk_hash);
+
+/*
+ * A plain read takes no lock. If an ADD lock is granted after its check, the snapshot may show a later addition without that
+ * holder's, which may be acknowledged already. So the table logs these grants, and such a read is repeated.
+ */
+enum { PL_LOCK_LOG_LENGTH = 8192 };
+
+/** The position in the log. Any thread. A read notes it before pl_lock_table_may_block(), or when its wait ends. */
+uint32_t pl_lock_table_shared_grants(const struct pl_lock_table *table);
+
+/** True if an ADD lock on `key` may have been granted since `position`. Any thread. Ask after the read. */
+bool pl_lock_table_was_shared(const struct pl_lock_table *table, uint32_t position, struct pl_lock_key key);
+
+/**
+ * Add the request of a plain read that nothing is in the way of. Until it is removed, younger ADDs wait, or else a hot counter
+ * could never be read. Returns the new position in the log, which names the read.
+ */
+uint32_t pl_lock_table_begin_read(struct pl_lock_table *table, struct pl_lock_request *request);
+/** Any thread. This only changes the answer of the next function, so readers may call it with their constant table. */
+void pl_lock_table_end_read(const struct pl_lock_table *table, uint32_t position);
+bool pl_lock_table_is_reading(const struct pl_lock_table *table, uint32_t position);
 
 #endif

@@ -331,7 +331,7 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
         rc = pl_coordinator_begin(x->coordinator, &turn, op);
         return rc != 0 ? rc : 1;
     }
-    if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
+    if (rc != 0 || has_waited || (pl_lock_table_is_empty(x->locks) && !op->plan.has_waited))
         return rc;
     turn = turn_of(shard);
     return pl_participant_admit(x->participant, &turn, op,
@@ -486,6 +486,11 @@ void pl_cross_group_free(struct pl_cross_group *x)
 const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard)
 {
     return shard->cross_group == NULL ? NULL : shard->cross_group->locks;
+}
+
+bool pl_shard_awaits_readers(const struct pl_shard *shard)
+{
+    return shard->crosses_groups && pl_participant_stats(shard->cross_group->participant).awaits_readers;
 }
 
 struct pl_cross_group_stats pl_shard_cross_group_stats(const struct pl_shard *shard)

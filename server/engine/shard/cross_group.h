@@ -56,6 +56,9 @@ void pl_shard_note_queues(struct pl_shard *shard, struct pl_bytes change);
 bool pl_shard_begin_backfill_step(struct pl_shard *shard);
 void pl_shard_end_backfill_step(struct pl_shard *shard);
 
+/** Requests may be waiting for a router's read. Nothing signals its end, so give the shard a turn each millisecond. */
+bool pl_shard_awaits_readers(const struct pl_shard *shard);
+
 /** Up to date. Zeroes on a single server. */
 struct pl_cross_group_stats pl_shard_cross_group_stats(const struct pl_shard *shard);
 

@@ -5,6 +5,7 @@
 #include "engine/catalog/schema_region.h"
 #include "engine/catalog/schema_request.h"
 #include "engine/execute/admission.h"
+#include "engine/execute/lock_table.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/migration_record.h"
 #include "engine/maintenance/scheduler.h"
@@ -174,8 +175,10 @@ static int evaluate(struct pl_shard *shard, struct pl_operation *op)
 {
     if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         return evaluate_schema(shard, op);
-    if (op->plan.has_waited)
+    if (op->plan.has_waited) {
+        op->plan.shared_grants = pl_lock_table_shared_grants(pl_shard_locks(shard));
         return 0; /* its router reads */
+    }
     if (op->plan.table != NULL)
         return evaluate_write(shard, op);
     if (op->name == PL_OP_UPDATE_PROGRESS)

@@ -14,6 +14,7 @@
 enum {
     WAITERS_MAX = 4096,
     LOOK_MS = 50,
+    READ_MS_MAX = 250, /* for which a router's read keeps ADDs away, once its batch is applied */
     CONTENTION_MS = 1000,
     CONTENTION_PREPARES = 16, /* in that time, whose ADDs have met a lock. Then shared locks are enabled */
     LOCK_BYTES_MAX =
@@ -30,10 +31,19 @@ struct waiter {
     struct pl_prepare_message prepare[];
 };
 
+/* A plain read that has passed the locks, and that its router has yet to carry out. */
+struct reader {
+    struct reader *next;
+    struct pl_lock_request *request;
+    uint64_t batch, since_ns;
+    uint32_t position; /* in the lock table's log */
+};
+
 struct pl_participant {
     struct pl_participant_options options;
     struct waiter *waiters; /* the oldest priority first */
     uint32_t waiter_count;
+    struct reader *readers;
     uint64_t waits, prepares, shared_adds;
     uint64_t look_ns;
     struct {
@@ -68,7 +78,9 @@ struct pl_participant_stats pl_participant_stats(const struct pl_participant *pa
         .waiters = participant->waiter_count,
         .waits = participant->waits,
         .shared_adds = participant->shared_adds,
-        .is_idle = holds->count == 0 && holds->released == NULL && participant->waiters == NULL,
+        .awaits_readers = participant->readers != NULL && participant->waiters != NULL,
+        .is_idle = holds->count == 0 && holds->released == NULL && participant->waiters == NULL &&
+                   participant->readers == NULL,
     };
 }
 
@@ -117,6 +129,48 @@ static void ask_for_feature(struct pl_participant *participant, struct pl_leader
         return;
     participant->contention.wants_feature = false;
     (void)turn->writer.enable_features(&turn->writer, PL_FEATURE_SHARED_LOCKS);
+}
+
+/* It may take `*request`, and leave NULL. Without memory the read is only more likely to be repeated. */
+static void add_reader(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                       struct pl_lock_request **request)
+{
+    struct reader *reader =
+        (*request)->is_plain_read && has_shared_locks(turn) ? malloc(sizeof *reader) : NULL;
+
+    if (reader == NULL)
+        return;
+    *reader = (struct reader){ .next = participant->readers,
+                               .request = *request,
+                               .batch = turn->newest_batch(turn),
+                               .since_ns = turn->now_ns,
+                               .position = pl_lock_table_begin_read(participant->options.locks, *request) };
+    participant->readers = reader;
+    *request = NULL;
+}
+
+static void remove_reader(struct pl_participant *participant, struct reader **at)
+{
+    struct reader *reader = *at;
+
+    *at = reader->next;
+    pl_lock_table_remove(participant->options.locks, reader->request);
+    participant->holds.has_changed = true;
+    free(reader->request);
+    free(reader);
+}
+
+static void remove_finished_readers(struct pl_participant *participant, const struct pl_leader_turn *turn)
+{
+    for (struct reader **at = &participant->readers, *reader; (reader = *at) != NULL;) {
+        if (reader->batch > turn->applied_batch)
+            reader->since_ns = turn->now_ns;
+        if (pl_lock_table_is_reading(participant->options.locks, reader->position) &&
+            !pl_deadline_passed(turn->now_ns, reader->since_ns, READ_MS_MAX))
+            at = &reader->next;
+        else
+            remove_reader(participant, at);
+    }
 }
 
 /* ---- the queue ---------------------------------------------------------------------------------------- */
@@ -177,6 +231,7 @@ int pl_participant_admit(struct pl_participant *participant, const struct pl_lea
     request->holds_nothing = true;
     request->is_plain_read = op->name == PL_OP_GET || op->name == PL_OP_QUERY;
     if (pl_lock_table_check(participant->options.locks, request) == PL_LOCK_FREE) {
+        add_reader(participant, turn, &request);
         free(request);
         return 0;
     }
@@ -457,6 +512,7 @@ static void give_up(struct pl_participant *participant, const struct pl_leader_t
 static void go_on(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
                   enum pl_lock_verdict verdict)
 {
+    add_reader(participant, turn, &waiter->request);
     if (waiter->op != NULL)
         participant->options.resume(participant->options.state, waiter->op, 0);
     else if (verdict == PL_LOCK_DIE)
@@ -533,6 +589,7 @@ void pl_participant_step(struct pl_participant *participant, struct pl_leader_tu
 {
     ask_for_feature(participant, turn);
     pl_holds_step(&participant->holds, turn);
+    remove_finished_readers(participant, turn);
     if (!participant->holds.has_changed && turn->now_ns < participant->look_ns && !turn->is_stopping)
         return;
     participant->look_ns = turn->now_ns + LOOK_MS * PL_MS_NS;
@@ -566,6 +623,8 @@ void pl_participant_lose_lead(struct pl_participant *participant)
             participant->options.resume(participant->options.state, waiter->op, PL_ENOTLEADER);
         free_waiter(waiter);
     }
+    while (participant->readers != NULL)
+        remove_reader(participant, &participant->readers);
     pl_holds_clear(&participant->holds);
 }
 
@@ -575,6 +634,8 @@ void pl_participant_free(struct pl_participant *participant)
         return;
     while (participant->waiters != NULL)
         free_waiter(dequeue(participant, &participant->waiters));
+    while (participant->readers != NULL)
+        remove_reader(participant, &participant->readers);
     pl_holds_clear(&participant->holds);
     pl_buf_deinit(&participant->keys);
     pl_buf_deinit(&participant->intents);

@@ -13,7 +13,7 @@
  *
  * Waiters go on in the order of their priorities. Single writes, transactions within the group and consistent reads hold
  * nothing, so they always wait. Their ADDs pass a shared lock (engine/execute/shared_lock.h), like a holder that is resolved
- * at once. All functions belong to the shard's thread.
+ * at once. A read that has passed keeps younger ADDs waiting until its router has read. All functions belong to the shard's thread.
  */
 struct pl_participant;
 
@@ -60,6 +60,7 @@ struct pl_participant_stats {
     uint32_t waiters;     /* now */
     uint64_t waits;       /* since the start */
     uint64_t shared_adds; /* writes that were prepared under a shared lock, since the start */
+    bool awaits_readers;  /* waiters may go on as soon as a router has read, and nothing announces that */
     bool is_idle;
 };
 struct pl_participant_stats pl_participant_stats(const struct pl_participant *participant);

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "base/sleeper.h"
+#include "engine/shard/cross_group.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "node/replica/lag.h"
@@ -366,6 +367,8 @@ static uint64_t sleep_ms(const struct pl_driver *driver)
 {
     uint64_t passed_ms;
 
+    if (pl_shard_awaits_readers(driver->shard))
+        return PACED_TICK_MS;
     if (!pl_shard_awaits_commit(driver->shard))
         return tick_ms(driver);
     passed_ms = now_ms() - driver->ticked_ms;

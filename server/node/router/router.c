@@ -230,17 +230,37 @@ static bool needs_lease(const struct pl_operation *op)
     return op->asked.consistent || op->asked.needs_lease || op->asked.waits_for_locks;
 }
 
-/* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
-static int check_locks(struct pl_router *router, const struct pl_operation *op)
+static bool heeds_locks(const struct pl_router *router, const struct pl_operation *op)
 {
     bool has_key = op->name == PL_OP_GET ||
                    (op->name == PL_OP_QUERY && (op->plan.index == NULL || !op->plan.index->global));
 
-    if (!has_key || !(op->asked.consistent || op->asked.waits_for_locks) || router->replica.locks == NULL)
+    return has_key && (op->asked.consistent || op->asked.waits_for_locks) && router->replica.locks != NULL;
+}
+
+/* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
+static int check_locks(struct pl_router *router, struct pl_operation *op)
+{
+    if (!heeds_locks(router, op))
         return 0;
+    if (!op->plan.has_waited)
+        op->plan.shared_grants = pl_lock_table_shared_grants(router->replica.locks);
     if (!op->plan.has_waited && pl_lock_table_may_block(router->replica.locks, pl_key_hash(op->plan.pk)))
         return PL_ELOCKED;
     return take_snapshot(router);
+}
+
+/* Then the read may have seen a later addition without an earlier one. */
+static bool was_shared_meanwhile(const struct pl_router *router, const struct pl_operation *op)
+{
+    const struct pl_lock_table *locks = router->replica.locks;
+
+    if (!heeds_locks(router, op) || pl_lock_table_shared_grants(locks) == op->plan.shared_grants)
+        return false;
+    return pl_lock_table_was_shared(locks, op->plan.shared_grants,
+                                    op->name == PL_OP_GET
+                                        ? pl_lock_key_of(&op->plan.place, PL_LOCK_READ)
+                                        : (struct pl_lock_key){ .pk_hash = pl_key_hash(op->plan.pk) });
 }
 
 /* Only PL_ENOTLEADER takes back the rows that were given. */
@@ -257,9 +277,11 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
         return rc;
     rc = read_span(router, op);
     owner_rc = check_same_owner(router, op, span, epochs);
-    if (owner_rc == 0)
+    if (owner_rc == 0 && !was_shared_meanwhile(router, op))
         return rc;
     op->reply.has_item = false;
+    if (owner_rc == 0)
+        return refuse_without_lead(router, op);
     if (owner_rc != PL_EMOVED || (op->name == PL_OP_GET && op->parent == NULL))
         return owner_rc;
     return refuse_without_lead(router, op);
@@ -624,10 +646,14 @@ static int check_after_wait(struct pl_router *router, struct pl_operation *op)
 
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
 {
+    bool has_passed = op->reply.rc == 0;
+
     if (op->reply.rc == 0 && router->replica.state == NULL)
         refuse_without_lead(router, op);
     else if (op->reply.rc == 0 && check_after_wait(router, op) == 0)
         read_here(router, op);
+    if (has_passed && router->replica.locks != NULL)
+        pl_lock_table_end_read(router->replica.locks, op->plan.shared_grants);
 }
 
 static int list_dead_letters(struct pl_router *router, struct pl_operation *op)

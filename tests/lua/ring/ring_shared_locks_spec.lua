@@ -166,6 +166,43 @@ describe("shared locks in a ring", function()
     says(must("n1", "CHECK"), '"ok":true')
   end)
 
+  it("let consistent reads of a hot counter through, which never go backwards #threads", function()
+    found({ ["accounts.lua"] = BANK }, 1, 4)
+    pay_until_shared()
+    local client <close> = line_client.connect(nodes.n1.address)
+    local READS = { 'GET Accounts {"Id":"a1"} CONSISTENT', 'QUERY Accounts WHERE Id = "a1" CONSISTENT',
+      'BATCH GET {"Accounts":[{"Id":"a1"}]} CONSISTENT' }
+    local before, reads, calls, least, seen = shared_adds "n1", 0, 0, paid, nil
+    local function pay()
+      calls = calls + 1
+      client:send('#1 CALL pay_all {"count":%d}', ACCOUNTS)
+    end
+    local function read()
+      least, seen = math.max(least, paid), nil
+      client:send("#2 %s", READS[reads % #READS + 1])
+    end
+    for _ = 1, 16 do pay() end
+    read()
+    while calls > 0 or reads < 60 do
+      local reply = assert(client.from:read "l")
+      if reply:find "^#1 " then
+        assert.matches("^#1 OK", reply)
+        paid, calls = paid + 1, calls - 1
+        if reads < 60 then pay() end
+      else
+        seen = seen or tonumber(reply:match '"Payments":(%d+)')
+        if not reply:find "^#2 ROW" then
+          assert.is_truthy(reply:find "^#2 OK" or reply:find "^#2 END", reply)
+          assert.is_true(seen >= least, reply)
+          least, reads = seen, reads + 1
+          if reads < 60 then read() end
+        end
+      end
+    end
+    assert.is_true(shared_adds "n1" > before)
+    expect_payments()
+  end)
+
   it("are resolved once in the backup of a node that was killed, and once at its start #long", function()
     found({ ["accounts.lua"] = BANK }, 1, 4)
     pay_until_shared()

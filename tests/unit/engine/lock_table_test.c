@@ -108,6 +108,40 @@ static void readers_wait_until_the_result_can_be_seen(void)
     CHECK(pl_lock_table_may_block(table, KEY));
 }
 
+static bool was_shared(uint32_t position, uint64_t pk_hash, uint64_t item)
+{
+    return pl_lock_table_was_shared(table, position, (struct pl_lock_key){ pk_hash, item, PL_LOCK_READ });
+}
+
+static void a_reader_learns_of_the_shared_locks_on_its_own_items(void)
+{
+    struct pl_lock_request *held;
+    uint32_t position;
+
+    begin();
+    hold(PL_LOCK_ADD, ITEM, OLD);
+    position = pl_lock_table_shared_grants(table);
+    hold(PL_LOCK_WRITE, ITEM, OLD);
+    CHECK(!was_shared(position, KEY, WHOLE_KEY));
+    held = hold(PL_LOCK_ADD, OTHER_ITEM, OLD);
+    CHECK(was_shared(position, KEY, OTHER_ITEM) && was_shared(position, KEY, WHOLE_KEY));
+    CHECK(!was_shared(position, KEY, ITEM) && !was_shared(position, KEY + 4096, WHOLE_KEY));
+    for (int i = 0; i < PL_LOCK_LOG_LENGTH; i++) {
+        pl_lock_table_remove(table, held);
+        pl_lock_table_add(table, held);
+    }
+    CHECK(was_shared(position, KEY, ITEM)); /* the log no longer knows */
+}
+
+static void a_read_under_way_holds_up_only_younger_additions(void)
+{
+    begin();
+    pl_lock_table_begin_read(table, request(PL_LOCK_READ, ITEM, MIDDLE));
+    CHECK(ask(PL_LOCK_ADD, ITEM, YOUNG) == PL_LOCK_WAIT && ask(PL_LOCK_ADD, ITEM, OLD) == PL_LOCK_FREE);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_FREE &&
+          ask(PL_LOCK_ADD, OTHER_ITEM, YOUNG) == PL_LOCK_FREE);
+}
+
 static void items_under_one_shortened_key_have_locks_of_their_own(void)
 {
     struct pl_bytes key = pl_str("a store key that was cut");
@@ -146,6 +180,8 @@ int main(void)
     RUN(a_lock_on_a_partition_key_covers_all_its_items);
     RUN(a_reservation_stops_only_younger_writers);
     RUN(readers_wait_until_the_result_can_be_seen);
+    RUN(a_reader_learns_of_the_shared_locks_on_its_own_items);
+    RUN(a_read_under_way_holds_up_only_younger_additions);
     RUN(items_under_one_shortened_key_have_locks_of_their_own);
     RUN(a_query_of_a_function_locks_its_whole_partition_key);
     begin();

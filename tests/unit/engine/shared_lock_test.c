@@ -3,6 +3,7 @@
 #include "engine/execute/shared_lock.h"
 
 #include "cross_group_rig.h"
+#include "node/router/router.h"
 #include "test.h"
 
 enum { KEY = 1, TRANSACTIONS_MAX = PL_SHARED_LOCK_WRITES_MAX + 1 };
@@ -192,6 +193,12 @@ static void a_reader_or_writer_goes_before_later_additions(void)
         prepare("ADD V 10");
         CHECK(stats().locks == 1 && stats().waiters == 2 && participant.replies == 0);
         commit(0);
+        if (reads) {
+            CHECK(stats().awaits_readers && item_is("{\"P\":1,\"V\":1}"));
+            rig_pass_ms(&participant, 1000); /* its router never reads */
+            exchange();
+            exchange();
+        }
         CHECK(participant.replies == 1 && op.reply.rc == 0 && item_is("{\"P\":1,\"V\":11}"));
         pl_operation_deinit(&op);
     }
@@ -209,6 +216,114 @@ static void a_holder_is_resolved_under_a_definition_that_ends_the_sharing(void)
     commit(0);
     CHECK(transactions[2].reply.rc == PL_ECANCELLED &&
           item_is("{\"P\":1,\"V\":11}")); /* the hook is not loaded */
+}
+
+/* ---- a router's reads ------------------------------------------------------------------------------- */
+
+static void wait_at_shard(void *state, uint32_t shard, struct pl_operation *op)
+{
+    (void)state;
+    (void)shard;
+    rig_require(admit(op) == 1);
+}
+
+static struct pl_tables *tables_of(void *state)
+{
+    return pl_tables_ref(((struct rig *)state)->catalog.tables);
+}
+
+static void tell_nothing(void *state, struct pl_reason *why)
+{
+    (void)state;
+    (void)why;
+}
+
+static struct pl_hot_keys_set hot_keys;
+
+/* As group 0 it owns all partitions. A router that may lack some never looks into its directory. */
+static struct pl_router *open_router(void)
+{
+    static atomic_bool may_lack_partitions = true;
+    struct pl_router_options options = {
+        .partition_count = RIG_PARTITIONS,
+        .shard_count = 1,
+        .clock = participant.evaluator.clock,
+        .hot_keys = &hot_keys,
+        .callbacks = { .submit = wait_at_shard,
+                       .tables = tables_of,
+                       .tell_leader = tell_nothing,
+                       .state = &participant },
+    };
+    struct pl_router_replica replica = { .state = participant.state,
+                                         .dir = (const void *)&participant,
+                                         .locks = participant.locks,
+                                         .may_lack_partitions = &may_lack_partitions };
+    struct pl_router *router;
+
+    rig_require(pl_router_new(&options, &router) == 0 && pl_router_set_replica(router, &replica) == 0);
+    return router;
+}
+
+static int share_meanwhile(struct pl_operation *op, struct pl_item item)
+{
+    (void)op;
+    (void)item;
+    if (begun == 0)
+        prepare("ADD V 10");
+    return 0;
+}
+
+static void a_query_is_refused_if_its_item_is_shared_while_it_runs(void)
+{
+    struct pl_router *router;
+
+    begin();
+    write_item("ADD V 1");
+    router = open_router();
+    for (int is_repeat = 0; is_repeat < 2; is_repeat++) {
+        struct pl_operation query;
+
+        pl_operation_init(&query, PL_OP_QUERY);
+        query.asked.table_name = pl_str("Items");
+        query.asked.params.literals = query.asked.consistent = true;
+        query.asked.key_condition_text = pl_str("P = 1");
+        query.row = share_meanwhile;
+        CHECK(pl_router_run(router, &query) && query.reply.rc == (is_repeat ? 0 : PL_ENOTLEADER));
+        pl_operation_deinit(&query);
+        if (!is_repeat)
+            commit(0);
+    }
+    pl_router_free(router);
+}
+
+static void a_get_that_has_waited_is_refused_only_if_later_additions_did_not_wait_for_it(void)
+{
+    for (int is_late = 0; is_late < 2; is_late++) {
+        struct pl_router *router;
+        struct pl_operation get;
+
+        begin();
+        router = open_router();
+        prepare("ADD V 1");
+        pl_operation_init(&get, PL_OP_GET);
+        rig_ask(&get, KEY, NULL);
+        get.asked.consistent = true;
+        get.asked.run =
+            (struct pl_asked_run){ .first = 1, .epochs = pl_bytes("\1\0\0\0", PL_RUN_EPOCH_BYTES) };
+        CHECK(!pl_router_run(router, &get));
+        commit(0);
+        get.plan.shared_grants = pl_lock_table_shared_grants(participant.locks); /* as the shard does */
+        prepare("ADD V 10");
+        rig_pass_ms(&participant, is_late ? 1000 : 1);
+        CHECK(stats().locks == (uint32_t)is_late);
+        write_item("ADD V 100");
+        pl_router_read_after_wait(router, &get);
+        CHECK(get.reply.rc == (is_late ? PL_ENOTLEADER : 0) && get.reply.has_item == !is_late);
+        rig_pass_ms(&participant, 0);
+        CHECK(stats().locks == 1 && stats().waiters == 0);
+        pl_operation_deinit(&get);
+        pl_router_free(router);
+    }
 }
 
 /* ---- what may share ----------------------------------------------------------------------------------- */
@@ -366,11 +481,14 @@ static void without_the_feature_additions_take_turns_and_only_contention_asks_fo
 
 int main(void)
 {
+    pl_hot_keys_set_init(&hot_keys);
     RUN(holders_commit_in_any_order_and_an_aborted_one_adds_nothing);
     RUN(a_new_leader_shares_the_stored_locks_and_adds_each_amount_once);
     RUN(a_plain_addition_passes_the_holders);
     RUN(a_reader_or_writer_goes_before_later_additions);
     RUN(a_holder_is_resolved_under_a_definition_that_ends_the_sharing);
+    RUN(a_query_is_refused_if_its_item_is_shared_while_it_runs);
+    RUN(a_get_that_has_waited_is_refused_only_if_later_additions_did_not_wait_for_it);
     RUN(only_blind_additions_of_numbers_share);
     RUN(a_table_that_looks_at_the_sums_or_their_order_does_not_share);
     RUN(with_declared_types_only_an_existing_item_is_shared);
@@ -381,6 +499,7 @@ int main(void)
     RUN(waiters_do_not_share_an_item_that_has_lost_its_room);
     RUN(without_the_feature_additions_take_turns_and_only_contention_asks_for_it);
     end();
+    pl_hot_keys_set_deinit(&hot_keys);
     pl_buf_deinit(&messages);
     pl_buf_deinit(&json);
     return test_summary();
