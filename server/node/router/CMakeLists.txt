@@ -4,6 +4,7 @@ add_library(pl_node_router STATIC
   hot_keys.c
   metrics_sum.c
   parking.c
+  read_locks.c
   records.c
   router.c
   sketch.c

@@ -11,6 +11,7 @@
 #include "node/router/describe.h"
 #include "node/router/gather.h"
 #include "node/router/parking.h"
+#include "node/router/read_locks.h"
 #include "node/router/records.h"
 
 #include <stdlib.h>
@@ -230,42 +231,20 @@ static bool needs_lease(const struct pl_operation *op)
     return op->asked.consistent || op->asked.needs_lease || op->asked.waits_for_locks;
 }
 
-static bool heeds_locks(const struct pl_router *router, const struct pl_operation *op)
-{
-    bool has_key = op->name == PL_OP_GET ||
-                   (op->name == PL_OP_QUERY && (op->plan.index == NULL || !op->plan.index->global));
-
-    return has_key && (op->asked.consistent || op->asked.waits_for_locks) && router->replica.locks != NULL;
-}
-
 /* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
 static int check_locks(struct pl_router *router, struct pl_operation *op)
 {
-    if (!heeds_locks(router, op))
+    if (!pl_read_heeds_locks(router->replica.locks, op))
         return 0;
-    if (!op->plan.has_waited)
-        op->plan.shared_grants = pl_lock_table_shared_grants(router->replica.locks);
-    if (!op->plan.has_waited && pl_lock_table_may_block(router->replica.locks, pl_key_hash(op->plan.pk)))
+    if (pl_read_must_wait(router->replica.locks, op))
         return PL_ELOCKED;
     return take_snapshot(router);
-}
-
-/* Then the read may have seen a later addition without an earlier one. */
-static bool was_shared_meanwhile(const struct pl_router *router, const struct pl_operation *op)
-{
-    const struct pl_lock_table *locks = router->replica.locks;
-
-    if (!heeds_locks(router, op) || pl_lock_table_shared_grants(locks) == op->plan.shared_grants)
-        return false;
-    return pl_lock_table_was_shared(locks, op->plan.shared_grants,
-                                    op->name == PL_OP_GET
-                                        ? pl_lock_key_of(&op->plan.place, PL_LOCK_READ)
-                                        : (struct pl_lock_key){ .pk_hash = pl_key_hash(op->plan.pk) });
 }
 
 /* Only PL_ENOTLEADER takes back the rows that were given. */
 static int read_owned(struct pl_router *router, struct pl_operation *op, struct pl_span span)
 {
+    const struct pl_lock_table *locks = router->replica.locks;
     uint64_t epochs;
     int rc = check_owner(router, op, span, &epochs), owner_rc;
 
@@ -277,7 +256,7 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
         return rc;
     rc = read_span(router, op);
     owner_rc = check_same_owner(router, op, span, epochs);
-    if (owner_rc == 0 && !was_shared_meanwhile(router, op))
+    if (owner_rc == 0 && !(pl_read_heeds_locks(locks, op) && pl_read_must_repeat(locks, op)))
         return rc;
     op->reply.has_item = false;
     if (owner_rc == 0)
