@@ -512,13 +512,14 @@ static void give_up(struct pl_participant *participant, const struct pl_leader_t
 static void go_on(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
                   enum pl_lock_verdict verdict)
 {
-    add_reader(participant, turn, &waiter->request);
-    if (waiter->op != NULL)
+    if (waiter->op != NULL) {
+        add_reader(participant, turn, &waiter->request);
         participant->options.resume(participant->options.state, waiter->op, 0);
-    else if (verdict == PL_LOCK_DIE)
+    } else if (verdict == PL_LOCK_DIE) {
         answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_DIED });
-    else if (!answer_if_stale(participant, turn, waiter))
+    } else if (!answer_if_stale(participant, turn, waiter)) {
         run_prepare(participant, turn, waiter);
+    }
 }
 
 /* A waiter with stale reads must rerun its function anyway, so it should not wait for the lock. */
