@@ -11,6 +11,7 @@
 #include "node/router/describe.h"
 #include "node/router/gather.h"
 #include "node/router/parking.h"
+#include "node/router/read_locks.h"
 #include "node/router/records.h"
 #include "node/router/still_there.h"
 
@@ -234,14 +235,11 @@ static bool needs_lease(const struct pl_operation *op)
 }
 
 /* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
-static int check_locks(struct pl_router *router, const struct pl_operation *op)
+static int check_locks(struct pl_router *router, struct pl_operation *op)
 {
-    bool has_key = op->name == PL_OP_GET ||
-                   (op->name == PL_OP_QUERY && (op->plan.index == NULL || !op->plan.index->global));
-
-    if (!has_key || !(op->asked.consistent || op->asked.waits_for_locks) || router->replica.locks == NULL)
+    if (!pl_read_heeds_locks(router->replica.locks, op))
         return 0;
-    if (!op->plan.has_waited && pl_lock_table_may_block(router->replica.locks, pl_key_hash(op->plan.pk)))
+    if (pl_read_must_wait(router->replica.locks, op))
         return PL_ELOCKED;
     return take_snapshot(router);
 }
@@ -249,6 +247,7 @@ static int check_locks(struct pl_router *router, const struct pl_operation *op)
 /* Only PL_ENOTLEADER takes back the rows that were given. */
 static int read_owned(struct pl_router *router, struct pl_operation *op, struct pl_span span)
 {
+    const struct pl_lock_table *locks = router->replica.locks;
     uint64_t epochs;
     int rc = check_owner(router, op, span, &epochs), owner_rc;
 
@@ -260,9 +259,11 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
         return rc;
     rc = read_span(router, op);
     owner_rc = check_same_owner(router, op, span, epochs);
-    if (owner_rc == 0)
+    if (owner_rc == 0 && !(pl_read_heeds_locks(locks, op) && pl_read_must_repeat(locks, op)))
         return rc;
     op->reply.has_item = false;
+    if (owner_rc == 0)
+        return refuse_without_lead(router, op);
     if (owner_rc != PL_EMOVED || (op->name == PL_OP_GET && op->parent == NULL))
         return owner_rc;
     return refuse_without_lead(router, op);
@@ -601,10 +602,14 @@ static int check_after_wait(struct pl_router *router, struct pl_operation *op)
 
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
 {
+    bool has_passed = op->reply.rc == 0;
+
     if (op->reply.rc == 0 && router->replica.state == NULL)
         refuse_without_lead(router, op);
     else if (op->reply.rc == 0 && check_after_wait(router, op) == 0)
         read_here(router, op);
+    if (has_passed && router->replica.locks != NULL)
+        pl_lock_table_end_read(router->replica.locks, op->plan.shared_grants);
 }
 
 static int list_dead_letters(struct pl_router *router, struct pl_operation *op)
