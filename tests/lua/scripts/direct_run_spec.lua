@@ -140,6 +140,13 @@ describe("a direct run #threads #direct", function()
     is_abandoned "OK 2500"
   end)
 
+  it("is abandoned for a search, also if the function catches errors", function()
+    start('return select(2, pcall(db.search, db, "Lines/Near", { 1, 0 }))[1].item.n',
+      'indexes = { Near = { vector = "V", dimensions = 2 } },')
+    assert.are.equal("OK", client:ask 'PUT Lines {"id":"b","n":7,"V":[1,0]}')
+    is_abandoned "OK 7"
+  end)
+
   it("is abandoned before it reads a table whose throughput is enforced", function()
     start('return db:get("Lines", { id = "a", n = 2 }).v', "throughput = { read = 1000, write = 1000 },")
     is_abandoned "OK 2"
