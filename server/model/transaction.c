@@ -111,12 +111,17 @@ static void add_placeholders(XXH3_state_t *state, const struct pl_expr_placehold
     }
 }
 
+/* Digests are stored with their tokens, so these numbers must stay when operations are added. */
+static const uint8_t child_numbers[PL_OP_COUNT] = {
+    [PL_OP_PUT] = 0, [PL_OP_GET] = 1, [PL_OP_UPDATE] = 2, [PL_OP_DELETE] = 3, [PL_OP_CONDITION_CHECK] = 10,
+};
+
 static int add_child(XXH3_state_t *state, const struct pl_operation *child)
 {
     const struct pl_expr_params *params = &child->asked.params;
     uint32_t most = params->name_count > params->value_count ? params->name_count : params->value_count;
     const struct pl_expr_placeholder **sorted = NULL;
-    uint8_t kind[] = { (uint8_t)child->name, child->asked.return_old_on_failure,
+    uint8_t kind[] = { child_numbers[child->name], child->asked.return_old_on_failure,
                        child->asked.condition_args != NULL };
 
     if (most > 0) {

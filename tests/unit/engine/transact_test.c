@@ -7,6 +7,7 @@
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
 #include "engine/verify/verify.h"
+#include "model/transaction.h"
 #include "protocol/line/line.h"
 
 #include "scratch_tree.h"
@@ -592,6 +593,20 @@ static const char *const add_two =
     "TRANSACT TOKEN \"t\" [{\"update\":\"Things\",\"key\":{\"P\":\"p\",\"S\":\"1\"},\"set\":\"ADD N "
     ":v\",\"values\":{\":v\":2}}]";
 
+/* If this fails, a transaction that is repeated across an upgrade is refused as a different one. */
+static void the_digest_of_a_token_is_pinned(void)
+{
+    struct pl_operation children[] = { { .name = PL_OP_PUT },
+                                       { .name = PL_OP_UPDATE },
+                                       { .name = PL_OP_DELETE },
+                                       { .name = PL_OP_CONDITION_CHECK } };
+    struct pl_operation op = { .name = PL_OP_TRANSACT_WRITE, .children = children, .child_count = 4 };
+    struct pl_digest digest;
+
+    CHECK(pl_transaction_digest(&op, &digest) == 0);
+    CHECK(digest.high == 0xbe7b08cdd1de850c && digest.low == 0x24ce3fb8b83f0902);
+}
+
 static void a_token_in_flight_is_known(void)
 {
     struct pl_operation first, second, other;
@@ -777,6 +792,7 @@ int main(void)
     RUN(a_transaction_that_is_not_committed_is_not_charged);
     RUN(a_read_waits_for_what_it_saw);
     RUN(a_read_of_what_was_lost_fails);
+    RUN(the_digest_of_a_token_is_pinned);
     RUN(a_token_in_flight_is_known);
     RUN(a_token_survives_a_kill_and_a_checkpoint);
     RUN(a_token_lives_ten_minutes);
