@@ -629,12 +629,15 @@ static bool call(struct pl_router *router, struct pl_operation *op)
     return true;
 }
 
+/* A replica that has begun a state transfer meanwhile has no tables, so only the leader can say that one is gone. */
 static bool end_search(struct pl_router *router, struct pl_operation *op)
 {
     if (router->replica.state == NULL || op->reply.rc == PL_ENOTLEADER)
         refuse_without_lead(router, op);
     else if (op->reply.rc != 0 || check_after_wait(router, op) == 0)
         read_here(router, op);
+    else if (!is_newest(router, begin_to_read(router)))
+        refuse_without_lead(router, op);
     return true;
 }
 
