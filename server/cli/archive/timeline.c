@@ -3,11 +3,14 @@
 
 #include "base/text.h"
 #include "cli/format/cancel.h"
+#include "cli/format/file.h"
 #include "cli/repository/read_ahead.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { NUMBER_DIGITS = 20 };
 
@@ -192,12 +195,30 @@ int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, s
     return rc;
 }
 
+/* If the disk is not mounted, a commit would land in the empty mount point, and later be missing among the others. */
+static int check_folder(const struct pl_timeline *timeline, struct pl_reason *why)
+{
+    const char *destination = timeline->repository->destination;
+    char path[PATH_MAX];
+    int rc;
+
+    if (pl_repository_is_s3(destination))
+        return 0;
+    rc = pl_path_format(path, why, "%s/%s", destination, timeline->name);
+    if (rc != 0 || access(path, F_OK) == 0 || errno != ENOENT)
+        return rc;
+    return pl_reason_set(why, PL_EIO, "the folder %s is gone: it was deleted, or its disk is not mounted",
+                         path);
+}
+
 int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *commit, struct pl_bytes pieces,
                       struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
-    int rc;
+    int rc = commit->number > 1 ? check_folder(timeline, why) : 0;
 
+    if (rc != 0)
+        return rc;
     name_object(timeline, commit->number, name);
     pl_buf_clear(&timeline->content);
     pl_commit_encode(commit, &timeline->content);

@@ -111,6 +111,21 @@ describe("an archive in a folder #direct", function()
     store:run "archive verify"
   end)
 
+  it("writes nothing into an empty mount point, and goes on when the disk is back", function()
+    at:run "mkdir disk empty && ln -s disk archive"
+    local archiver = store:start(at.server.address)
+    store:wait_for_log "archived a base"
+    at:run "ln -sfT empty archive"
+    put(2)
+    store:wait_for_log "its disk is not mounted"
+    at:run "ln -sfT disk archive && rmdir empty"
+    store:wait_for_log "archiving works again"
+    store:stop(archiver)
+    once()
+    expect_latest()
+    store:run "archive verify"
+  end)
+
   it("refuses a second destination until ARCHIVE OFF", function()
     once()
     local other = archive.open(at.folder, "other")
