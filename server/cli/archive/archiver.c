@@ -34,8 +34,9 @@ struct pruner {
     char timeline[PL_TIMELINE_NAME_MAX];
     pthread_t thread;
     bool is_started;
-    atomic_bool has_ended;
-    uint64_t started_ms, base_id; /* of the last start */
+    atomic_bool has_ended, needs_base;
+    uint64_t started_ms, base_id;       /* of the last start */
+    uint64_t first_commit, last_commit; /* that a restore of the newest state read then */
 };
 
 struct archiver {
@@ -65,6 +66,29 @@ struct info {
 
 /* ---- pruning ---------------------------------------------------------------------------------------- */
 
+/*
+ * Without one of the commits since the newest base, nothing that is archived from now on could be restored. They were all written
+ * before the listing begins, so it cannot overlook one.
+ */
+static bool lacks_commit(struct pl_timeline *timeline, uint64_t first, uint64_t last,
+                         const struct pl_logger *logger)
+{
+    struct pl_reason why = { { 0 } };
+    struct pl_timeline_objects objects;
+    uint64_t missing = first;
+    int rc = pl_timeline_list_objects(timeline, &objects, &why);
+
+    for (size_t i = 0; i < objects.count; i++)
+        missing += objects.each[i].number == missing;
+    free(objects.each);
+    if (rc != 0 || missing > last)
+        return false;
+    pl_log(logger, PL_LOG_ERROR, "the archive lacks a commit",
+           "commit %" PRIu64 " of the timeline %s is missing, so a new base follows", missing,
+           timeline->name);
+    return true;
+}
+
 static void *prune(void *state)
 {
     struct pruner *pruner = state;
@@ -75,6 +99,8 @@ static void *prune(void *state)
     int rc = pl_timeline_open(&timeline, &options->repository, options->key_path, &why);
 
     memcpy(timeline.name, pruner->timeline, sizeof timeline.name);
+    if (rc == 0 && lacks_commit(&timeline, pruner->first_commit, pruner->last_commit, pruner->logger))
+        pruner->needs_base = true;
     if (rc == 0)
         rc = pl_archive_prune_timeline(&timeline, options->keep_ms, false, &count, &why);
     if (rc != 0 && rc != PL_ECANCELLED)
@@ -101,12 +127,16 @@ static void start_pruner(struct archiver *a)
     struct pruner *pruner = &a->pruner;
     uint64_t now_ms = pl_progress_now_ms();
 
+    if (atomic_exchange(&pruner->needs_base, false))
+        a->collector.needs_base = true;
     if (newest == NULL || (pruner->is_started && !pruner->has_ended) ||
         (newest->id == pruner->base_id && now_ms - pruner->started_ms < PRUNE_INTERVAL_MS))
         return;
     join_pruner(pruner);
     memcpy(pruner->timeline, a->timeline->name, sizeof pruner->timeline);
     pruner->base_id = newest->id;
+    pruner->first_commit = newest->first_commit;
+    pruner->last_commit = a->collector.head.number;
     pruner->started_ms = now_ms;
     pruner->has_ended = false;
     pruner->is_started = pthread_create(&pruner->thread, NULL, prune, pruner) == 0;
@@ -224,6 +254,10 @@ static int attach(struct archiver *a, struct pl_reason *why)
                               why);
     if (info.number > head->number)
         return begin_timeline(a, &info, "the newest commits of the last one are missing", why);
+    /* --once has no pruner that would notice it. */
+    if (a->options->runs_once && head->base_count > 0 &&
+        lacks_commit(a->timeline, pl_commit_newest_base(head)->first_commit, head->number, &a->logger))
+        a->collector.needs_base = true;
     return activate(a, &info, info.label);
 }
 

@@ -240,6 +240,27 @@ describe("an archive in a folder #direct", function()
     assert.are.equal(1, #at:run "ls -d archive/*/":gsub("[^\n]", ""))
   end)
 
+  it("makes a new base if a commit since the last one is missing", function()
+    local function lose_commit(id)
+      put(id)
+      local victim = object(tonumber(once():match "in commit (%d+)"))
+      put(id + 1)
+      once()
+      at:run("rm " .. victim)
+      refuses_restore("", "is missing")
+    end
+    once()
+    lose_commit(2)
+    assert.is_truthy(once():find "the archive lacks a commit")
+    expect_latest()
+
+    lose_commit(4)
+    store:start(at.server.address)
+    store:wait_for_log "the archive lacks a commit"
+    store:wait_for_log "archived a base"
+    expect_latest()
+  end)
+
   it("changes its key, and shows neither keys nor items", function()
     local said = once()
     at:run "mv key old && perilune secret new && cat new old >key && chmod 600 key"
