@@ -14,13 +14,28 @@
 
 enum { NUMBER_DIGITS = 20 };
 
+/* The file has the form of a cluster's secret, and the reader's errors call it that. */
+static int read_key(struct pl_timeline *timeline, const char *path, struct pl_reason *why)
+{
+    static const char secret[] = "the cluster's secret";
+    struct pl_reason failure = { { 0 } };
+    int rc = pl_secrets_read(path, &timeline->secrets, &failure);
+    const char *text = failure.text, *at = strstr(text, secret);
+
+    if (rc == 0)
+        return 0;
+    if (at == NULL)
+        return pl_reason_set(why, rc, "%s", pl_reason_text(&failure, rc));
+    return pl_reason_set(why, rc, "%.*sthe key file%s", (int)(at - text), text, at + strlen(secret));
+}
+
 int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
                      const char *key_path, struct pl_reason *why)
 {
     int rc;
 
     *timeline = (struct pl_timeline){ .options = options, .is_encrypted = key_path != NULL };
-    rc = key_path == NULL ? 0 : pl_secrets_read(key_path, &timeline->secrets, why);
+    rc = key_path == NULL ? 0 : read_key(timeline, key_path, why);
     return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
 }
 

@@ -349,7 +349,7 @@ describe("an archive in a folder #direct", function()
     end
     store:fails("archive list", "", "there is no archive in archive")
     at:fails("perilune archive list ftp://a --unencrypted", "must be a folder or s3://")
-    at:fails("perilune archive list a --key-file absent", "absent")
+    at:fails("perilune archive list a --key-file absent", "cannot read the key file absent")
     at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted", "add --s3-endpoint URL")
     at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted --s3-endpoint http://" .. at.server.address,
       "S3 needs credentials")
