@@ -3,13 +3,31 @@
 
 #include "base/text.h"
 #include "cli/format/cancel.h"
+#include "cli/format/file.h"
 #include "cli/repository/read_ahead.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { NUMBER_DIGITS = 20 };
+
+/* The file has the form of a cluster's secret, and the reader's errors call it that. */
+static int read_key(struct pl_timeline *timeline, const char *path, struct pl_reason *why)
+{
+    static const char secret[] = "the cluster's secret";
+    struct pl_reason failure = { { 0 } };
+    int rc = pl_secrets_read(path, &timeline->secrets, &failure);
+    const char *text = failure.text, *at = strstr(text, secret);
+
+    if (rc == 0)
+        return 0;
+    if (at == NULL)
+        return pl_reason_set(why, rc, "%s", pl_reason_text(&failure, rc));
+    return pl_reason_set(why, rc, "%.*sthe key file%s", (int)(at - text), text, at + strlen(secret));
+}
 
 int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
                      const char *key_path, struct pl_reason *why)
@@ -17,7 +35,7 @@ int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_op
     int rc;
 
     *timeline = (struct pl_timeline){ .options = options, .is_encrypted = key_path != NULL };
-    rc = key_path == NULL ? 0 : pl_secrets_read(key_path, &timeline->secrets, why);
+    rc = key_path == NULL ? 0 : read_key(timeline, key_path, why);
     return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
 }
 
@@ -192,12 +210,30 @@ int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, s
     return rc;
 }
 
+/* If the disk is not mounted, a commit would land in the empty mount point, and later be missing among the others. */
+static int check_folder(const struct pl_timeline *timeline, struct pl_reason *why)
+{
+    const char *destination = timeline->repository->destination;
+    char path[PATH_MAX];
+    int rc;
+
+    if (pl_repository_is_s3(destination))
+        return 0;
+    rc = pl_path_format(path, why, "%s/%s", destination, timeline->name);
+    if (rc != 0 || access(path, F_OK) == 0 || errno != ENOENT)
+        return rc;
+    return pl_reason_set(why, PL_EIO, "the folder %s is gone: it was deleted, or its disk is not mounted",
+                         path);
+}
+
 int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *commit, struct pl_bytes pieces,
                       struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
-    int rc;
+    int rc = commit->number > 1 ? check_folder(timeline, why) : 0;
 
+    if (rc != 0)
+        return rc;
     name_object(timeline, commit->number, name);
     pl_buf_clear(&timeline->content);
     pl_commit_encode(commit, &timeline->content);

@@ -111,6 +111,21 @@ describe("an archive in a folder #direct", function()
     store:run "archive verify"
   end)
 
+  it("writes nothing into an empty mount point, and goes on when the disk is back", function()
+    at:run "mkdir disk empty && ln -s disk archive"
+    local archiver = store:start(at.server.address)
+    store:wait_for_log "archived a base"
+    at:run "ln -sfT empty archive"
+    put(2)
+    store:wait_for_log "its disk is not mounted"
+    at:run "ln -sfT disk archive && rmdir empty"
+    store:wait_for_log "archiving works again"
+    store:stop(archiver)
+    once()
+    expect_latest()
+    store:run "archive verify"
+  end)
+
   it("refuses a second destination until ARCHIVE OFF", function()
     once()
     local other = archive.open(at.folder, "other")
@@ -225,6 +240,27 @@ describe("an archive in a folder #direct", function()
     assert.are.equal(1, #at:run "ls -d archive/*/":gsub("[^\n]", ""))
   end)
 
+  it("makes a new base if a commit since the last one is missing", function()
+    local function lose_commit(id)
+      put(id)
+      local victim = object(tonumber(once():match "in commit (%d+)"))
+      put(id + 1)
+      once()
+      at:run("rm " .. victim)
+      refuses_restore("", "is missing")
+    end
+    once()
+    lose_commit(2)
+    assert.is_truthy(once():find "the archive lacks a commit")
+    expect_latest()
+
+    lose_commit(4)
+    store:start(at.server.address)
+    store:wait_for_log "the archive lacks a commit"
+    store:wait_for_log "archived a base"
+    expect_latest()
+  end)
+
   it("changes its key, and shows neither keys nor items", function()
     local said = once()
     at:run "mv key old && perilune secret new && cat new old >key && chmod 600 key"
@@ -313,7 +349,7 @@ describe("an archive in a folder #direct", function()
     end
     store:fails("archive list", "", "there is no archive in archive")
     at:fails("perilune archive list ftp://a --unencrypted", "must be a folder or s3://")
-    at:fails("perilune archive list a --key-file absent", "absent")
+    at:fails("perilune archive list a --key-file absent", "cannot read the key file absent")
     at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted", "add --s3-endpoint URL")
     at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted --s3-endpoint http://" .. at.server.address,
       "S3 needs credentials")
