@@ -3,6 +3,7 @@
 
 #include "daemon/local/local.h"
 #include "model/json/json.h"
+#include "node/archive/call.h"
 #include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
 #include "node/node_instance.h"
@@ -319,6 +320,11 @@ void pl_node_count_order_wait(struct pl_node *node)
     (void)node;
 }
 
+void pl_node_count_misrouted_call(struct pl_node *node)
+{
+    (void)node;
+}
+
 struct pl_relay *pl_node_relay(struct pl_node *node)
 {
     (void)node;
@@ -551,6 +557,13 @@ int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table,
                         void *state, struct pl_node_backup **out)
 {
     (void)attachment, (void)table, (void)done, (void)state, (void)out;
+    return PL_EOVERLOAD;
+}
+
+int pl_node_archive(struct pl_attachment *attachment, const struct pl_archive_request *request,
+                    pl_node_archive_fn done, void *state)
+{
+    (void)attachment, (void)request, (void)done, (void)state;
     return PL_EOVERLOAD;
 }
 
