@@ -676,7 +676,7 @@ static const struct {
     { "Common", " scripts watch data in-memory seed seed-var listen http " },
     { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins console " },
     { "Monitoring", " log-format log-level slow-ms admin " },
-    { "Storage", " partitions sync memory-mb runs runs-after-bytes"
+    { "Storage", " partitions sync memory-mb vector-memory-mb archive-keep-mb hold runs runs-after-bytes"
                  " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
     { "Connections", " io-threads max-connections max-line-bytes max-in-flight client-memory-mb idle-timeout "
                      "stall-timeout drain-timeout " },
