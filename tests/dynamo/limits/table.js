@@ -118,6 +118,11 @@ export const LIMITS = {
     limit("Local indexes", 5, 36, /5 local indexes|1048576/, (w, n) => define(w, { indexes: map(n, "Index", () => ({ sort_key: "l:S" })) })),
     limit("Global indexes", 20, 42, /20 global indexes|1048576/, (w, n) =>
       define(w, { indexes: map(n, "Index", () => ({ partition_key: "g:S" })) })),
+    limit("Vector indexes", 5, 48, /5 vector indexes|1048576/, (w, n) =>
+      define(w, { indexes: map(n, "Index", () => ({ vector: "v", dimensions: 2 })) })),
+    limit("Dimensions of a vector index", 4096, Infinity, /dimensions/, (w, n) => define(w, { indexes: { Near: { vector: "v", dimensions: n } } })),
+    limit("Filters of a vector index", 18, 14, /at most 18 attributes|1048576/, (w, n) =>
+      define(w, { indexes: { Near: { vector: "v", dimensions: 2, filters: list(n, (i) => `f${i}:S`) } } })),
     limit("Partition key attributes of a global index", 4, 14, /at most 4 key|1048576/, (w, n) =>
       define(w, { indexes: { ByG: { partition_key: list(n, (i) => `g${i}:S`) } } })),
     limit("Sort key attributes of a global index", 4, 14, /at most 4 key|1048576/, (w, n) =>
