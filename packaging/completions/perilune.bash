@@ -17,7 +17,7 @@ _perilune() {
       return
       ;;
     *'|'*) words=${argument//|/ } ;;
-    '') [[ $words ]] || words=$("$program" help "$command" 2>/dev/null | sed -n 's/^  \(-[a-zA-Z-]*\) .*/\1/p') ;;
+    '') [[ $words ]] || words=$("$program" help "$command" 2>/dev/null | sed -n 's/^  \(-[a-zA-Z0-9-]*\) .*/\1/p') ;;
   esac
   mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
 }

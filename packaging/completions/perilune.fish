@@ -21,7 +21,7 @@ function __perilune_words
         case '*|*'
             string split '|' $argument
         case ''
-            string replace -rf '^  (-[a-z-]+)( \S+)? +(.*)' '$1\t$3' $help
+            string replace -rf '^  (-[a-z0-9-]+)( \S+)? +(.*)' '$1\t$3' $help
             if string match -q -r ' (DATA|FOLDER|DIR$)' $help[1]
                 __fish_complete_directories (commandline -ct)
             else if string match -q -r ' (FILE|\[FILE\])$' $help[1]

@@ -57,7 +57,7 @@ end
 
 --- The flags that a command's help names, in byte order.
 local function flags(command)
-  return all(run(program .. " help " .. command), "\n  (%-[%a-]+)")
+  return all(run(program .. " help " .. command), "\n  (%-[%w-]+)")
 end
 
 --- The installed program, serving until the test ends it.
@@ -163,7 +163,7 @@ describe("cmake --install #long", function()
       for _, command in ipairs(commands()) do
         local section = manual:match("\n%.SH PERILUNE " .. command:upper() .. "\n(.-)\n%.SH ")
         assert(section, "it has no section for " .. command)
-        assert.are.same(flags(command), all(section, "\n\\fB(%-[%a-]+)\\fR"))
+        assert.are.same(flags(command), all(section, "\n\\fB(%-[%w-]+)\\fR"))
       end
       assert(#flags("serve") > 20, "hardly any flag")
       assert.are.equal(#commands(), #all(manual, "\n%.SH PERILUNE (%u+)"))
@@ -207,6 +207,7 @@ describe("cmake --install #long", function()
         assert.are.same(flags("serve"), offered "perilune serve --")
         assert.are.same(flags("serve"), offered "perilune serve --print-config --")
         assert.are.same(flags("shell"), offered "perilune shell -")
+        assert.are.same(flags("restore"), offered "perilune restore -")
         assert.are.same({ "--cut-journal" }, offered "perilune check -")
       end)
 
