@@ -81,7 +81,7 @@ static void end_search(struct run *run, double scores[WANTED])
 
 static bool finds(struct rig *r, struct pl_vector_blocks *blocks, int first, int second, int third)
 {
-    double scores[WANTED];
+    double scores[WANTED] = { 0 };
     struct run run;
 
     begin_search(r, blocks, &run);
