@@ -203,7 +203,7 @@ describe("an archive in a folder #direct", function()
       at:run "perilune import $AT Things rows"
       return at:ask("ARCHIVE LOG 0 " .. cursor):find '"state":"trimmed"'
     end)
-    at:run "rm archive && mv away archive"
+    at:run "ln -sfT away archive" -- in one step, or the archiver could create the folder anew
     store:wait_for_log "the archive has a gap"
     store:wait_for_log "archived a base"
     store:stop(archiver)

@@ -78,6 +78,7 @@ end
 
 --- Kill all archivers. None may have ended by itself.
 function archive:close()
+  for archiver in pairs(self.running) do server.execute("kill -KILL " .. archiver.pid) end -- in case a check fails
   for archiver in pairs(self.running) do self:stop(archiver, "KILL") end
 end
 

@@ -31,6 +31,11 @@ function server.execute(line)
   return text, how == "exit" and code or -code
 end
 
+--- Closing a pipe waits for its process. So a server that a failed spec has left would keep the spec from ending.
+function server:__gc()
+  if io.type(self.pipe) == "file" then server.execute("kill -KILL " .. self.pid) end
+end
+
 --- Run `perilune WORD...` to its end. One that should have ended and serves instead is stopped (code 124).
 function server.run(...)
   return server.execute(command_line({ "timeout", "60", program, ... }))
