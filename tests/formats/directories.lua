@@ -154,13 +154,17 @@ local function transaction(k, ...)
   return ("TRANSACT [%s]"):format(table.concat(puts, ","))
 end
 
---- The disk of g3 hangs, and then the node is killed. It leaves a committed transaction that no group has applied,
--- one that is prepared but has not committed, and queued index entries.
-local function interrupt_ring(stage)
+local function found_ring(stage)
   stage:serve(BEGIN_MS, "--peer", "127.0.0.1:0", "--ring", "--bootstrap-expect", "1", "--voters", "1", "--groups", "4",
     "--partitions", "8")
   await(stage, "RING", '"g3".*"balanced":true')
   tell(stage, "RING PAUSE")
+end
+
+--- The disk of g3 hangs, and then the node is killed. It leaves a committed transaction that no group has applied,
+-- one that is prepared but has not committed, and queued index entries.
+local function interrupt_ring(stage)
+  found_ring(stage)
   fill(stage)
   local keys = keys_by_group(stage)
   tell(stage, transaction(100, keys[0][1], keys[1][1], keys[2][1], keys[3][1]))
@@ -195,6 +199,50 @@ local function look_at_ring(say, keys)
   -- Each attempt of a transaction draws sequence numbers, so those of the last two vary.
   look(8 + 4 + 3 + 2 + 2, (LOOK:gsub("  TAIL[^\n]*\n", "")))
   say.await("CHECK", '"locks":0,"commits":0,"queued_entries":0,"fault_count":0')
+end
+
+local function addition(k, amount, ...)
+  local updates = {}
+  for i, key in ipairs { ... } do
+    updates[i] = ('{"update":"Things","key":{"P":"%s","K":%d},"set":"ADD N %d"}'):format(key, k, amount)
+  end
+  return ("TRANSACT [%s]"):format(table.concat(updates, ","))
+end
+
+--- Two transactions share the lock of an item in g1 when the node is killed, and only the first has committed. A third
+-- has changed the item since they were prepared.
+local function interrupt_additions(stage)
+  found_ring(stage)
+  tell(stage, 'CREATE Things {"partition_key":"P:S","sort_key":"K:N"}')
+  local keys = keys_by_group(stage)
+  local hot = keys[1][1]
+  for _ = 1, 100 do -- contention enables the feature
+    local client <close> = stage:begin(("#1 " .. addition(0, 1, keys[2][1], hot)):rep(50, "\n"))
+    for _ = 1, 50 do assert(client:reply():match "^#1 OK") end
+    if stage:ask "STATS"[1]:match '"shared_adds":[1-9]' then break end
+  end
+  tell(stage, addition(1, 1, keys[3][1], hot))
+  await(stage, "STATS", '"locks":0,.*"unresolved_commits":0')
+  server.execute "sleep 1" -- until g3 has synced the end of that
+
+  stage:hang_at_sync(3, 2)
+  local _ <close> = stage:begin(addition(1, 10, keys[3][1], hot))
+  await(stage, "STATS", '"locks":2,.*"unresolved_commits":1')
+  local _ <close> = stage:begin(addition(1, 100, keys[0][1], hot, keys[3][1]))
+  await(stage, "STATS", '"locks":[45],')
+  tell(stage, addition(1, 1000, keys[2][1], hot))
+  stage:kill()
+  return keys
+end
+
+local function look_at_additions(say, keys)
+  local hot = ('Things {"P":"%s","K":1}'):format(keys[1][1])
+  say "check"
+  say.at(BEGIN_MS + MINUTE_MS, "--voters", "1", "--groups", "4")
+  say.await("GET " .. hot .. " CONSISTENT", '"N":1011,')
+  say.await("UPDATE " .. hot .. " SET Seen = true", "^OK") -- no lock is left
+  say.await("CHECK", '"locks":0,"commits":0,"queued_entries":0,"fault_count":0')
+  say "SCAN Things CONSISTENT"
 end
 
 -- ---- values, keys and definitions -----------------------------------------------------------------------
@@ -1099,6 +1147,7 @@ return {
     end,
   },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
+  { name = "shared_locks", format = 4, make = interrupt_additions, ask = look_at_additions },
   {
     name = "backup", format = 4, scripts = "features",
     make = function(stage)
