@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-/** The number of cores on which this process may run. At least 1. */
+/** The number of cores on which this process may run, or the CPU quota of its container if that is lower. At least 1. */
 uint32_t pl_machine_core_count(void);
 
 /** The memory that this process may use: that of the machine, or the limit of its container if that is lower. */
@@ -28,5 +28,8 @@ uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *
 
 /** The same for what these limits leave. */
 uint64_t pl_machine_cgroup_free_bytes(const char *membership_path, const char *mount_path);
+
+/** The same for their CPU quotas, in cores, rounded up. */
+uint64_t pl_machine_cgroup_core_count(const char *membership_path, const char *mount_path);
 
 #endif

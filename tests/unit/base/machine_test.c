@@ -56,6 +56,40 @@ static void cached_files_count_as_free_and_files_in_memory_do_not(void)
     CHECK(free_of("0::/tests\n") == 600);
 }
 
+static uint64_t cores_of(const char *membership)
+{
+    write_text("cgroup", membership);
+    return pl_machine_cgroup_core_count(scratch_path(scratch(), "cgroup"), scratch());
+}
+
+static void the_lowest_cpu_quota_is_rounded_up_to_cores(void)
+{
+    CHECK(mkdir(scratch_path(scratch(), "pod"), 0700) == 0);
+    CHECK(mkdir(scratch_path(scratch(), "pod/server"), 0700) == 0);
+    write_text("pod/server/cpu.max", "max 100000\n");
+    CHECK(cores_of("0::/pod/server\n") == UINT64_MAX);
+    write_text("pod/cpu.max", "400000 100000\n");
+    CHECK(cores_of("0::/pod/server\n") == 4);
+    write_text("pod/server/cpu.max", "125000 50000\n");
+    CHECK(cores_of("0::/pod/server\n") == 3);
+    write_text("pod/server/cpu.max", "1000 100000\n");
+    CHECK(cores_of("0::/pod/server\n") == 1);
+    write_text("pod/server/cpu.max", "1000 0\n");
+    CHECK(cores_of("0::/pod/server\nnonsense\n1:cpu\n") == 4);
+}
+
+static void version_1_has_the_cpu_quota_in_two_files(void)
+{
+    CHECK(mkdir(scratch_path(scratch(), "cpu"), 0700) == 0);
+    write_text("cpu/cpu.cfs_period_us", "100000\n");
+    write_text("cpu/cpu.cfs_quota_us", "-1\n");
+    CHECK(cores_of("3:cpu,cpuacct:/docker/1f\n") == UINT64_MAX);
+    write_text("cpu/cpu.cfs_quota_us", "150000\n");
+    CHECK(cores_of("3:cpu,cpuacct:/docker/1f\n") == 2);
+    CHECK(cores_of("3:cpuacct,cpu:/\n") == 2);
+    CHECK(cores_of("2:cpuset:/docker/1f\n") == UINT64_MAX);
+}
+
 static void without_control_groups_the_machine_is_the_limit(void)
 {
     CHECK(pl_machine_cgroup_limit_bytes(scratch_path(scratch(), "absent"), scratch()) == UINT64_MAX);
@@ -69,6 +103,8 @@ int main(void)
     RUN(the_lowest_limit_on_the_way_to_the_root_counts);
     RUN(a_container_of_version_1_has_its_group_as_the_root);
     RUN(cached_files_count_as_free_and_files_in_memory_do_not);
+    RUN(the_lowest_cpu_quota_is_rounded_up_to_cores);
+    RUN(version_1_has_the_cpu_quota_in_two_files);
     RUN(without_control_groups_the_machine_is_the_limit);
     return test_summary();
 }
