@@ -104,9 +104,11 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
 bool pl_procedure_retry(struct pl_operation *op)
 {
     struct pl_procedure_call *call = pl_procedure_call_of(op);
+    bool is_restart = call->commit.is_discarded;
 
     pl_commit_discard(op);
-    if (call->needs_worker || ++call->conflicts < PL_RUNNER_CONFLICTS_MAX)
+    if (call->needs_worker || (is_restart && call->restarts++ < PL_PROCEDURE_RESTARTS_MAX) ||
+        ++call->conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;
     op->reply.rc = pl_operation_refuse(
         op, PL_ECONFLICT, "the procedure conflicted with other writes %d times, and wrote nothing",

@@ -21,6 +21,7 @@ struct pl_procedure_call {
     struct pl_value result;
     uint32_t conflicts;
     uint32_t abandoned_runs;
+    uint32_t restarts;    /* see pl_procedure_retry() */
     bool needs_worker;    /* its PL_ECONFLICT is no conflict: the shard could not run it directly */
     bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */
@@ -41,7 +42,14 @@ static inline struct pl_procedure_call *pl_procedure_call_of(const struct pl_ope
 int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
                      struct pl_runner *runner, struct pl_buf *scratch);
 
-/** `op` has come back with PL_ECONFLICT. True: it is ready to run again. False: it has its final reply. */
+enum { PL_PROCEDURE_RESTARTS_MAX = 8 };
+
+/**
+ * `op` has come back with PL_ECONFLICT. True: it is ready to run again. False: it has its final reply.
+ *
+ * A direct run that has waited for a lock may then need other locks or groups, and comes back discarded. Nothing that it read
+ * was outdated, so only after PL_PROCEDURE_RESTARTS_MAX such restarts do they count as conflicts, which ends the call in time.
+ */
 bool pl_procedure_retry(struct pl_operation *op);
 
 #endif

@@ -275,8 +275,10 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
         atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
     } else if (rc == PL_ECONFLICT) {
-        atomic_fetch_add(&procedures->counts->conflicts, !pl_procedure_call_of(op)->needs_worker);
+        uint32_t before = pl_procedure_call_of(op)->conflicts;
+
         rc = pl_procedure_retry(op) ? 0 : PL_ECONFLICT;
+        atomic_fetch_add(&procedures->counts->conflicts, pl_procedure_call_of(op)->conflicts - before);
     } else {
         log_failure(procedures, op);
     }
