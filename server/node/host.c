@@ -46,10 +46,23 @@ static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
     pl_tables_unref(before);
 }
 
+/* The newest tables are not the reload's if that was lost with the lead, but then the catalog has other modules too. */
+static bool has_published_reload(struct pl_host *host, struct pl_shard *shard)
+{
+    struct pl_tables *visible = pl_replica_tables(host->replica), *newest = pl_shard_newest_tables(shard);
+    bool is_published = visible == newest && pl_shard_has_modules(shard);
+
+    pl_tables_unref(visible);
+    pl_tables_unref(newest);
+    return is_published;
+}
+
 static void shard_turned(void *state, struct pl_shard *shard)
 {
     struct pl_host *host = state;
 
+    if (host->reload_gate.is_closed && has_published_reload(host, shard))
+        pl_reload_gate_open(&host->reload_gate);
     if (!host->node->options.no_background_work)
         pl_loader_turn(&host->loader, shard);
     if (host->group != PL_META_GROUP) /* that one leads only with its modules */
@@ -72,7 +85,7 @@ static void shard_finished(void *state, struct pl_operation *first)
 
         if (attachment == NULL) {
             next = first->next;
-            atomic_fetch_sub(&host->pending_reloads, 1);
+            pl_reload_gate_end(&host->reload_gate);
             pl_attachment_post(first->owner); /* a reload's */
             first = next;
             continue;
@@ -108,7 +121,7 @@ static struct pl_workers_options workers_options(struct pl_host *host)
                                         .script_log = node->script_log,
                                         .http = node->options.http,
                                         .run_lock = &host->run_lock,
-                                        .pending_reloads = &host->pending_reloads,
+                                        .reload_gate = &host->reload_gate,
                                         .relay = &node->relay };
 }
 
@@ -138,6 +151,7 @@ static void free_host(struct pl_host *host)
     pl_triggers_free(host->triggers);
     pl_procedures_free(host->procedures);
     pl_run_lock_deinit(&host->run_lock);
+    pl_reload_gate_deinit(&host->reload_gate);
     pl_buf_deinit(&host->defined);
     pl_buf_deinit(&host->defined_procedures);
     pl_tables_unref(host->compared);
@@ -158,6 +172,7 @@ int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, stru
     pthread_mutex_init(&host->start_lock, NULL);
     pthread_mutex_init(&host->lock, NULL);
     pl_run_lock_init(&host->run_lock);
+    pl_reload_gate_init(&host->reload_gate);
     rc = new_workers(host, why);
     if (rc == 0)
         rc = pl_loader_open(&host->loader, host, why);

@@ -20,11 +20,11 @@ struct pl_host {
     struct pl_host *next;       /* among those of the other groups (placement.c) */
     struct pl_replica *replica; /* NULL until it is open */
     struct pl_loader loader;
+    struct pl_reload_gate reload_gate;
     struct pl_procedures *procedures;
-    struct pl_run_lock run_lock;  /* shared by procedures and triggers */
-    atomic_uint pending_reloads;  /* whose modules the workers may have, but not yet their tables */
-    struct pl_triggers *triggers; /* NULL: there are no modules, and so no functions to run */
-    struct pl_tasks *tasks;       /* NULL if `triggers` is */
+    struct pl_run_lock run_lock;             /* shared by procedures and triggers */
+    struct pl_triggers *triggers;            /* NULL: there are no modules, and so no functions to run */
+    struct pl_tasks *tasks;                  /* NULL if `triggers` is */
     struct pl_attachment_source attachments; /* of the workers */
     pthread_mutex_t start_lock;              /* held while the workers of those two are started */
     atomic_bool may_start;                   /* they are neither started nor stopped */

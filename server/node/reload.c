@@ -54,11 +54,11 @@ static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
     struct reload *reload = pl_container_of(job, struct reload, switching);
     int rc;
 
-    atomic_fetch_add(&reload->host->pending_reloads, 1);
+    pl_reload_gate_begin(&reload->host->reload_gate);
     rc = pl_scripts_install(&reload->scripts, reload->host, shard, &reload->op);
     if (rc == 0)
         return;
-    atomic_fetch_sub(&reload->host->pending_reloads, 1);
+    pl_reload_gate_end(&reload->host->reload_gate);
     pl_operation_fail(&reload->op, rc, NULL);
     pl_attachment_post(&reload->job.message);
 }

@@ -4,6 +4,7 @@ add_library(pl_node_worker STATIC
   jobs.c
   procedures.c
   relay.c
+  reload_gate.c
   task_pool.c
   tasks.c
   triggers.c

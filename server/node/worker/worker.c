@@ -37,8 +37,6 @@ void pl_workers_deinit(struct pl_workers *pool)
 
 /* ---- modules ---------------------------------------------------------------------------------------- */
 
-enum { RELOAD_POLL_NS = 200000 };
-
 static uint64_t script_monotonic_ns(void *state)
 {
     struct pl_workers *pool = state;
@@ -115,8 +113,7 @@ void pl_worker_await_tables(struct pl_worker *worker)
     /* Only a worker with its own thread can run beside the shard. */
     if (!pool->options.threads || worker->attachment == NULL)
         return;
-    while (atomic_load(pool->options.pending_reloads) > 0 && !atomic_load(&pool->stopping))
-        nanosleep(&(struct timespec){ .tv_nsec = RELOAD_POLL_NS }, NULL);
+    pl_reload_gate_wait(pool->options.reload_gate, &pool->stopping);
     pl_router_renew_tables(pl_attachment_router(worker->attachment));
 }
 
@@ -258,6 +255,7 @@ int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*b
 
 void pl_workers_join(struct pl_workers *pool)
 {
+    pl_reload_gate_wake(pool->options.reload_gate);
     for (uint32_t i = 0; i < pool->count; i++) {
         if (pool->all[i].has_thread)
             pthread_join(pool->all[i].thread, NULL);

@@ -6,6 +6,7 @@
 #include "engine/script/script.h"
 #include "node/procedure/executor.h"
 #include "node/replica/attachment.h"
+#include "node/worker/reload_gate.h"
 
 /**
  * A pool of workers that run Lua functions: triggers, procedures or tasks. Each worker has its own Lua state
@@ -23,11 +24,11 @@ struct pl_workers_options {
     struct pl_trusted_clock *trust; /* of which `clock` is the view */
     struct pl_random random;
     const struct pl_logger *logger;
-    struct pl_script_log *script_log;   /* NULL: failures are not logged */
-    const struct pl_http_sender *http;  /* for tasks; NULL: the network */
-    struct pl_run_lock *run_lock;       /* node/procedure/run_lock.h */
-    const atomic_uint *pending_reloads; /* see pl_worker_await_tables() */
-    struct pl_relay *relay;             /* to the other groups of a ring */
+    struct pl_script_log *script_log;  /* NULL: failures are not logged */
+    const struct pl_http_sender *http; /* for tasks; NULL: the network */
+    struct pl_run_lock *run_lock;      /* node/procedure/run_lock.h */
+    struct pl_reload_gate *reload_gate;
+    struct pl_relay *relay; /* to the other groups of a ring */
 };
 
 struct pl_worker {
@@ -86,11 +87,7 @@ void pl_workers_switch(struct pl_workers *pool, struct pl_worker_scripts *script
 /** The worker's newest modules, or NULL if it has none. The result of the previous call may be freed. */
 struct pl_script *pl_worker_script(struct pl_worker *worker);
 
-/**
- * A reload gives the workers its modules at once, but readers get its tables only when they are durable. New code must not run
- * in between, because it would miss its migrations and indexes. So a worker that has taken new modules waits here until the shard
- * has answered every reload, which it also does when it fails. pl_worker_script() calls this by itself.
- */
+/** Wait for the tables of the modules that the worker has just taken (reload_gate.h). pl_worker_script() does this by itself. */
 void pl_worker_await_tables(struct pl_worker *worker);
 
 /**
@@ -107,7 +104,7 @@ int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*b
  */
 bool pl_worker_run_here(struct pl_worker *worker, struct pl_operation *op);
 
-/** Wait until the threads have ended. A second call does nothing. */
+/** Wait until the threads have ended, after `stopping` was set. A second call does nothing. */
 void pl_workers_join(struct pl_workers *pool);
 /** Close the attachments, once the threads have ended. A second call does nothing. */
 void pl_workers_detach(struct pl_workers *pool);
