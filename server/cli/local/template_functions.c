@@ -62,6 +62,23 @@ static const struct pl_element *split_text(const struct pl_template *t, const st
     return list;
 }
 
+static const char *join(const struct pl_template *t, const struct pl_element *list, const char *delimiter)
+{
+    const char *text = NULL;
+
+    for (const struct pl_element *part = list->first; part != NULL; part = part->next) {
+        const struct pl_element *value = pl_template_evaluate(t, part);
+
+        if (value != NULL && value->kind != PL_ELEMENT_TEXT)
+            cannot_evaluate(t, PL_ECONFIG, part, "a part of Fn::Join", "it is not a text");
+        else if (value != NULL)
+            text = text == NULL
+                       ? pl_template_text(t, value)
+                       : pl_template_format(t, "%s%s%s", text, delimiter, pl_template_text(t, value));
+    }
+    return text == NULL ? "" : text;
+}
+
 /* ---- references ------------------------------------------------------------------------------------- */
 
 const char *pl_template_resolve(const struct pl_template *t, const struct pl_element *value)
@@ -118,6 +135,44 @@ static const char *type_of_parameter(const struct pl_template *t, const char *na
     return pl_template_text(t, pl_template_get(t, declared(t, "Parameters", name), "Type"));
 }
 
+/* The Default and the AllowedValues of such a parameter are keys in the Parameter Store, and not values. */
+static bool is_in_parameter_store(const struct pl_template *t, const char *name)
+{
+    return strstr(type_of_parameter(t, name), "SSM::Parameter::Value") != NULL;
+}
+
+static bool has_text(const struct pl_template *t, const struct pl_element *list, const char *text)
+{
+    for (const struct pl_element *element = list->first; element != NULL; element = element->next)
+        if (strcmp(text_of(t, element), text) == 0)
+            return true;
+    return false;
+}
+
+/* The value of --seed-var, or NULL. As in CloudFormation, each element of a list must be among the AllowedValues. */
+static const struct pl_element *given_parameter(const struct pl_template *t, const struct pl_element *at,
+                                                const char *name)
+{
+    const char *given = pl_template_given(t, name);
+    const struct pl_element *allowed =
+        given == NULL || is_in_parameter_store(t, name)
+            ? NULL
+            : pl_template_get(t, declared(t, "Parameters", name), "AllowedValues");
+    const struct pl_element *parts = NULL;
+
+    if (pl_element_is(allowed, PL_ELEMENT_LIST)) {
+        bool is_list = strstr(type_of_parameter(t, name), "List") != NULL;
+
+        parts = split_text(t, at, given, is_list ? "," : "", is_list);
+    }
+    for (const struct pl_element *part = pl_element_first(parts); part != NULL; part = part->next)
+        if (!has_text(t, allowed, part->text))
+            return pl_template_fail(t, PL_ECONFIG, allowed,
+                                    "--seed-var gives %s the value \"%s\", but its AllowedValues are %s",
+                                    name, part->text, join(t, allowed, ", "));
+    return pl_template_new_text(t, at, given);
+}
+
 /* What the parent passes counts more than --seed-var, whose value may be meant for the parent's parameter of the same name. */
 static const struct pl_element *look_up(const struct pl_template *t, const struct pl_element *at,
                                         const char *name)
@@ -127,10 +182,8 @@ static const struct pl_element *look_up(const struct pl_template *t, const struc
                             *properties;
 
     if (value == NULL)
-        value = pl_template_new_text(t, at, pl_template_given(t, name));
-    /* The Default of such a parameter is a key in the Parameter Store, and not the value. */
-    if (value == NULL && !is_plain_json(t) &&
-        strstr(type_of_parameter(t, name), "SSM::Parameter::Value") != NULL)
+        value = given_parameter(t, at, name);
+    if (value == NULL && !is_plain_json(t) && is_in_parameter_store(t, name))
         return pl_template_fail(t, PL_ENOTFOUND, at,
                                 "only AWS knows the value of %s: add --seed-var %s=VALUE", name, name);
     if (value == NULL)
@@ -156,23 +209,6 @@ static const struct pl_element *call_ref(const struct pl_template *t, const stru
     return pl_element_is(value, PL_ELEMENT_TEXT) && strstr(type, "List") != NULL
                ? split_text(t, argument, value->text, ",", true)
                : value;
-}
-
-static const char *join(const struct pl_template *t, const struct pl_element *list, const char *delimiter)
-{
-    const char *text = NULL;
-
-    for (const struct pl_element *part = list->first; part != NULL; part = part->next) {
-        const struct pl_element *value = pl_template_evaluate(t, part);
-
-        if (value != NULL && value->kind != PL_ELEMENT_TEXT)
-            cannot_evaluate(t, PL_ECONFIG, part, "a part of Fn::Join", "it is not a text");
-        else if (value != NULL)
-            text = text == NULL
-                       ? pl_template_text(t, value)
-                       : pl_template_format(t, "%s%s%s", text, delimiter, pl_template_text(t, value));
-    }
-    return text == NULL ? "" : text;
 }
 
 /* A value that exists only after a deployment. */

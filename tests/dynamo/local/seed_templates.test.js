@@ -107,6 +107,18 @@ test("evaluates CloudFormation's YAML, with its defaults or with --seed-var", as
   await assertLogged(server, /no table depends on Stgae/, /stack.template:49: Here: skipped/);
 });
 
+test("takes only the AllowedValues of a parameter from --seed-var", async (t) => {
+  const folder = folderWith({ "t.yml": `Parameters:
+  Stage: { Type: String, Default: dev, AllowedValues: [dev, prod] }
+  Zones: { Type: CommaDelimitedList, Default: a, AllowedValues: [a, b] }
+Resources:\n${named("Main", "!Join ['-', [!Ref Stage, !Select [0, !Ref Zones]]]")}` });
+  assert.deepEqual(await tablesOf((await start(t, folder, "Stage=prod", "Zones=b, a")).client), ["prod-b"]);
+  for (const [variable, message] of [
+    ["Stage=prd", /t.yml:2: .*gives Stage the value "prd", but its AllowedValues are dev, prod/],
+    ["Zones=a,c", /t.yml:3: .*gives Zones the value "c"/],
+  ]) fails(78, message, "-inMemory", "--seed", folder, "--seed-var", variable);
+});
+
 test("reads SAM's simple tables and nested applications", async (t) => {
   const server = await start(t, folderWith({
     "child.yaml": `Parameters: { Prefix: { Type: String } }\nResources:\n${named("Inner", "!Sub ${Prefix}-inner")}`,
