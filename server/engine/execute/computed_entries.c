@@ -2,11 +2,14 @@
 #include "engine/execute/computed_entries.h"
 
 #include "engine/script/sentence.h"
+#include "model/json/json.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 /* A resolve cannot fail, so the results that stay locked must fit into one change beside the effects of a write. */
 enum { PREPARED_BYTES_MAX = 8 << 20 };
+
+enum { SHOWN_VALUE_BYTES_MAX = 60 };
 
 /* ---- keys and places -------------------------------------------------------------------------------- */
 
@@ -29,9 +32,29 @@ int pl_computed_entries_init(struct pl_computed_entries *entries, const struct p
     return rc;
 }
 
+/* One of many entries can only be found by its value. */
+static int refuse_key(const struct pl_index *index, const struct pl_key_attribute *bad, struct pl_item entry,
+                      bool is_listed, struct pl_reason *why)
+{
+    struct pl_bytes shown = pl_str("");
+    struct pl_buf json = { 0 };
+    struct pl_value value;
+
+    if (is_listed && pl_item_find(entry, bad->name, &value))
+        pl_json_write_value(&json, PL_JSON_PLAIN, value);
+    if (json.len > 0)
+        shown = pl_bytes_shortened(pl_buf_view(&json), SHOWN_VALUE_BYTES_MAX);
+    pl_reason_set(
+        why, PL_ESCRIPT, "indexes.%.*s.project: %.*s must be a non-empty %s within the key limits%s%.*s%s",
+        NAME(index->name), NAME(bad->name), pl_type_name(bad->type),
+        shown.len > 0 ? ", but one entry has " : "", NAME(shown), shown.len < json.len ? "..." : "");
+    pl_buf_deinit(&json);
+    return PL_ESCRIPT;
+}
+
 /* The entry's key becomes a view of `key`. */
-static int encode_key(const struct pl_index *index, struct pl_computed_entry *entry, struct pl_buf *key,
-                      struct pl_reason *why)
+static int encode_key(const struct pl_index *index, struct pl_computed_entry *entry, bool is_listed,
+                      struct pl_buf *key, struct pl_reason *why)
 {
     const struct pl_key_attribute *bad = NULL;
     enum pl_key_found found;
@@ -41,16 +64,14 @@ static int encode_key(const struct pl_index *index, struct pl_computed_entry *en
     entry->key = pl_buf_view(key);
     if (found == PL_KEY_WHOLE || found == PL_KEY_MISSING)
         return found == PL_KEY_WHOLE ? pl_buf_status(key) : PL_ENOTFOUND;
-    return pl_reason_set(why, PL_ESCRIPT,
-                         "indexes.%.*s.project: %.*s must be a non-empty %s within the key limits",
-                         NAME(index->name), NAME(bad->name), pl_type_name(bad->type));
+    return refuse_key(index, bad, entry->item, is_listed, why);
 }
 
 int pl_computed_entry_encode(const struct pl_index_work *work, const struct pl_index *index,
                              struct pl_computed_entry *entry, struct pl_reason *why)
 {
     struct pl_buf key = { 0 };
-    int rc = encode_key(index, entry, &key, why);
+    int rc = encode_key(index, entry, false, &key, why);
 
     if (rc == 0)
         rc = keep(work, &key, &entry->key);
@@ -261,7 +282,7 @@ static int add_entry(struct job *job, struct pl_bytes computed, struct pl_comput
     int rc = pl_buf_status(&job->entry_bytes);
 
     if (rc == 0)
-        rc = encode_key(job->index, &entry, &job->key_bytes, job->why);
+        rc = encode_key(job->index, &entry, entries->is_list, &job->key_bytes, job->why);
     if (rc != 0 || pl_computed_entries_find(entries, entry.key, &at))
         return rc == PL_ENOTFOUND ? 0 : rc;
     job->size_bytes += entry.item.size_bytes;

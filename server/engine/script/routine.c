@@ -90,6 +90,11 @@ static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct
 
     if (is_function(procedure))
         return 0;
+    /* A table with a function that has no name is read as a list, without its other fields. */
+    if (cJSON_IsArray(procedure) && is_function(procedure->child))
+        return pl_definition_wrong(
+            &reader, &at,
+            "expected a function, or a table with args and run: write \"run =\" before the function");
     if (pl_json_get(procedure, "args") == NULL)
         return pl_definition_wrong(&reader, &at, "expected a function%s",
                                    cJSON_IsObject(procedure) ? ", or a table with args and run" : "");

@@ -173,6 +173,24 @@ static void warn_of_typed_ttl(const struct pl_table_script *table)
     pl_diagnostics_log(table->script->log, text.text);
 }
 
+static void warn_of_declared_ttl(const struct pl_table_script *table)
+{
+    const struct pl_table *definition = table->module.table;
+    struct pl_bytes ttl = definition->ttl_attribute;
+    const struct pl_declared_type *declared =
+        ttl.len > 0 ? pl_declared_types_find(definition->attributes, ttl) : NULL;
+    struct pl_reason text;
+
+    if (declared == NULL || declared->type == PL_TYPE_N)
+        return;
+    pl_reason_set(&text, 0,
+                  "%s:%u: ttl names the attribute \"%.*s\", which is declared as %s, so no item will expire: "
+                  "declare it as N, and store seconds since 1970",
+                  table->file->name, (unsigned)pl_table_script_line(table, "ttl"), (int)ttl.len, ttl.data,
+                  pl_type_name(declared->type));
+    pl_diagnostics_log(table->script->log, text.text);
+}
+
 static void add_parts(struct pl_script *script, const struct pl_program_parts *parts)
 {
     for (uint32_t i = 0; i < parts->count; i++)
@@ -211,8 +229,10 @@ static int load(const struct pl_script_limits *limits, struct pl_clock clock, st
         if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
             rc = name_module(&script->tables[i], why);
     for (uint32_t i = 0; rc == 0 && first && i < script->file_count; i++)
-        if (script->tables[i].module.table != NULL)
+        if (script->tables[i].module.table != NULL) {
             warn_of_typed_ttl(&script->tables[i]);
+            warn_of_declared_ttl(&script->tables[i]);
+        }
     if (rc != 0) {
         pl_script_free(script);
         return rc;

@@ -46,6 +46,16 @@ describe("a list of index entries", function()
       scratch.list(db:scan "Posts/ByTag"))
   end)
 
+  it("is refused with the value of a bad key, which a single entry does not need", function()
+    local BAD = "indexes.ByTag.project: Tag must be a non-empty S within the key limits"
+    local function refusal(entries) return (select(2, put { Rank = "r", Entries = entries }):match "indexes.*") end
+    open "return post.Entries"
+    for tag, shown in pairs { [7] = "7", [""] = '""', [("é"):rep(2000)] = '"' .. ("é"):rep(29) .. "..." } do
+      assert.are.equal(BAD .. ", but one entry has " .. shown, refusal { { Tag = "t" }, { Tag = tag } })
+    end
+    assert.are.equal(BAD, refusal { Tag = 7 })
+  end)
+
   it("is no entry if it is empty, unlike {}, and only then needs no feature", function()
     open "return ({ {}, perilune.list(), { {} } })[post.Form]"
     for form, entries in ipairs { 1, 0, 1 } do

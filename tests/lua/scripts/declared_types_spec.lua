@@ -155,6 +155,7 @@ describe("declared arguments", function()
   it("must be well formed", function()
     for procedure, message in pairs {
       [{ args = {} }] = "procedures.p.run: expected a function",
+      [{ args = {}, print }] = 'procedures.p: expected a function, or a table with args and run: write "run =" before',
       [{ args = { n = "int" }, run = print }] = "procedures.p.args.n: expected S, N",
       [{ args = {}, run = print, cron = "" }] = "procedures.p.cron: there is no such field",
       [{ arg = {}, run = print }] = "procedures.p: expected a function, or a table with args and run",

@@ -70,6 +70,7 @@ local ERRORS = {
 -- The fields, and the warning after the file's name. With `call`, it comes from running the procedure of that name.
 local WARNINGS = {
   { "ttl = '3600'", '2: ttl names the attribute "3600"' },
+  { "ttl = 'Ends', attributes = { Ends = 'S?' }", '2: ttl names the attribute "Ends", which is declared as S' },
   { "ttl = ExpiresAt", "2: the variable ExpiresAt is nil here" },
   { "ttl = 'A', ttl = 'B'", "2: the field ttl is given twice" },
   { "before_write = validate", "2: the variable validate is nil here", top = "local function valid() end" },
