@@ -39,6 +39,19 @@ function procedures.pay_fee(db, args)
   sign(db, args)
 end
 
+-- It reads nothing, so only its exclusive locks keep ADDs away.
+function procedures.refund(db, args)
+  db:update("Accounts", { Id = args.from }, "SET Cents = Cents + 1, Calls = Calls + 1")
+  db:update("Accounts", { Id = 0 }, "SET Cents = Cents - 1")
+  sign(db, args)
+end
+
+-- It commits within one group, so the holder of a lock that it wrongly passed would undo it.
+function procedures.visit(db, args)
+  db:update("Accounts", { Id = args.from }, "ADD Calls 1")
+  sign(db, args)
+end
+
 function procedures.audit(db, args)
   local cents = 0
   for id = 0, args.last do
@@ -52,7 +65,8 @@ end
 return { procedures = procedures }]]
 
 local AUDIT, TOTAL = ('CALL audit {"last":%d}'):format(ACCOUNTS), "OK " .. (ACCOUNTS + 1) * BALANCE
-local MIX = { "touch", "pay_fee", "transfer", "pay_fee", "slow_transfer", "pay_fee", "touch", "collect_fees" }
+local MIX = { "touch", "pay_fee", "transfer", "visit", "pay_fee", "slow_transfer", "pay_fee", "touch", "collect_fees",
+  "refund", "visit", "visit" }
 
 local calls -- by id: `line`, `from`, `has_token`, `reply`, and `outcome`, which is "done", "not done" or "unknown"
 local numbers -- by account: the values of Calls that were returned, and the `highest` of them
