@@ -28,11 +28,15 @@ int pl_archive_prune(const struct pl_archive_options *options, struct pl_timelin
 int pl_archive_restore(const struct pl_archive_options *options, struct pl_timeline *timeline,
                        struct pl_reason *why);
 
-/**
- * Prune the current timeline, and add the number of deleted objects to `deleted_count`. PL_EDENIED: the credentials may not
- * delete, and nothing has changed.
- */
+struct pl_archive_pruned {
+    uint64_t deleted_count; /* of commits */
+    bool has_kept_more;     /* than the clocks ask for, because of PL_ARCHIVE_KEPT_MORE */
+};
+#define PL_ARCHIVE_KEPT_MORE                                                                                 \
+    "a pause of more than a day between two commits counts as one day, because a clock may have jumped"
+
+/** Prune the current timeline. `pruned` begins as zeroes. PL_EDENIED: the credentials may not delete, and nothing has changed. */
 int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
-                              uint64_t *deleted_count, struct pl_reason *why);
+                              struct pl_archive_pruned *pruned, struct pl_reason *why);
 
 #endif

@@ -75,11 +75,9 @@ static bool lacks_commit(struct pl_timeline *timeline, uint64_t first, uint64_t 
 {
     struct pl_reason why = { { 0 } };
     struct pl_timeline_objects objects;
-    uint64_t missing = first;
     int rc = pl_timeline_list_objects(timeline, &objects, &why);
+    uint64_t missing = pl_timeline_first_missing(&objects, first);
 
-    for (size_t i = 0; i < objects.count; i++)
-        missing += objects.each[i].number == missing;
     free(objects.each);
     if (rc != 0 || missing > last)
         return false;
@@ -95,19 +93,22 @@ static void *prune(void *state)
     const struct pl_archive_options *options = pruner->options;
     struct pl_reason why = { { 0 } };
     struct pl_timeline timeline;
-    uint64_t count = 0;
+    struct pl_archive_pruned pruned = { 0 };
     int rc = pl_timeline_open(&timeline, &options->repository, options->key_path, &why);
 
     memcpy(timeline.name, pruner->timeline, sizeof timeline.name);
     if (rc == 0 && lacks_commit(&timeline, pruner->first_commit, pruner->last_commit, pruner->logger))
         pruner->needs_base = true;
     if (rc == 0)
-        rc = pl_archive_prune_timeline(&timeline, options->keep_ms, false, &count, &why);
+        rc = pl_archive_prune_timeline(&timeline, options->keep_ms, false, &pruned, &why);
     if (rc != 0 && rc != PL_ECANCELLED)
         pl_log(pruner->logger, rc == PL_EDENIED ? PL_LOG_INFO : PL_LOG_ERROR, "did not prune the archive",
                "%s", pl_reason_text(&why, rc));
-    else if (count > 0)
-        pl_log(pruner->logger, PL_LOG_INFO, "pruned the archive", "deleted %" PRIu64 " commits", count);
+    else if (pruned.deleted_count > 0)
+        pl_log(pruner->logger, PL_LOG_INFO, "pruned the archive", "deleted %" PRIu64 " commits",
+               pruned.deleted_count);
+    if (rc == 0 && pruned.has_kept_more)
+        pl_log(pruner->logger, PL_LOG_INFO, "kept older commits", "%s", PL_ARCHIVE_KEPT_MORE);
     pl_timeline_close(&timeline);
     pruner->has_ended = true;
     return NULL;

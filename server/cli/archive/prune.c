@@ -9,29 +9,39 @@
  *     choose the oldest base to keep ─▸ verify the two newest ─▸ commit the new beginning ─▸ delete what is before it
  *
  * Ages are counted back from the newest commit, both by the database's stamps and by the storage's clock. So one wrong clock
- * deletes nothing early, and an archive whose database is lost does not age at all.
+ * deletes nothing early, and an archive whose database is lost does not age at all. With a folder, both may be the same clock.
+ * If that jumps forward, it leaves a pause between two commits, so a pause counts for at most PAUSE_MS_MAX.
  */
-enum { BASES_MIN = 2, TRIES_MAX = 100 };
+enum { BASES_MIN = 2, TRIES_MAX = 100, PAUSE_MS_MAX = 24 * 3600 * 1000 };
 
-static bool was_stored_before(const struct pl_timeline_objects *objects, uint64_t number, int64_t limit_ms)
+/* How long before the newest object a commit was stored, if no pause counts for more than `pause_max_ms`. Negative: unknown. */
+static int64_t find_age_ms(const struct pl_timeline_objects *objects, uint64_t number, int64_t pause_max_ms)
 {
-    for (size_t i = 0; i < objects->count; i++)
-        if (objects->each[i].number == number)
-            return objects->each[i].modified_ms > 0 && objects->each[i].modified_ms <= limit_ms;
-    return false;
+    const struct pl_timeline_object *newest = &objects->each[objects->count - 1], *object = newest;
+    int64_t counted_ms = 0, age_ms;
+
+    for (; object > objects->each && object->number > number; object--) {
+        int64_t pause_ms = object->modified_ms - object[-1].modified_ms;
+
+        if (pause_ms > 0)
+            counted_ms += pause_ms < pause_max_ms ? pause_ms : pause_max_ms;
+    }
+    if (object->number != number || object->modified_ms <= 0)
+        return -1;
+    age_ms = newest->modified_ms - object->modified_ms;
+    return counted_ms < age_ms ? counted_ms : age_ms;
 }
 
 /* The newest base that is usable at the beginning of the window. NULL: no base may go. */
 static const struct pl_commit_base *choose_oldest(const struct pl_commit *head,
-                                                  const struct pl_timeline_objects *objects, uint64_t keep_ms)
+                                                  const struct pl_timeline_objects *objects, uint64_t keep_ms,
+                                                  int64_t pause_max_ms)
 {
-    int64_t stored_limit_ms = objects->each[objects->count - 1].modified_ms - (int64_t)keep_ms;
-
     for (size_t i = head->base_count > BASES_MIN ? head->base_count - BASES_MIN : 0; i > 0; i--) {
         const struct pl_commit_base *base = &head->bases[i];
 
         if (base->from_ms + keep_ms <= pl_commit_newest_base(head)->until_ms &&
-            was_stored_before(objects, base->usable_commit, stored_limit_ms))
+            find_age_ms(objects, base->usable_commit, pause_max_ms) >= (int64_t)keep_ms)
             return base;
     }
     return NULL;
@@ -106,7 +116,7 @@ static int delete_before(struct pl_timeline *timeline, const struct pl_timeline_
 }
 
 int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
-                              uint64_t *deleted_count, struct pl_reason *why)
+                              struct pl_archive_pruned *pruned, struct pl_reason *why)
 {
     const struct pl_commit_base *oldest = NULL;
     struct pl_timeline_objects objects;
@@ -115,8 +125,10 @@ int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bo
 
     if (rc == 0)
         rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, &head, why);
-    if (rc == 0)
-        oldest = choose_oldest(&head, &objects, keep_ms);
+    if (rc == 0) {
+        oldest = choose_oldest(&head, &objects, keep_ms, PAUSE_MS_MAX);
+        pruned->has_kept_more = oldest != choose_oldest(&head, &objects, keep_ms, INT64_MAX);
+    }
     if (oldest != NULL) {
         rc = pl_timeline_delete(timeline, 0,
                                 why); /* there is no commit 0, so this only tests the permission */
@@ -126,7 +138,7 @@ int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bo
             rc = commit_beginning(timeline, &head, *oldest, why);
     }
     if (rc == 0)
-        rc = delete_before(timeline, &objects, head.first_kept, shows_progress, deleted_count, why);
+        rc = delete_before(timeline, &objects, head.first_kept, shows_progress, &pruned->deleted_count, why);
     pl_commit_deinit(&head);
     free(objects.each);
     return rc;
@@ -135,13 +147,15 @@ int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bo
 int pl_archive_prune(const struct pl_archive_options *options, struct pl_timeline *timeline,
                      struct pl_reason *why)
 {
-    uint64_t count = 0;
+    struct pl_archive_pruned pruned = { 0 };
     int rc = pl_timeline_choose(timeline, options->timeline, why);
 
     if (rc == 0)
-        rc = pl_archive_prune_timeline(timeline, options->keep_ms, true, &count, why);
+        rc = pl_archive_prune_timeline(timeline, options->keep_ms, true, &pruned, why);
+    if (rc == 0 && pruned.has_kept_more)
+        pl_progress_note("kept older commits: %s", PL_ARCHIVE_KEPT_MORE);
     if (rc == 0)
-        pl_progress_note("deleted %" PRIu64 " commit%s of the timeline %s", count, count == 1 ? "" : "s",
-                         timeline->name);
+        pl_progress_note("deleted %" PRIu64 " commit%s of the timeline %s", pruned.deleted_count,
+                         pruned.deleted_count == 1 ? "" : "s", timeline->name);
     return rc;
 }

@@ -29,13 +29,32 @@ static int read_key(struct pl_timeline *timeline, const char *path, struct pl_re
     return pl_reason_set(why, rc, "%.*sthe key file%s", (int)(at - text), text, at + strlen(secret));
 }
 
+/* A timeline's folder is no archive, and an archiver would begin another timeline inside it. */
+static int check_destination(const char *destination, struct pl_reason *why)
+{
+    char name[PL_TIMELINE_NAME_MAX];
+    size_t end = strlen(destination), start;
+
+    while (end > 0 && destination[end - 1] == '/')
+        end--;
+    for (start = end; start > 0 && destination[start - 1] != '/';)
+        start--;
+    pl_text_fill(name, sizeof name, destination + start);
+    if (end - start != sizeof name - 1 || !pl_timeline_is_name(name))
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "%s is one timeline of an archive: name the folder above it, %.*s",
+                         name, start > 0 ? (int)start : 2, start > 0 ? destination : "./");
+}
+
 int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
                      const char *key_path, struct pl_reason *why)
 {
     int rc;
 
     *timeline = (struct pl_timeline){ .options = options, .is_encrypted = key_path != NULL };
-    rc = key_path == NULL ? 0 : read_key(timeline, key_path, why);
+    rc = check_destination(options->destination, why);
+    if (rc == 0 && key_path != NULL)
+        rc = read_key(timeline, key_path, why);
     return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
 }
 
@@ -51,7 +70,10 @@ void pl_timeline_close(struct pl_timeline *timeline)
 
 bool pl_timeline_is_name(const char *text)
 {
-    return strlen(text) == PL_TIMELINE_NAME_MAX - 1 && text[strspn(text, "0123456789abcdefTZ-")] == '\0';
+    int len = 0;
+
+    (void)sscanf(text, "%*8[0-9]T%*6[0-9]Z-%*8[0-9a-f]%n", &len);
+    return len == PL_TIMELINE_NAME_MAX - 1 && text[len] == '\0';
 }
 
 void pl_timeline_make_name(char out[PL_TIMELINE_NAME_MAX])
@@ -167,6 +189,13 @@ int pl_timeline_list_objects(struct pl_timeline *timeline, struct pl_timeline_ob
     if (rc == 0 && out->count == 0)
         return pl_reason_set(why, PL_ENOTFOUND, "the timeline %s has no commit", timeline->name);
     return rc;
+}
+
+uint64_t pl_timeline_first_missing(const struct pl_timeline_objects *objects, uint64_t first)
+{
+    for (size_t i = 0; i < objects->count; i++)
+        first += objects->each[i].number == first;
+    return first;
 }
 
 /* The object is in `timeline->sealed`. */

@@ -57,6 +57,12 @@ int pl_timeline_choose(struct pl_timeline *timeline, const char *name, struct pl
 int pl_timeline_list_objects(struct pl_timeline *timeline, struct pl_timeline_objects *out,
                              struct pl_reason *why);
 
+/**
+ * The lowest number from `first` on that has no object. A listing may overlook a commit that is written meanwhile, so only those
+ * are certain that existed before it.
+ */
+uint64_t pl_timeline_first_missing(const struct pl_timeline_objects *objects, uint64_t first);
+
 /** Replace `out`. PL_ENOTFOUND, and the failures of pl_envelope_open(). */
 int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
                      struct pl_reason *why);

@@ -3,6 +3,7 @@ local archive = require "archive"
 local eventually = require "eventually"
 local lfs = require "lfs"
 local server = require "server"
+local surroundings = require "surroundings"
 local workbench = require "workbench"
 
 local at, store
@@ -261,6 +262,33 @@ describe("an archive in a folder #direct", function()
     expect_latest()
   end)
 
+  it("lists no time that a missing commit makes unrestorable", function()
+    local commits = {}
+    for id = 2, 6 do
+      put(id)
+      commits[id] = tonumber(once(id == 5 and "--new-base" or ""):match "in commit (%d+)")
+    end
+    local whole = store:timelines()[1].windows
+    assert.are.equal(1, #whole)
+    local function expect_windows(count)
+      local windows = store:timelines()[1].windows
+      assert.are.equal(count, #windows)
+      for _, window in ipairs(windows) do
+        for _, time in ipairs(window) do store:restored("Things", "--at " .. time) end
+      end
+      return windows
+    end
+
+    at:run(("mv %s saved"):format(object(commits[3])))
+    store:run("archive list", "", ("missing commits %d to %d"):format(commits[3], commits[3]))
+    local windows = expect_windows(2)
+    assert.are.same(whole[1], { windows[1][1], windows[2][2] })
+    at:run(("mv saved %s && rm %s"):format(object(commits[3]), object(commits[5])))
+    expect_windows(1)
+    at:run("rm " .. object(1))
+    expect_windows(0)
+  end)
+
   it("changes its key, and shows neither keys nor items", function()
     local said = once()
     at:run "mv key old && perilune secret new && cat new old >key && chmod 600 key"
@@ -313,6 +341,25 @@ describe("an archive in a folder #direct", function()
     store:run "archive verify"
   end)
 
+  it("keeps its window if the one clock of the database and the folder jumps forward", function()
+    local clock, year_s = at.folder .. "/clock", 365 * 86400
+    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
+    surroundings.set_clock(clock, 0)
+    at:stop()
+    at.server = assert(server.start_by(
+      line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+    for _ = 1, 3 do once "--new-base" end
+    at:run "touch -d '365 days ago' archive/*/*"
+    surroundings.set_clock(clock, year_s)
+    put(2)
+    at:ask "NODE CONFIRM CLOCK"
+    put(3)
+    once()
+    assert.matches("kept older commits: .*deleted 0 commits", store:run "archive prune")
+    assert.not_matches("kept older", store:run("archive prune", "--keep-days 1"))
+    assert.are.equal(2, store:timelines()[1].bases)
+  end)
+
   it("needs admin=*, and keeps the Lua modules", function()
     local keys = "boss:0123456789abcdef0123,clerk:0123456789abcdef4567"
     at:run "perilune key new reader 'read=*' --keys-file keys"
@@ -348,6 +395,11 @@ describe("an archive in a folder #direct", function()
       at:expect(2, "perilune " .. line, sentence)
     end
     store:fails("archive list", "", "there is no archive in archive")
+    once()
+    local timeline = ("archive/%s/ --key-file key"):format(store:timelines()[1].name)
+    for _, line in ipairs { "archive list %s", "restore %s new", "archive run %s --once $AT" } do
+      at:fails("perilune " .. line:format(timeline), "is one timeline of an archive: name the folder above it, archive/")
+    end
     at:fails("perilune archive list ftp://a --unencrypted", "must be a folder or s3://")
     at:fails("perilune archive list a --key-file absent", "cannot read the key file absent")
     at:fails("env -i $(which perilune) archive list s3://b/p --unencrypted", "add --s3-endpoint URL")
