@@ -268,6 +268,19 @@ static int open_parts(struct pl_offline_backup *backup, struct pl_bytes table, s
     return rc;
 }
 
+/* Takes `backup`. `rc` is the result of choosing its copies. */
+static int finish_opening(struct pl_offline_backup *backup, int rc, struct pl_bytes table,
+                          struct pl_buf *manifest, struct pl_offline_backup **out, struct pl_reason *why)
+{
+    if (rc == 0)
+        rc = open_parts(backup, table, manifest, why);
+    if (rc == 0)
+        *out = backup;
+    else
+        pl_offline_backup_close(backup);
+    return rc;
+}
+
 int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct pl_buf *manifest,
                            struct pl_offline_backup **out, struct pl_reason *why)
 {
@@ -276,14 +289,7 @@ int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct p
 
     if (rc == 0)
         rc = choose_copies(backup, node, why);
-    if (rc == 0)
-        rc = open_parts(backup, table, manifest, why);
-    if (rc != 0) {
-        pl_offline_backup_close(backup);
-        return rc;
-    }
-    *out = backup;
-    return 0;
+    return finish_opening(backup, rc, table, manifest, out, why);
 }
 
 static int add_cut(struct pl_offline_backup *backup, const struct pl_offline_cut *cut)
@@ -311,14 +317,7 @@ int pl_offline_backup_open_cut(const struct pl_offline_cut *cut, struct pl_bytes
     struct pl_offline_backup *backup = calloc(1, sizeof *backup);
     int rc = backup == NULL ? PL_ENOMEM : add_cut(backup, cut);
 
-    if (rc == 0)
-        rc = open_parts(backup, table, manifest, why);
-    if (rc != 0) {
-        pl_offline_backup_close(backup);
-        return rc;
-    }
-    *out = backup;
-    return 0;
+    return finish_opening(backup, rc, table, manifest, out, why);
 }
 
 void pl_offline_backup_close(struct pl_offline_backup *backup)
