@@ -3,11 +3,15 @@
 
 #include "daemon/forward/call_key.h"
 #include "daemon/forward/remote_operation.h"
+#include "daemon/forward/stamped.h"
 #include "daemon/line/request.h"
 #include "daemon/region/region_poll.h"
 #include "daemon/rpc/port.h"
 #include "engine/execute/read_set.h"
 #include "model/wire.h"
+
+/* The bits of a request's `trailer`: see call_key.h and stamped.h. */
+enum { WANTS_KEY = 1 << 0, WANTS_TIME = 1 << 1 };
 
 static int write_row(struct pl_operation *op, struct pl_item item)
 {
@@ -54,6 +58,23 @@ static void write_reply(struct pl_operation *op, struct pl_buf *out)
     op->reply.reads = NULL;
 }
 
+static uint8_t read_head(struct pl_bytes head, const struct pl_operation *op, struct pl_role *role)
+{
+    bool wants_time = pl_stamped_take_request(&head, &role->time);
+    bool wants_key = op->name == PL_OP_CALL && pl_bytes_equal(head, pl_str(PL_CALL_KEY_REQUEST));
+
+    return (uint8_t)((wants_key ? WANTS_KEY : 0) | (wants_time ? WANTS_TIME : 0));
+}
+
+static enum pl_rpc_status write_trailer(struct pl_request *request)
+{
+    bool has_key = (request->trailer & WANTS_KEY) != 0 && pl_call_key_write(&request->op, request->rows);
+
+    if ((request->trailer & WANTS_TIME) != 0)
+        pl_stamped_write_reply(&pl_rpc_server_port(request->owner)->role->time, request->rows);
+    return has_key ? PL_RPC_DONE_WITH_KEY : PL_RPC_DONE;
+}
+
 /* Its rows, if it has any, stand in the reply that was begun. */
 static void answer(struct pl_request *request, size_t begun)
 {
@@ -65,8 +86,8 @@ static void answer(struct pl_request *request, size_t begun)
         pl_rpc_server_fail(server, request->number, PL_ENOTLEADER, NULL);
     } else {
         write_reply(&request->op, request->rows);
-        if (request->wants_key && pl_call_key_write(&request->op, request->rows))
-            reply.status = PL_RPC_DONE_WITH_KEY;
+        if (request->trailer != 0)
+            reply.status = (uint16_t)write_trailer(request);
         pl_rpc_server_end_reply(server, begun, request->number, reply);
     }
     if (wants_read_set(&request->op))
@@ -214,8 +235,7 @@ void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
     request->number = number;
     request->frame_bytes = asked->body.len;
     request->rows = pl_rpc_server_out(server);
-    request->wants_key =
-        request->op.name == PL_OP_CALL && pl_bytes_equal(asked->head, pl_str(PL_CALL_KEY_REQUEST));
+    request->trailer = asked->head.len == 0 ? 0 : read_head(asked->head, &request->op, port->role);
     if (request->op.name == PL_OP_REGION_READ) {
         run_region_read(request);
         return;

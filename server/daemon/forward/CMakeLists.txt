@@ -8,5 +8,6 @@ add_library(pl_daemon_forward STATIC
   remote_tail.c
   ring_search.c
   ring_walk.c
-  scatter.c)
+  scatter.c
+  stamped.c)
 target_link_libraries(pl_daemon_forward PUBLIC pl_daemon_rpc)

@@ -4,6 +4,7 @@
 #include "daemon/forward/call_key.h"
 #include "daemon/forward/key_predictor.h"
 #include "daemon/forward/remote_operation.h"
+#include "daemon/forward/stamped.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/read.h"
@@ -281,6 +282,8 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     leg->op->asked.needs_lease = needs_lease;
     if (may_run_anywhere(leg->op))
         leg->forward.request.head = pl_str(PL_CALL_KEY_REQUEST);
+    if (pl_forward_is_stamped(&leg->forward) && rc == 0)
+        rc = pl_stamped_write_request(&leg->forward, &leg->op->arena);
     if (leg->refusals > 0)
         leg->forward.is_eventual = false; /* the leader knows best */
     if (leg->refusals > 1)
@@ -443,11 +446,21 @@ static void explain(struct pl_leg *leg, bool is_stale)
     pl_buf_deinit(&missing);
 }
 
+/* Take off what follows the operation's reply. Returns the key of a call, if there is one. */
+static struct pl_bytes take_trailer(struct pl_forward *forward)
+{
+    if (forward->request.head.len == 0)
+        return pl_str("");
+    if (pl_forward_is_stamped(forward))
+        pl_stamped_take_reply(forward);
+    return pl_call_key_take(forward);
+}
+
 static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why)
 {
     struct pl_leg *leg = pl_container_of(forward, struct pl_leg, forward);
     bool is_stale = rc == 0 && forward->status == PL_RPC_STALE;
-    struct pl_bytes key = rc == 0 ? pl_call_key_take(forward) : pl_str("");
+    struct pl_bytes key = rc == 0 ? take_trailer(forward) : pl_str("");
     struct pl_operation *op = leg->op;
 
     if (key.len > 0 && op->name == PL_OP_CALL)

@@ -40,7 +40,7 @@ struct pl_request {
     uint64_t began_ns;       /* see request_metrics.h */
     uint32_t number;         /* of the frame that has brought it */
     size_t frame_bytes;      /* of the operation in that frame */
-    bool wants_key;          /* that frame asks for the key of its call (call_key.h) */
+    uint8_t trailer;         /* what that frame asks for after the reply (daemon/rpc_operation.c) */
     size_t held_bytes;       /* of its reply while that waits for its turn */
     size_t weight_bytes;     /* its part of the connection's `forwarded_bytes` */
     bool expects_item;       /* it is among the connection's `items_expected` */

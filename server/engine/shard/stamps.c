@@ -14,6 +14,19 @@ enum { MODULES_BYTES_MAX = PL_JOURNAL_PAYLOAD_MAX / 2, HASH_BYTES = 8 };
 
 /* ---- starting ----------------------------------------------------------------------------------------- */
 
+/* The shared time starts again with each leader, so that a wrong one does not outlast OFF on a node that was a follower then. */
+static void restart_shared_time(struct pl_shard *shard)
+{
+    if (shard->stamper.shared != NULL)
+        atomic_store(&shard->stamper.shared->ms, shard->is_stamping ? shard->stamper.last.at_ms : 0);
+}
+
+void pl_shard_share_time(struct pl_shard *shard, struct pl_shared_time *time)
+{
+    shard->stamper.shared = time;
+    restart_shared_time(shard);
+}
+
 static int load(struct pl_stamper *stamper, struct pl_snapshot *snapshot)
 {
     struct pl_bytes value;
@@ -34,8 +47,9 @@ int pl_shard_load_stamps(struct pl_shard *shard)
     struct pl_stamper *stamper = &shard->stamper;
     int rc;
 
-    *stamper = (struct pl_stamper){ .change = stamper->change };
+    *stamper = (struct pl_stamper){ .shared = stamper->shared, .change = stamper->change };
     shard->is_stamping = false;
+    restart_shared_time(shard);
     if (shard->is_meta && (pl_shard_features(shard) & PL_FEATURE_ARCHIVE) == 0)
         return 0;
     pl_shard_drop_view(shard);
@@ -44,6 +58,7 @@ int pl_shard_load_stamps(struct pl_shard *shard)
         rc = load(stamper, shard->evaluator.view.snapshot);
     pl_shard_drop_view(shard);
     shard->is_stamping = rc == 0 && stamper->last.id != 0 && (stamper->last.flags & PL_STAMP_OFF) == 0;
+    restart_shared_time(shard);
     pl_shard_begin_archive_wait(shard, &stamper->after_move); /* the last leader may have taken a step */
     return rc;
 }
@@ -69,9 +84,19 @@ static int64_t later(int64_t a_ms, int64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
+static int64_t shared_ms(const struct pl_stamper *stamper)
+{
+    return stamper->shared == NULL ? 0 : pl_shared_time_ms(stamper->shared);
+}
+
+static int64_t latest_heard_ms(const struct pl_stamper *stamper)
+{
+    return later(stamper->heard_ms, shared_ms(stamper));
+}
+
 static int64_t earliest_next_ms(const struct pl_stamper *stamper)
 {
-    return later(pl_stamp_next_ms(&stamper->last), stamper->heard_ms);
+    return later(pl_stamp_next_ms(&stamper->last), latest_heard_ms(stamper));
 }
 
 static int append_stamp(struct pl_shard *shard, unsigned flags, int64_t wall_ms, struct pl_reason *why)
@@ -92,9 +117,14 @@ static int append_stamp(struct pl_shard *shard, unsigned flags, int64_t wall_ms,
     if (rc == 0)
         rc = pl_shard_append_placement(shard, pl_buf_view(&stamper->change), why);
     shard->is_stamping = rc != 0 || (flags & PL_STAMP_OFF) == 0;
-    if (rc == 0)
-        stamper->last = stamp;
-    return rc;
+    if (rc != 0)
+        return rc;
+    stamper->last = stamp;
+    if (shard->is_stamping && shared_ms(stamper) != 0)
+        pl_shared_time_raise(stamper->shared, stamp.at_ms);
+    else
+        restart_shared_time(shard);
+    return 0;
 }
 
 static int64_t read_wall_ms(const struct pl_shard *shard)
@@ -147,7 +177,7 @@ int pl_shard_archive_modules(struct pl_shard *shard, struct pl_reason *why)
 
 int64_t pl_shard_stamp_ms(const struct pl_shard *shard)
 {
-    return shard->is_stamping ? later(shard->stamper.last.at_ms, shard->stamper.heard_ms) : 0;
+    return shard->is_stamping ? later(shard->stamper.last.at_ms, latest_heard_ms(&shard->stamper)) : 0;
 }
 
 int pl_shard_hear_stamp(struct pl_shard *shard, int64_t stamp_ms)

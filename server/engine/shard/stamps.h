@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SHARD_STAMPS_H
 #define PL_ENGINE_SHARD_STAMPS_H
 
+#include "engine/archive/shared_time.h"
 #include "engine/archive/stamp.h"
 #include "engine/shard/shard.h"
 #include "storage/ring/rpc.h"
@@ -20,13 +21,15 @@ struct pl_archive_wait {
  *     PL_GROUP_RPC_STAMPED   time u64 ▸ the RPC, with its own head
  *     a leader's report      `stamp_ms` (storage/ring/board.h)
  *     the ring metadata      `stamp_ms` (storage/ring/metadata.h)
+ *     a worker's request     and its reply, by way of `shared` (daemon/forward/stamped.h)
  *
  * A group that has never had a stamp begins when it is first told a time. That is how a new group of a ring joins the archive.
  */
 struct pl_stamper {
     struct pl_stamp last; /* that was appended */
     int64_t heard_ms;
-    uint64_t modules_hash; /* of a single server's set in the log; 0: none */
+    struct pl_shared_time *shared; /* may be NULL */
+    uint64_t modules_hash;         /* of a single server's set in the log; 0: none */
     struct pl_buf change;
 
     int64_t archived_ms; /* as the archiver has last told this leader */
@@ -35,6 +38,9 @@ struct pl_stamper {
     struct pl_archive_wait
         after_members; /* the lead is not handed over, because the log of a new replica begins too late */
 };
+
+/** Call this before the first turn. `time` outlives the shard. */
+void pl_shard_share_time(struct pl_shard *shard, struct pl_shared_time *time);
 
 /** This replica is about to lead, and all of its log is applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_shard_load_stamps(struct pl_shard *shard);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/replica.h"
 
+#include "engine/shard/stamps.h"
+
 #include <stdlib.h>
 
 struct replica {
@@ -142,6 +144,8 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
         free(r);
         return rc;
     }
+    if (pl_shard_lease(shard) != NULL)
+        pl_shard_share_time(shard, &options->role->time);
     *r = (struct replica){ .shared = { .store = pl_shard_store(shard),
                                        .state = pl_shard_state(shard),
                                        .counters = pl_shard_counters(shard),

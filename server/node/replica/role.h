@@ -2,6 +2,7 @@
 #ifndef PL_NODE_REPLICA_ROLE_H
 #define PL_NODE_REPLICA_ROLE_H
 
+#include "engine/archive/shared_time.h"
 #include "engine/shard/shard.h"
 #include "node/replica/watch.h"
 
@@ -24,6 +25,7 @@ struct pl_role {
     atomic_bool is_dissolved;          /* the group has left the ring */
     atomic_uint_fast64_t heard_leader; /* like `leader` */
     atomic_uint_fast64_t nearby;       /* the entry that it has applied, and in the lowest 16 bits the node */
+    struct pl_shared_time time;        /* for the archive */
     struct pl_watchers watchers;       /* notified when the leader or the applied entry changes */
 };
 

@@ -2,6 +2,7 @@
 #ifndef PL_NODE_WORKER_RELAY_H
 #define PL_NODE_WORKER_RELAY_H
 
+#include "engine/archive/shared_time.h"
 #include "model/operation.h"
 
 #include <pthread.h>
@@ -23,6 +24,7 @@ struct pl_relay_request {
     /** Not 0: the operation should not be sent any more. Called on the I/O thread. */
     int (*check)(void *state);
     void *state;
+    struct pl_shared_time *time; /* of the worker's group */
 
     struct pl_relay_request *next; /* the I/O thread's, once it is taken */
     sem_t finished;

@@ -198,7 +198,10 @@ static void post(struct pl_worker *worker, struct pl_operation *op, struct pl_re
         return;
     }
     *relayed = (struct pl_worker_relayed){
-        .request = { .op = op, .check = check_lead, .state = relayed },
+        .request = { .op = op,
+                     .check = check_lead,
+                     .state = relayed,
+                     .time = &replica_of(worker)->role->time },
         .worker = worker,
         .read_set = read_set,
         .term = worker->term != 0 ? worker->term : pl_lease_term(replica_of(worker)->lease),
