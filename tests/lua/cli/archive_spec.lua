@@ -398,7 +398,7 @@ describe("an archive in a folder #direct", function()
     once()
     local timeline = ("archive/%s/ --key-file key"):format(store:timelines()[1].name)
     for _, line in ipairs { "archive list %s", "restore %s new", "archive run %s --once $AT" } do
-      at:fails("perilune " .. line:format(timeline), "is one timeline of an archive: name the folder above it, archive/")
+      at:fails("perilune " .. line:format(timeline), "one timeline of an archive: name the folder above it, archive/")
     end
     at:fails("perilune archive list ftp://a --unencrypted", "must be a folder or s3://")
     at:fails("perilune archive list a --key-file absent", "cannot read the key file absent")

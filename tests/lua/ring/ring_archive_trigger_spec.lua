@@ -8,11 +8,15 @@ local surroundings = require "surroundings"
 
 local AHEAD_MS = 60000 -- the nodes would correct a difference of up to 10 s
 local MODULES = {
-  copies = [[return { table = "Copies", partition_key = "Id:N" }]],
+  copies = [[return {
+    table = "Copies", partition_key = "Id:N",
+    procedures = { has_copy = function(db, key) return db:get("Copies", key) and "yes" or "no" end },
+  }]],
   orders = [[return {
     table = "Orders", partition_key = "Id:N", stream = "new_image",
     triggers = { copy = { on = { "insert" }, deliver = function(record, db)
-      assert(db:put("Copies", { Id = record.new.Copy }))
+      local key = { Id = record.new.Copy }
+      if not record.new.Checks or db:call("has_copy", key) == "no" then assert(db:put("Copies", key)) end
     end } },
   }]],
 }
@@ -69,12 +73,14 @@ describe("an archived ring in which one leader's clock is ahead", function()
       cursors[node] = ask("PAGE", node):match '"cursor":"(.-)"'
     end
 
-    -- The last write at n1 is first the progress, and then the copy. Each follows a write at n2.
-    for _, way in ipairs { { "n1", "n2" }, { "n2", "n1" } } do
+    -- The last write at n1 is the progress or the copy, and follows a write at n2. A call can tell the time by itself,
+    -- so only the last order makes one.
+    for _, way in ipairs { { "n1", "n2" }, { "n2", "n1" }, { "n1", "n2", checks = true } } do
       local order, copy = new_id_at(way[1], "Orders"), new_id_at(way[2], "Copies")
       local before_ms = archive.now_ms() + AHEAD_MS
-      ring.must("n1", ('PUT Orders {"Id":%d,"Copy":%d}'):format(order, copy))
+      ring.must("n1", ('PUT Orders {"Id":%d,"Copy":%d,"Checks":%s}'):format(order, copy, way.checks or false))
       nodes.n1:wait_for_triggers "Orders"
+      assert.matches('"Id":' .. copy, ring.must("n1", ('GET Copies {"Id":%d} CONSISTENT'):format(copy)))
       local late_ms = last_write_ms(ask("LOG", "n1", cursors.n1)) - before_ms
       assert(late_ms >= 0, ("from %s to %s, n1 is %d ms too early"):format(way[1], way[2], -late_ms))
     end
