@@ -6,6 +6,7 @@ import { Bank } from "./features/bank.mjs";
 import { Commands } from "./features/commands.mjs";
 import { Leases } from "./features/leases.mjs";
 import { Registers } from "./features/registers.mjs";
+import { Searches } from "./features/searches.mjs";
 import { Stream } from "./features/stream.mjs";
 
 const PACE_MS = 1000; // the mean pause of each client
@@ -23,6 +24,7 @@ export class Load {
     this.features = {
       items, us, eu, bank,
       leases: new Leases(world),
+      searches: new Searches(world, items),
       stream: new Stream(world),
       commands: new Commands(world, { Items: items, Shared: us, Accounts: bank }, [us, eu]),
       archive: new Archive(world, { Items: items, Shared: us, Accounts: bank }),

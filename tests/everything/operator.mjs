@@ -49,6 +49,7 @@ export class Operator {
       ...keys.flatMap((key) => [`PUT Probes ${json({ ...key, V })}`, `GET Probes ${json(key)} CONSISTENT`]),
       `GET Probes ${json(keys[1])}`, `UPDATE Probes ${json(keys[2])} ADD N 1`, `DEL Probes ${json(keys[3])}`,
       `QUERY Probes WHERE P = "${keys[4].P}" CONSISTENT`, `QUERY Probes/ByV WHERE V = ${V}`, "SCAN Probes CONSISTENT", "COUNT Probes",
+      "SEARCH Items/Similar [1,2,3,4,5,6,7,8]",
       `BATCH GET ${json({ Probes: keys })} CONSISTENT`, `BATCH WRITE ${json({ Probes: { put: keys } })}`,
       `TRANSACT ${json(keys.map((item) => ({ put: "Probes", item })))}`, `TRANSACT ${json(keys.map((key) => ({ get: "Probes", key })))}`,
       `CALL probe ${json({ keys })}`, 'GET Shared {"P":"us0","S":1} CONSISTENT', "TABLES", "DESCRIBE Probes", "STATS Probes",

@@ -16,13 +16,15 @@ const falsifying = (pattern, change) => async (what, pass, at) => pattern.test(w
 const falsifyingRows = (pattern, change) => falsifying(pattern, ({ value, rows }) => ({ value, rows: change(rows) }));
 /** @param {RegExp} pattern @param {string} replacement @returns {Between} */
 const rewriting = (pattern, replacement) => async (what, pass) => pass(what.replace(pattern, replacement));
+/** @type {Between} */
+const skippingNearest = (what, pass) => falsifyingRows(/^SEARCH/, (rows) => rows.slice(1))(what.replace(/(?<=LIMIT )\d+/, (n) => `${Number(n) + 1}`), pass);
 
 /**
  * @param {Parameters<typeof import("./campaign.mjs").runCampaign>[0]} stage
  * @returns {[check: string, error: string, between: Between, provoke: () => Promise<unknown>][]}
  */
 function listPlants({ world, operator, load }) {
-  const { items, us, bank, leases, stream, commands } = load.features, [item] = items.all, [shared] = us.all;
+  const { items, us, bank, leases, searches, stream, commands } = load.features, [item] = items.all, [shared] = us.all;
   const write = (at = world.anyNode()) => insist(() => items.write(item, at));
   const inOrder = (...steps) => async () => {
     for (const step of steps) await insist(step);
@@ -67,6 +69,10 @@ function listPlants({ world, operator, load }) {
     ["indexes", "a missing entry of a global index", falsifyingRows(/^SCAN Items\/Global/, (rows) => rows.slice(1)), () => items.audit()],
     ["indexes", "one of an item's entries is missing", falsifyingRows(/^SCAN Items\/Recent/, (rows) => rows.slice(1)), () => items.audit()],
     ["indexes", "a stale entry of a local index", falsifyingRows(/^SCAN Items\/Local/, ofFirst((row) => ({ ...row, V: 0 }))), () => items.audit()],
+    ["search", "a short answer", falsifyingRows(/^SEARCH/, (rows) => rows.slice(0, -1)), inOrder(() => searches.search())],
+    ["search", "a wrong score", falsifyingRows(/^SEARCH/, (rows) => rows.map((hit) => ({ ...hit, score: hit.score * 1.001 }))),
+      inOrder(() => searches.search())],
+    ["search", "a missed neighbour", skippingNearest, () => searches.audit()],
     ["triggers", "a skipped record", falsifyingRows(/^SCAN Tallies/, ofFirst((row) => ({ ...row, Writes: row.Writes - 1 }))), () => items.audit()],
     ["transactions", "a part of a transaction", falsifyingRows(/^TRANSACT/, ([first, ...rest]) => [{ ...first, Balance: first.Balance + 1 }, ...rest]),
       inOrder(() => bank.read())],
@@ -99,7 +105,7 @@ function listPlants({ world, operator, load }) {
 
 const WITHOUT_CONTROL = ["tokens", "stream", "node remove"];
 /** These checks find their error by a deadline. */
-const WAITING = /entry|^triggers|never expires|^regions.*differ|^node wait/;
+const WAITING = /entry|entries|neighbour|^triggers|never expires|^regions.*differ|^node wait/;
 
 /** @param {Parameters<typeof listPlants>[0]} stage @returns {Promise<number>} how many errors were found */
 export async function runPlanted(stage) {

@@ -2,6 +2,7 @@
 import { rmSync } from "node:fs";
 import { pause } from "../../../bench/nodes.mjs";
 import { attempt, difference, eventually, expect, Failure, insist, pick } from "../checks.mjs";
+import { compareSearches } from "./searches.mjs";
 
 const CLOCK_ERROR_MS = 11000; // a larger step is not believed
 const parseLines = (/** @type {string} */ text) => text.split("\n").filter(Boolean).map((line) => JSON.parse(line));
@@ -89,6 +90,9 @@ export class Commands {
     await awaitActive(({ index_state }) => index_state?.Added?.state);
     const problem = difference(await scan(`${copy}/Added`, ""), items);
     expect("backfill", !problem, `the new index of ${copy} ${problem}`);
+    if (table === "Accounts") return;
+    await awaitActive(({ index_state }) => index_state?.Similar?.state);
+    await eventually("search", () => compareSearches(world.clients, world.anyNode(), copy, items));
   }
 
   async regionWait(registers = pick(this.shared)) {

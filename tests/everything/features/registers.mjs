@@ -1,9 +1,15 @@
 // Items that each have one writer, whose versions only grow. So each read, index, trigger, stream and copy has known bounds.
+import { createHash } from "node:crypto";
 import { attempt, difference, eventually, expect, Failure, insist, pick } from "../checks.mjs";
 
 const MAX_STALE_MS = 1000; // the cache's default
 const LIFETIME_S = 6 * 3600; // shorter than the large steps of clocks
 const NOT_DONE = ["NotLeaderException", "StorageFullException"];
+
+/** The vector of an item, which each write changes. @param {string} name @param {number} version */
+export const embeddingOf = (name, version) => [...createHash("sha256").update(`${name} ${version}`).digest().subarray(0, 8)].map((byte) => byte - 128);
+/** @param {number | number[]} value @returns {object} in DynamoDB's JSON */
+const typed = (value) => Array.isArray(value) ? { L: value.map(typed) } : { N: `${value}` };
 
 class Register {
   /** By version, from 1. `knownMs` is when a reply first showed that it was stored. */
@@ -59,13 +65,15 @@ export class Registers {
   /** The condition keeps a write that was given up from replacing a later one. @param {Register} register */
   async write(register, at = this.region === "us" && Math.random() < 0.25 ? this.world.cache : this.home()) {
     const write = { sentMs: Date.now(), knownMs: Infinity, isRefused: false }, version = register.writes.push(write) - 1;
-    const values = { ":v": version, ":bucket": version % 7, ":expires": Math.floor(Date.now() / 1000) + LIFETIME_S, ":one": 1 };
-    const changes = "SET V = :v, #b = :bucket, ExpiresAt = :expires ADD Writes :one", condition = "attribute_not_exists(V) OR V < :v";
+    const values = { ":v": version, ":bucket": version % 7, ":expires": Math.floor(Date.now() / 1000) + LIFETIME_S, ":one": 1,
+      ":embedding": embeddingOf(register.name, version) };
+    const changes = "SET V = :v, #b = :bucket, Embedding = :embedding, ExpiresAt = :expires ADD Writes :one";
+    const condition = "attribute_not_exists(V) OR V < :v";
     const { clients } = this.world, names = { "#b": "Bucket" };
     const reply = await attempt(this.region === "us" && version % 4 === 0
       ? clients.call(at, "UpdateItem", { TableName: this.table, Key: { P: { S: register.name }, S: { N: "1" } }, UpdateExpression: changes,
         ConditionExpression: condition, ExpressionAttributeNames: names,
-        ExpressionAttributeValues: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, { N: `${value}` }])) })
+        ExpressionAttributeValues: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, typed(value)])) })
       : clients.ask(at, `UPDATE ${this.table} ${register.key} ${changes} IF ${condition} NAMES ${JSON.stringify(names)} VALUES ${JSON.stringify(values)}`));
     if (reply instanceof Failure) {
       write.isRefused = NOT_DONE.includes(reply.code);

@@ -8,6 +8,7 @@ return function(name, regions)
     indexes = {
       Global = { partition_key = "Bucket:N" },
       Local = { sort_key = "V:N" },
+      Similar = { vector = "Embedding", dimensions = 8, distance = "euclidean", filters = { "Bucket:N" } },
       -- The next version keeps two of these entries, deletes one and adds one.
       Recent = { partition_key = "Version:N", version = 1, project = function(item)
         return item.V and { { Version = item.V }, { Version = item.V - 1 }, { Version = item.V - 2 } }
