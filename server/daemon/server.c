@@ -704,8 +704,10 @@ static void close_all(struct server *server)
     if (server->regions.loop != NULL)
         pl_loop_stop(server->regions.loop);
     /* The loops wait for every request that is under way. */
-    if (server->node != NULL)
+    if (server->node != NULL) {
+        pl_node_refuse_waiting_searches(server->node);
         pl_node_end_triggers(server->node);
+    }
     pl_loop_join_all(&server->regions.loop, server->regions.loop != NULL);
     pl_frontend_join_loops(&server->front);
     pl_server_regions_close(&server->regions);

@@ -180,6 +180,11 @@ void pl_node_end_triggers(struct pl_node *node)
         pl_host_stop_workers(hosts[left]);
 }
 
+void pl_node_refuse_waiting_searches(struct pl_node *node)
+{
+    pl_search_pool_refuse_waiting(&node->search_pool);
+}
+
 void pl_node_close(struct pl_node *node)
 {
     if (node == NULL)

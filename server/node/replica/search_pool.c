@@ -95,6 +95,7 @@ static int submit(struct pl_search_pool *pool, struct pl_search_job *job)
         pool->thread_count +=
             pl_driver_thread(&pool->threads[pool->thread_count], "pl-search", serve, pool) == 0;
     rc = pool->thread_count == 0                                            ? PL_ENOMEM
+         : pool->count >= PL_SEARCHES_RUNNING_MAX && pool->refuses_waiting  ? PL_ECLOSED
          : pool->count == PL_SEARCHES_RUNNING_MAX + PL_SEARCHES_WAITING_MAX ? PL_EOVERLOAD
                                                                             : 0;
     if (rc == 0)
@@ -119,6 +120,36 @@ void pl_search_pool_init(struct pl_search_pool *pool)
     pthread_cond_init(&pool->wake, NULL);
 }
 
+/* The job has not begun. */
+static void refuse(struct pl_search_job *job, int rc)
+{
+    pl_replica_set_put(job->set, job->replica);
+    if (rc == PL_EOVERLOAD)
+        pl_operation_refuse(job->op, rc, "too many searches are already waiting: try again later");
+    else if (rc == PL_ECLOSED)
+        pl_operation_refuse(job->op, rc, "the server is stopping, so the search was not run");
+    job->op->reply.rc = rc;
+}
+
+void pl_search_pool_refuse_waiting(struct pl_search_pool *pool)
+{
+    struct pl_search_queue waiting;
+
+    pthread_mutex_lock(&pool->lock);
+    pool->refuses_waiting = true;
+    waiting = pool->waiting;
+    pool->waiting.first = NULL;
+    if (waiting.first != NULL)
+        pool->count = PL_SEARCHES_RUNNING_MAX;
+    pthread_mutex_unlock(&pool->lock);
+    while (waiting.first != NULL) {
+        struct pl_search_job *job = pop(&waiting);
+
+        refuse(job, PL_ECLOSED);
+        pl_attachment_return(job->op, job->op);
+    }
+}
+
 void pl_search_pool_deinit(struct pl_search_pool *pool)
 {
     pthread_mutex_lock(&pool->lock);
@@ -135,17 +166,10 @@ void pl_search_pool_deinit(struct pl_search_pool *pool)
 static int hand_over(const struct pl_attachment_source *source, const struct pl_replica *replica,
                      struct pl_search_job *job)
 {
-    int rc;
-
     if (source->replica == NULL)
         job->replica = pl_replica_set_get(job->set, replica->group);
-    rc =
-        source->replica == NULL && job->replica != replica ? PL_ENOTLEADER : submit(source->search_pool, job);
-    if (rc != 0)
-        pl_replica_set_put(job->set, job->replica);
-    if (rc == PL_EOVERLOAD)
-        pl_operation_refuse(job->op, rc, "too many searches are already waiting: try again later");
-    return rc;
+    return source->replica == NULL && job->replica != replica ? PL_ENOTLEADER
+                                                              : submit(source->search_pool, job);
 }
 
 bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_replica *replica,
@@ -172,6 +196,6 @@ bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_rep
     }
     rc = hand_over(source, replica, job);
     if (rc != 0)
-        op->reply.rc = rc;
+        refuse(job, rc);
     return rc != 0;
 }

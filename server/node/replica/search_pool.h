@@ -24,10 +24,12 @@ struct pl_search_pool {
     uint32_t count; /* of the searches in both queues, and on threads */
     pthread_t threads[PL_SEARCH_THREADS_MAX];
     uint32_t thread_count, threads_max;
-    bool stops;
+    bool refuses_waiting, stops;
 };
 
 void pl_search_pool_init(struct pl_search_pool *pool);
+/** The searches in the queue fail with PL_ECLOSED, and so do later ones that would wait. Those that take turns go on. */
+void pl_search_pool_refuse_waiting(struct pl_search_pool *pool);
 /** Ends the threads. No search may be under way. */
 void pl_search_pool_deinit(struct pl_search_pool *pool);
 

@@ -23,7 +23,7 @@ target_compile_definitions(node_lease_test PRIVATE PL_TABLES="${CMAKE_SOURCE_DIR
 pl_unit_test(node_member_test fault_rig)
 target_compile_definitions(node_member_test PRIVATE PL_TABLES="${CMAKE_SOURCE_DIR}/tests/fault/tables")
 pl_unit_test(node_threads_test pl_node_backup)
-target_link_options(node_threads_test PRIVATE -Wl,--wrap=pl_state_set_many)
+target_link_options(node_threads_test PRIVATE -Wl,--wrap=pl_state_set_many,--wrap=pl_search_run)
 pl_unit_test(lua_binding_test perilune_binding)
 target_link_options(lua_binding_test PRIVATE ${FAILING_ALLOCATION})
 target_compile_definitions(lua_binding_test PRIVATE TEST_PROGRAM="${CMAKE_CURRENT_SOURCE_DIR}/lua_binding_test.lua")

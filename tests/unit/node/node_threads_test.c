@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
 #include "node/node.h"
+#include "node/replica/search_pool.h"
 #include "node/stream_reader.h"
 
 #include "scratch_tree.h"
@@ -393,9 +394,108 @@ static void a_durable_write_waits_for_memory_by_the_clock(void)
     pl_node_close(node);
 }
 
+/* ---- many searches ------------------------------------------------------------------------------------- */
+
+enum { SEARCHES_MAX = PL_SEARCHES_RUNNING_MAX + PL_SEARCHES_WAITING_MAX };
+
+/* While the test holds this, no search gets on. */
+static pthread_mutex_t search_gate = PTHREAD_MUTEX_INITIALIZER;
+
+int __real_pl_search_run(struct pl_search *search, uint64_t time_ns);
+int __wrap_pl_search_run(struct pl_search *search, uint64_t time_ns);
+
+int __wrap_pl_search_run(struct pl_search *search, uint64_t time_ns)
+{
+    pthread_mutex_lock(&search_gate);
+    pthread_mutex_unlock(&search_gate);
+    return __real_pl_search_run(search, time_ns);
+}
+
+struct searches {
+    struct client client;
+    struct pl_value vector;
+    struct pl_operation ops[SEARCHES_MAX + 1];
+    uint32_t pending;
+};
+
+static void search_done(struct pl_operation *op)
+{
+    ((struct searches *)op->owner)->pending--;
+}
+
+/* False: it has ended at once. */
+static bool begin_search(struct searches *s, int number)
+{
+    struct pl_operation *op = &s->ops[number];
+
+    pl_operation_reset(op, PL_OP_SEARCH);
+    op->asked.table_name = pl_str("Places");
+    op->asked.walk.index_name = pl_str("Near");
+    op->asked.vector = &s->vector;
+    op->owner = s;
+    op->done = search_done;
+    if (pl_router_run(pl_attachment_router(s->client.attachment), op))
+        return false;
+    s->pending++;
+    return true;
+}
+
+static void hold_and_fill_queue(struct searches *s)
+{
+    pthread_mutex_lock(&search_gate);
+    for (int i = 0; i < SEARCHES_MAX; i++)
+        CHECK(begin_search(s, i));
+}
+
+/* The first `count` searches must succeed, and the others must have been refused. */
+static void let_searches_end(struct searches *s, int count)
+{
+    pthread_mutex_unlock(&search_gate);
+    while (s->pending > 0)
+        wait_for_news(&s->client);
+    for (int i = 0; i < SEARCHES_MAX; i++)
+        CHECK(i < count ? s->ops[i].reply.rc == 0 && s->ops[i].reply.count == 1
+                        : s->ops[i].reply.rc == PL_ECLOSED);
+}
+
+static void a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones(void)
+{
+    static struct searches s;
+    struct pl_node *node = open_node(scratch_fresh("node"));
+    struct client *c = &s.client;
+
+    attach(c, node);
+    ask(c, PL_OP_CREATE, "");
+    c->op.asked.definition = pl_str("{\"table\":\"Places\",\"partition_key\":\"Id:N\","
+                                    "\"indexes\":{\"Near\":{\"vector\":\"V\",\"dimensions\":2}}}");
+    CHECK(run(c) == 0);
+    ask(c, PL_OP_PUT, "Places");
+    CHECK(give_item(c, "{\"Id\":1,\"V\":[3,4]}") && run(c) == 0);
+    ask(c, PL_OP_PUT, "Places");
+    CHECK(give_item(c, "{\"V\":[1,1]}"));
+    CHECK(pl_item_find(c->op.asked.item, pl_str("V"), &s.vector));
+
+    hold_and_fill_queue(&s);
+    CHECK(!begin_search(&s, SEARCHES_MAX) && s.ops[SEARCHES_MAX].reply.rc == PL_EOVERLOAD);
+    let_searches_end(&s, SEARCHES_MAX);
+
+    hold_and_fill_queue(&s);
+    pl_node_refuse_waiting_searches(node);
+    while (s.pending > PL_SEARCHES_RUNNING_MAX)
+        wait_for_news(c);
+    CHECK(!begin_search(&s, SEARCHES_MAX) && s.ops[SEARCHES_MAX].reply.rc == PL_ECLOSED);
+    let_searches_end(&s, PL_SEARCHES_RUNNING_MAX);
+
+    for (int i = 0; i <= SEARCHES_MAX; i++)
+        pl_operation_deinit(&s.ops[i]);
+    detach(c);
+    pl_node_close(node);
+}
+
 int main(void)
 {
     RUN(many_clients_lose_no_update_and_find_what_they_wrote);
     RUN(a_durable_write_waits_for_memory_by_the_clock);
+    RUN(a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones);
     return test_summary();
 }
