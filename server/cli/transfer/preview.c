@@ -3,6 +3,7 @@
 
 #include "cli/transfer/progress.h"
 #include "model/json/json.h"
+#include "model/vector/floats.h"
 
 #include <inttypes.h>
 
@@ -30,6 +31,15 @@ static int check_keys(const struct pl_key_schema *keys, bool are_required, struc
     return 0;
 }
 
+static int check_index(const struct pl_index *index, struct pl_item item, struct pl_reason *why)
+{
+    float vector[PL_VECTOR_DIMENSIONS_MAX];
+
+    if (index->vector != NULL && pl_floats_from_item(index, item, vector, why) == PL_EINVALID)
+        return PL_EINVALID;
+    return index->projection == PL_PROJECT_FUNCTION ? 0 : check_keys(&index->keys, false, item, why);
+}
+
 static int check_row(const struct pl_table *table, const struct pl_row *row, struct pl_reason *why)
 {
     int rc;
@@ -40,8 +50,7 @@ static int check_row(const struct pl_table *table, const struct pl_row *row, str
         return pl_reason_set(why, PL_EINVALID, "the item is larger than 400 KB");
     rc = check_keys(&table->keys, true, row->item, why);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
-        if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
-            rc = check_keys(&table->indexes[i].keys, false, row->item, why);
+        rc = check_index(&table->indexes[i], row->item, why);
     return rc;
 }
 

@@ -191,6 +191,13 @@ describe("perilune import", function()
     assert.matches("not both", (at.server:shell("-c", 'PUT Things {"Id":1} COUNT RETURN ALL_OLD')))
   end)
 
+  it("finds wrong vectors in a dry run", function()
+    at:ask 'ALTER Things {"indexes":{"Near":{"vector":"At","dimensions":2}}}'
+    at:write("in", '[{"Id":1,"At":[1,2]},{"Id":2,"At":[1,2,3]},{"Id":3,"At":[1,"2"]},{"Id":4}]')
+    assert.matches("Expected: 2, Actual: 3.*parameter At%[1%].*2 to put.*2 rows would be rejected",
+      at:fails(IMPORT .. "--dry-run", ""))
+  end)
+
   it("shows types, items and bad rows in a dry run, and writes nothing", function()
     at:write("in", '[{"Id":1,"V":2},{"Id":2,"V":"x"},{"Id":"3"}]')
     assert.are.equal([[
