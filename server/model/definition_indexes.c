@@ -398,7 +398,8 @@ static int take_index(const struct pl_definition_reader *l, const struct pl_defi
     };
     static const char *const known_of_vectors[] = { "vector",  "dimensions", "distance", "partition_key",
                                                     "filters", "project",    NULL };
-    bool is_vector = pl_json_get(json, "vector") != NULL;
+    /* An index that lacks only "vector" is told so, and not that its other fields are unknown. */
+    bool is_vector = pl_json_get(json, "vector") != NULL || pl_json_get(json, "dimensions") != NULL;
     int rc;
 
     if (!cJSON_IsObject(json))

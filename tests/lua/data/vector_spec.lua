@@ -150,6 +150,7 @@ describe("a vector index #direct", function()
     for i = 1, 6 do six["Near" .. i] = { vector = "V", dimensions = 2 } end
     for part, definition in pairs {
       ["the number of elements"] = with { dimensions = false },
+      ["the attribute that holds the vector"] = with { vector = false },
       ["4096"] = with { dimensions = 4097 },
       ['"cosine", "euclidean" or "dot_product"'] = with { distance = "manhattan" },
       ["sort_key"] = with { sort_key = "Year:N" },
