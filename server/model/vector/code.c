@@ -18,6 +18,7 @@ enum {
     TOP_LEVEL = 15,
     PROBE_TOP_LEVEL = 127,
     DEVIATIONS = 3,
+    PAGE_BYTES = 4096,
 };
 
 static const float STEP =
@@ -240,6 +241,8 @@ __attribute__((target("avx2"))) static int32_t multiply_avx2(const uint8_t *code
         __m256i high = _mm256_maddubs_epi16(_mm256_and_si256(_mm256_srli_epi16(bytes, 4), mask),
                                             _mm256_loadu_si256((const void *)(levels + HALF_GROUP)));
 
+        /* A search reads adjacent codes, and the processor's own prefetching stops at the end of each page. */
+        __builtin_prefetch(code + PAGE_BYTES);
         sums = _mm256_add_epi32(sums, _mm256_madd_epi16(_mm256_add_epi16(low, high), ones));
     }
     folded = _mm_add_epi32(_mm256_castsi256_si128(sums), _mm256_extracti128_si256(sums, 1));
