@@ -79,33 +79,37 @@ describe("searches agree with brute force (PL_SEED=" .. seed .. ") #direct", fun
     db:close()
   end)
 
-  it("in 99 of 100 neighbours, among clustered vectors of many dimensions", function()
+  it("in 99 of 100 neighbours, among clustered vectors of many dimensions, with and without a filter", function()
     local count, dimensions, searches = tonumber(os.getenv "PL_ITEMS") or 1500, 96, 50
     local db = scratch.with_table { table = "Points", partition_key = "Id:N",
-      indexes = { Near = { vector = "V", dimensions = dimensions, distance = "euclidean" } } }
+      indexes = { Near = { vector = "V", dimensions = dimensions, distance = "euclidean", filters = { "Rank:N" } } } }
     local function around(centre, spread)
       local vector = {}
       for i = 1, dimensions do vector[i] = (centre[i] or 0) + math.random(-spread, spread) end
       return vector
     end
-    local centres, points, found = { around({}, 100), around({}, 100), around({}, 100) }, {}, 0
+    local centres, points = { around({}, 100), around({}, 100), around({}, 100) }, {}
     for id = 1, count do
       points[id] = around(centres[id % #centres + 1], 60)
-      assert(db:put("Points", { Id = id, V = points[id] }))
+      assert(db:put("Points", { Id = id, Rank = id, V = points[id] }))
     end
-    for _ = 1, searches do
-      local vector, distances = around(centres[math.random(#centres + 1)] or {}, 60), {}
-      for id, point in ipairs(points) do
-        local sum = 0
-        for i = 1, dimensions do sum = sum + (point[i] - vector[i]) * (point[i] - vector[i]) end
-        distances[id] = sum
+    for _, share in ipairs { 1, 0.1, 0.01 } do
+      local matching, found = math.floor(count * share), 0
+      for _ = 1, searches do
+        local vector, distances = around(centres[math.random(#centres + 1)] or {}, 60), {}
+        for id = 1, matching do
+          local point, sum = points[id], 0
+          for i = 1, dimensions do sum = sum + (point[i] - vector[i]) * (point[i] - vector[i]) end
+          distances[id] = sum
+        end
+        local sorted = table.move(distances, 1, matching, 1, {})
+        table.sort(sorted)
+        local options = { where = share < 1 and { Rank = perilune.le(matching) } or nil }
+        for _, hit in ipairs(assert(db:search("Points/Near", vector, options))) do
+          found = found + (distances[hit.item.Id] <= sorted[10] and 1 or 0)
+        end
       end
-      local sorted = table.move(distances, 1, count, 1, {})
-      table.sort(sorted)
-      for _, hit in ipairs(assert(db:search("Points/Near", vector))) do
-        found = found + (distances[hit.item.Id] <= sorted[10] and 1 or 0)
-      end
+      assert(found >= 0.99 * 10 * searches, ("%d were found among %d items"):format(found, matching))
     end
-    assert(found >= 0.99 * 10 * searches, found .. " were found")
   end)
 end)
