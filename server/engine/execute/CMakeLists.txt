@@ -26,6 +26,7 @@ add_library(pl_engine_execute STATIC
   read_set.c
   region_plan.c
   region_read.c
+  search_hit.c
   shared_lock.c
   transact.c)
 target_link_libraries(pl_engine_execute PUBLIC pl_engine_script pl_engine_records)

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/execute/computed_index.h"
+#include "engine/execute/index_vector.h"
 #include "engine/execute/lock_table.h"
 #include "engine/execute/migration_record.h"
 #include "engine/execute/prepare.h"
@@ -126,6 +127,8 @@ static bool has_changed_keys(const struct run *run, const struct pl_index *index
 
     if (index->projection == PL_PROJECT_FUNCTION)
         return pl_computed_index_changes_keys(&work, index, run->old);
+    if (index->vector != NULL)
+        return !pl_vector_entry_is_same(index, run->old, run->put.reply.item);
     return differ_in(keys->partition, keys->partition_count, run->old, run->put.reply.item) ||
            differ_in(keys->sort, keys->sort_count, run->old, run->put.reply.item);
 }

@@ -61,16 +61,20 @@ static int find_index(struct pl_operation *op)
 static int take_tenant(struct pl_operation *op)
 {
     const struct pl_key_schema *keys = &op->plan.index->keys;
-    struct pl_value tenant;
-    int rc = pl_search_condition_fit(op->plan.filter, op->plan.index, &tenant, pl_operation_why(op));
+    struct pl_value tenant = { 0 };
+    int rc = keys->partition_count == 0 ? 0
+                                        : pl_search_condition_tenant(op->plan.filter, keys->partition[0].name,
+                                                                     &tenant, pl_operation_why(op));
 
-    if (rc == PL_EINVALID && keys->partition_count > 0 && pl_prepare_names_causes(op)) {
+    if (rc == PL_EINVALID && pl_prepare_names_causes(op)) {
         struct pl_reason said;
 
         pl_reason_set(&said, rc, "%s", pl_reason_text(op->reply.why, rc));
         return pl_operation_refuse(op, rc, "%s (index %.*s has the partition key %.*s)", said.text,
                                    NAME(op->plan.index->name), NAME(keys->partition[0].name));
     }
+    if (rc == 0)
+        rc = pl_search_condition_fit(op->plan.filter, op->plan.index, pl_operation_why(op));
     if (rc != 0)
         return rc;
     pl_buf_clear(&op->key_bytes);

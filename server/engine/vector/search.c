@@ -2,13 +2,10 @@
 #include "engine/vector/search.h"
 
 #include "engine/execute/index_vector.h"
-#include "engine/execute/prepare.h"
 #include "engine/execute/read.h"
+#include "engine/execute/search_hit.h"
 #include "engine/records/ownership.h"
 #include "model/record.h"
-#include "model/vector/code.h"
-#include "model/vector/floats.h"
-#include "model/vector/hits.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -59,31 +56,10 @@ static double merit_of_last_hit(const struct pl_search *search)
     return pl_probe_merit(&search->probe, search->hits[search->wanted - 1].score);
 }
 
-static int project(struct pl_search *search, struct pl_item item, struct pl_item *out)
-{
-    struct pl_bytes name;
-    struct pl_value value;
-    struct pl_builder b;
-
-    pl_buf_clear(&search->bytes);
-    if (search->op->plan.projection != NULL)
-        return pl_projection_apply(search->op->plan.projection, item, &search->arena, &search->bytes, out);
-    pl_builder_init(&b, &search->bytes, &search->arena);
-    pl_builder_begin_item(&b);
-    while (pl_attribute_take(&item.bytes, &name, &value)) {
-        if (!pl_prepare_search_returns(search->op, name))
-            continue;
-        pl_builder_name(&b, name);
-        pl_builder_value(&b, value);
-    }
-    pl_builder_end(&b);
-    return pl_builder_finish_item(&b, out, NULL);
-}
-
 /* Replace the hit's views by a copy of its key and its projected item. */
 static int own_hit(struct pl_search *search, struct pl_hit *hit)
 {
-    int rc = project(search, hit->item, &hit->item);
+    int rc = pl_search_hit_project(search->op, hit, &search->arena, &search->bytes);
     char *copy = rc != 0 ? NULL : malloc(hit->key.len + hit->item.bytes.len);
 
     if (copy == NULL)
@@ -210,17 +186,13 @@ static int read_item(struct pl_search *search, const struct candidate *candidate
 static int score(struct pl_search *search, const struct candidate *candidate)
 {
     struct pl_hit hit = { .key = pl_bytes(candidate->key, candidate->len) };
-    float vector[PL_VECTOR_DIMENSIONS_MAX];
     int rc = search->is_second_pass && is_hit(search, hit.key) ? PL_ENOTFOUND
                                                                : read_item(search, candidate, &hit.item);
 
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
-    if (!matches(search, hit.item) ||
-        pl_floats_from_item(search->op->plan.index, hit.item, vector, NULL) != 0)
+    if (!pl_search_hit_score(search->op, &search->probe, &hit))
         return 0;
-    hit.score = pl_probe_score(&search->probe, vector);
-    hit.rank = search->probe.distance == PL_DISTANCE_DOT_PRODUCT ? -hit.score : hit.score;
     pl_arena_reset(&search->arena);
     return offer_hit(search, hit);
 }
@@ -331,12 +303,8 @@ static int add_up_epochs(struct pl_search *search, uint64_t *out)
 
 static int begin(struct pl_search *search)
 {
-    const struct pl_vector_index *index = search->op->plan.index->vector;
-    struct pl_bytes rest;
-
     search->has_begun = true;
-    pl_floats_from_list(search->op->asked.vector->payload, index->dimensions, search->probe.vector, &rest);
-    pl_probe_init(&search->probe, index->dimensions, index->distance);
+    pl_search_probe_init(search->op, &search->probe);
     for (uint32_t i = 0; i < search->wanted; i++)
         search->lows[i] = -INFINITY;
     go_to_partition(search, search->span.first);

@@ -94,8 +94,8 @@ static const struct pl_value *find_required(const struct pl_expr_node *node, str
     return found;
 }
 
-static int find_tenant(const struct pl_condition *condition, struct pl_bytes name, struct pl_value *out,
-                       struct pl_reason *why)
+int pl_search_condition_tenant(const struct pl_condition *condition, struct pl_bytes name,
+                               struct pl_value *out, struct pl_reason *why)
 {
     const struct pl_value *value;
     struct pl_path_list paths;
@@ -171,11 +171,7 @@ static int fit(const struct pl_expr_node *node, const struct pl_index *index, st
 }
 
 int pl_search_condition_fit(const struct pl_condition *condition, const struct pl_index *index,
-                            struct pl_value *tenant, struct pl_reason *why)
+                            struct pl_reason *why)
 {
-    int rc = index->keys.partition_count == 0
-                 ? 0
-                 : find_tenant(condition, index->keys.partition[0].name, tenant, why);
-
-    return rc != 0 || condition == NULL ? rc : fit(pl_condition_root(condition), index, why);
+    return condition == NULL ? 0 : fit(pl_condition_root(condition), index, why);
 }

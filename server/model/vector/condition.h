@@ -5,15 +5,19 @@
 #include "model/expr/expr.h"
 
 /**
- * The condition of a search is a filter with fewer forms, about the tenant and the filter attributes of its index. Both functions
+ * The condition of a search is a filter with fewer forms, about the tenant and the filter attributes of its index. These functions
  * return 0, or PL_EINVALID with DynamoDB's message.
  */
 
 /** What can be checked without the index. */
 int pl_search_condition_check(const struct pl_condition *condition, struct pl_reason *why);
 
-/** Check it against the index. `condition` may be NULL. If the index has a tenant, `*tenant` receives the value that it must have. */
+/** Find the value that the tenant, the attribute `name`, must have. `condition` may be NULL. */
+int pl_search_condition_tenant(const struct pl_condition *condition, struct pl_bytes name,
+                               struct pl_value *out, struct pl_reason *why);
+
+/** Check its attributes and their types against the index. `condition` may be NULL. */
 int pl_search_condition_fit(const struct pl_condition *condition, const struct pl_index *index,
-                            struct pl_value *tenant, struct pl_reason *why);
+                            struct pl_reason *why);
 
 #endif

@@ -330,6 +330,25 @@ static int run_on_index(struct pl_executor *executor, struct pl_operation *reque
     return pl_page_close(&page, rc != 0 ? rc : read_index(&page));
 }
 
+/* A hit is lost if its item was deleted meanwhile, or no longer matches. Another pass finds the item that takes its place. */
+static int run_search(struct pl_executor *executor, struct pl_operation *search)
+{
+    for (int pass = 0; pass < QUERY_PASSES_MAX; pass++) {
+        struct pl_page page;
+        uint64_t stored_count;
+        int rc = pl_page_open(&page, executor, search);
+
+        if (rc == 0)
+            rc = read_index(&page);
+        stored_count = page.stored.reply.count;
+        rc = pl_page_close(&page, rc);
+        if (rc != 0 || search->reply.count == stored_count)
+            return rc;
+    }
+    return search->asked.unvalidated ? 0
+                                     : refuse(search, "and items were changed during the search: try again");
+}
+
 /* ---- scans -------------------------------------------------------------------------------------------- */
 
 /* How far the items of a scan's page are migrated. */
@@ -451,9 +470,9 @@ int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *reques
     /* The commit migrates what a validated count has read, which would then be a conflict. */
     if (table == NULL || (!of_index && only_counts(request) && request->plan.read_set == NULL))
         return pl_executor_run(executor, request);
-    if (name == PL_OP_SEARCH)
-        return refuse_index(request);
     request->asked.needs_lease = true;
+    if (name == PL_OP_SEARCH)
+        return run_search(executor, request);
     if (of_index)
         return run_on_index(executor, request);
     return name == PL_OP_QUERY ? run_query(executor, request) : run_scan(executor, table, request);

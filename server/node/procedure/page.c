@@ -4,6 +4,7 @@
 #include "engine/execute/commit.h"
 #include "engine/execute/index_preview.h"
 #include "engine/execute/prepare.h"
+#include "engine/execute/search_hit.h"
 
 #include <stdlib.h>
 
@@ -171,10 +172,24 @@ static int add_entries(struct pl_page *page, const struct pl_item *items, uint32
     return rc;
 }
 
+/* The row of a search is the item itself. Whether it is a hit is decided at the end. */
+static int keep_candidate(struct pl_page *page, struct pl_item item)
+{
+    struct row row = { .read = { item, item } };
+    int rc = locate(page, NULL, item, &row);
+
+    return rc != 0 ? rc : keep_row(page, &row);
+}
+
 int pl_page_add(struct pl_page *page, const struct pl_item *items, uint32_t count)
 {
     int rc = 0;
 
+    if (page->parsed.name == PL_OP_SEARCH) {
+        for (uint32_t i = 0; i < count && rc == 0; i++)
+            rc = keep_candidate(page, items[i]);
+        return rc != 0 ? rc : add_entries(page, NULL, 0);
+    }
     if (page->parsed.plan.index == NULL) {
         for (uint32_t i = 0; i < count && rc == 0; i++)
             rc = take_new(page, items[i], items[i]);
@@ -251,14 +266,17 @@ static void drop_unused(struct pl_expr_placeholder **all, uint32_t *count)
         *all = NULL;
 }
 
-/* A request with unused placeholders is refused, so only those of the key condition stay. */
+/* A request with unused placeholders is refused, so only those of the key condition, or of a search's condition, stay. */
 static int drop_expressions(struct pl_operation *op)
 {
     struct pl_expr_params *params = &op->asked.params, trial;
     struct pl_key_parts *parts;
+    struct pl_condition *condition;
     int rc = 0;
 
-    op->asked.filter_text = op->asked.projection_text = (struct pl_bytes){ 0 };
+    op->asked.projection_text = (struct pl_bytes){ 0 };
+    if (op->name != PL_OP_SEARCH)
+        op->asked.filter_text = (struct pl_bytes){ 0 };
     params->arena = &op->arena;
     params->names_sorted = params->values_sorted = NULL;
     params->names = copy_as_unused(&op->arena, params->names, params->name_count);
@@ -268,6 +286,9 @@ static int drop_expressions(struct pl_operation *op)
     trial = *params;
     if (op->name == PL_OP_QUERY)
         rc = pl_key_condition_parse(&trial, op->asked.key_condition_text, &parts, pl_operation_why(op));
+    else if (op->asked.filter_text.data != NULL)
+        rc = pl_condition_parse(&trial, PL_EXPR_SEARCH, op->asked.filter_text, &condition,
+                                pl_operation_why(op));
     drop_unused(&params->names, &params->name_count);
     drop_unused(&params->values, &params->value_count);
     return rc;
@@ -299,12 +320,24 @@ int pl_page_open(struct pl_page *page, struct pl_executor *executor, struct pl_o
     return rc != 0 || !walk->has_start_key ? rc : set_bound(page, walk->start_key, &page->start);
 }
 
+static int receive_hits(struct pl_page *page)
+{
+    struct pl_hit hit;
+    int rc = 0;
+
+    for (struct pl_bytes rest = page->stored.reply.text; rc == 0 && pl_hits_take(&rest, &hit);)
+        rc = keep_candidate(page, hit.item);
+    return rc;
+}
+
 int pl_page_receive(struct pl_page *page)
 {
     struct pl_item *items;
     uint32_t count;
     int rc = adopt(page, &page->stored);
 
+    if (rc == 0 && page->parsed.name == PL_OP_SEARCH)
+        return receive_hits(page);
     if (rc == 0 && page->stored.reply.has_last_key)
         rc = set_bound(page, page->stored.reply.last_key, &page->end);
     if (rc != 0 || !lacks_entries(page))
@@ -355,11 +388,43 @@ static int give_reply(const struct pl_page *page)
     return rc != 0 || !reply->has_last_key ? rc : keep(arena, &reply->last_key.bytes);
 }
 
+static int compare_hits(const void *a, const void *b)
+{
+    return pl_hit_compare(a, b);
+}
+
+static int give_hits(struct pl_page *page)
+{
+    struct pl_arena *arena = &page->parsed.arena;
+    struct pl_probe *probe = pl_arena_alloc(arena, sizeof *probe);
+    struct pl_hit hits[PL_HITS_MAX];
+    size_t row_count;
+    const struct row *rows = rows_of(page, &row_count);
+    uint32_t count = 0;
+
+    if (probe == NULL)
+        return PL_ENOMEM;
+    pl_search_probe_init(&page->parsed, probe);
+    for (size_t i = 0; i < row_count && count < PL_HITS_MAX; i++) {
+        struct pl_hit hit = { .key = rows[i].item_key, .item = rows[i].read.item };
+
+        if (!pl_search_hit_score(&page->parsed, probe, &hit))
+            continue;
+        if (pl_search_hit_project(&page->parsed, &hit, arena, &page->scratch) != 0 ||
+            (hit.item.bytes.len > 0 && keep(arena, &hit.item.bytes) != 0))
+            return PL_ENOMEM;
+        hits[count++] = hit;
+    }
+    qsort(hits, count, sizeof *hits, compare_hits);
+    page->request->reply = (struct pl_reply){ .scanned = page->stored.reply.scanned };
+    return pl_hits_set_reply(page->request, hits, count);
+}
+
 int pl_page_close(struct pl_page *page, int rc)
 {
-    if (rc == 0)
-        rc = give_rows(page);
-    if (rc == 0)
+    if (rc == 0 && page->parsed.name == PL_OP_SEARCH)
+        rc = give_hits(page);
+    else if (rc == 0 && (rc = give_rows(page)) == 0)
         rc = give_reply(page);
     pl_operation_deinit(&page->parsed);
     pl_operation_deinit(&page->stored);

@@ -14,6 +14,8 @@
  * `stored` reads the same keys as the request, without its filter and projection. Those are applied at the end. The page covers the
  * keys up to the last one that `stored` has read, and new rows outside of them are left to other pages.
  *
+ * For a search, `stored` keeps the condition, and the rows are its hits. The items that replace them are tested and scored again.
+ *
  * A failure's message is put into the request's reply.
  */
 struct pl_page {

@@ -21,6 +21,19 @@ return { table = "Docs", partition_key = "Id:S",
   },
 }]] }
 
+-- The migrations fail for the items without a vector, so they never finish.
+local MIGRATED = [[
+return { table = "%s", partition_key = "Id:N",
+  indexes = { Near = { vector = "V", dimensions = 1, distance = "euclidean", partition_key = "Shop:S" } },
+  migrations = %s and { { name = "change", run = function(old)
+    local new = perilune.copy(old)
+    assert(new.V, "it has no vector")
+    %s
+    return new
+  end } } or nil,
+  procedures = { ["search_%s"] = function(db, args) return db:search(args.source, { 0 }, args.options) end },
+}]]
+
 local DOCS = {
   { Id = "east", V = { 2, 0 }, Tenant = "a", Year = 2024, Kind = "x", Title = "E", Secret = 1 },
   { Id = "north", V = { 0, 1 }, Tenant = "a", Year = 2025 },
@@ -93,6 +106,8 @@ for _, kind in ipairs(deployments.KINDS) do
       is_invalid("has the partition key Tenant", db:search("Docs/Euclid", { 1, 2 }))
       is_invalid("must use = on the HASH", db:search("Docs/Euclid", { 1, 2 }, { where = 'NOT Tenant = "a"' }))
       is_invalid("Invalid attribute: Title", db:search("Docs/Cosine", { 1, 2 }, { where = { Title = "E" } }))
+      assert.matches("Invalid attribute: Year$",
+        (select(2, db:search("Docs/Euclid", { 1, 2 }, { where = { Tenant = "a", Year = 1 } }))))
       is_invalid("does not match type", db:search("Docs/Cosine", { 1, 2 }, { where = { Year = "2024" } }))
       is_invalid("not supported on this index type", db:scan_page "Docs/Cosine")
       is_invalid("not supported on this index type", db:query_page("Docs/Euclid", { Tenant = "a" }))
@@ -114,6 +129,36 @@ for _, kind in ipairs(deployments.KINDS) do
       assert.matches("unvalidated", select(2, db:call("mark", {})))
       assert.is_nil(select(2, db:call("mark", { unvalidated = true })))
       assert.are.equal("north", db:get("Docs", { Id = "mark" }).Title)
+    end)
+
+    --- Returns a function that searches the table in a procedure.
+    local function begin_migration(name, change)
+      at:reload { [name .. ".lua"] = MIGRATED:format(name, false, change, name) }
+      at:fill(name, 60, function(id) return { Id = id, Shop = "s", Euros = id, V = id <= 20 and { id } or nil } end)
+      at:reload { [name .. ".lua"] = MIGRATED:format(name, true, change, name) }
+      return function(options) return db:call("search_" .. name, { source = name .. "/Near", options = options }) end
+    end
+
+    it("gives procedures the new shape during a migration", function()
+      local search = begin_migration("Prices", "new.Cents, new.Euros = 100 * new.Euros, nil")
+      scratch.same({ { score = 1, item = { Id = 1, Shop = "s", Cents = 100 } } },
+        assert(search { where = { Shop = "s" }, limit = 1 }))
+      local hits = assert(search { where = "#s = :s", project = "#c", limit = 100,
+        names = { ["#s"] = "Shop", ["#c"] = "Cents" }, values = { [":s"] = "s" } })
+      assert.are.equal(20, #hits)
+      for i, hit in ipairs(hits) do scratch.same({ score = i, item = { Cents = 100 * i } }, hit) end
+      assert.are.equal(0, #assert(search { where = { Shop = "other" } }))
+      assert.are_not.equal("finished", db:describe "Prices".migration_state.change.state)
+    end)
+
+    it("answers only unvalidated searches in procedures once a migration has changed vectors", function()
+      local search = begin_migration("Turned", "new.V = { 21 - new.V[1] }")
+      if kind == "embedded" then -- elsewhere the background may have migrated these items already
+        assert.matches("cannot read this index", (select(2, search { where = { Shop = "s" } })))
+      end
+      local hits = assert(search { where = { Shop = "s" }, limit = 100, unvalidated = true })
+      assert.are.equal(20, #hits)
+      for i, hit in ipairs(hits) do assert.are.same({ i, 21 - i }, { hit.score, hit.item.Id }) end
     end)
 
     if kind == "server" then
