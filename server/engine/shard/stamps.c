@@ -14,11 +14,25 @@ enum { MODULES_BYTES_MAX = PL_JOURNAL_PAYLOAD_MAX / 2, HASH_BYTES = 8 };
 
 /* ---- starting ----------------------------------------------------------------------------------------- */
 
-/* The shared time starts again with each leader, so that a wrong one does not outlast OFF on a node that was a follower then. */
 static void restart_shared_time(struct pl_shard *shard)
 {
     if (shard->stamper.shared != NULL)
         atomic_store(&shard->stamper.shared->ms, shard->is_stamping ? shard->stamper.last.at_ms : 0);
+}
+
+/*
+ * A worker may still record what it has done under this node's last lead, so the time that it has heard stays. One that is far
+ * ahead does not, or it would outlast OFF on a node that was a follower then.
+ */
+static void resume_shared_time(struct pl_shard *shard)
+{
+    struct pl_shared_time *shared = shard->stamper.shared;
+    int64_t heard_ms = shared == NULL || !shard->is_stamping ? 0 : pl_shared_time_ms(shared);
+
+    if (heard_ms != 0 && heard_ms <= pl_clock_wall_ms(&shard->options.clock) + PL_CLOCK_STEP_MS)
+        pl_shared_time_raise(shared, shard->stamper.last.at_ms);
+    else
+        restart_shared_time(shard);
 }
 
 void pl_shard_share_time(struct pl_shard *shard, struct pl_shared_time *time)
@@ -49,7 +63,6 @@ int pl_shard_load_stamps(struct pl_shard *shard)
 
     *stamper = (struct pl_stamper){ .shared = stamper->shared, .change = stamper->change };
     shard->is_stamping = false;
-    restart_shared_time(shard);
     if (shard->is_meta && (pl_shard_features(shard) & PL_FEATURE_ARCHIVE) == 0)
         return 0;
     pl_shard_drop_view(shard);
@@ -58,7 +71,7 @@ int pl_shard_load_stamps(struct pl_shard *shard)
         rc = load(stamper, shard->evaluator.view.snapshot);
     pl_shard_drop_view(shard);
     shard->is_stamping = rc == 0 && stamper->last.id != 0 && (stamper->last.flags & PL_STAMP_OFF) == 0;
-    restart_shared_time(shard);
+    resume_shared_time(shard);
     pl_shard_begin_archive_wait(shard, &stamper->after_move); /* the last leader may have taken a step */
     return rc;
 }
