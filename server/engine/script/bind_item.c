@@ -102,10 +102,25 @@ static struct pl_item_view *check_view(lua_State *L, int arg, const char *type)
     return view;
 }
 
+/* For the methods in a metatable, which is their upvalue. Comparing it saves the search for the type's name. */
+static struct pl_item_view *check_self(lua_State *L, const char *type)
+{
+    struct pl_item_view *view = lua_touserdata(L, 1);
+
+    if (view != NULL && lua_getmetatable(L, 1)) {
+        bool is_own = lua_rawequal(L, -1, lua_upvalueindex(1));
+
+        lua_pop(L, 1);
+        if (is_own && !pl_item_view_is_over(view))
+            return view;
+    }
+    return check_view(L, 1, type);
+}
+
 /* item.name in Lua: the attribute's value, or nil when there is none. */
 static int map_index(lua_State *L)
 {
-    struct pl_item_view *view = check_view(L, 1, MAP_TYPE);
+    struct pl_item_view *view = check_self(L, MAP_TYPE);
     struct pl_value value;
     struct pl_bytes name;
 
@@ -211,7 +226,7 @@ static const uint32_t *offsets_of(lua_State *L, int arg, struct pl_item_view *vi
 
 static int list_index(lua_State *L)
 {
-    struct pl_item_view *view = check_view(L, 1, LIST_TYPE);
+    struct pl_item_view *view = check_self(L, LIST_TYPE);
     lua_Integer i = lua_isinteger(L, 2) ? lua_tointeger(L, 2) : 0;
     struct pl_value value;
     struct pl_bytes rest;
@@ -404,7 +419,8 @@ static const luaL_Reg set_methods[] = {
 static void add_type(lua_State *L, const char *type, const luaL_Reg *methods)
 {
     luaL_newmetatable(L, type);
-    luaL_setfuncs(L, methods, 0);
+    lua_pushvalue(L, -1);
+    luaL_setfuncs(L, methods, 1);
     lua_pushboolean(L, 0);
     lua_setfield(L, -2, "__metatable");
     lua_pop(L, 1);
