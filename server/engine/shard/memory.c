@@ -108,6 +108,12 @@ bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard)
            pl_shard_memory_outgrows_disk(shard);
 }
 
+bool pl_shard_memory_fills_run(const struct pl_shard *shard)
+{
+    return pl_state_active_bytes(shard->state) >= shard->memory_limits.share_bytes / RUN_SHARE_DIVISOR &&
+           pl_shard_memory_needs_checkpoint(shard);
+}
+
 /* A restart may freeze a whole share at once. Writes then get an eighth on top of it. */
 static uint64_t active_bytes_max(const struct pl_shard *shard)
 {

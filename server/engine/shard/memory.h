@@ -30,6 +30,9 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
 /** True if so much was applied since the last checkpoint began that the next one is due. */
 bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard);
 
+/** True if that checkpoint should not wait for a tick, because the writes take as much of the budget as one sorted run may. */
+bool pl_shard_memory_fills_run(const struct pl_shard *shard);
+
 /** An upper estimate of the disk space that flushing all writes in memory needs. */
 uint64_t pl_shard_memory_disk_bytes(const struct pl_shard *shard);
 

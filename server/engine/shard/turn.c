@@ -160,6 +160,8 @@ bool pl_shard_turn(struct pl_shard *shard)
             shard)) /* else the queued writes join the batch, or they would wait for another commit */
         pl_shard_seal(shard);
     pl_shard_watch_growth(shard);
+    if (shard->memory_limits.has_runs)
+        pl_shard_begin_full_run(shard);
     pl_shard_pace_worker(shard);
     if (shard->member) {
         shard->direct.overtime_ns = 0;

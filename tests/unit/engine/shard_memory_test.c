@@ -135,10 +135,34 @@ static void a_large_store_waits_for_a_pause_unless_its_disk_is_nearly_full(void)
     CHECK(seconds_until_checkpoint(1000, 500 * MIB) == 5);
 }
 
+static void a_full_run_is_flushed_without_waiting_for_a_tick(void)
+{
+    struct rig r;
+
+    start_with_budget(&r, BUDGET_BYTES, NULL);
+    close_rig(&r, true);
+    r.options.settings.runs_after_bytes = 4 * MIB;
+    open_rig(&r);
+    for (int i = 0; i < 10 && !pl_store_runs(pl_shard_store(r.shard)).is_used; i++) {
+        put_until_checkpoint(&r);
+        checkpoint(&r);
+    }
+    for (pass_ms(&r, 300); pl_shard_wants_checkpoint(r.shard); pass_ms(&r, 300))
+        checkpoint(&r);
+    CHECK(pl_store_runs(pl_shard_store(r.shard)).is_used);
+
+    for (int i = 0; i < 1000 && !pl_shard_wants_checkpoint(r.shard); i++)
+        put(&r, new_item());
+    CHECK(is_about(unflushed(&r), BUDGET_BYTES / 4));
+    checkpoint(&r);
+    end(&r);
+}
+
 int main(void)
 {
     RUN(writes_get_the_rest_of_the_budget_as_the_flush_advances);
     RUN(the_shards_of_a_node_share_its_budget);
     RUN(a_large_store_waits_for_a_pause_unless_its_disk_is_nearly_full);
+    RUN(a_full_run_is_flushed_without_waiting_for_a_tick);
     return test_summary();
 }
