@@ -307,7 +307,8 @@ size_t pl_number_encode(const struct pl_number *number, uint8_t out[PL_NUMBER_EN
             out[1 + left] = (uint8_t)(group % 100 + 1) ^ flip;
             group /= 100;
         }
-        v /= tens[GROUP_DIGITS];
+        if (left > 0)
+            v /= tens[GROUP_DIGITS];
     }
     out[2 + pairs] = flip;
     return (size_t)pairs + 3;
@@ -594,13 +595,20 @@ static u128 power_of_five(int exponent)
  */
 static uint64_t round_to_digits(double magnitude, int *scale)
 {
-    int exponent;
-    uint64_t mantissa = (uint64_t)(frexp(magnitude, &exponent) * 0x1p53);
+    uint64_t bits;
+
+    memcpy(&bits, &magnitude, sizeof bits); /* as frexp() does, but without a call */
+
+    int exponent = (int)(bits >> 52) - 1022;
+    uint64_t mantissa = (bits & ((UINT64_C(1) << 52) - 1)) | UINT64_C(1) << 52;
 
     /* The estimate from log10(2) gives 14 or 15 digits. */
-    for (*scale = 13 - ((exponent - 1) * 1233 >> 12);; ++*scale) {
-        int shift = 53 - exponent - *scale;
-        u128 step = power_of_five(*scale), numerator = mantissa * step, one = (u128)1 << shift;
+    *scale = 13 - ((exponent - 1) * 1233 >> 12);
+
+    int shift = 53 - exponent - *scale;
+    u128 step = power_of_five(*scale), numerator = mantissa * step, one = (u128)1 << shift;
+
+    for (;; ++*scale, shift--, step *= 5, numerator *= 5, one >>= 1) {
         u128 rest = numerator & (one - 1);
         uint64_t digits = (uint64_t)(numerator >> shift);
         bool rounds_up = 2 * rest + digits % 2 > one; /* a tie goes to the even digit */

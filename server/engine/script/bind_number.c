@@ -81,7 +81,7 @@ int pl_number_read(lua_State *L, int index, struct pl_number *out, struct pl_rea
 {
     double real;
 
-    if (test_decimal(L, index, out))
+    if (lua_type(L, index) != LUA_TNUMBER && test_decimal(L, index, out))
         return 0;
     if (lua_isinteger(L, index)) {
         pl_number_from_int64(lua_tointeger(L, index), out);
