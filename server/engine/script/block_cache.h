@@ -12,12 +12,10 @@
 enum {
     PL_BLOCK_STEP_BYTES = 16,
     PL_BLOCK_CLASSES = 12,
-#ifdef __SANITIZE_ADDRESS__
-    PL_BLOCK_CACHE_BYTES = 512, /* a cached block would hide its misuse */
-#else
-    PL_BLOCK_CACHE_BYTES = 128 * 1024,
-#endif
 };
+
+/** The limit of each cache. A test that makes malloc() fail sets it to 0 before it starts any thread, so that Lua meets every failure. */
+extern size_t pl_block_cache_bytes_max;
 
 struct pl_block_cache {
     void *first[PL_BLOCK_CLASSES]; /* each block begins with the address of the next */
@@ -56,7 +54,7 @@ static inline void pl_block_cache_put(struct pl_block_cache *cache, void *block,
 {
     size_t rank = pl_block_class(size);
 
-    if (rank >= PL_BLOCK_CLASSES || cache->bytes >= PL_BLOCK_CACHE_BYTES) {
+    if (rank >= PL_BLOCK_CLASSES || cache->bytes >= pl_block_cache_bytes_max) {
         free(block);
         return;
     }

@@ -67,6 +67,12 @@ struct pl_sandbox {
     lua_CFunction cleanup; /* deferred; NULL: none */
 };
 
+#ifdef __SANITIZE_ADDRESS__
+size_t pl_block_cache_bytes_max = 512; /* a cached block would hide its misuse */
+#else
+size_t pl_block_cache_bytes_max = 128 * 1024;
+#endif
+
 static _Atomic size_t total_bytes;
 
 /* Small changes wait, so that threads seldom write the sum. */
