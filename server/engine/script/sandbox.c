@@ -2,8 +2,8 @@
 #include "engine/script/sandbox.h"
 
 #include "engine/script/bind_refusal.h"
-#include "engine/script/block_cache.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/free_lists.h"
 #include "engine/script/sentence.h"
 #include "engine/script/settings.h"
 
@@ -39,7 +39,7 @@ struct pl_sandbox {
     struct pl_script_limits limits;
     struct pl_clock clock;
     struct pl_loan loan;
-    struct pl_block_cache blocks;
+    struct pl_free_lists free_lists;
 
     size_t used_bytes;
     size_t reserved_bytes;  /* the part of them that is outside Lua */
@@ -68,9 +68,9 @@ struct pl_sandbox {
 };
 
 #ifdef __SANITIZE_ADDRESS__
-size_t pl_block_cache_bytes_max = 512; /* a cached block would hide its misuse */
+size_t pl_free_lists_bytes_max = 512; /* a block on a list would hide its misuse */
 #else
-size_t pl_block_cache_bytes_max = 128 * 1024;
+size_t pl_free_lists_bytes_max = 128 * 1024;
 #endif
 
 static _Atomic size_t total_bytes;
@@ -226,14 +226,14 @@ static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
     if (block == NULL)
         old_size = 0; /* here Lua passes the kind of the new object, not a size */
     if (new_size == 0) {
-        pl_block_cache_put(&s->blocks, block, old_size);
+        pl_free_lists_put(&s->free_lists, block, old_size);
         account(s, old_size, 0);
         return NULL;
     }
     if (new_size > old_size && !may_have(s, new_size - old_size, new_size))
         return refuse(s);
-    moved = block == NULL ? pl_block_cache_take(&s->blocks, new_size)
-                          : pl_block_cache_resize(&s->blocks, block, old_size, new_size);
+    moved = block == NULL ? pl_free_lists_take(&s->free_lists, new_size)
+                          : pl_free_lists_resize(&s->free_lists, block, old_size, new_size);
     if (moved == NULL && new_size > old_size)
         return NULL;
     account(s, old_size, new_size);
@@ -337,7 +337,7 @@ int pl_sandbox_new(const struct pl_script_limits *limits, struct pl_clock clock,
     s->clock = clock;
     s->L = lua_newstate(allocate, s);
     if (s->L == NULL) {
-        pl_block_cache_clear(&s->blocks);
+        pl_free_lists_clear(&s->free_lists);
         free(s);
         return PL_ENOMEM;
     }
@@ -351,7 +351,7 @@ void pl_sandbox_free(struct pl_sandbox *s)
     if (s == NULL)
         return;
     lua_close(s->L);
-    pl_block_cache_clear(&s->blocks);
+    pl_free_lists_clear(&s->free_lists);
     atomic_fetch_sub_explicit(&total_bytes, s->published_bytes, memory_order_relaxed);
     free(s);
 }
