@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/free_lists.h"
 #include "failing_libraries.h"
 #include "fault_disk.h"
 #include "rig.h"
@@ -427,7 +426,6 @@ static void triggers_wait_for_the_throughput_of_their_tables(void)
 int main(void)
 {
     failing_json();
-    pl_free_lists_bytes_max = 0;
     RUN(a_run_that_lacks_memory_is_repeated);
     RUN(dead_letters_are_replayed_and_purged_whatever_memory_lacked);
     RUN(several_dead_letters_in_one_change_are_whole);

@@ -11,6 +11,15 @@
  */
 static bool allocation_fails(void);
 
+/* Lua's free lists would serve most of its requests without asking. A program without Lua lacks this variable. */
+extern size_t pl_free_lists_bytes_max __attribute__((weak));
+
+__attribute__((constructor)) static void turn_off_free_lists(void)
+{
+    if (&pl_free_lists_bytes_max != NULL)
+        pl_free_lists_bytes_max = 0;
+}
+
 void *__real_malloc(size_t len);
 void *__real_calloc(size_t count, size_t size);
 void *__real_realloc(void *at, size_t len);
