@@ -8,8 +8,6 @@
 #include "daemon/proxy/health.h"
 #include "daemon/server.h"
 
-#include <signal.h>
-
 enum { FIRST_PROBE_MS = 500, LINE_CONNECTIONS_RESERVED = 64 };
 
 struct server {
@@ -23,8 +21,6 @@ struct server {
     struct pl_proxy *proxy;
 
     uv_loop_t uv;
-    uv_signal_t terminate, interrupt, hangup;
-    uv_timer_t watch;
     int exit_code;
 };
 
@@ -163,15 +159,11 @@ static void print_start(const struct server *server, FILE *out)
 /* From now on a second signal ends the process at once. */
 static void stop(struct server *server)
 {
-    if (uv_is_closing((uv_handle_t *)&server->watch))
+    if (uv_is_closing((uv_handle_t *)&server->front.watch))
         return;
     pl_admin_port_show(server->admin, NULL);
     pl_frontend_close_listeners(&server->front);
     pl_frontend_close_handles(&server->front);
-    uv_close((uv_handle_t *)&server->terminate, NULL);
-    uv_close((uv_handle_t *)&server->interrupt, NULL);
-    uv_close((uv_handle_t *)&server->hangup, NULL);
-    uv_close((uv_handle_t *)&server->watch, NULL);
 }
 
 static void told_to_stop(uv_signal_t *handle, int number)
@@ -206,24 +198,11 @@ static void watched(uv_timer_t *timer)
     stop(server);
 }
 
-static void open_handles(struct server *server)
-{
-    uv_signal_init(&server->uv, &server->terminate);
-    uv_signal_init(&server->uv, &server->interrupt);
-    uv_signal_init(&server->uv, &server->hangup);
-    uv_timer_init(&server->uv, &server->watch);
-    server->terminate.data = server->interrupt.data = server->hangup.data = server->watch.data = server;
-    pl_frontend_open_handles(&server->front, &server->uv);
-}
-
 static int watch_signals(struct server *server)
 {
     static const struct pl_reason why = { "signals cannot be watched" };
 
-    uv_timer_start(&server->watch, watched, PL_FRONTEND_TICK_MS, PL_FRONTEND_TICK_MS);
-    if (uv_signal_start(&server->terminate, told_to_stop, SIGTERM) != 0 ||
-        uv_signal_start(&server->interrupt, told_to_stop, SIGINT) != 0 ||
-        uv_signal_start(&server->hangup, told_to_reload, SIGHUP) != 0)
+    if (!pl_frontend_watch(&server->front, told_to_stop, told_to_reload, watched, server))
         return failed(server, PL_EIO, &why);
     return 0;
 }
@@ -283,7 +262,7 @@ int pl_cache_server_run(const struct pl_config *config, char *const *environment
         failed(&server, PL_ENOMEM, NULL);
         return PL_EXIT_FAILURE;
     }
-    open_handles(&server);
+    pl_frontend_open_handles(&server.front, &server.uv);
     rc = start(&server, environment);
     if (rc == 0) {
         await_first_probe(&server);

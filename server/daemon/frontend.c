@@ -12,6 +12,7 @@
 #include "daemon/line/connection.h"
 #include "storage/disk/datadir.h"
 
+#include <signal.h>
 #include <stdlib.h>
 
 static int failed(struct pl_frontend *f, const char *what, int rc, const struct pl_reason *why)
@@ -23,12 +24,30 @@ static int failed(struct pl_frontend *f, const char *what, int rc, const struct 
 void pl_frontend_open_handles(struct pl_frontend *f, uv_loop_t *uv)
 {
     f->uv = uv;
+    uv_signal_init(uv, &f->terminate);
+    uv_signal_init(uv, &f->interrupt);
+    uv_signal_init(uv, &f->hangup);
+    uv_timer_init(uv, &f->watch);
     uv_timer_init(uv, &f->balance_soon);
     f->balance_soon.data = f;
 }
 
+bool pl_frontend_watch(struct pl_frontend *f, uv_signal_cb stop, uv_signal_cb reload, uv_timer_cb tick,
+                       void *data)
+{
+    f->terminate.data = f->interrupt.data = f->hangup.data = f->watch.data = data;
+    return uv_signal_start(&f->terminate, stop, SIGTERM) == 0 &&
+           uv_signal_start(&f->interrupt, stop, SIGINT) == 0 &&
+           uv_signal_start(&f->hangup, reload, SIGHUP) == 0 &&
+           uv_timer_start(&f->watch, tick, PL_FRONTEND_TICK_MS, PL_FRONTEND_TICK_MS) == 0;
+}
+
 void pl_frontend_close_handles(struct pl_frontend *f)
 {
+    uv_close((uv_handle_t *)&f->terminate, NULL);
+    uv_close((uv_handle_t *)&f->interrupt, NULL);
+    uv_close((uv_handle_t *)&f->hangup, NULL);
+    uv_close((uv_handle_t *)&f->watch, NULL);
     uv_close((uv_handle_t *)&f->balance_soon, NULL);
 }
 

@@ -9,8 +9,8 @@
 #include "daemon/loop/listener.h"
 
 /**
- * What a server and a cache have in common: the I/O threads, the listeners, and their keys and limits. Only the main thread
- * calls these functions. They log their failures.
+ * What a server and a cache have in common: the I/O threads, the listeners, their keys and limits, and the signals. Only the
+ * main thread calls these functions. They log their failures.
  */
 struct pl_frontend {
     /* The owner sets these, and zeroes the rest. */
@@ -22,6 +22,8 @@ struct pl_frontend {
     const struct pl_clock *clock; /* for the times of signatures; NULL: the machine's */
 
     uv_loop_t *uv;
+    uv_signal_t terminate, interrupt, hangup;
+    uv_timer_t watch;
     struct pl_request_metrics *requests;
     struct pl_loop **loops;
     uint32_t loop_count;
@@ -59,6 +61,13 @@ int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors);
 /** The owner now needs `more` descriptors than it said then. Connections that are open stay open. */
 void pl_frontend_reserve_descriptors(struct pl_frontend *f, uint64_t more);
 void pl_frontend_close_listeners(struct pl_frontend *f);
+
+/**
+ * Call `stop` on SIGTERM and SIGINT, `reload` on SIGHUP, and `tick` every PL_FRONTEND_TICK_MS, until the handles are closed.
+ * Each finds `data` in its handle. False: the signals cannot be watched, which the caller logs.
+ */
+bool pl_frontend_watch(struct pl_frontend *f, uv_signal_cb stop, uv_signal_cb reload, uv_timer_cb tick,
+                       void *data);
 
 /** Call this every PL_FRONTEND_TICK_MS. */
 enum { PL_FRONTEND_TICK_MS = 250 };

@@ -49,8 +49,6 @@ struct server {
     uv_loop_t uv;
     uv_async_t wake;
     atomic_bool has_cluster_news;
-    uv_signal_t terminate, interrupt, hangup;
-    uv_timer_t watch;
     struct pl_heap heap;
     uv_poll_t input; /* for --exit-with-stdin; open if its `data` is set */
     struct pl_attachment *attachment;
@@ -330,10 +328,6 @@ static void close_own_handles(struct server *server)
     pl_cluster_stop_waking(server->cluster);
     pl_script_poller_stop(server->poller);
     server->poller = NULL;
-    uv_close((uv_handle_t *)&server->terminate, NULL);
-    uv_close((uv_handle_t *)&server->interrupt, NULL);
-    uv_close((uv_handle_t *)&server->hangup, NULL);
-    uv_close((uv_handle_t *)&server->watch, NULL);
     if (server->input.data != NULL)
         uv_close((uv_handle_t *)&server->input, NULL);
     pl_frontend_close_handles(&server->front);
@@ -619,22 +613,14 @@ static int open_handles(struct server *server)
         PL_ASSERT(uv_loop_close(&server->uv) == 0);
         return failed(server, "cannot start", PL_EIO, NULL);
     }
-    uv_signal_init(&server->uv, &server->terminate);
-    uv_signal_init(&server->uv, &server->interrupt);
-    uv_signal_init(&server->uv, &server->hangup);
-    uv_timer_init(&server->uv, &server->watch);
     pl_frontend_open_handles(&server->front, &server->uv);
-    server->wake.data = server->terminate.data = server->interrupt.data = server->hangup.data = server;
-    server->watch.data = server;
+    server->wake.data = server;
     return 0;
 }
 
 static int watch_signals(struct server *server)
 {
-    if (uv_signal_start(&server->terminate, told_to_stop, SIGTERM) != 0 ||
-        uv_signal_start(&server->interrupt, told_to_stop, SIGINT) != 0 ||
-        uv_signal_start(&server->hangup, told_to_reload, SIGHUP) != 0 ||
-        uv_timer_start(&server->watch, watched, PL_FRONTEND_TICK_MS, PL_FRONTEND_TICK_MS) != 0)
+    if (!pl_frontend_watch(&server->front, told_to_stop, told_to_reload, watched, server))
         return failed(server, "cannot watch signals", PL_EIO, NULL);
     return 0;
 }
