@@ -59,9 +59,9 @@ static int remove_entry(const char *path, const struct stat *stat, int type, str
     return remove(path);
 }
 
-void pl_folder_remove(const char *path)
+bool pl_folder_remove(const char *path)
 {
-    nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+    return nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS) == 0;
 }
 
 /* The next name that counts as a folder's content; NULL: none. */

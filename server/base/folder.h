@@ -15,8 +15,8 @@ int pl_file_failed(const char *verb, const char *path, struct pl_reason *why);
 int pl_path_format(char out[PATH_MAX], struct pl_reason *why, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/** Remove a folder with its contents, as far as that is possible. Links are not followed. */
-void pl_folder_remove(const char *path);
+/** Remove a folder with its contents, as far as that is possible. Links are not followed. False: see errno. */
+bool pl_folder_remove(const char *path);
 
 /** Make the name `path` durable. */
 int pl_file_sync_name(const char *path, struct pl_reason *why);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/machine.h"
 
+#include "base/clock.h"
+
 #include <fcntl.h>
 #include <limits.h>
 #include <sched.h>
@@ -119,6 +121,13 @@ static uint64_t quota_in_cores(const char *directory)
 uint64_t pl_machine_cgroup_core_count(const char *membership_path, const char *mount_path)
 {
     return cgroup_limit(membership_path, mount_path, "cpu", quota_in_cores);
+}
+
+uint64_t pl_machine_uptime_ms(void)
+{
+    struct pl_clock clock = pl_clock_system();
+
+    return pl_clock_monotonic_ns(&clock) / 1000000;
 }
 
 uint32_t pl_machine_core_count(void)

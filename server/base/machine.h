@@ -4,6 +4,9 @@
 
 #include <stdint.h>
 
+/** The monotonic time of pl_clock_system(), for code that no simulator runs. */
+uint64_t pl_machine_uptime_ms(void);
+
 /** The number of cores on which this process may run, or the CPU quota of its container if that is lower. At least 1. */
 uint32_t pl_machine_core_count(void);
 

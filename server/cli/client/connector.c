@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/client/connector.h"
 
-#include "base/clock.h"
+#include "base/machine.h"
 #include "model/instance.h"
 #include "model/json/tree.h"
 
@@ -25,13 +25,6 @@ static bool differ(const char *known, const char *reported)
     return known[0] != '\0' && reported[0] != '\0' && strcmp(known, reported) != 0;
 }
 
-static uint64_t now_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / 1000000;
-}
-
 /* A node that is cut off must not keep the command from a majority that has restarted. */
 static bool refuses_instance(struct pl_connector *connector, const struct pl_shell_client *client)
 {
@@ -41,7 +34,7 @@ static bool refuses_instance(struct pl_connector *connector, const struct pl_she
         pl_address_equal(&client->address, &connector->instance_address)) {
         if (connector->deferred_count == 0 || !pl_instance_is_cut_off(instance))
             return false;
-    } else if (!pl_instance_may_be_restart(known, instance, now_ms() - connector->led_ms)) {
+    } else if (!pl_instance_may_be_restart(known, instance, pl_machine_uptime_ms() - connector->led_ms)) {
         return true;
     }
     connector->deferred_count += connector->seeks_instance;
@@ -55,7 +48,7 @@ static void note_instance(struct pl_connector *connector, const struct pl_shell_
     memcpy(connector->instance, client->instance, sizeof connector->instance);
     connector->instance_address = client->address;
     if (pl_instance_has_leader(pl_str(client->instance)))
-        connector->led_ms = now_ms();
+        connector->led_ms = pl_machine_uptime_ms();
 }
 
 static bool is_founder(const struct pl_connector *connector, const struct pl_shell_client *client)

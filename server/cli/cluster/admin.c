@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/cluster/admin.h"
 
-#include "base/clock.h"
 #include "model/json/tree.h"
 
 #include <signal.h>
@@ -125,13 +124,6 @@ void pl_admin_append(char *text, size_t size, const char *format, ...)
 }
 
 /* ---- waiting ------------------------------------------------------------------------------------------ */
-
-uint64_t pl_admin_now_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / 1000000;
-}
 
 int pl_admin_check_stall(struct pl_admin_stall *stall, const char *step, uint64_t now_ms,
                          struct pl_reason *why)

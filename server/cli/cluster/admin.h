@@ -45,9 +45,6 @@ bool pl_admin_is(const struct cJSON *object, const char *name, const char *text)
 /** Append to `text` as much as fits. */
 void pl_admin_append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/** Monotonic. */
-uint64_t pl_admin_now_ms(void);
-
 /** Ends a wait that has no timeout. Zeroes: nothing was seen yet. */
 struct pl_admin_stall {
     struct pl_reason step;

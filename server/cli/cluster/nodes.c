@@ -2,6 +2,7 @@
 #include "cli/cluster/nodes.h"
 
 #include "base/config_file.h"
+#include "base/machine.h"
 #include "base/text.h"
 #include "cli/cluster/admin.h"
 #include "cli/shell/shell.h"
@@ -80,14 +81,14 @@ static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason
         rc = pl_reason_set(why, PL_EINVALID, "%s", verdict);
     cJSON_Delete(all);
     if (rc != 0) {
-        *unsafe_ms = pl_admin_now_ms();
+        *unsafe_ms = pl_machine_uptime_ms();
         return rc;
     }
     rc = pl_admin_ask(&nodes->admin, "NODE CHECK", NULL, why);
     if (rc == 0 || !pl_admin_has_code(why, PL_ESYNTAX))
         return rc;
     /* During an upgrade the leader may not know this request yet. */
-    if (pl_admin_now_ms() - *unsafe_ms >= STEADY_MS)
+    if (pl_machine_uptime_ms() - *unsafe_ms >= STEADY_MS)
         return 0;
     return pl_reason_set(why, PL_EINVALID, "nodes of an older release must stay up for %d s",
                          STEADY_MS / 1000);
@@ -95,7 +96,7 @@ static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason
 
 static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
 {
-    uint64_t began_ms = pl_admin_now_ms(), unsafe_ms = began_ms;
+    uint64_t began_ms = pl_machine_uptime_ms(), unsafe_ms = began_ms;
 
     if (nodes->timeout_s > 0)
         pl_admin_set_deadline(&nodes->admin, "node", nodes->timeout_s);
@@ -105,7 +106,7 @@ static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
 
         if (rc == 0 || rc == PL_ENOTFOUND || pl_admin_is_refused(&nodes->admin, rc, &last))
             return pl_reason_set(why, rc, "%s", last.text);
-        if (pl_admin_now_ms() - began_ms >= nodes->timeout_s * 1000)
+        if (pl_machine_uptime_ms() - began_ms >= nodes->timeout_s * 1000)
             return pl_reason_set(why, rc, "timed out after %lu s: %s", nodes->timeout_s,
                                  pl_reason_text(&last, rc));
         usleep(RETRY_MS * 1000);
@@ -370,7 +371,7 @@ static bool may_pass(int rc, const struct pl_reason *why)
 static int drain(struct nodes *nodes, struct pl_reason *why)
 {
     bool was_listed = is_listed(nodes);
-    uint64_t heard_ms = pl_admin_now_ms();
+    uint64_t heard_ms = pl_machine_uptime_ms();
     struct pl_admin_stall stall = { 0 };
     char statement[256];
 
@@ -386,10 +387,10 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
 
             puts(progress);
             fflush(stdout);
-            heard_ms = pl_admin_now_ms();
+            heard_ms = pl_machine_uptime_ms();
             if (pl_admin_check_stall(&stall, step != NULL ? step + 2 : progress, heard_ms, why) != 0)
                 return PL_EINVALID;
-        } else if (!may_pass(rc, why) || pl_admin_now_ms() - heard_ms >= PATIENCE_MS) {
+        } else if (!may_pass(rc, why) || pl_machine_uptime_ms() - heard_ms >= PATIENCE_MS) {
             return rc;
         } else {
             usleep(RETRY_MS * 1000);

@@ -2,6 +2,7 @@
 #include "cli/cluster/regions.h"
 
 #include "base/config_file.h"
+#include "base/machine.h"
 #include "cli/client/json_member.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/region_list.h"
@@ -68,7 +69,7 @@ static int ask(struct command *command, const char *verb, const char *rest, stru
 
 static void start_clock(struct command *command)
 {
-    command->deadline_ms = pl_admin_now_ms() + command->timeout_s * 1000;
+    command->deadline_ms = pl_machine_uptime_ms() + command->timeout_s * 1000;
     pl_admin_set_deadline(&command->admin, "region", command->timeout_s + ANSWER_S);
 }
 
@@ -103,7 +104,7 @@ static int repeat(struct command *command, int (*attempt)(struct command *comman
 
         if (is_final(&command->admin, rc, &last))
             return pl_reason_set(why, rc, "%s", last.text);
-        if (pl_admin_now_ms() >= command->deadline_ms)
+        if (pl_machine_uptime_ms() >= command->deadline_ms)
             return pl_reason_set(why, PL_ECLOSED, "timed out after %lu s: %s", command->timeout_s,
                                  message_of(rc, &last));
         usleep(RETRY_MS * 1000);
@@ -186,7 +187,7 @@ static int list(struct command *command, struct pl_reason *why)
 
 static int check_caught_up(struct command *command, struct pl_reason *why)
 {
-    uint64_t now_ms = pl_admin_now_ms();
+    uint64_t now_ms = pl_machine_uptime_ms();
     char seconds[24];
     const cJSON *row;
     int rc;

@@ -2,6 +2,7 @@
 #include "cli/cluster/ring.h"
 
 #include "base/config_file.h"
+#include "base/machine.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/ring_drawing.h"
 #include "model/json/tree.h"
@@ -180,7 +181,7 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
     if (state == BALANCED && lacks_nodes(command, wait))
         state = BUSY;
     if (state != wait->state)
-        wait->state_ms = pl_admin_now_ms();
+        wait->state_ms = pl_machine_uptime_ms();
     wait->state = state;
     return 0;
 }
@@ -221,12 +222,12 @@ static void print_progress(struct wait *wait, uint64_t now_ms)
 
 static int follow(struct command *command, struct wait *wait, struct pl_reason *why)
 {
-    uint64_t began_ms = pl_admin_now_ms();
+    uint64_t began_ms = pl_machine_uptime_ms();
     struct pl_admin_stall stall = { 0 };
 
     for (;; usleep(POLL_MS * 1000)) {
         int rc = look(command, wait, why);
-        uint64_t now_ms = pl_admin_now_ms();
+        uint64_t now_ms = pl_machine_uptime_ms();
         bool is_late = command->has_timeout && now_ms - began_ms >= command->timeout_s * 1000;
 
         if (rc != 0 || (wait->state == BALANCED && (is_late || now_ms - wait->state_ms >= SETTLED_MS)))

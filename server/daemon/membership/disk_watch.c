@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/disk_watch.h"
 
-#include "base/clock.h"
 #include "base/deadline.h"
+#include "base/machine.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -13,13 +13,6 @@ enum {
     PAUSE_MS = 2000,
     HANGS_MS = 4000, /* NODE CHECK waits as long for a new log entry */
 };
-
-static uint64_t now_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / PL_MS_NS;
-}
 
 /* The journals may have a disk of their own. */
 static int open_file(const char *path)
@@ -43,7 +36,7 @@ static void *run(void *state)
             ;
         if (watch->must_stop)
             break;
-        watch->began_ms = now_ms();
+        watch->began_ms = pl_machine_uptime_ms();
         pthread_mutex_unlock(&watch->lock);
         if (fd < 0)
             fd = open_file(watch->path);
@@ -88,7 +81,7 @@ bool pl_disk_watch_hangs(struct pl_disk_watch *watch)
     bool hangs;
 
     pthread_mutex_lock(&watch->lock);
-    hangs = watch->began_ms != 0 && now_ms() - watch->began_ms >= HANGS_MS;
+    hangs = watch->began_ms != 0 && pl_machine_uptime_ms() - watch->began_ms >= HANGS_MS;
     pthread_mutex_unlock(&watch->lock);
     return hangs;
 }

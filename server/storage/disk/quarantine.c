@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/disk/quarantine.h"
 
+#include "base/folder.h"
+
 #include <errno.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -10,7 +11,7 @@
 #define KEPT      PL_DATADIR_DAMAGED
 #define DISCARDED KEPT ".old"
 
-enum { NEW_JOURNAL_BYTES = 256 << 20, OPEN_FOLDERS_MAX = 4, STAT_BLOCK_BYTES = 512 };
+enum { NEW_JOURNAL_BYTES = 256 << 20, STAT_BLOCK_BYTES = 512 };
 
 /* In the order in which they are moved. */
 static const struct {
@@ -127,19 +128,11 @@ int pl_quarantine_begin(const struct pl_disk *disk, const char *path, struct pl_
     return rc;
 }
 
-static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *walk)
-{
-    (void)info;
-    (void)type;
-    (void)walk;
-    return remove(path);
-}
-
 static int remove_discarded(const char *path, struct pl_reason *why)
 {
     char full[PATH_MAX];
 
-    if (nftw(join(full, path, DISCARDED), remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS) == 0)
+    if (pl_folder_remove(join(full, path, DISCARDED)))
         return 0;
     return pl_reason_set(why, PL_EIO, "removing %s/" DISCARDED ": %s", path, strerror(errno));
 }
