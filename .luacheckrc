@@ -3,7 +3,6 @@ max_line_length = 120
 files["tests/lua"] = { std = "lua54+busted" }
 files["packaging/project/spec"] = { std = "lua54+busted" }
 files["examples/blog/spec"] = { std = "lua54+busted" }
-files["bench/tarantool"] = { std = "luajit", read_globals = { "box" } }
 files["bench/procedures/redis.lua"] = { std = "lua51", read_globals = { "redis", "cjson" } }
 files["bench/procedures/tarantool.lua"] = { std = "luajit", read_globals = { "box" } }
 files["bench/procedures/tables"] = { read_globals = { "perilune" } }

@@ -1,14 +1,9 @@
-# The load generator and the measure of the disk; bench/run uses both. No part of the server is linked in.
+# The load generator and the no-op HTTP server. No part of Perilune is linked in.
 add_executable(load load.c load/histogram.c load/request.c load/reply.c load/grpc.c load/connection.c load/auth.c
   load/template.c load/timeline.c load/zipf.c)
 target_include_directories(load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS PkgConfig::XXHASH m)
-add_executable(disk disk.c)
 add_executable(nothing http/nothing.c)
-add_executable(lmdb_alone embedded/lmdb.c)
-target_link_libraries(lmdb_alone PRIVATE PkgConfig::LMDB)
-add_executable(tail_lag tail_lag.c load/histogram.c)
-target_include_directories(tail_lag PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 if(PL_TESTS)
   add_executable(load_test load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c

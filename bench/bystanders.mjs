@@ -9,7 +9,7 @@ const TARGET = 1.1;
 function instructionsOfPut(tables, tails) {
   const said = execFileSync("node", ["bench/instructions.mjs", process.env.PERILUNE ?? "build/release/perilune", "put$"],
     { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, TABLES: String(tables), TAILS: String(tails) } });
-  return Number(said.replace(/\D/g, ""));
+  return Number(said.match(/\| put \| ([\d,]+)/)?.[1].replaceAll(",", ""));
 }
 
 const alone = instructionsOfPut(0, 0), among = instructionsOfPut(TABLES, TAILS);

@@ -2,15 +2,15 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, generate, load, startMemcached, startRedis, VALUE_BYTES } from "./contenders.mjs";
 import { client, memory, pause, PROGRAM } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
-import { median, startCache, startServer } from "./server.mjs";
+import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle } from "./pairs.mjs";
+import { startCache, startServer } from "./server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
 if (!place) throw new Error("usage: cache.mjs DIRECTORY [--quick] [hits] [latency] [lag] [memory] [ratio]");
 const directory = `${place}/cache`;
 const parts = words.filter((word) => word !== "--quick");
 const [KEYS, PAIRS, SECONDS, RUNS, LAG_SECONDS, BUDGET_MB, TRACE] =
-  words.includes("--quick") ? [10000, 3, 0.1, 1, 1, 16, 40000] : [200000, 9, 0.4, 3, 3, 64, 400000];
+  words.includes("--quick") ? [10000, 3, 0.1, 1, 1, 16, 40000] : [200000, 9, 0.4, 3, 3, 64, 200000];
 const [PUTS_PER_SECOND, MB] = [10000, 1 << 20];
 
 /** @param {number} number */
@@ -68,12 +68,12 @@ async function measureHits() {
   for (const rival of Object.values(rivals)) await load(rival, KEYS, "--load", "--operation", "put", "--pipeline", 64);
   await getAll(cache, range(0, KEYS));
   const before = await cache.stats();
-  console.log("| beside | in flight | cache | the other | median ratio | middle half of the ratios |\n|---|---|---|---|---|---|");
+  printHead("beside", "in flight", "cache", "the other", "ratio");
   for (const [name, rival] of Object.entries(rivals)) {
     for (const pipeline of [1, 16]) {
-      const { medians, ratio, low, high } = await measurePairs(PAIRS, (which) =>
+      const pairs = await measurePairs(PAIRS, (which) =>
         load([cache, rival][which], KEYS, "--operation", "get", "--pipeline", pipeline, "--seconds", SECONDS, "--warmup", SECONDS / 10));
-      console.log(`| ${name} | ${pipeline} | ${medians.map(format).join("/s | ")}/s | ${ratio.toFixed(2)} | ${low.toFixed(2)} to ${high.toFixed(2)} |`);
+      printRow(name, pipeline, ...cellsOf(pairs));
     }
   }
   const after = await cache.stats();
@@ -88,13 +88,14 @@ async function measureLatency() {
   await load(redis, HOT, "--load", "--operation", "put");
   await getAll(cache, range(0, HOT));
   /** @type {[string, import("./contenders.mjs").Contender, string, number][]} */
-  const rows = [["hit, beside Redis", redis, "get", HOT], ["miss, beside the origin", origin, "get", KEYS], ["put, beside the origin", origin, "put", KEYS]];
+  const rows = [["a hit, beside Redis", redis, "get", HOT], ["a miss, beside the origin", origin, "get", KEYS], ["a put, beside the origin", origin, "put", KEYS]];
+  printHead("a single client's request", "cache", "the other", "ratio");
   for (const [name, other, operation, keys] of rows) {
-    const { medians } = await measurePairs(PAIRS, async (which) => {
+    const pairs = await measurePairs(PAIRS, async (which) => {
       if (keys > HOT) await cache.ask("INVALIDATE Bench");
       return (await generate([cache, other][which], keys, "--operation", operation, "--connections", 1, "--requests", 1000)).p50_us;
     });
-    console.log(`one client's median ${name}: ${medians.map(format).join(" and ")} µs`);
+    printRow(name, ...cellsOf(pairs, " µs"));
   }
   await Promise.all([stop(), redis.stop()]);
 }
@@ -118,12 +119,24 @@ async function measureLag() {
       lags.push(performance.now() - begunMs);
     }
     lags.sort((a, b) => a - b);
-    results.push([(await puts).per_second, lags.length, ...[0.5, 0.99].map((share) => lags[Math.floor(share * lags.length)])]);
+    results.push([(await puts).per_second, ...[0.5, 0.99].map((share) => lags[Math.floor(share * lags.length)])]);
   }
-  const [rate, probes, p50, p99] = [0, 1, 2, 3].map((i) => median(results.map((result) => result[i])));
-  console.log(`from the origin's OK to a fresh read, at ${format(rate)} puts/s: p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms ` +
-    `(${results.map((result) => result[3].toFixed(2)).join(", ")}), of ${probes} writes in a run`);
+  printHead("puts at the origin", "median time until a read is fresh", "p99 of that time");
+  printRow(...["/s", " ms", " ms"].map((unit, i) => spread(results.map((result) => result[i]), unit)));
   await stop();
+}
+
+/**
+ * Prints a table with one row.
+ * @param {() => Promise<number[]>} measure one run, which returns a number for each title
+ * @param {Record<string, string>} units by the titles
+ */
+async function repeat(measure, units) {
+  /** @type {number[][]} */
+  const results = [];
+  while (results.length < RUNS) results.push(await measure());
+  printHead(...Object.keys(units));
+  printRow(...Object.values(units).map((unit, i) => spread(results.map((result) => result[i]), unit)));
 }
 
 /** Items of one size displace those of another, which leaves the allocator the most holes. */
@@ -138,9 +151,9 @@ async function measureMemory() {
     await getAll(cache, [...keys, ...keys.filter((key) => key % 7 === 0)]);
     filledBytes += ((await cache.stats()).item_misses - before.item_misses) * sizes[i];
   }
-  console.log(`after ${format(filledBytes / MB)} MB in values of ${sizes.map(format).join(", ")} bytes, with --memory-mb ${BUDGET_MB}: ` +
-    `${format(memory(cache.pid, "VmRSS") / MB)} MB resident, at most ${format(memory(cache.pid, "VmHWM") / MB)} MB`);
+  const result = ["VmRSS", "VmHWM"].map((name) => memory(cache.pid, name) / MB);
   await stop();
+  return result;
 }
 
 /**
@@ -180,15 +193,18 @@ async function measureRatio() {
   const before = await cache.stats();
   await getAll(cache, trace);
   const { item_hits, entries } = await cache.stats();
-  const [own, lru] = [item_hits - before.item_hits, hitsOfLru(trace, entries)].map((hits) => (100 * hits / trace.length).toFixed(1));
-  console.log(`hit ratio of ${format(trace.length)} gets, with ${format(entries)} entries for ${format(TRACE)} keys: ${own} %, LRU ${lru} %`);
   await stop();
+  return [entries, ...[item_hits - before.item_hits, hitsOfLru(trace, entries)].map((hits) => 100 * hits / trace.length)];
 }
 
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
-console.log(`${format(KEYS)} items with values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections; ${PAIRS} pairs of ${SECONDS} s\n`);
-const measures = { hits: measureHits, latency: measureLatency, lag: measureLag, memory: measureMemory, ratio: measureRatio };
+console.log(`${format(KEYS)} items with values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections; ${PAIRS} pairs of ${SECONDS} s`);
+const measures = {
+  hits: measureHits, latency: measureLatency, lag: measureLag,
+  memory: () => repeat(measureMemory, { "resident memory at the end": " MiB", "at its peak": " MiB" }),
+  ratio: () => repeat(measureRatio, { "entries": "", "hit ratio": " %", "of LRU": " %" }),
+};
 for (const [name, measure] of Object.entries(measures))
   if (parts.length === 0 || parts.includes(name)) await measure();
 rmSync(directory, { recursive: true });

@@ -4,6 +4,7 @@
 // processors meets each. Then the nodes rest, and at last the leader is lost again and again.
 import { dirname } from "node:path";
 import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
+import { cellsOf, printHead, printRow, spread, verdict } from "./pairs.mjs";
 import { median, startServer } from "./server.mjs";
 import { Writers } from "./writers.mjs";
 
@@ -11,17 +12,11 @@ import { Writers } from "./writers.mjs";
 
 const quick = process.argv.includes("--quick");
 const directory = `${process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench"}/cluster`;
-const [KEYS, ROUNDS, SECONDS, IDLE_SECONDS, FAILOVERS] = quick ? [20000, 2, 1, 3, 2] : [200000, 5, 2, 20, 10];
+const [KEYS, ROUNDS, SECONDS, IDLE_SECONDS, FAILOVERS] = quick ? [20000, 1, 0.2, 1, 1] : [200000, 5, 1, 3, 7];
 const OPTIONS = ["--scripts", "bench/tables", "--log-level", "error"];
 const nodes = new Nodes(directory, OPTIONS);
 const NAMES = ["n1", "n2", "n3"];
 const alone = await startServer([PROGRAM], ["--data", `${directory}/alone`, ...OPTIONS]);
-
-/** @param {boolean} reached */
-const verdict = (reached) => (reached ? "reached" : "NOT REACHED");
-
-/** @param {string} first @param {...(string | number)} others */
-const row = (first, ...others) => first.padEnd(28) + others.map((cell) => String(cell).padStart(12)).join("");
 
 // --- rates ------------------------------------------------------------------------------------------------------------
 
@@ -46,7 +41,7 @@ async function inTurns(places, ...options) {
 }
 
 /**
- * The rates, the median ratio of the rounds, and what is wanted of it.
+ * Prints a row for each place of the clients, with the goal for its ratio.
  * @param {string} operation
  * @param {number} pipeline
  * @param {{ leader: number, spread: number }} wanted
@@ -54,18 +49,18 @@ async function inTurns(places, ...options) {
 async function compare(operation, pipeline, wanted) {
   const rounds = await inTurns(["alone", "leader", "spread"], "--operation", operation, "--pipeline", String(pipeline));
   for (const [place, least] of Object.entries(wanted)) {
+    const results = [place, "alone"].map((each) => rounds.map((round) => round[each].per_second));
     const ratio = median(rounds.map((round) => round[place].per_second / round.alone.per_second));
-    const rates = ["alone", place].map((each) => median(rounds.map((round) => round[each].per_second)).toFixed(0));
-    const p99s = ["alone", place].map((each) => median(rounds.map((round) => round[each].p99_us / 1000)).toFixed(1));
-    console.log(`${row(`${operation}, 64 x ${pipeline}`, place, ...rates, ratio.toFixed(2), ...p99s)}   ${verdict(ratio >= least)}: ${least}`);
+    printRow(operation.replace("-", ", "), pipeline, place === "leader" ? "the leader" : "all nodes", ...cellsOf({ results }),
+      verdict(ratio >= least, least));
   }
 }
 
 async function loneClient() {
   const rounds = await inTurns(["leader", "follower"], "--operation", "put", "--connections", "1");
-  const [direct, forwarded] = ["leader", "follower"].map((place) => median(rounds.map((round) => round[place].p50_us / 1000)));
-  console.log(`\none client's put (median): ${direct.toFixed(2)} ms at the leader, ${forwarded.toFixed(2)} ms through a follower` +
-    `   ${verdict(forwarded - direct <= 1)}: 1 ms more`);
+  const [direct, forwarded] = ["leader", "follower"].map((place) => rounds.map((round) => round[place].p50_us / 1000));
+  printRow("a single client's put", spread(direct, " ms"), spread(forwarded, " ms"),
+    verdict(median(forwarded) - median(direct) <= 1, "1 ms more"));
 }
 
 // --- at rest ----------------------------------------------------------------------------------------------------------
@@ -73,13 +68,16 @@ async function loneClient() {
 async function rest() {
   await pause(quick ? 1000 : 10000); // a checkpoint of what was written last
   const leader = await nodes.settled();
-  const before = new Map([...nodes.running].map(([name, node]) => [name, cpuSeconds(node.pid)]));
-  await pause(1000 * IDLE_SECONDS);
-  console.log(`\nat rest for ${IDLE_SECONDS} s, of one core:`);
-  for (const [name, node] of nodes.running) {
-    const percent = 100 * (cpuSeconds(node.pid) - /** @type {number} */ (before.get(name))) / IDLE_SECONDS;
-    console.log(`  ${name} ${name === leader ? "leads  " : "follows"} ${percent.toFixed(2).padStart(6)} %   ${verdict(percent < 1)}: 1 %`);
+  const pids = [leader, NAMES.filter((name) => name !== leader)[0]].map((name) => nodes.get(name).pid);
+  /** @type {number[][]} */
+  const percents = [[], []];
+  for (let round = 0; round < ROUNDS; round++) {
+    const before = pids.map(cpuSeconds);
+    await pause(1000 * IDLE_SECONDS);
+    pids.forEach((pid, i) => percents[i].push(100 * (cpuSeconds(pid) - before[i]) / IDLE_SECONDS));
   }
+  printRow("an idle node's share of a core", ...percents.map((each) => spread(each, " %")),
+    verdict(percents.every((each) => median(each) < 1), "1 %"));
 }
 
 // --- failover ---------------------------------------------------------------------------------------------------------
@@ -102,11 +100,11 @@ async function loseLeader(signal) {
 }
 
 async function failOver() {
-  console.log(`\n${row(`pause of writes, ${FAILOVERS} times`, "least ms", "median ms", "longest ms")}`);
+  printHead("the leader gets", "pause of writes", "longest");
   for (const signal of ["SIGKILL", "SIGSTOP", "SIGTERM"]) {
     const times = [];
     while (times.length < FAILOVERS) times.push(Math.round(await loseLeader(signal)));
-    console.log(row(`${signal} to the leader`, Math.min(...times), median(times), Math.max(...times)));
+    printRow(`\`${signal}\``, spread(times, " ms"), `${Math.max(...times)} ms`);
   }
 }
 
@@ -114,10 +112,11 @@ async function failOver() {
 
 for (const name of NAMES) await nodes.start(name);
 for (const place of /** @type {Place[]} */ (["alone", "leader"])) await load(place, "--load", "--operation", "put", "--pipeline", "64");
-console.log(row("operation, in flight", "clients", "one node/s", "three/s", "ratio", "p99 ms", "p99 ms"));
+printHead("operation", "in flight", "clients at", "three nodes", "one node", "ratio", "goal");
 for (const pipeline of [1, 16]) await compare("put", pipeline, { leader: 0.45, spread: 0.33 });
 for (const pipeline of [1, 16]) await compare("get-consistent", pipeline, { leader: 0.9, spread: 0.45 });
 await alone.stop();
+printHead("measure", "the leader", "a follower", "goal");
 await loneClient();
 await rest();
 await failOver();

@@ -58,6 +58,14 @@ export async function startMemcached() {
   return { pid, port, protocol: "memcached", stop };
 }
 
+/** Returns the path of its program. Version 4 needs Node.js 20. */
+export async function installDynalite() {
+  const version = parseInt(process.versions.node) >= 20 ? "4.0.0" : "3.2.2";
+  const prefix = `build/bench/http/npm/${version}`;
+  if (!existsSync(prefix)) await run("npm", ["install", "--silent", "--no-audit", "--no-fund", "--prefix", prefix, `dynalite@${version}`]);
+  return `${prefix}/node_modules/.bin/dynalite`;
+}
+
 /** @typedef {{ per_second: number, p99_us: number, max_us: number }} Rates */
 /** @typedef {Rates & { requests: number, sent: number, failed: number, p50_us: number, windows: Rates[] }} Result `windows` needs the option --window */
 

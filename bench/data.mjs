@@ -3,13 +3,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { PROGRAM, run } from "./nodes.mjs";
-import { median, startServer } from "./server.mjs";
+import { cellsOf, measurePairs, printHead, printRow, spread } from "./pairs.mjs";
+import { startServer } from "./server.mjs";
 
 /** @typedef {import("./server.mjs").Server} Server */
 
 const ITEMS = Number(process.argv[2]);
 const VALUE_BYTES = 100;
-const [PAIRS, SECONDS] = ITEMS < 1000000 ? [3, 1] : [9, 2];
+const [RUNS, PAIRS, SECONDS] = ITEMS < 1000000 ? [1, 1, 0.3] : [3, 9, 1];
 const directory = `${process.argv[3] ?? "build/bench"}/transfer`;
 const [data, rows, file, backup] = ["data", "rows", "file", "backup"].map((name) => `${directory}/${name}`);
 
@@ -36,10 +37,11 @@ async function puts(server, ...options) {
   return JSON.parse(stdout).per_second;
 }
 
-let loadRate = 0;
+/** The runs of each command, by its label. @type {Record<string, { rate: number, megabytes: number }[]>} */
+const results = {};
 
 /**
- * Run a command and print its row. Memory is the process's own: mapped pages of a store are the kernel's cache.
+ * Run a command and note its result. Memory is the process's own: mapped pages of a store are the kernel's cache.
  * @param {string} label
  * @param {...string} words
  */
@@ -58,12 +60,10 @@ async function measure(label, ...words) {
     process.off("exit", end);
   });
   if ((await once(child, "close"))[0] !== 0) throw new Error(said);
-  const rate = ITEMS / (performance.now() - begun) * 1000;
-  console.log(`${label.padEnd(28)}${rate.toFixed(0).padStart(10)} items/s${(peakKb / 1000).toFixed(0).padStart(6)} MB` +
-    (words[0] === "import" ? `   ${(rate / loadRate).toFixed(2)} of the load` : ""));
+  (results[label] ??= []).push({ rate: ITEMS / (performance.now() - begun) * 1000, megabytes: peakKb / 1000 });
 }
 
-/** The items of the load, in its order. An export has them in the store's order, which imports faster. */
+/** The load generator's items, in its order. An export has them in the store's order, which imports faster. */
 function writeRows() {
   for (let first = 0; first < ITEMS; first += 10000) {
     appendFileSync(rows, Array.from({ length: Math.min(10000, ITEMS - first) },
@@ -98,32 +98,31 @@ async function duringBackups(connect, work) {
  */
 async function measureWriters(server, connect, pipeline) {
   const write = () => puts(server, "--pipeline", pipeline, "--seconds", SECONDS, "--warmup", 0.2);
-  const ratios = [];
-  for (let pair = 0; pair < PAIRS; pair++) {
-    const before = pair % 2 === 0 ? await write() : undefined;
-    ratios.push(await duringBackups(connect, write) / (before ?? await write()));
-  }
-  console.log(`64 x ${pipeline} writers keep ${median(ratios).toFixed(2)} of their rate during a backup ` +
-    `(pairs from ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`);
+  printRow(pipeline, ...cellsOf(await measurePairs(PAIRS, (which) => (which === 0 ? duringBackups(connect, write) : write()))));
 }
 
+console.log(`${ITEMS} items with values of ${VALUE_BYTES} bytes; ${RUNS} runs of each command`);
 remove(directory);
 mkdirSync(directory, { recursive: true });
 writeRows();
-await withServer(async (server) => (loadRate = await puts(server, "--load", "--pipeline", 64)));
-console.log(`\n${ITEMS} items of ${VALUE_BYTES} bytes; the load puts ${loadRate.toFixed(0)} a second`);
-await withServer(async (server, connect) => {
-  await measure("import", "import", connect, "Bench", rows);
-  for (const format of ["json", "s3", "csv"]) {
-    remove(rows);
-    await measure(`export, ${format}`, "export", connect, "--format", format, "Bench", rows);
-  }
-  await measure("backup", "backup", connect, backup);
-  for (const pipeline of [1, 16]) await measureWriters(server, connect, pipeline);
-});
-await withServer((_, connect) => measure("import of the export, csv", "import", connect, "--format", "csv", "Bench", rows));
-await measure("restore", "restore", backup, data);
-remove(data, backup, rows);
-writeRows();
-await measure("import, directory at rest", "import", "--data", data, "--scripts", "bench/tables", "Bench", rows);
+for (let i = 0; i < RUNS; i++) {
+  await withServer(async (server, connect) => {
+    await measure("import of JSON lines", "import", connect, "Bench", rows);
+    for (const format of ["json", "csv", "s3"]) {
+      await measure(`export as \`${format}\``, "export", connect, "--format", format, "Bench", file);
+      remove(file);
+    }
+    await measure("backup", "backup", connect, backup);
+    if (i > 0) return;
+    printHead("in flight", "puts during a backup", "without one", "ratio");
+    for (const pipeline of [1, 16]) await measureWriters(server, connect, pipeline);
+  });
+  await measure("restore, with its check", "restore", backup, data);
+  remove(data, backup);
+  await measure("import with `--data`", "import", "--data", data, "--scripts", "bench/tables", "Bench", rows);
+  remove(data);
+}
+printHead("command", "items", "memory");
+for (const [label, runs] of Object.entries(results))
+  printRow(label, spread(runs.map(({ rate }) => rate), "/s"), spread(runs.map(({ megabytes }) => megabytes), " MB"));
 remove(directory);

@@ -4,12 +4,12 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, load, startPerilune, startRedis, VALUE_BYTES } from "./contenders.mjs";
 import { run } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./pairs.mjs";
 
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: headline.mjs DIRECTORY [--quick]");
 const directory = `${place}/headline`;
-const [KEYS, PAIRS, SECONDS] = quick ? [10000, 3, 0.1] : [200000, 15, 1];
+const [KEYS, PAIRS, SECONDS] = quick ? [10000, 3, 0.1] : [200000, 11, 1];
 /** The operation, and the requests in flight on each connection. @type {[string, number][]} */
 const WORKLOADS = [["put", 1], ["put", 16], ["get", 1], ["get", 16], ["query", 1], ["query", 16]];
 
@@ -22,15 +22,14 @@ for (const server of servers) {
 await run("sync", ["-f", directory]);
 
 console.log(`${KEYS} items for puts and gets, and as many for queries; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections; ` +
-  `${PAIRS} pairs of ${SECONDS} s\n`);
-console.log("| operation | in flight | Perilune | Redis | median ratio | middle half of the ratios |\n|---|---|---|---|---|---|");
+  `${PAIRS} pairs of ${SECONDS} s`);
+printHead("operation", "in flight", "Perilune", "Redis", "ratio");
 for (const [operation, pipeline] of WORKLOADS) {
-  const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
+  const pairs = await measurePairs(PAIRS, async (which) => {
     await Promise.all(servers.map(untilIdle));
     return load(servers[which], KEYS, "--operation", operation, "--pipeline", pipeline, "--seconds", SECONDS, "--warmup", SECONDS / 10);
   });
-  const rates = medians.map((rate) => `${rate.toLocaleString("en-US")}/s`).join(" | ");
-  console.log(`| ${operation} | ${pipeline} | ${rates} | ${ratio.toFixed(2)} | ${low.toFixed(2)} to ${high.toFixed(2)} |`);
+  printRow(operation, pipeline, ...cellsOf(pairs));
 }
 await Promise.all(servers.map((server) => server.stop()));
 rmSync(directory, { recursive: true });

@@ -19,7 +19,8 @@ import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { median, startCache, startServer } from "./server.mjs";
+import { printHead, printRow, quartiles } from "./pairs.mjs";
+import { startCache, startServer } from "./server.mjs";
 
 const words = process.argv.slice(2);
 const flags = words.includes("--") ? words.splice(words.indexOf("--")).slice(1) : [];
@@ -260,7 +261,7 @@ async function measure(pid, client, name) {
     await client.ask(Array.from({ length: requests }, (_, i) => operations[name](key + i)));
     rounds.push(instructions(pid));
   }
-  return median(rounds.slice(1)) / requests;
+  return quartiles(rounds.slice(1)).map((count) => Math.round(count / requests).toLocaleString("en"));
 }
 
 async function createBystanders() {
@@ -311,9 +312,10 @@ const http = await Client.open(server.http, AT_ONCE, httpReply);
 const dax = server.dax ? await Client.open(server.dax, AT_ONCE, daxReply) : undefined;
 const tails = await openIdleTails(server.line);
 startCounting(server.pid);
+printHead("operation", "instructions");
 for (const name of Object.keys(operations).filter(wanted)) {
-  const count = await measure(server.pid, name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : line, name);
-  console.log(`${name.padEnd(36)} ${Math.round(count).toLocaleString("en").padStart(9)}`);
+  const [low, count, high] = await measure(server.pid, name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : line, name);
+  printRow(name, `${count} (${low} to ${high})`);
 }
 line.close();
 http.close();

@@ -27,7 +27,7 @@
  * clock for each piece of input, no allocation once it runs. Every connection keeps `pipeline`
  * requests in flight: as many replies as come in, so many requests go out, in one write.
  *
- *   open all ─▸ warm up ─▸ measure (server's CPU time read at both ends) ─▸ drain ─▸ one JSON line
+ *   open all ─▸ warm up ─▸ measure ─▸ drain ─▸ one JSON line
  *
  * With a number of requests, or with --load, which makes each key once, there is no warming up and
  * it ends with the last reply. What is still in flight when the time is over is waited for and its
@@ -42,7 +42,7 @@ enum { PORTS_MAX = 128, PARTITIONS_MAX = 4096, DRAWS_MAX = 1000 };
 struct options {
     enum protocol protocol;
     enum operation operation;
-    const char *label, *host;
+    const char *host;
     const char *template;      /* replaces `operation`; NULL: none */
     const char *user;          /* the id of an access key; NULL: none */
     SSL_CTX *tls;              /* NULL: plain text */
@@ -56,15 +56,14 @@ struct options {
     uint64_t rate;           /* requests per second; 0: as many as the server answers */
     uint32_t write_percent;  /* of a mix with gets or queries */
     double seconds, warmup_seconds, window_seconds;
-    long server_pid; /* 0: unknown */
     bool load, zipf;
     bool order_key; /* each connection begins with ORDER KEY */
 };
 
 struct load {
     struct options options;
-    struct request request, get; /* `get` is the first half of get-transact */
-    struct request write;        /* of a mix */
+    struct request request;
+    struct request write; /* of a mix */
     struct connection *connections;
     uint32_t next_connection; /* with a rate, they take turns */
     uint64_t started_ns;
@@ -87,16 +86,13 @@ static const char *const protocols[] = { "line", "resp", "grpc", "memcached", "i
 static const char *const operations[] = { "put",
                                           "get",
                                           "query",
-                                          "expire",
                                           "transact-2",
                                           "transact-10",
                                           "put-stream",
                                           "put-trigger",
                                           "put-trigger-keys",
                                           "get-consistent",
-                                          "call",
-                                          "check-transact",
-                                          "get-transact",
+                                          "template",
                                           "query-from",
                                           NULL };
 
@@ -120,32 +116,6 @@ static uint64_t now_ns(void)
 
     clock_gettime(CLOCK_MONOTONIC, &t);
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
-}
-
-/* User and system time of all threads of a process; 0 when it is not known. */
-static double cpu_seconds(long pid)
-{
-    char path[64], line[1024];
-    unsigned long long user, system;
-    const char *rest;
-    FILE *file;
-    size_t len;
-
-    if (pid == 0)
-        return 0;
-    snprintf(path, sizeof path, "/proc/%ld/stat", pid);
-    file = fopen(path, "r");
-    if (file == NULL)
-        die("%s: %s", path, strerror(errno));
-    len = fread(line, 1, sizeof line - 1, file);
-    fclose(file);
-    line[len] = '\0';
-    /* The second field is the program's name, in which anything may stand, even ") ". */
-    rest = strrchr(line, ')');
-    if (rest == NULL ||
-        sscanf(rest, ") %*c %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu %llu", &user, &system) != 2)
-        die("%s is not as proc(5) describes it", path);
-    return (double)(user + system) / (double)sysconf(_SC_CLK_TCK);
 }
 
 static double own_cpu_seconds(void)
@@ -235,11 +205,6 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
         request = &l->write;
         if (l->options.operation == OPERATION_QUERY_FROM)
             key = key_count(&l->options) + number / RANGE_ITEMS; /* an insert, where no query reads */
-    }
-    if (l->options.operation == OPERATION_GET_TRANSACT) {
-        request = c->has_read ? request : &l->get;
-        key = c->read_key = c->has_read ? c->read_key : key;
-        c->has_read = !c->has_read;
     }
     place = connection_add_request(c, request->len, made_ns);
     request_write(request, key, sort, l->first_sequence + number, place);
@@ -466,7 +431,7 @@ static void start_all(struct load *l)
 static void run(struct load *l)
 {
     const struct options *o = &l->options;
-    double server_cpu_s, own_cpu_s, took_s;
+    double own_cpu_s, took_s;
     uint64_t begun_ns, warmup_errors = 0;
 
     l->made_max = o->requests > 0 ? o->requests : UINT64_MAX;
@@ -479,7 +444,6 @@ static void run(struct load *l)
         l->answered = 0;
     }
     l->measuring = true;
-    server_cpu_s = cpu_seconds(o->server_pid);
     own_cpu_s = own_cpu_seconds();
     begun_ns = now_ns();
     timeline_start(&l->timeline, begun_ns, (uint64_t)(o->window_seconds * 1e9));
@@ -490,15 +454,14 @@ static void run(struct load *l)
         drain(l);
     }
     took_s = (double)(now_ns() - begun_ns) / 1e9;
-    server_cpu_s = cpu_seconds(o->server_pid) - server_cpu_s;
     own_cpu_s = own_cpu_seconds() - own_cpu_s;
     l->measuring = false;
     l->made_max = 0;
     drain(l);
 
-    printf("{\"system\":\"%s\",\"operation\":\"%s%s\",\"connections\":%u,\"pipeline\":%u,\"requests\":%llu,"
+    printf("{\"operation\":\"%s%s\",\"connections\":%u,\"pipeline\":%u,\"requests\":%llu,"
            "\"errors\":%llu,\"empty\":%llu,\"rows_each\":%.1f,\"seconds\":%.3f,\"per_second\":%.0f,",
-           o->label, o->load ? "load " : "",
+           o->load ? "load " : "",
            operations[o->operation < OPERATION_FILL_RANGES ? o->operation : OPERATION_QUERY], o->connections,
            o->pipeline, (unsigned long long)l->measured, (unsigned long long)l->totals.errors,
            o->operation == OPERATION_GET || o->operation == OPERATION_GET_CONSISTENT
@@ -515,25 +478,24 @@ static void run(struct load *l)
         printf(",");
     }
     printf("\"p50_us\":%.1f,\"p99_us\":%.1f,\"p999_us\":%.1f,\"max_us\":%.1f,"
-           "\"server_cpu_s\":%.2f,\"cpu_s_per_100k\":%.3f,\"client_cpu_s\":%.2f}\n",
+           "\"client_cpu_s\":%.2f}\n",
            (double)histogram_percentile_ns(&l->latency, 0.5) / 1e3,
            (double)histogram_percentile_ns(&l->latency, 0.99) / 1e3,
            (double)histogram_percentile_ns(&l->latency, 0.999) / 1e3, (double)l->latency.max_ns / 1e3,
-           server_cpu_s, l->measured > 0 ? server_cpu_s * 1e5 / (double)l->measured : 0, own_cpu_s);
+           own_cpu_s);
 }
 
 /* --- options ----------------------------------------------------------------------------------------- */
 
 static const char usage[] =
     "usage: load --protocol line|resp|grpc|memcached --operation "
-    "put|get|query|expire|transact-2|transact-10|put-stream|\n"
-    "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact|query-from\n"
+    "put|get|query|transact-2|transact-10|put-stream|\n"
+    "            put-trigger|put-trigger-keys|get-consistent|query-from\n"
     "            (--port PORT [--holds FLAGS])... [--order-key] [--tls-ca FILE]\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
     "            [--rate PER_SECOND] [--zipf] [--writes PERCENT] [--window SECONDS]\n"
-    "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
-    "protocol only)]\n"
+    "            [--user ID, an access key of PERILUNE_ACCESS_KEYS (line protocol only)]\n"
     "--protocol grpc is for etcd, with --operation put or get-consistent. memcached has put and get.\n"
     "--template TEXT replaces --operation: see bench/load/template.h. It also works with --protocol iproto\n"
     "(Tarantool) and postgres.\n"
@@ -542,8 +504,8 @@ static const char usage[] =
     "--holds has 0 or 1 for each partition. The port before it gets only keys of Bench that are in those "
     "with 1.\n"
     "--order-key sends ORDER KEY on each connection: pipelines need that on a ring of several groups.\n"
-    "--load makes every key once: of Bench, with --operation query of BenchRange, 100 to a partition key, "
-    "or with\n--operation expire of BenchExpiry, all of whose items have expired (line protocol only).\n";
+    "--load makes every key once: of Bench, or with --operation query of BenchRange, 100 to a partition "
+    "key.\n";
 
 static uint64_t number_option(const char *name, const char *text, uint64_t min, uint64_t max)
 {
@@ -621,12 +583,9 @@ static struct options parse_options(int argc, char **argv)
         { "zipf", no_argument, NULL, 'z' },
         { "load", no_argument, NULL, 'l' },
         { "order-key", no_argument, NULL, 'O' },
-        { "pid", required_argument, NULL, 'i' },
-        { "label", required_argument, NULL, 'L' },
         { NULL, 0, NULL, 0 },
     };
-    struct options o = { .label = "server",
-                         .host = "127.0.0.1",
+    struct options o = { .host = "127.0.0.1",
                          .connections = 64,
                          .pipeline = 1,
                          .value_bytes = 256,
@@ -645,7 +604,7 @@ static struct options parse_options(int argc, char **argv)
             break;
         case 'e':
             o.template = optarg;
-            o.operation = OPERATION_CALL;
+            o.operation = OPERATION_TEMPLATE;
             break;
         case 'u':
             o.user = optarg;
@@ -706,12 +665,6 @@ static struct options parse_options(int argc, char **argv)
         case 'O':
             o.order_key = true;
             break;
-        case 'i':
-            o.server_pid = (long)number_option("pid", optarg, 1, INT32_MAX);
-            break;
-        case 'L':
-            o.label = optarg;
-            break;
         default:
             fputs(usage, stderr);
             exit(2);
@@ -721,6 +674,8 @@ static struct options parse_options(int argc, char **argv)
         fputs(usage, stderr);
         exit(2);
     }
+    if (o.operation == OPERATION_TEMPLATE && o.template == NULL)
+        die("--operation template: needs --template");
     if (o.template != NULL && !template_is_valid(o.template, o.protocol))
         die("--template: not valid for --protocol %s; see bench/load/template.h", protocols[o.protocol]);
     if (o.protocol >= PROTOCOL_IPROTO && (o.template == NULL || o.tls != NULL))
@@ -729,7 +684,7 @@ static struct options parse_options(int argc, char **argv)
         check_grpc(&o);
     if (o.protocol == PROTOCOL_MEMCACHED && o.operation > OPERATION_GET)
         die("--protocol memcached: there is only --operation put and get");
-    if (o.operation >= OPERATION_EXPIRE && o.operation != OPERATION_CALL && o.protocol == PROTOCOL_RESP)
+    if (o.operation > OPERATION_QUERY && o.template == NULL && o.protocol == PROTOCOL_RESP)
         die("--operation %s: of Perilune only", operations[o.operation]);
     if (o.user != NULL && o.protocol != PROTOCOL_LINE)
         die("--user: of Perilune only");
@@ -739,16 +694,15 @@ static struct options parse_options(int argc, char **argv)
         die("--order-key: of Perilune only");
     if (o.write_percent > 0 && o.operation != OPERATION_GET && o.operation != OPERATION_QUERY_FROM)
         die("--writes: only with --operation get or query-from");
-    if (o.rate > 0 && (o.load || o.requests > 0 || o.operation == OPERATION_GET_TRANSACT))
-        die("--rate: only for a run by time, of requests that do not depend on replies");
+    if (o.rate > 0 && (o.load || o.requests > 0))
+        die("--rate: only for a run by time");
     if (o.zipf && key_count(&o) < 3)
         die("--zipf: there are too few keys");
-    if (o.load && o.operation > OPERATION_EXPIRE)
+    if (o.load && o.operation > OPERATION_QUERY)
         die("--load: --operation %s makes no key once", operations[o.operation]);
     if (o.load) {
         o.requests = o.operation == OPERATION_QUERY ? o.keys / RANGE_ITEMS * RANGE_ITEMS : o.keys;
-        if (o.operation != OPERATION_EXPIRE)
-            o.operation = o.operation == OPERATION_QUERY ? OPERATION_FILL_RANGES : OPERATION_PUT;
+        o.operation = o.operation == OPERATION_QUERY ? OPERATION_FILL_RANGES : OPERATION_PUT;
     }
     return o;
 }
@@ -769,8 +723,7 @@ int main(int argc, char **argv)
                      o->operation == OPERATION_GET ? OPERATION_PUT : OPERATION_FILL_RANGES,
                      o->value_bytes) != 0)
         die("out of memory");
-    if (request_init(&l.get, PROTOCOL_LINE, OPERATION_GET_CONSISTENT, VALUE_BYTES_MIN) != 0 ||
-        (o->template == NULL && request_init(&l.request, o->protocol, o->operation, o->value_bytes) != 0))
+    if (o->template == NULL && request_init(&l.request, o->protocol, o->operation, o->value_bytes) != 0)
         die("out of memory");
     open_connections(&l);
     run(&l);
@@ -779,7 +732,6 @@ int main(int argc, char **argv)
     free(l.connections);
     SSL_CTX_free(o->tls);
     close(l.poll_fd);
-    request_deinit(&l.get);
     request_deinit(&l.write);
     request_deinit(&l.request);
     if (totals->errors > 0)

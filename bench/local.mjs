@@ -1,9 +1,10 @@
 // Compares perilune local to dynalite, as a database for tests: node bench/local.mjs DIRECTORY [--quick]
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { connect } from "node:net";
-import { freePort, memory, pause, PROGRAM, run } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
+import { installDynalite } from "./contenders.mjs";
+import { freePort, memory, pause, PROGRAM } from "./nodes.mjs";
+import { measurePairs, printHead, printRow, spread, untilIdle, verdict } from "./pairs.mjs";
 import { launch, median } from "./server.mjs";
 
 const [place, quick] = process.argv.slice(2);
@@ -67,14 +68,6 @@ function openSocket(port) {
       return JSON.parse(response.slice(response.indexOf("\r\n\r\n")));
     },
   };
-}
-
-/** The copy that bench/http/run uses. Version 4 needs Node.js 20. */
-async function installDynalite() {
-  const version = parseInt(process.versions.node) >= 20 ? "4.0.0" : "3.2.2";
-  const prefix = `build/bench/http/npm/${version}`;
-  if (!existsSync(prefix)) await run("npm", ["install", "--silent", "--no-audit", "--no-fund", "--prefix", prefix, `dynalite@${version}`]);
-  return `${prefix}/node_modules/.bin/dynalite`;
 }
 
 const dynalite = await installDynalite();
@@ -148,26 +141,28 @@ async function measureReset() {
   writeFileSync(`${seed}/tables.json`, JSON.stringify(names.map(definition)));
   for (const name of names) writeFileSync(`${seed}/${name}.json`, JSON.stringify({ Items: items(SEED_ITEMS / SEED_TABLES) }));
   const server = await start(0, "--seed", seed);
-  const ms = await time(() => ask(server.port, "Reset", {}, "/reset"));
+  const times = [];
+  while (times.length < PAIRS) times.push(await time(() => ask(server.port, "Reset", {}, "/reset")));
   const { Count } = await ask(server.port, "Scan", { TableName: names[0], Select: "COUNT" });
   if (Count !== SEED_ITEMS / SEED_TABLES) throw new Error(`after a reset, ${names[0]} has ${Count} items`);
   await server.stop();
   rmSync(seed, { recursive: true });
-  return ms;
+  return times;
 }
 
 /**
  * @param {string} what
- * @param {number[]} results of Perilune, and perhaps of dynalite
+ * @param {number[][]} results of Perilune, and perhaps of dynalite
+ * @param {string} unit
  * @param {string} goal
  * @param {boolean} isReached
  */
-function report(what, [ours, theirs], goal, isReached) {
-  console.log(`| ${what} | ${ours.toFixed(2)} | ${theirs?.toFixed(2) ?? "none"} | ${goal} | ${isReached ? "reached" : "NOT REACHED"} |`);
+function report(what, [ours, theirs], unit, goal, isReached) {
+  printRow(what, spread(ours, unit), theirs ? spread(theirs, unit) : "", verdict(isReached, goal));
 }
 
-console.log(`medians of ${PAIRS} pairs; ${ROUNDS} rounds of each action\n`);
-console.log("| measure | Perilune | dynalite | goal | |\n|---|---|---|---|---|");
+console.log(`${PAIRS} pairs; ${ROUNDS} rounds of each action`);
+printHead("measure", "Perilune", "dynalite", "goal");
 
 /** @type {number[][]} */
 const megabytes = [[], []];
@@ -178,11 +173,11 @@ const starts = await measurePairs(PAIRS, async (which) => {
   await server.stop();
   return server.answerMs;
 });
-report("from the start to the first answer, ms", starts.medians, "at most 50", starts.medians[0] <= 50);
-report("resident memory when idle, MB", megabytes.map(median), "under 30", median(megabytes[0]) < 30);
+report("from the start to the first answer", starts.results, " ms", "at most 50", starts.medians[0] <= 50);
+report("resident memory when idle", megabytes, " MB", "under 30", median(megabytes[0]) < 30);
 
 const resetMs = await measureReset();
-report(`a reset of ${SEED_TABLES} tables with ${SEED_ITEMS} items in all, ms`, [resetMs], "at most 10", resetMs <= 10);
+report("a reset", [resetMs], " ms", "at most 10", median(resetMs) <= 10);
 
 const servers = [await start(0), await start(1)];
 for (const client of ["Node's HTTP client", "a plain socket"]) {
@@ -193,7 +188,7 @@ for (const client of ["Node's HTTP client", "a plain socket"]) {
     socket?.close();
     return ms;
   });
-  report(`create a table, write ${SMALL_ITEMS} items, delete it, with ${client}, ms`, small.medians,
+  report(`a small table, with ${client}`, small.results, " ms",
     `10 times as fast (it is ${(1 / small.ratio).toFixed(1)})`, small.ratio <= 0.1);
 }
 const floorMs = await time(async () => {

@@ -1,4 +1,5 @@
 // Paired measurements. Two contenders alternate in short runs, so that whatever slows the machine down affects both.
+// This file also prints the results, as the Markdown tables of docs/internals/benchmarks.md.
 import { readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 
@@ -27,6 +28,33 @@ export async function measurePairs(pairs, measure) {
   const [low, ratio, high] = quartiles(results[0].map((result, pair) => result / results[1][pair]));
   return { results, medians: results.map((each) => quartiles(each)[1]), ratio, low, high };
 }
+
+/** With three significant digits, or with two decimals if it is near 1. @param {number} number */
+export const rounded = (number) =>
+  (number >= 0.1 && number < 10 ? number.toFixed(2) : number.toLocaleString("en-US", { maximumSignificantDigits: 3 }));
+
+/**
+ * The median, and the middle half in parentheses. Of three numbers, that is the lowest and the highest.
+ * @param {number[]} numbers
+ */
+export function spread(numbers, unit = "") {
+  const [low, middle, high] = quartiles(numbers).map(rounded);
+  return `${middle}${unit} (${low} to ${high})`;
+}
+
+/**
+ * The spreads of both contenders' results, and of the pairs' ratios.
+ * @param {{ results: number[][] }} pairs
+ */
+export const cellsOf = ({ results: [ours, theirs] }, unit = "/s") =>
+  [spread(ours, unit), spread(theirs, unit), spread(ours.map((result, pair) => result / theirs[pair]))];
+
+/** @param {boolean} isReached @param {string | number} goal */
+export const verdict = (isReached, goal) => `${isReached ? "reached" : "NOT REACHED"}: ${goal}`;
+/** @param {...string} titles */
+export const printHead = (...titles) => console.log(`\n| ${titles.join(" | ")} |\n|${"---|".repeat(titles.length)}`);
+/** @param {...(string | number)} cells */
+export const printRow = (...cells) => console.log(`| ${cells.join(" | ")} |`);
 
 /**
  * The CPU time of a process, in clock ticks. Its name must not contain a space.

@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, load } from "./contenders.mjs";
 import { pause, run, until } from "./nodes.mjs";
-import { measurePairs, quartiles, untilIdle } from "./pairs.mjs";
+import { measurePairs, quartiles, rounded, untilIdle } from "./pairs.mjs";
 import { oneNode, postgres, redis, sixNodes, tarantool } from "./procedures/databases.mjs";
 import { Driver } from "./procedures/driver.mjs";
 import { floats, workloadsOf } from "./procedures/workloads.mjs";
@@ -28,7 +28,6 @@ const directory = resolve(`${positionals[0]}/procedures`);
 
 /** @type {Record<string, () => Lines>} */
 const ROWS = {
-  "write-two": besideTransactions,
   "tpcb": () => besideOthers(workloads.tpcb),
   "new-order": () => besideOthers(workloads.newOrder),
   "limiter": () => besideOthers(workloads.limiter),
@@ -65,8 +64,6 @@ async function close() {
 }
 
 const settle = () => Promise.all(running.flatMap(({ servers }) => servers.map(untilIdle)));
-/** @param {number} number */
-const rounded = (number) => number.toLocaleString("en-US", { maximumSignificantDigits: 3 });
 /** The cells for the median and the middle half. @param {number[]} quartiles @param {string} unit */
 const spread = ([low, middle, high], unit) => [rounded(middle) + unit, `${rounded(low)} to ${rounded(high)}`];
 /** One of the load generator's own operations. @param {Driver} driver @param {number} keys @param {...(string | number)} options */
@@ -99,19 +96,6 @@ async function* besidePuts(start, workload) {
   const ours = await open(start, workload);
   if (baseline) yield* compare("the baseline", ours, await open(start, workload, baseline));
   else yield* compare("plain puts", ours, new Driver(ours.database, workloads.puts));
-}
-
-/** @returns {Lines} */
-async function* besideTransactions() {
-  const [ours, theirs] = [await open(oneNode, workloads.puts), await open(redis, workloads.puts)];
-  for (const driver of [ours, theirs]) await operate(driver, KEYS, "put", "--load", "--pipeline", 64);
-  const alternatives = {
-    "`TRANSACT` with a check and two puts": () => operate(ours, KEYS, "check-transact", ...TIMED),
-    "`GET`, then that `TRANSACT`": async () => await operate(ours, KEYS, "get-transact", ...TIMED) / 2,
-    "Redis": () => operate(theirs, KEYS, "call", ...TIMED),
-  };
-  for (const [name, alternative] of Object.entries(alternatives))
-    yield await compareRates(name, (which) => (which === 0 ? operate(ours, KEYS, "call", ...TIMED) : alternative()));
 }
 
 /** @returns {Lines} */

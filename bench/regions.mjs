@@ -1,14 +1,14 @@
-// Two regions with a round trip of 150 ms between them: node bench/regions.mjs DIRECTORY [--quick] [copy] [large] [lag] [away]
+// Two regions with a round trip of 150 ms between them: node bench/regions.mjs DIRECTORY [--quick] [copy] [lag] [away]
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, generate, load, VALUE_BYTES } from "./contenders.mjs";
 import { client, memory, pause, PROGRAM, until } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
-import { median, startServer } from "./server.mjs";
+import { cellsOf, measurePairs, printHead, printRow, rounded, spread, untilIdle } from "./pairs.mjs";
+import { startServer } from "./server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
-if (!place) throw new Error("usage: regions.mjs DIRECTORY [--quick] [copy] [large] [lag] [away]");
+if (!place) throw new Error("usage: regions.mjs DIRECTORY [--quick] [copy] [lag] [away]");
 const directory = `${place}/regions`;
 const parts = words.filter((word) => word !== "--quick");
 const [COPIED, KEYS, RUNS, LAG_SECONDS, PAIRS, SECONDS] = words.includes("--quick") ? [20000, 10000, 1, 1, 3, 0.1] : [500000, 100000, 3, 5, 9, 0.5];
@@ -16,9 +16,6 @@ const [ROUND_TRIP_MS, PUTS_PER_SECOND, PROBE_MS] = [150, 5000, 10];
 
 const wan = spawn(process.execPath, ["tests/disturbed/wan.mjs"], { stdio: ["ignore", "pipe", "inherit"] });
 const control = client(Number((await once(wan.stdout, "data"))[0]));
-
-/** @param {number} number */
-const format = (number) => Math.round(number).toLocaleString("en-US");
 
 /**
  * Two servers, of which the first has the table Bench with `keys` items.
@@ -59,22 +56,24 @@ async function startRegions(name, keys, ...flags) {
   };
 }
 
-/** @param {number} items @param {number} runs */
-async function measureCopy(items, runs) {
-  const rates = [], peaks = [0, 0];
-  for (let run = 0; run < runs; run++) {
+/** @param {number} items */
+async function measureCopy(items) {
+  const rates = [], /** @type {number[][]} */ heaps = [];
+  for (let run = 0; run < RUNS; run++) {
+    const peaks = [0, 0];
     const { us, eu, join, stop } = await startRegions("copy", items, "--memory-mb", "64");
     const timer = setInterval(() => [us, eu].forEach(({ pid }, i) => (peaks[i] = Math.max(peaks[i], memory(pid, "RssAnon")))), 50);
     const begunMs = performance.now();
     await join();
     rates.push(items / (performance.now() - begunMs) * 1000);
     clearInterval(timer);
+    heaps.push(peaks);
     const count = (await eu.ask("COUNT Bench")).match(/"count":(\d+)/)?.[1];
     if (Number(count) !== items) throw new Error(`the copy has ${count} items`);
     await stop();
   }
-  console.log(`first copy of ${format(items)} items, from REGION ADD until the table is served: ${format(median(rates))} items/s ` +
-    `(${rates.map(format).join(", ")}); at most ${peaks.map((bytes) => format(bytes / 1e6)).join(" and ")} MB of heap at source and receiver`);
+  printHead("items", "first copy", "largest heap of the source", "of the receiver");
+  printRow(rounded(items), spread(rates, " items/s"), ...[0, 1].map((i) => spread(heaps.map((peaks) => peaks[i] / 1e6), " MB")));
 }
 
 /** Beside the load, probes are put in one region, and the other is asked for each until it has it. */
@@ -101,9 +100,8 @@ async function measureLag() {
     const lags = (await Promise.all(probes)).sort((a, b) => a - b);
     results.push([(await puts).per_second, ...[0.5, 0.99].map((share) => lags[Math.floor(share * lags.length)])]);
   }
-  const [rate, p50, p99] = [0, 1, 2].map((i) => format(median(results.map((result) => result[i]))));
-  console.log(`lag at ${rate} puts/s, from sending a put until the other region shows it: p50 ${p50} ms, p99 ${p99} ms ` +
-    `(${results.map((result) => format(result[2])).join(", ")})`);
+  printHead("puts", "median lag", "p99 of the lag");
+  printRow(...["/s", " ms", " ms"].map((unit, i) => spread(results.map((result) => result[i]), unit)));
   await stop();
 }
 
@@ -111,22 +109,22 @@ async function measureAway() {
   const [away, linked, local] = [await startRegions("away", KEYS), await startRegions("linked", KEYS), await startRegions("local", KEYS)];
   await Promise.all([away.join(), linked.join()]);
   await away.setLinks("mute");
-  for (const [name, other] of Object.entries({ "while it is linked": linked, "into a local table": local })) {
-    const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
+  printHead("compared with", "puts while a region is away", "its puts", "ratio");
+  for (const [name, other] of Object.entries({ "a linked region": linked, "a local table": local })) {
+    const pairs = await measurePairs(PAIRS, async (which) => {
       await linked.us.ask("REGION WAIT Bench");
       await Promise.all([away.us, other.us, other.eu].map(untilIdle));
       return load([away, other][which].us, KEYS, "--operation", "put", "--seconds", SECONDS, "--warmup", SECONDS / 10);
     });
-    console.log(`puts: ${format(medians[0])}/s while the other region is away, ${format(medians[1])}/s ${name}; ` +
-      `median ratio ${ratio.toFixed(2)}, middle half ${low.toFixed(2)} to ${high.toFixed(2)}`);
+    printRow(name, ...cellsOf(pairs));
   }
   await Promise.all([away, linked, local].map(({ stop }) => stop()));
 }
 
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
-console.log(`a round trip of ${ROUND_TRIP_MS} ms; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections\n`);
-const measures = { copy: () => measureCopy(COPIED, RUNS), large: () => measureCopy(4 * COPIED, 1), lag: measureLag, away: measureAway };
+console.log(`a round trip of ${ROUND_TRIP_MS} ms; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections`);
+const measures = { copy: () => measureCopy(COPIED), lag: measureLag, away: measureAway };
 for (const [name, measure] of Object.entries(measures))
   if (parts.length === 0 || parts.includes(name)) await measure();
 control.close();

@@ -5,8 +5,7 @@ import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { limitCpu } from "./cgroup.mjs";
 import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
-import { measurePairs, ticks, untilIdle } from "./pairs.mjs";
-import { median } from "./server.mjs";
+import { cellsOf, measurePairs, printHead, printRow, ticks, untilIdle } from "./pairs.mjs";
 
 /** @typedef {{ size: number, clients: number, program: string }} Setup */
 /** @typedef {Record<string, number>} Results of one run, by the titles of their rows */
@@ -60,9 +59,9 @@ async function load(ports, ...options) {
   return result;
 }
 
-/** @param {(string | number)[]} ports @param {string} operation @param {number} clients @param {number} warmup in seconds */
-const runClients = (ports, operation, clients, warmup) =>
-  load(ports, "--operation", operation, "--connections", clients, "--seconds", SECONDS, "--warmup", warmup);
+/** @param {(string | number)[]} ports @param {string} operation @param {number} clients @param {number} seconds @param {number} warmup */
+const runClients = (ports, operation, clients, seconds, warmup) =>
+  load(ports, "--operation", operation, "--connections", clients, "--seconds", seconds, "--warmup", warmup);
 
 /** @param {Setup} setup @param {Measure} measure */
 async function runRing({ size, clients, program }, measure) {
@@ -93,7 +92,7 @@ async function readCounters(nodes) {
 async function measureCpu(nodes, clients) {
   const servers = serversOf(nodes), counters = await readCounters(nodes), before = servers.map(({ pid }) => ticks(pid));
   // A run by time does not count the replies that come while it ends.
-  const puts = (await runClients(anyPorts(nodes), "put", clients, 0)).requests + clients;
+  const puts = (await runClients(anyPorts(nodes), "put", clients, SECONDS, 0)).requests + clients;
   const used = servers.map(({ pid }, i) => TICK_US * (ticks(pid) - before[i]) / puts);
   const counts = (await readCounters(nodes)).map((count, i) => [`${COUNTERS[i]} for a put`, (count - counters[i]) / puts]);
   return { "µs for a put, busiest node": Math.max(...used), "µs for a put, all nodes": sum(used), ...Object.fromEntries(counts) };
@@ -107,12 +106,12 @@ async function measureUnderQuotas(nodes, clients) {
   } catch (error) {
     throw new NoQuotas(String(error));
   }
-  /** @param {(string | number)[]} ports @param {string} operation */
-  const rate = async (ports, operation) => (await runClients(ports, operation, clients, SECONDS / 4)).per_second;
+  /** @param {(string | number)[]} ports @param {string} operation @param {number} seconds */
+  const rate = async (ports, operation, seconds) => (await runClients(ports, operation, clients, seconds, seconds / 4)).per_second;
   return {
-    "eventual gets a second": await rate(any, "get"),
-    "eventual gets a second, from clients that know the groups": await rate(routed, "get"),
-    "puts a second": await rate(any, "put"),
+    "eventual gets a second": await rate(any, "get", SECONDS / 2),
+    "eventual gets a second, from clients that know the groups": await rate(routed, "get", SECONDS / 2),
+    "puts a second": await rate(any, "put", SECONDS),
   };
 }
 
@@ -125,26 +124,20 @@ async function measureIdle(nodes) {
   return { "% of a core, average node": 100 * (used() - before) / SECONDS };
 }
 
-/** @param {number} number */
-const format = (number) => Number.isNaN(number) ? "unknown" : number.toLocaleString("en-US", { maximumSignificantDigits: 3 });
-
 /** @param {Setup} setup @param {Measure} measure */
 async function compare(setup, measure) {
   const setups = [setup, beside ? { ...setup, program: beside } : { ...setup, size: 3, clients: 64 }];
   /** @type {Results[][]} */
   const results = [[], []];
   await measurePairs(PAIRS, async (which) => results[which].push(await runRing(setups[which], measure)));
-  console.log(`\n| | ${setup.size} nodes, ${setup.clients} clients | ${beside ?? "one group of three"} | median ratio |\n|---|---|---|---|`);
-  for (const title of Object.keys(results[0][0])) {
-    const [ours, theirs] = results.map((runs) => runs.map((each) => each[title]));
-    const cells = [ours, theirs, ours.map((value, pair) => value / theirs[pair])].map((values) => format(median(values)));
-    console.log(`| ${title} | ${cells.join(" | ")} |`);
-  }
+  for (const title of Object.keys(results[0][0]))
+    printRow(setup.size, setup.clients, title, ...cellsOf({ results: results.map((runs) => runs.map((each) => each[title])) }, ""));
 }
 
 const chosen = positionals.filter((word) => word in PARTS);
 for (const part of chosen.length > 0 ? chosen : Object.keys(PARTS)) {
   const { measure, rings } = PARTS[part];
+  printHead("nodes", "clients", "measure", "ring", beside ?? "one group of three", "ratio");
   try {
     for (const [size, clients] of rings.slice(0, quick ? 1 : 2)) await compare({ size, clients, program: PROGRAM }, measure);
   } catch (error) {

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, load, startPerilune, VALUE_BYTES } from "./contenders.mjs";
 import { run } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./pairs.mjs";
 
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: streams.mjs DIRECTORY [--quick]");
@@ -22,16 +22,15 @@ for (const operation of ["put", ...Object.values(TABLES)]) {
 }
 await run("sync", ["-f", directory]);
 
-console.log(`${KEYS} items in each table; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections; ${PAIRS} pairs of ${SECONDS} s\n`);
-console.log("| the table has | in flight | puts | plain puts | median ratio | middle half of the ratios |\n|---|---|---|---|---|---|");
+console.log(`${KEYS} items in each table; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections; ${PAIRS} pairs of ${SECONDS} s`);
+printHead("the table has", "in flight", "puts", "plain puts", "ratio");
 for (const [name, operation] of Object.entries(TABLES)) {
   for (const pipeline of [1, 16]) {
-    const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
+    const pairs = await measurePairs(PAIRS, async (which) => {
       await untilIdle(server);
       return load(server, KEYS, "--operation", [operation, "put"][which], "--pipeline", pipeline, "--seconds", SECONDS, "--warmup", SECONDS / 10);
     });
-    const rates = medians.map((rate) => `${rate.toLocaleString("en-US")}/s`).join(" | ");
-    console.log(`| ${name} | ${pipeline} | ${rates} | ${ratio.toFixed(2)} | ${low.toFixed(2)} to ${high.toFixed(2)} |`);
+    printRow(name, pipeline, ...cellsOf(pairs));
   }
 }
 await server.stop();

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { load } from "./contenders.mjs";
 import { PROGRAM, run } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./pairs.mjs";
 import { startServer } from "./server.mjs";
 
 const [place, quick] = process.argv.slice(2);
@@ -32,16 +32,15 @@ const servers = [
   await start("without", [], []),
 ];
 
-console.log(`${KEYS} keys; ${PAIRS} pairs of ${SECONDS} s; the target is a ratio of ${TARGET}\n`);
-console.log("| operation | in flight | with TLS | without | median ratio | middle half of the ratios |\n|---|---|---|---|---|---|");
+console.log(`${KEYS} keys; ${PAIRS} pairs of ${SECONDS} s; the target is a ratio of ${TARGET}`);
+printHead("operation", "in flight", "with TLS", "without", "ratio");
 for (const operation of ["put", "get"]) {
   for (const pipeline of [1, 16]) {
-    const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
+    const pairs = await measurePairs(PAIRS, async (which) => {
       await Promise.all(servers.map(untilIdle));
       return servers[which].measure("--operation", operation, "--pipeline", pipeline, "--seconds", SECONDS, "--warmup", SECONDS / 10);
     });
-    const rates = medians.map((rate) => `${rate.toLocaleString("en-US")}/s`).join(" | ");
-    console.log(`| ${operation} | ${pipeline} | ${rates} | ${ratio.toFixed(2)} | ${low.toFixed(2)} to ${high.toFixed(2)} |`);
+    printRow(operation, pipeline, ...cellsOf(pairs));
   }
 }
 await Promise.all(servers.map((server) => server.stop()));

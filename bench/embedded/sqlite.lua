@@ -5,7 +5,7 @@ local perilune = require "perilune"
 local now = require("socket").gettime
 
 local directory = assert(arg[1], "expected a directory")
-local row_count, pair_count = assert(math.tointeger(arg[2] or 100000)), assert(math.tointeger(arg[3] or 15))
+local row_count, pair_count = assert(math.tointeger(arg[2] or 100000)), assert(math.tointeger(arg[3] or 9))
 local CHAT_ROWS, READ_SECONDS = 100, 0.2
 
 local function quoted(path)
@@ -95,10 +95,15 @@ local PATHS = { directory .. "/perilune", directory .. "/sqlite" }
 -- ---- measuring ------------------------------------------------------------------------------------------
 
 ---@param numbers number[]
----@return number low, number median, number high
-local function quartiles(numbers)
+---@param format string of one number
+---@param unit string
+---@return string text the median, and the middle half in parentheses
+local function spread(numbers, format, unit)
   table.sort(numbers)
-  return numbers[#numbers // 4 + 1], numbers[#numbers // 2 + 1], numbers[#numbers * 3 // 4 + 1]
+  local function quartile(which)
+    return (format:format(numbers[#numbers * which // 4 + 1]):gsub("(%d)(%d%d%d)$", "%1,%2"))
+  end
+  return ("%s%s (%s to %s)"):format(quartile(2), unit, quartile(1), quartile(3))
 end
 
 ---Each pair runs in the opposite order of the one before.
@@ -113,9 +118,8 @@ local function compare(name, measure)
     end
     ratios[pair] = rates[1][pair] / rates[2][pair]
   end
-  local low, ratio, high = quartiles(ratios)
-  print(("| %s | %.0f/s | %.0f/s | %.2f | %.2f to %.2f |"):format(name, (select(2, quartiles(rates[1]))),
-    (select(2, quartiles(rates[2]))), ratio, low, high))
+  print(("| %s | %s | %s | %s |"):format(name, spread(rates[1], "%.0f", "/s"), spread(rates[2], "%.0f", "/s"),
+    spread(ratios, "%.2f", "")))
 end
 
 ---@param rows table[]
@@ -178,7 +182,7 @@ end
 math.randomseed(1)
 assert(os.execute("mkdir -p " .. quoted(directory)))
 print(("\n%d rows, %d pairs\n"):format(row_count, pair_count))
-print "| operation | Perilune | SQLite | median ratio | middle half of the ratios |\n|---|---|---|---|---|"
+print "| operation | Perilune | SQLite | ratio |\n|---|---|---|---|"
 compare_loads()
 local sizes = { size_of(PATHS[1]), size_of(PATHS[2]) }
 
@@ -206,5 +210,5 @@ small.load(make_rows(100))
 small.close()
 print(("\nClosed: Perilune %.1f MB, SQLite %.1f MB. Perilune with 100 rows: %.1f MB."):format(sizes[1], sizes[2],
   size_of(PATHS[1])))
-print(("A database in memory opens in %.2f ms (the median of %d)."):format((select(2, quartiles(open_ms))), #open_ms))
+print(("A database in memory opens in %s."):format(spread(open_ms, "%.2f", " ms")))
 remove(PATHS[1])

@@ -1,11 +1,11 @@
 --- What wrk sends to DynamoDB's API: wrk -s calls.lua URL -- OPERATION KEYS, after fill.mjs has made the tables.
--- Prints one JSON object, as bench/load does.
+-- Prints the requests per second and the number of errors.
 local OPERATIONS = {
   put = { "PutItem", '{"TableName":"Bench","Item":{"K":{"S":"key#%d"},"V":{"S":"' .. ("v"):rep(256) .. '"}}}' },
   get = { "GetItem", '{"TableName":"Bench","Key":{"K":{"S":"key#%d"}}}' },
   query = { "Query", '{"TableName":"BenchRange","KeyConditionExpression":"P = :p",'
     .. '"ExpressionAttributeValues":{":p":{"S":"key#%d"}}}' },
-  -- The procedure of bench/procedures, in both ways.
+  -- The procedure of bench/procedures/tables/bench.lua, in both ways.
   partiql = { "ExecuteStatement", '{"Statement":"CALL write_two(?)",'
     .. '"Parameters":[{"M":{"k":{"S":"key#%d"},"v":{"S":"' .. ("v"):rep(256) .. '"}}}]}' },
   call = { "", '{"k":"key#%d","v":"' .. ("v"):rep(256) .. '"}',
@@ -36,7 +36,7 @@ function init(args)
   end
 end
 
-function done(summary, latency)
-  io.write(("RESULT %.0f %d %d %d %d\n"):format(summary.requests * 1e6 / summary.duration, latency:percentile(50),
-    latency:percentile(99), latency.max, summary.errors.status + summary.errors.read + summary.errors.timeout))
+function done(summary)
+  local errors = summary.errors.status + summary.errors.read + summary.errors.timeout
+  io.write(("RESULT %.0f %d\n"):format(summary.requests * 1e6 / summary.duration, errors))
 end

@@ -22,9 +22,7 @@ struct connection {
     char *out;         /* what has not been sent begins at out_begin */
     size_t out_begin, out_end, out_size;
     bool waits_to_send; /* its poll set holds EPOLLOUT */
-    bool has_read;      /* get-transact: the last request was the get of `read_key` */
-    uint64_t read_key;
-    uint32_t streams; /* gRPC: how many requests were made */
+    uint32_t streams;   /* gRPC: how many requests were made */
     struct reply_reader replies;
 };
 

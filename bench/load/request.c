@@ -6,33 +6,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 /*
  * A pattern is a request's text in which the characters below stand for slots. A request is made by widening the
  * slots and filling them:
  *
  *     \1  the key's digits    \2  the sort key's digits    \3  the value    \4  the value, sort key first
- *     \5  an hour ago, in seconds
  */
 static const char *single_pattern(enum protocol protocol, enum operation operation)
 {
-    static const char check_transact[] =
-        "TRANSACT [{\"check\":\"Bench\",\"key\":{\"K\":\"k\1\"},\"if\":\"attribute_exists(K)\"},"
-        "{\"put\":\"Bench\",\"item\":{\"K\":\"k\1-0\",\"V\":\"\3\"}},"
-        "{\"put\":\"Bench\",\"item\":{\"K\":\"k\1-1\",\"V\":\"\3\"}}]\n";
     static const char *const line[] = {
         [OPERATION_PUT] = "PUT Bench {\"K\":\"k\1\",\"V\":\"\3\"}\n",
         [OPERATION_GET] = "GET Bench {\"K\":\"k\1\"}\n",
         [OPERATION_QUERY] = "QUERY BenchRange WHERE P = \"p\1\" LIMIT 100\n",
-        [OPERATION_EXPIRE] = "PUT BenchExpiry {\"K\":\"k\1\",\"T\":\5,\"V\":\"\3\"}\n",
         [OPERATION_PUT_STREAM] = "PUT BenchStream {\"K\":\"k\1\",\"V\":\"\3\"}\n",
         [OPERATION_PUT_TRIGGER] = "PUT BenchTrigger {\"K\":\"k\1\",\"V\":\"\3\"}\n",
         [OPERATION_PUT_TRIGGER_KEYS] = "PUT BenchTriggerKeys {\"K\":\"k\1\",\"V\":\"\3\"}\n",
         [OPERATION_GET_CONSISTENT] = "GET Bench {\"K\":\"k\1\"} CONSISTENT\n",
-        [OPERATION_CALL] = "CALL write_two {\"k\":\"k\1\",\"v\":\"\3\"}\n",
-        [OPERATION_CHECK_TRANSACT] = check_transact,
-        [OPERATION_GET_TRANSACT] = check_transact,
         [OPERATION_QUERY_FROM] = "QUERY BenchRange WHERE P = \"p\1\" AND S >= \2\n",
         [OPERATION_FILL_RANGES] = "PUT BenchRange {\"P\":\"p\1\",\"S\":\2,\"V\":\"\4\"}\n",
     };
@@ -40,7 +30,6 @@ static const char *single_pattern(enum protocol protocol, enum operation operati
         [OPERATION_PUT] = "*3\r\n$3\r\nSET\r\n$8\r\nk\1\r\n$%u\r\n\3\r\n",
         [OPERATION_GET] = "*2\r\n$3\r\nGET\r\n$8\r\nk\1\r\n",
         [OPERATION_QUERY] = "*4\r\n$6\r\nZRANGE\r\n$8\r\np\1\r\n$1\r\n0\r\n$2\r\n99\r\n",
-        [OPERATION_CALL] = "*5\r\n$5\r\nFCALL\r\n$9\r\nwrite_two\r\n$1\r\n1\r\n$8\r\nk\1\r\n$%u\r\n\3\r\n",
         [OPERATION_FILL_RANGES] = "*4\r\n$4\r\nZADD\r\n$8\r\np\1\r\n$3\r\n\2\r\n$%u\r\n\4\r\n",
     };
 
@@ -141,9 +130,6 @@ static int init_from_pattern(struct request *r, enum protocol protocol, enum ope
         case '\4':
             add_slot(r, SLOT_SORT, SORT_DIGITS);
             add_letters(r, value_bytes - SORT_DIGITS);
-            break;
-        case '\5':
-            r->len += (uint32_t)sprintf(r->bytes + r->len, "%lld", (long long)time(NULL) - 3600);
             break;
         default:
             r->bytes[r->len++] = *p;

@@ -17,17 +17,14 @@ enum operation {
     OPERATION_PUT,
     OPERATION_GET,
     OPERATION_QUERY,
-    OPERATION_EXPIRE,
     OPERATION_TRANSACT_2,
     OPERATION_TRANSACT_10,
     OPERATION_PUT_STREAM,
     OPERATION_PUT_TRIGGER,
     OPERATION_PUT_TRIGGER_KEYS,
     OPERATION_GET_CONSISTENT,
-    OPERATION_CALL,
-    OPERATION_CHECK_TRANSACT,
-    OPERATION_GET_TRANSACT, /* a consistent get, and after its reply a check-transact of the same key */
-    OPERATION_QUERY_FROM,   /* from a random sort key on, so of 1 to 100 items */
+    OPERATION_TEMPLATE,   /* has no pattern: template.h makes its requests */
+    OPERATION_QUERY_FROM, /* from a random sort key on, so of 1 to 100 items */
     OPERATION_FILL_RANGES
 };
 

@@ -28,12 +28,6 @@ define("total", function(call, name, column)
   return sum
 end)
 
-redis.register_function("write_two", function(keys, args)
-  if not redis.call("GET", keys[1]) then return redis.error_reply("no such item") end
-  redis.call("SET", keys[1] .. "-0", args[1])
-  return redis.call("SET", keys[1] .. "-1", args[1])
-end)
-
 define("tpcb", function(call, account, teller, branch, cents, id)
   call("HINCRBY", "Accounts:" .. account, "Cents", cents)
   local balance = call("HGET", "Accounts:" .. account, "Cents")

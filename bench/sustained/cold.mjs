@@ -1,8 +1,8 @@
 // Reads of a store that is not in the page cache. The runs are short, because each read makes the store a little warmer.
 import { generate } from "../contenders.mjs";
 import { PROGRAM, run } from "../nodes.mjs";
-import { measurePairs } from "../pairs.mjs";
-import { ms, printTable, whole } from "./database.mjs";
+import { cellsOf, measurePairs } from "../pairs.mjs";
+import { printTable } from "./database.mjs";
 
 /** @typedef {import("./database.mjs").Database} Database */
 
@@ -34,8 +34,8 @@ async function coldRate(database, operation, pipeline) {
 }
 
 /**
- * The p99 of gets of a few cached items, while other connections get 10,000 items a second: cold ones, or the same few. A busy
- * disk can delay all processes of a virtual machine, so in the third variant fio reads as much as the cold gets would.
+ * The p99 of gets of a few cached items in ms, while other connections get 10,000 items a second: cold ones, or the same few. A
+ * busy disk can delay all processes of a virtual machine, so in the third variant fio reads as much as the cold gets would.
  * @param {Database} database
  * @param {"cold" | "cached" | "cached and fio"} others
  */
@@ -47,7 +47,7 @@ async function cachedP99(database, others) {
   const [cached] = await Promise.all([generate(database, CACHED_KEYS, ...gets, "--connections", 8, "--rate", 2000),
     generate(database, others === "cold" ? database.size.items : CACHED_KEYS, ...gets, "--rate", 10000),
     others === "cached and fio" && readDisk(database, seconds, "--rate_iops=10000")]);
-  return cached.p99_us;
+  return cached.p99_us / 1000;
 }
 
 /** @param {Database} database @param {boolean} isCold */
@@ -60,20 +60,16 @@ async function exportSeconds(database, isCold) {
 
 /** @param {Database} database */
 export async function coldReads(database) {
-  const perSecond = (/** @type {number} */ rate) => `${whole(rate)}/s`;
-  /** @type {[string, (which: number) => Promise<number>, (value: number) => string][]} */
+  /** What is measured, what it is compared with, the unit and one run. @type {[string, string, string, (which: number) => Promise<number>][]} */
   const comparisons = [
-    ["gets, 1 in flight; the disk at depth 64", (which) => (which ? diskRate(database) : coldRate(database, "get", 1)), perSecond],
-    ["gets, 16 in flight; the disk at depth 64", (which) => (which ? diskRate(database) : coldRate(database, "get", 16)), perSecond],
-    ["puts, 16 in flight; the disk at depth 64", (which) => (which ? diskRate(database) : coldRate(database, "put", 16)), perSecond],
-    ["p99 of cached gets, beside cold gets; beside cached ones", (which) => cachedP99(database, which ? "cached" : "cold"), ms],
-    ["the same; beside cached ones and fio", (which) => cachedP99(database, which ? "cached and fio" : "cold"), ms],
-    ["export; with the store in the page cache", (which) => exportSeconds(database, which === 0), (seconds) => `${seconds.toFixed(1)} s`],
+    ["gets, 1 in flight", "`fio`", "/s", (which) => (which ? diskRate(database) : coldRate(database, "get", 1))],
+    ["gets, 16 in flight", "`fio`", "/s", (which) => (which ? diskRate(database) : coldRate(database, "get", 16))],
+    ["puts, 16 in flight", "`fio`", "/s", (which) => (which ? diskRate(database) : coldRate(database, "put", 16))],
+    ["p99 of cached gets, beside cold ones", "beside cached ones", " ms", (which) => cachedP99(database, which ? "cached" : "cold")],
+    ["the same", "beside cached ones and `fio`", " ms", (which) => cachedP99(database, which ? "cached and fio" : "cold")],
+    ["export", "a cached store", " s", (which) => exportSeconds(database, which === 0)],
   ];
   const rows = [];
-  for (const [name, measure, format] of comparisons) {
-    const { medians, ratio } = await measurePairs(database.size.pairs, measure);
-    rows.push([name, ...medians.map(format), ratio.toFixed(2)]);
-  }
-  printTable(["what; what it is compared with", "cold", "compared with", "median ratio"], rows);
+  for (const [name, other, unit, measure] of comparisons) rows.push([name, other, ...cellsOf(await measurePairs(database.size.pairs, measure), unit)]);
+  printTable(["what", "compared with", "cold", "the other", "ratio"], rows);
 }
