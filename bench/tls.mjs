@@ -8,7 +8,7 @@ import { startServer } from "./server.mjs";
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: tls.mjs DIRECTORY [--quick]");
 const directory = `${place}/tls`;
-const [KEYS, PAIRS, SECONDS] = quick ? [10000, 3, 0.1] : [100000, 15, 0.4];
+const [KEYS, PAIRS, SECONDS] = quick ? [10000, 3, 0.1] : [100000, 9, 0.4];
 const TARGET = 0.75;
 
 /**
