@@ -31,6 +31,12 @@ if(PL_SANITIZE)
   endif()
   # A module that stays loaded after lua_close() has names in a leak's stack.
   add_link_options(-fsanitize=${PL_SANITIZE} -Wl,-z,nodelete)
+  # gold links the hundreds of test programs in half the time.
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=gold PL_HAS_GOLD)
+  if(PL_HAS_GOLD AND PL_TESTS)
+    add_link_options(-fuse-ld=gold)
+  endif()
 endif()
 if(PL_PROFILE)
   add_compile_options(-O3 -fno-plt)
