@@ -67,7 +67,7 @@ pl_schedule(simulator/ crash/ GROUPS long WEIGHT 5 SECONDS 10 DEADLINE 1800)
 pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/regions simulator/region_clocks
             crash/journal_powerloss crash/engine_powerloss
             GROUPS quick extended)
-pl_schedule(simulator/ring_before_metadata simulator/ring_archive simulator/region_unseen_tombstone GROUPS quick)
+pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone GROUPS quick)
 pl_schedule(crash/engine_powerloss_concurrent GROUPS sanitized)
 
 # Some of the planted bugs are races, which show sooner when each test has a core.

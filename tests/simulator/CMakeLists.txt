@@ -73,11 +73,6 @@ target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 pl_test(simulator/ring ring_simulator)
 
-# In this seed a follower applies the first move before its node has the ring's metadata. The planted error shows that it still does.
-pl_test(simulator/ring_before_metadata ring_simulator 1 700058 ENV PL_GROUPS=default)
-pl_mutant_program(metadata_decides ring_simulator $<TARGET_OBJECTS:planted_metadata_decides>)
-pl_must_fail(metadata_decides metadata_decides 1 700058 ENV PL_GROUPS=default)
-
 # An archiver in every seed, and errors that let an effect get an earlier time than its cause.
 pl_test(simulator/ring_archive ring_simulator --archive 4 1)
 foreach(name stamps_not_heard reports_without_stamps)

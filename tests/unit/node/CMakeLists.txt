@@ -4,6 +4,7 @@ target_link_options(job_test PRIVATE
                     -Wl,--wrap=pl_snapshot_renew,--wrap=pl_snapshot_reset,--wrap=pl_snapshot_get,--wrap=pl_write_view_get)
 pl_unit_test(hot_keys_test pl_node_router Threads::Threads)
 target_link_options(hot_keys_test PRIVATE ${FAILING_ALLOCATION})
+pl_unit_test(router_test pl_engine_maintenance pl_engine_two_phase pl_node_router)
 pl_unit_test(metrics_sum_test pl_node_router)
 pl_unit_test(table_stats_test pl_node_router)
 target_link_options(table_stats_test PRIVATE ${FAILING_ALLOCATION})
@@ -37,6 +38,7 @@ target_link_options(trigger_test PRIVATE -Wl,--wrap=pl_shard_append,--wrap=pl_sh
                     -Wl,--wrap=pl_shard_update_progress,--wrap=pl_router_run)
 
 pl_mutant(read_without_lease node_lease_test)
+pl_mutant(metadata_decides router_test)
 pl_mutant(one_too_many feed_test)
 pl_mutant(checkpoint_first trigger_test)
 pl_mutant(letter_apart trigger_test)
