@@ -2,8 +2,10 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/records/change.h"
 #include "engine/records/left_out.h"
+#include "engine/records/ownership.h"
 #include "engine/records/progress.h"
 #include "engine/records/stream.h"
+#include "engine/shard/rebalance.h"
 
 #include "shard_rig.h"
 
@@ -644,6 +646,24 @@ static void a_reply_outlives_the_table_it_was_judged_by(void)
     end(&r);
 }
 
+static void readers_are_told_when_a_partition_has_moved_away(void)
+{
+    static const uint32_t epochs[] = { 1, 1, 1, 1 };
+    struct pl_buf change = { 0 };
+    struct rig r;
+
+    start(&r);
+    CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
+    put(&r, "{\"P\":\"a\"}");
+    CHECK(!atomic_load(pl_shard_may_lack_partitions(r.shard)));
+    pl_ownership_put(epochs, 4, 2, 0, &change);
+    CHECK(pl_shard_append_placement(r.shard, pl_buf_view(&change), &r.why) == 0);
+    run_until_idle(&r);
+    CHECK(atomic_load(pl_shard_may_lack_partitions(r.shard)));
+    pl_buf_deinit(&change);
+    end(&r);
+}
+
 int main(void)
 {
     RUN(what_was_in_flight_at_a_checkpoint_is_in_the_next);
@@ -663,5 +683,6 @@ int main(void)
     RUN(a_record_is_never_older_than_the_triggers_it_is_for);
     RUN(without_room_what_was_dropped_is_swept_and_nothing_is_filled);
     RUN(a_reply_outlives_the_table_it_was_judged_by);
+    RUN(readers_are_told_when_a_partition_has_moved_away);
     return test_summary();
 }
