@@ -31,11 +31,11 @@ if(PL_SANITIZE)
   endif()
   # A module that stays loaded after lua_close() has names in a leak's stack.
   add_link_options(-fsanitize=${PL_SANITIZE} -Wl,-z,nodelete)
-  # gold links the hundreds of test programs in half the time.
+  # gold links the hundreds of test programs in half the time. In a module, it would export symbols of its own.
   include(CheckLinkerFlag)
   check_linker_flag(C -fuse-ld=gold PL_HAS_GOLD)
   if(PL_HAS_GOLD AND PL_TESTS)
-    add_link_options(-fuse-ld=gold)
+    string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
   endif()
 endif()
 if(PL_PROFILE)
