@@ -65,19 +65,7 @@ static uint32_t locks(void)
 /* Returns the failure. `update` is NULL for a delete. */
 static int write_item(const char *update)
 {
-    struct pl_operation op;
-    int rc;
-
-    pl_operation_init(&op, update != NULL ? PL_OP_UPDATE : PL_OP_DELETE);
-    rig_ask(&op, HERE, update);
-    rc = pl_prepare(&op, participant.catalog.tables, RIG_PARTITIONS);
-    if (rc == 0)
-        rc = pl_evaluate(&participant.evaluator, &op, op.plan.table, NULL);
-    if (rc == 0)
-        rc = rig_append(&participant.turn.writer, 1, pl_buf_view(&participant.evaluator.change),
-                        PL_JOURNAL_GROW);
-    pl_operation_deinit(&op);
-    return rc;
+    return rig_write(&participant, HERE, update);
 }
 
 static int count(struct rig *rig, uint8_t partition, enum pl_key_kind kind)

@@ -82,13 +82,7 @@ static void init_request(struct pl_operation *op, enum pl_operation_name name, c
 
 static void write_item(const char *update)
 {
-    struct pl_operation op;
-
-    init_request(&op, PL_OP_UPDATE, update);
-    rig_require(pl_evaluate(&participant.evaluator, &op, op.plan.table, NULL) == 0);
-    rig_require(rig_append(&participant.turn.writer, 1, pl_buf_view(&participant.evaluator.change),
-                           PL_JOURNAL_GROW) == 0);
-    pl_operation_deinit(&op);
+    rig_require(rig_write(&participant, KEY, update) == 0);
 }
 
 static bool item_is(const char *expected)
@@ -227,17 +221,6 @@ static void wait_at_shard(void *state, uint32_t shard, struct pl_operation *op)
     rig_require(admit(op) == 1);
 }
 
-static struct pl_tables *tables_of(void *state)
-{
-    return pl_tables_ref(((struct rig *)state)->catalog.tables);
-}
-
-static void tell_nothing(void *state, struct pl_reason *why)
-{
-    (void)state;
-    (void)why;
-}
-
 static struct pl_hot_keys_set hot_keys;
 
 /* As group 0 it owns all partitions. A router that may lack some never looks into its directory. */
@@ -250,8 +233,8 @@ static struct pl_router *open_router(void)
         .clock = participant.evaluator.clock,
         .hot_keys = &hot_keys,
         .callbacks = { .submit = wait_at_shard,
-                       .tables = tables_of,
-                       .tell_leader = tell_nothing,
+                       .tables = rig_tables,
+                       .tell_leader = rig_tell_leader,
                        .state = &participant },
     };
     struct pl_router_replica replica = { .state = participant.state,

@@ -15,30 +15,6 @@ static struct pl_datadir *dir; /* never has the ring's feature */
 static struct pl_hot_keys_set hot_keys;
 static atomic_bool has_applied_move;
 
-static struct pl_tables *tables_of(void *state)
-{
-    (void)state;
-    return pl_tables_ref(rig.catalog.tables);
-}
-
-static void tell_nothing(void *state, struct pl_reason *why)
-{
-    (void)state;
-    (void)why;
-}
-
-static void store_item(void)
-{
-    struct pl_operation op;
-
-    pl_operation_init(&op, PL_OP_UPDATE);
-    rig_ask(&op, KEY, "ADD V 1");
-    rig_require(pl_prepare(&op, rig.catalog.tables, RIG_PARTITIONS) == 0 &&
-                pl_evaluate(&rig.evaluator, &op, op.plan.table, NULL) == 0 &&
-                rig_append(&rig.turn.writer, 1, pl_buf_view(&rig.evaluator.change), PL_JOURNAL_GROW) == 0);
-    pl_operation_deinit(&op);
-}
-
 /* Its group owns no partition, as if all had moved away. */
 static struct pl_router *open_router(void)
 {
@@ -47,7 +23,7 @@ static struct pl_router *open_router(void)
         .shard_count = 1,
         .clock = rig.evaluator.clock,
         .hot_keys = &hot_keys,
-        .callbacks = { .tables = tables_of, .tell_leader = tell_nothing },
+        .callbacks = { .tables = rig_tables, .tell_leader = rig_tell_leader, .state = &rig },
     };
     struct pl_router_replica replica = { .state = rig.state,
                                          .dir = dir,
@@ -108,7 +84,7 @@ int main(void)
     struct scratch_dir folder = scratch_dir_make();
 
     rig_open(&rig, 1);
-    store_item();
+    rig_require(rig_write(&rig, KEY, "ADD V 1") == 0);
     pl_hot_keys_set_init(&hot_keys);
     rig_require(pl_datadir_open(&disk, folder.path, &options, &dir, NULL) == 0);
     RUN(a_get_checks_the_owner_once_the_shard_has_applied_a_move);

@@ -128,6 +128,19 @@ static inline int64_t rig_wall_ms(void *state)
     return (int64_t)(rig_monotonic_ns(state) / 1000000);
 }
 
+/* ---- what a node would do for its router -------------------------------------------------------------- */
+
+static inline struct pl_tables *rig_tables(void *state)
+{
+    return pl_tables_ref(((struct rig *)state)->catalog.tables);
+}
+
+static inline void rig_tell_leader(void *state, struct pl_reason *why)
+{
+    (void)state;
+    (void)why;
+}
+
 /* ---- opening and closing ------------------------------------------------------------------------------ */
 
 static inline void rig_create_table(struct rig *rig)
@@ -265,6 +278,24 @@ static inline void rig_ask(struct pl_operation *op, int key, const char *update)
         op->asked.update_text = pl_arena_copy(&op->arena, pl_str(update));
     rig_require(
         pl_json_read_item(pl_str(json), PL_JSON_PLAIN, &op->arena, &op->bytes, &op->asked.item, NULL) == 0);
+}
+
+/** Update the item in the group's own partition, or delete it if `update` is NULL. Returns the failure. */
+static inline int rig_write(struct rig *rig, int key, const char *update)
+{
+    struct pl_operation op;
+    int rc;
+
+    pl_operation_init(&op, update != NULL ? PL_OP_UPDATE : PL_OP_DELETE);
+    rig_ask(&op, key, update);
+    rc = pl_prepare(&op, rig->catalog.tables, RIG_PARTITIONS);
+    if (rc == 0)
+        rc = pl_evaluate(&rig->evaluator, &op, op.plan.table, NULL);
+    if (rc == 0)
+        rc = rig_append(&rig->turn.writer, rig->rpcs.group, pl_buf_view(&rig->evaluator.change),
+                        PL_JOURNAL_GROW);
+    pl_operation_deinit(&op);
+    return rc;
 }
 
 /** Begin a transaction of one update, which this group coordinates. `op` needs pl_operation_deinit(). */
