@@ -109,7 +109,7 @@ describe("an archive in S3 #long #direct", function()
     set_mode "down"
     local before_ms = archive.now_ms()
     put(2)
-    store:wait_for_log "HTTP status 503 ServiceUnavailable"
+    store:wait_for_failure "HTTP status 503 ServiceUnavailable"
     local shown = server.execute(("cat /proc/%s/cmdline"):format(archiver.pid))
     assert.is_truthy(shown:find "archive")
     set_mode "healthy"

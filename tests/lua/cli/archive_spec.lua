@@ -118,7 +118,7 @@ describe("an archive in a folder #direct", function()
     store:wait_for_log "archived a base"
     at:run "ln -sfT empty archive"
     put(2)
-    store:wait_for_log "its disk is not mounted"
+    store:wait_for_failure "its disk is not mounted"
     at:run "ln -sfT disk archive && rmdir empty"
     store:wait_for_log "archiving works again"
     store:stop(archiver)

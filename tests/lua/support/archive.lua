@@ -88,6 +88,14 @@ function archive:wait_for_log(sentence)
     function() return self:log() end)
 end
 
+--- Wait until archiving fails for this reason. The pruner can log the same reason first, while archiving still works.
+---@param reason string
+function archive:wait_for_failure(reason)
+  eventually(("an archiver fails with %q"):format(reason), function()
+    return self:log():find("cannot archive, and will try again[^\n]*" .. reason:gsub("%p", "%%%0"))
+  end, function() return self:log() end)
+end
+
 --- The timelines in order, each with its `name`, `windows` of two times, `bases`, `first` and `last`.
 ---@return table[]
 function archive:timelines()
