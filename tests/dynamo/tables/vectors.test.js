@@ -68,6 +68,12 @@ describe("vector indexes", () => {
 
   const put = (more) => ({ TableName: "Docs", Item: { p: { S: "bad" }, ...more } });
   const create = (more, ...attributes) => table("Refused", [vectors("Near", more)], ...attributes);
+  const filters = Array.from({ length: 19 }, (_, i) => `f${i}`);
+  const add = (index) => ({ TableName: "Docs", VectorIndexUpdates: [{ Create: index }] });
+  const tooMany = (count, type, limit) =>
+    `${P}Value '${count}' at 'SearchSchema' failed to satisfy constraint: Member must have ${type} count less than or equal to ${limit}`;
+  const DEFINED = `${P}Conflicting attribute definition for 'p'. An attribute cannot be defined in AttributeDefinitions when used as a VectorAttribute.`;
+  const TWO_SIZES = `${P}Conflicting attribute definition for 'v'. All VectorIndexes on the same vector attribute must use the same dimensions.`;
   for (const [what, call, input, sentence] of [
     ["too many results", "SearchVectors", search({ TopK: 101 }), "Provided TopK value '101' is out of valid range. The value must be between 1 and 100 inclusive"],
     ["a search for a text", "SearchVectors", search({ SearchVector: [{ N: "1" }, { S: "2" }] }),
@@ -87,6 +93,15 @@ describe("vector indexes", () => {
       `${P}Vector indexes are only supported for PAY_PER_REQUEST tables`],
     ["a change to provisioned", "UpdateTable", { TableName: "Docs", BillingMode: "PROVISIONED", ProvisionedThroughput: { ReadCapacityUnits: 1, WriteCapacityUnits: 1 } },
       `${P}Tables with vector indexes must be in PAY_PER_REQUEST mode`],
+    ["an attribute that is twice in the schema", "CreateTable", create({ SearchSchema: [element("t", "HASH"), element("t", "INLINE_FILTER")] }, attribute("t")),
+      `${P}Duplicate attribute in SearchSchema: t`],
+    ["a second HASH", "CreateTable", create({ SearchSchema: [element("t", "HASH"), element("p", "HASH")] }, attribute("t")), tooMany(2, "HASH", 1)],
+    ["a 19th filter", "CreateTable", create({ SearchSchema: filters.map((name) => element(name, "INLINE_FILTER")) }, ...filters.map((name) => attribute(name))),
+      tooMany(19, "INLINE_FILTER", 18)],
+    ["a key as the vector", "CreateTable", create({ VectorAttribute: { AttributeName: "p" } }), DEFINED],
+    ["a key as the vector of an added index", "UpdateTable", add(vectors("More", { VectorAttribute: { AttributeName: "p" } })), DEFINED],
+    ["two sizes of one vector", "CreateTable", table("Refused", [vectors("Near"), vectors("More", { Dimensions: 3 })]), TWO_SIZES],
+    ["another size in an added index", "UpdateTable", add(vectors("More", { Dimensions: 3 })), TWO_SIZES],
     ["a sixth index", "CreateTable", table("Refused", [1, 2, 3, 4, 5, 6].map((i) => vectors(`Near${i}`))), `${P}VectorIndex count exceeds the per-table limit of 5`],
   ])
     it(`refuse ${what}`, () => invalid(call, input, sentence));
@@ -113,6 +128,19 @@ describe("vector indexes", () => {
     await update({ Delete: { IndexName: "Near" } });
     await invalid("SearchVectors", search({ TableName }), "The table does not have the specified index: Near");
     assert.deepEqual((await described(TableName)).AttributeDefinitions, [attribute("p")]);
+  });
+
+  it("are restored with an override only if it repeats their schema", async () => {
+    const { BackupArn } = (await db.ask("CreateBackup", { TableName: "Docs", BackupName: "schema" })).BackupDetails;
+    await eventually(() => ask("DescribeBackup", { BackupArn }), (json) => json.BackupDescription.BackupDetails.BackupStatus === "AVAILABLE");
+    const restore = (SearchSchema) => ({ BackupArn, TargetTableName: "Same", VectorIndexOverride: [{ ...INDEXES[1], SearchSchema }] });
+    const [hash, filter] = INDEXES[1].SearchSchema;
+    for (const schema of [[hash], [hash, hash], [hash, element("more", "INLINE_FILTER")], [element("n", "HASH"), element("t", "INLINE_FILTER")]])
+      await invalid("RestoreTableFromBackup", restore(schema),
+        `${P}Index Own does not match a secondary index that existed in the source table and cannot be created during the restore`);
+    await ask("RestoreTableFromBackup", restore([filter, hash]));
+    await untilActive("Same");
+    assert.deepEqual(await found(own("t = :t", { TableName: "Same" })), [["a", 1], ["b", 5]]);
   });
 
   it("are restored from a backup, unless an override leaves them out", async () => {

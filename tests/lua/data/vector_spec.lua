@@ -114,6 +114,33 @@ for _, kind in ipairs(deployments.KINDS) do
       assert.are.equal("ResourceNotFoundException", select(3, db:search("Missing/Cosine", { 1, 2 })))
     end)
 
+    it("takes only conditions that compare one filter with values", function()
+      local function search(where) return db:search("Docs/Cosine", { 1, 0 }, { where = where }) end
+      local function repeated(count) return ("Year = 2020"):rep(count, " OR ") end
+      assert.are.equal("north=1", summary(search "2024 < Year"))
+      assert.are.equal("west=2", summary(search(repeated(50))))
+      for part, where in pairs {
+        ["not allowed in a search condition; function: size"] = "size(Kind) = 1",
+        ["conditions on nested attributes"] = "Kind.Part = 1",
+        ["Multiple attribute names used in one condition"] = "Year = Kind",
+        ["No attribute name used in a condition"] = "1 = 2",
+        ["number of conditions: 51, maximum: 50"] = repeated(51),
+        ["only on Number (N) attributes; operator: <, attribute: Kind"] = 'Kind < "y"',
+        ["operator: BETWEEN, attribute: Kind"] = 'Kind BETWEEN "x" AND "y"',
+      } do
+        is_invalid(part, search(where))
+      end
+    end)
+
+    it("refuses a write with a wrong element or partition key", function()
+      is_invalid("V[1], Expected: 32-bit floating point number, Actual: a number outside its range",
+        db:put("Docs", { Id = "bad", V = { 1, 1e39 } }))
+      for tenant, part in pairs { [7] = "Tenant", [""] = "Tenant", [("x"):rep(3000)] = "2048 bytes" } do
+        is_invalid(part, db:put("Docs", { Id = "bad", V = { 1, 2 }, Tenant = tenant }))
+      end
+      assert.is_nil(db:get("Docs", { Id = "bad" }))
+    end)
+
     it("refuses writes that do not fit the index", function()
       is_invalid("Expected: 2, Actual: 3", db:put("Docs", { Id = "bad", V = { 1, 2, 3 } }))
       is_invalid("V[1]", db:put("Docs", { Id = "bad", V = { 1, "2" } }))
@@ -203,10 +230,37 @@ describe("a vector index #direct", function()
       ["it can have only one"] = with { filters = { "Id:N" } },
       ["both a vector and a key"] = with { vector = "Id" },
       ["cannot have throughput"] = with({}, { throughput = { read = 1, write = 1 } }),
+      ["a list of attributes with their types"] = with { filters = "Year:N" },
+      ["dimensions in one index"] = with({},
+        { indexes = { Near = six.Near1, More = { vector = "V", dimensions = 3 } } }),
       ["at most 5 vector indexes"] = with({}, { indexes = six }),
     } do
       is_invalid(part, db:create_table(definition))
     end
+  end)
+
+  it("refuses a function as its projection", function()
+    local result, why = scratch.open():define(with { project = function(item) return item end })
+    assert.is_nil(result)
+    assert.matches("a vector index cannot have a function", why, 1, true)
+  end)
+
+  it("finds the nearest among thousands of vectors that point in almost the same direction", function()
+    local db = scratch.with_table(with { distance = "euclidean" })
+    local count = 0
+    assert(db:load("Docs", function()
+      count = count + 1
+      return count <= 3000 and { Id = tostring(count), V = { 1000000, 1000000 + count } } or nil
+    end))
+    assert.are.equal("2500=0 2499=1 2501=1", summary(db:search("Docs/Near", { 1000000, 1002500 }, { limit = 3 })))
+  end)
+
+  it("refuses results of more than 16 MB, and returns fewer results or attributes", function()
+    local db, text = scratch.with_table(with {}), ("x"):rep(390 * 1024)
+    for i = 1, 45 do assert(db:put("Docs", { Id = tostring(i), V = { 1, i }, Text = text })) end
+    is_invalid("more than 16 MB", db:search("Docs/Near", { 1, 0 }, { limit = 45 }))
+    assert.are.equal(10, #assert(db:search("Docs/Near", { 1, 0 })))
+    assert.are.equal(45, #assert(db:search("Docs/Near", { 1, 0 }, { limit = 45, project = { "Id" } })))
   end)
 
   it("leaves out the items that were wrong before it existed, and can be changed and dropped", function()
