@@ -331,3 +331,40 @@ test("reads a description with warm throughput and removed limits, as Windows Po
   assert.deepEqual(await schemaOf(server), { Ports: "p:S One(p:S ALL) Two(p:S ALL)" });
   assert.deepEqual((await ask(server.client, "Scan", { TableName: "Ports" })).Items, [{ p: { S: "Tromsø" } }]);
 });
+
+test("evaluates pseudo parameters, merged lists and older forms of serverless.json, and warns of what it ignores", async (t) => {
+  const server = await start(t, treeWith({
+    "t.yml": `Metadata: [&type { Type: AWS::Serverless::SimpleTable }, &name { Properties: { TableName: merged } }]
+Resources:
+  Merged: { <<: [*type, *name] }
+${named("Pseudo", "!Sub ${AWS::Partition}-${AWS::AccountId}-${AWS::URLSuffix}")}${named("Outside", "outside")}    KeySchema: []`,
+    "serverless.json": {
+      service: { name: "notes" },
+      constructs: {},
+      custom: { names: ["first", "second"] },
+      resources: { Resources: { A: resource("${self:service}-${self:provider.stage}-${ self:custom.names.1 }-${file('db/more.yml'):last}") } },
+    },
+    "db/more.yml": "last: quoted",
+    "u.json": { ...request("Users"), TimeToLiveSpecification: { AttributeName: "until", Enabled: true } },
+  }));
+  const { merged, outside, Users, ...others } = await schemaOf(server);
+  assert.deepEqual([merged, outside, Users], ["id:S", "id:S", "p:S"]);
+  assert.match(Object.keys(others).join(), /^aws-\d{12}-amazonaws\.com,notes-dev-second-quoted$/);
+  await assertLogged(server, /Outside: KeySchema is ignored/, /constructs are skipped/, /Users: CreateTable ignores TimeToLiveSpecification/);
+});
+
+test("refuses values of the wrong shape, and a cdk.out without stacks or with a cycle", () => {
+  const withName = (name, rest = "") => ({ "t.yml": `Resources:\n${named("Main", name)}${rest}` });
+  for (const [files, message] of [
+    [withName("abc", "      PrimaryKey: { Name: p, Type: Boolean }"), /t.yml:6: Main: .*String, Number or Binary/],
+    [withName("abc", "      PrimaryKey: { Name: [p], Type: String }"), /t.yml:6: Main: expected a text, found a list/],
+    [withName("!FindInMap [Names, dev, Main]", "Mappings: { Names: {} }"), /t.yml:5: Main: Mappings has no Names.dev.Main/],
+    [withName("{ Ref: null }"), /t.yml:5: Main: .*Ref.*no argument/],
+    [withName("${self:a"), /t.yml:5: Main: a variable has no closing brace/],
+    [withName("!Sub ${!Stage}"), /t.yml:2: Main: .*\$\{Stage\}/],
+    [{ "serverless.yml": "resources:\n  Resources: [a]" }, /serverless.yml:2: Resources must be a map/],
+    [{ "cdk.out": {}, "manifest.json": { artifacts: {} } }, /manifest.json lists no stack: run cdk synth/],
+    [{ "tree.json": {}, "manifest.json": { artifacts: { Again: { properties: { directoryName: "." } } } } }, /nested too deeply/],
+    [{ "tree.json": {}, "manifest.json": '{\n"artifacts": oops\n}' }, /manifest.json:2: this is not valid JSON/],
+  ]) fails(78, message, "-inMemory", "--seed", folderWith(files));
+});

@@ -188,6 +188,25 @@ describe("an archive in a folder #direct", function()
       for number = kept + 1, tonumber(once():match "in commit (%d+)") do at:run("rm " .. object(number)) end
       expect_new_timeline("are missing", items)
     end)
+
+    it("an archive whose newest commit is damaged", function()
+      local good, items = once():match "in commit (%d+)", at:items "Things"
+      local old = store:timelines()[1].name
+      put(2)
+      at:run("truncate -s -1 " .. object(tonumber(once():match "in commit (%d+)")))
+      assert.matches("began a new timeline.*is damaged", once())
+      local new = store:timelines()[1].name
+      assert.are_not.equal(old, new)
+      for _, command in ipairs { "archive list", "archive verify" } do
+        local said = store:fails(command, "", "1 of 2 timelines failed")
+        assert.is_truthy(said:find(("timeline %s: "):format(old), 1, true), said)
+        store:run(command, "--timeline " .. new, "timeline " .. new)
+        store:fails(command, "--timeline " .. old, "is damaged")
+        store:fails(command, "--timeline absent", "has no timeline absent")
+      end
+      expect_latest("--timeline " .. new)
+      assert.are.equal(items, store:restored("Things", ("--timeline %s --commit %s"):format(old, good)))
+    end)
   end)
 
   it("records a gap if the journal was trimmed while the folder was away #long", function()
@@ -289,6 +308,45 @@ describe("an archive in a folder #direct", function()
     expect_windows(0)
   end)
 
+  it("refuses a commit from a copy of the archive that went another way", function()
+    once()
+    at:stop()
+    at:run "cp -a data snapshot && cp -a archive before"
+    at:serve "data"
+    put(2)
+    local victim = object(tonumber(once():match "in commit (%d+)"))
+    at:run(("mv %s foreign && rm -r archive && mv before archive"):format(victim))
+    at:serve "snapshot"
+    for id = 3, 6 do
+      put(id)
+      once()
+    end
+    store:run "archive verify"
+    at:run("mv foreign " .. victim)
+    store:fails("archive verify", "", "does not follow the commit before it")
+    refuses_restore("", "does not follow the commit before it")
+  end)
+
+  it("restores nothing from a base that lacks its last commits", function()
+    at:write_rows("rows", 50, ("v"):rep(300000))
+    at:run "perilune import $AT Things rows"
+    local last = tonumber(once():match "in commit (%d+)")
+    refuses_restore("--commit 1", "the first base is not complete at commit 1")
+    store:run("restore", "whole", "restored 50 items")
+    for number = last, 2, -1 do at:run("rm " .. object(number)) end
+    assert.matches("restorable +nothing, until a base is complete.*base +unfinished", store:run "archive list")
+    store:run("archive verify", "", "which has no complete base")
+  end)
+
+  it("removes a file that an upload left unfinished a day ago, and no newer one", function()
+    once()
+    local prefix = ("archive/%s/.unfinished-"):format(store:timelines()[1].name)
+    at:run(("touch -d '25 hours ago' %sold && touch -d '23 hours ago' %snew"):format(prefix, prefix))
+    once()
+    at:run(("test ! -e %sold && test -e %snew"):format(prefix, prefix))
+    expect_latest()
+  end)
+
   it("changes its key, and shows neither keys nor items", function()
     local said = once()
     at:run "mv key old && perilune secret new && cat new old >key && chmod 600 key"
@@ -360,6 +418,29 @@ describe("an archive in a folder #direct", function()
     assert.are.equal(2, store:timelines()[1].bases)
   end)
 
+  it("refuses a time at which the clock was in doubt, but restores the latest state", function()
+    local clock = at.folder .. "/clock"
+    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
+    surroundings.set_clock(clock, 0)
+    at:stop()
+    at.server = assert(server.start_by(
+      line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+    local commit, items = once():match "in commit (%d+)", at:items "Things"
+    surroundings.set_clock(clock, 3600)
+    eventually("the clock is in doubt", function() return at:ask "STATS":find '"clock_in_doubt":true' end)
+    put(2)
+    local during = mark_time()
+    for id = 3, 4 do
+      put(id)
+      once()
+    end
+    local _, ranges = store:run "archive list":gsub("clock in doubt", "")
+    assert.are.equal(1, ranges)
+    refuses_restore("--at " .. during, "a clock of the database was in doubt")
+    expect_latest()
+    assert.are.equal(items, store:restored("Things", "--commit " .. commit))
+  end)
+
   it("needs admin=*, and keeps the Lua modules", function()
     local keys = "boss:0123456789abcdef0123,clerk:0123456789abcdef4567"
     at:run "perilune key new reader 'read=*' --keys-file keys"
@@ -378,6 +459,35 @@ describe("an archive in a folder #direct", function()
     at:write("key", "this-key-only-protects-a-sample-for-the-tests\n")
     at:run(("cp -r %s/tests/formats/archive_commits archive"):format(lfs.currentdir()))
     assert.are.equal('{"Id":1,"In":"base"}\n{"Id":3,"In":"log"}', store:restored "Things")
+  end)
+
+  it("explains a wrong table, commit or S3 setting", function()
+    for flags, sentence in pairs {
+      ["--table x"] = "a table's name has 3 to 255",
+      ["--table Things --as a/b"] = "a table's name has 3 to 255",
+      ["new --commit 0"] = "expected the number of a commit",
+      ["new --commit 1st"] = "expected the number of a commit",
+    } do
+      store:expect(2, "restore", flags, sentence)
+    end
+    at:fails("perilune archive list --unencrypted -- --once", "there is no archive in --once")
+
+    at:write("credentials", "[default]\naws_access_key_id = id\naws_secret_access_key = secret\n")
+    local line = "env -i $(which perilune) archive list --unencrypted --s3-credentials credentials --s3-endpoint "
+    for words, sentence in pairs {
+      ["http://%s folder"] = "the --s3 flags need a destination such as s3://",
+      ["http://%s s3:///p"] = "expected s3://BUCKET/PREFIX",
+      ["http://%s s3://b/p+q"] = "expected s3://BUCKET/PREFIX",
+      ["http://%s s3://b//p"] = "expected s3://BUCKET/PREFIX",
+      ["http://%s s3://b/../p"] = "expected s3://BUCKET/PREFIX",
+      ["%s s3://b/p"] = "expected an S3 endpoint such as",
+      ["http://%s/b s3://b/p"] = "an S3 endpoint has no path",
+      ["http://%s s3://b/p --s3-ca absent"] = "cannot read absent",
+    } do
+      at:fails(line .. words:format(at.server.address), sentence)
+    end
+    at:run "rm credentials"
+    at:fails(("%s http://%s s3://b/p"):format(line, at.server.address), "cannot read credentials")
   end)
 
   it("explains wrong arguments", function()

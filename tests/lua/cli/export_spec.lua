@@ -54,6 +54,13 @@ describe("perilune export", function()
   end)
   teardown(function() at:close() end)
 
+  it("leaves a file alone that another process is writing", function()
+    at:write("busy.jsonl.unfinished", "begun")
+    at:fails("flock busy.jsonl.unfinished perilune export $AT Big busy.jsonl", "another process is writing busy.jsonl")
+    assert.are.equal("begun", at:read "busy.jsonl.unfinished")
+    at:run "test ! -e busy.jsonl"
+  end)
+
   for p, s in pairs { S = "B", N = "S", B = "N" } do
     it(("and import keep a random table with keys %s and %s, PL_SEED=%d"):format(p, s, SEED), function()
       local name = "Random" .. p

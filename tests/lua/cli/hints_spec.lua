@@ -26,6 +26,14 @@ describe("the shell's hint #direct", function()
     end)
   end
 
+  it("names every attribute of an index key that has several", function()
+    assert(at.db:create_table { table = "Games", partition_key = "Id:N",
+      indexes = { ByPlace = { partition_key = { "Land:S", "Town:S" } } } })
+    assert(at.db:put("Games", { Id = 1 }))
+    assert.matches("\nhint: [^\n]*ByPlace has the key Land:S Town:S\n$",
+      (at.node:shell("-c", 'UPDATE Games {"Id":1} SET Land = ""')))
+  end)
+
   it("is absent after other errors", function()
     assert.matches("^ERR [^\n]*\n$", (at.node:shell("-c", "SCAN Nothing")))
   end)

@@ -227,6 +227,46 @@ describe("perilune import", function()
     at:fails(IMPORT, "3 rows were rejected")
   end)
 
+  it("refuses the flags of CSV for other formats, and values that they cannot have", function()
+    write "Id\na\n"
+    for flags, sentence in pairs {
+      ["--format json --delimiter ';'"] = "--delimiter, --decimal, --dates and --type apply only to CSV",
+      ["--format json --quotes none"] = "--null, --header and --quotes apply only to CSV",
+      ["--format csv --header 0"] = "expected a line number after --header",
+      ["--format csv --delimiter ab"] = "expected one ASCII character, or tab, after --delimiter",
+    } do
+      at:expect(2, IMPORT .. flags, sentence)
+    end
+    assert.are.equal("", at:items "Birds")
+  end)
+
+  it("takes what follows -- as a file's name", function()
+    write("<a>\n<b>", "--in")
+    at:run "perilune import $AT Birds -- --in"
+    assert.are.equal(BOTH, at:items "Birds")
+  end)
+
+  it("rejects a cell that is not of its column's type, and says what it expected", function()
+    write "Id,Seen:BOOL,Song:B\na,perhaps,\nb,,!!\nc,true,\n"
+    local said = at:fails(IMPORT, "2 rows were rejected")
+    assert.matches("in:2: [^\n]*true or false", said)
+    assert.matches("in:3: [^\n]*base64", said)
+    assert.are.equal('{"Id":"c","Seen":true}', at:items "Birds")
+  end)
+
+  it("suggests --quotes none for a stray quote in a file with tabs", function()
+    write 'Id\tV\na\t"big" bird\nb\tsmall\n'
+    at:fails(IMPORT, "add --quotes none")
+    at:run(IMPORT .. "--quotes none")
+    assert.are.equal('{"Id":"a","V":"\\"big\\" bird"}\n{"Id":"b","V":"small"}', at:items "Birds")
+  end)
+
+  it("finds an item that is too large in a dry run", function()
+    write(('<a>\n{"Id":"b","V":"%s"}'):format(("x"):rep(400 * 1024)))
+    at:fails(IMPORT .. "--dry-run", "in:2: the item is larger than 400 KB")
+    assert.are.equal("", at:items "Birds")
+  end)
+
   it("names a sort key that JSON spells in another letter case", function()
     at:ask 'DROP Birds\nCREATE Birds {"partition_key":"Id:S","sort_key":"Ring:N"}'
     write '{"Id":"a","ring":1}\n{"Id":"b","ring":1,"Ring":2}'

@@ -203,6 +203,18 @@ for request in requests:
     has("0 rows\n", said)
   end)
 
+  it("is shown the names that Tab cannot choose between, in columns that fit", function()
+    prepare('CREATE Fruit {"partition_key":"Id:N"}', 'PUT Fruit {"Id":1,"Pear":1,"Peach":2,"Pecan":3}')
+    local said = look({ columns = 18 }, { PROMPT, "SCAN Fruit SELECT Pe" .. TAB .. "c" .. TAB .. "\n" })
+    assert.matches("\nPeach  Pear\nPecan\n", said)
+    has("3\n1 row\n", said)
+  end)
+
+  it("completes a statement of several lines, and Tab adds nothing to an unknown name", function()
+    has("Name  Ada",
+      look({}, "GET Users {", { "\n. ", '"User' .. TAB .. '"u_' .. TAB .. 'ada"} SELECT Na' .. TAB .. "\n" }))
+  end)
+
   it("completes names of any language, whole characters at a time", function()
     prepare('CREATE Sizes {"partition_key":"Id:N"}', 'PUT Sizes {"Id":1,"Größe":7,"Grün":8,"Grad":9}')
     has('> PUT Sizes {"Größe":6,"Id":2}\nOK\n',
