@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/backup_salvage.h"
 
+#include "engine/execute/dead_letter.h"
+#include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
 #include "engine/records/token.h"
 #include "engine/shard/backup_orphans.h"
@@ -65,6 +67,71 @@ void pl_shard_repair_head(struct pl_shard *shard, uint16_t partition, uint64_t i
         shard->heads[partition].last = shard->heads[partition].applied = index - 1;
 }
 
+/* ---- counters ---- */
+
+/* Add to `count` what the write of this record has added to the counter of its keyspace. */
+static int count_record(enum pl_key_kind kind, struct pl_bytes key, struct pl_bytes value,
+                        struct pl_count *count)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    struct pl_dead_letter letter;
+    struct pl_migration_cursor migration;
+
+    if (kind == PL_KIND_ITEM) {
+        if (pl_record_open(value, &cursor) != 0)
+            return PL_ECORRUPT;
+        for (; pl_record_next(&cursor, &entry); count->items++)
+            count->size_bytes += entry.item.size_bytes;
+    } else if (kind == PL_KIND_HISTORY) {
+        count->items++;
+        count->size_bytes += (int64_t)value.len;
+    } else if (kind == PL_KIND_TRIGGER && pl_dead_letter_read(key, value, &letter) == 0) {
+        count->items++;
+        count->size_bytes += (int64_t)letter.record.len;
+    } else if (kind == PL_KIND_MIGRATION && pl_migration_cursor_read(key, value, &migration)) {
+        count->items += (int64_t)migration.items;
+        count->size_bytes += migration.error.len > 0;
+    }
+    return 0;
+}
+
+/* If the keyspace may have lost records or its counter, let the backup count the records that are left. */
+static int recount(const struct pl_backup_salvage *salvage, uint16_t partition, enum pl_key_kind kind,
+                   uint32_t id)
+{
+    const struct pl_shard *shard = salvage->shard;
+    char room[PL_KEY_SPACE_BYTES];
+    struct pl_bytes prefix = prefix_of(partition, kind, id, room), key, value;
+    struct pl_count found = { 0 }, counted = pl_counters_sum(shard->counters, id, partition, partition);
+    int rc;
+
+    if (id == 0 || !(may_lack(shard, partition, kind, id) || may_lack(shard, partition, PL_KIND_HEAD, id)))
+        return 0;
+    rc = pl_snapshot_seek_in(salvage->snapshot, prefix, prefix.len, &key, &value);
+    while (rc == 0 && pl_bytes_has_prefix(key, prefix)) {
+        rc = count_record(kind, key, value, &found);
+        if (rc == 0)
+            rc = pl_snapshot_next(salvage->snapshot, &key, &value);
+    }
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    return pl_counters_add(salvage->overlay->counters, partition, id, found.items - counted.items,
+                           found.size_bytes - counted.size_bytes);
+}
+
+static int recount_other_records(const struct pl_backup_salvage *salvage, const struct pl_table *table,
+                                 uint16_t partition)
+{
+    int rc = recount(salvage, partition, PL_KIND_HISTORY, table->history.id);
+
+    for (uint32_t i = 0; i < table->trigger_count && rc == 0; i++)
+        rc = recount(salvage, partition, PL_KIND_TRIGGER, table->triggers[i].id);
+    for (uint32_t i = 0; i < table->migration_count && rc == 0; i++)
+        rc = recount(salvage, partition, PL_KIND_MIGRATION, table->migrations[i].id);
+    return rc;
+}
+
 /* ---- items ---- */
 
 /* One table's items in one partition. */
@@ -86,24 +153,6 @@ static struct pl_buf *begin_line(const struct pl_shard *shard, const struct pl_t
     }
     pl_buf_append_bytes(report, pl_str(": "));
     return report;
-}
-
-static int count_items(const struct part *part, struct pl_count *count)
-{
-    struct pl_snapshot *snapshot = part->salvage->snapshot;
-    struct pl_record_cursor cursor;
-    struct pl_record_entry entry;
-    struct pl_bytes key, record;
-    int rc = pl_snapshot_seek_in(snapshot, part->prefix, part->prefix.len, &key, &record);
-
-    for (; rc == 0 && pl_bytes_has_prefix(key, part->prefix);
-         rc = pl_snapshot_next(snapshot, &key, &record)) {
-        if (pl_record_open(record, &cursor) != 0)
-            return PL_ECORRUPT;
-        for (; pl_record_next(&cursor, &entry); count->items++)
-            count->size_bytes += entry.item.size_bytes;
-    }
-    return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
 /* Name the nearest item that is left below `bound`, or from it on. */
@@ -146,25 +195,19 @@ static int name_ranges(const struct part *part, struct pl_buf *report)
 }
 
 /* Every item that is left has its newest value, so the counter tells exactly how many are lost, unless it is lost too. */
-static int recount(const struct part *part)
+static int recount_items(const struct part *part)
 {
     const struct pl_shard *shard = part->salvage->shard;
+    struct pl_counters *counters = part->salvage->overlay->counters;
     uint16_t partition = part->partition;
     uint32_t id = part->table->id;
-    struct pl_count found = { 0 }, counted = pl_counters_sum(shard->counters, id, partition, partition);
     bool lacks_count = may_lack(shard, partition, PL_KIND_HEAD, id),
          lacks_items = may_lack(shard, partition, PL_KIND_ITEM, id);
-    long long lost;
+    int64_t before = pl_counters_sum(counters, id, partition, partition).items;
+    int rc = recount(part->salvage, partition, PL_KIND_ITEM, id);
+    long long lost = before - pl_counters_sum(counters, id, partition, partition).items;
     struct pl_buf *report;
-    int rc;
 
-    if (!pl_shard_is_partial(shard) || (!lacks_count && !lacks_items))
-        return 0;
-    rc = count_items(part, &found);
-    lost = counted.items - found.items;
-    if (rc == 0)
-        rc = pl_counters_add(part->salvage->overlay->counters, partition, id, -lost,
-                             found.size_bytes - counted.size_bytes);
     if (rc != 0 || !lacks_items || (!lacks_count && lost == 0))
         return rc;
     report = begin_line(shard, part->table);
@@ -330,10 +373,14 @@ static int salvage_table(const struct pl_backup_salvage *salvage, const struct p
     char room[PL_KEY_SPACE_BYTES];
     int rc = 0;
 
-    for (uint32_t p = 0; p < salvage->shard->partition_count && rc == 0; p++)
-        if (pl_ownership_epoch(salvage->ownership, p) != 0)
-            rc = recount(&(struct part){ salvage, table, (uint16_t)p,
-                                         prefix_of((uint16_t)p, PL_KIND_ITEM, table->id, room) });
+    for (uint32_t p = 0; p < salvage->shard->partition_count && rc == 0; p++) {
+        if (!pl_shard_is_partial(salvage->shard) || pl_ownership_epoch(salvage->ownership, p) == 0)
+            continue;
+        rc = recount_items(&(struct part){ salvage, table, (uint16_t)p,
+                                           prefix_of((uint16_t)p, PL_KIND_ITEM, table->id, room) });
+        if (rc == 0)
+            rc = recount_other_records(salvage, table, (uint16_t)p);
+    }
     if (pl_ownership_epoch(salvage->ownership, 0) != 0)
         report_other_records(salvage->shard, table);
     return rc == 0 && needs_rebuild(salvage->shard, table) ? rebuild(salvage, table) : rc;

@@ -22,7 +22,7 @@ struct pl_backup_salvage {
     struct pl_shard *shard;
     struct pl_snapshot *snapshot; /* its walk is used */
     const struct pl_ownership *ownership;
-    struct pl_backup_overlay *overlay; /* gets the counts of the items that are left */
+    struct pl_backup_overlay *overlay; /* gets the counts of the records that are left */
     struct pl_catalog
         *catalog;          /* a table with losses gets new indexes and expiries, which are to be filled */
     struct pl_buf *change; /* gets the effects of that */

@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local regions = require "regions"
 local server = require "server"
+local store = require "store"
 
 local ask, says = regions.ask, cluster.says
 
@@ -35,7 +36,7 @@ describe("a global table", function()
   end
 
   local function restore(name)
-    cluster.stop(name)
+    if not nodes[name].down then cluster.stop(name) end
     server.remove(folder .. "/" .. name)
     says(succeeds(server.run("restore", folder .. "/backup", folder .. "/" .. name)), "global tables are detached")
     assert(regions.start_node(name))
@@ -118,5 +119,35 @@ describe("a global table", function()
     region("eu", "add", "Things", "us")
     region("eu", "wait", "Things")
     says(region("us", "verify", "Things"), "Things: 31 items, the same in eu and us")
+  end)
+
+  local function salvage(name)
+    must(name, 'PUT Things {"P":"lost","K":1,"Note":"to-be-damaged"}')
+    region(name, "wait", "Things")
+    cluster.stop(name)
+    store.spoil(folder .. "/" .. name, "to-be-damaged")
+    server.remove(folder .. "/backup")
+    says(server.run("backup", "--salvage", "--data", folder .. "/" .. name, folder .. "/backup"), "lost 1 item")
+    restore(name)
+  end
+
+  it("gets back what a salvage has lost when it rejoins", function()
+    salvage "eu"
+    regions.wait_for("eu", "REGION REJOIN Things DISCARD", "OK")
+    region("eu", "wait", "Things")
+    says(region("us", "verify", "Things"), "Things: 32 items, the same in eu and us")
+    says(must("eu", "CHECK"), '"ok":true')
+  end)
+
+  it("starts again from a salvage when all regions are lost", function()
+    salvage "eu"
+    cluster.stop "us"
+    server.remove(folder .. "/us")
+    assert(regions.start_node "us")
+    regions.wait_for("eu", "REGION KEEP Things", "OK")
+    region("eu", "add", "Things", "us")
+    region("eu", "wait", "Things")
+    says(region("us", "verify", "Things"), "Things: 31 items, the same in eu and us")
+    for _, name in ipairs { "us", "eu" } do says(must(name, "CHECK"), '"ok":true') end
   end)
 end)

@@ -270,6 +270,45 @@ describe("a damaged store #direct", function()
     assert(store.is_sound(client))
   end)
 
+  local function write_module(fields)
+    server.execute(("mkdir -p %s/tables"):format(folder))
+    local file <close> = assert(io.open(folder .. "/tables/notes.lua", "w"))
+    file:write(('return { table = "Notes", partition_key = "Id:N", %s }'):format(fields))
+  end
+
+  --- Lose the records that have `text`, and serve what is left.
+  local function salvage_without(text, report)
+    stop()
+    store.spoil(data, text)
+    says(salvage(3), report)
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
+    start(folder .. "/restored", "--scripts", folder .. "/tables")
+    assert(store.is_sound(client))
+  end
+
+  it("is salvaged without a dead letter, and counts the others", function()
+    write_module [[stream = "new_image", triggers = {
+      fail = { retries = 0, run = function(records) error("refused-" .. records[1].new.Id) end } }]]
+    start(data, "--runs", "off", "--partitions", "1", "--scripts", folder .. "/tables")
+    for id = 1, 3 do says(client:ask('PUT Notes {"Id":%d}', id), "OK") end
+    store.await(client, "the trigger gives up", function() return client:ask "STATS Notes":find '"dead_letters":3' end)
+    salvage_without("refused-2", "Notes: may have lost a trigger's progress or dead letters")
+    says(client:ask "STATS Notes", '"dead_letters":2')
+  end)
+
+  it("is salvaged without a migration's progress, and counts its error only once", function()
+    local function has_stopped() return client:ask "STATS Notes":find "refused%-1" end
+    write_module ""
+    start(data, "--runs", "off", "--scripts", folder .. "/tables")
+    says(client:ask 'PUT Notes {"Id":1}', "OK")
+    write_module 'migrations = { { name = "fail", run = function(item) error("refused-" .. item.Id) end } }'
+    says(client:ask "RELOAD", "OK")
+    store.await(client, "the migration stops", has_stopped)
+    salvage_without("refused-1", "Notes: may have lost a migration's progress")
+    store.await(client, "the migration stops again", has_stopped)
+    says(client:ask "STATS Notes", '"migration_errors":1')
+  end)
+
   it("is salvaged without its whole catalog, and new tables inherit no items", function()
     fill(STORES["sorted runs"])
     stop()
