@@ -26,6 +26,11 @@ add_subdirectory(everything)
 add_subdirectory(simulator)
 
 add_compile_options(-O0)
+# For tests that block on a socket while they open and close event loops.
+add_library(uninterrupted OBJECT unit/support/uninterrupted.c)
+target_link_libraries(uninterrupted PUBLIC PkgConfig::UV Threads::Threads)
+target_link_options(uninterrupted INTERFACE -Wl,--wrap=uv_loop_init)
+
 add_subdirectory(unit)
 add_subdirectory(protocol)
 add_subdirectory(fault)

@@ -2,7 +2,7 @@
 function(pl_protocol_test name)
   add_executable(${name} ${name}.c standin.c)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
-  target_link_libraries(${name} PRIVATE pl_daemon)
+  target_link_libraries(${name} PRIVATE pl_daemon uninterrupted)
   pl_test(protocol/${name} ${name})
 endfunction()
 

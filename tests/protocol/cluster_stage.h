@@ -135,21 +135,6 @@ static inline void say_frame(int fd, enum pl_frame_kind kind, uint32_t number, s
     pl_buf_deinit(payload);
 }
 
-/** Like recv() with MSG_WAITALL, but not interrupted when the kernel tears down the io_uring of an earlier test's loop. */
-static inline ssize_t receive_all(int fd, char *bytes, size_t len)
-{
-    size_t got = 0;
-
-    while (got < len) {
-        ssize_t more = TEMP_FAILURE_RETRY(recv(fd, bytes + got, len - got, 0));
-
-        if (more <= 0)
-            return got > 0 ? (ssize_t)got : more;
-        got += (size_t)more;
-    }
-    return (ssize_t)got;
-}
-
 /** The next frame that is not of the kind `skipped`; of the kind 0 when the link has ended. Its payload is good until the next. */
 static inline struct pl_frame hear_frame(int fd, enum pl_frame_kind skipped)
 {
@@ -158,13 +143,13 @@ static inline struct pl_frame hear_frame(int fd, enum pl_frame_kind skipped)
     size_t len;
 
     do {
-        ssize_t got = receive_all(fd, header, sizeof header);
+        ssize_t got = recv(fd, header, sizeof header, MSG_WAITALL);
 
         if (got == 0 || (got < 0 && errno == ECONNRESET))
             return (struct pl_frame){ 0 };
         len = pl_get_le32(header);
         CHECK(got == sizeof header && len <= sizeof payload);
-        CHECK(receive_all(fd, payload, len) == (ssize_t)len);
+        CHECK(len == 0 || recv(fd, payload, len, MSG_WAITALL) == (ssize_t)len);
     } while ((enum pl_frame_kind)header[4] == skipped);
     return (struct pl_frame){ .kind = (enum pl_frame_kind)header[4],
                               .request = pl_get_le32(header + 8),

@@ -364,7 +364,7 @@ static void who_waits_for_a_reply_and_gets_heartbeats_is_not_cut(void)
     atomic_store(&stage.standin.hold, true);
     say(fd, "HELLO 2\nPUT T {\"id\":1}\n");
     while (byte != '\n')
-        CHECK(TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)) == 1);
+        CHECK(recv(fd, &byte, 1, 0) == 1);
     hear(fd, "\n\n\n");
     standin_release(&stage.standin);
     close(fd);
