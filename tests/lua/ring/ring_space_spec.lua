@@ -126,12 +126,15 @@ describe("a checkpoint that lacks space #long #direct", function()
       create(name)
       must(1, 4000, function(p) return put(name, p, 0, bytes) end)
     end
+    assert(store.is_sound(client))
     -- Items that are still in the tree would free its pages later, which could be enough for the checkpoint.
+    -- Compaction gives way to the checkpoint of each CHECK, so this loop sends none.
     store.await(client, "all items are in runs", function()
       local pieces = disk:execute(("du -cb %s/data/data/*piece*"):format(disk.path)):match "(%d+)%s+total"
-      return store.is_sound(client) and tonumber(pieces) > 18000000 and
+      return tonumber(pieces) > 18000000 and
         store.stat(client, "unmerged_bytes") < 9000000 and store.stat(client, "store_bytes") < 20000000
     end)
+    assert(store.is_sound(client))
     running:kill()
     serve "--memory-mb 256"
     create "Kept"
