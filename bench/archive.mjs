@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, generate, load, VALUE_BYTES } from "./contenders.mjs";
 import { client, cpuSeconds, memory, pause, PROGRAM, run } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
+import { measurePairs, spread, untilIdle } from "./pairs.mjs";
 import { launch, startServer } from "./server.mjs";
 
 const [place, size] = process.argv.slice(2);
@@ -60,8 +60,12 @@ for (const server of servers) {
   await server.stop();
 }
 
-const begunMs = performance.now();
-await run(PROGRAM, ["restore", ...ARCHIVE, `${directory}/restored`]);
-const seconds = (performance.now() - begunMs) / 1000;
-console.log(`restore of a base of ${thousands(KEYS)} items and ${thousands(puts)} puts: ${seconds.toFixed(1)} s, ${thousands(puts / seconds)} puts/s`);
+const seconds = [];
+while (seconds.length < PAIRS) {
+  const begunMs = performance.now();
+  await run(PROGRAM, ["restore", ...ARCHIVE, `${directory}/restored`]);
+  seconds.push((performance.now() - begunMs) / 1000);
+  rmSync(`${directory}/restored`, { recursive: true });
+}
+console.log(`restore of a base of ${thousands(KEYS)} items and ${thousands(puts)} puts: ${spread(seconds, " s")}`);
 rmSync(directory, { recursive: true });

@@ -16,7 +16,8 @@ import { Agent, request } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { PROGRAM, client, cpuSeconds, memory, pause, until } from "./nodes.mjs";
-import { median, startServer } from "./server.mjs";
+import { cellsOf, measurePairs, spread } from "./pairs.mjs";
+import { startServer } from "./server.mjs";
 
 /** @typedef {{ vector: Float32Array, inner: Float32Array, rest: number }} Point with its part in the inner space, and the length of the rest */
 /** @typedef {Point & { nearest: { id: number, merit: number }[] }} Query with the nearest of the rows made so far */
@@ -105,7 +106,7 @@ const vectors = million ? [] : Array.from({ length: COUNT }, (_, id) => makeRow(
 /** Returns the recall. @param {string} system @param {Case} tried @param {number[][]} found @param {number[]} times in ms @param {string} [more] */
 function report(system, { name, queries }, found, times, more = "") {
   const recall = queries.reduce((sum, { nearest }, i) => sum + nearest.filter(({ id }) => found[i].includes(id)).length, 0) / (QUERIES * WANTED);
-  console.log(`${system.padEnd(32)}${name.padEnd(14)}${median(times).toFixed(2).padStart(8)} ms  recall ${recall.toFixed(3)}${more}`);
+  console.log(`${system.padEnd(32)}${name.padEnd(14)}${spread(times, " ms").padEnd(26)}recall ${recall.toFixed(3)}${more}`);
   return recall;
 }
 
@@ -232,7 +233,10 @@ async function getBesideSearches(server) {
 async function measurePerilune() {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  if (!million) console.log(`Perilune: ${await measurePuts()} puts for each CPU second without an index, ${await measurePuts({ Near: NEAR })} with one`);
+  if (!million) {
+    const [indexed, plain, ratio] = cellsOf(await measurePairs(quick ? 1 : 3, (which) => measurePuts(which === 0 ? { Near: NEAR } : undefined)), "");
+    console.log(`Perilune: ${indexed} puts for each CPU second with an index, ${plain} without; ratio ${ratio}`);
+  }
   const server = await serve(), megabytes = () => Math.round(memory(server.pid, "RssAnon") / 1e6);
   await fillPerilune(server);
   await awaitRest(server);
@@ -305,7 +309,7 @@ async function measurePostgres() {
   }
 }
 
-console.log(`${COUNT} vectors of ${DIMENSIONS} dimensions; medians of ${QUERIES} searches for the ${WANTED} nearest`);
+console.log(`${COUNT} vectors of ${DIMENSIONS} dimensions; the median and the middle half of ${QUERIES} searches for the ${WANTED} nearest`);
 await measurePerilune();
 if (!million) {
   measureLua();
