@@ -25,8 +25,17 @@ async function post(server, target, body) {
 const call = (server, name, body) => post(server, `DynamoDB_20120810.${name}`, body);
 const callStreams = async (server, name, body) => (await post(server, `DynamoDBStreams_20120810.${name}`, body)).body;
 
+// A repeated transaction consumes read units. A ring counts each item of another group as 4 KB, or 2 units (docs/differences.md).
+function allowEstimate(expected, got, itemCount) {
+  const [exact, estimate] = [expected, got].map(({ body }) => body.ConsumedCapacity?.[0]);
+  const units = estimate?.ReadCapacityUnits;
+  if (units >= 2 * itemCount && units < exact?.ReadCapacityUnits && !exact.WriteCapacityUnits)
+    for (const part of [exact, exact.Table ?? {}]) Object.assign(part, { CapacityUnits: units, ReadCapacityUnits: units });
+}
+
 async function both(name, body) {
   const [expected, got] = await Promise.all([single, ring].map((server) => call(server, name, body)));
+  if (body.ClientRequestToken) allowEstimate(expected, got, body.TransactItems.length);
   assert.deepEqual(got, expected, `seed ${SEED}: ${name} ${JSON.stringify(body).slice(0, 2000)}`);
   return expected.body;
 }
