@@ -23,6 +23,7 @@
 #include <stdlib.h>
 
 enum {
+    BLOCK_BYTES = 4096,
     RESERVE_SHARE = 8, /* one eighth of a segment is for deletes and checkpoints */
     BUFFER_KEPT_BYTES = 4 << 20,
     REWRITE_BYTES = 256 << 10,
@@ -215,16 +216,32 @@ int pl_journal_hold(struct pl_journal *journal, uint64_t bytes, struct pl_reason
     return rc;
 }
 
+/* The first position, from the journal's end on, at which a block of the file begins. */
+static uint64_t next_block(const struct pl_journal *journal)
+{
+    uint64_t offset = journal->plan_bytes - PL_JOURNAL_RECORD_HEADER_BYTES - journal->plan_room;
+
+    return journal->end + (BLOCK_BYTES - offset % BLOCK_BYTES) % BLOCK_BYTES;
+}
+
 int pl_journal_mark(struct pl_journal *journal)
 {
     struct pl_journal_record mark = { .kind = PL_JOURNAL_MARK };
+    uint64_t until;
+    int rc;
 
     if (pl_journal_failed(journal))
         return PL_EREADONLY;
     if (journal->in_flight || journal->gather.bytes.len > 0 || journal->durable < journal->unsaid ||
         journal->said >= journal->unsaid)
         return 0;
-    return gather(journal, mark, PL_JOURNAL_SHRINK, NULL);
+    /* A disk loses whole blocks. If the mark were lost with the last records, that would look like a torn tail. */
+    until = next_block(journal) + pl_journal_record_bytes(0);
+    rc = gather(journal, mark, PL_JOURNAL_SHRINK, NULL);
+    while (rc == 0 && journal->end < until)
+        if (gather(journal, mark, PL_JOURNAL_GROW, NULL) != 0)
+            break; /* the reserve is kept for deletes */
+    return rc;
 }
 
 bool pl_journal_seal(struct pl_journal *journal, bool sync, uint64_t *end)

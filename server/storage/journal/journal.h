@@ -148,7 +148,10 @@ int pl_journal_append(struct pl_journal *journal, const struct pl_journal_record
  */
 int pl_journal_hold(struct pl_journal *journal, uint64_t bytes, struct pl_reason *why);
 
-/** Gather a MARK if no record says yet how far the journal is durable now; else do nothing. For an idle timer. */
+/**
+ * Gather a MARK if no record says yet how far the journal is durable now; else do nothing. For an idle timer.
+ * Unless the disk is full, the MARK is repeated until one lies in a later block of 4 KiB than the last record.
+ */
 int pl_journal_mark(struct pl_journal *journal);
 
 /**

@@ -136,6 +136,26 @@ static void a_flipped_bit_in_what_is_known_durable_is_never_cut(void)
     CHECK(open_result(NULL) == 0);
 }
 
+static void the_mark_survives_the_loss_of_the_last_records_block(void)
+{
+    static const char zeros[4096];
+
+    for (size_t bytes = 8; bytes <= sizeof zeros + 64; bytes += 8) {
+        struct pl_journal *journal = create();
+        uint64_t last_block;
+
+        put(journal, 1, bytes);
+        flush(journal);
+        last_block = (pl_journal_end(journal) - 1) / sizeof zeros * sizeof zeros;
+        CHECK(pl_journal_mark(journal) == 0);
+        flush(journal);
+        CHECK(pl_journal_end(journal) < last_block + sizeof zeros + 2 * pl_journal_record_bytes(0));
+        pl_journal_close(journal);
+        write_segment(1, zeros, sizeof zeros, PL_JOURNAL_DATA_OFFSET + last_block);
+        CHECK_MSG(open_result(NULL) == PL_ECORRUPT, "a record of %zu bytes", bytes);
+    }
+}
+
 static void a_flipped_bit_in_a_header_is_never_overlooked(void)
 {
     struct pl_journal *journal = create();
@@ -290,6 +310,7 @@ int main(void)
     RUN(an_opening_that_was_cut_itself_leaves_nothing_to_the_next);
     RUN(a_scan_changes_nothing_and_names_the_torn_tail);
     RUN(a_flipped_bit_in_what_is_known_durable_is_never_cut);
+    RUN(the_mark_survives_the_loss_of_the_last_records_block);
     RUN(a_flipped_bit_in_a_header_is_never_overlooked);
     RUN(a_bad_record_in_an_earlier_segment_is_damage_and_can_be_cut);
     RUN(a_missing_segment_is_damage_and_can_be_cut);
