@@ -5,6 +5,8 @@
 #include "test.h"
 #include "wrapped_allocation.h"
 
+#include <signal.h>
+
 /* Three nodes with their links in one process. Each allocation of the thread that ticks and commands them fails in turn. */
 
 enum { NODES = 3, ROUNDS_MAX = 6000, ROUND_MS = 10 };
@@ -154,6 +156,7 @@ static void a_cluster_grows_and_shrinks_whichever_allocation_fails(void)
 
 int main(void)
 {
+    signal(SIGPIPE, SIG_IGN); /* as the server does */
     RUN(a_cluster_grows_and_shrinks_whichever_allocation_fails);
     return test_summary();
 }
