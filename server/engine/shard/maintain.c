@@ -70,6 +70,13 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .state = shard };
 }
 
+void pl_shard_estimate_flush(const struct pl_shard *shard)
+{
+    uint64_t unflushed_bytes = pl_state_active_bytes(shard->state) + pl_state_frozen_bytes(shard->state);
+
+    pl_state_set_flush_bytes(shard->state, PL_FLUSH_FACTOR * unflushed_bytes);
+}
+
 /* A restore or backup stops before the disk is full, so that clients can still write. */
 static bool lacks_space(const struct pl_shard *shard)
 {
@@ -81,10 +88,10 @@ static bool lacks_space(const struct pl_shard *shard)
     if (!pl_maintenance_is_pending(shard->maintenance))
         return false;
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
-        if (table->origin.fill_id != 0)
-            return pl_state_spare_bytes(shard->state) <=
-                   PL_FLUSH_FACTOR *
-                       (pl_state_active_bytes(shard->state) + pl_state_frozen_bytes(shard->state));
+        if (table->origin.fill_id != 0) {
+            pl_shard_estimate_flush(shard);
+            return !pl_state_has_spare_room(shard->state);
+        }
     return false;
 }
 

@@ -7,6 +7,9 @@
 /** Lend the leader's writer to its maintenance (engine/maintenance/scheduler.h) for one step. True: another can follow at once. */
 bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations);
 
+/** Bring pl_state_has_spare_room() up to date. Followers need it too, because any replica can answer DESCRIBE. */
+void pl_shard_estimate_flush(const struct pl_shard *shard);
+
 /** See pl_maintenance_hasten(). */
 void pl_shard_hasten_timed_work(struct pl_shard *shard);
 

@@ -204,6 +204,7 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_shard_report_damage(shard);
     pl_shard_end_schema_waits(shard, false);
     pl_shard_watch_space(shard, now_ns);
+    pl_shard_estimate_flush(shard);
     pl_shard_watch_history_gaps(shard, now_ns);
     pl_shard_watch_archive(shard, now_ns);
     pl_shard_report_migrations(shard, now_ns);

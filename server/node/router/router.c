@@ -373,7 +373,7 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
         description.migration_error =
             pl_migration_find_error(router->read_context.snapshot, pl_table_migration_id(table), 0,
                                     (uint16_t)(router->options.partition_count - 1));
-    description.lacks_space = table->origin.fill_id != 0 && pl_state_spare_bytes(router->replica.state) == 0;
+    description.lacks_space = table->origin.fill_id != 0 && !pl_state_has_spare_room(router->replica.state);
     if (rc != 0 || op->asked.run.epochs.len > 0 || op->asked.walk.select == PL_SELECT_COUNT)
         return rc; /* only the sizes are wanted */
     return pl_describe_table(&description, &op->bytes);

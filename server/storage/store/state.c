@@ -26,6 +26,7 @@ struct pl_state {
     _Atomic uint64_t published;  /* readers see the tables as of this version */
     uint64_t version;            /* what is set now belongs to this version: the published one, or the next */
     struct pl_deleted_ranges deleted;
+    _Atomic uint64_t flush_bytes; /* see pl_state_set_flush_bytes() */
 };
 
 int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out)
@@ -95,11 +96,16 @@ void pl_state_publish(struct pl_state *state)
     atomic_store_explicit(&state->published, state->version, memory_order_release);
 }
 
-uint64_t pl_state_spare_bytes(const struct pl_state *state)
+void pl_state_set_flush_bytes(struct pl_state *state, uint64_t bytes)
+{
+    atomic_store_explicit(&state->flush_bytes, bytes, memory_order_relaxed);
+}
+
+bool pl_state_has_spare_room(const struct pl_state *state)
 {
     struct pl_store_room room;
 
-    return pl_store_room(state->store, &room) == 0 ? room.spare_bytes : UINT64_MAX;
+    return pl_store_room(state->store, &room) != 0 || room.spare_bytes > atomic_load(&state->flush_bytes);
 }
 
 size_t pl_state_active_count(const struct pl_state *state)

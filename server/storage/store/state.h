@@ -44,8 +44,11 @@ int pl_state_set_many(struct pl_state *state, const struct pl_memtable_entry *en
 void pl_state_hold(struct pl_state *state);
 void pl_state_publish(struct pl_state *state);
 
-/** `spare_bytes` of the store (store.h), or UINT64_MAX if that cannot be measured. Any thread. */
-uint64_t pl_state_spare_bytes(const struct pl_state *state);
+/** Set the disk space that flushing both tables is expected to take. */
+void pl_state_set_flush_bytes(struct pl_state *state, uint64_t bytes);
+
+/** Whether the store has more `spare_bytes` (store.h) than that. True if they cannot be measured. Any thread. */
+bool pl_state_has_spare_room(const struct pl_state *state);
 
 /** The memory that each of the two tables takes. What a freeze allocates for the next table counts as frozen. */
 size_t pl_state_active_bytes(const struct pl_state *state);
