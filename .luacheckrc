@@ -1,5 +1,7 @@
 std = "lua54"
 max_line_length = 120
+files["lua"] = { not_globals = { "next", "pairs" } } -- lua/perilune/portable/next.lua says why
+files["lua/perilune/portable/next.lua"] = { read_globals = { "next" } }
 files["tests/lua"] = { std = "lua54+busted" }
 files["packaging/project/spec"] = { std = "lua54+busted" }
 files["examples/blog/spec"] = { std = "lua54+busted" }

@@ -1,5 +1,6 @@
 --- require "perilune": the values and the client, and the engine if perilune.so is installed.
 -- perilune/meta.lua describes the members.
+local next = require "perilune.portable.next"
 local perilune = require "perilune.values"
 
 ---@param options string|perilune.connect_options

@@ -70,6 +70,7 @@ build = {
       ["perilune.portable.json"] = "lua/perilune/portable/json.lua",
       ["perilune.portable.library"] = "lua/perilune/portable/library.lua",
       ["perilune.portable.natural"] = "lua/perilune/portable/natural.lua",
+      ["perilune.portable.next"] = "lua/perilune/portable/next.lua",
       ["perilune.portable.sha256"] = "lua/perilune/portable/sha256.lua",
       ["perilune.portable.types"] = "lua/perilune/portable/types.lua",
       ["perilune.portable.xor"] = "lua/perilune/portable/xor.lua",

@@ -2,6 +2,7 @@
 -- cjson knows only floats, and has no hook for other types. So a number that a float cannot hold goes through it as
 -- a string with a mark. The mark is a byte that no UTF-8 text has, and that cjson passes unchanged.
 local cjson = require "cjson"
+local next = require "perilune.portable.next"
 local perilune = require "perilune"
 
 local MARK = "\255"

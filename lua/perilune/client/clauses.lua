@@ -2,6 +2,7 @@
 -- with a space.
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local syntax = require "perilune.client.syntax"
 
 local clauses = {}
@@ -70,7 +71,7 @@ end
 ---@return string? object nil if there are no members
 function clauses.object(members)
   local parts = {}
-  for name, json in pairs(members) do parts[#parts + 1] = encode.text(name, "name") .. ":" .. json end
+  for name, json in next, members do parts[#parts + 1] = encode.text(name, "name") .. ":" .. json end
   table.sort(parts)
   return parts[1] and "{" .. table.concat(parts, ",") .. "}"
 end

@@ -9,6 +9,7 @@ local Load = require "perilune.client.load"
 local Session = require "perilune.client.session"
 local Tail = require "perilune.client.tail"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local reply = require "perilune.client.reply"
 local settings = require "perilune.client.settings"
 local transport = require "perilune.client.transport"
@@ -87,7 +88,7 @@ for _, builders in ipairs {
   (require "perilune.client.methods.pages"),
   (require "perilune.client.methods.transactions"),
 } do
-  for name, build in pairs(builders) do
+  for name, build in next, builders do
     Database[name] = function(db, ...)
       local session = session_of(db)
       check_surplus(name, ...)
@@ -204,7 +205,7 @@ end
 
 Database.run_due = Database.run_triggers
 
-for name, instead in pairs { define = "put a module into its scripts directory", backup = "run perilune backup" } do
+for name, instead in next, { define = "put a module into its scripts directory", backup = "run perilune backup" } do
   Database[name] = function()
     error(("%s: only an embedded database has this method: for a server, %s"):format(name, instead), 2)
   end

@@ -1,6 +1,7 @@
 --- JSON as Lua values, with all digits. It takes two steps, because only the reader of a reply knows which objects
 -- are items: decode.json() parses the text, and decode.item() or decode.value() resolves markers such as {"$set":..}.
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local numeral = require "perilune.numeral"
 local unicode = require "perilune.client.unicode"
 local values = require "perilune.values"

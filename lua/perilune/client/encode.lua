@@ -1,6 +1,7 @@
 --- Lua values as JSON of the line protocol, on one line. A value that cannot be stored is refused with the engine's
 -- message, which begins with the value's path.
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local numeral = require "perilune.numeral"
 local unicode = require "perilune.client.unicode"
 local values = require "perilune.values"

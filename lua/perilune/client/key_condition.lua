@@ -2,6 +2,7 @@
 local clauses = require "perilune.client.clauses"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local syntax = require "perilune.client.syntax"
 local values = require "perilune.values"
 

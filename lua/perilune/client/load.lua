@@ -2,6 +2,7 @@
 local administration = require "perilune.client.methods.administration"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local options = require "perilune.client.options"
 local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"

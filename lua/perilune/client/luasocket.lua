@@ -5,6 +5,7 @@ if not has_luasocket then
 end
 
 local luasec = require "perilune.client.luasec"
+local next = require "perilune.portable.next"
 
 local luasocket = {}
 
@@ -111,7 +112,7 @@ end
 
 ---@param now_ms number those that have expired by then are closed
 function Pool:close_idle(now_ms)
-  for key, idle in pairs(self.idle) do
+  for key, idle in next, self.idle do
     if now_ms >= idle.expires_ms then
       idle.socket.tcp:close()
       self.idle[key] = nil

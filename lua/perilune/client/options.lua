@@ -1,5 +1,6 @@
 --- Checks a table of options. A wrong one is a mistake in the program, and is reported with the engine's message.
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 
 local options = {}
 

@@ -3,6 +3,7 @@
 --
 --     AQAAAAEAQAAB~3.17~41.2
 local natural = require "perilune.portable.natural"
+local next = require "perilune.portable.next"
 
 ---@alias perilune.position.mark { shard: integer, sequence: string }
 
@@ -28,7 +29,7 @@ end
 ---@return string
 function Position:format()
   local parts = {}
-  for shard, sequence in pairs(self.read) do parts[#parts + 1] = ("~%d.%s"):format(shard, sequence) end
+  for shard, sequence in next, self.read do parts[#parts + 1] = ("~%d.%s"):format(shard, sequence) end
   table.sort(parts)
   return self.base .. table.concat(parts)
 end

@@ -1,6 +1,7 @@
 --- What the replies of several verbs have in common. These functions throw if a reply is malformed.
 local decode = require "perilune.client.decode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local values = require "perilune.values"
 
 local reply = {}
@@ -53,9 +54,9 @@ end
 ---A transaction reports each table separately.
 local function add_capacity(capacity, consumed)
   add_units(capacity, "total", decode.object(consumed).total)
-  for _, part in pairs(decode.object(consumed.tables or { only = consumed })) do
+  for _, part in next, decode.object(consumed.tables or { only = consumed }) do
     add_units(capacity, "table", decode.object(part).table)
-    for index, units in pairs(decode.object(part.indexes)) do
+    for index, units in next, decode.object(part.indexes) do
       if type(capacity.indexes) ~= "table" then capacity.indexes = {} end
       add_units(capacity.indexes, index, units)
     end

@@ -3,6 +3,7 @@
 --
 -- A node's eventual reads see only the writes that were made through it, or before its last SYNC. So this also counts
 -- which nodes have missed a write of this process. `home` is the address that gets all other requests.
+local next = require "perilune.portable.next"
 local partition = require "perilune.client.partition"
 
 ---@class perilune.routes.node
@@ -50,14 +51,14 @@ end
 
 function Routes:begin_generation()
   self.generation = self.generation + 1
-  for _, node in pairs(self.nodes) do node.missed_own = node.missed end
+  for _, node in next, self.nodes do node.missed_own = node.missed end
 end
 
 function Routes:assign()
   local addresses = {}
   for _, group in ipairs(self.groups) do
     local best
-    for _, node in pairs(self.nodes) do
+    for _, node in next, self.nodes do
       if group.members[node.name] and (not best or node.rank < best.rank) then best = node end
     end
     for _, number in ipairs(group.partitions) do addresses[number] = best and best.address end
@@ -122,7 +123,7 @@ function Routes:note_write(address, ticket)
   if not self.is_used then return end -- all nodes begin as having missed a write
   local is_as_routed = self:is_as_routed(address, ticket)
   self.writes = self.writes + 1
-  for text, node in pairs(self.nodes) do
+  for text, node in next, self.nodes do
     if text ~= address.text then
       node.missed, node.missed_own = self.writes, is_as_routed and node.missed_own or self.writes
     end

@@ -1,5 +1,6 @@
 --- The argument of perilune.connect, checked and with its defaults.
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local options = require "perilune.client.options"
 
 local settings = {}
@@ -68,7 +69,7 @@ function settings.read(given)
   if not addresses[1] then failure.misuse "connect: expected at least one address" end
   if (checked.user == nil) ~= (checked.secret == nil) then failure.misuse "connect: user and secret go together" end
   if checked.user and not checked.user:find "^[!-~\128-\255]+$" then failure.misuse "user: expected one word" end
-  for name, default in pairs(DEFAULTS) do checked[name] = checked[name] or default end
+  for name, default in next, DEFAULTS do checked[name] = checked[name] or default end
   checked.addresses, checked.tls = addresses, read_tls(checked)
   if checked.route == nil then checked.route = not has_several_workers() end
   return checked

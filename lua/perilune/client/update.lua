@@ -2,6 +2,7 @@
 local clauses = require "perilune.client.clauses"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local syntax = require "perilune.client.syntax"
 
 local update = {}
@@ -39,7 +40,7 @@ end
 local function should_avoid_placeholders(names, options)
   if options.names or options.values or not options.condition then return false end
   local bytes = 0
-  for _, list in pairs(names) do
+  for _, list in next, names do
     for _, name in ipairs(list) do
       if not syntax.is_plain_attribute(name) then return false end
       bytes = bytes + #name + 2

@@ -1,6 +1,7 @@
 --- perilune.decimal: a numeral with operators, each of which is exact or raises an error.
 -- A stored decimal, which the program has read, computes as a float instead of raising (engine/script/bind_number.h).
 local natural = require "perilune.portable.natural"
+local next = require "perilune.portable.next"
 local numeral = require "perilune.numeral"
 
 local methods = {}
@@ -152,7 +153,7 @@ local function as_float(value)
 end
 
 -- Parentheses around a result prevent a tail call, which would lose the program's line.
-for name, operation in pairs(operations) do
+for name, operation in next, operations do
   Decimal["__" .. name] = function(a, b)
     local x, y = as_float(a), as_float(b)
     if not (x and y) then return (result(operation(operand(a), operand(b)))) end

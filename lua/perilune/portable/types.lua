@@ -1,5 +1,6 @@
 --- The types that Lua lacks: null, binaries, lists, maps, sets and key ranges. They behave like the engine's.
 local decimal = require "perilune.portable.decimal"
+local next = require "perilune.portable.next"
 
 local types = {}
 

@@ -1,4 +1,5 @@
 --- Assertions for the cases that also run where busted does not: in Lua 5.1 and in nginx.
+local next = require "perilune.portable.next"
 local perilune = require "perilune"
 
 local check = {}
@@ -11,7 +12,7 @@ function check.dump(value)
   if kind == nil or kind == "BOOL" then return tostring(value) end
   if kind == "NULL" then return kind end
   local parts = {}
-  for key, part in pairs(value) do
+  for key, part in next, value do
     parts[#parts + 1] = ((kind == "M" or kind == "L") and ("%q="):format(tostring(key)) or "") .. check.dump(part)
   end
   table.sort(parts)

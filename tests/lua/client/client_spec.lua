@@ -158,6 +158,13 @@ describe("the client without the engine", function()
     end)
   end
 
+  -- What LuaJIT compiles differs between processes, and only some of them meet its bugs.
+  it("loses no attribute in code that LuaJIT has compiled", function()
+    for seed = rig.seed, rig.seed + 29 do
+      assert.are.equal("ok", rig.without_engine("luajit", ("io.write(require 'client.hot_loops'(%d))"):format(seed)))
+    end
+  end)
+
   it("says what perilune.open needs", function()
     assert.matches("needs Lua 5.4 and perilune.so", rig.without_engine("luajit", "require('perilune').open 'db'"))
   end)

@@ -3,6 +3,7 @@ local clauses = require "perilune.client.clauses"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local options = require "perilune.client.options"
 local reply = require "perilune.client.reply"
 local values = require "perilune.values"
@@ -69,7 +70,7 @@ local function decode_list(parsed)
 end
 
 local function decode_each(parsed, decode_member)
-  for name, member in pairs(decode.object(parsed)) do parsed[name] = decode_member(member) end
+  for name, member in next, decode.object(parsed) do parsed[name] = decode_member(member) end
   return parsed
 end
 
@@ -89,7 +90,7 @@ function batches.batch_get(keys, given)
     line = "BATCH GET " .. json .. clauses.reading(given),
     results = function(answer)
       local found = {}
-      for table_name in pairs(tables) do found[table_name] = values.list() end
+      for table_name in next, tables do found[table_name] = values.list() end
       for _, text in ipairs(answer.rows) do
         local row = decode.object(decode.json(text))
         failure.expect(found[row.table], "a table of the request")

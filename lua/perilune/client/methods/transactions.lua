@@ -3,6 +3,7 @@ local clauses = require "perilune.client.clauses"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local options = require "perilune.client.options"
 local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"
@@ -28,7 +29,7 @@ local function verb_of(action, place)
     failure.misuse("transact: item %d: expected a table, got a %s", place, type(action))
   end
   local found
-  for verb in pairs(ACTIONS) do
+  for verb in next, ACTIONS do
     if action[verb] ~= nil then
       if found then failure.invalid "TransactItems can only contain one of Check, Put, Update or Delete" end
       found = verb
