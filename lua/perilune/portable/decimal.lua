@@ -56,6 +56,24 @@ function decimal.stored(text)
   return (wrap(operand(text, true), true))
 end
 
+---@param value any
+---@return perilune.numeral?
+local function as_numeral(value)
+  if type(value) == "number" then return (numeral.from_number(value)) end
+  return getmetatable(value) == Decimal and value or nil
+end
+
+---Whether both values are numbers, of any kind, that would be stored as the same number.
+---@param a any
+---@param b any
+---@return boolean
+function decimal.same(a, b)
+  -- Finding a float's digits is slow, and equal numbers round to the same float.
+  if type(a) == "number" and type(b) == "number" and a + 0.0 ~= b + 0.0 then return false end
+  local x, y = as_numeral(a), as_numeral(b)
+  return x ~= nil and y ~= nil and numeral.equal(x, y)
+end
+
 -- ---- arithmetic on numerals -----------------------------------------------------------------------------
 
 ---@alias perilune.decimal.operation fun(a: perilune.numeral, b: perilune.numeral): perilune.numeral?, string?

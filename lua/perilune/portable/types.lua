@@ -78,7 +78,7 @@ end
 ---@return integer?
 local function find(set, element)
   for i = 1, #set do
-    if set[i] == element then return i end
+    if set[i] == element or decimal.same(set[i], element) then return i end
   end
 end
 

@@ -95,6 +95,18 @@ int pl_number_read(lua_State *L, int index, struct pl_number *out, struct pl_rea
     return pl_number_from_double(real, out, why);
 }
 
+bool pl_number_same(lua_State *L, int first, int second)
+{
+    struct pl_number a, b;
+
+    /* Finding a float's digits is slow, and equal numbers round to the same float. */
+    if (lua_type(L, first) == LUA_TNUMBER && lua_type(L, second) == LUA_TNUMBER &&
+        lua_tonumber(L, first) != lua_tonumber(L, second))
+        return false;
+    return pl_number_is(L, first) && pl_number_is(L, second) && pl_number_read(L, first, &a, NULL) == 0 &&
+           pl_number_read(L, second, &b, NULL) == 0 && pl_number_compare(&a, &b) == 0;
+}
+
 static void check_number(lua_State *L, int arg, struct pl_number *out)
 {
     struct pl_reason why = { 0 };

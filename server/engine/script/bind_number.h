@@ -36,6 +36,9 @@ bool pl_number_is(lua_State *L, int index);
 /** Read it. PL_EINVALID with a sentence for NaN, infinities and values out of range. */
 int pl_number_read(lua_State *L, int index, struct pl_number *out, struct pl_reason *why);
 
+/** True if both values are numbers, of any kind, that would be stored as the same number. */
+bool pl_number_same(lua_State *L, int first, int second);
+
 /** Push the number at `arg` as text, by one printf conversion (decimal_format.h). Raises for an invalid one. */
 void pl_number_push_formatted(lua_State *L, int arg, struct pl_bytes conversion);
 

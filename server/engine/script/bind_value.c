@@ -304,7 +304,7 @@ static lua_Integer find_element(lua_State *L)
 
         pl_sandbox_charge(L, ELEMENT_STEP_BYTES);
         lua_rawgeti(L, 1, i);
-        same = lua_compare(L, 2, -1, LUA_OPEQ);
+        same = lua_compare(L, 2, -1, LUA_OPEQ) || pl_number_same(L, 2, -1);
         lua_pop(L, 1);
         if (same)
             return i;

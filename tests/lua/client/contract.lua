@@ -206,6 +206,18 @@ case("copies any table, deeply", function()
   assert(perilune.type(copy.List) == "L" and copy.Null == perilune.null)
 end)
 
+case("finds a number in a set, whether it is an integer, a float or a decimal", function(db)
+  local decimal = perilune.decimal
+  assert(db:put("Things", { P = "p", N = 1, V = perilune.set { decimal "19.99", decimal(5), 2 ^ 62 } }))
+  local set = db:get("Things", key(1)).V
+  same({ true, true, true }, { set:has(decimal "19.99"), set:has(decimal(5)), set:has(2 ^ 62) })
+  same({ false, false, false, false },
+    { set:has(decimal "19.990000000000000000001"), set:has "5", set:has(0 / 0), set:has(1e200) })
+  same({ false, true, true, false, true },
+    { set:add(decimal(5)), set:remove(decimal "19.99"), set:add(decimal "0.5"), set:add(0.5), set:remove(2 ^ 62) })
+  same(perilune.set { 5, 0.5 }, set)
+end)
+
 case("runs a pipeline", function(db)
   local item, capacity = key(1), {}
   local results = db:pipeline(function(p)
