@@ -1,6 +1,7 @@
 --- lua-cjson with decimals: `local cjson = require "perilune.cjson"`.
--- cjson knows only floats, and has no hook for other types. So a number that a float cannot hold goes through it as
--- a string with a mark. The mark is a byte that no UTF-8 text has, and that cjson passes unchanged.
+-- cjson knows only floats, takes an empty list for a map, and has no hook for other types. So an empty list, or a
+-- number that a float cannot hold, goes through it as a string with a mark. The mark is a byte that no UTF-8 text has,
+-- and that cjson passes unchanged.
 local cjson = require "cjson"
 local next = require "perilune.portable.next"
 local perilune = require "perilune"
@@ -14,7 +15,9 @@ local wrapper = setmetatable({}, { __index = cjson })
 ---@param value any
 ---@return boolean
 local function needs_mark(value)
-  if type(value) ~= "number" then return perilune.type(value) == "N" end
+  local kind = perilune.type(value)
+  if kind == "L" then return next(value) == nil end
+  if type(value) ~= "number" then return kind == "N" end
   return value - value == 0 and tonumber(("%." .. EXACT_DIGITS .. "g"):format(value)) ~= value
 end
 
@@ -49,15 +52,16 @@ end
 
 ---@param text string
 ---@return string
-local function quote_long_numerals(text)
-  local parts, copied, at = {}, 0, text:find '["%d-]'
+local function mark_text(text)
+  local parts, copied, at = {}, 0, text:find '["%d[-]'
   while at do
-    local numeral = text:match("^[%d-][%d.eE+-]*", at)
-    if numeral and #numeral > EXACT_DIGITS then
-      parts[#parts + 1] = text:sub(copied + 1, at - 1) .. '"' .. MARK .. numeral .. '"'
-      copied = at + #numeral - 1
+    local token = text:match("^[%d-][%d.eE+-]*", at) or text:match("^%[[ \t\r\n]*%]?", at)
+    local is_empty_list = token and token:sub(-1) == "]"
+    if is_empty_list or (token and #token > EXACT_DIGITS and token:sub(1, 1) ~= "[") then
+      parts[#parts + 1] = text:sub(copied + 1, at - 1) .. '"' .. MARK .. (is_empty_list and "[]" or token) .. '"'
+      copied = at + #token - 1
     end
-    at = text:find('["%d-]', numeral and at + #numeral or skip_string(text, at))
+    at = text:find('["%d[-]', token and at + #token or skip_string(text, at))
   end
   return table.concat(parts) .. text:sub(copied + 1)
 end
@@ -78,7 +82,7 @@ end
 ---@return any
 function wrapper.decode(text)
   if text:find(MARK, 1, true) then error("cjson.decode: " .. NOT_TEXT, 2) end
-  return unmark(cjson.decode(quote_long_numerals(text)))
+  return unmark(cjson.decode(mark_text(text)))
 end
 
 return wrapper

@@ -11,6 +11,7 @@ local encode = {}
 ---@class perilune.encode.dialect
 ---@field depth_max integer
 ---@field bytes_max number  also stops a small table whose shared parts would make a huge text
+---@field sorts_sets? boolean  in the server's order, so that equal values give equal text
 ---@field resembles_marker fun(name: string, value: any): boolean  whether a map with only this member needs "$map"
 
 ---@class perilune.encode.writer
@@ -35,6 +36,7 @@ local REQUEST = {
 local DOCUMENT = {
   depth_max = 100,
   bytes_max = math.huge,
+  sorts_sets = true,
   resembles_marker = function(name, value)
     local kind = values.type(value) or ""
     return MARKED[name] ~= nil and (SET_TYPES[kind] and "M" or kind):find(MARKED[name]) ~= nil
@@ -136,6 +138,16 @@ function writers.L(writer, list, depth)
   write(writer, "]")
 end
 
+---@param set perilune.set
+---@param comparable fun(element: any): any
+---@return any[]
+local function sorted(set, comparable)
+  local list, keys = {}, {}
+  for i, element in ipairs(set) do list[i], keys[element] = element, comparable(element) end
+  table.sort(list, function(a, b) return keys[a] < keys[b] end)
+  return list
+end
+
 local function write_set(writer, set, depth)
   if set[1] == nil then refuse(writer, "a set may not be empty: leave the attribute out") end
   local element_type = SET_TYPES[values.type(set)]
@@ -146,7 +158,12 @@ local function write_set(writer, set, depth)
     end
   end
   write(writer, '{"$set":')
+  local start = #writer.parts
   writers.L(writer, set, depth)
+  if writer.dialect.sorts_sets then -- only now, because an invalid element cannot be compared
+    for i = #writer.parts, start + 1, -1 do writer.parts[i] = nil end
+    writers.L(writer, sorted(set, element_type == "N" and values.decimal or values.binary), depth)
+  end
   write(writer, "}")
 end
 

@@ -218,6 +218,16 @@ case("finds a number in a set, whether it is an integer, a float or a decimal", 
   same(perilune.set { 5, 0.5 }, set)
 end)
 
+case("writes a set as JSON in the server's order", function()
+  local set, binary = perilune.set, perilune.binary
+  local value = { set { 10, perilune.decimal "9.5", -1, 2 }, set { "é", "a", "", "Z" },
+    set { binary "\255", binary "a" } }
+  same('[{"$set":[-1,2,9.5,10]},{"$set":["","Z","a","é"]},{"$set":[{"$binary":"YQ=="},{"$binary":"/w=="}]}]',
+    perilune.json.encode(value))
+  same(10, value[1][1])
+  assert(select(2, pcall(perilune.json.encode, set { 1, 0 / 0 })):find "NaN is not a number that can be stored")
+end)
+
 case("runs a pipeline", function(db)
   local item, capacity = key(1), {}
   local results = db:pipeline(function(p)
