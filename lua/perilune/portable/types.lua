@@ -92,10 +92,11 @@ function Set.__index.add(set, element)
   return true
 end
 
+---perilune.set() may have been given an element twice.
 function Set.__index.remove(set, element)
-  local place = find(set, element)
-  if place then table.remove(set, place) end
-  return place ~= nil
+  local count = #set
+  for place in function() return find(set, element) end do table.remove(set, place) end
+  return #set < count
 end
 
 -- ---- key ranges -----------------------------------------------------------------------------------------

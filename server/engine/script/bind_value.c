@@ -331,18 +331,20 @@ static int set_add(lua_State *L)
     return 1;
 }
 
-/* A set has no order, so the last element may take the place. */
+/* A set has no order, so the last element may take the place. perilune.set() may have been given an element twice. */
 static int set_remove(lua_State *L)
 {
-    lua_Integer at = find_element(L), count = (lua_Integer)lua_rawlen(L, 1);
+    lua_Integer at = find_element(L);
 
-    if (at != 0) {
+    lua_pushboolean(L, at != 0);
+    for (; at != 0; at = find_element(L)) {
+        lua_Integer count = (lua_Integer)lua_rawlen(L, 1);
+
         lua_rawgeti(L, 1, count);
         lua_rawseti(L, 1, at);
         lua_pushnil(L);
         lua_rawseti(L, 1, count);
     }
-    lua_pushboolean(L, at != 0);
     return 1;
 }
 

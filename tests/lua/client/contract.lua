@@ -218,6 +218,12 @@ case("finds a number in a set, whether it is an integer, a float or a decimal", 
   same(perilune.set { 5, 0.5 }, set)
 end)
 
+case("removes an element that a set was given twice", function()
+  local set = perilune.set { 5, 7, perilune.decimal "5.00", 5 }
+  same({ true, false, false }, { set:remove(5), set:has(5), set:remove(5) })
+  same(perilune.set { 7 }, set)
+end)
+
 case("writes a set as JSON in the server's order", function()
   local set, binary = perilune.set, perilune.binary
   local value = { set { 10, perilune.decimal "9.5", -1, 2 }, set { "é", "a", "", "Z" },
