@@ -11,7 +11,7 @@ local encode = {}
 ---@class perilune.encode.dialect
 ---@field depth_max integer
 ---@field bytes_max number  also stops a small table whose shared parts would make a huge text
----@field sorts_sets? boolean  in the server's order, so that equal values give equal text
+---@field is_canonical? boolean  sets and names are in the server's order, whatever the locale is
 ---@field resembles_marker fun(name: string, value: any): boolean  whether a map with only this member needs "$map"
 
 ---@class perilune.encode.writer
@@ -36,7 +36,7 @@ local REQUEST = {
 local DOCUMENT = {
   depth_max = 100,
   bytes_max = math.huge,
-  sorts_sets = true,
+  is_canonical = true,
   resembles_marker = function(name, value)
     local kind = values.type(value) or ""
     return MARKED[name] ~= nil and (SET_TYPES[kind] and "M" or kind):find(MARKED[name]) ~= nil
@@ -138,7 +138,7 @@ function writers.L(writer, list, depth)
   write(writer, "]")
 end
 
----@param set perilune.set
+---@param set perilune.set|string[]
 ---@param comparable fun(element: any): any
 ---@return any[]
 local function sorted(set, comparable)
@@ -160,7 +160,7 @@ local function write_set(writer, set, depth)
   write(writer, '{"$set":')
   local start = #writer.parts
   writers.L(writer, set, depth)
-  if writer.dialect.sorts_sets then -- only now, because an invalid element cannot be compared
+  if writer.dialect.is_canonical then -- only now, because an invalid element cannot be compared
     for i = #writer.parts, start + 1, -1 do writer.parts[i] = nil end
     writers.L(writer, sorted(set, element_type == "N" and values.decimal or values.binary), depth)
   end
@@ -177,7 +177,7 @@ local function write_members(writer, map, depth)
     if not unicode.is_valid(name) then refuse(writer, "an attribute's name is not UTF-8") end
     names[#names + 1] = name
   end
-  table.sort(names)
+  if writer.dialect.is_canonical then names = sorted(names, values.binary) else table.sort(names) end
   write(writer, "{", 1)
   for i, name in ipairs(names) do
     write(writer, (i > 1 and "," or "") .. quote(name) .. ":", #name)
