@@ -255,7 +255,7 @@ static uint64_t descriptors_of_cluster(const struct server *server)
 /* At the start, the files of the replicas are open already, and descriptors_of_cluster() allows for the links. */
 static uint64_t descriptors_of_ring(const struct server *server, const struct pl_ring *ring)
 {
-    enum { OF_REPLICA = 14 }; /* its store with a new piece, and its journal with the spare segments */
+    enum { OF_REPLICA = 15 }; /* its store with a new piece, and its journal with the spare segments */
     uint32_t loops = server->front.loop_count;
 
     return (uint64_t)ring->node_count * (2 + loops) + (uint64_t)ring->group_count * loops +

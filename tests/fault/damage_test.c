@@ -282,7 +282,8 @@ static void damage(struct damage *d)
 
         damage_file(d, which < 6 && test_runs_after_bytes() != 0 ? "data/*-piece-*"
                        : which < 11                              ? "data/*.mdb"
-                       : which < 19                              ? "journal/0/*"
+                       : which < 18                              ? "journal/0/*.*"
+                       : which < 19                              ? "journal/0/durable"
                                                                  : "format");
     }
 }

@@ -437,6 +437,17 @@ return {
     ask = go_on,
   },
   {
+    name = "durable_file", -- only that file says that the last write was synced
+    make = function(stage)
+      stage:serve(BEGIN_MS)
+      tell(stage, THINGS)
+      put_things(stage, 1, 20)
+      tell(stage, 'PUT Things {"P":"p1","K":41,"Colour":"the last write","Size":1}')
+      stage:kill()
+    end,
+    ask = go_on,
+  },
+  {
     name = "in_a_checkpoint",
     make = function(stage)
       stage:serve(BEGIN_MS)

@@ -70,7 +70,7 @@ int fdatasync(int fd)
     if (read_order("PL_KILL_ORDER", suffix, &count) && name_ends_in(fd, false, suffix) && ++seen == count)
         raise(SIGKILL);
     if (read_order("PL_HANG_ORDER", suffix, &count) && name_ends_in(fd, true, suffix) &&
-        ++seen_in_folder == count)
+        !name_ends_in(fd, false, "/durable") && ++seen_in_folder == count)
         for (;;)
             pause();
     return (int)syscall(SYS_fdatasync, fd);

@@ -22,6 +22,7 @@ enum {
     SMALL_BATCH_BYTES = 32 << 10,
     UNCOMMITTED_BYTES_MAX = 64 << 20,
     MARK_AFTER_MS = 1000,
+    DURABLE_FILE_INTERVAL_MS = 1000,
     PREPARE_RETRY_MS = 1000,
 };
 
@@ -36,8 +37,9 @@ struct pl_pipeline {
     uint64_t applied_batch;
     uint64_t crowded_entry; /* this leader's last entry, if that was crowded; else 0 */
     struct pl_operation_queue finished;
-    uint64_t synced_ns; /* when the journal was last completely durable */
-    uint64_t active_ns; /* when a tick last found the shard at work */
+    uint64_t synced_ns;       /* when the journal was last completely durable */
+    uint64_t active_ns;       /* when a tick last found the shard at work */
+    uint64_t durable_file_ns; /* when a sync of the journal's file `durable` was last scheduled */
 
     /* Written by the worker that prepares journal segments. */
     atomic_int prepare_error;
@@ -429,8 +431,19 @@ static void keep_interval(struct pl_shard *shard, uint64_t now)
     pl_shard_force_sync(shard);
 }
 
+/* An idle shard leaves this to sync_when_idle(), so that the first write after a pause waits for only one sync. */
+static void sync_durable_file_when_busy(struct pl_shard *shard, uint64_t now)
+{
+    if (pl_shard_is_idle(shard) ||
+        !pl_deadline_passed(now, shard->pipeline->durable_file_ns, DURABLE_FILE_INTERVAL_MS))
+        return;
+    shard->pipeline->durable_file_ns = now;
+    pl_journal_schedule_durable_file(shard->files.journal);
+}
+
 void pl_shard_tick_pipeline(struct pl_shard *shard, uint64_t now_ns)
 {
+    sync_durable_file_when_busy(shard, now_ns);
     keep_interval(shard, now_ns);
     sync_when_idle(shard, now_ns);
 }

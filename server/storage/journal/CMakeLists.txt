@@ -3,6 +3,7 @@ add_library(pl_storage_journal STATIC
   journal_contents.c
   journal_cursor.c
   journal_cut.c
+  journal_durable.c
   journal_pool.c
   journal_reader.c
   journal_record.c

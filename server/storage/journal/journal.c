@@ -4,7 +4,7 @@
  *
  *     owner    append     the record is planned into a segment and copied into `gather`
  *     owner    seal       `gather` becomes `flight`
- *     worker   run_sync   `flight` is written where it was planned, and synced
+ *     worker   run_sync   `flight` is written where it was planned, and synced; then the file `durable` says so
  *     owner    end_sync   positions move: the records are durable
  *
  * The segment is chosen at append, so a full disk is found before a write is accepted. Where the next segment
@@ -16,6 +16,7 @@
  * What the workers share with the owner (spares, trimmed segments, whether the disk is full) is in the pool.
  */
 #include "storage/journal/journal_contents.h"
+#include "storage/journal/journal_durable.h"
 #include "storage/journal/journal_internal.h"
 #include "storage/journal/journal_pool.h"
 
@@ -23,7 +24,6 @@
 #include <stdlib.h>
 
 enum {
-    BLOCK_BYTES = 4096,
     RESERVE_SHARE = 8, /* one eighth of a segment is for deletes and checkpoints */
     BUFFER_KEPT_BYTES = 4 << 20,
     REWRITE_BYTES = 256 << 10,
@@ -42,7 +42,10 @@ struct batch {
     size_t cut_capacity;
     uint64_t first;   /* position of its first byte */
     uint64_t durable; /* the `durable` that its records will have */
+    uint64_t
+        data_end; /* end of the last record, here or earlier, that is no MARK: losing a MARK loses nothing */
     bool sync;
+    bool syncs_durable_file;
 };
 
 struct pl_journal {
@@ -66,8 +69,12 @@ struct pl_journal {
     uint64_t plan_room;  /* what still fits into the segment where the next record goes */
     uint64_t plan_bytes; /* that segment's size */
     uint64_t held;       /* of that room: see pl_journal_hold() */
+    uint64_t torn_bytes;
+    bool lacked_durable_file;
+    bool is_durable_file_due; /* the next batch that is synced also syncs that file */
 
-    struct pl_journal_segment current; /* the sync worker's: what it writes to */
+    struct pl_journal_segment current;           /* the sync worker's: what it writes to */
+    struct pl_journal_durable_file durable_file; /* the sync worker's */
 
     struct pl_journal_pool pool;
 };
@@ -216,32 +223,22 @@ int pl_journal_hold(struct pl_journal *journal, uint64_t bytes, struct pl_reason
     return rc;
 }
 
-/* The first position, from the journal's end on, at which a block of the file begins. */
-static uint64_t next_block(const struct pl_journal *journal)
-{
-    uint64_t offset = journal->plan_bytes - PL_JOURNAL_RECORD_HEADER_BYTES - journal->plan_room;
-
-    return journal->end + (BLOCK_BYTES - offset % BLOCK_BYTES) % BLOCK_BYTES;
-}
-
 int pl_journal_mark(struct pl_journal *journal)
 {
     struct pl_journal_record mark = { .kind = PL_JOURNAL_MARK };
-    uint64_t until;
-    int rc;
 
     if (pl_journal_failed(journal))
         return PL_EREADONLY;
     if (journal->in_flight || journal->gather.bytes.len > 0 || journal->durable < journal->unsaid ||
         journal->said >= journal->unsaid)
         return 0;
-    /* A disk loses whole blocks. If the mark were lost with the last records, that would look like a torn tail. */
-    until = next_block(journal) + pl_journal_record_bytes(0);
-    rc = gather(journal, mark, PL_JOURNAL_SHRINK, NULL);
-    while (rc == 0 && journal->end < until)
-        if (gather(journal, mark, PL_JOURNAL_GROW, NULL) != 0)
-            break; /* the reserve is kept for deletes */
-    return rc;
+    pl_journal_schedule_durable_file(journal);
+    return gather(journal, mark, PL_JOURNAL_SHRINK, NULL);
+}
+
+void pl_journal_schedule_durable_file(struct pl_journal *journal)
+{
+    journal->is_durable_file_due = true;
 }
 
 bool pl_journal_seal(struct pl_journal *journal, bool sync, uint64_t *end)
@@ -256,7 +253,11 @@ bool pl_journal_seal(struct pl_journal *journal, bool sync, uint64_t *end)
     journal->gather = swapped;
     journal->gather.first = journal->end;
     journal->flight.durable = journal->durable;
+    journal->flight.data_end = journal->unsaid;
     journal->flight.sync = sync;
+    journal->flight.syncs_durable_file = journal->is_durable_file_due;
+    if (sync)
+        journal->is_durable_file_due = false;
     journal->in_flight = true;
     journal->held = 0;
     *end = journal->end;
@@ -330,7 +331,10 @@ int pl_journal_run_sync(struct pl_journal *journal, struct pl_reason *why)
         rc = write_at(journal, batch->bytes.data + from, batch->bytes.len - from, batch->first + from, why);
     if (rc == 0 && batch->sync)
         rc = pl_disk_sync(journal->files.disk, journal->current.file, why);
-    return rc;
+    if (rc != 0 || !batch->sync)
+        return rc;
+    return pl_journal_durable_write(&journal->files, &journal->durable_file, batch->data_end,
+                                    batch->syncs_durable_file, why);
 }
 
 static void empty(struct pl_journal *journal, struct batch *batch)
@@ -384,6 +388,16 @@ uint64_t pl_journal_written(const struct pl_journal *journal)
 uint64_t pl_journal_end(const struct pl_journal *journal)
 {
     return journal->end;
+}
+
+uint64_t pl_journal_torn_bytes(const struct pl_journal *journal)
+{
+    return journal->torn_bytes;
+}
+
+bool pl_journal_lacked_durable_file(const struct pl_journal *journal)
+{
+    return journal->lacked_durable_file;
 }
 
 bool pl_journal_failed(const struct pl_journal *journal)
@@ -495,6 +509,7 @@ void pl_journal_close(struct pl_journal *journal)
     free(journal->gather.cuts);
     free(journal->flight.cuts);
     pl_journal_segment_close(&journal->files, &journal->current);
+    pl_journal_durable_close(&journal->files, &journal->durable_file);
     pl_journal_pool_deinit(&journal->pool);
     pl_disk_close(journal->files.disk, journal->files.names);
     free(journal->live);
@@ -553,6 +568,20 @@ static int clear_dir(const struct pl_journal_files *files, struct pl_reason *why
     return rc;
 }
 
+/* A new journal must not hide that the segments of an earlier one were lost. */
+static int refuse_lost_journal(const struct pl_journal_files *files, struct pl_reason *why)
+{
+    struct pl_journal_durable_facts facts;
+    int rc = pl_journal_durable_read(files, &facts, why);
+
+    if (rc != 0 || facts.position == 0)
+        return rc;
+    return pl_reason_set(
+        why, PL_ECORRUPT,
+        "all segments of the journal %s are missing. Restore the data directory from a backup or a replica.",
+        files->dir);
+}
+
 /* Make a first segment of the requested size, whatever spares an earlier attempt left. */
 static int make_first(struct pl_journal *journal, const struct pl_journal_options *options,
                       struct pl_reason *why)
@@ -581,6 +610,10 @@ int pl_journal_create(const char *dir, const struct pl_journal_options *options,
 
     if (rc == 0)
         rc = clear_dir(&made->files, why);
+    if (rc == 0)
+        rc = refuse_lost_journal(&made->files, why);
+    if (rc == 0)
+        rc = pl_journal_durable_open(&made->files, &made->durable_file, why);
     if (rc == 0)
         rc = make_first(made, options, why);
     if (rc != 0) {
@@ -636,7 +669,13 @@ static int secure(struct pl_journal *journal, const struct pl_journal_contents *
     uint64_t to = contents->end - start + (contents->ended ? PL_JOURNAL_RECORD_HEADER_BYTES : 0);
     int rc = rewrite(journal, PL_JOURNAL_DATA_OFFSET + from, PL_JOURNAL_DATA_OFFSET + to, why);
 
-    return rc != 0 ? rc : pl_disk_sync_names(journal->files.disk, journal->files.names, why);
+    if (rc == 0)
+        rc = pl_journal_durable_open(&journal->files, &journal->durable_file, why);
+    if (rc == 0)
+        rc = pl_disk_sync_names(journal->files.disk, journal->files.names, why);
+    if (rc == 0)
+        rc = pl_journal_durable_write(&journal->files, &journal->durable_file, contents->end, false, why);
+    return rc;
 }
 
 /* All segments but the last are unchanged. The last one is opened and made durable. */
@@ -664,6 +703,8 @@ static int resume(struct pl_journal *journal, const struct pl_journal_contents *
         last->bytes < journal->pool.segment_bytes ? last->bytes : journal->pool.segment_bytes;
     journal->said = contents->durable;
     journal->unsaid = contents->end;
+    journal->torn_bytes = contents->torn_bytes;
+    journal->lacked_durable_file = contents->lacks_durable_file;
     rc = stand_at(journal, contents->end);
     if (rc == 0 && contents->ended)
         journal->plan_room = 0; /* it has its END: the first record begins the next segment */

@@ -76,7 +76,8 @@ struct pl_journal;
 /**
  * Make an empty journal in the directory `dir`, which exists. On return the journal is durable in `dir`, but
  * the caller must sync the name of `dir` itself. PL_EINUSE when there is one already. After a failure there
- * is no journal or, when the disk did not even allow its removal, an empty one.
+ * is no journal or, when the disk did not even allow its removal, an empty one. PL_ECORRUPT: `dir` had a
+ * journal with records, and all its segments are gone.
  */
 int pl_journal_create(const char *dir, const struct pl_journal_options *options, struct pl_journal **journal,
                       struct pl_reason *why);
@@ -99,7 +100,8 @@ struct pl_journal_extent {
     uint64_t start; /* first position there is */
     uint64_t end;   /* one past the last good record */
     uint64_t records;
-    uint64_t torn_bytes; /* written behind `end`, at least so many, but not acknowledged: to be cut */
+    uint64_t torn_bytes;     /* written behind `end`, at least so many, but not acknowledged: to be cut */
+    bool lacks_durable_file; /* it is missing or damaged, so a loss of the last records would not show */
 };
 
 /**
@@ -148,11 +150,14 @@ int pl_journal_append(struct pl_journal *journal, const struct pl_journal_record
  */
 int pl_journal_hold(struct pl_journal *journal, uint64_t bytes, struct pl_reason *why);
 
-/**
- * Gather a MARK if no record says yet how far the journal is durable now; else do nothing. For an idle timer.
- * Unless the disk is full, the MARK is repeated until one lies in a later block of 4 KiB than the last record.
- */
+/** Gather a MARK if no record says yet how far the journal is durable now; else do nothing. For an idle timer. */
 int pl_journal_mark(struct pl_journal *journal);
+
+/**
+ * Let the next batch that is synced also sync the file `durable` (journal_durable.h). A batch with a MARK always
+ * does, so this is for a timer while the journal is busy.
+ */
+void pl_journal_schedule_durable_file(struct pl_journal *journal);
 
 /**
  * The gathered records become the batch in flight, up to `*end`. False when there is nothing to write (nor,
@@ -186,6 +191,12 @@ uint64_t pl_journal_written(const struct pl_journal *journal);
 
 /** Where the next record will begin. */
 uint64_t pl_journal_end(const struct pl_journal *journal);
+
+/** At least so many bytes of an incomplete write were cut off when the journal was opened. */
+uint64_t pl_journal_torn_bytes(const struct pl_journal *journal);
+
+/** True if the file `durable` was missing or damaged when the journal was opened. */
+bool pl_journal_lacked_durable_file(const struct pl_journal *journal);
 
 /** True once a write or a sync has failed. */
 bool pl_journal_failed(const struct pl_journal *journal);

@@ -10,9 +10,12 @@
  *
  *     good │ good │ BAD │ sound, durable <= BAD │ ...       torn: ends at BAD
  *     good │ good │ BAD │ sound, durable >  BAD │ ...       damaged
+ *
+ * No record follows the last ones, so the file `durable` says the same of them (journal_durable.h).
  */
 #include "storage/journal/journal_contents.h"
 
+#include "storage/journal/journal_durable.h"
 #include "storage/journal/journal_reader.h"
 
 #include <inttypes.h>
@@ -27,6 +30,7 @@ struct scan {
     struct pl_journal_contents *contents;
     struct pl_journal_header *headers; /* one a segment */
     struct pl_journal_reader reader;
+    uint64_t durable; /* by the file `durable`; 0: not known */
     pl_journal_visit_fn visit;
     void *arg;
     struct pl_reason *why;
@@ -151,6 +155,16 @@ static int with_file(struct scan *scan, size_t i, int (*body)(struct scan *, siz
     return rc;
 }
 
+/* The segment that should follow the first `count` is not there. */
+static int missing_segment(struct scan *scan, size_t count)
+{
+    (void)damaged(scan, count, 0);
+    return pl_reason_set(scan->why, PL_ECORRUPT,
+                         "journal segment %s/%016" PRIx64 ".journal is missing: its records, and all after "
+                         "them, are lost. " HOW_TO_REPAIR,
+                         scan->files.dir, scan->contents->segments[count - 1].number + 1);
+}
+
 static int check_headers(struct scan *scan)
 {
     struct pl_journal_contents *contents = scan->contents;
@@ -158,14 +172,8 @@ static int check_headers(struct scan *scan)
     for (size_t i = 0; i < contents->segment_count; i++) {
         int rc;
 
-        if (i > 0 && contents->segments[i].number != contents->segments[i - 1].number + 1) {
-            (void)damaged(scan, i, 0);
-            return pl_reason_set(scan->why, PL_ECORRUPT,
-                                 "journal segment %s/%016" PRIx64
-                                 ".journal is missing: its records, and all after "
-                                 "them, are lost. " HOW_TO_REPAIR,
-                                 scan->files.dir, contents->segments[i - 1].number + 1);
-        }
+        if (i > 0 && contents->segments[i].number != contents->segments[i - 1].number + 1)
+            return missing_segment(scan, i);
         rc = with_file(scan, i, check_header);
         if (rc != 0)
             return rc;
@@ -192,21 +200,24 @@ static int judge_tail(struct scan *scan, size_t i, uint64_t offset)
 {
     struct pl_journal_contents *contents = scan->contents;
     struct pl_journal_record later;
-    uint64_t durable = 0, torn_end = offset;
-    int rc;
+    uint64_t durable = scan->durable, torn_bytes = 0;
+    int rc = pl_journal_reader_torn_bytes(&scan->reader, &torn_bytes, scan->why);
 
+    if (rc != 0)
+        return rc;
     while ((rc = pl_journal_reader_search(&scan->reader, &later, scan->why)) == 0) {
         if (later.durable > durable)
             durable = later.durable;
         if (later.generation > contents->generation)
             contents->generation = later.generation;
-        torn_end = scan->reader.offset;
+        if (later.generation >= scan->reader.generation) /* older ones were cut by an earlier opening */
+            torn_bytes = scan->reader.offset - offset;
     }
     if (rc != PL_ENOTFOUND)
         return rc;
     if (durable > contents->end)
         return bad_record(scan, i, offset, durable);
-    contents->torn_bytes = torn_end - offset;
+    contents->torn_bytes = torn_bytes;
     return 0;
 }
 
@@ -259,6 +270,16 @@ static int scan_records(struct scan *scan, size_t i, struct pl_file *file)
     return bad_record(scan, i, offset, contents->segments[contents->segment_count - 1].start);
 }
 
+static int read_durable_file(struct scan *scan)
+{
+    struct pl_journal_durable_facts facts;
+    int rc = pl_journal_durable_read(&scan->files, &facts, scan->why);
+
+    if (rc == 0 && facts.identity == scan->contents->identity)
+        scan->durable = facts.position;
+    return rc;
+}
+
 static int scan_all(struct scan *scan)
 {
     int rc = list_segments(scan);
@@ -269,10 +290,15 @@ static int scan_all(struct scan *scan)
     if (scan->headers == NULL)
         return PL_ENOMEM;
     rc = check_headers(scan);
+    if (rc == 0)
+        rc = read_durable_file(scan);
     scan->reader.disk = scan->files.disk;
     scan->reader.identity = scan->contents->identity;
     for (size_t i = 0; rc == 0 && i < scan->contents->segment_count; i++)
         rc = with_file(scan, i, scan_records);
+    if (rc == 0 && scan->contents->ended && scan->durable > scan->contents->end)
+        rc = missing_segment(scan, scan->contents->segment_count);
+    scan->contents->lacks_durable_file = scan->durable == 0 && scan->contents->end > 0;
     return rc;
 }
 
@@ -315,6 +341,7 @@ int pl_journal_verify(const struct pl_disk *disk, const char *dir, pl_journal_vi
             .end = contents.end,
             .records = contents.records,
             .torn_bytes = contents.torn_bytes,
+            .lacks_durable_file = contents.lacks_durable_file,
         };
     pl_journal_contents_deinit(&contents);
     return rc;

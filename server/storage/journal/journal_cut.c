@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/journal/journal_contents.h"
 
+#include "storage/journal/journal_durable.h"
 #include "storage/journal/journal_reader.h"
 
 #include <stdlib.h>
@@ -53,7 +54,7 @@ static int cut_at_damage(const struct pl_journal_files *files, const struct pl_j
     rc = set_aside(files, contents, contents->damaged + keep_part, why);
     if (rc == 0 && keep_part)
         rc = blank(files, &contents->segments[contents->damaged], contents->damaged_offset, why);
-    return rc;
+    return rc != 0 ? rc : pl_journal_durable_remove(files, why);
 }
 
 /* Each round ends the journal earlier than the one before, so the loop ends. */

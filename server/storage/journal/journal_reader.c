@@ -93,6 +93,17 @@ int pl_journal_reader_next(struct pl_journal_reader *reader, struct pl_journal_r
     return 0;
 }
 
+int pl_journal_reader_torn_bytes(struct pl_journal_reader *reader, uint64_t *bytes, struct pl_reason *why)
+{
+    struct pl_bytes in;
+    int rc = view(reader, reader->offset, PL_JOURNAL_RECORD_HEADER_BYTES, &in, why);
+
+    if (rc == 0)
+        *bytes = pl_journal_record_torn_bytes(in, reader->identity, pl_journal_reader_position(reader),
+                                              reader->generation);
+    return rc;
+}
+
 /*
  * Skip bytes that do not even claim to be a record at their position. This quickly passes most of a segment's
  * unused end.

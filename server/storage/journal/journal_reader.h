@@ -35,6 +35,9 @@ static inline uint64_t pl_journal_reader_position(const struct pl_journal_reader
 int pl_journal_reader_next(struct pl_journal_reader *reader, struct pl_journal_record *record,
                            struct pl_reason *why);
 
+/** pl_journal_record_torn_bytes() at `offset`, after pl_journal_reader_next() has found no record there. */
+int pl_journal_reader_torn_bytes(struct pl_journal_reader *reader, uint64_t *bytes, struct pl_reason *why);
+
 /**
  * The next sound record of any generation at or after `offset`, whatever stands in between. Steps behind its
  * header only, so that records inside a false record are found too. PL_ENOTFOUND: no more.

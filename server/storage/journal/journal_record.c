@@ -92,6 +92,18 @@ bool pl_journal_record_decode(struct pl_bytes in, uint64_t identity, uint64_t po
     return true;
 }
 
+uint64_t pl_journal_record_torn_bytes(struct pl_bytes in, uint64_t identity, uint64_t position,
+                                      uint32_t generation)
+{
+    uint64_t bytes = pl_journal_record_peek(in, identity, position);
+
+    if (bytes > 0)
+        return pl_get_le32(in.data + AT_GENERATION) >= generation ? bytes : 0;
+    if (in.len < PL_JOURNAL_RECORD_HEADER_BYTES || position == 0) /* a new segment's zeros claim position 0 */
+        return 0;
+    return pl_journal_record_claims(in.data, position) ? PL_JOURNAL_RECORD_HEADER_BYTES : 0;
+}
+
 void pl_journal_header_encode(char to[PL_JOURNAL_SEGMENT_HEADER_BYTES],
                               const struct pl_journal_header *header)
 {

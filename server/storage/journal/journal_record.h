@@ -63,6 +63,13 @@ uint64_t pl_journal_record_peek(struct pl_bytes in, uint64_t identity, uint64_t 
 bool pl_journal_record_decode(struct pl_bytes in, uint64_t identity, uint64_t position,
                               struct pl_journal_record *record);
 
+/**
+ * The size of the incomplete record at the front of `in`, or the size of a header if its header is incomplete
+ * too. 0: nothing shows that a record of `generation` or a later one was begun at `position`.
+ */
+uint64_t pl_journal_record_torn_bytes(struct pl_bytes in, uint64_t identity, uint64_t position,
+                                      uint32_t generation);
+
 struct pl_journal_header {
     uint64_t identity;
     uint64_t sequence;

@@ -49,11 +49,29 @@ static int visit(void *arg, const struct pl_journal_record *record)
     return rc;
 }
 
+static void report_journal_end(const struct recovery *r)
+{
+    const struct pl_journal *journal = r->done.journal;
+
+    if (pl_journal_torn_bytes(journal) > 0)
+        pl_log(r->options.logger, PL_LOG_WARN, "dropped an incomplete write",
+               "journal=%s position=%" PRIu64 " bytes=%" PRIu64, r->journal_path, pl_journal_end(journal),
+               pl_journal_torn_bytes(journal));
+    if (pl_journal_lacked_durable_file(journal))
+        pl_log(r->options.logger, PL_LOG_WARN, "cannot verify the end of the journal",
+               "%s/durable is missing or damaged. That is expected once after an upgrade or a cut of the "
+               "journal. "
+               "Otherwise, check the disk and your latest writes",
+               r->journal_path);
+}
+
 /* 0 also when there is none: `done.journal` stays NULL. */
 static int open_journal(struct recovery *r)
 {
     int rc = pl_journal_open(r->journal_path, &r->options.journal, visit, r, &r->done.journal, r->why);
 
+    if (rc == 0)
+        report_journal_end(r);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 

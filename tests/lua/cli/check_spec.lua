@@ -1,6 +1,7 @@
 --- `perilune check`: what an operator has when a data directory is damaged.
 local polling = require "polling"
 local server = require "server"
+local stage = require "stage"
 
 local folder, data, log
 
@@ -22,6 +23,10 @@ local function flip_a_bit(needle)
   file:seek("set", at - 1)
   file:write(string.char(needle:byte(1) ~ 1))
   file:close()
+end
+
+local function erase_from(needle)
+  stage.new(folder):cut_journal(needle)
 end
 
 describe("perilune check", function()
@@ -64,6 +69,50 @@ describe("perilune check", function()
     assert.are.equal('{"Name":"note-2"}\n', (running:shell("-c", 'GET Notes {"Name":"note-2"}')))
     assert.are.equal(0, running:stop())
   end)
+
+  it("finds damage in the last write before a kill, and the server does not start without that write", function()
+    leave_five_items()
+    erase_from("note-5")
+    local serve = { "serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", data }
+    for _, words in ipairs { { "check", data }, serve } do
+      local said, code = server.run(table.unpack(words))
+      assert.are.equal(1, code, said)
+      assert.matches("is damaged at offset %d+", said)
+    end
+    assert.are.equal(0, select(2, server.run("check", "--cut-journal", data)))
+    assert.matches('"items":4', (server.run("check", data)))
+  end)
+
+  it("does not take a directory that has lost its only journal segment for a new one", function()
+    leave_five_items()
+    server.execute(("rm %s/journal/0/*.journal"):format(data))
+    local said, code = server.run("check", data)
+    assert.are.equal(1, code, said)
+    assert.matches("journal .* missing", said)
+  end)
+
+  it("counts the bytes of a write that was not synced, and the server logs that it drops them", function()
+    leave_five_items("--sync", "never")
+    erase_from("note-5")
+    assert(os.remove(data .. "/journal/0/durable")) -- a checkpoint may have synced the write
+    server.execute(("cp -a %s %s/copy"):format(data, folder))
+    assert.matches('"torn_bytes":[1-9]', (server.run("check", folder .. "/copy")))
+    assert.are.equal(0, assert(server.start(log, "--data", data)):stop())
+    assert.matches("dropped an incomplete write", (server.execute("cat " .. log)))
+  end)
+
+  for fault, command in pairs { missing = "rm", damaged = "echo 'more bytes than the file should have' >" } do
+    it("and the server say once that the journal's end is unverified if the file `durable` is " .. fault, function()
+      leave_five_items()
+      server.execute(("%s %s/journal/0/durable && cp -a %s %s/copy"):format(command, data, data, folder))
+      assert.matches('"end_unverified":true', (server.run("check", folder .. "/copy")))
+      assert.is_nil(server.run("check", folder .. "/copy"):find "end_unverified")
+      for start, count in ipairs { "1\n", "0\n" } do
+        assert.are.equal(0, assert(server.start(log .. start, "--data", data)):stop())
+        assert.are.equal(count, (server.execute("grep -c 'cannot verify the end of the journal' " .. log .. start)))
+      end
+    end)
+  end
 
   it("leaves a sound journal as it is", function()
     leave_five_items()

@@ -44,6 +44,12 @@ describe("a data directory of format", function()
     end
   end
 
+  it("2 is damaged if its journal ends before the position in the file `durable`", function()
+    unpack_archive "2/durable_file"
+    on:cut_journal "the last write"
+    assert.matches("is damaged at offset", (select(2, perilune.open(folder .. "/data"))))
+  end)
+
   it("3 belongs to a cluster, and is served by nothing else", function()
     unpack_archive "2/clean_stop"
     local path = folder .. "/data"

@@ -342,6 +342,37 @@ static void with_an_interval_the_last_write_is_synced_within_it(void)
     end(&r);
 }
 
+static unsigned durable_file_syncs;
+
+static int counting_sync(void *state, struct pl_file *file, struct pl_reason *why)
+{
+    durable_file_syncs += strcmp(strrchr(file->path, '/'), "/durable") == 0;
+    return pl_disk_system().sync(state, file, why);
+}
+
+static void a_shard_that_is_never_idle_syncs_its_durable_file_once_a_second(void)
+{
+    struct rig r;
+
+    start(&r);
+    CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
+    r.disk.sync = counting_sync;
+    for (int i = 0; i < 25; i++) {
+        struct pl_operation op;
+        char item[32];
+
+        snprintf(item, sizeof item, "{\"P\":\"%d\"}", i);
+        prepare_put(&r, &op, item);
+        pl_shard_submit(r.shard, &op);
+        pass_ms(&r, 100);
+        run_until_idle(&r);
+        CHECK(pl_shard_take(r.shard) == &op && op.reply.rc == 0);
+        pl_operation_deinit(&op);
+    }
+    CHECK(durable_file_syncs == 3);
+    end(&r);
+}
+
 /* ---- failure ---------------------------------------------------------------------------------------- */
 
 enum { MANY = 5000 };
@@ -676,6 +707,7 @@ int main(void)
     RUN(after_a_clean_end_nothing_is_replayed);
     RUN(a_shard_at_rest_writes_no_more);
     RUN(with_an_interval_the_last_write_is_synced_within_it);
+    RUN(a_shard_that_is_never_idle_syncs_its_durable_file_once_a_second);
     RUN(a_failed_shard_refuses_however_much_was_gathered);
     RUN(background_work_that_is_stopped_goes_on_with_the_next_start);
     RUN(an_index_that_lost_its_function_keeps_no_other_work_waiting);

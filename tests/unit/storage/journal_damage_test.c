@@ -34,7 +34,7 @@ static void a_tail_torn_at_any_byte_is_cut_at_a_record_and_stays_cut(void)
 
         memcpy(torn, whole, FIRST);
         memset(torn + PL_JOURNAL_DATA_OFFSET + cut, 0xA5, to - cut);
-        write_segment(1, torn, FIRST, 0);
+        tear_segment(1, torn, FIRST, 0);
         journal = reopen(NULL, &seen);
         CHECK_MSG(seen.count == kept, "cut at %d: %zu", (int)cut, seen.count);
         put(journal, 77, 40);
@@ -54,13 +54,14 @@ static void a_hole_in_the_last_batch_hides_what_follows_for_ever(void)
 
     write_two_batches(journal, &from, &to);
     pl_journal_close(journal);
-    write_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + from);
+    tear_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + from);
     journal = reopen(NULL, &seen);
     CHECK(seen.count == 3);
     put(journal, 44, 40); /* as long as what was lost: 5 follows it on disk, whole and sound */
     flush(journal);
     journal = reopen(journal, &seen);
     CHECK(seen.count == 4 && seen.ids[3] == 44);
+    CHECK(pl_journal_torn_bytes(journal) == 0); /* 5 and 6 are not reported again */
     pl_journal_close(journal);
 }
 
@@ -79,7 +80,7 @@ static void an_opening_that_was_cut_itself_leaves_nothing_to_the_next(void)
     put(journal, 3, 40);
     flush(journal);
     pl_journal_close(journal);
-    write_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + at);
+    tear_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + at);
     journal = reopen(NULL, &seen); /* must not call itself by the number that 3 bears */
     CHECK(seen.count == 1);
     put(journal, 4, 40);
@@ -101,12 +102,29 @@ static void a_scan_changes_nothing_and_names_the_torn_tail(void)
     pl_journal_close(journal);
     CHECK(pl_journal_verify(&fault.disk, dir.path, NULL, NULL, &extent, NULL) == 0);
     CHECK(extent.start == 0 && extent.end == to && extent.records == 6 && extent.torn_bytes == 0);
-    write_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + from);
+    tear_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + from);
     read_segment(1, before, FIRST);
     CHECK(pl_journal_verify(&fault.disk, dir.path, NULL, NULL, &extent, NULL) == 0);
     CHECK(extent.end == from && extent.records == 3 && extent.torn_bytes > 0);
     read_segment(1, after, FIRST);
     CHECK(memcmp(before, after, FIRST) == 0);
+}
+
+static void a_torn_record_is_reported_if_its_position_was_written(void)
+{
+    static const char zeros[96];
+
+    for (size_t kept = 0; kept < sizeof zeros; kept += 8) {
+        struct pl_journal *journal = create();
+        uint64_t from, to, expected = kept >= 56 ? 96 : kept >= 40 ? 56 : 0;
+
+        write_two_batches(journal, &from, &to);
+        pl_journal_close(journal);
+        tear_segment(1, zeros, 96 - kept, PL_JOURNAL_DATA_OFFSET + to - 96 + kept);
+        journal = reopen(NULL, NULL);
+        CHECK_MSG(pl_journal_torn_bytes(journal) == expected, "%zu bytes were kept", kept);
+        pl_journal_close(journal);
+    }
 }
 
 /* ---- Damage ---- */
@@ -123,6 +141,7 @@ static void a_flipped_bit_in_what_is_known_durable_is_never_cut(void)
     CHECK(pl_journal_mark(journal) == 0);
     CHECK(pl_journal_end(journal) == pl_journal_durable(journal)); /* and need not be said twice */
     pl_journal_close(journal);
+    CHECK(unlink(durable_path()) == 0); /* the records alone must show it */
     read_segment(1, whole, FIRST);
     for (uint64_t at = PL_JOURNAL_DATA_OFFSET; at < PL_JOURNAL_DATA_OFFSET + to; at++) {
         struct pl_reason why = { 0 };
@@ -134,26 +153,6 @@ static void a_flipped_bit_in_what_is_known_durable_is_never_cut(void)
         write_segment(1, &whole[at], 1, at);
     }
     CHECK(open_result(NULL) == 0);
-}
-
-static void the_mark_survives_the_loss_of_the_last_records_block(void)
-{
-    static const char zeros[4096];
-
-    for (size_t bytes = 8; bytes <= sizeof zeros + 64; bytes += 8) {
-        struct pl_journal *journal = create();
-        uint64_t last_block;
-
-        put(journal, 1, bytes);
-        flush(journal);
-        last_block = (pl_journal_end(journal) - 1) / sizeof zeros * sizeof zeros;
-        CHECK(pl_journal_mark(journal) == 0);
-        flush(journal);
-        CHECK(pl_journal_end(journal) < last_block + sizeof zeros + 2 * pl_journal_record_bytes(0));
-        pl_journal_close(journal);
-        write_segment(1, zeros, sizeof zeros, PL_JOURNAL_DATA_OFFSET + last_block);
-        CHECK_MSG(open_result(NULL) == PL_ECORRUPT, "a record of %zu bytes", bytes);
-    }
 }
 
 static void a_flipped_bit_in_a_header_is_never_overlooked(void)
@@ -309,8 +308,8 @@ int main(void)
     RUN(a_hole_in_the_last_batch_hides_what_follows_for_ever);
     RUN(an_opening_that_was_cut_itself_leaves_nothing_to_the_next);
     RUN(a_scan_changes_nothing_and_names_the_torn_tail);
+    RUN(a_torn_record_is_reported_if_its_position_was_written);
     RUN(a_flipped_bit_in_what_is_known_durable_is_never_cut);
-    RUN(the_mark_survives_the_loss_of_the_last_records_block);
     RUN(a_flipped_bit_in_a_header_is_never_overlooked);
     RUN(a_bad_record_in_an_earlier_segment_is_damage_and_can_be_cut);
     RUN(a_missing_segment_is_damage_and_can_be_cut);

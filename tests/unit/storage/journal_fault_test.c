@@ -58,24 +58,6 @@ static void a_full_disk_stops_puts_keeps_deletes_and_passes(void)
     pl_journal_close(journal);
 }
 
-static void a_mark_is_not_repeated_in_the_reserve(void)
-{
-    struct pl_journal *journal = create();
-    uint64_t end;
-
-    fill_segments(journal, 30);
-    fault.free_bytes = 1000;
-    while (try_put(journal, 1, 1000, PL_JOURNAL_GROW, NULL) == 0)
-        flush(journal);
-    CHECK(try_put(journal, 2, 1000, PL_JOURNAL_SHRINK, NULL) == 0);
-    flush(journal);
-    end = pl_journal_end(journal);
-    CHECK(pl_journal_mark(journal) == 0);
-    CHECK(pl_journal_end(journal) == end + pl_journal_record_bytes(0));
-    flush(journal);
-    pl_journal_close(journal);
-}
-
 static void a_disk_that_was_full_for_a_large_record_has_room_again(void)
 {
     struct pl_journal *journal = create();
@@ -275,7 +257,6 @@ int main(void)
     dir = scratch_dir_make();
     RUN(a_failed_sync_is_final);
     RUN(a_full_disk_stops_puts_keeps_deletes_and_passes);
-    RUN(a_mark_is_not_repeated_in_the_reserve);
     RUN(a_disk_that_was_full_for_a_large_record_has_room_again);
     RUN(held_room_is_there_on_a_full_disk);
     RUN(a_lack_of_descriptors_is_no_failed_disk);

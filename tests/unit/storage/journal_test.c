@@ -181,7 +181,7 @@ static void at_most_two_spares_are_kept(void)
     CHECK(pl_disk_list(&fault.disk, dir.path, &names, NULL) == 0);
     for (size_t i = 0; i < names.count; i++)
         spares += strstr(names.names[i], ".reserve") != NULL;
-    CHECK(spares == 2 && names.count == 3);
+    CHECK(spares == 2 && names.count == 4); /* with the live segment and the file `durable` */
     pl_names_deinit(&names);
     pl_journal_close(journal);
 }

@@ -156,6 +156,21 @@ static inline bool exists(uint64_t number, const char *suffix)
     return there;
 }
 
+static inline const char *durable_path(void)
+{
+    static char path[sizeof dir.path + 16];
+
+    snprintf(path, sizeof path, "%s/durable", dir.path);
+    return path;
+}
+
+/* A write can be torn only before its sync has ended, when the file `durable` does not cover it yet. */
+static inline void tear_segment(uint64_t number, const char *bytes, size_t len, size_t offset)
+{
+    CHECK(truncate(durable_path(), 0) == 0);
+    write_segment(number, bytes, len, offset);
+}
+
 static inline int open_result(struct pl_reason *why)
 {
     struct pl_journal_options o = options();
