@@ -76,16 +76,30 @@ static int write_position(const struct pl_journal_files *files, struct pl_file *
     return pl_disk_write(files->disk, file, bytes, sizeof bytes, 0, why);
 }
 
+/* The disk may have room for the file by now. If it has none, the file stays closed for the next attempt. */
+static int open_late(const struct pl_journal_files *files, struct pl_journal_durable_file *durable,
+                     struct pl_reason *why)
+{
+    struct pl_reason failure = { 0 };
+    int rc;
+
+    (void)pl_journal_durable_open(files, durable, NULL);
+    if (durable->file == NULL)
+        return 0;
+    rc = pl_disk_sync_names(files->disk, files->names, &failure);
+    if (rc != 0)
+        pl_journal_durable_close(files, durable);
+    return report_unless(rc == PL_EFULL, rc, &failure, why);
+}
+
 int pl_journal_durable_write(const struct pl_journal_files *files, struct pl_journal_durable_file *durable,
                              uint64_t position, bool must_sync, struct pl_reason *why)
 {
     struct pl_reason failure;
-    int rc;
+    int rc = durable->file == NULL && must_sync ? open_late(files, durable, why) : 0;
 
-    if (durable->file == NULL && must_sync)
-        (void)pl_journal_durable_open(files, durable, NULL); /* the disk may have room for it by now */
     if (durable->file == NULL || position == durable->synced)
-        return 0;
+        return rc;
     failure.text[0] = '\0';
     rc = write_position(files, durable->file, position, &failure);
     if (rc == 0)

@@ -194,9 +194,10 @@ static int open_on_full_disk(void *state, const char *path, int flags, struct pl
     return flags & PL_DISK_CREATE ? PL_EFULL : fault.disk.open(state, path, flags, file, why);
 }
 
-static void the_file_is_created_when_a_full_disk_has_room_again(void)
+/* The disk was too full for the file when the journal was opened, and has room now. */
+static struct pl_journal *open_without_the_file(void)
 {
-    struct pl_disk disk;
+    static struct pl_disk disk;
     struct pl_journal_options o = { .disk = &disk };
     struct pl_journal *journal;
 
@@ -206,11 +207,46 @@ static void the_file_is_created_when_a_full_disk_has_room_again(void)
     disk.open = open_on_full_disk;
     CHECK(pl_journal_open(dir.path, &o, NULL, NULL, &journal, NULL) == 0);
     disk = fault.disk;
+    return journal;
+}
+
+static void the_file_is_created_when_a_full_disk_has_room_again(void)
+{
+    struct pl_journal *journal = open_without_the_file();
+
     CHECK(pl_journal_mark(journal) == 0);
     flush(journal);
     pl_journal_close(journal);
     erase_from(0);
     CHECK(verify() == PL_ECORRUPT);
+}
+
+static int flush_with_the_file(struct pl_journal *journal, uint64_t id)
+{
+    pl_journal_schedule_durable_file(journal);
+    put(journal, id, 40);
+    return try_flush(journal);
+}
+
+static void the_name_of_a_late_file_is_synced_until_that_succeeds(void)
+{
+    struct pl_journal *journal = open_without_the_file();
+
+    fault_disk_fail(&fault, FAULT_SYNC_DIR, 1, false, PL_EFULL);
+    for (uint64_t id = 2; id <= 4; id++)
+        CHECK(flush_with_the_file(journal, id) == 0);
+    CHECK(fault.failures == 1 && fault.count == 2);
+    pl_journal_close(journal);
+}
+
+static void a_failed_sync_of_that_name_stops_the_journal(void)
+{
+    struct pl_journal *journal = open_without_the_file();
+
+    fault_disk_fail(&fault, FAULT_SYNC_DIR, 1, false, PL_EIO);
+    CHECK(flush_with_the_file(journal, 2) == PL_EIO && pl_journal_failed(journal));
+    pl_journal_close(journal);
+    CHECK(fault.open_files == 0);
 }
 
 static void the_error_of_an_unreadable_file_says_what_to_do(void)
@@ -258,6 +294,8 @@ int main(void)
     RUN(a_read_only_journal_opens_with_an_outdated_file_or_none);
     RUN(a_failed_write_of_the_file_stops_the_journal_unless_the_disk_is_full);
     RUN(the_file_is_created_when_a_full_disk_has_room_again);
+    RUN(the_name_of_a_late_file_is_synced_until_that_succeeds);
+    RUN(a_failed_sync_of_that_name_stops_the_journal);
     RUN(the_error_of_an_unreadable_file_says_what_to_do);
     RUN(the_file_is_synced_only_when_scheduled_with_a_mark_and_at_the_end);
     scratch_dir_remove(&dir);
