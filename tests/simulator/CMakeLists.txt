@@ -88,14 +88,18 @@ foreach(archive ${archives})
           $<TARGET_FILE:shard_simulator> ${archive})
 endforeach()
 
-# Faults of the engine that need a whole cluster to show.
+# Faults of the engine that need a whole cluster to show. Each starts at the seed that is given, or at 1.
 function(pl_shard_simulator_mutant name)
+  set(first_seed 1)
+  if(ARGC GREATER 1)
+    set(first_seed ${ARGV1})
+  endif()
   pl_mutant_program(shards_${name} shard_simulator $<TARGET_OBJECTS:planted_${name}>)
-  pl_must_fail(shards_${name} shards_${name} 1000 1)
+  pl_must_fail(shards_${name} shards_${name} 1000 ${first_seed})
 endfunction()
 pl_shard_simulator_mutant(stored_is_committed)
 pl_shard_simulator_mutant(cut_ignored)
-pl_shard_simulator_mutant(end_is_applied)
+pl_shard_simulator_mutant(end_is_applied 4) # an earlier seed stops at an assertion of the server
 pl_shard_simulator_mutant(no_journal_sync)
 pl_shard_simulator_mutant(read_before_whole)
 pl_shard_simulator_mutant(vote_trimmed)
