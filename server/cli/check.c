@@ -90,8 +90,8 @@ static int check_journal(struct check *check, const char *dir, cJSON *shard, str
     pl_json_add_number(part, "start", extent.start);
     pl_json_add_number(part, "end", extent.end);
     pl_json_add_number(part, "records", extent.records);
-    pl_json_add_number(part, "torn_bytes", extent.torn_bytes);
-    if (extent.lacks_durable_file)
+    pl_json_add_number(part, "torn_bytes", extent.tail.torn_bytes);
+    if (extent.tail.lacks_durable_file)
         pl_json_add_bool(part, "end_unverified", true);
     return 0;
 }

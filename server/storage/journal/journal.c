@@ -40,10 +40,9 @@ struct batch {
     struct cut *cuts;
     size_t cut_count;
     size_t cut_capacity;
-    uint64_t first;   /* position of its first byte */
-    uint64_t durable; /* the `durable` that its records will have */
-    uint64_t
-        data_end; /* end of the last record, here or earlier, that is no MARK: losing a MARK loses nothing */
+    uint64_t first;    /* position of its first byte */
+    uint64_t durable;  /* the `durable` that its records will have */
+    uint64_t data_end; /* end of the journal's last record that is no MARK: losing a MARK loses nothing */
     bool sync;
     bool syncs_durable_file;
 };
@@ -69,8 +68,7 @@ struct pl_journal {
     uint64_t plan_room;  /* what still fits into the segment where the next record goes */
     uint64_t plan_bytes; /* that segment's size */
     uint64_t held;       /* of that room: see pl_journal_hold() */
-    uint64_t torn_bytes;
-    bool lacked_durable_file;
+    struct pl_journal_tail tail_at_open;
     bool is_durable_file_due; /* the next batch that is synced also syncs that file */
 
     struct pl_journal_segment current;           /* the sync worker's: what it writes to */
@@ -390,14 +388,9 @@ uint64_t pl_journal_end(const struct pl_journal *journal)
     return journal->end;
 }
 
-uint64_t pl_journal_torn_bytes(const struct pl_journal *journal)
+struct pl_journal_tail pl_journal_tail_at_open(const struct pl_journal *journal)
 {
-    return journal->torn_bytes;
-}
-
-bool pl_journal_lacked_durable_file(const struct pl_journal *journal)
-{
-    return journal->lacked_durable_file;
+    return journal->tail_at_open;
 }
 
 bool pl_journal_failed(const struct pl_journal *journal)
@@ -703,8 +696,7 @@ static int resume(struct pl_journal *journal, const struct pl_journal_contents *
         last->bytes < journal->pool.segment_bytes ? last->bytes : journal->pool.segment_bytes;
     journal->said = contents->durable;
     journal->unsaid = contents->end;
-    journal->torn_bytes = contents->torn_bytes;
-    journal->lacked_durable_file = contents->lacks_durable_file;
+    journal->tail_at_open = contents->tail;
     rc = stand_at(journal, contents->end);
     if (rc == 0 && contents->ended)
         journal->plan_room = 0; /* it has its END: the first record begins the next segment */

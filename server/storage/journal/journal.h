@@ -95,13 +95,18 @@ int pl_journal_open(const char *dir, const struct pl_journal_options *options, p
 /** Records that were not sealed and ended are dropped. Nothing may be in flight on a worker. NULL is allowed. */
 void pl_journal_close(struct pl_journal *journal);
 
+/** What a scan found after the last good record. */
+struct pl_journal_tail {
+    uint64_t torn_bytes;     /* at least so many were written there, but not acknowledged */
+    bool lacks_durable_file; /* it is missing or damaged, so a loss of the last records would not show */
+};
+
 /** What a scan found. */
 struct pl_journal_extent {
     uint64_t start; /* first position there is */
     uint64_t end;   /* one past the last good record */
     uint64_t records;
-    uint64_t torn_bytes;     /* written behind `end`, at least so many, but not acknowledged: to be cut */
-    bool lacks_durable_file; /* it is missing or damaged, so a loss of the last records would not show */
+    struct pl_journal_tail tail;
 };
 
 /**
@@ -192,11 +197,8 @@ uint64_t pl_journal_written(const struct pl_journal *journal);
 /** Where the next record will begin. */
 uint64_t pl_journal_end(const struct pl_journal *journal);
 
-/** At least so many bytes of an incomplete write were cut off when the journal was opened. */
-uint64_t pl_journal_torn_bytes(const struct pl_journal *journal);
-
-/** True if the file `durable` was missing or damaged when the journal was opened. */
-bool pl_journal_lacked_durable_file(const struct pl_journal *journal);
+/** The tail that pl_journal_open() found, and cut off. */
+struct pl_journal_tail pl_journal_tail_at_open(const struct pl_journal *journal);
 
 /** True once a write or a sync has failed. */
 bool pl_journal_failed(const struct pl_journal *journal);

@@ -217,7 +217,7 @@ static int judge_tail(struct scan *scan, size_t i, uint64_t offset)
         return rc;
     if (durable > contents->end)
         return bad_record(scan, i, offset, durable);
-    contents->torn_bytes = torn_bytes;
+    contents->tail.torn_bytes = torn_bytes;
     return 0;
 }
 
@@ -298,7 +298,7 @@ static int scan_all(struct scan *scan)
         rc = with_file(scan, i, scan_records);
     if (rc == 0 && scan->contents->ended && scan->durable > scan->contents->end)
         rc = missing_segment(scan, scan->contents->segment_count);
-    scan->contents->lacks_durable_file = scan->durable == 0 && scan->contents->end > 0;
+    scan->contents->tail.lacks_durable_file = scan->durable == 0 && scan->contents->end > 0;
     return rc;
 }
 
@@ -340,8 +340,7 @@ int pl_journal_verify(const struct pl_disk *disk, const char *dir, pl_journal_vi
             .start = contents.start,
             .end = contents.end,
             .records = contents.records,
-            .torn_bytes = contents.torn_bytes,
-            .lacks_durable_file = contents.lacks_durable_file,
+            .tail = contents.tail,
         };
     pl_journal_contents_deinit(&contents);
     return rc;

@@ -18,9 +18,8 @@ struct pl_journal_contents {
     uint64_t end;     /* one past the last good record */
     uint64_t durable; /* highest in any good record; not beyond `end` */
     uint64_t records;
-    uint64_t torn_bytes;
-    bool lacks_durable_file; /* as in pl_journal_extent */
-    bool ended;              /* the last segment has its END: the next one has not begun */
+    struct pl_journal_tail tail;
+    bool ended; /* the last segment has its END: the next one has not begun */
     /* With PL_ECORRUPT, where the damage begins: the segments before `damaged` are whole, and that one up to
      * the file offset `damaged_offset` (0: nothing of it). */
     size_t damaged;

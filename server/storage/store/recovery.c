@@ -52,16 +52,16 @@ static int visit(void *arg, const struct pl_journal_record *record)
 static void report_journal_end(const struct recovery *r)
 {
     const struct pl_journal *journal = r->done.journal;
+    struct pl_journal_tail tail = pl_journal_tail_at_open(journal);
 
-    if (pl_journal_torn_bytes(journal) > 0)
+    if (tail.torn_bytes > 0)
         pl_log(r->options.logger, PL_LOG_WARN, "dropped an incomplete write",
                "journal=%s position=%" PRIu64 " bytes=%" PRIu64, r->journal_path, pl_journal_end(journal),
-               pl_journal_torn_bytes(journal));
-    if (pl_journal_lacked_durable_file(journal))
+               tail.torn_bytes);
+    if (tail.lacks_durable_file)
         pl_log(r->options.logger, PL_LOG_WARN, "cannot verify the end of the journal",
                "%s/durable is missing or damaged. That is expected once after an upgrade or a cut of the "
-               "journal. "
-               "Otherwise, check the disk and your latest writes",
+               "journal. Otherwise, check the disk and your latest writes",
                r->journal_path);
 }
 

@@ -61,7 +61,7 @@ static void a_hole_in_the_last_batch_hides_what_follows_for_ever(void)
     flush(journal);
     journal = reopen(journal, &seen);
     CHECK(seen.count == 4 && seen.ids[3] == 44);
-    CHECK(pl_journal_torn_bytes(journal) == 0); /* 5 and 6 are not reported again */
+    CHECK(pl_journal_tail_at_open(journal).torn_bytes == 0); /* 5 and 6 are not reported again */
     pl_journal_close(journal);
 }
 
@@ -101,11 +101,11 @@ static void a_scan_changes_nothing_and_names_the_torn_tail(void)
     write_two_batches(journal, &from, &to);
     pl_journal_close(journal);
     CHECK(pl_journal_verify(&fault.disk, dir.path, NULL, NULL, &extent, NULL) == 0);
-    CHECK(extent.start == 0 && extent.end == to && extent.records == 6 && extent.torn_bytes == 0);
+    CHECK(extent.start == 0 && extent.end == to && extent.records == 6 && extent.tail.torn_bytes == 0);
     tear_segment(1, zeros, 96, PL_JOURNAL_DATA_OFFSET + from);
     read_segment(1, before, FIRST);
     CHECK(pl_journal_verify(&fault.disk, dir.path, NULL, NULL, &extent, NULL) == 0);
-    CHECK(extent.end == from && extent.records == 3 && extent.torn_bytes > 0);
+    CHECK(extent.end == from && extent.records == 3 && extent.tail.torn_bytes > 0);
     read_segment(1, after, FIRST);
     CHECK(memcmp(before, after, FIRST) == 0);
 }
@@ -122,7 +122,7 @@ static void a_torn_record_is_reported_if_its_position_was_written(void)
         pl_journal_close(journal);
         tear_segment(1, zeros, 96 - kept, PL_JOURNAL_DATA_OFFSET + to - 96 + kept);
         journal = reopen(NULL, NULL);
-        CHECK_MSG(pl_journal_torn_bytes(journal) == expected, "%zu bytes were kept", kept);
+        CHECK_MSG(pl_journal_tail_at_open(journal).torn_bytes == expected, "%zu bytes were kept", kept);
         pl_journal_close(journal);
     }
 }
