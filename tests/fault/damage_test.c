@@ -362,7 +362,7 @@ static bool check_says_ok(const char *path, bool *honest)
     struct pl_buf report = { 0 };
     struct pl_reason why = { { 0 } };
     int rc = pl_check_directory(path, &report, &why);
-    bool says_ok = memmem(report.data, report.len, "\"ok\":true", 9) != NULL;
+    bool says_ok = report.len > 0 && memmem(report.data, report.len, "\"ok\":true", 9) != NULL;
 
     *honest = says_ok == (rc == 0) && (rc == 0 || strlen(why.text) > 10);
     if (rc != 0)
