@@ -61,7 +61,8 @@ static void check_record(struct region *region, const struct pl_stream_record *r
     if (world->steps_clocks || !record->has_new || !pl_item_find(record->new, pl_str("Id"), &new) ||
         !pl_number_decode_natural(new.payload, &id))
         return;
-    if (pl_backlog_wants(&by_default, record) && ++world->writes[id].runs > 1)
+    /* Without the regions, it does not want the writes that a rejoin brings back, which only become dead letters. */
+    if (pl_backlog_wants(NULL, &by_default, record) && ++world->writes[id].runs > 1)
         REGION_FAIL(world, "a trigger runs twice for write %lld", (long long)id);
     if (!record->has_old || !pl_item_find(record->new, pl_str("Seen"), &seen) ||
         !pl_item_find(record->old, pl_str("Id"), &old) || !pl_number_decode_natural(old.payload, &old_id))

@@ -3,14 +3,24 @@
 
 #include "engine/records/progress.h"
 
-bool pl_backlog_wants(const struct pl_trigger *trigger, const struct pl_stream_record *record)
+/* A restore has lost what the triggers did for such a write, and no other region's trigger has done it instead. */
+static bool is_own_write_back(const struct pl_global *global, const struct pl_stream_origin *origin)
+{
+    return origin->is_from_rejoin && global != NULL && origin->region.len > 0 &&
+           pl_bytes_equal(origin->region, pl_global_own_region(global));
+}
+
+bool pl_backlog_wants(const struct pl_global *global, const struct pl_trigger *trigger,
+                      const struct pl_stream_record *record)
 {
     if (record->at_ms < trigger->created_ms)
         return false;
     /* The lost write was made here, whatever kind of write has won. */
     if (record->origin.is_conflict && trigger->on_conflict)
         return true;
-    if (pl_actor_is_raw(record->actor) || (record->origin.is_remote && !trigger->from_all))
+    if (pl_actor_is_raw(record->actor))
+        return false;
+    if (record->origin.is_remote && !trigger->from_all && !is_own_write_back(global, &record->origin))
         return false;
     switch (record->event) {
     case PL_STREAM_INSERT:
@@ -80,7 +90,7 @@ int pl_backlog_find_first(const struct pl_stream_walk *walk, const struct pl_tab
         least = checkpoints[i] < least ? checkpoints[i] : least;
     for (rc = pl_stream_seek(walk, least + 1, out); rc == 0 && out->sequence <= last;
          rc = pl_stream_next(walk, out)) {
-        if (!pl_backlog_wants(trigger, out))
+        if (!pl_backlog_wants(table->global, trigger, out))
             continue;
         rc = pl_backlog_slot(table, parallel, out, &scratch, &slot);
         if (rc != 0 || out->sequence > checkpoints[slot])

@@ -11,9 +11,11 @@
 
 /**
  * False when the trigger does not handle this kind of record, or was declared after it, and for a raw write. Also false for
- * another region's write, unless the trigger asks for those, or for the conflict that the write has caused.
+ * another region's write, unless the trigger asks for those, or for the conflict that the write has caused. A write that this
+ * region made before a restore, and that a rejoin has brought back, is wanted. `global` is the table's, and may be NULL.
  */
-bool pl_backlog_wants(const struct pl_trigger *trigger, const struct pl_stream_record *record);
+bool pl_backlog_wants(const struct pl_global *global, const struct pl_trigger *trigger,
+                      const struct pl_stream_record *record);
 
 /** The one of `parallel` slots that a record belongs to, by its partition key. PL_ENOMEM. */
 int pl_backlog_slot(const struct pl_table *table, uint32_t parallel, const struct pl_stream_record *record,

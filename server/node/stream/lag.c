@@ -17,7 +17,7 @@ static int count_record(const struct pl_trigger_source *source, const struct pl_
     uint8_t slot;
     int rc = 0;
 
-    if (!pl_backlog_wants(&source->trigger, record))
+    if (!pl_backlog_wants(source->table->global, &source->trigger, record))
         return 0;
     rc = pl_backlog_slot(source->table, source->trigger.parallel, record, scratch, &slot);
     if (rc != 0 || record->sequence <= positions[slot])

@@ -166,9 +166,16 @@ static bool is_too_old(const struct pl_lane *lane, const struct pl_stream_record
     return max_age_s >= 0 && pl_trusted_clock_age_ms(lane->trust, record->at_ms, wall_ms) > max_age_s * 1000;
 }
 
+/*
+ * Without `from_all`, a remote record is a conflict, or this region's own write that a rejoin has brought back. The trigger has
+ * probably handled that write, and the record may combine it with others. So only an operator can tell whether it should run.
+ */
 static bool may_be_delivered_twice(const struct pl_lane *lane, const struct pl_stream_record *record)
 {
-    return record->origin.is_from_rejoin && lane->rules->deliver;
+    const struct pl_stream_origin *origin = &record->origin;
+
+    return origin->is_from_rejoin &&
+           (lane->rules->deliver || (origin->is_remote && !origin->is_conflict && !lane->rules->from_all));
 }
 
 /* True when the record cannot be handled, which is known without running it. */
@@ -194,7 +201,7 @@ static bool gives_up(struct pl_lane *lane, int64_t wall_ms)
     } else if (may_be_delivered_twice(lane, front)) {
         pl_reason_set(keep_error(lane), 0, PL_STREAM_REJOIN_ERROR);
         while (i < lane->count && i - lane->first < PL_LANE_LOST_MAX &&
-               records[i].record.origin.is_from_rejoin)
+               may_be_delivered_twice(lane, &records[i].record))
             i++;
     } else if (lane->attempts == 0) {
         pl_reason_set(keep_error(lane), 0, "the record is older than max_age_s, which is %lld",

@@ -223,7 +223,7 @@ static int pass_done(struct pl_trigger_context *context, const struct pl_trigger
     if (rc == 0)
         rc = pl_stream_seek(&walk, *done + 1, &record);
     for (int i = 0; rc == 0 && i < PIECE_RECORDS; i++) {
-        bool wanted = pl_backlog_wants(&before->trigger, &record);
+        bool wanted = pl_backlog_wants(before->table->global, &before->trigger, &record);
 
         if (wanted)
             rc = pl_backlog_slot(before->table, before->trigger.parallel, &record, &context->scratch, &slot);

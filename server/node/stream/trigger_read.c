@@ -45,7 +45,7 @@ static int take_record(struct pl_trigger_context *context, const struct pl_trigg
                        struct pl_trigger_lane *at, const struct pl_stream_record *record,
                        struct pl_bytes value, struct piece *piece)
 {
-    bool wanted = pl_backlog_wants(at->lane.rules, record);
+    bool wanted = pl_backlog_wants(source->table->global, at->lane.rules, record);
     uint8_t slot = at->slot;
     int rc = wanted
                  ? pl_backlog_slot(source->table, source->trigger.parallel, record, &context->scratch, &slot)

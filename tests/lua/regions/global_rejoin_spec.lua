@@ -107,6 +107,7 @@ describe("triggers that had run after the backup from which their region rejoins
     hooks = [[return { table = "Hooks", partition_key = "Name:S" }]],
     mails = [[return { table = "Mails", partition_key = "Name:S", regions = { "us", "eu" } }]],
     copies = [[return { table = "Copies", partition_key = "Name:S" }]],
+    counts = [[return { table = "Counts", partition_key = "Name:S" }]],
     users = [[
       local function add_to(name)
         return function(records, db)
@@ -116,6 +117,7 @@ describe("triggers that had run after the backup from which their region rejoins
       return { table = "Users", partition_key = "Name:S", stream = "keys_only", regions = { "us", "eu" }, triggers = {
         mail = { from = "all", region = "us", run = add_to "Mails" },
         copy = { from = "all", region = "us", run = add_to "Copies" },
+        count = { run = add_to "Counts" },
         hook = { from = "all", region = "us", deliver = function(r, db)
           assert(r.keys.Name ~= "pending" or db:get("Hooks", { Name = "ready" }), "not ready")
           add_to "Hooks" ({ r }, db)
@@ -143,6 +145,33 @@ describe("triggers that had run after the backup from which their region rejoins
     sign_up "missed"
     wait_for("us", "REGION REJOIN Users DISCARD", "OK")
     for _, name in ipairs { "Mails", "Copies", "Hooks" } do expect(name, 1) end
+  end)
+
+  it("keep the region's own writes that come back as dead letters, and no others", function()
+    local function letters() return select(2, ask("us", "DEADLETTERS Users/count")) end
+    wait_for("us", 'PUT Users {"Name":"saved"}', "OK")
+    expect("Counts", 1)
+    assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
+    for i = 1, 5 do wait_for("us", ('PUT Users {"Name":"own-%d"}'):format(i), "OK") end
+    sign_up "foreign"
+    wait_for("eu", "COUNT Users", '"count":7')
+    cluster.stop "us"
+    server.remove(folder .. "/us")
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/backup", folder .. "/us")))
+    assert(regions.start_node "us")
+    wait_for("us", "REGION REJOIN Users DISCARD", "OK")
+    assert.are.equal(0, select(2, regions.command("us", "wait", "Users")))
+    assert.are.equal("OK", ask("us", 'PUT Users {"Name":"later"}'))
+
+    expect("Counts", 2)
+    assert.are.equal(5, #letters())
+    for _, letter in ipairs(letters()) do
+      says(letter, "the table has rejoined")
+      says(letter, "own-")
+    end
+    says(ask("us", "DEADLETTERS Users/count REPLAY ALL"), "OK")
+    expect("Counts", 7)
+    expect("Counts FILTER Times > 1", 0)
   end)
 
   it("do not deliver again what was pending in the backup", function()

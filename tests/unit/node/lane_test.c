@@ -373,14 +373,14 @@ static void records_of_others_are_passed_over(void)
     rig.rules.on_modify = false;
     rig.rules.created_ms = rig.wall_ms;
     record = record_of(&rig, 1);
-    CHECK(pl_backlog_wants(&rig.rules, &record));
+    CHECK(pl_backlog_wants(NULL, &rig.rules, &record));
     record.event = PL_STREAM_REMOVE;
-    CHECK(pl_backlog_wants(&rig.rules, &record));
+    CHECK(pl_backlog_wants(NULL, &rig.rules, &record));
     record.event = PL_STREAM_MODIFY;
-    CHECK(!pl_backlog_wants(&rig.rules, &record));
+    CHECK(!pl_backlog_wants(NULL, &rig.rules, &record));
     record.event = PL_STREAM_INSERT;
     record.at_ms--;
-    CHECK(!pl_backlog_wants(&rig.rules, &record));
+    CHECK(!pl_backlog_wants(NULL, &rig.rules, &record));
     pl_lane_looked(&rig.lane, 7, 7);
     rig.applied = 7;
     CHECK(rig.lane.position == 7 && next(&rig) == PL_LANE_IDLE);
@@ -392,17 +392,32 @@ static void a_write_of_another_region_is_wanted_only_on_request(void)
     struct pl_trigger rules = { .on_modify = true, .region = pl_str("us") }, elsewhere;
     struct pl_stream_record record = { .event = PL_STREAM_MODIFY, .origin.is_remote = true };
 
-    CHECK(!pl_backlog_wants(&rules, &record));
+    CHECK(!pl_backlog_wants(NULL, &rules, &record));
     rules.from_all = true;
-    CHECK(pl_backlog_wants(&rules, &record));
+    CHECK(pl_backlog_wants(NULL, &rules, &record));
     elsewhere = pl_lane_rules(&rules, pl_str("eu"));
-    CHECK(!pl_backlog_wants(&elsewhere, &record));
+    CHECK(!pl_backlog_wants(NULL, &elsewhere, &record));
     CHECK(pl_lane_rules(&rules, pl_str("us")).on_modify && pl_lane_rules(&rules, pl_str("")).on_modify);
 
     record.actor = PL_ACTOR_RAW;
     record.origin.is_conflict = true;
-    CHECK(!pl_backlog_wants(&rules, &record));
-    CHECK(pl_backlog_wants(&(struct pl_trigger){ .on_conflict = true }, &record));
+    CHECK(!pl_backlog_wants(NULL, &rules, &record));
+    CHECK(pl_backlog_wants(NULL, &(struct pl_trigger){ .on_conflict = true }, &record));
+}
+
+static void an_own_write_that_a_rejoin_brings_back_is_wanted(void)
+{
+    struct pl_incarnation own = { .id = 7, .region = pl_str("us") };
+    struct pl_global global = { .own = own.id, .incarnations = &own, .incarnation_count = 1 };
+    struct pl_trigger rules = { .on_modify = true };
+    struct pl_stream_record record = { .event = PL_STREAM_MODIFY,
+                                       .origin = { .region = pl_str("us"), .is_remote = true } };
+
+    CHECK(!pl_backlog_wants(&global, &rules, &record));
+    record.origin.is_from_rejoin = true;
+    CHECK(pl_backlog_wants(&global, &rules, &record));
+    record.origin.region = pl_str("eu");
+    CHECK(!pl_backlog_wants(&global, &rules, &record));
 }
 
 static void a_batch_is_bounded_in_bytes(void)
@@ -525,6 +540,7 @@ int main(void)
     RUN(what_left_no_trace_moves_the_checkpoint_only_now_and_then);
     RUN(records_of_others_are_passed_over);
     RUN(a_write_of_another_region_is_wanted_only_on_request);
+    RUN(an_own_write_that_a_rejoin_brings_back_is_wanted);
     RUN(a_batch_is_bounded_in_bytes);
     RUN(random_failures_end_with_every_record_done);
     return test_summary();
