@@ -4,6 +4,7 @@
 #include "cli/transfer/backup_reader.h"
 #include "daemon/membership/roster.h"
 #include "model/json/tree.h"
+#include "node/fence_file.h"
 #include "node/node.h"
 #include "storage/disk/datadir.h"
 #include "storage/journal/journal.h"
@@ -380,10 +381,12 @@ int pl_check_cut_journal(const char *data_path, uint64_t *end, struct pl_reason 
     for (uint32_t i = 0; i < list.count && rc == 0; i++) {
         const char *journal = pl_datadir_journal_path(dir, list.numbers[i]);
         struct pl_journal_extent extent;
+        bool is_damaged = pl_journal_verify(&disk, journal, NULL, NULL, &extent, why) == PL_ECORRUPT;
 
-        if (pl_datadir_facts(dir)->node != 0 &&
-            pl_journal_verify(&disk, journal, NULL, NULL, &extent, why) == PL_ECORRUPT)
+        if (is_damaged && pl_datadir_facts(dir)->node != 0)
             rc = exclude(dir, &exclusion, why);
+        if (rc == 0 && is_damaged && (pl_datadir_features(dir) & PL_FEATURE_GLOBAL_TABLES) != 0)
+            rc = pl_fence_file_create(&disk, data_path, why);
         if (rc == 0)
             rc = pl_salvage(&disk, journal, end, why);
     }

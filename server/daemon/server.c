@@ -474,6 +474,7 @@ static int look_after_pairs(struct server *server)
     for (uint32_t i = 0; rc == 0 && (node = pl_local_pair_node(server->local, i)) != NULL; i++) {
         pl_node_tick_log(node);
         pl_node_tick_clock(node);
+        pl_node_tick_fence(node);
         rc = pl_node_failed(node);
     }
     return rc;
@@ -587,6 +588,7 @@ static void watched(uv_timer_t *timer)
 
     pl_node_tick_log(server->node);
     pl_node_tick_clock(server->node);
+    pl_node_tick_fence(server->node);
     pl_frontend_tick(&server->front);
     pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);

@@ -10,6 +10,7 @@ add_library(pl_model STATIC
   definition_triggers.c
   enforcement.c
   exceeded.c
+  fence.c
   global.c
   instance.c
   item.c

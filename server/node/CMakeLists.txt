@@ -16,6 +16,7 @@ add_library(pl_node STATIC
   discarded.c
   embedded.c
   exposition.c
+  fence_file.c
   host.c
   loader.c
   metrics.c

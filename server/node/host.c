@@ -201,6 +201,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .logger = node->options.logger,
                                         .trust = &node->trust,
                                         .pending_gaps = &node->pending_gaps,
+                                        .fence = &node->fence,
                                         .founders = node->cluster.founders,
                                         .feature_check = node->cluster.feature_check,
                                         .copy_bytes_per_second = node->cluster.copy_bytes_per_second,

@@ -7,6 +7,7 @@
 #include "base/trusted_clock.h"
 #include "model/instance.h"
 #include "node/clock_file.h"
+#include "node/fence_file.h"
 #include "node/host.h"
 #include "node/placement.h"
 #include "node/replica/replica_set.h"
@@ -45,6 +46,8 @@ struct pl_node {
     struct pl_trusted_clock trust;  /* `options.clock` is its view */
     struct pl_pending_gaps pending_gaps;
     struct pl_clock_file clock_file; /* as it is in the data directory */
+    struct pl_fence fence;
+    struct pl_fence_file fence_file;
     struct pl_disk disk;
     struct pl_datadir *dir;
     struct pl_instance instance; /* under `lock`; with its age at `instance_ms`, which is monotonic */

@@ -111,6 +111,9 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
         rc = pl_host_new(node, PL_META_GROUP, &node->host, why);
     if (rc == 0)
         rc = open_dir(node, why);
+    if (rc == 0)
+        rc =
+            pl_fence_file_load(&node->fence_file, &node->disk, pl_datadir_path(node->dir), &node->fence, why);
     if (rc != 0)
         return rc;
     node->partition_count = pl_datadir_facts(node->dir)->partition_count;
@@ -154,6 +157,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pl_hot_keys_set_init(&node->hot_keys);
     pl_search_pool_init(&node->search_pool);
     pl_limiters_init(&node->limiters);
+    pl_fence_init(&node->fence);
     pthread_mutex_init(&node->reloading, NULL);
     pl_watchers_init(&node->watchers);
     pl_replica_set_init(&node->replicas);
@@ -194,8 +198,10 @@ void pl_node_close(struct pl_node *node)
     pl_placement_stop(node->placement);
     pl_host_close(node->host);
     pl_search_pool_deinit(&node->search_pool);
-    if (node->dir != NULL)
+    if (node->dir != NULL) {
         pl_node_write_clock_file(node);
+        pl_node_tick_fence(node);
+    }
     pl_placement_free(node->placement);
     pl_script_log_free(node->script_log);
     pl_script_settings_free(node->script_settings);
@@ -205,6 +211,7 @@ void pl_node_close(struct pl_node *node)
     pl_buf_deinit(&node->applied_ring);
     pl_hot_keys_set_deinit(&node->hot_keys);
     pl_limiters_deinit(&node->limiters);
+    pl_fence_deinit(&node->fence);
     pthread_mutex_destroy(&node->lock);
     pthread_mutex_destroy(&node->reloading);
     pl_watchers_deinit(&node->watchers);
@@ -226,6 +233,16 @@ void pl_node_close(struct pl_node *node)
 void pl_node_tick_log(struct pl_node *node)
 {
     pl_script_log_tick(node->script_log);
+}
+
+struct pl_fence *pl_node_fence(struct pl_node *node)
+{
+    return &node->fence;
+}
+
+void pl_node_tick_fence(struct pl_node *node)
+{
+    pl_fence_file_update(&node->fence_file, &node->disk, pl_datadir_path(node->dir), &node->fence);
 }
 
 uint32_t pl_node_partition_count(const struct pl_node *node)

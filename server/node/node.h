@@ -379,6 +379,12 @@ struct pl_trusted_clock *pl_node_trust(struct pl_node *node);
 /** Call this regularly, from one thread. It notices steps of the clock, and stores doubt for the next start. */
 void pl_node_tick_clock(struct pl_node *node);
 
+/** See model/fence.h. It is good as long as the node is open. */
+struct pl_fence *pl_node_fence(struct pl_node *node);
+
+/** Call this regularly, from one thread. It stores changes of the fence for the next start. */
+void pl_node_tick_fence(struct pl_node *node);
+
 /** Non-zero once a shard has failed for good: the server must exit with status 1 after saying so. */
 int pl_node_failed(struct pl_node *node);
 

@@ -588,6 +588,12 @@ void pl_node_instance(struct pl_node *node, char out[PL_INSTANCE_TEXT_BYTES])
     out[0] = '\0';
 }
 
+struct pl_fence *pl_node_fence(struct pl_node *node)
+{
+    (void)node;
+    return NULL;
+}
+
 struct pl_trusted_clock *pl_node_trust(struct pl_node *node)
 {
     (void)node;

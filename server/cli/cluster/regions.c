@@ -337,7 +337,7 @@ static const struct action actions[] = {
     { "rejoin", "REJOIN", TABLE, "--discard", order, "rejoin TABLE --discard",
       "delete a detached or split table's items, and copy those of the other regions" },
     { "keep", "KEEP", TABLE, "--force", order, "keep TABLE [--force]",
-      "keep a detached table's items, when no other region has the table" },
+      "make a table writable here without the other regions" },
 };
 
 enum { ACTION_COUNT = sizeof actions / sizeof actions[0] };

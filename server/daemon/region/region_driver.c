@@ -381,6 +381,7 @@ int pl_region_driver_new(const struct pl_region_driver_options *options, struct 
         .partition_count = pl_node_partition_count(options->node),
         .clock = pl_trusted_clock_source(pl_node_trust(options->node)),
         .trust = pl_node_trust(options->node),
+        .fence = pl_node_fence(options->node),
         .random = pl_random_system(),
         .logger = options->logger,
         .limits.round_ms = (uint32_t)options->settings->tombstone_round_ms / 2,

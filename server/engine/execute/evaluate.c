@@ -74,10 +74,29 @@ static bool is_free(const struct write *w)
     return w->op->asked.actor == PL_ACTOR_EXPIRY;
 }
 
+/* Expiry and migrations pass the fence. Nobody is told that their writes have succeeded, and other regions make them too. */
+static int admit_to_region(struct write *w)
+{
+    const struct pl_table *table = w->table;
+    enum pl_actor actor = w->op->asked.actor;
+    bool writes = w->op->name != PL_OP_CONDITION_CHECK;
+    int rc = pl_version_admit(table, writes, &w->evaluator->why);
+    struct pl_bytes region;
+
+    if (rc != 0 || !pl_fence_is_up(w->evaluator->fence) || !writes || actor == PL_ACTOR_EXPIRY ||
+        actor == PL_ACTOR_MIGRATION || actor == PL_ACTOR_RAW_MIGRATION ||
+        !pl_fence_blocks(w->evaluator->fence, table->global->own))
+        return rc;
+    region = pl_global_own_region(table->global);
+    return pl_reason_set(&w->evaluator->why, PL_EREGION,
+                         "%.*s in %.*s waits for the other regions, because the journal was cut: write to "
+                         "another region, or see perilune region list",
+                         (int)table->name.len, table->name.data, (int)region.len, region.data);
+}
+
 static int admit(struct write *w)
 {
-    if (w->table->global != NULL &&
-        pl_version_admit(w->table, w->op->name != PL_OP_CONDITION_CHECK, &w->evaluator->why) != 0)
+    if (w->table->global != NULL && admit_to_region(w) != 0)
         return PL_EREGION;
     return is_free(w) ? 0 : pl_admission_write(w->table, &w->evaluator->clock, &w->evaluator->why);
 }

@@ -11,6 +11,7 @@
 #include "engine/records/sequence.h"
 #include "engine/records/write_view.h"
 #include "engine/script/script.h"
+#include "model/fence.h"
 #include "model/operation.h"
 
 struct pl_trusted_clock;
@@ -34,6 +35,7 @@ struct pl_evaluator {
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
     struct pl_history_clock history;       /* gives writes their times */
     struct pl_trusted_clock *trust;        /* of which `clock` is the view; NULL: all regions are believed */
+    struct pl_fence *fence;                /* the node's; may be NULL */
     uint32_t kept_items;                   /* whose expiry arrived far too early; the owner resets it */
     const struct pl_logger *logger;        /* for likely mistakes in items; NULL: none are reported */
     uint64_t ttl_quiet_until_ns[16];       /* of such reports, by the remainder of the table's id */

@@ -2,6 +2,7 @@ add_library(pl_engine_region STATIC
   call.c
   channel.c
   commands.c
+  confirm.c
   flow.c
   identity.c
   lifecycle.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/commands.h"
 
+#include "engine/region/confirm.h"
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
 #include "engine/region/notes.h"
@@ -750,11 +751,22 @@ static void keep_unless_active(struct pl_flow *flow)
                      PL_SHOWN(*silent), PL_SHOWN(flow->name));
 }
 
+static void keep_fenced(struct pl_flow *flow)
+{
+    if (pl_region_is_word(flow->words[0], "FORCE"))
+        pl_region_admit(flow);
+    else
+        pl_flow_fail(flow, PL_EREGION,
+                     PL_REGION_FENCED ". To accept writes that may never be replicated, add FORCE");
+}
+
 void pl_region_serve_keep(struct pl_flow *flow)
 {
     if (pl_flow_lacks_global(flow))
         return;
-    if (flow->table->global->state != PL_GLOBAL_DETACHED && flow->table->global->own != 0)
+    if (pl_region_is_fenced(flow->regions, flow->table))
+        keep_fenced(flow);
+    else if (flow->table->global->state != PL_GLOBAL_DETACHED && flow->table->global->own != 0)
         refuse_attached(flow);
     else if (pl_region_is_word(flow->words[0], "FORCE"))
         keep_table(flow);

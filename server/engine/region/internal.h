@@ -61,7 +61,7 @@ struct pl_region_watch {
     uint64_t since_ms;
     uint32_t percent;                     /* of the first copy here */
     char obstacle[PL_REGION_PROBLEM_MAX]; /* the last that was logged; see pl_region_find_obstacle() */
-    struct pl_region_duty advance, renew_token;
+    struct pl_region_duty advance, renew_token, confirm;
     uint64_t token_version;            /* the table's first with this node's token; 0: it must be renewed */
     struct pl_channel_source *sources; /* see channel.h */
     struct pl_region_peer peers[];     /* as `options.names` */

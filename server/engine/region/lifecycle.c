@@ -611,7 +611,7 @@ static void note_peer(struct pl_flow *flow, const struct pl_region_view *view)
     const struct pl_table *table = flow->table;
     bool has_module = table->module.len > 0;
 
-    peer->is_gone = !pl_region_is_related(table->global, view) || view->global.state == PL_GLOBAL_DETACHED;
+    peer->is_gone = pl_region_is_gone(table->global, view);
     peer->knows_removal = !peer->is_gone && pl_region_is_removed(&view->global, table->global->own);
     peer->modules_differ =
         view->exists && (view->has_module != has_module ||

@@ -2,7 +2,7 @@
 #include "engine/region/list.h"
 
 #include "engine/region/channel.h"
-#include "engine/region/view.h"
+#include "engine/region/confirm.h"
 
 /*
  * A node's part of LIST has a member for each table:
@@ -110,10 +110,13 @@ static void answer_node(struct pl_flow *flow)
             continue;
         pl_message_put_name(out, watch->table->name);
         pl_message_open(out, NULL, '{');
-        if (leads_meta) {
+        if (pl_region_is_fenced(regions, watch->table))
+            put_problem(
+                out, pl_str(watch->confirm.problem[0] != '\0' ? watch->confirm.problem : PL_REGION_FENCED));
+        else if (leads_meta)
             put_problem(out, pl_str(watch->advance.problem));
+        if (leads_meta)
             pl_message_put_number(out, "percent", watch->percent);
-        }
         pl_message_open(out, "regions", '{');
         for (uint32_t i = 0; i < regions->options.name_count; i++)
             put_own_part(flow, watch, i, leads_meta);

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "engine/region/channel.h"
+#include "engine/region/confirm.h"
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
 
@@ -321,6 +322,7 @@ bool pl_regions_tick(struct pl_regions *regions)
         if (watch->table != NULL)
             pl_region_identity_tick(regions, watch);
     pl_region_channels_tick(regions);
+    pl_region_confirm_tick(regions);
     return options->name_count > 0 || regions->watches != NULL || regions->flows != NULL;
 }
 

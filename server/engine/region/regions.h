@@ -3,6 +3,7 @@
 #define PL_ENGINE_REGION_REGIONS_H
 
 #include "base/trusted_clock.h"
+#include "model/fence.h"
 #include "model/operation.h"
 #include "model/tables.h"
 
@@ -85,6 +86,7 @@ struct pl_regions_options {
     struct pl_regions_limits limits;
     struct pl_regions_driver driver;
     struct pl_trusted_clock *trust; /* whose source is `clock`, and which hears of comparisons; may be NULL */
+    struct pl_fence *fence;         /* the node's; may be NULL */
 };
 
 int pl_regions_new(const struct pl_regions_options *options, struct pl_regions **out);

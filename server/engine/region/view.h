@@ -45,6 +45,12 @@ static inline bool pl_region_is_related(const struct pl_global *global, const st
            global->founder == view->global.founder;
 }
 
+/** The table in `view` has no live incarnation of this one, so it neither pulls nor is pulled. */
+static inline bool pl_region_is_gone(const struct pl_global *global, const struct pl_region_view *view)
+{
+    return !pl_region_is_related(global, view) || view->global.state == PL_GLOBAL_DETACHED;
+}
+
 /** Add what `view` says to `global`, which is detached if that removes it. PL_ELIMIT; PL_ENOMEM. */
 int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct pl_region_view *view,
                     struct pl_reason *why);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/wait.h"
 
+#include "engine/region/confirm.h"
 #include "engine/region/lifecycle.h"
 #include "engine/region/settings.h"
 
@@ -373,8 +374,11 @@ static void answer_not_ready(struct pl_flow *flow)
     struct pl_buf *out = pl_flow_begin_reply(flow);
     struct pl_reason why;
 
-    pl_reason_set(&why, 0, "%.*s in %.*s is %s", PL_SHOWN(flow->name), PL_SHOWN(own),
-                  pl_global_state_name(global != NULL ? global->state : PL_GLOBAL_JOINING));
+    if (pl_region_is_fenced(flow->regions, flow->table))
+        pl_reason_set(&why, 0, PL_REGION_FENCED);
+    else
+        pl_reason_set(&why, 0, "%.*s in %.*s is %s", PL_SHOWN(flow->name), PL_SHOWN(own),
+                      pl_global_state_name(global != NULL ? global->state : PL_GLOBAL_JOINING));
     pl_message_open(out, "regions", '[');
     put_region(out, own, false, why.text);
     pl_buf_append_byte(out, ']');
@@ -393,7 +397,8 @@ void pl_region_serve_wait(struct pl_flow *flow)
         return;
     if (global != NULL && global->state == PL_GLOBAL_DETACHED)
         pl_flow_fail_state(flow);
-    else if (global != NULL && global->state >= PL_GLOBAL_ACTIVE)
+    else if (global != NULL && global->state >= PL_GLOBAL_ACTIVE &&
+             !pl_region_is_fenced(flow->regions, flow->table))
         pl_flow_survey(flow, true, ask_again);
     else if (is_late(flow))
         answer_not_ready(flow);

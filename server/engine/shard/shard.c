@@ -163,6 +163,7 @@ static int open_evaluator(struct pl_shard *shard)
     shard->evaluator.clock = shard->options.clock;
     shard->evaluator.logger = shard->options.logger;
     shard->evaluator.trust = shard->options.trust;
+    shard->evaluator.fence = shard->options.fence;
     shard->evaluator.collection_bytes_max = shard->options.settings.item_collection_bytes;
     shard->evaluator.view.inflight = shard->inflight;
     shard->feature_gate.enable = pl_shard_enable_in_evaluation;

@@ -42,6 +42,7 @@
  *     queue ─▸ evaluate ─▸ append ┄▸ synced ─▸ apply ─▸ finished
  */
 struct pl_pending_gaps;
+struct pl_fence;
 struct pl_shard;
 struct pl_shard_stats;
 struct pl_trusted_clock;
@@ -83,6 +84,7 @@ struct pl_shard_options {
     struct pl_clock clock;
     struct pl_trusted_clock *trust;       /* of which `clock` is the view; NULL: that is always believed */
     struct pl_pending_gaps *pending_gaps; /* of the node; NULL: it keeps none */
+    struct pl_fence *fence;               /* of the node; may be NULL */
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
     struct pl_limiters *limiters; /* the node's, which outlive the shard; NULL: it has its own allowances */

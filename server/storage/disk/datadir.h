@@ -17,6 +17,7 @@
  *     DIR/data/N.mdb    the store of shard N, and N.mdb-lock beside it
  *     DIR/data/N.mdb-piece-K   the pieces of its sorted runs, if it has any
  *     DIR/clock         only while the clock is in doubt (node/clock_file.h)
+ *     DIR/fence         only for a while after the journal was cut (node/fence_file.h)
  *     DIR/neighbours    of a member of a cluster: where it has met others
  *     DIR/ring          of a node of a ring: the newest ring metadata that it knows (storage/ring/local.h)
  *     DIR/damaged/      of a member that is being rebuilt: its former files (quarantine.h)
@@ -29,6 +30,7 @@ struct pl_datadir;
 
 #define PL_DATADIR_CLOCK      "clock"
 #define PL_DATADIR_DAMAGED    "damaged"
+#define PL_DATADIR_FENCE      "fence"
 #define PL_DATADIR_NEIGHBOURS "neighbours"
 
 /** The server keeps the attribute lists of DAX clients in this file. It stays in place during a rebuild. */

@@ -33,6 +33,7 @@ pl_unit_test(lane_test pl_node_stream)
 pl_unit_test(embed_test pl_node_embed pl_protocol_line fault_disk)
 target_link_options(embed_test PRIVATE -Wl,--wrap=pl_clock_system)
 pl_unit_test(clock_file_test pl_node fault_disk)
+pl_unit_test(fence_file_test pl_node fault_disk)
 pl_unit_test(trigger_test pl_node_embed pl_protocol_line)
 target_link_options(trigger_test PRIVATE -Wl,--wrap=pl_shard_append,--wrap=pl_shard_run_sync,--wrap=pl_trigger_step
                     -Wl,--wrap=pl_shard_update_progress,--wrap=pl_router_run)

@@ -334,17 +334,21 @@ static void who_joins_a_cluster_says_so_until_its_end_and_has_no_data_of_its_own
     CHECK(open_and_close(path, (struct pl_datadir_options){ 0 }) == 0);
 }
 
-static void a_rebuild_begins_beside_the_attribute_lists_of_dax_clients(void)
+static void a_rebuild_begins_beside_the_files_that_stay(void)
 {
     static const uint8_t cluster[PL_DATADIR_ID_BYTES] = { 0xAB };
     const char *path = scratch_fresh("rebuilt");
-    char names[PATH_MAX];
-    FILE *file;
+    static const char *const names[] = { PL_DATADIR_DAX_NAMES, PL_DATADIR_FENCE, PL_DATADIR_FENCE ".new" };
 
-    snprintf(names, sizeof names, "%s/" PL_DATADIR_DAX_NAMES, path);
     CHECK(pl_disk_make_dir(&disk, path, &why) == 0);
-    file = fopen(names, "w");
-    CHECK(file != NULL && fclose(file) == 0);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        char name[PATH_MAX];
+        FILE *file;
+
+        snprintf(name, sizeof name, "%s/%s", path, names[i]);
+        file = fopen(name, "w");
+        CHECK(file != NULL && fclose(file) == 0);
+    }
     CHECK(open_and_close(path, (struct pl_datadir_options){ .node = 4, .cluster = cluster, .joins = true }) ==
           0);
 }
@@ -508,7 +512,7 @@ int main(void)
     RUN(a_new_cluster_has_an_id_of_its_own_and_begins_with_node_1);
     RUN(an_impossible_name_is_refused);
     RUN(who_joins_a_cluster_says_so_until_its_end_and_has_no_data_of_its_own);
-    RUN(a_rebuild_begins_beside_the_attribute_lists_of_dax_clients);
+    RUN(a_rebuild_begins_beside_the_files_that_stay);
     RUN(neighbours_are_kept_as_a_whole);
     RUN(a_member_that_does_not_know_who_it_is_is_refused);
     RUN(a_failing_disk_leaves_a_directory_as_it_was_or_a_members);
