@@ -130,7 +130,7 @@ static int add_piece(struct pl_collector *c, uint64_t base_id, struct pl_reason 
     return c->pieces.len < COMMIT_BYTES ? pl_buf_status(&c->pieces) : commit(c, why);
 }
 
-/* With several groups, a change is restorable only when all of them have a later stamp, so those stamps cannot wait. */
+/* A change is restorable only when all groups have a later stamp, so those stamps cannot wait. */
 static int end_round(struct pl_collector *c, struct pl_reason *why)
 {
     uint64_t old_ms = restorable_ms(&c->head), new_ms = restorable_ms(&c->next);
@@ -337,8 +337,9 @@ static int take_log(struct pl_collector *c, struct pl_commit_group *group, struc
         group->through_ms = through_ms;
     if (cJSON_IsTrue(pl_json_get(c->source->reply, "has_writes"))) {
         c->has_changes = true;
-        if (through_ms > c->next.written_ms)
-            c->next.written_ms = through_ms;
+        /* The reply can end with writes of the next millisecond, which only a later stamp completes. */
+        if (through_ms >= c->next.written_ms)
+            c->next.written_ms = through_ms + 1;
     }
     if (rc == 0 && cJSON_GetArraySize(unsure) == 2 && unsure->child->valuedouble >= 0 &&
         unsure->child->next->valuedouble >= 0)

@@ -2,6 +2,7 @@
 local archive = require "archive"
 local eventually = require "eventually"
 local lfs = require "lfs"
+local line_client = require "line_client"
 local server = require "server"
 local surroundings = require "surroundings"
 local workbench = require "workbench"
@@ -397,6 +398,28 @@ describe("an archive in a folder #direct", function()
     once()
     expect_latest()
     store:run "archive verify"
+  end)
+
+  it("makes a write restorable that the server syncs together with the archiver's request", function()
+    local clock = at.folder .. "/clock"
+    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
+    surroundings.set_clock(clock, 0)
+    at:stop()
+    at.server = assert(server.start_by(
+      line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+    store:start(at.server.address)
+    store:wait_for_log "archived a base"
+    surroundings.delay_syncs(clock, 300)
+    local client <close> = line_client.connect(at.server.address)
+    -- Each burst ends at another moment of the archiver's round, and nothing is written after it.
+    for count = 4, 9 do
+      for i = 1, count do
+        client:send('#%d PUT Things {"Id":%d}', i, count * 100 + i)
+        os.execute "exec sleep 0.06"
+      end
+      for _ = 1, count do assert.matches("OK$", (client:reply())) end
+      eventually("the burst is restorable", function() return store:restored "Things" == at:items "Things" end)
+    end
   end)
 
   it("keeps its window if the one clock of the database and the folder jumps forward", function()
