@@ -166,6 +166,7 @@ function perilune.json.decode(text) end
 ---@field partitions? integer         of a new data directory; a power of two, 64 by default
 ---@field script_hosts? string        hosts that http.request may reach, separated by commas
 ---@field script_ca? string           PEM file of a private certificate authority
+---@field trigger_time_ms? integer    time limit of one run of a trigger or procedure; 5000 by default
 ---@field task_time_ms? integer       time limit of one delivery or job; 300000 by default
 ---@field script_time_ms? integer     time limit of one call of a module's function; 100 by default
 ---@field script_memory_bytes? integer

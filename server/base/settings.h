@@ -160,7 +160,7 @@
     ENGINE(trigger_threads, NUMBER, "trigger-threads", "0", 0, 16, "N",                                      \
            "number of threads for triggers, and as many for procedures; 0 takes one for each core")          \
     ENGINE(trigger_time_ms, NUMBER, "trigger-time-ms", "5000", 1, 600000, "MS",                              \
-           "time limit for one run of a trigger or procedure")                                               \
+           "time limit for one run of a trigger or procedure", 600000)                                       \
     ENGINE(task_threads, NUMBER, "task-threads", "4", 1, 32, "N", "concurrent deliveries of one trigger")    \
     ENGINE(task_time_ms, NUMBER, "task-time-ms", "300000", 1, 86400000, "MS",                                \
            "time limit of one delivery or job", 86400000)                                                    \

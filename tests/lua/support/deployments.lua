@@ -41,7 +41,7 @@ function deployments.open(kind, modules)
   local self = setmetatable({ kind = kind, scripts = scratch.scripts(modules) }, Deployment)
   local flags = { "--scripts", self.scripts, "--trigger-time-ms", tostring(TIME_MS), "--script-time-ms", "1000" }
   if kind == "embedded" then
-    self.db = scratch.open { scripts = self.scripts, script_time_ms = 1000 }
+    self.db = scratch.open { scripts = self.scripts, script_time_ms = 1000, trigger_time_ms = TIME_MS }
     return self
   elseif kind == "server" then
     self.folder = scratch.directory()
