@@ -10,6 +10,8 @@
  */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+enum { GLOBAL_FORMAT = 3 }; /* of the records that have an origin */
+
 static void check(bool condition)
 {
     if (!condition)
@@ -39,16 +41,19 @@ static void check_rewriting(const struct pl_stream_record *record, struct pl_tab
                                      .new = record->has_new ? &record->new : NULL,
                                      .actor = record->actor,
                                      .cascade_depth = record->cascade_depth,
-                                     .at_ms = record->at_ms };
+                                     .at_ms = record->at_ms,
+                                     .origin = record->origin };
     enum pl_stream_event event = !record->has_old   ? PL_STREAM_INSERT
                                  : !record->has_new ? PL_STREAM_REMOVE
                                                     : PL_STREAM_MODIFY;
+    static struct pl_global global;
     struct pl_buf change = { 0 };
     struct pl_effect effect;
     struct pl_bytes rest;
 
     if (record->view != PL_STREAM_NEW_AND_OLD_IMAGES || record->has_keys || record->event != event)
         return;
+    table->global = value.data[0] == GLOBAL_FORMAT ? &global : NULL;
     table->stream = record->view;
     table->stream_id = pl_get_be32(key.data + 3);
     if (table->stream_id == 0 || (uint8_t)key.data[2] != PL_KIND_STREAM)
