@@ -43,6 +43,17 @@ local function mark_time()
   return archive.format_time(ms)
 end
 
+--- Restart the server with a clock and a disk that the test controls, and return the file for that.
+local function restart_in_surroundings()
+  local clock = at.folder .. "/clock"
+  local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
+  surroundings.set_clock(clock, 0)
+  at:stop()
+  at.server = assert(server.start_by(
+    line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+  return clock
+end
+
 describe("an archive in a folder #direct", function()
   before_each(function()
     at = workbench.open()
@@ -401,12 +412,7 @@ describe("an archive in a folder #direct", function()
   end)
 
   it("makes a write restorable that the server syncs together with the archiver's request", function()
-    local clock = at.folder .. "/clock"
-    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
-    surroundings.set_clock(clock, 0)
-    at:stop()
-    at.server = assert(server.start_by(
-      line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+    local clock = restart_in_surroundings()
     store:start(at.server.address)
     store:wait_for_log "archived a base"
     surroundings.delay_syncs(clock, 300)
@@ -423,12 +429,7 @@ describe("an archive in a folder #direct", function()
   end)
 
   it("keeps its window if the one clock of the database and the folder jumps forward", function()
-    local clock, year_s = at.folder .. "/clock", 365 * 86400
-    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
-    surroundings.set_clock(clock, 0)
-    at:stop()
-    at.server = assert(server.start_by(
-      line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+    local clock, year_s = restart_in_surroundings(), 365 * 86400
     for _ = 1, 3 do once "--new-base" end
     at:run "touch -d '365 days ago' archive/*/*"
     surroundings.set_clock(clock, year_s)
@@ -442,12 +443,7 @@ describe("an archive in a folder #direct", function()
   end)
 
   it("refuses a time at which the clock was in doubt, but restores the latest state", function()
-    local clock = at.folder .. "/clock"
-    local line = "echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data 2>%s/log"
-    surroundings.set_clock(clock, 0)
-    at:stop()
-    at.server = assert(server.start_by(
-      line:format(surroundings.environment(clock), server.quote(server.program), at.folder, at.folder)))
+    local clock = restart_in_surroundings()
     local commit, items = once():match "in commit (%d+)", at:items "Things"
     surroundings.set_clock(clock, 3600)
     eventually("the clock is in doubt", function() return at:ask "STATS":find '"clock_in_doubt":true' end)
