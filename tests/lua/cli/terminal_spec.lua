@@ -205,7 +205,9 @@ for request in requests:
 
   it("is shown the names that Tab cannot choose between, in columns that fit", function()
     prepare('CREATE Fruit {"partition_key":"Id:N"}', 'PUT Fruit {"Id":1,"Pear":1,"Peach":2,"Pecan":3}')
-    local said = look({ columns = 18 }, { PROMPT, "SCAN Fruit SELECT Pe" .. TAB .. "c" .. TAB .. "\n" })
+    -- The prompt is shown again below the names. A Ctrl-D typed there is lost if it arrives during the statement.
+    local said = look({ columns = 18 }, { PROMPT, "SCAN Fruit SELECT Pe" .. TAB .. "c" .. TAB .. "\n" },
+      { "1 row", "", "running" })
     assert.matches("\nPeach  Pear\nPecan\n", said)
     has("3\n1 row\n", said)
   end)
