@@ -12,7 +12,7 @@
  * writes that they had accepted meanwhile would never be replicated. So while the node's fence is up, each global table refuses
  * writes until it is admitted (engine/region/confirm.h). A table is named by its own incarnation.
  *
- * Any thread may call these functions, and `fence` may be NULL for one that is down.
+ * Any thread may call these functions. pl_fence_is_up() and pl_fence_blocks() also take NULL, for a fence that is down.
  */
 struct pl_fence {
     atomic_bool is_up;
@@ -37,10 +37,10 @@ static inline bool pl_fence_is_up(const struct pl_fence *fence)
 
 bool pl_fence_blocks(struct pl_fence *fence, uint64_t incarnation);
 
-/** The fence is not NULL. PL_ENOMEM. */
+/** Let the table with this incarnation accept writes. PL_ENOMEM. */
 int pl_fence_admit(struct pl_fence *fence, uint64_t incarnation);
 
-/** Append the admitted incarnations. The fence is not NULL. A lack of memory shows in pl_buf_status(). */
+/** Append the admitted incarnations. A lack of memory shows in pl_buf_status(). */
 void pl_fence_copy(struct pl_fence *fence, struct pl_buf *out);
 
 #endif

@@ -11,8 +11,8 @@
  */
 struct pl_fence_file {
     bool exists;
-    size_t
-        bytes; /* admitted incarnations are only ever added, so the length shows whether the file is up to date */
+    /* Admitted incarnations are only ever added, so the file's length shows whether it is up to date. */
+    size_t bytes;
 };
 
 /** Make the next start raise the fence, with no table admitted. Errors of the disk. */
