@@ -126,6 +126,7 @@ struct pl_peers {
     struct pl_buf frame;      /* scratch for one that is sent */
     struct pl_reason refused; /* what was logged last of somebody refused, and when */
     uint64_t refused_ms;
+    bool is_accepting; /* the last turn has accepted a connection, so more may be waiting */
     bool stopping;
 
     atomic_size_t lent_bytes; /* of messages that were received and not given back */

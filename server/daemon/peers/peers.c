@@ -501,6 +501,38 @@ static void go_on(struct pl_peers *peers)
     }
 }
 
+static uint32_t count_contacts(const struct pl_peers *peers)
+{
+    uint32_t count = 0;
+
+    for (const struct pl_contact *contact = peers->contacts; contact != NULL; contact = contact->next)
+        count++;
+    return count;
+}
+
+/*
+ * Links live long, so it is enough to look for new ones at each tick. Without a free descriptor they wait.
+ *
+ * After an election, every loop of every node dials the new leader, and a TLS handshake can take milliseconds. If they all ran in
+ * one turn, the leader's heartbeats would be late, and the next election would follow. So a turn accepts one connection from each
+ * socket, and asks for another turn.
+ */
+static void accept_next(struct pl_peers *peers)
+{
+    uint32_t count_max = CONTACTS_MAX + PL_LINKS_KEPT * peers->node_count;
+
+    peers->is_accepting = false;
+    for (uint32_t i = 0; i < peers->fd_count && count_contacts(peers) < count_max; i++) {
+        int fd = accept4(peers->fds[i], NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+        if (fd < 0)
+            continue;
+        pl_contact_accept(peers, fd);
+        peers->is_accepting = true;
+        uv_async_send(&peers->wake);
+    }
+}
+
 static void begin_stop(struct pl_peers *peers)
 {
     peers->stopping = true;
@@ -536,30 +568,8 @@ static void woken(uv_async_t *async)
     }
     flush_all(peers);
     go_on(peers);
-}
-
-static uint32_t count_contacts(const struct pl_peers *peers)
-{
-    uint32_t count = 0;
-
-    for (const struct pl_contact *contact = peers->contacts; contact != NULL; contact = contact->next)
-        count++;
-    return count;
-}
-
-/* Links live long, so it is enough to look for new ones now and then. Without a free descriptor they wait. */
-static void accept_all(struct pl_peers *peers)
-{
-    uint32_t count = count_contacts(peers);
-
-    for (uint32_t i = 0; i < peers->fd_count; i++)
-        for (; count < CONTACTS_MAX + PL_LINKS_KEPT * peers->node_count; count++) {
-            int fd = accept4(peers->fds[i], NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-
-            if (fd < 0)
-                break;
-            pl_contact_accept(peers, fd);
-        }
+    if (peers->is_accepting)
+        accept_next(peers);
 }
 
 void pl_peers_show(struct pl_peers *peers)
@@ -586,7 +596,8 @@ static void ticked(uv_timer_t *timer)
     struct pl_peers *peers = pl_container_of(timer, struct pl_peers, tick);
     uint64_t now_ms = uv_now(&peers->uv);
 
-    accept_all(peers);
+    if (!peers->is_accepting)
+        accept_next(peers);
     for (struct pl_contact *contact = peers->contacts, *next; contact != NULL; contact = next) {
         next = contact->next;
         pl_contact_tick(contact, now_ms);

@@ -9,7 +9,7 @@
  *          accept ──┘
  */
 
-enum { DIAL_PAUSE_MS_MAX = 1200 };
+enum { SLOW_HANDSHAKE_MS = 100, DIAL_PAUSE_MS_MAX = 1200 };
 
 static struct pl_peer_node *find_connected(struct pl_peers *peers, uint16_t number)
 {
@@ -18,19 +18,32 @@ static struct pl_peer_node *find_connected(struct pl_peers *peers, uint16_t numb
     return node != NULL && node->links[PL_LINK_CONSENSUS] != NULL ? node : NULL;
 }
 
-/* More handshakes only slow down a starved node. So while earlier ones wait, the pause between two dials doubles. */
+static bool is_slow_handshake(const struct pl_contact *contact, uint64_t now_ms)
+{
+    bool is_connected = contact->link.open || contact->link.tls != NULL;
+
+    return is_connected && now_ms - contact->began_ms >= SLOW_HANDSHAKE_MS;
+}
+
+/*
+ * More handshakes only slow down a starved node. So while earlier dials wait, the pause between two of them doubles. If one is
+ * connected already, the node is reachable but slow, and the longest pause applies at once.
+ */
 static bool must_pause(const struct pl_peers *peers, uint16_t number, uint32_t origin)
 {
-    uint64_t first_ms = UINT64_MAX, last_ms = 0, paused_ms;
+    uint64_t now_ms = uv_now(&peers->uv), first_ms = UINT64_MAX, last_ms = 0, paused_ms;
+    bool is_slow = false;
 
     for (const struct pl_contact *contact = peers->contacts; contact != NULL; contact = contact->next) {
         if (contact->callee != number || contact->origin != origin || contact->link.link.closing)
             continue;
         first_ms = contact->began_ms < first_ms ? contact->began_ms : first_ms;
         last_ms = contact->began_ms > last_ms ? contact->began_ms : last_ms;
+        is_slow = is_slow || is_slow_handshake(contact, now_ms);
     }
-    paused_ms = uv_now(&peers->uv) - last_ms;
-    return last_ms > first_ms && paused_ms < last_ms - first_ms && paused_ms < DIAL_PAUSE_MS_MAX;
+    paused_ms = now_ms - last_ms;
+    return paused_ms < DIAL_PAUSE_MS_MAX &&
+           (is_slow || (last_ms > first_ms && paused_ms < last_ms - first_ms));
 }
 
 void pl_request_link_want(struct pl_peers *peers, uint16_t number, uint32_t origin)

@@ -26,14 +26,15 @@ static void received(void *state, struct pl_group_message *message)
     pl_peers_take_back(stage->peers, message);
 }
 
-static void stage_open(struct stage *stage)
+static void stage_open_with(struct stage *stage,
+                            int (*admit)(void *, const struct pl_hello *, struct pl_reason *))
 {
     struct pl_peers_options options = {
         .self = { .cluster = { 7 }, .directory = { 1 }, .node = 1, .name = "n1" },
         .listen = { .host = "127.0.0.1" },
         .clock = pl_clock_system(),
         .random = pl_random_system(),
-        .events = { .received = received, .state = stage }
+        .events = { .received = received, .admit = admit, .state = stage }
     };
 
     *stage = (struct stage){ 0 };
@@ -41,6 +42,11 @@ static void stage_open(struct stage *stage)
     options.logger = &stage->logger;
     CHECK(pl_peers_start(&options, &stage->peers, NULL) == 0);
     pl_peers_open_inbox(stage->peers, true);
+}
+
+static void stage_open(struct stage *stage)
+{
+    stage_open_with(stage, NULL);
 }
 
 static void stage_close(struct stage *stage)
@@ -436,21 +442,28 @@ static void an_address_that_is_of_no_use_is_told_once(void)
     stage_close(&stage);
 }
 
-/* Node 2 is connected, but never answers a dial. */
-static void dials_for_requests_pause_while_earlier_handshakes_wait(void)
+/* Node 2 is connected, but never answers a dial. Returns the socket at which those wait. */
+static int open_with_slow_node(struct stage *stage, struct stranger *node)
 {
     struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     socklen_t len = sizeof address;
-    int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), fd, first[2], dials = 0, asked = 0;
-    struct stranger stranger;
-    struct stage stage;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
     CHECK(bind(listener, (struct sockaddr *)&address, len) == 0 && listen(listener, 128) == 0);
     CHECK(getsockname(listener, (struct sockaddr *)&address, &len) == 0);
     snprintf(told_address, sizeof told_address, "127.0.0.1:%u", ntohs(address.sin_port));
-    stage_open(&stage);
-    stranger = introduced(&stage, 2, PL_LINK_CONSENSUS);
+    stage_open(stage);
+    *node = introduced(stage, 2, PL_LINK_CONSENSUS);
     told_address[0] = '\0';
+    return listener;
+}
+
+static void dials_for_requests_pause_while_earlier_handshakes_wait(void)
+{
+    struct stranger stranger;
+    struct stage stage;
+    int listener = open_with_slow_node(&stage, &stranger), fd, first[2], dials = 0, asked = 0;
+
     for (; dials < 2; asked++) { /* one of them may be for another use */
         CHECK(asked < 3000);
         pl_peers_dial_for_requests(stage.peers, 2, 1);
@@ -471,6 +484,104 @@ static void dials_for_requests_pause_while_earlier_handshakes_wait(void)
     close(listener);
 }
 
+/* False: no dial waits, or it was for another use. */
+static bool accept_dial_for_requests(int listener, struct stranger *out)
+{
+    struct pl_hello hello;
+
+    *out =
+        (struct stranger){ .fd = accept(listener, NULL, NULL), .reader.payload_max = PL_FRAME_PAYLOAD_MAX };
+    if (out->fd < 0)
+        return false;
+    if (hear(out) && pl_hello_decode(pl_buf_view(&out->frame), &hello, NULL) == 0 &&
+        hello.use == PL_LINK_REQUESTS)
+        return true;
+    leave(out);
+    return false;
+}
+
+static void a_connected_dial_is_repeated_only_after_the_longest_pause(void)
+{
+    struct stranger stranger, first, second;
+    struct stage stage;
+    int listener = open_with_slow_node(&stage, &stranger);
+    uint64_t began_ns = uv_hrtime();
+
+    pl_peers_dial_for_requests(stage.peers, 2, 1);
+    for (int i = 0; !accept_dial_for_requests(listener, &first); i++) {
+        CHECK(i < 3000);
+        usleep(5000);
+    }
+    for (int i = 0; !accept_dial_for_requests(listener, &second); i++) {
+        CHECK(i < 100);
+        usleep(150000);
+        say(&stranger, PL_FRAME_ALIVE, pl_str(""));
+        pl_peers_dial_for_requests(stage.peers, 2, 1);
+    }
+    CHECK((uv_hrtime() - began_ns) / 1000000 >= 1000);
+    leave(&first);
+    leave(&second);
+    leave(&stranger);
+    stage_close(&stage);
+    close(listener);
+}
+
+enum { BURST = 32 };
+
+struct burst {
+    struct stage stage;
+    struct stranger node;   /* whose link gets a message during the burst */
+    uv_barrier_t gate;      /* holds the peers thread until all dials wait */
+    atomic_uint greeted;    /* dials for requests, including the one at the gate */
+    atomic_uint overtaking; /* those that were greeted while the message waited */
+};
+
+static int admit_burst(void *state, const struct pl_hello *hello, struct pl_reason *why)
+{
+    struct burst *burst = state;
+    unsigned number = hello->use == PL_LINK_REQUESTS ? ++burst->greeted : 0;
+    char bytes[4096];
+
+    (void)why;
+    if (number == 1) {
+        uv_barrier_wait(&burst->gate);
+        uv_barrier_wait(&burst->gate);
+    } else if (number == 2) {
+        CHECK(pl_peers_post(burst->stage.peers, 2, PL_FRAME_STATUS, 0, pl_str("urgent")) == 0);
+    } else if (number > 2) {
+        ssize_t len = recv(burst->node.fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
+
+        burst->overtaking += len <= 0 || memmem(bytes, (size_t)len, "urgent", 6) == NULL;
+    }
+    return 0;
+}
+
+static void a_burst_of_dials_does_not_hold_up_messages(void)
+{
+    struct stranger consensus, dials[BURST];
+    struct burst burst = { 0 };
+
+    CHECK(uv_barrier_init(&burst.gate, 2) == 0);
+    stage_open_with(&burst.stage, admit_burst);
+    consensus = introduced(&burst.stage, 2, PL_LINK_CONSENSUS);
+    burst.node = introduced(&burst.stage, 2, PL_LINK_REST);
+    for (int i = 0; i < BURST; i++) {
+        dials[i] = greeting(&burst.stage, 2, PL_LINK_REQUESTS);
+        if (i == 0 || i == BURST - 1)
+            uv_barrier_wait(&burst.gate);
+    }
+    for (int i = 0; i < BURST; i++) {
+        CHECK(hear(&dials[i]) && dials[i].kind == PL_FRAME_HELLO);
+        leave(&dials[i]);
+    }
+    stage_close(&burst.stage);
+    CHECK(burst.greeted == BURST);
+    CHECK_MSG(burst.overtaking < BURST / 4, "%u", (unsigned)burst.overtaking);
+    leave(&consensus);
+    leave(&burst.node);
+    uv_barrier_destroy(&burst.gate);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -478,6 +589,8 @@ int main(void)
     RUN(a_node_speaks_for_itself_alone);
     RUN(bytes_that_are_no_peers_are_dropped_with_their_connection);
     RUN(dials_for_requests_pause_while_earlier_handshakes_wait);
+    RUN(a_connected_dial_is_repeated_only_after_the_longest_pause);
+    RUN(a_burst_of_dials_does_not_hold_up_messages);
     RUN(who_is_silent_is_given_up);
     RUN(only_so_many_nodes_fit_at_a_time);
     RUN(silent_strangers_keep_nobody_away_for_long);
