@@ -55,7 +55,9 @@ pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/c
             WEIGHT 4 SECONDS 120)
 pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
-pl_schedule(everything GROUPS long WEIGHT 6 SECONDS 200)
+
+# It demands progress of eight processes whose TLS handshakes come in bursts. Without spare CPU time, those delay their heartbeats.
+pl_schedule(everything GROUPS long WEIGHT 14 SECONDS 200)
 
 # Real nodes under faults. Those that run alone allow no election but the ones that they cause.
 pl_schedule(cluster/ GROUPS long WEIGHT 8 SECONDS 60 IN_MEMORY)
