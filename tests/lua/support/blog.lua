@@ -44,7 +44,9 @@ local function load(db, name, count, make)
   end))
 end
 
-local function fill(db)
+-- A ring commits loaded items almost one at a time, which can outlast the default time limit with sanitizers.
+local function fill(address)
+  local db <close> = assert(perilune.connect { address, timeout_ms = 120000 })
   for i = 0, AUTHORS - 1 do
     assert(db:call("register", { name = "u" .. i, mail = i .. "@example.org" }))
     assert(db:call("follow", { user = "u0", author = "u" .. i }))
@@ -88,8 +90,8 @@ end
 
 --- PL_ARTICLES and PL_COMMENTS set the size.
 function blog.call_during_migration(address, scripts)
+  fill(address)
   local db <close> = assert(perilune.connect(address))
-  fill(db)
   add_migration(scripts)
   assert(db:reload())
   local round, deadline = 0, os.time() + 120 + ARTICLES // 100
