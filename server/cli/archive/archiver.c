@@ -124,7 +124,7 @@ static void join_pruner(struct pruner *pruner)
 /* After each new base, and daily. */
 static void start_pruner(struct archiver *a)
 {
-    const struct pl_commit_base *newest = pl_commit_newest_base(&a->collector.head);
+    const struct pl_archive_commit_base *newest = pl_archive_commit_newest_base(&a->collector.head);
     struct pruner *pruner = &a->pruner;
     uint64_t now_ms = pl_progress_now_ms();
 
@@ -211,7 +211,7 @@ static int begin_timeline(struct archiver *a, const struct info *info, const cha
         pl_log(&a->logger, PL_LOG_WARN, "began a new timeline",
                "%s, because %s. The earlier ones are kept, so a restore needs --timeline", a->timeline->name,
                cause);
-    pl_commit_deinit(&a->collector.head);
+    pl_archive_commit_deinit(&a->collector.head);
     return activate(a, info, label);
 }
 
@@ -227,14 +227,14 @@ static int attach_without_commits(struct archiver *a, const struct info *info, s
             "the database is archived to %s, and %s does not have that timeline. To change the "
             "destination, stop the other archiver and run: perilune shell -c 'ARCHIVE OFF'",
             info->label, a->options->repository.destination);
-    pl_commit_deinit(&a->collector.head);
+    pl_archive_commit_deinit(&a->collector.head);
     return activate(a, info, label);
 }
 
 /* The database is asked first, so the repository must have at least the commit that it names. */
 static int attach(struct archiver *a, struct pl_reason *why)
 {
-    struct pl_commit *head = &a->collector.head;
+    struct pl_archive_commit *head = &a->collector.head;
     struct info info;
     int rc = read_info(a, &info, why);
 
@@ -257,7 +257,8 @@ static int attach(struct archiver *a, struct pl_reason *why)
         return begin_timeline(a, &info, "the newest commits of the last one are missing", why);
     /* --once has no pruner that would notice it. */
     if (a->options->runs_once && head->base_count > 0 &&
-        lacks_commit(a->timeline, pl_commit_newest_base(head)->first_commit, head->number, &a->logger))
+        lacks_commit(a->timeline, pl_archive_commit_newest_base(head)->first_commit, head->number,
+                     &a->logger))
         a->collector.needs_base = true;
     return activate(a, &info, info.label);
 }
@@ -289,12 +290,12 @@ static bool has_caught_up(struct archiver *a)
         for (size_t i = 0; i < c->next.group_count; i++)
             if (c->next.groups[i].through_ms > a->goal_ms)
                 a->goal_ms = c->next.groups[i].through_ms;
-    return pl_commit_newest_base(&c->head)->until_ms >= a->goal_ms;
+    return pl_archive_commit_newest_base(&c->head)->until_ms >= a->goal_ms;
 }
 
 static void show_progress(struct archiver *a)
 {
-    const struct pl_commit_base *base = &a->collector.next.unfinished;
+    const struct pl_archive_commit_base *base = &a->collector.next.unfinished;
 
     if (base->id == 0 || a->meter.verb == NULL)
         a->meter = pl_progress_begin("of a base copied", 0);
@@ -407,7 +408,7 @@ static int report_end(const struct archiver *a, struct pl_reason *why)
 
     if (!a->is_finished)
         return a->options->runs_once ? pl_reason_set(why, PL_ECANCELLED, "interrupted") : 0;
-    pl_timestamp_format((int64_t)pl_commit_newest_base(&a->collector.head)->until_ms, until);
+    pl_timestamp_format((int64_t)pl_archive_commit_newest_base(&a->collector.head)->until_ms, until);
     pl_progress_note("archived up to %s, in commit %" PRIu64, until, a->collector.head.number);
     return 0;
 }
@@ -427,7 +428,7 @@ int pl_archive_run(const struct pl_archive_options *options, struct pl_timeline 
                           .pruner = { .options = options, .logger = &a.logger } };
     int rc = 0;
 
-    pl_commit_make_id(a.collector.id);
+    pl_archive_commit_make_id(a.collector.id);
     while (rc == 0 && !a.is_finished && !pl_cancel_was_requested()) {
         uint64_t start_ms = pl_progress_now_ms(), spent_ms;
 

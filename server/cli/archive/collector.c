@@ -27,23 +27,23 @@ static uint64_t wall_ms(void)
     return (uint64_t)pl_clock_wall_ms(&clock);
 }
 
-static uint64_t restorable_ms(const struct pl_commit *commit)
+static uint64_t restorable_ms(const struct pl_archive_commit *commit)
 {
-    return commit->base_count == 0 ? 0 : pl_commit_newest_base(commit)->until_ms;
+    return commit->base_count == 0 ? 0 : pl_archive_commit_newest_base(commit)->until_ms;
 }
 
 void pl_collector_deinit(struct pl_collector *c)
 {
-    pl_commit_deinit(&c->head);
-    pl_commit_deinit(&c->next);
+    pl_archive_commit_deinit(&c->head);
+    pl_archive_commit_deinit(&c->next);
     pl_buf_deinit(&c->pieces);
 }
 
 int pl_collector_rewind(struct pl_collector *c)
 {
-    int rc = pl_commit_copy(&c->head, &c->next);
+    int rc = pl_archive_commit_copy(&c->head, &c->next);
 
-    pl_commit_advance(&c->next);
+    pl_archive_commit_advance(&c->next);
     memcpy(c->next.archiver, c->id, sizeof c->id);
     pl_buf_clear(&c->pieces);
     c->has_changes = false;
@@ -68,7 +68,7 @@ static int skip_on_failure(struct pl_collector *c, int rc, const struct pl_reaso
 static int report(struct pl_collector *c, uint64_t through_ms, struct pl_reason *why)
 {
     for (size_t i = 0; i < c->head.group_count; i++) {
-        const struct pl_commit_group *group = &c->head.groups[i];
+        const struct pl_archive_commit_group *group = &c->head.groups[i];
         int rc;
 
         if (group->cursor[0] == '\0' || strcmp(group->cursor, FROM_FIRST_ENTRY) == 0)
@@ -93,7 +93,7 @@ static int follow_winner(struct pl_collector *c, struct pl_reason *why)
 
 static void note_new_base(struct pl_collector *c)
 {
-    const struct pl_commit_base *base = pl_commit_newest_base(&c->next);
+    const struct pl_archive_commit_base *base = pl_archive_commit_newest_base(&c->next);
     char from[PL_TIMESTAMP_BYTES], size[PL_TEXT_SIZE_MAX];
 
     if (base == NULL || base->usable_commit != c->next.number)
@@ -114,7 +114,7 @@ static int commit(struct pl_collector *c, struct pl_reason *why)
         return rc == PL_EEXISTS ? follow_winner(c, why) : rc;
     note_new_base(c);
     c->committed_ms = pl_progress_now_ms();
-    rc = pl_commit_copy(&c->next, &c->head);
+    rc = pl_archive_commit_copy(&c->next, &c->head);
     if (rc == 0)
         rc = pl_collector_rewind(c);
     return rc != 0 ? rc : report(c, restorable_ms(&c->head), why);
@@ -123,8 +123,8 @@ static int commit(struct pl_collector *c, struct pl_reason *why)
 /* `next` must already have the position after this piece. Pointers into `next` are invalid afterwards. */
 static int add_piece(struct pl_collector *c, uint64_t base_id, struct pl_reason *why)
 {
-    pl_commit_append_piece(&c->pieces,
-                           (struct pl_commit_piece){ (uint32_t)base_id, pl_buf_view(&c->source->data) });
+    pl_archive_commit_append_piece(
+        &c->pieces, (struct pl_archive_commit_piece){ (uint32_t)base_id, pl_buf_view(&c->source->data) });
     if (pl_cancel_was_requested())
         return PL_ECANCELLED;
     return c->pieces.len < COMMIT_BYTES ? pl_buf_status(&c->pieces) : commit(c, why);
@@ -145,8 +145,8 @@ static int end_round(struct pl_collector *c, struct pl_reason *why)
 
 static bool is_base_due(const struct pl_collector *c)
 {
-    const struct pl_commit *next = &c->next;
-    const struct pl_commit_base *newest = pl_commit_newest_base(next);
+    const struct pl_archive_commit *next = &c->next;
+    const struct pl_archive_commit_base *newest = pl_archive_commit_newest_base(next);
     uint64_t now_ms = wall_ms(), age_ms;
 
     if (next->unfinished.id != 0)
@@ -162,14 +162,14 @@ static bool is_base_due(const struct pl_collector *c)
 static void abandon_base(struct pl_collector *c)
 {
     c->needs_base |= c->next.unfinished.id != 0;
-    c->next.unfinished = (struct pl_commit_base){ 0 };
+    c->next.unfinished = (struct pl_archive_commit_base){ 0 };
     c->next.after[0] = '\0';
     for (size_t i = 0; i < c->next.group_count; i++)
         c->next.groups[i].lacks_pages = false;
     c->has_backlog = true;
 }
 
-static bool has_log(const struct pl_commit *commit)
+static bool has_log(const struct pl_archive_commit *commit)
 {
     return commit->base_count > 0 && !commit->has_gap;
 }
@@ -182,11 +182,11 @@ static int add_groups(struct pl_collector *c, const cJSON *ids, const char *curs
 
     cJSON_ArrayForEach(id, ids)
     {
-        struct pl_commit_group group = { .id = (uint64_t)id->valueint };
+        struct pl_archive_commit_group group = { .id = (uint64_t)id->valueint };
 
         pl_text_fill(group.cursor, sizeof group.cursor, cursor);
-        if (rc == 0 && pl_commit_find_group(&c->next, group.id) == NULL)
-            rc = pl_commit_add_group(&c->next, &group);
+        if (rc == 0 && pl_archive_commit_find_group(&c->next, group.id) == NULL)
+            rc = pl_archive_commit_add_group(&c->next, &group);
     }
     return rc;
 }
@@ -217,7 +217,7 @@ static int list_groups(struct pl_collector *c, cJSON **out, struct pl_reason *wh
 
 static int begin_base(struct pl_collector *c, struct pl_reason *why)
 {
-    struct pl_commit *next = &c->next;
+    struct pl_archive_commit *next = &c->next;
     cJSON *ids = NULL, *id;
     int rc = list_groups(c, &ids, why);
 
@@ -228,17 +228,18 @@ static int begin_base(struct pl_collector *c, struct pl_reason *why)
     if (rc == 0)
         rc = add_groups(c, ids, has_log(next) ? FROM_FIRST_ENTRY : "");
     if (rc == 0) {
-        cJSON_ArrayForEach(id, ids) pl_commit_find_group(next, (uint64_t)id->valueint)->lacks_pages = true;
-        next->unfinished = (struct pl_commit_base){ .id = ++next->last_base_id,
-                                                    .first_commit = next->number,
-                                                    .began_ms = wall_ms() };
+        cJSON_ArrayForEach(id, ids) pl_archive_commit_find_group(next, (uint64_t)id->valueint)->lacks_pages =
+            true;
+        next->unfinished = (struct pl_archive_commit_base){ .id = ++next->last_base_id,
+                                                            .first_commit = next->number,
+                                                            .began_ms = wall_ms() };
         next->log_bytes = 0;
     }
     cJSON_Delete(ids);
     return rc == PL_ARCHIVE_GONE ? 0 : skip_on_failure(c, rc, why);
 }
 
-static struct pl_commit_group *first_without_pages(const struct pl_commit *commit)
+static struct pl_archive_commit_group *first_without_pages(const struct pl_archive_commit *commit)
 {
     for (size_t i = 0; i < commit->group_count; i++)
         if (commit->groups[i].lacks_pages)
@@ -260,8 +261,8 @@ static void record_gap(struct pl_collector *c, uint64_t group_id)
 
 static void forget_group(struct pl_collector *c, uint64_t id)
 {
-    struct pl_commit *next = &c->next;
-    struct pl_commit_group *group = pl_commit_find_group(next, id);
+    struct pl_archive_commit *next = &c->next;
+    struct pl_archive_commit_group *group = pl_archive_commit_find_group(next, id);
 
     if (next->unfinished.id != 0)
         abandon_base(c);
@@ -293,9 +294,9 @@ static int copy_word(const struct pl_collector *c, const char *name, char *to, s
     return 0;
 }
 
-static int take_page(struct pl_collector *c, struct pl_commit_group *group, struct pl_reason *why)
+static int take_page(struct pl_collector *c, struct pl_archive_commit_group *group, struct pl_reason *why)
 {
-    struct pl_commit *next = &c->next;
+    struct pl_archive_commit *next = &c->next;
     uint64_t at_ms = pl_archive_source_number(c->source, "at_ms");
     int rc = copy_word(c, "next", next->after, sizeof next->after, why);
 
@@ -313,7 +314,7 @@ static int take_page(struct pl_collector *c, struct pl_commit_group *group, stru
 static int read_pages(struct pl_collector *c, struct pl_reason *why)
 {
     uint64_t start_ms = pl_progress_now_ms();
-    struct pl_commit_group *group;
+    struct pl_archive_commit_group *group;
     int rc = 0;
 
     while (rc == 0 && pl_progress_now_ms() - start_ms < PAGING_MS &&
@@ -327,7 +328,7 @@ static int read_pages(struct pl_collector *c, struct pl_reason *why)
     return rc;
 }
 
-static int take_log(struct pl_collector *c, struct pl_commit_group *group, struct pl_reason *why)
+static int take_log(struct pl_collector *c, struct pl_archive_commit_group *group, struct pl_reason *why)
 {
     const cJSON *unsure = pl_json_get(c->source->reply, "unsure");
     uint64_t through_ms = pl_archive_source_number(c->source, "through_ms");
@@ -343,9 +344,9 @@ static int take_log(struct pl_collector *c, struct pl_commit_group *group, struc
     }
     if (rc == 0 && cJSON_GetArraySize(unsure) == 2 && unsure->child->valuedouble >= 0 &&
         unsure->child->next->valuedouble >= 0)
-        rc = pl_commit_add_unsure(&c->next,
-                                  (struct pl_commit_range){ (uint64_t)unsure->child->valuedouble,
-                                                            (uint64_t)unsure->child->next->valuedouble });
+        rc = pl_archive_commit_add_unsure(
+            &c->next, (struct pl_archive_commit_range){ (uint64_t)unsure->child->valuedouble,
+                                                        (uint64_t)unsure->child->next->valuedouble });
     c->next.log_bytes += c->source->data.len;
     return rc != 0 ? rc : add_piece(c, 0, why);
 }
@@ -353,7 +354,7 @@ static int take_log(struct pl_collector *c, struct pl_commit_group *group, struc
 static int read_log(struct pl_collector *c, uint64_t id, struct pl_reason *why)
 {
     for (int i = 0; i < LOG_REPLIES_MAX; i++) {
-        struct pl_commit_group *group = pl_commit_find_group(&c->next, id);
+        struct pl_archive_commit_group *group = pl_archive_commit_find_group(&c->next, id);
         int rc = pl_archive_source_ask(c->source, why, "LOG %" PRIu64 " %s", id, group->cursor);
         bool has_more = cJSON_IsTrue(pl_json_get(c->source->reply, "more"));
 
@@ -380,14 +381,15 @@ static int read_logs(struct pl_collector *c, size_t first, struct pl_reason *why
 
 /* ---- the restorable time ---------------------------------------------------------------------------- */
 
-static uint64_t lowest_through_ms(const struct pl_commit *commit, const cJSON *ids)
+static uint64_t lowest_through_ms(const struct pl_archive_commit *commit, const cJSON *ids)
 {
     uint64_t lowest_ms = UINT64_MAX;
     const cJSON *id;
 
     cJSON_ArrayForEach(id, ids)
     {
-        const struct pl_commit_group *group = pl_commit_find_group(commit, (uint64_t)id->valueint);
+        const struct pl_archive_commit_group *group =
+            pl_archive_commit_find_group(commit, (uint64_t)id->valueint);
         uint64_t through_ms = group == NULL ? 0 : group->through_ms;
 
         lowest_ms = through_ms < lowest_ms ? through_ms : lowest_ms;
@@ -397,19 +399,19 @@ static uint64_t lowest_through_ms(const struct pl_commit *commit, const cJSON *i
 
 static int extend_bases(struct pl_collector *c, uint64_t until_ms)
 {
-    struct pl_commit *next = &c->next;
-    struct pl_commit_base base = next->unfinished;
+    struct pl_archive_commit *next = &c->next;
+    struct pl_archive_commit_base base = next->unfinished;
 
     if (has_log(next) && until_ms > restorable_ms(next))
-        pl_commit_newest_base(next)->until_ms = until_ms;
+        pl_archive_commit_newest_base(next)->until_ms = until_ms;
     if (base.id == 0 || first_without_pages(next) != NULL || until_ms < base.from_ms)
         return 0;
     base.until_ms = until_ms;
     base.usable_commit = next->number;
-    next->unfinished = (struct pl_commit_base){ 0 };
+    next->unfinished = (struct pl_archive_commit_base){ 0 };
     next->has_gap = false;
     c->has_changes = true;
-    return pl_commit_add_base(next, &base);
+    return pl_archive_commit_add_base(next, &base);
 }
 
 /* The groups are listed after their logs were read, so no group can be missed that had data at the resulting time. */

@@ -26,8 +26,9 @@ struct pl_collector {
     char label[PL_COLLECTOR_LABEL_MAX]; /* what the database calls the destination and the timeline */
     bool needs_base;                    /* begin one as soon as none is unfinished */
 
-    struct pl_commit head; /* the newest commit; the caller sets it, and then calls pl_collector_rewind() */
-    struct pl_commit next;
+    struct pl_archive_commit
+        head; /* the newest commit; the caller sets it, and then calls pl_collector_rewind() */
+    struct pl_archive_commit next;
     struct pl_buf pieces;  /* of `next` */
     bool has_changes;      /* they have more than stamps */
     uint64_t committed_ms; /* monotonic */

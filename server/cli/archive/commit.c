@@ -13,12 +13,12 @@ enum { PIECE_HEADER_BYTES = 8, UNSURE_MAX = 256 };
 
 /* ---- the state -------------------------------------------------------------------------------------- */
 
-void pl_commit_deinit(struct pl_commit *commit)
+void pl_archive_commit_deinit(struct pl_archive_commit *commit)
 {
     free(commit->bases);
     free(commit->groups);
     free(commit->unsure);
-    *commit = (struct pl_commit){ 0 };
+    *commit = (struct pl_archive_commit){ 0 };
 }
 
 /* NULL: no memory. */
@@ -29,43 +29,44 @@ static void *duplicate(const void *list, size_t count, size_t size)
     return copy == NULL || count == 0 ? copy : memcpy(copy, list, count * size);
 }
 
-int pl_commit_copy(const struct pl_commit *from, struct pl_commit *to)
+int pl_archive_commit_copy(const struct pl_archive_commit *from, struct pl_archive_commit *to)
 {
-    struct pl_commit copy = *from;
+    struct pl_archive_commit copy = *from;
 
     copy.bases = duplicate(from->bases, from->base_count, sizeof *from->bases);
     copy.groups = duplicate(from->groups, from->group_count, sizeof *from->groups);
     copy.unsure = duplicate(from->unsure, from->unsure_count, sizeof *from->unsure);
     if (copy.bases == NULL || copy.groups == NULL || copy.unsure == NULL) {
-        pl_commit_deinit(&copy);
+        pl_archive_commit_deinit(&copy);
         return PL_ENOMEM;
     }
-    pl_commit_deinit(to);
+    pl_archive_commit_deinit(to);
     *to = copy;
     return 0;
 }
 
-void pl_commit_make_id(char out[PL_COMMIT_ID_MAX])
+void pl_archive_commit_make_id(char out[PL_COMMIT_ID_MAX])
 {
     struct pl_random random = pl_random_system();
 
     snprintf(out, PL_COMMIT_ID_MAX, "%016" PRIx64, pl_random_next(&random));
 }
 
-void pl_commit_advance(struct pl_commit *commit)
+void pl_archive_commit_advance(struct pl_archive_commit *commit)
 {
     if (commit->number++ == 0)
         commit->first_kept = 1;
     memcpy(commit->previous_id, commit->id, sizeof commit->id);
-    pl_commit_make_id(commit->id);
+    pl_archive_commit_make_id(commit->id);
 }
 
-struct pl_commit_base *pl_commit_newest_base(const struct pl_commit *commit)
+struct pl_archive_commit_base *pl_archive_commit_newest_base(const struct pl_archive_commit *commit)
 {
     return commit->base_count == 0 ? NULL : &commit->bases[commit->base_count - 1];
 }
 
-struct pl_commit_base *pl_commit_find_base(const struct pl_commit *commit, uint64_t id)
+struct pl_archive_commit_base *pl_archive_commit_find_base(const struct pl_archive_commit *commit,
+                                                           uint64_t id)
 {
     for (size_t i = 0; i < commit->base_count; i++)
         if (commit->bases[i].id == id)
@@ -73,7 +74,8 @@ struct pl_commit_base *pl_commit_find_base(const struct pl_commit *commit, uint6
     return NULL;
 }
 
-struct pl_commit_group *pl_commit_find_group(const struct pl_commit *commit, uint64_t id)
+struct pl_archive_commit_group *pl_archive_commit_find_group(const struct pl_archive_commit *commit,
+                                                             uint64_t id)
 {
     for (size_t i = 0; i < commit->group_count; i++)
         if (commit->groups[i].id == id)
@@ -81,9 +83,9 @@ struct pl_commit_group *pl_commit_find_group(const struct pl_commit *commit, uin
     return NULL;
 }
 
-int pl_commit_add_base(struct pl_commit *commit, const struct pl_commit_base *base)
+int pl_archive_commit_add_base(struct pl_archive_commit *commit, const struct pl_archive_commit_base *base)
 {
-    struct pl_commit_base *bases = reallocarray(commit->bases, commit->base_count + 1, sizeof *bases);
+    struct pl_archive_commit_base *bases = reallocarray(commit->bases, commit->base_count + 1, sizeof *bases);
 
     if (bases == NULL)
         return PL_ENOMEM;
@@ -92,9 +94,10 @@ int pl_commit_add_base(struct pl_commit *commit, const struct pl_commit_base *ba
     return 0;
 }
 
-int pl_commit_add_group(struct pl_commit *commit, const struct pl_commit_group *group)
+int pl_archive_commit_add_group(struct pl_archive_commit *commit, const struct pl_archive_commit_group *group)
 {
-    struct pl_commit_group *groups = reallocarray(commit->groups, commit->group_count + 1, sizeof *groups);
+    struct pl_archive_commit_group *groups =
+        reallocarray(commit->groups, commit->group_count + 1, sizeof *groups);
 
     if (groups == NULL)
         return PL_ENOMEM;
@@ -104,12 +107,12 @@ int pl_commit_add_group(struct pl_commit *commit, const struct pl_commit_group *
 }
 
 /* When the list is full, the last range grows. That refuses more times than needed, but never fewer. */
-int pl_commit_add_unsure(struct pl_commit *commit, struct pl_commit_range range)
+int pl_archive_commit_add_unsure(struct pl_archive_commit *commit, struct pl_archive_commit_range range)
 {
-    struct pl_commit_range *ranges;
+    struct pl_archive_commit_range *ranges;
 
     for (size_t i = 0; i < commit->unsure_count; i++) {
-        struct pl_commit_range *old = &commit->unsure[i];
+        struct pl_archive_commit_range *old = &commit->unsure[i];
 
         if ((range.from_ms > old->until_ms + 1 || range.until_ms + 1 < old->from_ms) && i + 1 < UNSURE_MAX)
             continue;
@@ -139,21 +142,21 @@ struct field {
 #define TEXT(type, name)   { #name, offsetof(struct type, name), sizeof((struct type *)NULL)->name }
 
 static const struct field commit_fields[] = {
-    NUMBER(pl_commit, number), NUMBER(pl_commit, first_kept), TEXT(pl_commit, id), TEXT(pl_commit, previous_id),
-    TEXT(pl_commit, archiver), TEXT(pl_commit, database), NUMBER(pl_commit, has_gap), NUMBER(pl_commit, log_bytes),
-    NUMBER(pl_commit, written_ms), NUMBER(pl_commit, last_base_id), TEXT(pl_commit, after), { 0 }
+    NUMBER(pl_archive_commit, number), NUMBER(pl_archive_commit, first_kept), TEXT(pl_archive_commit, id), TEXT(pl_archive_commit, previous_id),
+    TEXT(pl_archive_commit, archiver), TEXT(pl_archive_commit, database), NUMBER(pl_archive_commit, has_gap), NUMBER(pl_archive_commit, log_bytes),
+    NUMBER(pl_archive_commit, written_ms), NUMBER(pl_archive_commit, last_base_id), TEXT(pl_archive_commit, after), { 0 }
 };
 static const struct field base_fields[] = {
-    NUMBER(pl_commit_base, id), NUMBER(pl_commit_base, first_commit), NUMBER(pl_commit_base, usable_commit),
-    NUMBER(pl_commit_base, bytes), NUMBER(pl_commit_base, began_ms), NUMBER(pl_commit_base, from_ms),
-    NUMBER(pl_commit_base, until_ms), { 0 }
+    NUMBER(pl_archive_commit_base, id), NUMBER(pl_archive_commit_base, first_commit), NUMBER(pl_archive_commit_base, usable_commit),
+    NUMBER(pl_archive_commit_base, bytes), NUMBER(pl_archive_commit_base, began_ms), NUMBER(pl_archive_commit_base, from_ms),
+    NUMBER(pl_archive_commit_base, until_ms), { 0 }
 };
 static const struct field group_fields[] = {
-    NUMBER(pl_commit_group, id), TEXT(pl_commit_group, cursor), NUMBER(pl_commit_group, through_ms),
-    NUMBER(pl_commit_group, lacks_pages), { 0 }
+    NUMBER(pl_archive_commit_group, id), TEXT(pl_archive_commit_group, cursor), NUMBER(pl_archive_commit_group, through_ms),
+    NUMBER(pl_archive_commit_group, lacks_pages), { 0 }
 };
 static const struct field range_fields[] = {
-    NUMBER(pl_commit_range, from_ms), NUMBER(pl_commit_range, until_ms), { 0 }
+    NUMBER(pl_archive_commit_range, from_ms), NUMBER(pl_archive_commit_range, until_ms), { 0 }
 };
 /* clang-format on */
 
@@ -175,7 +178,7 @@ static void write_list(cJSON *array, const struct field *fields, const void *lis
         write_fields(pl_json_add_object(array, NULL), fields, (const char *)list + i * size);
 }
 
-int pl_commit_encode(const struct pl_commit *commit, struct pl_buf *out)
+int pl_archive_commit_encode(const struct pl_archive_commit *commit, struct pl_buf *out)
 {
     cJSON *json = cJSON_CreateObject();
 
@@ -222,17 +225,17 @@ static void *read_list(const cJSON *array, const struct field *fields, size_t si
 
 static bool has_only_pieces(struct pl_bytes pieces)
 {
-    struct pl_commit_piece piece;
+    struct pl_archive_commit_piece piece;
 
-    while (pl_commit_take_piece(&pieces, &piece))
+    while (pl_archive_commit_take_piece(&pieces, &piece))
         continue;
     return pieces.len == 0;
 }
 
-int pl_commit_decode(struct pl_bytes content, struct pl_commit *out, struct pl_bytes *pieces)
+int pl_archive_commit_decode(struct pl_bytes content, struct pl_archive_commit *out, struct pl_bytes *pieces)
 {
     const char *end = content.len == 0 ? NULL : memchr(content.data, '\n', content.len);
-    struct pl_commit commit = { 0 };
+    struct pl_archive_commit commit = { 0 };
     cJSON *json;
     int rc = 0;
 
@@ -251,7 +254,7 @@ int pl_commit_decode(struct pl_bytes content, struct pl_commit *out, struct pl_b
     commit.unsure = read_list(pl_json_get(json, "unsure"), range_fields, sizeof *commit.unsure,
                               &commit.unsure_count, &rc);
     cJSON_Delete(json);
-    pl_commit_deinit(rc == 0 ? out : &commit);
+    pl_archive_commit_deinit(rc == 0 ? out : &commit);
     if (rc == 0)
         *out = commit;
     return rc;
@@ -259,7 +262,7 @@ int pl_commit_decode(struct pl_bytes content, struct pl_commit *out, struct pl_b
 
 /* ---- pieces ----------------------------------------------------------------------------------------- */
 
-void pl_commit_append_piece(struct pl_buf *pieces, struct pl_commit_piece piece)
+void pl_archive_commit_append_piece(struct pl_buf *pieces, struct pl_archive_commit_piece piece)
 {
     char header[PIECE_HEADER_BYTES];
 
@@ -269,7 +272,7 @@ void pl_commit_append_piece(struct pl_buf *pieces, struct pl_commit_piece piece)
     pl_buf_append_bytes(pieces, piece.data);
 }
 
-bool pl_commit_take_piece(struct pl_bytes *pieces, struct pl_commit_piece *out)
+bool pl_archive_commit_take_piece(struct pl_bytes *pieces, struct pl_archive_commit_piece *out)
 {
     size_t len;
 
@@ -278,8 +281,8 @@ bool pl_commit_take_piece(struct pl_bytes *pieces, struct pl_commit_piece *out)
     len = pl_get_le32(pieces->data + 4);
     if (len > pieces->len - PIECE_HEADER_BYTES)
         return false;
-    *out = (struct pl_commit_piece){ pl_get_le32(pieces->data),
-                                     pl_bytes(pieces->data + PIECE_HEADER_BYTES, len) };
+    *out = (struct pl_archive_commit_piece){ pl_get_le32(pieces->data),
+                                             pl_bytes(pieces->data + PIECE_HEADER_BYTES, len) };
     *pieces = pl_bytes(out->data.data + len, pieces->len - PIECE_HEADER_BYTES - len);
     return true;
 }

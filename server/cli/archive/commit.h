@@ -21,7 +21,7 @@ enum {
     PL_COMMIT_AFTER_MAX = 1200
 };
 
-struct pl_commit_base {
+struct pl_archive_commit_base {
     uint64_t id;            /* from 1 */
     uint64_t first_commit;  /* that a restore reads */
     uint64_t usable_commit; /* the first one that lists the base as usable. No later one has its pages */
@@ -30,7 +30,7 @@ struct pl_commit_base {
     uint64_t from_ms, until_ms;
 };
 
-struct pl_commit_group {
+struct pl_archive_commit_group {
     uint64_t id;
     char
         cursor[PL_COMMIT_CURSOR_MAX]; /* where its log continues; empty until its first page has named that */
@@ -39,69 +39,72 @@ struct pl_commit_group {
 };
 
 /** Times at which a clock was in doubt, including both ends. */
-struct pl_commit_range {
+struct pl_archive_commit_range {
     uint64_t from_ms, until_ms;
 };
 
 /** Zeroed memory is the state before the first commit. */
-struct pl_commit {
+struct pl_archive_commit {
     uint64_t number;                                          /* from 1 */
     uint64_t first_kept;                                      /* lower numbers are pruned */
     char id[PL_COMMIT_ID_MAX], previous_id[PL_COMMIT_ID_MAX]; /* random */
     char archiver[PL_COMMIT_ID_MAX];                          /* random for each process */
     char database[PL_COMMIT_DATABASE_MAX];
 
-    struct pl_commit_base *bases; /* the usable ones, oldest first */
+    struct pl_archive_commit_base *bases; /* the usable ones, oldest first */
     size_t base_count;
     uint64_t has_gap;    /* 1: the log after the newest of them is lost, so its `until_ms` is final */
     uint64_t log_bytes;  /* since the newest base began */
     uint64_t written_ms; /* no change in the log is later, except for stamps */
 
     uint64_t last_base_id;
-    struct pl_commit_base unfinished; /* its `id` is 0 if there is none */
+    struct pl_archive_commit_base unfinished; /* its `id` is 0 if there is none */
     char after
         [PL_COMMIT_AFTER_MAX]; /* where the first group that lacks pages continues; empty: at its beginning */
 
-    struct pl_commit_group *groups;
+    struct pl_archive_commit_group *groups;
     size_t group_count;
-    struct pl_commit_range *unsure;
+    struct pl_archive_commit_range *unsure;
     size_t unsure_count;
 };
 
-struct pl_commit_piece {
+struct pl_archive_commit_piece {
     uint32_t base; /* 0: it is log */
     struct pl_bytes data;
 };
 
-void pl_commit_deinit(struct pl_commit *commit);
+void pl_archive_commit_deinit(struct pl_archive_commit *commit);
 
 /** Replace `to`, which is initialized. PL_ENOMEM. */
-int pl_commit_copy(const struct pl_commit *from, struct pl_commit *to);
+int pl_archive_commit_copy(const struct pl_archive_commit *from, struct pl_archive_commit *to);
 
-void pl_commit_make_id(char out[PL_COMMIT_ID_MAX]);
+void pl_archive_commit_make_id(char out[PL_COMMIT_ID_MAX]);
 
 /** Give `commit` the next number and a new ID. */
-void pl_commit_advance(struct pl_commit *commit);
+void pl_archive_commit_advance(struct pl_archive_commit *commit);
 
 /** NULL if there is none. */
-struct pl_commit_base *pl_commit_newest_base(const struct pl_commit *commit);
-struct pl_commit_base *pl_commit_find_base(const struct pl_commit *commit, uint64_t id);
-struct pl_commit_group *pl_commit_find_group(const struct pl_commit *commit, uint64_t id);
+struct pl_archive_commit_base *pl_archive_commit_newest_base(const struct pl_archive_commit *commit);
+struct pl_archive_commit_base *pl_archive_commit_find_base(const struct pl_archive_commit *commit,
+                                                           uint64_t id);
+struct pl_archive_commit_group *pl_archive_commit_find_group(const struct pl_archive_commit *commit,
+                                                             uint64_t id);
 
 /** These invalidate the pointers into the list. PL_ENOMEM. */
-int pl_commit_add_base(struct pl_commit *commit, const struct pl_commit_base *base);
-int pl_commit_add_group(struct pl_commit *commit, const struct pl_commit_group *group);
-int pl_commit_add_unsure(struct pl_commit *commit, struct pl_commit_range range);
+int pl_archive_commit_add_base(struct pl_archive_commit *commit, const struct pl_archive_commit_base *base);
+int pl_archive_commit_add_group(struct pl_archive_commit *commit,
+                                const struct pl_archive_commit_group *group);
+int pl_archive_commit_add_unsure(struct pl_archive_commit *commit, struct pl_archive_commit_range range);
 
 /** Append the state and its line feed. PL_ENOMEM. */
-int pl_commit_encode(const struct pl_commit *commit, struct pl_buf *out);
+int pl_archive_commit_encode(const struct pl_archive_commit *commit, struct pl_buf *out);
 
 /** Replace `out`, which is initialized. `pieces` is a view into `content`. PL_ECORRUPT, PL_ENOMEM. */
-int pl_commit_decode(struct pl_bytes content, struct pl_commit *out, struct pl_bytes *pieces);
+int pl_archive_commit_decode(struct pl_bytes content, struct pl_archive_commit *out, struct pl_bytes *pieces);
 
-void pl_commit_append_piece(struct pl_buf *pieces, struct pl_commit_piece piece);
+void pl_archive_commit_append_piece(struct pl_buf *pieces, struct pl_archive_commit_piece piece);
 
 /** False at the end, or if the rest is not a piece. */
-bool pl_commit_take_piece(struct pl_bytes *pieces, struct pl_commit_piece *out);
+bool pl_archive_commit_take_piece(struct pl_bytes *pieces, struct pl_archive_commit_piece *out);
 
 #endif

@@ -8,16 +8,17 @@
 
 /* perilune archive list and perilune archive verify. */
 
-typedef int (*inspect_fn)(struct pl_timeline *timeline, struct pl_commit *head, struct pl_reason *why);
+typedef int (*inspect_fn)(struct pl_timeline *timeline, struct pl_archive_commit *head,
+                          struct pl_reason *why);
 
 static int inspect(struct pl_timeline *timeline, inspect_fn look, struct pl_reason *why)
 {
-    struct pl_commit head = { 0 };
+    struct pl_archive_commit head = { 0 };
     int rc = pl_timeline_read_head(timeline, &head, why);
 
     if (rc == 0)
         rc = look(timeline, &head, why);
-    pl_commit_deinit(&head);
+    pl_archive_commit_deinit(&head);
     return rc;
 }
 
@@ -60,28 +61,28 @@ static void print_range(const char *label, uint64_t from_ms, uint64_t until_ms)
 }
 
 /* End a base's times where the commit before the missing one has ended them. */
-static int end_base_before(struct pl_timeline *timeline, struct pl_commit_base *base, uint64_t missing,
-                           struct pl_reason *why)
+static int end_base_before(struct pl_timeline *timeline, struct pl_archive_commit_base *base,
+                           uint64_t missing, struct pl_reason *why)
 {
-    struct pl_commit last = { 0 };
+    struct pl_archive_commit last = { 0 };
     int rc = pl_timeline_read(timeline, missing - 1, &last, why);
-    const struct pl_commit_base *then = rc == 0 ? pl_commit_find_base(&last, base->id) : NULL;
+    const struct pl_archive_commit_base *then = rc == 0 ? pl_archive_commit_find_base(&last, base->id) : NULL;
 
     if (then != NULL && then->until_ms < base->until_ms)
         base->until_ms = then->until_ms;
-    pl_commit_deinit(&last);
+    pl_archive_commit_deinit(&last);
     return rc;
 }
 
 /* Leave in `head` only the bases and the times that can be restored from these objects. */
 static int drop_lost_times(struct pl_timeline *timeline, const struct pl_timeline_objects *objects,
-                           struct pl_commit *head, struct pl_reason *why)
+                           struct pl_archive_commit *head, struct pl_reason *why)
 {
     size_t kept = 0;
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < head->base_count; i++) {
-        struct pl_commit_base base = head->bases[i];
+        struct pl_archive_commit_base base = head->bases[i];
         uint64_t missing = pl_timeline_first_missing(objects, base.first_commit);
 
         if (missing > base.usable_commit) {
@@ -96,7 +97,7 @@ static int drop_lost_times(struct pl_timeline *timeline, const struct pl_timelin
 }
 
 /* Bases whose times overlap form one window. */
-static void print_windows(const struct pl_commit *head)
+static void print_windows(const struct pl_archive_commit *head)
 {
     for (size_t i = 0, first = 0; i < head->base_count; i++) {
         if (i + 1 < head->base_count && head->bases[i + 1].from_ms <= head->bases[i].until_ms)
@@ -110,7 +111,7 @@ static void print_windows(const struct pl_commit *head)
         print_range("clock in doubt", head->unsure[i].from_ms, head->unsure[i].until_ms);
 }
 
-static void print_commits(const struct pl_commit *head, const struct pl_timeline_objects *objects)
+static void print_commits(const struct pl_archive_commit *head, const struct pl_timeline_objects *objects)
 {
     uint64_t expected = head->first_kept;
 
@@ -125,7 +126,7 @@ static void print_commits(const struct pl_commit *head, const struct pl_timeline
     }
 }
 
-static void print_base(const struct pl_commit_base *base)
+static void print_base(const struct pl_archive_commit_base *base)
 {
     char size[PL_TEXT_SIZE_MAX], from[PL_TIMESTAMP_BYTES] = "unfinished";
 
@@ -136,7 +137,7 @@ static void print_base(const struct pl_commit_base *base)
 }
 
 /* The objects are listed again, because only a listing that begins after `head` was written is sure to have all its commits. */
-static int print_timeline(struct pl_timeline *timeline, struct pl_commit *head, struct pl_reason *why)
+static int print_timeline(struct pl_timeline *timeline, struct pl_archive_commit *head, struct pl_reason *why)
 {
     struct pl_timeline_objects objects;
     int rc = pl_timeline_list_objects(timeline, &objects, why);
@@ -162,7 +163,8 @@ int pl_archive_list(const struct pl_archive_options *options, struct pl_timeline
     return inspect_all(options, timeline, print_timeline, why);
 }
 
-static int verify_timeline(struct pl_timeline *timeline, struct pl_commit *head, struct pl_reason *why)
+static int verify_timeline(struct pl_timeline *timeline, struct pl_archive_commit *head,
+                           struct pl_reason *why)
 {
     struct pl_timeline_walk walk = { .first = head->first_kept, .last = head->number, .verb = "verified" };
     int rc = pl_timeline_walk(timeline, &walk, why);

@@ -33,22 +33,22 @@ static int64_t find_age_ms(const struct pl_timeline_objects *objects, uint64_t n
 }
 
 /* The newest base that is usable at the beginning of the window. NULL: no base may go. */
-static const struct pl_commit_base *choose_oldest(const struct pl_commit *head,
-                                                  const struct pl_timeline_objects *objects, uint64_t keep_ms,
-                                                  int64_t pause_max_ms)
+static const struct pl_archive_commit_base *choose_oldest(const struct pl_archive_commit *head,
+                                                          const struct pl_timeline_objects *objects,
+                                                          uint64_t keep_ms, int64_t pause_max_ms)
 {
     for (size_t i = head->base_count > BASES_MIN ? head->base_count - BASES_MIN : 0; i > 0; i--) {
-        const struct pl_commit_base *base = &head->bases[i];
+        const struct pl_archive_commit_base *base = &head->bases[i];
 
-        if (base->from_ms + keep_ms <= pl_commit_newest_base(head)->until_ms &&
+        if (base->from_ms + keep_ms <= pl_archive_commit_newest_base(head)->until_ms &&
             find_age_ms(objects, base->usable_commit, pause_max_ms) >= (int64_t)keep_ms)
             return base;
     }
     return NULL;
 }
 
-static int verify_newest(struct pl_timeline *timeline, const struct pl_commit *head, bool shows_progress,
-                         struct pl_reason *why)
+static int verify_newest(struct pl_timeline *timeline, const struct pl_archive_commit *head,
+                         bool shows_progress, struct pl_reason *why)
 {
     struct pl_timeline_walk walk = { .first = head->bases[head->base_count - BASES_MIN].first_commit,
                                      .last = head->number,
@@ -63,7 +63,7 @@ static int verify_newest(struct pl_timeline *timeline, const struct pl_commit *h
                                pl_reason_text(&failure, rc));
 }
 
-static void forget_before(struct pl_commit *commit, const struct pl_commit_base *oldest)
+static void forget_before(struct pl_archive_commit *commit, const struct pl_archive_commit_base *oldest)
 {
     size_t kept = 0;
 
@@ -81,13 +81,13 @@ static void forget_before(struct pl_commit *commit, const struct pl_commit_base 
 }
 
 /* The commit keeps the archiver's ID, so a running archiver continues after it. `head` becomes that commit. */
-static int commit_beginning(struct pl_timeline *timeline, struct pl_commit *head,
-                            struct pl_commit_base oldest, struct pl_reason *why)
+static int commit_beginning(struct pl_timeline *timeline, struct pl_archive_commit *head,
+                            struct pl_archive_commit_base oldest, struct pl_reason *why)
 {
     int rc = pl_timeline_read_head(timeline, head, why);
 
     for (int i = 0; rc == 0; i++) {
-        pl_commit_advance(head);
+        pl_archive_commit_advance(head);
         forget_before(head, &oldest);
         rc = pl_timeline_write(timeline, head, pl_str(""), why);
         if (rc != PL_EEXISTS || i == TRIES_MAX)
@@ -118,9 +118,9 @@ static int delete_before(struct pl_timeline *timeline, const struct pl_timeline_
 int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
                               struct pl_archive_pruned *pruned, struct pl_reason *why)
 {
-    const struct pl_commit_base *oldest = NULL;
+    const struct pl_archive_commit_base *oldest = NULL;
     struct pl_timeline_objects objects;
-    struct pl_commit head = { 0 };
+    struct pl_archive_commit head = { 0 };
     int rc = pl_timeline_list_objects(timeline, &objects, why);
 
     if (rc == 0)
@@ -139,7 +139,7 @@ int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bo
     }
     if (rc == 0)
         rc = delete_before(timeline, &objects, head.first_kept, shows_progress, &pruned->deleted_count, why);
-    pl_commit_deinit(&head);
+    pl_archive_commit_deinit(&head);
     free(objects.each);
     return rc;
 }

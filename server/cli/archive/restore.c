@@ -18,8 +18,8 @@
 struct restore {
     const struct pl_archive_options *options;
     struct pl_timeline *timeline;
-    struct pl_commit head; /* the newest commit, or that of --commit */
-    struct pl_commit_base base;
+    struct pl_archive_commit head; /* the newest commit, or that of --commit */
+    struct pl_archive_commit_base base;
     uint64_t at_ms;
     struct pl_archive_replay *replay;
     FILE *held_log; /* each piece is a size_t with its length, and then its data */
@@ -41,8 +41,8 @@ static int refuse(struct pl_reason *why, const char *problem, uint64_t from_ms, 
 
 static int choose_by_time(struct restore *restore, struct pl_reason *why)
 {
-    const struct pl_commit *head = &restore->head;
-    const struct pl_commit_base *newest = pl_commit_newest_base(head), *base = newest;
+    const struct pl_archive_commit *head = &restore->head;
+    const struct pl_archive_commit_base *newest = pl_archive_commit_newest_base(head), *base = newest;
     uint64_t at_ms = restore->at_ms;
 
     if (at_ms < head->bases[0].from_ms || at_ms > newest->until_ms)
@@ -74,7 +74,7 @@ static int choose(struct restore *restore, struct pl_reason *why)
         return pl_reason_set(why, PL_ERESTORETIME,
                              "nothing can be restored: the first base is not complete at commit %" PRIu64,
                              restore->head.number);
-    restore->base = *pl_commit_newest_base(&restore->head);
+    restore->base = *pl_archive_commit_newest_base(&restore->head);
     if (options->transfer.at_ms == PL_TRANSFER_LATEST) {
         restore->at_ms = restore->base.until_ms;
         return 0;
@@ -114,15 +114,15 @@ static int replay_held_log(struct restore *restore, struct pl_reason *why)
     return rc == 0 && ferror(restore->held_log) ? pl_file_failed("read from", restore->folder, why) : rc;
 }
 
-static int replay_commit(void *state, const struct pl_commit *commit, struct pl_bytes pieces,
+static int replay_commit(void *state, const struct pl_archive_commit *commit, struct pl_bytes pieces,
                          struct pl_reason *why)
 {
     struct restore *restore = state;
-    const struct pl_commit_base *base = pl_commit_find_base(commit, restore->base.id);
-    struct pl_commit_piece piece;
+    const struct pl_archive_commit_base *base = pl_archive_commit_find_base(commit, restore->base.id);
+    struct pl_archive_commit_piece piece;
     int rc = 0;
 
-    while (rc == 0 && pl_commit_take_piece(&pieces, &piece)) {
+    while (rc == 0 && pl_archive_commit_take_piece(&pieces, &piece)) {
         if (piece.base == 0 && commit->number <= restore->base.usable_commit)
             rc = hold_log(restore, piece.data, why);
         else if (piece.base == 0 || piece.base == restore->base.id)
@@ -135,7 +135,7 @@ static int replay_commit(void *state, const struct pl_commit *commit, struct pl_
 
 static int replay_commits(struct restore *restore, struct pl_reason *why)
 {
-    const struct pl_commit_base *next = NULL;
+    const struct pl_archive_commit_base *next = NULL;
     struct pl_timeline_walk walk = { restore->base.first_commit, restore->head.number, replay_commit, restore,
                                      "replayed" };
     char path[PATH_MAX];
@@ -261,6 +261,6 @@ int pl_archive_restore(const struct pl_archive_options *options, struct pl_timel
         pl_timestamp_format((int64_t)restore.at_ms, moment);
         pl_progress_note("the data is as of %s", moment);
     }
-    pl_commit_deinit(&restore.head);
+    pl_archive_commit_deinit(&restore.head);
     return rc;
 }

@@ -82,7 +82,7 @@ void pl_timeline_make_name(char out[PL_TIMELINE_NAME_MAX])
     time_t now_s = time(NULL);
     struct tm calendar;
 
-    pl_commit_make_id(id);
+    pl_archive_commit_make_id(id);
     strftime(moment, sizeof moment, "%Y%m%dT%H%M%SZ", gmtime_r(&now_s, &calendar));
     snprintf(out, PL_TIMELINE_NAME_MAX, "%.16s-%.8s", moment, id);
 }
@@ -199,7 +199,7 @@ uint64_t pl_timeline_first_missing(const struct pl_timeline_objects *objects, ui
 }
 
 /* The object is in `timeline->sealed`. */
-static int unseal(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
+static int unseal(struct pl_timeline *timeline, uint64_t number, struct pl_archive_commit *out,
                   struct pl_bytes *pieces, struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
@@ -210,13 +210,13 @@ static int unseal(struct pl_timeline *timeline, uint64_t number, struct pl_commi
     rc = pl_envelope_open(secrets_of(timeline), name, &timeline->sealed, &timeline->content, why);
     if (rc != 0)
         return rc;
-    rc = pl_commit_decode(pl_buf_view(&timeline->content), out, pieces);
+    rc = pl_archive_commit_decode(pl_buf_view(&timeline->content), out, pieces);
     if (rc == PL_ECORRUPT || (rc == 0 && out->number != number))
         return pl_reason_set(why, PL_ECORRUPT, "the object %s is not a commit", name);
     return rc;
 }
 
-int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
+int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_archive_commit *out,
                      struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
@@ -228,7 +228,7 @@ int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_co
     return rc != 0 ? rc : unseal(timeline, number, out, &pieces, why);
 }
 
-int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, struct pl_reason *why)
+int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit *out, struct pl_reason *why)
 {
     struct pl_timeline_objects objects;
     int rc = pl_timeline_list_objects(timeline, &objects, why);
@@ -255,8 +255,8 @@ static int check_folder(const struct pl_timeline *timeline, struct pl_reason *wh
                          path);
 }
 
-int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *commit, struct pl_bytes pieces,
-                      struct pl_reason *why)
+int pl_timeline_write(struct pl_timeline *timeline, const struct pl_archive_commit *commit,
+                      struct pl_bytes pieces, struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
     int rc = commit->number > 1 ? check_folder(timeline, why) : 0;
@@ -265,7 +265,7 @@ int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *comm
         return rc;
     name_object(timeline, commit->number, name);
     pl_buf_clear(&timeline->content);
-    pl_commit_encode(commit, &timeline->content);
+    pl_archive_commit_encode(commit, &timeline->content);
     pl_buf_append_bytes(&timeline->content, pieces);
     rc = pl_buf_status(&timeline->content);
     if (rc == 0)
@@ -283,7 +283,7 @@ int pl_timeline_delete(struct pl_timeline *timeline, uint64_t number, struct pl_
 
 /* `commit` is the one before `number`, or zeroed. The next one is in `timeline->sealed`. */
 static int step(struct pl_timeline *timeline, const struct pl_timeline_walk *walk, uint64_t number,
-                struct pl_commit *commit, struct pl_reason *why)
+                struct pl_archive_commit *commit, struct pl_reason *why)
 {
     char previous_id[PL_COMMIT_ID_MAX];
     struct pl_bytes pieces = { 0 };
@@ -303,20 +303,20 @@ static int step(struct pl_timeline *timeline, const struct pl_timeline_walk *wal
 int pl_timeline_walk(struct pl_timeline *timeline, const struct pl_timeline_walk *walk, struct pl_reason *why)
 {
     struct pl_progress_meter meter = pl_progress_begin(walk->verb, walk->last - walk->first + 1);
-    struct pl_read_ahead_series series = { walk->first, walk->last, name_object, timeline };
-    struct pl_read_ahead *ahead = NULL;
-    struct pl_commit commit = { 0 };
-    int rc = pl_read_ahead_open(timeline->options, &series, &ahead, why);
+    struct pl_object_read_ahead_series series = { walk->first, walk->last, name_object, timeline };
+    struct pl_object_read_ahead *ahead = NULL;
+    struct pl_archive_commit commit = { 0 };
+    int rc = pl_object_read_ahead_open(timeline->options, &series, &ahead, why);
 
     meter.unit = "commits";
     for (uint64_t number = walk->first; rc == 0 && number <= walk->last; number++) {
-        rc = pl_read_ahead_take(ahead, &timeline->sealed, why);
+        rc = pl_object_read_ahead_take(ahead, &timeline->sealed, why);
         if (rc == 0)
             rc = step(timeline, walk, number, &commit, why);
         if (rc == 0 && walk->verb != NULL)
             rc = pl_progress_show(&meter, number - walk->first + 1, why);
     }
-    pl_read_ahead_close(ahead);
-    pl_commit_deinit(&commit);
+    pl_object_read_ahead_close(ahead);
+    pl_archive_commit_deinit(&commit);
     return rc < 0 ? rc : 0;
 }

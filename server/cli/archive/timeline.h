@@ -64,21 +64,21 @@ int pl_timeline_list_objects(struct pl_timeline *timeline, struct pl_timeline_ob
 uint64_t pl_timeline_first_missing(const struct pl_timeline_objects *objects, uint64_t first);
 
 /** Replace `out`. PL_ENOTFOUND, and the failures of pl_envelope_open(). */
-int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_commit *out,
+int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_archive_commit *out,
                      struct pl_reason *why);
 
 /** Read the commit with the highest number. PL_ENOTFOUND: there is none. */
-int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_commit *out, struct pl_reason *why);
+int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit *out, struct pl_reason *why);
 
 /** PL_EEXISTS: another process has taken the number. After other failures the commit may or may not exist. */
-int pl_timeline_write(struct pl_timeline *timeline, const struct pl_commit *commit, struct pl_bytes pieces,
-                      struct pl_reason *why);
+int pl_timeline_write(struct pl_timeline *timeline, const struct pl_archive_commit *commit,
+                      struct pl_bytes pieces, struct pl_reason *why);
 
 int pl_timeline_delete(struct pl_timeline *timeline, uint64_t number, struct pl_reason *why);
 
 /** The arguments are lent. Returns 0 to go on, 1 to stop, or a failure. */
-typedef int (*pl_timeline_visit_fn)(void *state, const struct pl_commit *commit, struct pl_bytes pieces,
-                                    struct pl_reason *why);
+typedef int (*pl_timeline_visit_fn)(void *state, const struct pl_archive_commit *commit,
+                                    struct pl_bytes pieces, struct pl_reason *why);
 
 struct pl_timeline_walk {
     uint64_t first, last;

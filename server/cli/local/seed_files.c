@@ -27,7 +27,7 @@ struct file {
 };
 
 struct reader {
-    struct pl_seed *seed;
+    struct pl_local_seed *seed;
     struct pl_template_evaluator evaluator; /* whose arena has the files too */
     struct file *files, **end;
     unsigned manifest_count;
@@ -350,7 +350,7 @@ static int put_items(struct reader *r, struct pl_local_session *session)
     return rc != 0 ? rc : pl_seed_try(r->seed, session, r->why);
 }
 
-int pl_seed_files_read(struct pl_seed *seed, const char *path, struct pl_local_session *session,
+int pl_seed_files_read(struct pl_local_seed *seed, const char *path, struct pl_local_session *session,
                        struct pl_reason *why)
 {
     struct reader r = { .seed = seed,

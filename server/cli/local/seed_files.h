@@ -9,7 +9,7 @@
  * that define tables (seed_plan.h), then the items. A file of items is named after its table, which a Lua module may define.
  * PL_ECONFIG: the message names the file and the place.
  */
-int pl_seed_files_read(struct pl_seed *seed, const char *path, struct pl_local_session *session,
+int pl_seed_files_read(struct pl_local_seed *seed, const char *path, struct pl_local_session *session,
                        struct pl_reason *why);
 
 #endif

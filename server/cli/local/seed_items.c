@@ -9,7 +9,7 @@
 #include <inttypes.h>
 
 struct loader {
-    struct pl_seed *seed;
+    struct pl_local_seed *seed;
     const struct pl_table *table;
     struct pl_buf body;
 };
@@ -76,7 +76,7 @@ static void reword(const char *path, struct pl_reason *why)
                         "header, as in Name:S, or import the file and export it again");
 }
 
-int pl_seed_items_add(struct pl_seed *seed, const char *path, const struct pl_table *table,
+int pl_seed_items_add(struct pl_local_seed *seed, const char *path, const struct pl_table *table,
                       const char *source, struct pl_reason *why)
 {
     struct loader loader = { .seed = seed, .table = table };

@@ -9,7 +9,7 @@
  * has several tables, whose other parts the caller reads too. If it is NULL, what is left out is logged. Each error message
  * names the file.
  */
-int pl_seed_items_add(struct pl_seed *seed, const char *path, const struct pl_table *table,
+int pl_seed_items_add(struct pl_local_seed *seed, const char *path, const struct pl_table *table,
                       const char *source, struct pl_reason *why);
 
 #endif

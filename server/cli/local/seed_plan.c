@@ -22,7 +22,7 @@ void pl_seed_plan_warn(cJSON *plan, const char *format, ...)
 }
 
 struct run {
-    struct pl_seed *seed;
+    struct pl_local_seed *seed;
     struct pl_local_session *session;
     enum pl_seed_need need; /* of the tables whose turn it is */
     struct pl_reason *why;
@@ -82,7 +82,7 @@ static int run_plan(const struct run *run, const cJSON *plan)
     return rc;
 }
 
-int pl_seed_plans_run(const cJSON *plans, struct pl_seed *seed, struct pl_local_session *session,
+int pl_seed_plans_run(const cJSON *plans, struct pl_local_seed *seed, struct pl_local_session *session,
                       struct pl_reason *why)
 {
     struct run run = { .seed = seed, .session = session, .need = PL_SEED_REQUIRED, .why = why };

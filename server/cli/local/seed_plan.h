@@ -27,7 +27,7 @@ void pl_seed_plan_add_table(cJSON *plan, cJSON *request, enum pl_seed_need need,
 void pl_seed_plan_warn(cJSON *plan, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /** Log the warnings, add the calls to the seed, and try them. `plans` is an array of plans. Fails as pl_seed_try(). */
-int pl_seed_plans_run(const cJSON *plans, struct pl_seed *seed, struct pl_local_session *session,
+int pl_seed_plans_run(const cJSON *plans, struct pl_local_seed *seed, struct pl_local_session *session,
                       struct pl_reason *why);
 
 #endif

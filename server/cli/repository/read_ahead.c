@@ -8,7 +8,7 @@ enum { LANES = 8 };
 
 /* A thread that downloads every LANES-th object. */
 struct lane {
-    struct pl_read_ahead *ahead;
+    struct pl_object_read_ahead *ahead;
     struct pl_repository *repository;
     pthread_t thread;
     uint64_t first;
@@ -18,8 +18,8 @@ struct lane {
     struct pl_reason why;
 };
 
-struct pl_read_ahead {
-    struct pl_read_ahead_series series;
+struct pl_object_read_ahead {
+    struct pl_object_read_ahead_series series;
     uint64_t taken_count;
     pthread_mutex_t lock;
     pthread_cond_t changed;
@@ -31,7 +31,7 @@ struct pl_read_ahead {
 /* False: it is closing. */
 static bool wait_until(struct lane *lane, bool is_full)
 {
-    struct pl_read_ahead *ahead = lane->ahead;
+    struct pl_object_read_ahead *ahead = lane->ahead;
     bool is_closing;
 
     pthread_mutex_lock(&ahead->lock);
@@ -42,7 +42,7 @@ static bool wait_until(struct lane *lane, bool is_full)
     return !is_closing;
 }
 
-static void announce(struct pl_read_ahead *ahead, bool *flag, bool value)
+static void announce(struct pl_object_read_ahead *ahead, bool *flag, bool value)
 {
     pthread_mutex_lock(&ahead->lock);
     *flag = value;
@@ -53,7 +53,7 @@ static void announce(struct pl_read_ahead *ahead, bool *flag, bool value)
 static void *download(void *state)
 {
     struct lane *lane = state;
-    const struct pl_read_ahead_series *series = &lane->ahead->series;
+    const struct pl_object_read_ahead_series *series = &lane->ahead->series;
     char name[PL_REPOSITORY_NAME_MAX];
 
     for (uint64_t number = lane->first; number <= series->last && wait_until(lane, false); number += LANES) {
@@ -64,7 +64,7 @@ static void *download(void *state)
     return NULL;
 }
 
-static int start_lane(struct pl_read_ahead *ahead, const struct pl_repository_options *options,
+static int start_lane(struct pl_object_read_ahead *ahead, const struct pl_repository_options *options,
                       struct pl_reason *why)
 {
     struct lane *lane = &ahead->lanes[ahead->lane_count];
@@ -82,10 +82,11 @@ static int start_lane(struct pl_read_ahead *ahead, const struct pl_repository_op
     return 0;
 }
 
-int pl_read_ahead_open(const struct pl_repository_options *options, const struct pl_read_ahead_series *series,
-                       struct pl_read_ahead **out, struct pl_reason *why)
+int pl_object_read_ahead_open(const struct pl_repository_options *options,
+                              const struct pl_object_read_ahead_series *series,
+                              struct pl_object_read_ahead **out, struct pl_reason *why)
 {
-    struct pl_read_ahead *ahead = calloc(1, sizeof *ahead);
+    struct pl_object_read_ahead *ahead = calloc(1, sizeof *ahead);
     int rc = 0;
 
     if (ahead == NULL)
@@ -96,14 +97,14 @@ int pl_read_ahead_open(const struct pl_repository_options *options, const struct
     while (rc == 0 && ahead->lane_count < LANES)
         rc = start_lane(ahead, options, why);
     if (rc != 0) {
-        pl_read_ahead_close(ahead);
+        pl_object_read_ahead_close(ahead);
         return rc;
     }
     *out = ahead;
     return 0;
 }
 
-int pl_read_ahead_take(struct pl_read_ahead *ahead, struct pl_buf *out, struct pl_reason *why)
+int pl_object_read_ahead_take(struct pl_object_read_ahead *ahead, struct pl_buf *out, struct pl_reason *why)
 {
     struct lane *lane = &ahead->lanes[ahead->taken_count++ % LANES];
     int rc;
@@ -117,7 +118,7 @@ int pl_read_ahead_take(struct pl_read_ahead *ahead, struct pl_buf *out, struct p
     return rc;
 }
 
-void pl_read_ahead_close(struct pl_read_ahead *ahead)
+void pl_object_read_ahead_close(struct pl_object_read_ahead *ahead)
 {
     if (ahead == NULL)
         return;

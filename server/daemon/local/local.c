@@ -24,7 +24,7 @@ struct pair {
 struct pl_local {
     struct pl_local_options options;
     struct pl_dynamo_leniency leniency;
-    struct pl_seed seed;
+    struct pl_local_seed seed;
     struct pl_local_database main;
     struct pl_faults faults;
     struct pl_names stored_pairs; /* those that had a directory at the start */

@@ -11,7 +11,7 @@ struct call {
     struct pl_bytes body, place;
 };
 
-int pl_seed_add(struct pl_seed *seed, enum pl_seed_call kind, struct pl_bytes body, const char *place)
+int pl_seed_add(struct pl_local_seed *seed, enum pl_seed_call kind, struct pl_bytes body, const char *place)
 {
     struct call call = { kind, pl_arena_copy(&seed->texts, body),
                          pl_arena_copy(&seed->texts, pl_str(place)) };
@@ -22,18 +22,18 @@ int pl_seed_add(struct pl_seed *seed, enum pl_seed_call kind, struct pl_bytes bo
     return pl_buf_status(&seed->calls);
 }
 
-void pl_seed_deinit(struct pl_seed *seed)
+void pl_seed_deinit(struct pl_local_seed *seed)
 {
     pl_buf_deinit(&seed->calls);
     pl_arena_deinit(&seed->texts);
 }
 
-static size_t call_count(const struct pl_seed *seed)
+static size_t call_count(const struct pl_local_seed *seed)
 {
     return seed->calls.len / sizeof(struct call);
 }
 
-static struct call call_at(const struct pl_seed *seed, size_t i)
+static struct call call_at(const struct pl_local_seed *seed, size_t i)
 {
     struct call call;
 
@@ -56,7 +56,7 @@ struct slot {
     enum pl_dynamo_step step;
 };
 
-static struct pl_dynamo_context context_of(const struct pl_seed *seed, struct pl_local_session *session)
+static struct pl_dynamo_context context_of(const struct pl_local_seed *seed, struct pl_local_session *session)
 {
     struct pl_node *node = pl_attachment_node(session->attachment);
     struct pl_dynamo_context context = seed->context;
@@ -67,7 +67,7 @@ static struct pl_dynamo_context context_of(const struct pl_seed *seed, struct pl
     return context;
 }
 
-static void start(const struct pl_seed *seed, struct pl_local_session *session, struct slot *slot)
+static void start(const struct pl_local_seed *seed, struct pl_local_session *session, struct slot *slot)
 {
     static const char *const targets[] = {
         [PL_SEED_CREATE_TABLE] = "DynamoDB_20120810.CreateTable",
@@ -104,7 +104,7 @@ static int explain(const struct slot *slot, struct pl_reason *why)
 }
 
 /* The call's first operation is done. */
-static int finish(const struct pl_seed *seed, struct pl_local_session *session, struct slot *slot,
+static int finish(const struct pl_local_seed *seed, struct pl_local_session *session, struct slot *slot,
                   struct pl_reason *why)
 {
     while (slot->step != PL_DYNAMO_ANSWERED) {
@@ -126,7 +126,7 @@ static bool may_join(struct call first, struct call next)
                                 : first.kind == PL_SEED_CREATE_TABLE && next.kind == PL_SEED_CREATE_TABLE;
 }
 
-static int run_window(const struct pl_seed *seed, struct pl_local_session *session, struct slot *slots,
+static int run_window(const struct pl_local_seed *seed, struct pl_local_session *session, struct slot *slots,
                       size_t *next, struct pl_reason *why)
 {
     size_t count = 0, bytes = 0;
@@ -146,7 +146,7 @@ static int run_window(const struct pl_seed *seed, struct pl_local_session *sessi
     return rc;
 }
 
-static int run_from(const struct pl_seed *seed, size_t next, struct pl_local_session *session,
+static int run_from(const struct pl_local_seed *seed, size_t next, struct pl_local_session *session,
                     struct pl_reason *why)
 {
     struct slot *slots = calloc(WINDOW_CALLS, sizeof *slots);
@@ -164,12 +164,12 @@ static int run_from(const struct pl_seed *seed, size_t next, struct pl_local_ses
     return rc;
 }
 
-int pl_seed_apply(const struct pl_seed *seed, struct pl_local_session *session, struct pl_reason *why)
+int pl_seed_apply(const struct pl_local_seed *seed, struct pl_local_session *session, struct pl_reason *why)
 {
     return run_from(seed, 0, session, why);
 }
 
-int pl_seed_try(struct pl_seed *seed, struct pl_local_session *session, struct pl_reason *why)
+int pl_seed_try(struct pl_local_seed *seed, struct pl_local_session *session, struct pl_reason *why)
 {
     size_t first = seed->tried_count;
 
@@ -177,7 +177,7 @@ int pl_seed_try(struct pl_seed *seed, struct pl_local_session *session, struct p
     return run_from(seed, first, session, why);
 }
 
-void pl_seed_remove_last(struct pl_seed *seed)
+void pl_seed_remove_last(struct pl_local_seed *seed)
 {
     seed->calls.len -= sizeof(struct call);
     seed->tried_count = call_count(seed);

@@ -12,7 +12,7 @@
  *
  * An empty seed is zeroes, apart from its first three fields.
  */
-struct pl_seed {
+struct pl_local_seed {
     struct pl_dynamo_context context; /* its region, account and leniency */
     const char *variables;            /* the text of --seed-var, or NULL; lent */
     struct pl_logger logger;          /* for what the files have, and the seed leaves out */
@@ -24,21 +24,21 @@ struct pl_seed {
 enum pl_seed_call { PL_SEED_CREATE_TABLE, PL_SEED_TIME_TO_LIVE, PL_SEED_PUT_ITEM, PL_SEED_DELETE_ITEM };
 
 /** `place` says where the call comes from, such as "users.csv:7". Both texts are copied. 0 or PL_ENOMEM. */
-int pl_seed_add(struct pl_seed *seed, enum pl_seed_call call, struct pl_bytes body, const char *place);
+int pl_seed_add(struct pl_local_seed *seed, enum pl_seed_call call, struct pl_bytes body, const char *place);
 
 /** Run all calls. It stops at a failure, whose message begins with the call's place. Any thread. */
-int pl_seed_apply(const struct pl_seed *seed, struct pl_local_session *session, struct pl_reason *why);
+int pl_seed_apply(const struct pl_local_seed *seed, struct pl_local_session *session, struct pl_reason *why);
 
 /** The same for the calls that were added since the last time. */
-int pl_seed_try(struct pl_seed *seed, struct pl_local_session *session, struct pl_reason *why);
+int pl_seed_try(struct pl_local_seed *seed, struct pl_local_session *session, struct pl_reason *why);
 
 /** Take back the last call, which was tried and has failed. */
-void pl_seed_remove_last(struct pl_seed *seed);
+void pl_seed_remove_last(struct pl_local_seed *seed);
 
-void pl_seed_deinit(struct pl_seed *seed);
+void pl_seed_deinit(struct pl_local_seed *seed);
 
 /** Add what the files at `path` hold, and try all of it in the new database of `session`. */
-typedef int (*pl_seed_read_fn)(struct pl_seed *seed, const char *path, struct pl_local_session *session,
+typedef int (*pl_seed_read_fn)(struct pl_local_seed *seed, const char *path, struct pl_local_session *session,
                                struct pl_reason *why);
 
 #endif

@@ -13,7 +13,7 @@ const struct pl_planner_node *pl_plan_seen(const struct pl_planner_view *view, u
     return &never;
 }
 
-struct pl_plan_node *pl_plan_find_node(struct pl_plan *plan, uint16_t node)
+struct pl_plan_node *pl_plan_find_node(struct pl_ring_plan *plan, uint16_t node)
 {
     const struct pl_ring_node *listed = pl_ring_find_node(plan->ring, node);
 
@@ -21,7 +21,7 @@ struct pl_plan_node *pl_plan_find_node(struct pl_plan *plan, uint16_t node)
 }
 
 /* The metadata lists the node of every replica. */
-static struct pl_plan_node *node_of(struct pl_plan *plan, const struct pl_ring_replica *replica)
+static struct pl_plan_node *node_of(struct pl_ring_plan *plan, const struct pl_ring_replica *replica)
 {
     struct pl_plan_node *node = pl_plan_find_node(plan, replica->node);
 
@@ -29,7 +29,7 @@ static struct pl_plan_node *node_of(struct pl_plan *plan, const struct pl_ring_r
     return node;
 }
 
-uint32_t pl_plan_index_of(const struct pl_plan *plan, uint16_t group)
+uint32_t pl_plan_index_of(const struct pl_ring_plan *plan, uint16_t group)
 {
     uint32_t low = 0, high = plan->ring->group_count;
 
@@ -44,10 +44,10 @@ uint32_t pl_plan_index_of(const struct pl_plan *plan, uint16_t group)
     return low;
 }
 
-void pl_plan_init(struct pl_plan *plan, struct pl_ring *ring, const struct pl_planner_view *view,
+void pl_plan_init(struct pl_ring_plan *plan, struct pl_ring *ring, const struct pl_planner_view *view,
                   struct pl_planner_step *step)
 {
-    *plan = (struct pl_plan){ .ring = ring, .view = view, .step = step };
+    *plan = (struct pl_ring_plan){ .ring = ring, .view = view, .step = step };
     *step = (struct pl_planner_step){ .action = PL_PLAN_NOTHING };
     for (uint32_t i = 0; i < ring->node_count; i++) {
         const struct pl_ring_node *node = &ring->nodes[i];
@@ -70,7 +70,7 @@ void pl_plan_init(struct pl_plan *plan, struct pl_ring *ring, const struct pl_pl
 
 /* ---- groups ------------------------------------------------------------------------------------------- */
 
-static struct pl_plan_replica look_at_replica(struct pl_plan *plan, const struct pl_board_group *board,
+static struct pl_plan_replica look_at_replica(struct pl_ring_plan *plan, const struct pl_board_group *board,
                                               struct pl_ring_replica *listed)
 {
     const struct pl_board_replica *heard = pl_board_find_replica(board, listed->id);
@@ -91,7 +91,7 @@ static struct pl_plan_replica look_at_replica(struct pl_plan *plan, const struct
     return replica;
 }
 
-void pl_plan_look(struct pl_plan *plan, const struct pl_ring_group *listed, struct pl_plan_group *out)
+void pl_plan_look(struct pl_ring_plan *plan, const struct pl_ring_group *listed, struct pl_plan_group *out)
 {
     static const struct pl_board_group unknown;
     const struct pl_board_group *board = pl_board_find(&plan->view->board, listed->id);
@@ -122,8 +122,8 @@ const struct pl_plan_replica *pl_plan_replica_on(const struct pl_plan_group *gro
     return NULL;
 }
 
-const struct pl_plan_node *pl_plan_find_spare(const struct pl_plan *plan, const struct pl_plan_group *group,
-                                              uint16_t except)
+const struct pl_plan_node *pl_plan_find_spare(const struct pl_ring_plan *plan,
+                                              const struct pl_plan_group *group, uint16_t except)
 {
     for (const struct pl_plan_node *node = plan->nodes; node < plan->nodes + plan->ring->node_count; node++) {
         const struct pl_plan_replica *replica = pl_plan_replica_on(group, node->listed->id);
@@ -143,13 +143,13 @@ const struct pl_plan_replica *pl_plan_find_missing_voter(const struct pl_plan_gr
     return NULL;
 }
 
-bool pl_plan_is_empty(const struct pl_plan *plan, const struct pl_ring_group *group)
+bool pl_plan_is_empty(const struct pl_ring_plan *plan, const struct pl_ring_group *group)
 {
     return plan->owned[group - plan->ring->groups] == 0 && pl_ring_move_of(plan->ring, group->id) == NULL;
 }
 
 /* Two nodes have two votes only if they are what is left of three. Their writes must stay on both disks. */
-uint32_t pl_plan_voters_needed(const struct pl_plan *plan)
+uint32_t pl_plan_voters_needed(const struct pl_ring_plan *plan)
 {
     const struct pl_board_group *meta = pl_board_find(&plan->view->board, PL_META_GROUP);
 
@@ -160,24 +160,24 @@ uint32_t pl_plan_voters_needed(const struct pl_plan *plan)
 
 /* ---- nodes -------------------------------------------------------------------------------------------- */
 
-bool pl_plan_is_repair_paused(const struct pl_plan *plan)
+bool pl_plan_is_repair_paused(const struct pl_ring_plan *plan)
 {
     return 3 * plan->missing >= plan->active;
 }
 
-bool pl_plan_is_overdue(const struct pl_plan *plan, const struct pl_plan_node *node)
+bool pl_plan_is_overdue(const struct pl_ring_plan *plan, const struct pl_plan_node *node)
 {
     return !node->now->is_up && node->now->missing_ms >= plan->view->replace_after_ms;
 }
 
-bool pl_plan_is_stalled(const struct pl_plan *plan, const struct pl_plan_node *node)
+bool pl_plan_is_stalled(const struct pl_ring_plan *plan, const struct pl_plan_node *node)
 {
     return pl_plan_is_overdue(plan, node) ||
            (!node->now->is_up && node->now->missing_ms >= PL_PLAN_STALLED_MS);
 }
 
 /* The clocks of two leaders may differ in either direction. */
-bool pl_plan_is_recent(const struct pl_plan *plan, uint32_t wall_s)
+bool pl_plan_is_recent(const struct pl_ring_plan *plan, uint32_t wall_s)
 {
     uint32_t now_s = plan->view->wall_s;
     uint64_t age_s = now_s > wall_s ? now_s - wall_s : wall_s - now_s;
@@ -202,8 +202,8 @@ int pl_plan_say_leaderless(const struct pl_plan_group *group, int rc, struct pl_
                          count == 1 ? "is" : "are");
 }
 
-bool pl_plan_decide(struct pl_plan *plan, enum pl_planner_action action, const struct pl_ring_group *group,
-                    const char *format, ...)
+bool pl_plan_decide(struct pl_ring_plan *plan, enum pl_planner_action action,
+                    const struct pl_ring_group *group, const char *format, ...)
 {
     enum { SHOWN_BYTES = 200 };
     struct pl_reason before = plan->step->text, text;

@@ -4,7 +4,7 @@
 #include "storage/ring/plan.h"
 
 /* In order of urgency. Each part passes over the groups that it cannot change, so none of them holds up another. */
-static bool change_metadata(struct pl_plan *plan)
+static bool change_metadata(struct pl_ring_plan *plan)
 {
     return pl_plan_retire_replicas(plan) || pl_plan_admit_nodes(plan) || pl_plan_update_nodes(plan) ||
            pl_plan_remove_groups(plan) || pl_plan_arrange_groups(plan) || pl_plan_place_replicas(plan) ||
@@ -12,7 +12,7 @@ static bool change_metadata(struct pl_plan *plan)
            pl_plan_balance_replicas(plan);
 }
 
-static bool wait_for_leader(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool wait_for_leader(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     if (group->has_leader)
         return false;
@@ -25,7 +25,7 @@ static bool wait_for_leader(struct pl_plan *plan, const struct pl_plan_group *gr
     return true;
 }
 
-static bool wait_for_members(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool wait_for_members(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_group_report *report = &group->board->report;
 
@@ -37,7 +37,8 @@ static bool wait_for_members(struct pl_plan *plan, const struct pl_plan_group *g
     return pl_plan_change_members(plan, group) || pl_plan_explain_replicas(plan, group);
 }
 
-static bool ask_groups(struct pl_plan *plan, bool (*ask)(struct pl_plan *, const struct pl_plan_group *))
+static bool ask_groups(struct pl_ring_plan *plan,
+                       bool (*ask)(struct pl_ring_plan *, const struct pl_plan_group *))
 {
     struct pl_plan_group group;
 
@@ -51,7 +52,7 @@ static bool ask_groups(struct pl_plan *plan, bool (*ask)(struct pl_plan *, const
 
 void pl_planner_next(struct pl_ring *ring, const struct pl_planner_view *view, struct pl_planner_step *out)
 {
-    struct pl_plan plan;
+    struct pl_ring_plan plan;
 
     pl_plan_init(&plan, ring, view, out);
     if (change_metadata(&plan))
@@ -67,7 +68,7 @@ void pl_planner_next_in_group(const struct pl_ring *ring, uint16_t group, const 
 {
     const struct pl_ring_group *listed = pl_ring_find_group(ring, group);
     struct pl_plan_group known;
-    struct pl_plan plan;
+    struct pl_ring_plan plan;
 
     pl_plan_init(&plan, (struct pl_ring *)ring, view, out);
     if (listed == NULL)
@@ -82,7 +83,7 @@ void pl_planner_next_in_group(const struct pl_ring *ring, uint16_t group, const 
 uint32_t pl_planner_moves_left(const struct pl_ring *ring, const struct pl_planner_view *view)
 {
     struct pl_planner_step step;
-    struct pl_plan plan;
+    struct pl_ring_plan plan;
 
     pl_plan_init(&plan, (struct pl_ring *)ring, view, &step);
     return pl_plan_moves_left(&plan);

@@ -22,17 +22,17 @@ bool pl_plan_can_take_replica(const struct pl_plan_node *node, uint64_t bytes)
            node->held < PL_RING_HELD_MAX && pl_plan_has_room(node, bytes + node->promised_bytes);
 }
 
-static bool will_be_filled(const struct pl_plan *plan, const struct pl_plan_group *group)
+static bool will_be_filled(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     return !group->listed->is_dissolving && pl_plan_is_empty(plan, group->listed);
 }
 
-uint64_t pl_plan_replica_bytes(const struct pl_plan *plan, const struct pl_plan_group *group)
+uint64_t pl_plan_replica_bytes(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     return will_be_filled(plan, group) ? plan->bytes / plan->ring->group_count : group->bytes;
 }
 
-void pl_plan_reserve_replica(struct pl_plan *plan, const struct pl_plan_group *group,
+void pl_plan_reserve_replica(struct pl_ring_plan *plan, const struct pl_plan_group *group,
                              struct pl_plan_node *node, uint64_t has_bytes)
 {
     if (will_be_filled(plan, group))
@@ -41,7 +41,7 @@ void pl_plan_reserve_replica(struct pl_plan *plan, const struct pl_plan_group *g
         node->room_bytes -= (int64_t)with_margin(group->bytes - has_bytes);
 }
 
-void pl_plan_reserve_move(struct pl_plan *plan, const struct pl_ring_move *move)
+void pl_plan_reserve_move(struct pl_ring_plan *plan, const struct pl_ring_move *move)
 {
     struct pl_plan_group source, target;
 
@@ -53,14 +53,14 @@ void pl_plan_reserve_move(struct pl_plan *plan, const struct pl_ring_move *move)
 }
 
 /* A tenth of the disk stays free. A small database leaves only its own size, so that it works on a crowded shared disk. */
-static int64_t room_of(const struct pl_plan *plan, const struct pl_planner_node *node)
+static int64_t room_of(const struct pl_ring_plan *plan, const struct pl_planner_node *node)
 {
     uint64_t reserve = node->disk_bytes / 10 < plan->bytes ? node->disk_bytes / 10 : plan->bytes;
 
     return (int64_t)(node->disk_free_bytes - reserve - JOURNAL_BYTES);
 }
 
-void pl_plan_measure_disks(struct pl_plan *plan)
+void pl_plan_measure_disks(struct pl_ring_plan *plan)
 {
     const struct pl_ring *ring = plan->ring;
     struct pl_plan_group group;

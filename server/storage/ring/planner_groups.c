@@ -37,7 +37,7 @@ static bool has_lost_its_groups(const struct pl_ring *ring, uint16_t node)
 }
 
 /* Like a repair, dissolving a missing node's groups does not pause once it has begun. */
-static bool counts(const struct pl_plan *plan, const struct pl_plan_node *node)
+static bool counts(const struct pl_ring_plan *plan, const struct pl_plan_node *node)
 {
     if (node->listed->state != PL_RING_ACTIVE ||
         (pl_plan_is_overdue(plan, node) && !pl_plan_is_repair_paused(plan)))
@@ -45,7 +45,7 @@ static bool counts(const struct pl_plan *plan, const struct pl_plan_node *node)
     return node->now->is_up || !has_lost_its_groups(plan->ring, node->listed->id);
 }
 
-uint32_t pl_plan_count_staying(const struct pl_plan *plan)
+uint32_t pl_plan_count_staying(const struct pl_ring_plan *plan)
 {
     uint32_t staying = 0;
 
@@ -55,7 +55,7 @@ uint32_t pl_plan_count_staying(const struct pl_plan *plan)
 }
 
 /* With more nodes than replicas, a quarter of each node stays free, so that replicas can be placed and moved. */
-uint32_t pl_plan_groups_max(const struct pl_plan *plan)
+uint32_t pl_plan_groups_max(const struct pl_ring_plan *plan)
 {
     uint32_t held = plan->active * (PL_RING_HELD_MAX * 3 / 4) / PL_PLAN_REPLICAS;
 
@@ -64,7 +64,7 @@ uint32_t pl_plan_groups_max(const struct pl_plan *plan)
 }
 
 /* One replica on each node makes the largest log entries. Existing groups are kept, so that an upgrade moves no data. */
-static uint32_t default_groups(const struct pl_plan *plan, uint32_t most)
+static uint32_t default_groups(const struct pl_ring_plan *plan, uint32_t most)
 {
     uint32_t kept = least(pl_plan_count_staying(plan), most);
 
@@ -72,7 +72,7 @@ static uint32_t default_groups(const struct pl_plan *plan, uint32_t most)
 }
 
 /* The first spread needs a fourth node that works: one that joins beside a lost node only takes its place. */
-uint32_t pl_plan_groups_wanted(const struct pl_plan *plan)
+uint32_t pl_plan_groups_wanted(const struct pl_ring_plan *plan)
 {
     uint32_t nodes = 0, sum = 0;
     bool is_set = false, is_asked_for = false;
@@ -103,7 +103,7 @@ static bool is_voter(const struct pl_plan_group *group, const struct pl_plan_nod
 }
 
 /* Of two nodes with equal claims, the one that has the group already keeps it. A new group starts on a spare, so no replica must make way. */
-static uint32_t break_tie(const struct pl_plan *plan, const struct homes *homes, uint32_t i)
+static uint32_t break_tie(const struct pl_ring_plan *plan, const struct homes *homes, uint32_t i)
 {
     const struct pl_plan_node *node = &plan->nodes[i];
 
@@ -113,7 +113,7 @@ static uint32_t break_tie(const struct pl_plan *plan, const struct homes *homes,
 }
 
 /* One at a time, each to the node that has the fewest for its weight. */
-static void deal(const struct pl_plan *plan, struct homes *homes, const uint32_t *weights,
+static void deal(const struct pl_ring_plan *plan, struct homes *homes, const uint32_t *weights,
                  const uint32_t *limits)
 {
     for (uint32_t wanted = pl_plan_groups_wanted(plan); homes->total < wanted; homes->total++) {
@@ -134,7 +134,7 @@ static void deal(const struct pl_plan *plan, struct homes *homes, const uint32_t
     }
 }
 
-static void set_quotas(const struct pl_plan *plan, struct homes *homes)
+static void set_quotas(const struct pl_ring_plan *plan, struct homes *homes)
 {
     uint32_t weights[PL_RING_SLOTS] = { 0 }, limits[PL_RING_SLOTS] = { 0 }, sum = 0;
     uint64_t group_bytes = plan->bytes / pl_plan_groups_wanted(plan);
@@ -154,7 +154,7 @@ static void set_quotas(const struct pl_plan *plan, struct homes *homes)
     deal(plan, homes, weights, limits);
 }
 
-static void note_heirs(struct pl_plan *plan, struct homes *homes, const struct pl_ring_group *listed)
+static void note_heirs(struct pl_ring_plan *plan, struct homes *homes, const struct pl_ring_group *listed)
 {
     struct pl_plan_group group;
 
@@ -163,7 +163,7 @@ static void note_heirs(struct pl_plan *plan, struct homes *homes, const struct p
         homes->is_heir[at->node - plan->nodes] |= at->is_voter;
 }
 
-static void survey(struct pl_plan *plan, struct homes *homes)
+static void survey(struct pl_ring_plan *plan, struct homes *homes)
 {
     const struct pl_ring *ring = plan->ring;
 
@@ -186,7 +186,7 @@ static void survey(struct pl_plan *plan, struct homes *homes)
 
 /* ---- homes -------------------------------------------------------------------------------------------- */
 
-static void settle(struct pl_plan *plan, struct homes *homes, struct pl_ring_group *group,
+static void settle(struct pl_ring_plan *plan, struct homes *homes, struct pl_ring_group *group,
                    const struct pl_plan_node *home)
 {
     homes->quota[home - plan->nodes]--;
@@ -207,7 +207,7 @@ static bool can_be_home(const struct pl_plan_group *group, const struct pl_plan_
 }
 
 /* NULL: no quota is left. */
-static const struct pl_plan_node *find_home(const struct pl_plan *plan, const struct homes *homes,
+static const struct pl_plan_node *find_home(const struct pl_ring_plan *plan, const struct homes *homes,
                                             const struct pl_plan_group *group)
 {
     const struct pl_plan_node *found = NULL;
@@ -227,7 +227,7 @@ static const struct pl_plan_node *find_home(const struct pl_plan *plan, const st
 }
 
 /* It comes first, so it may displace another group. */
-static void settle_meta_group(struct pl_plan *plan, struct homes *homes)
+static void settle_meta_group(struct pl_ring_plan *plan, struct homes *homes)
 {
     const struct pl_plan_node *home = pl_plan_find_node(plan, homes->meta_home);
 
@@ -237,7 +237,7 @@ static void settle_meta_group(struct pl_plan *plan, struct homes *homes)
         settle(plan, homes, homes->meta.listed, home);
 }
 
-static void keep_homes(struct pl_plan *plan, struct homes *homes, bool is_dissolving)
+static void keep_homes(struct pl_ring_plan *plan, struct homes *homes, bool is_dissolving)
 {
     for (uint32_t i = 1; i < plan->ring->group_count; i++) {
         struct pl_ring_group *group = &plan->ring->groups[i];
@@ -250,7 +250,7 @@ static void keep_homes(struct pl_plan *plan, struct homes *homes, bool is_dissol
 }
 
 /* An only vote cannot move, and an empty group is cheaper to found again. */
-static void rehome_or_dissolve(struct pl_plan *plan, struct homes *homes, struct pl_ring_group *listed)
+static void rehome_or_dissolve(struct pl_ring_plan *plan, struct homes *homes, struct pl_ring_group *listed)
 {
     const struct pl_plan_node *home;
     struct pl_plan_group group;
@@ -266,7 +266,7 @@ static void rehome_or_dissolve(struct pl_plan *plan, struct homes *homes, struct
     }
 }
 
-static bool found_group(struct pl_plan *plan, const struct pl_ring_node *home)
+static bool found_group(struct pl_ring_plan *plan, const struct pl_ring_node *home)
 {
     struct pl_ring *ring = plan->ring;
     struct pl_ring_group group = { .id = (uint16_t)(ring->last_group + 1),
@@ -283,12 +283,12 @@ static bool found_group(struct pl_plan *plan, const struct pl_ring_node *home)
     return pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "founding g%u on %s", group.id, home->name);
 }
 
-static bool may_found(struct pl_plan *plan)
+static bool may_found(struct pl_ring_plan *plan)
 {
     return !plan->ring->is_paused && !pl_plan_is_repair_paused(plan);
 }
 
-bool pl_plan_arrange_groups(struct pl_plan *plan)
+bool pl_plan_arrange_groups(struct pl_ring_plan *plan)
 {
     struct pl_ring *ring = plan->ring;
     struct homes homes;
@@ -312,7 +312,7 @@ bool pl_plan_arrange_groups(struct pl_plan *plan)
 /* ---- removing ----------------------------------------------------------------------------------------- */
 
 /* Until it has more voters, a new group depends on one node. */
-static bool has_failed_to_start(struct pl_plan *plan, const struct pl_ring_group *listed)
+static bool has_failed_to_start(struct pl_ring_plan *plan, const struct pl_ring_group *listed)
 {
     struct pl_plan_group group;
 
@@ -328,7 +328,7 @@ static bool has_failed_to_start(struct pl_plan *plan, const struct pl_ring_group
 }
 
 /* Its leader ends the wait in time, unless it has none any more. */
-static bool awaits_archive(const struct pl_plan *plan, const struct pl_ring_group *group)
+static bool awaits_archive(const struct pl_ring_plan *plan, const struct pl_ring_group *group)
 {
     const struct pl_board_group *known = pl_board_find(&plan->view->board, group->id);
 
@@ -336,7 +336,7 @@ static bool awaits_archive(const struct pl_plan *plan, const struct pl_ring_grou
            plan->view->now_ms < known->led_ms + PL_ARCHIVE_WAIT_MS;
 }
 
-bool pl_plan_remove_groups(struct pl_plan *plan)
+bool pl_plan_remove_groups(struct pl_ring_plan *plan)
 {
     struct pl_ring *ring = plan->ring;
     uint32_t kept = 1;
@@ -358,7 +358,7 @@ bool pl_plan_remove_groups(struct pl_plan *plan)
     return true;
 }
 
-bool pl_plan_explain_groups(struct pl_plan *plan)
+bool pl_plan_explain_groups(struct pl_ring_plan *plan)
 {
     uint32_t count = plan->ring->group_count, wanted = pl_plan_groups_wanted(plan);
 

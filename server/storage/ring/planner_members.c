@@ -16,7 +16,7 @@ static bool is_guest(const struct pl_plan_group *group, const struct pl_plan_rep
            group->board->report.term <= group->listed->guest_term;
 }
 
-uint16_t pl_plan_preferred_leader(const struct pl_plan *plan, const struct pl_plan_group *group)
+uint16_t pl_plan_preferred_leader(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_ring_group *listed = group->listed;
 
@@ -40,14 +40,14 @@ static bool has_caught_up(const struct pl_plan_group *group, const struct pl_pla
     return leader == NULL || replica->health.applied_entry + LAG_ENTRIES >= leader->health.applied_entry;
 }
 
-static bool hand_lead_to(struct pl_plan *plan, const struct pl_plan_group *group,
+static bool hand_lead_to(struct pl_ring_plan *plan, const struct pl_plan_group *group,
                          const struct pl_plan_replica *heir)
 {
     plan->step->heir = heir->listed->id;
     return pl_plan_decide(plan, PL_PLAN_TRANSFER, group->listed, "handing the lead to %s", heir->name);
 }
 
-bool pl_plan_return_lead(struct pl_plan *plan, const struct pl_plan_group *group)
+bool pl_plan_return_lead(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_plan_replica *heir = pl_plan_replica_on(group, pl_plan_preferred_leader(plan, group));
     uint64_t steady_ms = plan->view->replace_after_ms < STEADY_MS ? plan->view->replace_after_ms : STEADY_MS;
@@ -64,7 +64,7 @@ bool pl_plan_return_lead(struct pl_plan *plan, const struct pl_plan_group *group
     return hand_lead_to(plan, group, heir);
 }
 
-static bool give_up_lead(struct pl_plan *plan, const struct pl_plan_group *group,
+static bool give_up_lead(struct pl_ring_plan *plan, const struct pl_plan_group *group,
                          const struct pl_plan_replica *leader)
 {
     uint16_t preferred = pl_plan_preferred_leader(plan, group);
@@ -81,7 +81,7 @@ static bool give_up_lead(struct pl_plan *plan, const struct pl_plan_group *group
 
 /* ---- members ------------------------------------------------------------------------------------------ */
 
-static bool drop_learner(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool drop_learner(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     for (const struct pl_plan_replica *at = group->replicas; at < group->replicas + group->count; at++) {
         if (!at->listed->is_leaving || !at->is_learner)
@@ -93,7 +93,7 @@ static bool drop_learner(struct pl_plan *plan, const struct pl_plan_group *group
     return false;
 }
 
-static bool add_learner(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool add_learner(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     struct pl_members *members = &plan->step->members;
 
@@ -122,7 +122,7 @@ static bool promote(const struct pl_plan_group *group, struct pl_members *member
 }
 
 /* One voter becomes three in one step: with two, either of them could stop all writes. */
-static bool add_voters(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool add_voters(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     bool is_pair = group->listed->id != PL_META_GROUP && pl_plan_voters_needed(plan) == 2;
     uint32_t wanted = is_pair ? 2 : plan->view->voters;
@@ -134,7 +134,7 @@ static bool add_voters(struct pl_plan *plan, const struct pl_plan_group *group)
     return pl_plan_decide(plan, PL_PLAN_MEMBERS, group->listed, "giving votes to the new replicas");
 }
 
-static bool keep_one_voter(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool keep_one_voter(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_plan_replica *leader = pl_plan_replica_on(group, group->board->leader);
     struct pl_members *members = &plan->step->members;
@@ -160,7 +160,7 @@ static const struct pl_plan_replica *find_leaving_voter(const struct pl_plan_gro
 }
 
 /* Only the last three nodes become two voters. */
-static bool move_vote(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool move_vote(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_plan_replica *leaving = find_leaving_voter(group);
     struct pl_members members = plan->step->members;
@@ -197,7 +197,7 @@ static bool list_members(const struct pl_plan_group *group, struct pl_members *o
 }
 
 /* After `ring on` there may be too many replicas, until the next version says which of them stay. */
-bool pl_plan_change_members(struct pl_plan *plan, const struct pl_plan_group *group)
+bool pl_plan_change_members(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     return list_members(group, &plan->step->members) && group->staying <= PL_PLAN_REPLICAS &&
            (drop_learner(plan, group) || add_learner(plan, group) || add_voters(plan, group) ||

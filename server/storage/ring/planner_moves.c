@@ -19,7 +19,7 @@ struct shares {
 
 /* ---- targets ------------------------------------------------------------------------------------------ */
 
-uint64_t pl_plan_partition_bytes(const struct pl_plan *plan, const struct pl_plan_group *group,
+uint64_t pl_plan_partition_bytes(const struct pl_ring_plan *plan, const struct pl_plan_group *group,
                                  uint16_t partition)
 {
     const struct pl_usage *usage = &group->board->usage;
@@ -35,7 +35,7 @@ uint64_t pl_plan_partition_bytes(const struct pl_plan *plan, const struct pl_pla
  * A node that knows of only one group would send every request there. The oldest version that shows several will do.
  * Once data has spread, a node whose disk may never store one holds nothing up.
  */
-static const struct pl_plan_node *find_uninformed(const struct pl_plan *plan)
+static const struct pl_plan_node *find_uninformed(const struct pl_ring_plan *plan)
 {
     const struct pl_ring *ring = plan->ring;
     bool has_spread = plan->owned[0] < ring->partition_count;
@@ -50,8 +50,9 @@ static const struct pl_plan_node *find_uninformed(const struct pl_plan *plan)
     return NULL;
 }
 
-static enum pl_plan_readiness check_replicas(const struct pl_plan *plan, const struct pl_plan_group *target,
-                                             uint64_t bytes, struct pl_reason *why)
+static enum pl_plan_readiness check_replicas(const struct pl_ring_plan *plan,
+                                             const struct pl_plan_group *target, uint64_t bytes,
+                                             struct pl_reason *why)
 {
     unsigned id = target->listed->id;
     uint32_t voters = 0;
@@ -74,7 +75,7 @@ static enum pl_plan_readiness check_replicas(const struct pl_plan *plan, const s
                          "g%u is not ready: it does not have all its voters yet", id);
 }
 
-enum pl_plan_readiness pl_plan_check_target(struct pl_plan *plan, const struct pl_plan_group *target,
+enum pl_plan_readiness pl_plan_check_target(struct pl_ring_plan *plan, const struct pl_plan_group *target,
                                             uint64_t bytes, struct pl_reason *why)
 {
     enum pl_plan_readiness later = target->is_stalled ? PL_PLAN_STUCK : PL_PLAN_SOON, readiness;
@@ -99,7 +100,7 @@ enum pl_plan_readiness pl_plan_check_target(struct pl_plan *plan, const struct p
                          target->listed->id, uninformed->listed->name);
 }
 
-static enum pl_plan_readiness check_target_at(struct pl_plan *plan, uint32_t index, uint64_t bytes,
+static enum pl_plan_readiness check_target_at(struct pl_ring_plan *plan, uint32_t index, uint64_t bytes,
                                               struct pl_reason *why)
 {
     struct pl_plan_group target;
@@ -108,7 +109,7 @@ static enum pl_plan_readiness check_target_at(struct pl_plan *plan, uint32_t ind
     return pl_plan_check_target(plan, &target, bytes, why);
 }
 
-bool pl_plan_is_home_busy(const struct pl_plan *plan, const struct pl_ring_group *target)
+bool pl_plan_is_home_busy(const struct pl_ring_plan *plan, const struct pl_ring_group *target)
 {
     const struct pl_ring *ring = plan->ring;
 
@@ -119,12 +120,12 @@ bool pl_plan_is_home_busy(const struct pl_plan *plan, const struct pl_ring_group
     return false;
 }
 
-bool pl_plan_may_begin_moves(const struct pl_plan *plan)
+bool pl_plan_may_begin_moves(const struct pl_ring_plan *plan)
 {
     return !plan->ring->is_paused && !plan->view->needs_maintenance;
 }
 
-bool pl_plan_can_dissolve(struct pl_plan *plan, const struct pl_plan_group *group)
+bool pl_plan_can_dissolve(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_ring_move *move = pl_ring_move_of(plan->ring, group->listed->id);
     struct pl_plan_group partner;
@@ -152,7 +153,7 @@ static bool has_reported(const struct pl_plan_group *group, const struct pl_ring
 }
 
 /* True: the move is over. */
-static bool follow_move(struct pl_plan *plan, struct pl_ring_move *move)
+static bool follow_move(struct pl_ring_plan *plan, struct pl_ring_move *move)
 {
     struct pl_ring_owner *owner = &plan->ring->owners[move->partition];
     struct pl_plan_group source, target;
@@ -183,7 +184,7 @@ static bool follow_move(struct pl_plan *plan, struct pl_ring_move *move)
     return false;
 }
 
-static void follow_moves(struct pl_plan *plan)
+static void follow_moves(struct pl_ring_plan *plan)
 {
     struct pl_ring *ring = plan->ring;
     uint32_t kept = 0;
@@ -196,20 +197,20 @@ static void follow_moves(struct pl_plan *plan)
 
 /* ---- shares ------------------------------------------------------------------------------------------- */
 
-bool pl_plan_must_stay(const struct pl_plan *plan, uint16_t partition)
+bool pl_plan_must_stay(const struct pl_ring_plan *plan, uint16_t partition)
 {
     const struct pl_ring_owner *owner = &plan->ring->owners[partition];
 
     return partition == 0 || owner->is_hot || pl_plan_is_recent(plan, owner->pinned_s);
 }
 
-void pl_plan_even_out(struct pl_plan *plan)
+void pl_plan_even_out(struct pl_ring_plan *plan)
 {
     for (uint32_t i = 0; i < plan->ring->group_count; i++)
         plan->ring->groups[i].is_uneven = false;
 }
 
-static void count_partitions(struct pl_plan *plan, struct shares *shares)
+static void count_partitions(struct pl_ring_plan *plan, struct shares *shares)
 {
     const struct pl_ring *ring = plan->ring;
     struct pl_plan_group group;
@@ -240,7 +241,7 @@ static void count_partitions(struct pl_plan *plan, struct shares *shares)
 }
 
 /* Sets the shares of the groups that are not even, and returns how many partitions are left for the others. */
-static uint32_t set_aside(const struct pl_plan *plan, bool has_exceptions, struct shares *shares)
+static uint32_t set_aside(const struct pl_ring_plan *plan, bool has_exceptions, struct shares *shares)
 {
     uint32_t left = plan->ring->partition_count;
 
@@ -259,7 +260,7 @@ static uint32_t set_aside(const struct pl_plan *plan, bool has_exceptions, struc
 }
 
 /* Including those that the ring still lacks, if it is to have `wanted` groups. */
-static uint32_t count_even(const struct pl_plan *plan, const struct shares *shares, uint32_t wanted)
+static uint32_t count_even(const struct pl_ring_plan *plan, const struct shares *shares, uint32_t wanted)
 {
     uint32_t even = 0, staying = 0;
 
@@ -271,7 +272,7 @@ static uint32_t count_even(const struct pl_plan *plan, const struct shares *shar
 }
 
 /* Among at least `wanted` groups. The largest groups keep what does not divide evenly. */
-static void divide(struct pl_plan *plan, uint32_t wanted, struct shares *shares)
+static void divide(struct pl_ring_plan *plan, uint32_t wanted, struct shares *shares)
 {
     uint32_t left, even;
 
@@ -294,7 +295,7 @@ static void divide(struct pl_plan *plan, uint32_t wanted, struct shares *shares)
     }
 }
 
-static uint32_t count_surplus(const struct pl_plan *plan, const struct shares *shares)
+static uint32_t count_surplus(const struct pl_ring_plan *plan, const struct shares *shares)
 {
     uint32_t surplus = 0;
 
@@ -303,7 +304,7 @@ static uint32_t count_surplus(const struct pl_plan *plan, const struct shares *s
     return surplus;
 }
 
-bool pl_plan_has_shared_out(struct pl_plan *plan)
+bool pl_plan_has_shared_out(struct pl_ring_plan *plan)
 {
     struct shares shares;
 
@@ -311,7 +312,7 @@ bool pl_plan_has_shared_out(struct pl_plan *plan)
     return plan->ring->move_count == 0 && count_surplus(plan, &shares) == 0;
 }
 
-uint32_t pl_plan_moves_left(struct pl_plan *plan)
+uint32_t pl_plan_moves_left(struct pl_ring_plan *plan)
 {
     struct shares shares;
 
@@ -323,7 +324,7 @@ uint32_t pl_plan_moves_left(struct pl_plan *plan)
 
 /* ---- beginning ---------------------------------------------------------------------------------------- */
 
-bool pl_plan_begin_move(struct pl_plan *plan, uint16_t partition, uint16_t to, bool is_pinned)
+bool pl_plan_begin_move(struct pl_ring_plan *plan, uint16_t partition, uint16_t to, bool is_pinned)
 {
     struct pl_ring *ring = plan->ring;
     uint16_t from = ring->owners[partition].group;
@@ -352,8 +353,8 @@ static uint32_t rank_partition(const struct pl_ring *ring, uint32_t p, uint16_t 
 }
 
 /* Of the largest among the `sources`. 0: there is none. */
-static uint16_t choose_partition(const struct pl_plan *plan, const struct shares *shares, const bool *sources,
-                                 uint16_t to)
+static uint16_t choose_partition(const struct pl_ring_plan *plan, const struct shares *shares,
+                                 const bool *sources, uint16_t to)
 {
     const struct pl_ring *ring = plan->ring;
     uint32_t best = 0, found = 0;
@@ -371,7 +372,7 @@ static uint16_t choose_partition(const struct pl_plan *plan, const struct shares
     return (uint16_t)found;
 }
 
-static void take_partition(struct pl_plan *plan, struct shares *shares, const bool *sources, uint32_t to)
+static void take_partition(struct pl_ring_plan *plan, struct shares *shares, const bool *sources, uint32_t to)
 {
     uint16_t id = plan->ring->groups[to].id, partition = choose_partition(plan, shares, sources, id);
     uint32_t from = pl_plan_index_of(plan, plan->ring->owners[partition].group);
@@ -387,12 +388,12 @@ static void take_partition(struct pl_plan *plan, struct shares *shares, const bo
     shares->is_free[from] = shares->is_free[to] = false;
 }
 
-static bool is_open(const struct pl_plan *plan, const struct shares *shares, uint32_t i)
+static bool is_open(const struct pl_ring_plan *plan, const struct shares *shares, uint32_t i)
 {
     return shares->is_free[i] && !pl_plan_is_home_busy(plan, &plan->ring->groups[i]);
 }
 
-static bool is_in_stalled_move(struct pl_plan *plan, uint32_t index)
+static bool is_in_stalled_move(struct pl_ring_plan *plan, uint32_t index)
 {
     const struct pl_ring_move *move = pl_ring_move_of(plan->ring, plan->ring->groups[index].id);
     struct pl_plan_group source, target;
@@ -405,7 +406,7 @@ static bool is_in_stalled_move(struct pl_plan *plan, uint32_t index)
 }
 
 /* To the smallest. A group gets more than its share only if all that are below theirs are stuck. */
-static void give_partition(struct pl_plan *plan, struct shares *shares, uint32_t from)
+static void give_partition(struct pl_ring_plan *plan, struct shares *shares, uint32_t from)
 {
     bool sources[PL_RING_GROUPS_MAX] = { false }, has_taker = false;
     uint32_t below = from, any = from;
@@ -428,7 +429,7 @@ static void give_partition(struct pl_plan *plan, struct shares *shares, uint32_t
 }
 
 /* The one that has come furthest goes on, so that two do not take alternate partitions of one source. */
-static void grow_groups(struct pl_plan *plan, struct shares *shares)
+static void grow_groups(struct pl_ring_plan *plan, struct shares *shares)
 {
     uint32_t count = plan->ring->group_count;
     bool sources[PL_RING_GROUPS_MAX], was_tried[PL_RING_GROUPS_MAX] = { false };
@@ -454,7 +455,7 @@ static void grow_groups(struct pl_plan *plan, struct shares *shares)
 }
 
 /* Each version costs a sync on every node, so one has the progress of all moves and begins the next. */
-bool pl_plan_move_partitions(struct pl_plan *plan)
+bool pl_plan_move_partitions(struct pl_ring_plan *plan)
 {
     struct shares shares;
 
@@ -471,7 +472,7 @@ bool pl_plan_move_partitions(struct pl_plan *plan)
 
 /* ---- why nothing can be done -------------------------------------------------------------------------- */
 
-static bool wait_for_target(struct pl_plan *plan, const struct shares *shares)
+static bool wait_for_target(struct pl_ring_plan *plan, const struct shares *shares)
 {
     uint64_t bytes = 0;
     struct pl_reason why;
@@ -490,7 +491,7 @@ static bool wait_for_target(struct pl_plan *plan, const struct shares *shares)
     return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "partitions must move, and no group can take one yet");
 }
 
-bool pl_plan_explain_moves(struct pl_plan *plan)
+bool pl_plan_explain_moves(struct pl_ring_plan *plan)
 {
     const struct pl_ring_move *move = plan->ring->moves;
     struct shares shares;

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "storage/ring/plan.h"
 
-static bool follow_identity(struct pl_plan *plan, struct pl_ring_node *node,
+static bool follow_identity(struct pl_ring_plan *plan, struct pl_ring_node *node,
                             const struct pl_ring_node *identity)
 {
     if (strcmp(node->zone, identity->zone) != 0) {
@@ -17,7 +17,8 @@ static bool follow_identity(struct pl_plan *plan, struct pl_ring_node *node,
     return pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "%s has changed its number of groups", node->name);
 }
 
-static bool update_node(struct pl_plan *plan, struct pl_ring_node *node, const struct pl_plan_node *known)
+static bool update_node(struct pl_ring_plan *plan, struct pl_ring_node *node,
+                        const struct pl_plan_node *known)
 {
     struct pl_ring *ring = plan->ring;
 
@@ -38,7 +39,7 @@ static bool update_node(struct pl_plan *plan, struct pl_ring_node *node, const s
     return known->now->is_up && follow_identity(plan, node, &known->now->identity);
 }
 
-bool pl_plan_update_nodes(struct pl_plan *plan)
+bool pl_plan_update_nodes(struct pl_ring_plan *plan)
 {
     for (uint32_t i = 0; i < plan->ring->node_count; i++)
         if (update_node(plan, &plan->ring->nodes[i], &plan->nodes[i]))
@@ -67,7 +68,7 @@ static bool admit(struct pl_ring *ring, const struct pl_planner_node *newcomer)
 }
 
 /* All at once, so that the first replicas are placed with all zones in view. */
-bool pl_plan_admit_nodes(struct pl_plan *plan)
+bool pl_plan_admit_nodes(struct pl_ring_plan *plan)
 {
     const struct pl_planner_view *view = plan->view;
     uint32_t count = 0;
@@ -80,7 +81,7 @@ bool pl_plan_admit_nodes(struct pl_plan *plan)
     return count > 1 && pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "admitting %u nodes", count);
 }
 
-bool pl_plan_explain_nodes(struct pl_plan *plan)
+bool pl_plan_explain_nodes(struct pl_ring_plan *plan)
 {
     for (uint32_t i = 0; i < plan->view->node_count; i++)
         if (is_newcomer(plan->ring, &plan->view->nodes[i]))

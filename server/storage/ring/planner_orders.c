@@ -45,7 +45,7 @@ int pl_planner_found(struct pl_ring *out, const struct pl_members *members, uint
 
 /* ---- nodes -------------------------------------------------------------------------------------------- */
 
-static bool has_successor(const struct pl_plan *plan, const struct pl_plan_group *group)
+static bool has_successor(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     for (const struct pl_plan_node *node = plan->nodes; node < plan->nodes + plan->ring->node_count; node++) {
         const struct pl_plan_replica *replica = pl_plan_replica_on(group, node->listed->id);
@@ -58,7 +58,7 @@ static bool has_successor(const struct pl_plan *plan, const struct pl_plan_group
     return false;
 }
 
-static int check_drain(const struct pl_plan *plan, const struct pl_plan_group *group,
+static int check_drain(const struct pl_ring_plan *plan, const struct pl_plan_group *group,
                        const struct pl_ring_node *node, struct pl_reason *why)
 {
     const struct pl_plan_replica *replica = pl_plan_replica_on(group, node->id);
@@ -99,7 +99,7 @@ static int check_drain(const struct pl_plan *plan, const struct pl_plan_group *g
 }
 
 /* A node that is not listed has been drained. */
-static int drain(struct pl_plan *plan, uint16_t id, struct pl_reason *why)
+static int drain(struct pl_ring_plan *plan, uint16_t id, struct pl_reason *why)
 {
     struct pl_ring_node *node = (struct pl_ring_node *)pl_ring_find_node(plan->ring, id);
     struct pl_plan_group group;
@@ -119,7 +119,7 @@ static int drain(struct pl_plan *plan, uint16_t id, struct pl_reason *why)
 }
 
 /* The transfer itself takes one election. */
-static int lead(struct pl_plan *plan, uint16_t id, struct pl_reason *why)
+static int lead(struct pl_ring_plan *plan, uint16_t id, struct pl_reason *why)
 {
     const struct pl_ring_node *node = pl_ring_find_node(plan->ring, id);
     bool votes = false, changed = false;
@@ -151,7 +151,7 @@ static int lead(struct pl_plan *plan, uint16_t id, struct pl_reason *why)
 
 /* ---- partitions and groups ---------------------------------------------------------------------------- */
 
-static int check_move(struct pl_plan *plan, uint16_t partition, const struct pl_ring_group *from,
+static int check_move(struct pl_ring_plan *plan, uint16_t partition, const struct pl_ring_group *from,
                       const struct pl_ring_group *to, struct pl_reason *why)
 {
     const struct pl_ring_move *busy = pl_ring_move_of(plan->ring, from->id);
@@ -174,7 +174,7 @@ static int check_move(struct pl_plan *plan, uint16_t partition, const struct pl_
     return 0;
 }
 
-static int move(struct pl_plan *plan, uint16_t partition, uint16_t group, struct pl_reason *why)
+static int move(struct pl_ring_plan *plan, uint16_t partition, uint16_t group, struct pl_reason *why)
 {
     const struct pl_ring *ring = plan->ring;
     const struct pl_ring_group *to = pl_ring_find_group(ring, group), *from;
@@ -218,7 +218,7 @@ static int set_paused(struct pl_ring *ring, bool is_paused)
     return changed;
 }
 
-static int set_groups(struct pl_plan *plan, uint16_t count, struct pl_reason *why)
+static int set_groups(struct pl_ring_plan *plan, uint16_t count, struct pl_reason *why)
 {
     if (count > pl_plan_groups_max(plan))
         return pl_reason_set(
@@ -231,7 +231,7 @@ static int set_groups(struct pl_plan *plan, uint16_t count, struct pl_reason *wh
     return 1;
 }
 
-static int obey(struct pl_plan *plan, const struct pl_planner_order *order, struct pl_reason *why)
+static int obey(struct pl_ring_plan *plan, const struct pl_planner_order *order, struct pl_reason *why)
 {
     switch (order->kind) {
     case PL_PLANNER_DRAIN:
@@ -253,7 +253,7 @@ int pl_planner_obey(struct pl_ring *ring, const struct pl_planner_order *order,
                     const struct pl_planner_view *view, struct pl_reason *why)
 {
     struct pl_planner_step step;
-    struct pl_plan plan;
+    struct pl_ring_plan plan;
     int rc;
 
     pl_plan_init(&plan, ring, view, &step);

@@ -10,12 +10,13 @@ static bool share_zone(const struct pl_plan_node *a, const struct pl_plan_node *
 }
 
 /* Reports from before this version can no longer retire a replica. */
-static void touch(const struct pl_plan *plan, const struct pl_plan_group *group)
+static void touch(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     group->listed->version = plan->ring->version + 1;
 }
 
-static bool add_replica(struct pl_plan *plan, const struct pl_plan_group *group, struct pl_plan_node *node)
+static bool add_replica(struct pl_ring_plan *plan, const struct pl_plan_group *group,
+                        struct pl_plan_node *node)
 {
     if (!pl_ring_add_replica(plan->ring, group->listed, node->listed->id))
         return false;
@@ -27,7 +28,7 @@ static bool add_replica(struct pl_plan *plan, const struct pl_plan_group *group,
     return true;
 }
 
-static bool set_leaving(struct pl_plan *plan, const struct pl_plan_group *group,
+static bool set_leaving(struct pl_ring_plan *plan, const struct pl_plan_group *group,
                         const struct pl_plan_replica *replica, bool is_leaving)
 {
     if (replica->listed->is_leaving == is_leaving)
@@ -42,7 +43,7 @@ static bool set_leaving(struct pl_plan *plan, const struct pl_plan_group *group,
 /* ---- retiring ----------------------------------------------------------------------------------------- */
 
 /* The node deletes its files when it sees this version, so the group must have let go of the replica before. */
-static void retire_replica(struct pl_plan *plan, const struct pl_plan_group *group)
+static void retire_replica(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     for (const struct pl_plan_replica *at = group->replicas; at < group->replicas + group->count; at++) {
         struct pl_ring_node *node = &plan->ring->nodes[at->node - plan->nodes];
@@ -58,7 +59,7 @@ static void retire_replica(struct pl_plan *plan, const struct pl_plan_group *gro
     }
 }
 
-bool pl_plan_retire_replicas(struct pl_plan *plan)
+bool pl_plan_retire_replicas(struct pl_ring_plan *plan)
 {
     struct pl_plan_group group;
 
@@ -73,7 +74,7 @@ bool pl_plan_retire_replicas(struct pl_plan *plan)
 /* ---- placing ------------------------------------------------------------------------------------------ */
 
 /* Should the replica stay where it is, even if another node could take it? A repair that has begun does not pause. */
-static bool is_reliable(const struct pl_plan *plan, const struct pl_plan_replica *replica)
+static bool is_reliable(const struct pl_ring_plan *plan, const struct pl_plan_replica *replica)
 {
     if (replica->is_up)
         return replica->is_voter || replica->is_fit;
@@ -120,7 +121,7 @@ static bool adds_zone(const struct choice *choice, const struct pl_plan_node *no
 }
 
 /* How good a place for the next replica the node is. Each criterion outweighs all later ones. */
-static uint64_t rank(const struct pl_plan *plan, const struct pl_plan_group *group,
+static uint64_t rank(const struct pl_ring_plan *plan, const struct pl_plan_group *group,
                      const struct choice *choice, const struct pl_plan_node *node)
 {
     enum { LOAD_BITS = 7, FREE_BITS = 44 };
@@ -153,7 +154,7 @@ static uint64_t rank(const struct pl_plan *plan, const struct pl_plan_group *gro
     return score << FREE_BITS | (replica == NULL ? node->now->disk_free_bytes >> (64 - FREE_BITS) : 0);
 }
 
-static bool is_candidate(const struct pl_plan *plan, const struct pl_plan_group *group,
+static bool is_candidate(const struct pl_ring_plan *plan, const struct pl_plan_group *group,
                          const struct pl_plan_node *node)
 {
     const struct pl_plan_replica *replica = pl_plan_replica_on(group, node->listed->id);
@@ -162,7 +163,7 @@ static bool is_candidate(const struct pl_plan *plan, const struct pl_plan_group 
                            : pl_plan_can_take_replica(node, pl_plan_replica_bytes(plan, group));
 }
 
-static struct choice choose_nodes(struct pl_plan *plan, const struct pl_plan_group *group)
+static struct choice choose_nodes(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     struct choice choice = { 0 };
 
@@ -187,7 +188,7 @@ static struct choice choose_nodes(struct pl_plan *plan, const struct pl_plan_gro
     return choice;
 }
 
-static void place(struct pl_plan *plan, const struct pl_plan_group *group)
+static void place(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     struct choice choice = choose_nodes(plan, group);
     char names[PL_PLAN_REPLICAS * (PL_RING_TEXT_MAX + 2)] = "";
@@ -207,7 +208,7 @@ static void place(struct pl_plan *plan, const struct pl_plan_group *group)
     pl_plan_decide(plan, PL_PLAN_METADATA, group->listed, "placing the replicas on %s", names);
 }
 
-static bool needs_repair(const struct pl_plan *plan, const struct pl_plan_group *group)
+static bool needs_repair(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     for (const struct pl_plan_replica *at = group->replicas; at < group->replicas + group->count; at++)
         if (!at->listed->is_leaving && (!is_reliable(plan, at) || must_leave(group, at)))
@@ -216,7 +217,7 @@ static bool needs_repair(const struct pl_plan *plan, const struct pl_plan_group 
 }
 
 /* Only a repair does not wait for a current report. A dissolving group is repaired only if it will last. */
-static bool may_place(struct pl_plan *plan, const struct pl_plan_group *group)
+static bool may_place(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     if (!group->has_leader || group->voters == 0)
         return false;
@@ -226,7 +227,7 @@ static bool may_place(struct pl_plan *plan, const struct pl_plan_group *group)
     return group->is_current || needs_repair(plan, group);
 }
 
-bool pl_plan_place_replicas(struct pl_plan *plan)
+bool pl_plan_place_replicas(struct pl_ring_plan *plan)
 {
     struct pl_plan_group group;
 
@@ -248,7 +249,7 @@ struct shift {
     uint32_t score;
 };
 
-static bool is_at_rest(const struct pl_plan *plan, const struct pl_plan_group *group)
+static bool is_at_rest(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     for (const struct pl_plan_replica *at = group->replicas; at < group->replicas + group->count; at++)
         if (!at->is_up || !at->is_whole || at->listed->is_leaving)
@@ -270,7 +271,7 @@ static bool keeps_zones(const struct pl_plan_group *group, const struct pl_plan_
     return gains || !loses;
 }
 
-static bool is_movable(const struct pl_plan *plan, const struct pl_plan_group *group,
+static bool is_movable(const struct pl_ring_plan *plan, const struct pl_plan_group *group,
                        const struct pl_plan_replica *replica)
 {
     return replica->listed->node != group->listed->home &&
@@ -279,7 +280,7 @@ static bool is_movable(const struct pl_plan *plan, const struct pl_plan_group *g
 }
 
 /* The largest difference first, and then the smallest group. 0: no shift. */
-static uint32_t rank_shift(const struct pl_plan *plan, const struct pl_plan_group *group,
+static uint32_t rank_shift(const struct pl_ring_plan *plan, const struct pl_plan_group *group,
                            const struct pl_plan_replica *from, const struct pl_plan_node *to)
 {
     uint32_t owned = plan->owned[group->listed - plan->ring->groups];
@@ -289,7 +290,7 @@ static uint32_t rank_shift(const struct pl_plan *plan, const struct pl_plan_grou
     return 0;
 }
 
-static void find_shift(struct pl_plan *plan, const struct pl_plan_group *group, const bool *is_receiving,
+static void find_shift(struct pl_ring_plan *plan, const struct pl_plan_group *group, const bool *is_receiving,
                        struct shift *best)
 {
     for (struct pl_plan_node *to = plan->nodes; to < plan->nodes + plan->ring->node_count; to++) {
@@ -307,7 +308,7 @@ static void find_shift(struct pl_plan *plan, const struct pl_plan_group *group, 
 }
 
 /* Replicas are shifted last: by then the groups are smaller, and the new ones have their replicas. */
-static bool is_growing(const struct pl_plan *plan, const struct pl_plan_group *group)
+static bool is_growing(const struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_ring_move *move = pl_ring_move_of(plan->ring, group->listed->id);
 
@@ -318,7 +319,7 @@ static bool is_growing(const struct pl_plan *plan, const struct pl_plan_group *g
            (group->voters < pl_plan_voters_needed(plan) && group->staying == PL_PLAN_REPLICAS);
 }
 
-bool pl_plan_balance_replicas(struct pl_plan *plan)
+bool pl_plan_balance_replicas(struct pl_ring_plan *plan)
 {
     bool is_receiving[PL_RING_SLOTS] = { false };
     struct pl_plan_group group;
@@ -349,7 +350,7 @@ bool pl_plan_balance_replicas(struct pl_plan *plan)
 
 /* ---- why nothing can be done -------------------------------------------------------------------------- */
 
-static bool wait_for_replica(struct pl_plan *plan, const struct pl_plan_group *group,
+static bool wait_for_replica(struct pl_ring_plan *plan, const struct pl_plan_group *group,
                              const struct pl_plan_replica *replica)
 {
     const struct pl_ring_group *listed = group->listed;
@@ -379,7 +380,7 @@ static bool wait_for_replica(struct pl_plan *plan, const struct pl_plan_group *g
 }
 
 /* What a dissolving group waits for is its moves. */
-bool pl_plan_explain_replicas(struct pl_plan *plan, const struct pl_plan_group *group)
+bool pl_plan_explain_replicas(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_plan_replica *leaving = NULL;
 

@@ -26,13 +26,14 @@ struct move {
     uint64_t peak;     /* of the two groups afterwards; UINT64_MAX: there is no move */
 };
 
-static const struct pl_usage *usage_of_owner(const struct pl_plan *plan, const struct survey *survey,
+static const struct pl_usage *usage_of_owner(const struct pl_ring_plan *plan, const struct survey *survey,
                                              uint16_t partition)
 {
     return &survey->usage[pl_plan_index_of(plan, plan->ring->owners[partition].group)];
 }
 
-static uint64_t limit_for(const struct pl_plan *plan, enum pl_usage_kind kind, uint64_t sum, uint32_t groups)
+static uint64_t limit_for(const struct pl_ring_plan *plan, enum pl_usage_kind kind, uint64_t sum,
+                          uint32_t groups)
 {
     uint64_t least = kind == PL_USAGE_KIB ? KIB_MIN : plan->view->balance_min_writes;
     uint64_t limit = groups == 0 ? 0 : sum * 5 / 4 / groups;
@@ -41,7 +42,7 @@ static uint64_t limit_for(const struct pl_plan *plan, enum pl_usage_kind kind, u
 }
 
 /* False: a group has not been measured since its last move. */
-static bool look_at_groups(struct pl_plan *plan, struct survey *survey)
+static bool look_at_groups(struct pl_ring_plan *plan, struct survey *survey)
 {
     struct pl_plan_group group;
 
@@ -59,7 +60,7 @@ static bool look_at_groups(struct pl_plan *plan, struct survey *survey)
     return true;
 }
 
-static void set_limits(const struct pl_plan *plan, struct survey *survey)
+static void set_limits(const struct pl_ring_plan *plan, struct survey *survey)
 {
     for (uint16_t p = 0; p < (uint16_t)plan->ring->partition_count; p++) {
         uint32_t i = pl_plan_index_of(plan, plan->ring->owners[p].group);
@@ -78,7 +79,7 @@ static void set_limits(const struct pl_plan *plan, struct survey *survey)
 
 /* ---- moves -------------------------------------------------------------------------------------------- */
 
-static bool can_take(struct pl_plan *plan, const struct survey *survey, uint32_t to, uint16_t partition)
+static bool can_take(struct pl_ring_plan *plan, const struct survey *survey, uint32_t to, uint16_t partition)
 {
     struct pl_plan_group source, target;
 
@@ -89,7 +90,7 @@ static bool can_take(struct pl_plan *plan, const struct survey *survey, uint32_t
                PL_PLAN_READY;
 }
 
-static bool begin(struct pl_plan *plan, const struct move *move, enum pl_usage_kind kind)
+static bool begin(struct pl_ring_plan *plan, const struct move *move, enum pl_usage_kind kind)
 {
     struct pl_ring_group *from = &plan->ring->groups[move->from], *to = &plan->ring->groups[move->to];
 
@@ -100,7 +101,7 @@ static bool begin(struct pl_plan *plan, const struct move *move, enum pl_usage_k
                           kind == PL_USAGE_KIB ? "much data" : "many writes");
 }
 
-static void consider(struct pl_plan *plan, const struct survey *survey, enum pl_usage_kind kind,
+static void consider(struct pl_ring_plan *plan, const struct survey *survey, enum pl_usage_kind kind,
                      uint32_t from, const struct pl_partition_usage *partition, struct move *best)
 {
     enum pl_usage_kind other = kind == PL_USAGE_KIB ? PL_USAGE_WRITES : PL_USAGE_KIB;
@@ -119,14 +120,14 @@ static void consider(struct pl_plan *plan, const struct survey *survey, enum pl_
 }
 
 /* Reports come from other nodes, and may name anything. */
-static bool owns(const struct pl_plan *plan, uint32_t index, uint16_t partition)
+static bool owns(const struct pl_ring_plan *plan, uint32_t index, uint16_t partition)
 {
     return partition < plan->ring->partition_count &&
            plan->ring->owners[partition].group == plan->ring->groups[index].id;
 }
 
 /* The most loaded group that can be helped. */
-static bool relieve_group(struct pl_plan *plan, const struct survey *survey, enum pl_usage_kind kind)
+static bool relieve_group(struct pl_ring_plan *plan, const struct survey *survey, enum pl_usage_kind kind)
 {
     struct move best = { .peak = UINT64_MAX };
     uint64_t least = survey->limit[kind];
@@ -156,7 +157,7 @@ static uint32_t hot_max(uint32_t groups)
     return groups > 2 ? groups / 2 : 0;
 }
 
-static bool mark(struct pl_plan *plan, uint16_t partition, bool is_hot)
+static bool mark(struct pl_ring_plan *plan, uint16_t partition, bool is_hot)
 {
     plan->ring->owners[partition].is_hot = is_hot;
     plan->ring->owners[partition].pinned_s = is_hot ? plan->view->wall_s : 0;
@@ -166,7 +167,7 @@ static bool mark(struct pl_plan *plan, uint16_t partition, bool is_hot)
 }
 
 /* There it could never be alone. It is marked in its new group, a window later. */
-static bool leave_meta_group(struct pl_plan *plan, const struct survey *survey, uint16_t partition)
+static bool leave_meta_group(struct pl_ring_plan *plan, const struct survey *survey, uint16_t partition)
 {
     struct move best = { .partition = partition, .peak = UINT64_MAX };
 
@@ -178,7 +179,7 @@ static bool leave_meta_group(struct pl_plan *plan, const struct survey *survey, 
     return begin(plan, &best, PL_USAGE_WRITES);
 }
 
-static bool isolate_hot(struct pl_plan *plan, const struct survey *survey)
+static bool isolate_hot(struct pl_ring_plan *plan, const struct survey *survey)
 {
     uint64_t least = survey->limit[PL_USAGE_WRITES];
     const struct pl_partition_usage *hot = NULL;
@@ -200,7 +201,7 @@ static bool isolate_hot(struct pl_plan *plan, const struct survey *survey)
 }
 
 /* At half of what made it hot, so that a load near the limit does not move partitions back and forth. */
-static bool release_cooled(struct pl_plan *plan, const struct survey *survey)
+static bool release_cooled(struct pl_ring_plan *plan, const struct survey *survey)
 {
     uint32_t groups = plan->ring->group_count - survey->hot_count + 1;
 
@@ -218,7 +219,7 @@ static bool release_cooled(struct pl_plan *plan, const struct survey *survey)
 }
 
 /* The limit also holds when the ring shrinks. What an older release has marked in two groups stays, so that an upgrade moves no data. */
-bool pl_plan_limit_hot(struct pl_plan *plan)
+bool pl_plan_limit_hot(struct pl_ring_plan *plan)
 {
     uint32_t staying = pl_plan_count_staying(plan), hot_count = 0;
     uint32_t most = staying < plan->ring->group_count ? hot_max(staying) : staying / 2;
@@ -229,7 +230,7 @@ bool pl_plan_limit_hot(struct pl_plan *plan)
     return false;
 }
 
-bool pl_plan_balance_usage(struct pl_plan *plan)
+bool pl_plan_balance_usage(struct pl_ring_plan *plan)
 {
     struct survey survey = { 0 };
 
