@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/bind_copy.h"
 #include "engine/script/bind_record.h"
 #include "engine/script/bind_rows.h"
 #include "engine/script/bind_value.h"
@@ -270,6 +271,31 @@ static void copy_options(lua_State *L)
     lua_replace(L, OPTIONS);
 }
 
+static void replace_top_by_deep_copy(lua_State *L)
+{
+    if (!lua_istable(L, -1))
+        return;
+    lua_pushcfunction(L, pl_copy);
+    lua_insert(L, -2);
+    lua_call(L, 1, 1);
+}
+
+/* Later pages read the arguments again, and the loop may change its tables before that. `capacity` is where the results go. */
+static void copy_arguments(lua_State *L)
+{
+    lua_pushvalue(L, WHERE);
+    replace_top_by_deep_copy(L);
+    lua_replace(L, WHERE);
+    if (lua_isnil(L, OPTIONS))
+        return;
+    for (lua_pushnil(L); lua_next(L, OPTIONS) != 0; lua_rawset(L, OPTIONS)) {
+        if (lua_type(L, -2) != LUA_TSTRING || strcmp(lua_tostring(L, -2), "capacity") != 0)
+            replace_top_by_deep_copy(L);
+        lua_pushvalue(L, -2);
+        lua_insert(L, -2);
+    }
+}
+
 /* The first page is read here, so that a wrong request raises an error at its own line. */
 static int iterate(lua_State *L)
 {
@@ -284,6 +310,8 @@ static int iterate(lua_State *L)
     lua_replace(L, AFTER);
     lua_replace(L, ITEMS);
     lua_settop(L, ITEMS);
+    if (!lua_isnil(L, AFTER) && (limit == 0 || lua_rawlen(L, ITEMS) < limit))
+        copy_arguments(L);
     lua_pushinteger(L, 0);
     lua_pushboolean(L, !lua_isnil(L, AFTER));
     if (left < 0)
