@@ -1,4 +1,5 @@
 add_library(pl_engine_script STATIC
+  baseline.c
   bind_copy.c
   bind_db.c
   bind_item.c

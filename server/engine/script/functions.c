@@ -55,6 +55,10 @@ static int run_closure(struct call *call, lua_CFunction body)
     program->log = call->functions->log;
     rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
     program->writer = outer_writer;
+    if (call->batch != NULL && db->callbacks->aborted != NULL && *db->callbacks->aborted)
+        pl_script_log_once(program->log, "a closure was interrupted", pl_str(call->what),
+                           "a trigger of db:define may run again with what its interrupted run has left in "
+                           "the program's variables: assign a cache only when it is complete");
     if (rc == PL_ESCRIPT)
         pl_diagnostics_log_traceback(program->log, call->what, &program->traceback);
     return rc != 0 ? rc : call->rc;
@@ -74,6 +78,18 @@ static void name_function(const struct call *call)
         pl_sentence_name_file(call->why, position);
 }
 
+static void explain_failure(const struct call *call)
+{
+    const struct pl_functions *f = call->functions;
+
+    if (call->routine != NULL && call->routine->budget != NULL && call->routine->budget->is_abandoned)
+        return;
+    if (call->routine != NULL || call->batch != NULL)
+        name_function(call);
+    pl_sentence_name_file(call->why, f->file);
+    pl_diagnostics_log_traceback(f->log, call->what, pl_sandbox_traceback(f->sandbox));
+}
+
 static int run(struct call *call, lua_CFunction body)
 {
     const struct pl_functions *f = call->functions;
@@ -85,15 +101,10 @@ static int run(struct call *call, lua_CFunction body)
         return run_closure(call, body);
     f->loan->writer = call->writer;
     rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
-    if (rc != PL_ESCRIPT)
-        return rc != 0 ? rc : call->rc;
-    if (call->routine != NULL && call->routine->budget != NULL && call->routine->budget->is_abandoned)
-        return rc;
-    if (call->routine != NULL || call->batch != NULL)
-        name_function(call);
-    pl_sentence_name_file(call->why, f->file);
-    pl_diagnostics_log_traceback(f->log, call->what, pl_sandbox_traceback(f->sandbox));
-    return rc;
+    if (rc == PL_ESCRIPT)
+        explain_failure(call);
+    pl_sandbox_roll_back(f->sandbox, call->function);
+    return rc != 0 ? rc : call->rc;
 }
 
 static void push_function(lua_State *L, const struct call *call, int reference)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/globals.h"
 
+#include "engine/script/baseline.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
@@ -295,6 +296,7 @@ void pl_globals_reveal(lua_State *L, int index)
     if (!pl_globals_are_hidden(L, index))
         return;
     luaL_checkstack(L, 12, NULL);
+    pl_baseline_join_all(L);
     top = lua_gettop(L);
     metatable = top + 1;
     variables = top + 2;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/require.h"
 
+#include "engine/script/baseline.h"
 #include "engine/script/environment.h"
 #include "engine/script/globals.h"
 #include "engine/script/lint.h"
@@ -194,6 +195,7 @@ static int require(lua_State *L)
     }
     if (file == NULL)
         return refuse_name(L, name);
+    pl_baseline_join_all(L);
     push_result(L, file, name.data);
     return 1;
 }

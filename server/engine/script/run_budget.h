@@ -18,6 +18,8 @@ struct pl_run_budget {
     uint32_t
         grace_ms; /* more time, once, from when the run is first found late: it may only have been preempted */
     bool is_abandoned; /* the caller may set this too, during a request that it then aborts */
+    uint32_t
+        deferred_values; /* of an abandoned run: the size of a rollback that was too large for this thread */
 };
 
 enum {

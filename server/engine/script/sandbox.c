@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox.h"
 
+#include "engine/script/baseline.h"
 #include "engine/script/bind_refusal.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/free_lists.h"
@@ -32,6 +33,7 @@ enum {
     CPU_CLOCK_AFTER_NS = 500000, /* reading it takes a system call, which short calls should not pay for */
     RESERVE_FRACTION = 16,
     BLOCK_FRACTION = 4,
+    BUDGETED_ROLLBACK_VALUES_MAX = 8192, /* less work than a budget allows the run itself */
 };
 
 struct pl_sandbox {
@@ -52,6 +54,11 @@ struct pl_sandbox {
     uint32_t huge_blocks;
     bool worn;
     size_t own_bytes; /* bytes held when everything was loaded; 0: not yet */
+
+    bool has_baseline;
+    size_t baseline_bytes; /* part of `total_bytes`, but not of `used_bytes` */
+    bool was_interrupted;
+    int rollback_function; /* the reference of the function whose rollback is due; 0: none */
 
     enum ending ending;
     bool running;
@@ -102,7 +109,7 @@ static void set_tick(struct pl_sandbox *s, int instructions)
 static void end(struct pl_sandbox *s, enum ending ending)
 {
     if (s->ending == RUNNING && ending != ABORTED && s->budget != NULL)
-        s->budget->is_abandoned = s->worn = true;
+        s->budget->is_abandoned = true;
     if (s->ending == RUNNING)
         s->ending = ending;
     if (ending == OUT_OF_MEMORY)
@@ -352,7 +359,7 @@ void pl_sandbox_free(struct pl_sandbox *s)
         return;
     lua_close(s->L);
     pl_free_lists_clear(&s->free_lists);
-    atomic_fetch_sub_explicit(&total_bytes, s->published_bytes, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&total_bytes, s->published_bytes + s->baseline_bytes, memory_order_relaxed);
     free(s);
 }
 
@@ -435,15 +442,22 @@ void pl_sandbox_defer(lua_State *L, lua_CFunction cleanup)
     pl_sandbox_of(L)->cleanup = cleanup;
 }
 
-/* Lua's stack must have room for a function. */
-static void run_cleanup(struct pl_sandbox *s)
+/* Run a function of the server. A failure exhausts the sandbox. Lua's stack must have room for the function. */
+static void maintain(struct pl_sandbox *s, lua_CFunction function)
 {
-    lua_pushcfunction(s->L, s->cleanup);
-    s->cleanup = NULL;
+    lua_pushcfunction(s->L, function);
     if (lua_pcall(s->L, 0, 0, 0) == LUA_OK)
         return;
     lua_pop(s->L, 1);
     s->worn = true;
+}
+
+static void run_cleanup(struct pl_sandbox *s)
+{
+    lua_CFunction cleanup = s->cleanup;
+
+    s->cleanup = NULL;
+    maintain(s, cleanup);
 }
 
 void pl_sandbox_clean_up(lua_State *L)
@@ -484,6 +498,8 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
     s->loan.call++;
     if (status != LUA_OK || s->ending != RUNNING)
         rc = fail(s, status, why);
+    s->was_interrupted =
+        s->ending != RUNNING || status == LUA_ERRMEM || (s->budget != NULL && s->budget->is_abandoned);
     lua_settop(L, 0);
     if (s->cleanup != NULL && !s->worn)
         run_cleanup(s);
@@ -493,6 +509,69 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
     notice_hoard(s);
     publish(s);
     return rc;
+}
+
+static int save_baseline(lua_State *L)
+{
+    pl_baseline_save(L);
+    return 0;
+}
+
+/* The baseline's blocks stay until the state is closed. They are taken out of the counts, so that they limit and slow no script. */
+int pl_sandbox_save_baseline(struct pl_sandbox *s)
+{
+    const struct pl_sandbox before = *s;
+
+    s->limits.memory_bytes = SIZE_MAX / 2;
+    maintain(s, save_baseline);
+    lua_gc(s->L, LUA_GCCOLLECT);
+    s->limits = before.limits;
+    if (s->worn)
+        return PL_ENOMEM;
+    s->has_baseline = true;
+    s->baseline_bytes = s->used_bytes > before.used_bytes ? s->used_bytes - before.used_bytes : 0;
+    s->used_bytes -= s->baseline_bytes;
+    s->peak_bytes = before.peak_bytes;
+    s->big_blocks = before.big_blocks;
+    s->huge_blocks = before.huge_blocks;
+    atomic_fetch_add_explicit(&total_bytes, s->baseline_bytes, memory_order_relaxed);
+    return 0;
+}
+
+static int restore_baseline(lua_State *L)
+{
+    pl_baseline_restore(L, pl_sandbox_of(L)->rollback_function);
+    return 0;
+}
+
+void pl_sandbox_finish_rollback(struct pl_sandbox *s)
+{
+    if (s->rollback_function != 0)
+        maintain(s, restore_baseline);
+    s->rollback_function = 0;
+}
+
+void pl_sandbox_roll_back(struct pl_sandbox *s, int function)
+{
+    size_t values;
+
+    if (!s->was_interrupted)
+        return;
+    if (!s->has_baseline)
+        s->worn = true;
+    if (s->worn)
+        return;
+    s->rollback_function = function;
+    values = pl_baseline_size(s->L, function);
+    if (s->budget != NULL && values > BUDGETED_ROLLBACK_VALUES_MAX)
+        s->budget->deferred_values = (uint32_t)values;
+    else
+        pl_sandbox_finish_rollback(s);
+}
+
+bool pl_sandbox_was_interrupted(const struct pl_sandbox *s)
+{
+    return s->was_interrupted;
 }
 
 struct pl_sandbox *pl_sandbox_of(lua_State *L)
@@ -596,7 +675,7 @@ const struct pl_script_limits *pl_sandbox_limits(const struct pl_sandbox *s)
 
 bool pl_sandbox_is_exhausted(const struct pl_sandbox *s)
 {
-    return s->worn;
+    return s->worn || s->rollback_function != 0;
 }
 
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *s)

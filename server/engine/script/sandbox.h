@@ -47,8 +47,7 @@ int pl_sandbox_call(struct pl_sandbox *sandbox, uint32_t time_ms, lua_CFunction 
                     struct pl_reason *why);
 
 /**
- * The following calls also spend from `budget`; NULL: from none. With a budget, a call that exceeds any limit is abandoned, and
- * leaves the sandbox exhausted.
+ * The following calls also spend from `budget`; NULL: from none. With a budget, a call that exceeds any limit is abandoned.
  */
 void pl_sandbox_set_budget(struct pl_sandbox *sandbox, struct pl_run_budget *budget);
 
@@ -70,7 +69,24 @@ const struct pl_script_limits *pl_sandbox_limits(const struct pl_sandbox *sandbo
 /** Call this when all modules are loaded: memory that is used beyond that belongs to calls. */
 void pl_sandbox_loaded(struct pl_sandbox *sandbox);
 
-/** True when a call ran out of memory, or has kept half of it: the state should be replaced. */
+/**
+ * Save a baseline (baseline.h), after pl_baseline_begin() and pl_sandbox_loaded(). Its memory does not count towards the limit.
+ * After PL_ENOMEM the sandbox must be freed.
+ */
+int pl_sandbox_save_baseline(struct pl_sandbox *sandbox);
+
+/**
+ * Call this after each call of a module's function, with the function's reference in the registry. If the server has interrupted
+ * the call, it may have left a cache half filled, so the baseline is restored. A sandbox without one is exhausted instead. With a
+ * budget, a large rollback is deferred, and the sandbox is exhausted until pl_sandbox_finish_rollback().
+ */
+void pl_sandbox_roll_back(struct pl_sandbox *sandbox, int function);
+void pl_sandbox_finish_rollback(struct pl_sandbox *sandbox);
+
+/** True if the last call was ended by a limit, by a lack of memory or by pl_sandbox_abort(), or was abandoned. */
+bool pl_sandbox_was_interrupted(const struct pl_sandbox *sandbox);
+
+/** True when a call ran out of memory, has kept half of it, or has not been rolled back: no other call may use the state. */
 bool pl_sandbox_is_exhausted(const struct pl_sandbox *sandbox);
 
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *sandbox);

@@ -2,6 +2,7 @@
 #include "engine/script/script.h"
 
 #include "base/feature.h"
+#include "engine/script/baseline.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/environment.h"
 #include "engine/script/globals.h"
@@ -30,6 +31,7 @@ struct pl_script {
     struct pl_script_log *log;
     struct pl_log_outlet outlet; /* of the state; closed while texts run that have run before */
     struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
+    bool wants_baseline;         /* a call was interrupted. Until then, no state pays for a baseline */
     struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
     uint32_t
@@ -43,6 +45,8 @@ static int open_environment(lua_State *L)
 
     pl_environment_open(L, &script->outlet);
     pl_environment_add_require(L, &script->files);
+    if (script->wants_baseline)
+        pl_baseline_begin(L);
     return 0;
 }
 
@@ -118,11 +122,14 @@ static int make_state(struct pl_script *script, struct pl_reason *why)
     }
     if (rc == 0)
         rc = pl_sandbox_call(script->sandbox, UINT32_MAX, freeze_globals, NULL, why);
+    if (rc == 0)
+        pl_sandbox_loaded(script->sandbox);
+    if (rc == 0 && script->wants_baseline)
+        rc = pl_sandbox_save_baseline(script->sandbox);
     if (rc != 0) {
         drop_state(script);
         return rc;
     }
-    pl_sandbox_loaded(script->sandbox);
     script->outlet.log = script->log;
     return 0;
 }
@@ -380,6 +387,12 @@ int pl_script_refresh(struct pl_script *script, struct pl_reason *why)
 
     if (!pl_script_needs_refresh(script))
         return 0;
+    if (script->sandbox != NULL) {
+        script->wants_baseline |= pl_sandbox_was_interrupted(script->sandbox);
+        pl_sandbox_finish_rollback(script->sandbox);
+        if (!pl_sandbox_is_exhausted(script->sandbox))
+            return 0;
+    }
     drop_state(script);
     script->outlet.log = NULL;
     rc = make_state(script, &inner);

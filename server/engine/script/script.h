@@ -144,7 +144,7 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
                            struct pl_routine_call *call, const struct pl_db_callbacks *callbacks,
                            struct pl_reason *why);
 
-/** True if the next call would first make the state again, which takes as long as loading the modules. */
+/** True if the next call would first roll the state back or make it again, which can take as long as loading the modules. */
 bool pl_script_needs_refresh(const struct pl_script *script);
 /** Do that now, if it is due. PL_ESCRIPT, PL_ENOMEM. */
 int pl_script_refresh(struct pl_script *script, struct pl_reason *why);

@@ -8,6 +8,7 @@ enum {
     DEBT_OF_REQUEST = 16,
     DEBT_OF_LATE = 64,
     DEBT_OF_LONG = 256,
+    VALUES_PER_DEBT = 64, /* comparing them takes about a microsecond */
     DEBT_REPAID = 4,
     DEBT_MAX = 384,
     DEBT_MAX_AFTER_CONFLICT = 512,
@@ -41,6 +42,11 @@ void pl_profile_note(struct pl_profile *profile, enum pl_run_event event)
         take(&profile->debt, DEBT_REPAID);
     else
         add(&profile->debt, debts[event], DEBT_MAX_AFTER_CONFLICT);
+}
+
+void pl_profile_note_rollback(struct pl_profile *profile, uint32_t values)
+{
+    add(&profile->debt, (int)(values / VALUES_PER_DEBT), DEBT_MAX_AFTER_CONFLICT);
 }
 
 bool pl_profile_take_credit(struct pl_profile *profile)

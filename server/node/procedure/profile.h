@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /**
  * What a procedure's recent calls say about where its next one should run. A direct run (engine/execute/direct.h) avoids
@@ -27,6 +28,9 @@ enum pl_run_event {
 };
 
 void pl_profile_note(struct pl_profile *profile, enum pl_run_event event);
+
+/** An abandoned run needs a rollback of so many Lua values. Keep the procedure on workers for enough calls to outweigh that. */
+void pl_profile_note_rollback(struct pl_profile *profile, uint32_t values);
 
 /** Count a new call. True if the procedure has credit for it. */
 bool pl_profile_take_credit(struct pl_profile *profile);

@@ -113,6 +113,8 @@ static int abandon(struct pl_direct *direct, struct pl_operation *op)
 {
     const struct pl_direct_executor *executor = &direct->executor;
 
+    if (executor->needs_worker)
+        pl_profile_note_rollback(profile_of(direct, op), executor->budget.deferred_values);
     pl_profile_note(profile_of(direct, op), executor->budget.work_left < 0 ? PL_RUN_IS_LONG
                                             : executor->needs_worker       ? PL_RUN_NEEDS_WORKER
                                                                            : PL_RUN_IS_LATE);

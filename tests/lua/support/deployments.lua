@@ -36,10 +36,11 @@ end
 
 ---@param kind string one of KINDS
 ---@param modules table<string, string> texts by file name
+---@param ... string more flags for the servers
 ---@return deployment
-function deployments.open(kind, modules)
+function deployments.open(kind, modules, ...)
   local self = setmetatable({ kind = kind, scripts = scratch.scripts(modules) }, Deployment)
-  local flags = { "--scripts", self.scripts, "--trigger-time-ms", tostring(TIME_MS), "--script-time-ms", "1000" }
+  local flags = { "--scripts", self.scripts, "--trigger-time-ms", tostring(TIME_MS), "--script-time-ms", "1000", ... }
   if kind == "embedded" then
     self.db = scratch.open { scripts = self.scripts, script_time_ms = 1000, trigger_time_ms = TIME_MS }
     return self

@@ -1,0 +1,135 @@
+--- What an interrupted run leaves in its Lua state. generated_programs_spec has the ordinary caches.
+local perilune = require "perilune"
+local scratch = require "scratch"
+local server = require "server"
+
+local db
+
+local function open(files, options)
+  options = options or {}
+  options.scripts, options.memory, options.trigger_time_ms = scratch.scripts(files), true, 120000
+  db = scratch.open(options)
+end
+
+--- The procedure `spoil` runs that code and is interrupted, and `look` runs the other.
+local function module(declarations, spoil, look)
+  return ([[%s
+    return { procedures = { look = function() %s end,
+      spoil = function(db) %s pcall(db.get, db, "Missing", { N = 1 }) end } }]]):format(declarations, look, spoil)
+end
+
+local function interrupt()
+  assert.are.equal("ResourceNotFoundException", select(3, db:call "spoil"))
+end
+
+describe("an interrupted run", function()
+  after_each(scratch.clean)
+
+  for what, case in pairs {
+    ["a cache that it has emptied, whose flag only another function has"] = { "local cache, is_full = {}",
+      "cache.a = nil", "if not is_full then is_full, cache.a = true, 'full' end return cache.a", "full" },
+    ["a number of another type"] = { "local t = { 1, 0.0 }", "t[1] = 1.0", "return tostring(t[1])", "1" },
+    ["a zero of another sign"] = { "local t = { 0.0 }", "t[1] = -t[1]", "return tostring(t[1])", "0.0" },
+    ["a table that is a key"] = { "local t = { [{ 1 }] = true }", "next(t)[1] = 2", "return next(t)[1]", 1 },
+    ["a cycle"] = { "local t = { n = 1 } t.t = t", "t.t.t.n = 2", "return t.n", 1 },
+    ["a sorted list"] = { "local t = { 3, 1, 2 }", "table.sort(t)", "return table.concat(t)", "312" },
+    ["a set"] = { "local s = perilune.set { 'a' }", "s:add 'b'", "return #s", 1 },
+    ["an iterator of words"] = { "local word = ('a b c'):gmatch '%a'", "word()", "return word()", "a" },
+    ["a deep chain"] = { "local t = { n = 1 } for _ = 1, 20000 do t = { t } end",
+      "local u = t while u[1] do u = u[1] end u.n = 2", "local u = t while u[1] do u = u[1] end return u.n", 1 },
+    ["globals that it has walked"] = { "count = 1", "for _ in pairs(_G) do end count = 5",
+      "count = count + 1 for _ in pairs(_G) do end return count", 2 },
+    ["a file that another module has required"] = { "", "require('lib.box').n = 2", "return require('lib.box').n", 1 },
+  } do
+    it("leaves nothing in " .. what, function()
+      open { ["m.lua"] = module(table.unpack(case)), ["lib/box.lua"] = "return { n = 1 }",
+        ["other.lua"] = 'local box = require "lib.box" return { procedures = { n = function() return box.n end } }' }
+      for _ = 1, 4 do
+        assert.are.equal(case[4], db:call "look")
+        interrupt()
+      end
+    end)
+  end
+
+  it("loads the modules again only the first time, and then keeps the caches of unrelated ones", function()
+    open { ["m.lua"] = module("local n = math.random(1 << 50)", "n = 0", "return n"),
+      ["other.lua"] = "local n = 0 return { procedures = { count = function() n = n + 1 return n end } }" }
+    interrupt()
+    local drawn = db:call "look"
+    for i = 1, 3 do
+      interrupt()
+      assert.are.same({ drawn, i }, { db:call "look", (db:call "count") })
+    end
+  end)
+
+  it("is rolled back in a module that fills most of its memory", function()
+    open({ ["m.lua"] = module("local t = {} for i = 1, 30000 do t[i] = { i } end", "t[9][1] = 0",
+      "return t[9][1] + #('x'):rep(100000)") }, { script_memory_bytes = 4 << 20 })
+    for _ = 1, 3 do
+      interrupt()
+      assert.are.equal(100009, db:call "look")
+    end
+  end)
+
+  it("of before_write that has run out of time leaves nothing", function()
+    open { ["t.lua"] = [[local rates = {}
+      return { table = "Things", partition_key = "N:N", before_write = function(_, new)
+        if not rates[new.N] then
+          rates[new.N] = 0
+          while new.Slow do end
+          rates[new.N] = 19
+        end
+        return { N = new.N, Rate = rates[new.N] }
+      end }]] }
+    for n = 1, 2 do
+      assert.matches("ran longer", (select(2, db:put("Things", { N = n, Slow = true }))))
+      assert(db:put("Things", { N = n }))
+      assert.are.equal(19, db:get("Things", { N = n }).Rate)
+    end
+  end)
+
+  it("of a trigger that has too many writes for a transaction leaves nothing", function()
+    open { ["copies.lua"] = 'return { table = "Copies", partition_key = "N:N" }', ["t.lua"] = [[local done = {}
+      return { table = "Things", partition_key = "N:N", stream = "new_image", triggers = { copy = {
+        run = function(records, db)
+          for n = 1, records[#records].new.N do
+            if not done[n] then done[n] = db:put("Copies", { N = n }) end
+          end
+        end } } }]] }
+    for n = 150, 450, 150 do
+      assert(db:put("Things", { N = n }))
+      db:run_due()
+      assert.are.equal(n, db:count "Copies")
+    end
+  end)
+
+  it("of a closure cannot be rolled back, and gets one warning", function()
+    local folder = scratch.scripts { ["program.lua"] = [[
+      local db <close> = assert(require("perilune").open { memory = true })
+      assert(db:create_table { table = "Copies", partition_key = "N:N" })
+      assert(db:define { table = "Things", partition_key = "N:N", stream = "new_image", triggers = { copy = {
+        run = function(records) for n = 1, records[1].new.N do db:put("Copies", { N = n }) end end } } })
+      for _, n in ipairs(arg) do assert(db:put("Things", { N = tonumber(n) })) db:run_due() end]] }
+    for writes, warnings in pairs { ["50"] = 0, ["150 160"] = 1 } do
+      local said, code = server.execute(("$PL_LUA %s/program.lua %s 2>&1"):format(folder, writes))
+      assert.are.same({ 0, warnings }, { code, (select(2, said:gsub("a closure was interrupted", ""))) }, said)
+    end
+  end)
+end)
+
+describe("an iterator", function()
+  after_each(scratch.clean)
+
+  it("keeps its names and nested values, and still adds to the program's table of capacity", function()
+    db = scratch.with_table { table = "Rows", partition_key = "N:N" }
+    for n = 1, 6 do assert(db:put("Rows", { N = n, Tags = { perilune.set { "a" } } })) end
+    local count, capacity, names, tags = 0, {}, { t = "Tags" }, { perilune.set { "a" } }
+    local options = { filter = "#t = :t", names = names, values = { t = tags }, page_size = 2, capacity = capacity }
+    for _ in db:scan("Rows", options) do
+      count, names.t = count + 1, "Other"
+      tags[1]:add "b"
+    end
+    assert.are.equal(6, count)
+    assert.is_true(capacity.total >= 1.5)
+  end)
+end)
