@@ -5,6 +5,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -23,6 +24,7 @@ EXPORTED int connect(int fd, const struct sockaddr *address, socklen_t len);
 EXPORTED ssize_t getrandom(void *bytes, size_t len, unsigned flags);
 EXPORTED ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at);
 EXPORTED ssize_t writev(int fd, const struct iovec *parts, int count);
+EXPORTED int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *out);
 EXPORTED int fdatasync(int fd);
 EXPORTED int fsync(int fd);
 EXPORTED int statvfs(const char *path, struct statvfs *out);
@@ -73,6 +75,16 @@ int connect(int fd, const struct sockaddr *address, socklen_t len)
             break;
         }
     return (int)syscall(SYS_connect, fd, &to, len);
+}
+
+int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *out)
+{
+    CPU_ZERO_S(size, out);
+    if (around == NULL || around->core_count == 0)
+        return syscall(SYS_sched_getaffinity, pid, size, out) < 0 ? -1 : 0;
+    for (size_t core = 0; core < around->core_count; core++)
+        CPU_SET_S(core, size, out);
+    return 0;
 }
 
 /* A node draws its number just before its first sync. The bound ends a search that must not find this number. */

@@ -23,6 +23,7 @@ struct surroundings {
     } detours[SURROUNDINGS_DETOURS];
     _Atomic uint32_t disk_full; /* it reports no free space. Writes still succeed */
     uint16_t drawn_number;      /* by a node that joins, the first time. Set before the start. */
+    uint16_t core_count;        /* on which it believes that it may run. Set before the start. */
 };
 
 #endif

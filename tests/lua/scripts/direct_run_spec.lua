@@ -4,6 +4,7 @@ local line_client = require "line_client"
 local scratch = require "scratch"
 local serial = require "serial"
 local server = require "server"
+local surroundings = require "surroundings"
 
 local SEED = tonumber(os.getenv "PL_SEED") or os.time()
 local ROUNDS = tonumber(os.getenv "PL_ROUNDS") or os.getenv "PL_QUICK" and 9 or 30
@@ -162,6 +163,15 @@ describe("a direct run #threads #direct", function()
     is_abandoned "OK 50000"
   end)
 
+  it("leaves nothing behind in a module that is too large to roll back on the shard", function()
+    start([[if not large.is_full then
+        large.is_full = true
+        large[1] = db:count("Lines", nil, { unvalidated = true })
+      end
+      return large[1] + #large]], "ttl = (function() large = {} for i = 1, 5000 do large[i] = 0 end end)(),")
+    for _ = 1, 3 do is_abandoned "OK 5003" end
+  end)
+
   it("is seldom tried for a procedure that is always long, and still chosen for others", function()
     start 'db:delete("Lines", { id = "b", n = 1 }, { returns = "ALL_OLD" }) for _ = 1, 200000 do end'
     for _ = 1, 60 do assert.are.equal("OK", client:ask "CALL p") end
@@ -242,5 +252,28 @@ describe("a direct run #threads #direct", function()
     end
     history:check(client)
     assert.is_true(direct_runs > 0)
+  end)
+end)
+
+describe("a server with so many cores that it watches the load of its shard #direct", function()
+  it("runs each call once", function()
+    folder = scratch.directory()
+    surroundings.set_core_count(folder .. "/around", 16)
+    scripts = scratch.scripts { ["lines.lua"] = MODULE:format(
+      'return db:update("Lines", { id = "a", n = 1 }, "ADD v 1", { returns = "ALL_NEW" }).v', "") }
+    running = assert(server.start_by(("echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off --data %s/data " ..
+      "--scripts %s 2>%s/log"):format(surroundings.environment(folder .. "/around"), server.program, folder, scripts,
+      folder)))
+    client = line_client.connect(running.address)
+    finally(function()
+      client:close()
+      running:stop()
+      scratch.clean()
+    end)
+    for round = 0, 5 do -- it takes a sample every 1,024 calls
+      for _ = 1, 200 do client:send "CALL p" end
+      for i = 1, 200 do assert.are.equal("OK " .. 200 * round + i, (client:reply())) end
+    end
+    assert.is_true(metric "direct_runs" > 0)
   end)
 end)

@@ -33,6 +33,10 @@ function surroundings.set_detour(path, from, to) write(path, 20, ("I2I2"):pack(f
 ---@param number integer what a node that joins draws first
 function surroundings.set_drawn_number(path, number) write(path, 40, ("I2"):pack(number)) end
 
+---@param path string
+---@param count integer the cores that the server finds at its start
+function surroundings.set_core_count(path, count) write(path, 42, ("I2"):pack(count)) end
+
 --- The arguments of `env` for a server. They are empty if the file does not exist.
 ---@param path string
 ---@return string
