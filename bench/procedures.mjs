@@ -1,6 +1,6 @@
-// Measures procedures: node bench/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM]
+// Measures procedures: node bench/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE]
 // docs/internals/benchmarks.md describes the rows and the method.
-import { mkdirSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, load } from "./contenders.mjs";
@@ -15,9 +15,9 @@ import { median } from "./server.mjs";
 /** @typedef {import("./procedures/workloads.mjs").Workload} Workload */
 /** @typedef {AsyncGenerator<string[]>} Lines the cells of the table that follow the row's name */
 
-const { positionals, values: { quick, baseline, row: chosen } } = parseArgs({
+const { positionals, values: { quick, baseline, module: addedModule, row: chosen } } = parseArgs({
   allowPositionals: true,
-  options: { quick: { type: "boolean" }, baseline: { type: "string" }, row: { type: "string", multiple: true } },
+  options: { quick: { type: "boolean" }, baseline: { type: "string" }, module: { type: "string" }, row: { type: "string", multiple: true } },
 });
 const [KEYS, PAIRS, SECONDS, CALLS] = quick ? [1000, 2, 0.2, 20] : [100000, 9, 1, 1000];
 const TIMED = ["--seconds", SECONDS, "--warmup", SECONDS / 4];
@@ -51,7 +51,10 @@ const running = [];
 async function open(start, workload, program) {
   const place = `${directory}/${running.length}`;
   mkdirSync(place, { recursive: true });
-  const database = await start(place, workload, program);
+  const modules = `${place}.modules`;
+  cpSync(`bench/procedures/${workload.modules ?? "tables"}`, modules, { recursive: true });
+  if (addedModule) cpSync(addedModule, `${modules}/added.lua`);
+  const database = await start(place, { ...workload, modules }, program);
   running.push(database);
   await run("sync", ["--file-system", place]);
   return new Driver(database, workload);
@@ -162,7 +165,7 @@ async function* handledInTime() {
 }
 
 if (positionals.length !== 1 || chosen?.some((name) => !Object.hasOwn(ROWS, name))) {
-  console.error(`usage: procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM]\nrows: ${Object.keys(ROWS).join(", ")}`);
+  console.error(`usage: procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE]\nrows: ${Object.keys(ROWS).join(", ")}`);
   process.exit(2);
 }
 process.setMaxListeners(0); // each server adds one

@@ -1,5 +1,6 @@
 // Starts each database on loopback, in an empty directory, with a workload's tables. All sync a write before they acknowledge it.
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { environmentFor, pathsIn, startRedis, UNPACKED } from "../contenders.mjs";
 import { client, freePort, Nodes, PROGRAM, run, until } from "../nodes.mjs";
 import { launch, startServer } from "../server.mjs";
@@ -30,7 +31,7 @@ const SUM_OF_PAGE = JSON.stringify(`local page, sum = db:scan_page(args.table, {
   return { sum = sum, next = page.last_key }`);
 
 /** @param {Workload} workload */
-const optionsFor = ({ modules = "tables" }) => ["--scripts", `${HERE}/${modules}`, "--sync", "always", "--log-level", "error"];
+const optionsFor = ({ modules = "tables" }) => ["--scripts", resolve(HERE, modules), "--sync", "always", "--log-level", "error"];
 
 /**
  * @param {import("../server.mjs").Server[]} nodes
