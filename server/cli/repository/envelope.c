@@ -5,10 +5,9 @@
 
 #include <libdeflate.h>
 #include <nettle/gcm.h>
+#include <nettle/hkdf.h>
 #include <nettle/hmac.h>
 #include <nettle/memops.h>
-
-#define MAGIC "PLAR"
 
 enum { VERSION = 1, SALT_BYTES = 32, CHECK_BYTES = 8, TAG_BYTES = 16, COMPRESSION_LEVEL = 1 };
 enum {
@@ -20,7 +19,16 @@ enum {
     HEADER_BYTES = AT_CHECK + CHECK_BYTES,
 };
 
-/* HKDF (RFC 5869), for at most one block of output. */
+static void update_hmac(void *hmac, size_t len, const uint8_t *data)
+{
+    hmac_sha256_update(hmac, len, data);
+}
+
+static void digest_hmac(void *hmac, size_t len, uint8_t *out)
+{
+    hmac_sha256_digest(hmac, len, out);
+}
+
 static void derive(const struct pl_secret *secret, const uint8_t *salt, const char *purpose, size_t len,
                    uint8_t *out)
 {
@@ -28,12 +36,11 @@ static void derive(const struct pl_secret *secret, const uint8_t *salt, const ch
     uint8_t extracted[SHA256_DIGEST_SIZE];
 
     hmac_sha256_set_key(&hmac, SALT_BYTES, salt);
-    hmac_sha256_update(&hmac, secret->len, (const uint8_t *)secret->text);
-    hmac_sha256_digest(&hmac, sizeof extracted, extracted);
+    hkdf_extract(&hmac, update_hmac, digest_hmac, sizeof extracted, secret->len,
+                 (const uint8_t *)secret->text, extracted);
     hmac_sha256_set_key(&hmac, sizeof extracted, extracted);
-    hmac_sha256_update(&hmac, strlen(purpose), (const uint8_t *)purpose);
-    hmac_sha256_update(&hmac, 1, (const uint8_t[]){ 1 });
-    hmac_sha256_digest(&hmac, len, out);
+    hkdf_expand(&hmac, update_hmac, digest_hmac, sizeof extracted, strlen(purpose), (const uint8_t *)purpose,
+                len, out);
     explicit_bzero(extracted, sizeof extracted);
     explicit_bzero(&hmac, sizeof hmac);
 }
@@ -87,7 +94,7 @@ static void write_header(const struct pl_secret *secret, size_t content_len, uin
     struct pl_random random = pl_random_system();
 
     memset(header, 0, HEADER_BYTES);
-    memcpy(header, MAGIC, AT_VERSION);
+    memcpy(header, PL_ENVELOPE_MAGIC, AT_VERSION);
     header[AT_VERSION] = VERSION;
     header[AT_IS_ENCRYPTED] = secret != NULL;
     pl_put_le32(header + AT_LENGTH, (uint32_t)content_len);
@@ -178,7 +185,7 @@ int pl_envelope_open(const struct pl_secrets *secrets, const char *name, struct 
     size_t len;
     int rc;
 
-    if (sealed->len < HEADER_BYTES + TAG_BYTES || memcmp(header, MAGIC, AT_VERSION) != 0)
+    if (sealed->len < HEADER_BYTES + TAG_BYTES || memcmp(header, PL_ENVELOPE_MAGIC, AT_VERSION) != 0)
         return damaged(name, why);
     if (header[AT_VERSION] != VERSION)
         return pl_reason_set(

@@ -15,6 +15,7 @@
  *
  * `secrets` is NULL for no encryption. Otherwise the first one encrypts, and all decrypt.
  */
+#define PL_ENVELOPE_MAGIC "PLAR"
 
 /** Replace the content of `out`. PL_ENOMEM. */
 int pl_envelope_seal(const struct pl_secrets *secrets, const char *name, struct pl_bytes content,
