@@ -32,6 +32,8 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
             lua/server/cold_spec lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long sanitized SECONDS 30)
 pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long sanitized)
+pl_schedule(lua/cli/bucket_servers_spec GROUPS long sanitized SECONDS 40)
+pl_schedule(lua/cli/bucket_spec SECONDS 30)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(lua/cli/archive_spec SECONDS 30)
 pl_schedule(lua/server/damaged_store_spec SECONDS 30)

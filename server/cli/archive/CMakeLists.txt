@@ -7,5 +7,6 @@ add_library(pl_cli_archive STATIC
   prune.c
   restore.c
   source.c
-  timeline.c)
+  timeline.c
+  trial_restore.c)
 target_link_libraries(pl_cli_archive PUBLIC pl_node_archive pl_cli_repository pl_cli_transfer)

@@ -23,6 +23,8 @@ int pl_archive_list(const struct pl_archive_options *options, struct pl_timeline
                     struct pl_reason *why);
 int pl_archive_verify(const struct pl_archive_options *options, struct pl_timeline *timeline,
                       struct pl_reason *why);
+int pl_archive_trial_restore(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                             struct pl_reason *why);
 int pl_archive_prune(const struct pl_archive_options *options, struct pl_timeline *timeline,
                      struct pl_reason *why);
 int pl_archive_restore(const struct pl_archive_options *options, struct pl_timeline *timeline,

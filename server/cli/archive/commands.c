@@ -13,6 +13,7 @@ enum {
     DAY_MS = 24 * 3600 * 1000,
     BASE_INTERVAL_DAYS = 7,
     KEEP_DAYS = 14,
+    RETRY_MS = 15 * 60 * 1000,
     DAYS_MAX = 36500
 };
 enum { RUN = 1, LIST = 2, VERIFY = 4, PRUNE = 8, RESTORE = 16 };
@@ -36,9 +37,13 @@ enum flag_name {
     REGION,
     CREDENTIALS,
     CA,
+    PROXY,
+    VIRTUAL_HOST,
+    RETRY,
     TIMELINE,
     COMMIT,
     KEEP,
+    TRIAL_RESTORE,
     INTERVAL,
     BASE_INTERVAL,
     NEW_BASE,
@@ -61,9 +66,16 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [CREDENTIALS] = { "--s3-credentials", "FILE",
                       "AWS's credentials file [AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY]", 0 },
     [CA] = { "--s3-ca", "FILE", "trust these certificate authorities for the storage", 0 },
+    [PROXY] = { "--s3-proxy", "URL", "reach the storage through this proxy; env takes it from https_proxy",
+                0 },
+    [VIRTUAL_HOST] = { "--s3-virtual-host", "", "put the bucket's name before the endpoint's host", 0 },
+    [RETRY] = { "--s3-retry", "DURATION", "repeat a failing request for this long [15m; list: 3s]",
+                LIST | VERIFY | PRUNE | RESTORE },
     [TIMELINE] = { "--timeline", "NAME", "one of an archive's timelines", LIST | VERIFY | PRUNE | RESTORE },
     [COMMIT] = { "--commit", "N", "instead of --at: the state as of this commit of the archive", RESTORE },
     [KEEP] = { "--keep-days", "N", "run, prune: keep this many days restorable [14]", RUN | PRUNE },
+    [TRIAL_RESTORE] = { "--restore", "", "verify: also restore into a temporary folder, and check the result",
+                        VERIFY },
     [INTERVAL] = { "--interval", "DURATION", "run: upload new changes this often, such as 500ms or 1m [5s]",
                    RUN },
     [BASE_INTERVAL] = { "--base-interval", "DURATION",
@@ -191,6 +203,23 @@ static bool read_duration(const char *text, uint64_t *out_ms)
     return false;
 }
 
+/* The archiver repeats whole rounds, and somebody waits for a list. The other commands would lose their work. */
+static bool assign_repository(struct arguments *a)
+{
+    a->options.repository =
+        (struct pl_repository_options){ .destination = a->words[0],
+                                        .endpoint = a->values[ENDPOINT],
+                                        .region = a->values[REGION],
+                                        .credentials = a->values[CREDENTIALS],
+                                        .ca_file = a->values[CA],
+                                        .proxy = a->values[PROXY],
+                                        .uses_virtual_host = a->values[VIRTUAL_HOST] != NULL,
+                                        .retry_ms = a->action->bit & (RUN | LIST) ? 0 : RETRY_MS,
+                                        .is_confirmed = a->values[RETRY] != NULL,
+                                        .note = pl_progress_note };
+    return read_duration(a->values[RETRY], &a->options.repository.retry_ms);
+}
+
 /* These two return NULL, or an error message. */
 static const char *assign_restore(struct arguments *a)
 {
@@ -221,8 +250,8 @@ static const char *assign(struct arguments *a)
     struct pl_archive_options *options = &a->options;
     uint64_t days = KEEP_DAYS;
 
-    options->repository = (struct pl_repository_options){ a->words[0], a->values[ENDPOINT], a->values[REGION],
-                                                          a->values[CREDENTIALS], a->values[CA] };
+    if (!assign_repository(a))
+        return "expected a duration such as 30s, 10m or 2h after --s3-retry";
     options->key_path = a->values[KEY_FILE];
     options->timeline = a->values[TIMELINE];
     options->runs_once = a->values[ONCE] != NULL;
@@ -258,7 +287,8 @@ static int run(struct arguments *a)
 
     pl_cancel_on_signals();
     if (rc == 0)
-        rc = a->action->run(&a->options, &timeline, &a->why);
+        rc = (a->values[TRIAL_RESTORE] != NULL ? pl_archive_trial_restore
+                                               : a->action->run)(&a->options, &timeline, &a->why);
     pl_timeline_close(&timeline);
     return rc;
 }

@@ -55,6 +55,9 @@ static int publish(char *temporary, const char *path, struct pl_bytes bytes, str
     if (rc == 0 && link(temporary, path) != 0)
         rc = errno == EEXIST ? PL_EEXISTS : pl_file_failed("write", path, why);
     unlink(temporary);
+    /* An existing name may be from an earlier try whose sync has failed. */
+    if (rc == PL_EEXISTS && pl_file_sync_name(path, why) != 0)
+        return PL_EIO;
     return rc == 0 ? pl_file_sync_name(path, why) : rc;
 }
 
@@ -146,7 +149,7 @@ int pl_folder_repository_open(const struct pl_repository_options *options, struc
     struct pl_repository *repository;
 
     if (options->endpoint != NULL || options->region != NULL || options->credentials != NULL ||
-        options->ca_file != NULL)
+        options->ca_file != NULL || options->proxy != NULL || options->uses_virtual_host)
         return pl_reason_set(why, PL_ECONFIG, "the --s3 flags need a destination such as s3://BUCKET/PREFIX");
     repository = malloc(sizeof *repository);
     if (repository == NULL)

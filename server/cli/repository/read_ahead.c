@@ -23,7 +23,8 @@ struct pl_object_read_ahead {
     uint64_t taken_count;
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    bool is_closing; /* under the lock */
+    bool is_closing;          /* under the lock */
+    atomic_bool is_abandoned; /* the same for the repositories, which do not take the lock */
     struct lane lanes[LANES];
     size_t lane_count; /* that run */
 };
@@ -68,8 +69,12 @@ static int start_lane(struct pl_object_read_ahead *ahead, const struct pl_reposi
                       struct pl_reason *why)
 {
     struct lane *lane = &ahead->lanes[ahead->lane_count];
-    int rc = pl_repository_open(options, &lane->repository, why);
+    struct pl_repository_options own = *options;
+    int rc;
 
+    own.is_confirmed = true; /* the series comes from there */
+    own.is_abandoned = &ahead->is_abandoned;
+    rc = pl_repository_open(&own, &lane->repository, why);
     if (rc != 0)
         return rc;
     lane->ahead = ahead;
@@ -123,6 +128,7 @@ void pl_object_read_ahead_close(struct pl_object_read_ahead *ahead)
     if (ahead == NULL)
         return;
     announce(ahead, &ahead->is_closing, true);
+    ahead->is_abandoned = true;
     for (size_t i = 0; i < ahead->lane_count; i++) {
         pthread_join(ahead->lanes[i].thread, NULL);
         pl_repository_close(ahead->lanes[i].repository);

@@ -25,7 +25,7 @@ int pl_object_read_ahead_open(const struct pl_repository_options *options,
 /** Wait for the next object of the series, which must have one more. Returns as pl_repository_get(). */
 int pl_object_read_ahead_take(struct pl_object_read_ahead *ahead, struct pl_buf *out, struct pl_reason *why);
 
-/** Waits for the downloads that are under way. NULL is allowed. */
+/** Ends the downloads that are under way. NULL is allowed. */
 void pl_object_read_ahead_close(struct pl_object_read_ahead *ahead);
 
 #endif

@@ -4,11 +4,13 @@
 
 #include "base/error.h"
 
+#include <stdatomic.h>
+
 /**
  * Named objects that are never overwritten, in a folder or in S3-compatible storage. A name is relative to the
  * destination, and has at most one slash. A repository belongs to one thread, and every call blocks.
  *
- * Failures that may pass are retried for some seconds, and are then PL_EIO. PL_EDENIED: the credentials lack the
+ * Failures that may pass are retried for some seconds or for `retry_ms`, and are then PL_EIO. PL_EDENIED: the credentials lack the
  * permission. PL_ECONFIG: a setting is wrong. PL_ECANCELLED: a signal has come. No error message has a secret.
  */
 struct pl_repository {
@@ -18,13 +20,21 @@ struct pl_repository {
 
 enum { PL_REPOSITORY_OBJECT_BYTES_MAX = 128 << 20, PL_REPOSITORY_NAME_MAX = 64 };
 
-/** The texts outlive the repository. All but the first apply only to S3, and may be NULL. */
+/** The texts outlive the repository. All but the first apply only to S3, and may be NULL or 0. */
 struct pl_repository_options {
     const char *destination; /* a folder, or s3://BUCKET/PREFIX */
-    const char *endpoint;    /* NULL: AWS_ENDPOINT_URL. There is no default */
-    const char *region;      /* NULL: AWS_REGION, or else us-east-1 */
-    const char *credentials; /* a file, which is read for each request. NULL: AWS_ACCESS_KEY_ID and so on */
+    const char *endpoint;    /* NULL: AWS_ENDPOINT_URL or AWS_ENDPOINT_URL_S3. There is no default */
+    const char *region;      /* NULL: AWS_REGION, or else us-east-1 and then AWS_DEFAULT_REGION */
+    const char *credentials; /* a file, which is read for each request. NULL: see s3_credentials.h */
     const char *ca_file;
+    const char *proxy;      /* as in pl_http_client */
+    bool uses_virtual_host; /* the bucket's name is in the host, and not in the path */
+
+    uint64_t retry_ms; /* for each request, once the endpoint has answered */
+    bool is_confirmed; /* `retry_ms` applies even before that */
+    /** Tells the user about long retries. It is called on the repository's thread. */
+    void (*note)(const char *format, ...) __attribute__((format(printf, 1, 2)));
+    const atomic_bool *is_abandoned; /* another thread sets it to end all calls with PL_ECANCELLED */
 };
 
 struct pl_repository_entry {

@@ -210,7 +210,7 @@ static int push_results(lua_State *L, struct pl_task *task)
 static int http_request(lua_State *L)
 {
     struct pl_task *task = lua_touserdata(L, lua_upvalueindex(1));
-    struct pl_http_client_request request;
+    struct pl_http_client_request request = { 0 };
     struct pl_reason why = { 0 };
     int rc;
 

@@ -79,6 +79,8 @@ void pl_http_client_reset(struct pl_http_client *client)
     pl_buf_deinit(&client->request_headers);
     pl_buf_deinit(&client->headers);
     pl_buf_deinit(&client->body);
+    client->status = 0;
+    client->is_untrusted = false;
 }
 
 void pl_http_client_deinit(struct pl_http_client *client)
@@ -204,6 +206,24 @@ static bool set_policy(struct pl_http_client *client)
            (client->ca_file == NULL || SET(client, CAINFO, client->ca_file));
 }
 
+/* Without NOPROXY, the variable no_proxy would override even a proxy that is named. */
+static bool set_proxy(struct pl_http_client *client)
+{
+    if (client->proxy == NULL)
+        return true;
+    if (client->ca_file != NULL)
+        (void)SET(client, PROXY_CAINFO, client->ca_file); /* fails if libcurl lacks HTTPS proxies */
+    if (strcmp(client->proxy, PL_HTTP_CLIENT_PROXY_FROM_ENV) == 0)
+        return SET(client, PROXY, (char *)NULL);
+    return SET(client, PROXY, client->proxy) && SET(client, NOPROXY, "");
+}
+
+static bool set_stall_timeout(struct pl_http_client *client, long timeout_s)
+{
+    return timeout_s == 0 || (SET(client, CONNECTTIMEOUT, timeout_s) && SET(client, LOW_SPEED_LIMIT, 1L) &&
+                              SET(client, LOW_SPEED_TIME, timeout_s));
+}
+
 static bool set_callbacks(struct pl_http_client *client)
 {
     return SET(client, HEADERFUNCTION, receive_header) && SET(client, HEADERDATA, &client->headers) &&
@@ -249,6 +269,7 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
     CURLcode code = CURLE_OUT_OF_MEMORY;
 
     if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) && set_callbacks(client) &&
+        set_proxy(client) && set_stall_timeout(client, request->stall_timeout_s) &&
         set_request(client, request) &&
         (is_idempotent(request->method) ||
          (SET(client, PREREQFUNCTION, allow_once) && SET(client, PREREQDATA, &send_count))))
@@ -263,12 +284,15 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
 }
 
 /* libcurl's detailed messages quote the host, so only its general ones are used. */
-static int explain(const struct pl_http_client *client, CURLcode code, uint32_t timeout_ms,
-                   struct pl_reason *why)
+static int explain(const struct pl_http_client *client, CURLcode code,
+                   const struct pl_http_client_request *request, struct pl_reason *why)
 {
     switch (code) {
     case CURLE_OPERATION_TIMEDOUT:
-        return pl_reason_set(why, PL_EIO, "timed out after %u ms", timeout_ms);
+        if (request->stall_timeout_s != 0)
+            return pl_reason_set(why, PL_EIO, "timed out after %u ms, or %u s without progress",
+                                 request->timeout_ms, request->stall_timeout_s);
+        return pl_reason_set(why, PL_EIO, "timed out after %u ms", request->timeout_ms);
 #if LIBCURL_VERSION_NUM >= 0x080600
     case CURLE_TOO_LARGE:
 #endif
@@ -308,9 +332,10 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
     if (client->curl == NULL)
         return PL_ENOMEM;
     code = transfer(client, request);
+    client->is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
     if (client->headers.failed || client->body.failed)
         return PL_ENOMEM;
-    return code == CURLE_OK ? 0 : explain(client, code, request->timeout_ms, why);
+    return code == CURLE_OK ? 0 : explain(client, code, request, why);
 }
 
 bool pl_http_client_take_header(struct pl_bytes *headers, struct pl_bytes *name, struct pl_bytes *value)

@@ -6,12 +6,15 @@
 
 /**
  * A blocking HTTP and HTTPS client for one thread. It connects only to allowed hosts (url.h), follows no
- * redirects, uses no proxy, and keeps connections open between requests.
+ * redirects, uses no proxy unless it is given one, and keeps connections open between requests.
  *
  * libcurl is loaded at the first request, so a server without webhooks does not need it. URLs and headers may
  * hold secrets, so no error message quotes them.
  */
 enum { PL_HTTP_CLIENT_BODY_MAX = 4 << 20, PL_HTTP_CLIENT_HEADERS_MAX = 64 << 10 };
+
+/** As a proxy: the one that libcurl finds in https_proxy, http_proxy, all_proxy and no_proxy. */
+#define PL_HTTP_CLIENT_PROXY_FROM_ENV "env"
 
 struct pl_http_client;
 struct pl_http_client_request;
@@ -32,21 +35,24 @@ struct pl_http_client {
     void *state;
     size_t body_bytes_max; /* of a response; 0: PL_HTTP_CLIENT_BODY_MAX */
     const char *ca_flag;   /* what error messages call `ca_file`; NULL: --script-ca */
+    const char *proxy;     /* a URL; NULL: none */
 
     void *curl;
     struct pl_buf request_headers; /* each one ends with a NUL */
 
     /* The response, valid until pl_http_client_reset(). */
-    long status;
+    long status;           /* 0: there is none */
+    bool is_untrusted;     /* the request has failed on a certificate */
     struct pl_buf headers; /* lines of "Name: value", each ending with a line feed */
     struct pl_buf body;
 };
 
 struct pl_http_client_request {
     const char *method;
-    struct pl_bytes url;  /* followed by a NUL */
-    struct pl_bytes body; /* `data` is NULL if there is no body */
-    uint32_t timeout_ms;  /* for the whole request; at least 1 */
+    struct pl_bytes url;      /* followed by a NUL */
+    struct pl_bytes body;     /* `data` is NULL if there is no body */
+    uint32_t timeout_ms;      /* for the whole request; at least 1 */
+    uint32_t stall_timeout_s; /* for connecting, and for a transfer that stands still; 0: none */
 };
 
 /** Check the two settings when the server starts. Either may be NULL. PL_ECONFIG. */

@@ -5,6 +5,7 @@
 #include "protocol/http/sigv4_internal.h"
 
 #include <nettle/memops.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -540,15 +541,19 @@ void pl_sigv4_write_s3_fields(struct pl_sigv4_signer *signer, const struct pl_si
                               struct pl_buf *out)
 {
     char time[PL_SIGV4_TIME_LEN + 1] = "", body_hash[HEX_BYTES + 1] = "", hex[HEX_BYTES];
-    const char *const fields[][2] = { { "host:", request->host },
+    bool is_upload = request->content_md5 != NULL;
+    const char *const fields[][2] = { { "content-md5:", is_upload ? request->content_md5 : "" },
+                                      { "content-type:", is_upload ? "application/octet-stream" : "" },
+                                      { "host:", request->host },
                                       { "x-amz-content-sha256:", body_hash },
                                       { "x-amz-date:", time },
                                       { "x-amz-security-token:", signer->key.token } };
-    const char *names = signer->key.token[0] != '\0'
-                            ? "host;x-amz-content-sha256;x-amz-date;x-amz-security-token"
-                            : "host;x-amz-content-sha256;x-amz-date";
-    const size_t count = sizeof fields / sizeof fields[0];
+    const size_t count = sizeof fields / sizeof fields[0], host_row = 2;
+    char names[128];
 
+    snprintf(names, sizeof names, "%shost;x-amz-content-sha256;x-amz-date%s",
+             is_upload ? "content-md5;content-type;" : "",
+             signer->key.token[0] != '\0' ? ";x-amz-security-token" : "");
     write_time(request->now_ms, time);
     write_hash(request->body, body_hash);
     memcpy(hex, body_hash, sizeof hex);
@@ -560,6 +565,7 @@ void pl_sigv4_write_s3_fields(struct pl_sigv4_signer *signer, const struct pl_si
         out->failed = true;
         return;
     }
-    append_fields(out, fields + 1, count - 1, "\r\n");
+    append_fields(out, fields, host_row, "\r\n");
+    append_fields(out, fields + host_row + 1, count - host_row - 1, "\r\n");
     append_authorization(signer, "s3", time, names, hex, out);
 }

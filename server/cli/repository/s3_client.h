@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLI_REPOSITORY_S3_CLIENT_H
+#define PL_CLI_REPOSITORY_S3_CLIENT_H
+
+#include "cli/repository/repository.h"
+#include "cli/repository/s3_credentials.h"
+
+/** Addresses, signs and retries one thread's requests to a bucket. It follows no redirect, and has no default host. */
+struct pl_s3_client {
+    struct pl_repository_options options;
+    const char *scheme;
+    char host[400]; /* with its port, unless that is the scheme's default */
+    struct pl_bytes bucket;
+    char prefix[512];         /* empty, or ends with a slash */
+    const char *other_region; /* to try if the signer's is refused; may be NULL */
+    bool is_confirmed;        /* the endpoint is known to be right, so a failure is an outage */
+    struct pl_s3_credentials credentials;
+    struct pl_sigv4_signer signer;
+    struct pl_http_client http; /* has the last reply */
+};
+
+struct pl_s3_call {
+    const char *method;
+    const char *name;  /* NULL: the bucket itself */
+    const char *query; /* escaped and sorted */
+    struct pl_bytes body;
+    const char *content_md5;              /* in Base64; NULL: this is no upload */
+    uint32_t timeout_ms, stall_timeout_s; /* as in pl_http_client_request */
+
+    /** Called after a status of 2xx, which a proxy's maintenance page can have too. PL_EIO leads to a retry. */
+    int (*check)(struct pl_s3_client *client, const struct pl_s3_call *call, struct pl_reason *why);
+    void *state;
+};
+
+/** `client` is zeroed, and must not move. Deinit it after a failure too. PL_ECONFIG. */
+int pl_s3_client_init(struct pl_s3_client *client, const struct pl_repository_options *options,
+                      struct pl_reason *why);
+void pl_s3_client_deinit(struct pl_s3_client *client);
+
+/** With retries. PL_ENOTFOUND, PL_EEXISTS, and the failures in repository.h. */
+int pl_s3_client_perform(struct pl_s3_client *client, const struct pl_s3_call *call, struct pl_reason *why);
+
+/** Send the request once, without `check`. Returns 0 for a reply with any status. */
+int pl_s3_client_send(struct pl_s3_client *client, const struct pl_s3_call *call, struct pl_reason *why);
+
+#endif
