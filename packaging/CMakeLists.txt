@@ -7,7 +7,7 @@ endif()
 
 install(TARGETS perilune RUNTIME DESTINATION bin)
 install(PROGRAMS nightly-backup DESTINATION libexec/perilune)
-install(FILES perilune-backup.timer DESTINATION lib/systemd/system)
+install(FILES perilune-backup.timer perilune-archive-verify.timer DESTINATION lib/systemd/system)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs ${CMAKE_SOURCE_DIR}/examples DESTINATION share/doc/perilune)
 install(DIRECTORY monitoring DESTINATION share/perilune)
 install(FILES ${CMAKE_SOURCE_DIR}/README.md DESTINATION share/doc/perilune)

@@ -10,7 +10,7 @@ file(INSTALL ${templates}/completions/_perilune DESTINATION ${prefix}/share/zsh/
 
 foreach(file IN ITEMS "lib/systemd/system/perilune.service" "lib/systemd/system/perilune-backup.service"
                       "lib/systemd/system/perilune-cache.service" "lib/systemd/system/perilune-archive.service"
-                      "lib/pkgconfig/perilune.pc")
+                      "lib/systemd/system/perilune-archive-verify.service" "lib/pkgconfig/perilune.pc")
   get_filename_component(folder ${file} DIRECTORY)
   get_filename_component(name ${file} NAME)
   configure_file(${templates}/${name}.in ${made}/${name} @ONLY)

@@ -130,7 +130,8 @@ describe("cmake --install #long", function()
 
   it_with("systemd-analyze", "leaves units that systemd accepts", function()
     for _, unit in ipairs { "perilune.service", "perilune-cache.service", "perilune-backup.service",
-      "perilune-backup.timer", "perilune-archive.service" } do
+      "perilune-backup.timer", "perilune-archive.service", "perilune-archive-verify.service",
+      "perilune-archive-verify.timer" } do
       local said = run(("systemd-analyze verify --man=no %s/lib/systemd/system/%s"):format(prefix, unit))
       assert.is_nil(said:find(unit, 1, true), said)
     end
