@@ -245,9 +245,11 @@ static int begin_records(struct pl_dynamo_request *request, const struct pl_tabl
 
 /* A page of a stream's shards. */
 struct shards {
-    uint32_t first, end;   /* partitions */
-    uint32_t closed_count; /* how many shards have their end in `last` */
-    uint64_t *last; /* last sequence numbers, 0: no record ever; NULL: the stream still takes records */
+    uint32_t first, end; /* partitions */
+    bool are_closed;
+    uint32_t asked_count;
+    uint64_t positions
+        [PAGE_MAX]; /* of a closed shard's last record, or an open one's last trimmed record; 0: none */
 };
 
 static struct shards *choose_shards(struct pl_dynamo_request *request, const struct pl_table *table)
@@ -269,19 +271,23 @@ static struct shards *choose_shards(struct pl_dynamo_request *request, const str
     return shards;
 }
 
-/* A closed shard that never had a record ends where it began. */
+/*
+ * Readers expect an open shard to be readable from its starting number, so that follows the trimming. A closed shard that
+ * never had a record ends where it began.
+ */
 static void write_shard(struct pl_dynamo_request *request, const struct pl_table *table, uint32_t partition,
-                        const uint64_t *last)
+                        const struct shards *shards)
 {
+    uint64_t position = shards->positions[partition - shards->first];
     struct pl_buf *out = &request->body;
 
     pl_buf_append_bytes(out, pl_str("{\"ShardId\":\""));
     pl_dynamo_shard_id_write(out, table->stream_id, (uint16_t)partition);
     pl_buf_append_bytes(out, pl_str("\",\"SequenceNumberRange\":{\"StartingSequenceNumber\":\""));
-    pl_dynamo_sequence_write(out, 1);
-    if (last != NULL) {
+    pl_dynamo_sequence_write(out, shards->are_closed ? 1 : position + 1);
+    if (shards->are_closed) {
         pl_buf_append_bytes(out, pl_str("\",\"EndingSequenceNumber\":\""));
-        pl_dynamo_sequence_write(out, *last > 0 ? *last : 1);
+        pl_dynamo_sequence_write(out, position > 0 ? position : 1);
     }
     pl_buf_append_bytes(out, pl_str("\"}}"));
 }
@@ -294,7 +300,7 @@ static void write_shards(struct pl_dynamo_request *request, const struct pl_tabl
     pl_buf_append_bytes(out, pl_str(",\"Shards\":["));
     for (uint32_t p = shards->first; p < shards->end; p++) {
         pl_buf_append(out, ",", p > shards->first);
-        write_shard(request, table, p, shards->last != NULL ? &shards->last[p - shards->first] : NULL);
+        write_shard(request, table, p, shards);
     }
     pl_buf_append_byte(out, ']');
     if (shards->end > shards->first && shards->end < request->context->partition_count) {
@@ -306,33 +312,35 @@ static void write_shards(struct pl_dynamo_request *request, const struct pl_tabl
 
 static int write_description(struct pl_dynamo_request *request, const struct pl_table *table)
 {
+    const struct shards *shards = request->state;
     struct pl_buf *out = &request->body;
 
     write_arn(request, "{\"StreamDescription\":{\"StreamArn\":", table);
     pl_buf_append_byte(out, ',');
     write_label(out, table);
-    pl_buf_append_format(
-        out, ",\"StreamStatus\":\"%s\",\"StreamViewType\":\"%s\",\"CreationRequestDateTime\":",
-        is_closed(request, table->stream_id) ? "DISABLED" : "ENABLED", pl_dynamo_view_type(table->stream));
+    pl_buf_append_format(out,
+                         ",\"StreamStatus\":\"%s\",\"StreamViewType\":\"%s\",\"CreationRequestDateTime\":",
+                         shards->are_closed ? "DISABLED" : "ENABLED", pl_dynamo_view_type(table->stream));
     pl_dynamo_time_write(out, table->stream_created_ms);
     pl_buf_append_bytes(out, pl_str(",\"TableName\":"));
     pl_json_write_string(out, table->name);
     pl_buf_append_byte(out, ',');
     pl_dynamo_key_schema_write(out, &table->keys);
-    write_shards(request, table, request->state);
+    write_shards(request, table, shards);
     pl_buf_append_bytes(out, pl_str("}}"));
     return 0;
 }
 
-/* Ask the next shard of a closed stream for its end. When all are known, write the description. */
+/* Ask the next shard for its position. When all are known, write the description. */
 static int go_on_describing(struct pl_dynamo_request *request, const struct pl_table *table)
 {
     struct shards *shards = request->state;
-    uint32_t next = shards->first + shards->closed_count;
+    uint32_t next = shards->first + shards->asked_count;
 
-    if (shards->last == NULL || next == shards->end)
+    if (next == shards->end)
         return write_description(request, table);
-    return begin_records(request, table, (uint16_t)next, PL_RECORDS_LAST, 0);
+    return begin_records(request, table, (uint16_t)next,
+                         shards->are_closed ? PL_RECORDS_LAST : PL_RECORDS_OLDEST, 0);
 }
 
 static int begin_describe(struct pl_dynamo_request *request)
@@ -346,12 +354,7 @@ static int begin_describe(struct pl_dynamo_request *request)
     request->state = shards = choose_shards(request, table);
     if (shards == NULL)
         return PL_ENOMEM;
-    if (is_closed(request, table->stream_id)) {
-        shards->last =
-            pl_arena_zalloc(&request->arena, shards->end - shards->first + 1, sizeof *shards->last);
-        if (shards->last == NULL)
-            return PL_ENOMEM;
-    }
+    shards->are_closed = is_closed(request, table->stream_id);
     return go_on_describing(request, table);
 }
 
@@ -364,7 +367,9 @@ static int finish_describe(struct pl_dynamo_request *request)
 
     if (rc != 0)
         return rc;
-    shards->last[shards->closed_count++] = request->op.reply.position;
+    if (request->op.reply.rc != 0)
+        return write_description(request, table);
+    shards->positions[shards->asked_count++] = request->op.reply.position;
     return go_on_describing(request, table);
 }
 
@@ -606,6 +611,14 @@ static int records_failed(struct pl_dynamo_request *request)
     return rc;
 }
 
+/* An open stream is described even while a partition is unavailable. The remaining shards then start at 1. */
+static int describe_failed(struct pl_dynamo_request *request)
+{
+    const struct shards *shards = request->state;
+
+    return shards->are_closed ? records_failed(request) : finish_describe(request);
+}
+
 /* Only the steps of a search can meet trimmed records. */
 static int iterator_failed(struct pl_dynamo_request *request)
 {
@@ -619,7 +632,7 @@ const struct pl_dynamo_call pl_dynamo_describe_stream = { .name = "DescribeStrea
                                                           .input = &describe_input,
                                                           .begin = begin_describe,
                                                           .finish = finish_describe,
-                                                          .failed = records_failed,
+                                                          .failed = describe_failed,
                                                           .streams = true };
 const struct pl_dynamo_call pl_dynamo_get_shard_iterator = { .name = "GetShardIterator",
                                                              .input = &iterator_input,
