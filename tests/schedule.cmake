@@ -35,6 +35,7 @@ pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long 
 pl_schedule(lua/cli/bucket_servers_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(lua/cli/bucket_spec SECONDS 30)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
+pl_schedule(dynamo/copy/ GROUPS long sanitized WEIGHT 2 SECONDS 50 IN_MEMORY)
 pl_schedule(lua/cli/archive_spec SECONDS 30)
 pl_schedule(lua/server/damaged_store_spec SECONDS 30)
 pl_schedule(lua/repository/docs_spec SECONDS 60)

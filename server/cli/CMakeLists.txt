@@ -5,6 +5,7 @@ add_subdirectory(cluster)
 add_subdirectory(transfer)
 add_subdirectory(repository)
 add_subdirectory(archive)
+add_subdirectory(copy)
 add_subdirectory(local)
 
 include(${PROJECT_SOURCE_DIR}/cmake/project_files.cmake)
@@ -14,7 +15,7 @@ add_library(pl_cli STATIC
   key.c
   project.c
   ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
-target_link_libraries(pl_cli PUBLIC pl_cli_archive pl_cli_cluster pl_cli_local pl_cli_transfer)
+target_link_libraries(pl_cli PUBLIC pl_cli_archive pl_cli_cluster pl_cli_copy pl_cli_local pl_cli_transfer)
 
 add_executable(perilune main.c)
 target_link_libraries(perilune PRIVATE pl_cli)

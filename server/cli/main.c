@@ -6,6 +6,7 @@
 #include "cli/cluster/nodes.h"
 #include "cli/cluster/regions.h"
 #include "cli/cluster/ring.h"
+#include "cli/copy/command.h"
 #include "cli/key.h"
 #include "cli/local/command_line.h"
 #include "cli/local/seed_files.h"
@@ -257,6 +258,8 @@ static const struct command commands[] = {
       "write a table's items to a file", export_table },
     { "import", "perilune import [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
       "load rows from a file into a table", import_table },
+    { "copy", "perilune copy --from URL --to URL [--follow | --verify] [flags] TABLE[=TARGET]...",
+      "copy live tables between two DynamoDB endpoints, or compare them", pl_copy_main },
     { "backup", "perilune backup [--connect HOST:PORT | --data DIR] FOLDER",
       "save a consistent snapshot of the database", backup },
     { "restore",
@@ -322,6 +325,8 @@ static int help(int count, char **args)
         pl_regions_print_flags(stdout);
     else if (command->run == archive)
         pl_archive_print_flags(stdout);
+    else if (command->run == pl_copy_main)
+        pl_copy_print_flags(stdout);
     else if (command->run == pl_key_main)
         pl_key_print_flags(stdout);
     else if (command->run == check)

@@ -451,7 +451,7 @@ describe("the program and its pages agree about", function()
   end)
 
   -- Each flag appears, in any form, on one of the pages that mention its command.
-  for command in ("local shell node ring region check export import backup restore"):gmatch "%l+" do
+  for command in ("local shell node ring region check export import copy backup restore"):gmatch "%l+" do
     it("the flags of perilune " .. command, function()
       local text, flags = "", all(server.run("help", command), "\n  (%-[%w-]+)")
       assert(#flags > 0, "no flag")

@@ -99,10 +99,11 @@ local FOLDERS = {
     "cli/client" },
   { "cli/repository", "node/task", "protocol/net", "protocol/http", "cli/format" },
   { "cli/archive", "storage/disk", "node/archive", "cli/format", "cli/client", "cli/transfer", "cli/repository" },
+  { "cli/copy", "node/task", "protocol/http", "cli/format", "cli/client", "cli/transfer" },
   { "cli/local", "storage/disk", "daemon/local", "daemon", "cli/format", "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
     "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
-    "cli/cluster", "cli/transfer", "cli/archive", "cli/local" },
+    "cli/cluster", "cli/transfer", "cli/archive", "cli/copy", "cli/local" },
 }
 
 local function part_of(folder)

@@ -1,5 +1,6 @@
 pl_unit_test(completion_test pl_cli_shell)
 pl_unit_test(statement_test pl_cli_shell)
 pl_unit_test(restore_test pl_cli_transfer)
+pl_unit_test(copy_endpoint_test pl_cli_copy)
 pl_unit_test(admin_test pl_cli_cluster)
 pl_unit_test(envelope_test pl_cli_repository)

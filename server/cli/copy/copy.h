@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLI_COPY_COPY_H
+#define PL_CLI_COPY_COPY_H
+
+#include "cli/copy/workers.h"
+
+#include <pthread.h>
+#include <stdio.h>
+
+/**
+ * `perilune copy`: copies, follows and compares tables between two DynamoDB endpoints.
+ *
+ * A stream record only names a key. The item is read again, consistently, and then put or deleted in the target. So the order
+ * of shards does not matter, a repetition is harmless, and every view type works. Work goes in rounds:
+ *
+ *     read each shard, and refresh its keys ─▸ read and write a page of each scan segment ─▸ save the positions
+ *
+ * Each step is complete before the next begins. Otherwise an item that a scan has read could overwrite a newer version whose
+ * record is already consumed.
+ */
+
+enum {
+    PL_COPY_SEGMENTS_MAX = PL_COPY_WORKERS_MAX,
+    PL_COPY_ID_MAX = 1100,
+    PL_COPY_NAME_MAX = 256,
+    PL_COPY_SHARD_TEXT_MAX = 128
+};
+
+#define PL_COPY_REPAIR_WARNING "Use --repair only on a target that no application writes"
+
+struct pl_copy_options {
+    const char *progress_path; /* NULL: nothing is saved */
+    bool follows, scans, compares, writes;
+    uint32_t segment_count;
+    uint32_t rate, quiet_s; /* 0: not given */
+};
+
+/** Items stay the JSON text that their endpoint has sent, so a copy changes no digit. */
+struct pl_copy_row {
+    struct pl_bytes key;                       /* JSON. A scan that only copies leaves it empty */
+    struct pl_bytes canonical_key;             /* equal for all spellings of the key */
+    struct pl_bytes items[PL_COPY_SIDE_COUNT]; /* empty: absent, or not read */
+    uint64_t hashes[PL_COPY_SIDE_COUNT];       /* of the items, when they were first seen to differ */
+};
+
+/** Zeroed memory is an empty list. */
+struct pl_copy_rows {
+    struct pl_copy_row *all;
+    size_t count, capacity;
+    struct pl_arena arena; /* of the keys, and of scanned items */
+};
+
+struct pl_copy_segment {
+    struct pl_buf last_key; /* JSON; empty before the first page */
+    bool is_finished;
+};
+
+struct pl_copy_shard {
+    char id[PL_COPY_SHARD_TEXT_MAX];
+    char sequence
+        [PL_COPY_SHARD_TEXT_MAX]; /* of the last record if `has_record`, or else where the shard starts */
+    bool has_record, is_finished;
+    bool is_before_start; /* all of its records so far are older than the copy */
+
+    /* These are not saved. */
+    struct pl_buf iterator; /* a JSON string; empty: none */
+    bool is_listed, is_closed;
+    bool starts_at_horizon; /* its next iterator is for the oldest record */
+    bool may_be_trimmed;    /* a new copy is still skipping its old records, whose loss is no gap */
+};
+
+/** The phases of a table, in their order. */
+enum pl_copy_phase {
+    PL_COPY_CREATING,
+    PL_COPY_SCANNING_SOURCE,
+    PL_COPY_SCANNING_TARGET,
+    PL_COPY_INDEXING,
+    PL_COPY_FOLLOWING,
+    PL_COPY_FINISHED
+};
+
+/** A table at one endpoint. */
+struct pl_copy_schema {
+    char name[PL_COPY_NAME_MAX]; /* needs no escapes in JSON or in a path */
+    char id
+        [PL_COPY_ID_MAX]; /* differs from that of a later table with this name; empty: the table does not exist */
+    cJSON *description;
+    char ttl_attribute[PL_COPY_ID_MAX]; /* empty: none */
+};
+
+struct pl_copy_table {
+    struct pl_copy *copy;
+    struct pl_copy_schema sides[PL_COPY_SIDE_COUNT];
+
+    /* The position, which the progress file keeps. Its times are by the source's clock. */
+    enum pl_copy_phase phase;
+    bool creates_target, has_gap;
+    struct pl_copy_segment segments[PL_COPY_SEGMENTS_MAX];
+    size_t segment_count;
+    char stream_arn[PL_COPY_ID_MAX];
+    struct pl_copy_shard *shards;
+    size_t shard_count;
+    int64_t started_ms, followed_ms;
+    uint64_t scanned_count, changed_count, rejected_count, different_count;
+
+    uint64_t next_listing_ms, next_indexing_ms; /* monotonic */
+    bool is_stream_disabled;
+    int64_t lag_ms;
+    struct pl_copy_rows suspects; /* keys that have differed once, and will be read again */
+    uint64_t unsettled_count;     /* items that kept changing on both sides */
+    FILE *rejected, *replaced;    /* NULL until they get a line */
+};
+
+struct pl_copy {
+    struct pl_copy_options options;
+    struct pl_copy_endpoint endpoints[PL_COPY_ENDPOINT_COUNT];
+    struct pl_copy_table *tables;
+    size_t table_count;
+    pthread_mutex_t rejected_lock; /* for each table's `rejected` and `rejected_count` */
+
+    struct pl_copy_workers workers;
+    cJSON *progress;
+    FILE *progress_lock;
+    bool has_unsaved_progress;
+    bool has_backlog;               /* the next round begins without a pause */
+    int64_t source_clock_offset_ms; /* from the monotonic clock */
+    uint64_t active_ms;             /* monotonic: when --until-quiet began to count */
+    uint64_t paced_until_us, shown_ms;
+};
+
+/**
+ * The caller sets the fields before `workers`, with the names of the tables, and zeroes the rest. Failures and results are
+ * printed. True: everything is copied, or equal.
+ */
+bool pl_copy_run(struct pl_copy *copy);
+
+/** The main thread's connection to an endpoint. */
+static inline struct pl_copy_client *pl_copy_client_of(const struct pl_copy_table *table,
+                                                       enum pl_copy_side side)
+{
+    return &table->copy->workers.all[0].clients[side];
+}
+
+#endif

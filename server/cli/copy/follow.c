@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/copy/follow.h"
+
+#include "base/text.h"
+#include "cli/client/json_member.h"
+#include "cli/copy/compare.h"
+#include "cli/copy/items.h"
+#include "cli/copy/schema.h"
+#include "cli/transfer/progress.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum {
+    LISTING_INTERVAL_MS = 10000,
+    START_MARGIN_MS = 5 * 60000,   /* the time of a record is only approximate */
+    ABSENCE_MAX_MS = 23 * 3600000, /* DynamoDB keeps records for 24 hours */
+    SHARDS_AT_ONCE = 64,           /* bounds the keys in memory */
+    BACKLOG_BYTES = 128 << 10,     /* after a page of this size, more records are probably waiting */
+    ITERATOR_TRIES_MAX = 10,
+};
+
+/* ---- listing shards --------------------------------------------------------------------------------- */
+
+struct pl_copy_shard *pl_copy_follow_add_shard(struct pl_copy_table *table, const char *id,
+                                               const char *sequence)
+{
+    struct pl_copy_shard *shards = reallocarray(table->shards, table->shard_count + 1, sizeof *shards),
+                         *shard;
+
+    if (shards == NULL)
+        return NULL;
+    table->shards = shards;
+    shard = &shards[table->shard_count++];
+    *shard = (struct pl_copy_shard){ 0 };
+    pl_text_fill(shard->id, sizeof shard->id, id);
+    pl_text_fill(shard->sequence, sizeof shard->sequence, sequence);
+    return shard;
+}
+
+static struct pl_copy_shard *find_shard(const struct pl_copy_table *table, const char *id)
+{
+    for (size_t i = 0; i < table->shard_count; i++)
+        if (strcmp(table->shards[i].id, id) == 0)
+            return &table->shards[i];
+    return NULL;
+}
+
+static int note_shards(struct pl_copy_table *table, const cJSON *shards, struct pl_reason *why)
+{
+    const cJSON *listed;
+
+    if (!cJSON_IsArray(shards))
+        return pl_copy_client_malformed(pl_copy_client_of(table, PL_COPY_STREAMS), "Shards", why);
+    cJSON_ArrayForEach(listed, shards)
+    {
+        const cJSON *range = pl_json_get(listed, "SequenceNumberRange");
+        const char *id = pl_json_get_text(listed, "ShardId", "");
+        struct pl_copy_shard *shard = find_shard(table, id);
+
+        if (shard == NULL) {
+            shard =
+                pl_copy_follow_add_shard(table, id, pl_json_get_text(range, "StartingSequenceNumber", ""));
+            if (shard == NULL)
+                return PL_ENOMEM;
+            shard->starts_at_horizon = true;
+            table->copy->active_ms = pl_progress_now_ms();
+        }
+        shard->is_listed = true;
+        shard->is_closed = pl_json_get_text(range, "EndingSequenceNumber", NULL) != NULL;
+    }
+    return 0;
+}
+
+/* `last_id` is empty before the first page and after the last. Only a listing that begins after the stream's end is final. */
+static int list_page(struct pl_copy_table *table, char last_id[PL_COPY_SHARD_TEXT_MAX], struct pl_reason *why)
+{
+    cJSON *request = cJSON_CreateObject(), *response;
+    const cJSON *stream;
+    int rc;
+
+    pl_json_add_text(request, "StreamArn", table->stream_arn);
+    if (last_id[0] != '\0')
+        pl_json_add_text(request, "ExclusiveStartShardId", last_id);
+    rc = pl_copy_client_call_tree(pl_copy_client_of(table, PL_COPY_STREAMS), "DescribeStream", request,
+                                  &response, why);
+    if (rc != 0)
+        return rc;
+    stream = pl_json_get(response, "StreamDescription");
+    if (last_id[0] == '\0')
+        table->is_stream_disabled = strcmp(pl_json_get_text(stream, "StreamStatus", ""), "DISABLED") == 0;
+    if (strcmp(pl_json_get_text(stream, "StreamStatus", ""), "ENABLING") == 0)
+        rc = pl_reason_set(why, PL_EINUSE,
+                           "the stream is still being enabled. Run the command again in a moment");
+    else
+        rc = note_shards(table, pl_json_get(stream, "Shards"), why);
+    pl_text_fill(last_id, PL_COPY_SHARD_TEXT_MAX, pl_json_get_text(stream, "LastEvaluatedShardId", ""));
+    cJSON_Delete(response);
+    return rc;
+}
+
+/* An unfinished shard stays even if it is not listed. Reading it shows whether it is really gone. */
+static void forget_finished_shards(struct pl_copy_table *table)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < table->shard_count; i++) {
+        if (table->shards[i].is_listed || !table->shards[i].is_finished) {
+            table->shards[count] = table->shards[i];
+            table->shards[count++].is_listed = false;
+        }
+    }
+    table->shard_count = count;
+}
+
+static int list_shards(struct pl_copy_table *table, struct pl_reason *why)
+{
+    char last_id[PL_COPY_SHARD_TEXT_MAX] = "";
+    int rc;
+
+    do
+        rc = list_page(table, last_id, why);
+    while (rc == 0 && last_id[0] != '\0');
+    forget_finished_shards(table);
+    table->followed_ms = pl_copy_source_now_ms(table->copy);
+    table->next_listing_ms = pl_progress_now_ms() + LISTING_INTERVAL_MS;
+    table->copy->has_unsaved_progress = true;
+    return rc;
+}
+
+static const char *latest_arn(const struct pl_copy_table *table)
+{
+    return pl_json_get_text(table->sides[PL_COPY_SOURCE].description, "LatestStreamArn", table->stream_arn);
+}
+
+int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why)
+{
+    int rc;
+
+    if (!pl_copy_schema_has_stream(table) || latest_arn(table)[0] == '\0')
+        return pl_reason_set(why, PL_EINVALID,
+                             "--follow needs a stream on the source. Enable one with: aws dynamodb "
+                             "update-table --endpoint-url %s --table-name %s --stream-specification "
+                             "StreamEnabled=true,StreamViewType=KEYS_ONLY",
+                             table->copy->endpoints[PL_COPY_SOURCE].url, table->sides[PL_COPY_SOURCE].name);
+    pl_text_fill(table->stream_arn, sizeof table->stream_arn, latest_arn(table));
+    table->started_ms = pl_copy_source_now_ms(table->copy);
+    rc = list_shards(table, why);
+    for (size_t i = 0; i < table->shard_count; i++) {
+        struct pl_copy_shard *shard = &table->shards[i];
+
+        shard->is_before_start = shard->may_be_trimmed = true;
+        shard->is_finished =
+            shard->is_closed && table->copy->options.scans; /* the scan will see all of its changes */
+    }
+    return rc;
+}
+
+/* The tables are described after the listing, because deleting a table or replacing its stream also disables the stream. */
+static int list_again(struct pl_copy_table *table, struct pl_reason *why)
+{
+    int rc;
+
+    if (pl_copy_source_now_ms(table->copy) - table->followed_ms > ABSENCE_MAX_MS)
+        return pl_reason_set(why, PL_ETRIMMED, "the stream was last read more than 23 hours ago");
+    rc = list_shards(table, why);
+    if (rc == PL_ENOTFOUND)
+        return pl_reason_set(why, PL_ETRIMMED, "the stream %s no longer exists", table->stream_arn);
+    if (rc == 0)
+        rc = pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
+    if (rc == 0 && strcmp(latest_arn(table), table->stream_arn) != 0)
+        return pl_reason_set(why, PL_ETRIMMED, "the table now has another stream");
+    return rc != 0 ? rc : pl_copy_schema_describe(table, PL_COPY_TARGET, why);
+}
+
+/* ---- reading a shard -------------------------------------------------------------------------------- */
+
+struct page {
+    struct pl_copy_shard *shard;
+    struct pl_copy_rows keys;
+    int64_t oldest_ms; /* the time of its first record; 0: it has none */
+    size_t bytes;
+};
+
+struct reading {
+    struct pl_copy_table *table;
+    struct page pages[SHARDS_AT_ONCE];
+    size_t count;
+};
+
+/* A shard that has had no record resumes at its starting number, because TRIM_HORIZON would hide a gap. */
+static int get_iterator(const struct pl_copy_table *table, struct pl_copy_shard *shard,
+                        struct pl_copy_client *client, struct pl_reason *why)
+{
+    bool has_number = !shard->starts_at_horizon && shard->sequence[0] != '\0';
+    cJSON *request = cJSON_CreateObject();
+    int rc;
+
+    pl_json_add_text(request, "StreamArn", table->stream_arn);
+    pl_json_add_text(request, "ShardId", shard->id);
+    pl_json_add_text(request, "ShardIteratorType",
+                     !has_number         ? "TRIM_HORIZON"
+                     : shard->has_record ? "AFTER_SEQUENCE_NUMBER"
+                                         : "AT_SEQUENCE_NUMBER");
+    if (has_number)
+        pl_json_add_text(request, "SequenceNumber", shard->sequence);
+    rc = pl_copy_client_call_tree(client, "GetShardIterator", request, NULL, why);
+    if (rc != 0)
+        return rc;
+    pl_buf_append_bytes(&shard->iterator, pl_copy_client_member(client, "ShardIterator"));
+    return shard->iterator.len > 0 ? 0 : pl_copy_client_malformed(client, "ShardIterator", why);
+}
+
+static int get_records(const struct pl_copy_table *table, struct pl_copy_shard *shard,
+                       struct pl_copy_client *client, struct pl_reason *why)
+{
+    int rc = PL_EMOVED;
+
+    for (int i = 0; i < ITERATOR_TRIES_MAX && (rc == PL_EMOVED || shard->starts_at_horizon); i++) {
+        rc = shard->iterator.len > 0 ? 0 : get_iterator(table, shard, client, why);
+        if (rc == 0) {
+            pl_buf_append_format(&client->request, "{\"ShardIterator\":%.*s}", (int)shard->iterator.len,
+                                 shard->iterator.data);
+            rc = pl_copy_client_call(client, "GetRecords", why);
+        }
+        pl_buf_deinit(&shard->iterator);
+        shard->starts_at_horizon = rc == PL_ETRIMMED && shard->may_be_trimmed;
+    }
+    return rc;
+}
+
+/* A record without a plausible time counts as new, so it is never skipped. */
+static int64_t time_of(struct pl_bytes seconds, int64_t now_ms)
+{
+    char text[64] = "";
+    double ms;
+
+    if (seconds.len > 0 && seconds.len < sizeof text)
+        memcpy(text, seconds.data, seconds.len);
+    ms = strtod(text, NULL) * 1000;
+    return ms >= 1 && ms < (double)now_ms ? (int64_t)ms : now_ms;
+}
+
+static int read_record(const struct pl_copy_table *table, struct page *page, struct pl_bytes record,
+                       struct pl_copy_client *client, struct pl_reason *why)
+{
+    struct pl_bytes change = pl_json_member_find(record, "dynamodb", &client->arena), keys, sequence;
+    struct pl_copy_shard *shard = page->shard;
+    struct pl_copy_row row = { 0 };
+    int64_t at_ms;
+    int rc;
+
+    if (change.len == 0)
+        return pl_copy_client_malformed(client, "Records", why);
+    keys = pl_json_member_find(change, "Keys", &client->arena);
+    sequence = pl_json_member_find(change, "SequenceNumber", &client->arena);
+    if (keys.len == 0 || !pl_bytes_has_prefix(sequence, pl_str("\"")) ||
+        sequence.len > sizeof shard->sequence)
+        return pl_copy_client_malformed(client, "Records", why);
+    snprintf(shard->sequence, sizeof shard->sequence, "%.*s", (int)sequence.len - 2, sequence.data + 1);
+    shard->has_record = true;
+    at_ms = time_of(pl_json_member_find(change, "ApproximateCreationDateTime", &client->arena),
+                    pl_copy_source_now_ms(table->copy));
+    if (page->oldest_ms == 0)
+        page->oldest_ms = at_ms;
+    if (shard->is_before_start && at_ms < table->started_ms - START_MARGIN_MS)
+        return 0;
+    shard->is_before_start = shard->may_be_trimmed = false;
+    rc = pl_copy_row_set_key(&row, table, keys, &page->keys.arena, why);
+    return rc != 0 ? rc : pl_copy_rows_add(&page->keys, &row);
+}
+
+/* Only a missing NextShardIterator ends a shard. That last page can have records, and an empty page proves nothing. */
+static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct reading *reading = state;
+    struct page *page = &reading->pages[index];
+    struct pl_copy_shard *shard = page->shard;
+    struct pl_copy_client *client = &worker->clients[PL_COPY_STREAMS];
+    struct pl_bytes records, record;
+    int rc = get_records(reading->table, shard, client, why);
+
+    if (rc == PL_ENOTFOUND && shard->may_be_trimmed && shard->is_closed) {
+        shard->is_finished = true;
+        return 0;
+    }
+    if (rc == PL_ETRIMMED || rc == PL_ENOTFOUND)
+        return pl_reason_set(why, PL_ETRIMMED, "the shard %s was %s before it was read", shard->id,
+                             rc == PL_ETRIMMED ? "trimmed" : "deleted");
+    if (rc != 0)
+        return rc;
+    records = pl_copy_client_member(client, "Records");
+    if (!pl_bytes_has_prefix(records, pl_str("[")))
+        return pl_copy_client_malformed(client, "Records", why);
+    page->bytes = records.len;
+    while (rc == 0 && pl_copy_take_element(&records, &record))
+        rc = read_record(reading->table, page, record, client, why);
+    if (page->oldest_ms == 0 && !shard->is_closed)
+        shard->may_be_trimmed = false;
+    pl_buf_append_bytes(&shard->iterator, pl_copy_client_member(client, "NextShardIterator"));
+    shard->is_finished = shard->iterator.len == 0;
+    pl_http_client_reset(&client->http); /* or every worker would hold a page */
+    return rc != 0 ? rc : pl_buf_status(&shard->iterator);
+}
+
+/* ---- refreshing keys -------------------------------------------------------------------------------- */
+
+static int refresh(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count, struct pl_reason *why)
+{
+    int rc;
+
+    table->changed_count += count;
+    /* Until a repair has compared everything, the target may have the only copy of an item. */
+    if (table->copy->options.compares && table->phase < PL_COPY_INDEXING)
+        return pl_copy_compare_refresh(table, rows, count, why);
+    rc = pl_copy_items_look_up(table, PL_COPY_SOURCE, rows, count, why);
+    return rc != 0 ? rc : pl_copy_items_write(table, rows, count, why);
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    const struct pl_copy_row *left = a, *right = b;
+
+    return pl_bytes_compare(left->canonical_key, right->canonical_key);
+}
+
+static int refresh_distinct(struct reading *reading, struct pl_reason *why)
+{
+    struct pl_copy_rows *keys = &reading->pages[0].keys;
+    size_t count = 1;
+    int rc = 0;
+
+    for (size_t i = 1; i < reading->count; i++)
+        for (size_t at = 0; at < reading->pages[i].keys.count && rc == 0; at++)
+            rc = pl_copy_rows_add(keys, &reading->pages[i].keys.all[at]);
+    if (rc != 0 || keys->count == 0)
+        return rc;
+    qsort(keys->all, keys->count, sizeof *keys->all, compare_keys);
+    for (size_t i = 1; i < keys->count; i++)
+        if (compare_keys(&keys->all[count - 1], &keys->all[i]) != 0)
+            keys->all[count++] = keys->all[i];
+    return pl_copy_items_slice(reading->table, keys->all, count, refresh, why);
+}
+
+/* Raises `*lag_ms` to the age of the oldest record. */
+static int follow_shards(struct reading *reading, int64_t *lag_ms, struct pl_reason *why)
+{
+    struct pl_copy *copy = reading->table->copy;
+    int rc = pl_copy_workers_run(&copy->workers, (size_t)2 * copy->options.segment_count, reading->count,
+                                 read_shard, reading, why);
+
+    if (rc == 0)
+        rc = refresh_distinct(reading, why);
+    for (struct page *page = reading->pages; page < reading->pages + reading->count; page++) {
+        if (page->oldest_ms != 0)
+            *lag_ms = MAX(*lag_ms, pl_copy_source_now_ms(copy) - page->oldest_ms);
+        if (page->oldest_ms != 0 || page->shard->is_closed || page->shard->is_finished) {
+            copy->active_ms = pl_progress_now_ms();
+            copy->has_unsaved_progress = true;
+        }
+        if (page->shard->is_finished)
+            reading->table->next_listing_ms = 0; /* it has children, or the stream has ended */
+        copy->has_backlog |= page->bytes >= BACKLOG_BYTES;
+        pl_copy_rows_deinit(&page->keys);
+    }
+    return rc;
+}
+
+int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why)
+{
+    int rc = pl_progress_now_ms() >= table->next_listing_ms ? list_again(table, why) : 0;
+    int64_t lag_ms = 0;
+
+    for (size_t next = 0; next < table->shard_count && rc == 0;) {
+        struct reading reading = { .table = table };
+
+        for (; next < table->shard_count && reading.count < SHARDS_AT_ONCE; next++)
+            if (!table->shards[next].is_finished)
+                reading.pages[reading.count++].shard = &table->shards[next];
+        rc = follow_shards(&reading, &lag_ms, why);
+    }
+    table->lag_ms = lag_ms;
+    return rc;
+}
+
+bool pl_copy_follow_is_finished(const struct pl_copy_table *table)
+{
+    for (size_t i = 0; i < table->shard_count; i++)
+        if (!table->shards[i].is_finished)
+            return false;
+    return table->is_stream_disabled && table->next_listing_ms != 0;
+}

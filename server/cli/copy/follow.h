@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLI_COPY_FOLLOW_H
+#define PL_CLI_COPY_FOLLOW_H
+
+#include "cli/copy/copy.h"
+
+/** --follow: reads the source's stream. No shard waits for its parent, because a record only names a key. */
+
+/** Choose the stream and the positions of a new copy, before its scan. */
+int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why);
+
+/**
+ * Read one page of each shard, and refresh its keys in the target. Shards are listed first if `next_listing_ms` has come.
+ * PL_ETRIMMED: there is a gap, so changes may have been missed. After any failure the positions must not be used again.
+ */
+int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why);
+
+/** True when the stream is disabled, and each shard was read to its end. */
+bool pl_copy_follow_is_finished(const struct pl_copy_table *table);
+
+/** Append a shard. The pointer is valid until the next one is added. NULL: out of memory. */
+struct pl_copy_shard *pl_copy_follow_add_shard(struct pl_copy_table *table, const char *id,
+                                               const char *sequence);
+
+#endif

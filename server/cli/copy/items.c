@@ -1,0 +1,388 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/copy/items.h"
+
+#include "cli/client/json_member.h"
+#include "cli/copy/report.h"
+#include "cli/format/cancel.h"
+#include "cli/transfer/progress.h"
+#include "model/json/json.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { GETS_MAX = 100, WRITES_MAX = 25, PAGE_ITEMS_MAX = 5000, WRITE_BYTES_MAX = 1 << 20 };
+
+/* What the jobs of one step share. */
+struct batches {
+    struct pl_copy_table *table;
+    enum pl_copy_side side;
+    struct pl_copy_row *rows;
+    size_t count;
+};
+
+/* ---- rows ------------------------------------------------------------------------------------------- */
+
+int pl_copy_rows_add(struct pl_copy_rows *rows, const struct pl_copy_row *row)
+{
+    if (rows->count == rows->capacity) {
+        size_t capacity = 2 * rows->capacity + GETS_MAX;
+        struct pl_copy_row *all = reallocarray(rows->all, capacity, sizeof *all);
+
+        if (all == NULL)
+            return PL_ENOMEM;
+        rows->all = all;
+        rows->capacity = capacity;
+    }
+    rows->all[rows->count++] = *row;
+    return 0;
+}
+
+void pl_copy_rows_deinit(struct pl_copy_rows *rows)
+{
+    free(rows->all);
+    pl_arena_deinit(&rows->arena);
+    *rows = (struct pl_copy_rows){ 0 };
+}
+
+static void write_key(struct pl_buf *out, const struct pl_copy_table *table, struct pl_bytes item,
+                      struct pl_arena *scratch)
+{
+    const cJSON *schema = pl_json_get(table->sides[PL_COPY_SOURCE].description, "KeySchema"), *element;
+
+    cJSON_ArrayForEach(element, schema)
+    {
+        const char *name = pl_json_get_text(element, "AttributeName", "");
+
+        pl_buf_append_byte(out, element == schema->child ? '{' : ',');
+        pl_json_write_string(out, pl_str(name));
+        pl_buf_append_byte(out, ':');
+        pl_buf_append_bytes(out, pl_json_member_find(item, name, scratch));
+    }
+    pl_buf_append_byte(out, '}');
+}
+
+int pl_copy_row_set_key(struct pl_copy_row *row, const struct pl_copy_table *table, struct pl_bytes item,
+                        struct pl_arena *arena, struct pl_reason *why)
+{
+    struct pl_buf json = { 0 }, encoded = { 0 };
+    struct pl_arena scratch = { 0 };
+    struct pl_item key;
+    int rc;
+
+    write_key(&json, table, item, &scratch);
+    rc = json.failed ? PL_ENOMEM
+                     : pl_json_read_item(pl_buf_view(&json), PL_JSON_TYPED, &scratch, &encoded, &key, NULL);
+    if (rc == 0) {
+        row->key = pl_arena_copy(arena, pl_buf_view(&json));
+        row->canonical_key = pl_arena_copy(arena, key.bytes);
+        rc = row->key.data != NULL && row->canonical_key.data != NULL ? 0 : PL_ENOMEM;
+    } else if (rc != PL_ENOMEM) {
+        pl_reason_set(why, rc, "an endpoint has sent the invalid key %.*s", (int)json.len, json.data);
+    }
+    pl_buf_deinit(&json);
+    pl_buf_deinit(&encoded);
+    pl_arena_deinit(&scratch);
+    return rc;
+}
+
+bool pl_copy_take_element(struct pl_bytes *array, struct pl_bytes *out)
+{
+    struct pl_arena scratch = { 0 };
+    struct pl_json_reader r;
+    const char *start;
+
+    if (array->len == 0 || (array->data[0] != '[' && array->data[0] != ','))
+        return false;
+    pl_json_reader_init(&r, pl_bytes(array->data + 1, array->len - 1), &scratch);
+    pl_json_peek(&r);
+    start = r.at;
+    if (*start == ']')
+        return false;
+    PL_ASSERT(pl_json_skip(&r, NULL) == 0);
+    *out = pl_bytes(start, (size_t)(r.at - start));
+    pl_json_peek(&r);
+    *array = pl_bytes(r.at, (size_t)(r.end - r.at));
+    pl_arena_deinit(&scratch);
+    return true;
+}
+
+static bool has_elements(struct pl_bytes array)
+{
+    struct pl_bytes first;
+
+    return pl_copy_take_element(&array, &first);
+}
+
+/* Wait until the earlier items have had their time, and book the time of `count` more. */
+static void pace(struct pl_copy *copy, size_t count)
+{
+    uint64_t now_us = pl_progress_now_ms() * 1000;
+
+    if (copy->options.rate == 0)
+        return;
+    if (copy->paced_until_us > now_us)
+        pl_cancel_sleep((copy->paced_until_us - now_us) / 1000);
+    copy->paced_until_us = MAX(copy->paced_until_us, now_us) + count * 1000000 / copy->options.rate;
+}
+
+int pl_copy_items_slice(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
+                        pl_copy_rows_fn consume, struct pl_reason *why)
+{
+    const struct pl_copy_options *options = &table->copy->options;
+    size_t size = (size_t)options->segment_count * GETS_MAX;
+    int rc = 0;
+
+    if (options->rate != 0)
+        size = MIN(size, options->rate);
+    for (size_t at = 0; at < count && rc == 0; at += size) {
+        pace(table->copy, MIN(size, count - at));
+        rc = consume(table, rows + at, MIN(size, count - at), why);
+        pl_copy_report_progress(table->copy);
+    }
+    return rc;
+}
+
+/* ---- Scan ------------------------------------------------------------------------------------------- */
+
+struct scan {
+    struct pl_copy_table *table;
+    enum pl_copy_side side;
+    struct pl_copy_rows pages[PL_COPY_SEGMENTS_MAX];
+};
+
+static int read_page(const struct scan *scan, const struct pl_copy_client *client, struct pl_copy_rows *page,
+                     struct pl_reason *why)
+{
+    struct pl_bytes items = pl_copy_client_member(client, "Items");
+    struct pl_copy_row row = { 0 };
+    int rc = 0;
+
+    if (!pl_bytes_has_prefix(items, pl_str("[")))
+        return pl_copy_client_malformed(client, "Items", why);
+    items = pl_arena_copy(&page->arena, items);
+    if (items.data == NULL)
+        return PL_ENOMEM;
+    while (rc == 0 && pl_copy_take_element(&items, &row.items[scan->side])) {
+        if (scan->table->copy->options.compares)
+            rc = pl_copy_row_set_key(&row, scan->table, row.items[scan->side], &page->arena, why);
+        if (rc == 0)
+            rc = pl_copy_rows_add(page, &row);
+    }
+    return rc;
+}
+
+static int scan_segment(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct scan *scan = state;
+    struct pl_copy_table *table = scan->table;
+    struct pl_copy_segment *segment = &table->segments[index];
+    struct pl_copy_client *client = &worker->clients[scan->side];
+    size_t rate = table->copy->options.rate;
+    int rc;
+
+    if (segment->is_finished)
+        return 0;
+    pl_buf_append_format(
+        &client->request,
+        "{\"TableName\":\"%s\",\"ConsistentRead\":true,\"Segment\":%zu,\"TotalSegments\":%zu,\"Limit\":%zu%s",
+        table->sides[scan->side].name, index, table->segment_count,
+        rate == 0 ? PAGE_ITEMS_MAX : MIN(howmany(rate, table->segment_count), PAGE_ITEMS_MAX),
+        segment->last_key.len > 0 ? ",\"ExclusiveStartKey\":" : "");
+    pl_buf_append_bytes(&client->request, pl_buf_view(&segment->last_key));
+    pl_buf_append_byte(&client->request, '}');
+    rc = pl_copy_client_call(client, "Scan", why);
+    if (rc != 0)
+        return rc;
+    pl_buf_clear(&segment->last_key);
+    pl_buf_append_bytes(&segment->last_key, pl_copy_client_member(client, "LastEvaluatedKey"));
+    segment->is_finished = segment->last_key.len <= strlen("{}");
+    return segment->last_key.failed ? PL_ENOMEM : read_page(scan, client, &scan->pages[index], why);
+}
+
+int pl_copy_items_scan(struct pl_copy_table *table, enum pl_copy_side side, pl_copy_rows_fn consume,
+                       struct pl_reason *why)
+{
+    struct scan scan = { .table = table, .side = side };
+    struct pl_copy_rows *rows = &scan.pages[0];
+    int rc = pl_copy_workers_run(&table->copy->workers, table->copy->options.segment_count,
+                                 table->segment_count, scan_segment, &scan, why);
+
+    for (size_t i = 1; i < table->segment_count; i++)
+        for (size_t at = 0; at < scan.pages[i].count && rc == 0; at++)
+            rc = pl_copy_rows_add(rows, &scan.pages[i].all[at]);
+    if (rc == 0)
+        rc = consume(table, rows->all, rows->count, why);
+    if (rc == 0 && side == PL_COPY_SOURCE)
+        table->scanned_count += rows->count;
+    for (size_t i = 0; i < table->segment_count; i++)
+        pl_copy_rows_deinit(&scan.pages[i]);
+    return rc;
+}
+
+/* ---- BatchGetItem ----------------------------------------------------------------------------------- */
+
+/* A response has its items in any order. */
+static int assign_item(const struct batches *batch, struct pl_bytes item, struct pl_copy_worker *worker,
+                       struct pl_reason *why)
+{
+    struct pl_copy_client *client = &worker->clients[batch->side];
+    struct pl_copy_row found = { 0 };
+    int rc = pl_copy_row_set_key(&found, batch->table, item, &client->arena, why);
+
+    if (rc != 0)
+        return rc;
+    for (struct pl_copy_row *row = batch->rows; row < batch->rows + batch->count; row++) {
+        if (pl_bytes_equal(row->canonical_key, found.canonical_key)) {
+            row->items[batch->side] = pl_arena_copy(&worker->items[batch->side], item);
+            return row->items[batch->side].data != NULL ? 0 : PL_ENOMEM;
+        }
+    }
+    return pl_copy_client_malformed(client, "Responses", why);
+}
+
+/* `keys` is a JSON array. It becomes that of the unprocessed keys, which is valid until the next call. */
+static int get_keys(const struct batches *batch, struct pl_bytes *keys, struct pl_copy_worker *worker,
+                    struct pl_reason *why)
+{
+    struct pl_copy_client *client = &worker->clients[batch->side];
+    const char *name = batch->table->sides[batch->side].name;
+    struct pl_bytes items, item;
+    int rc;
+
+    pl_buf_append_format(&client->request,
+                         "{\"RequestItems\":{\"%s\":{\"ConsistentRead\":true,\"Keys\":%.*s}}}", name,
+                         (int)keys->len, keys->data);
+    rc = pl_copy_client_call(client, "BatchGetItem", why);
+    if (rc != 0)
+        return rc;
+    items = pl_json_member_find(pl_copy_client_member(client, "Responses"), name, &client->arena);
+    *keys = pl_json_member_find(pl_copy_client_member(client, "UnprocessedKeys"), name, &client->arena);
+    if (keys->len > 0)
+        *keys = pl_json_member_find(*keys, "Keys", &client->arena);
+    /* An absent item gets deleted, so a response that does not mention the table must not count as an empty one. */
+    if (!pl_bytes_has_prefix(items, pl_str("[")) && !has_elements(*keys))
+        return pl_copy_client_malformed(client, "Responses", why);
+    while (rc == 0 && pl_copy_take_element(&items, &item))
+        rc = assign_item(batch, item, worker, why);
+    return rc;
+}
+
+static int get_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct batches batch = *(const struct batches *)state;
+    struct pl_buf all_keys = { 0 };
+    struct pl_bytes keys;
+    unsigned retry_count = 0;
+    int rc;
+
+    batch.rows += index * GETS_MAX;
+    batch.count = MIN(batch.count - index * GETS_MAX, GETS_MAX);
+    for (size_t i = 0; i < batch.count; i++) {
+        batch.rows[i].items[batch.side] = pl_str("");
+        pl_buf_append_byte(&all_keys, i == 0 ? '[' : ',');
+        pl_buf_append_bytes(&all_keys, batch.rows[i].key);
+    }
+    pl_buf_append_byte(&all_keys, ']');
+    keys = pl_buf_view(&all_keys);
+    for (rc = pl_buf_status(&all_keys); rc == 0 && has_elements(keys);) {
+        size_t asked_len = keys.len;
+
+        rc = get_keys(&batch, &keys, worker, why);
+        retry_count = keys.len < asked_len ? 0 : retry_count + 1;
+        if (rc == 0 && has_elements(keys))
+            rc = pl_copy_client_back_off(&worker->clients[batch.side], retry_count,
+                                         "it leaves keys unprocessed");
+    }
+    pl_buf_deinit(&all_keys);
+    return rc;
+}
+
+int pl_copy_items_look_up(struct pl_copy_table *table, enum pl_copy_side side, struct pl_copy_row *rows,
+                          size_t count, struct pl_reason *why)
+{
+    struct pl_copy_workers *workers = &table->copy->workers;
+
+    for (size_t i = 0; i < workers->count; i++)
+        pl_arena_reset(&workers->all[i].items[side]);
+    return pl_copy_workers_run(workers, workers->count, howmany(count, GETS_MAX), get_batch,
+                               &(struct batches){ table, side, rows, count }, why);
+}
+
+/* ---- BatchWriteItem --------------------------------------------------------------------------------- */
+
+static void write_request(struct pl_buf *out, const char *name, const struct pl_copy_row *rows, size_t count)
+{
+    pl_buf_append_format(out, "{\"RequestItems\":{\"%s\":[", name);
+    for (size_t i = 0; i < count; i++) {
+        struct pl_bytes item = rows[i].items[PL_COPY_SOURCE];
+
+        pl_buf_append_bytes(
+            out, pl_str(item.len > 0 ? "{\"PutRequest\":{\"Item\":" : "{\"DeleteRequest\":{\"Key\":"));
+        pl_buf_append_bytes(out, item.len > 0 ? item : rows[i].key);
+        pl_buf_append_bytes(out, pl_str(i + 1 < count ? "}}," : "}}]}}"));
+    }
+}
+
+static int send_writes(struct pl_copy_client *client, const char *name, const struct pl_copy_row *rows,
+                       size_t count, struct pl_reason *why)
+{
+    write_request(&client->request, name, rows, count);
+    for (unsigned retry_count = 0;; retry_count++) {
+        struct pl_bytes left;
+        int rc = pl_copy_client_call(client, "BatchWriteItem", why);
+
+        if (rc != 0)
+            return rc;
+        left = pl_copy_client_member(client, "UnprocessedItems");
+        if (!has_elements(pl_json_member_find(left, name, &client->arena)))
+            return 0;
+        rc = pl_copy_client_back_off(client, retry_count, "it leaves items unprocessed");
+        if (rc != 0)
+            return rc;
+        pl_buf_append_format(&client->request, "{\"RequestItems\":%.*s}", (int)left.len, left.data);
+    }
+}
+
+/* One refused item fails its whole batch, so the batch is halved until that item is alone. So is a very large batch. */
+static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client,
+                      const struct pl_copy_row *rows, size_t count, struct pl_reason *why)
+{
+    size_t bytes = 0, half = count / 2;
+    int rc = PL_EREJECTED;
+
+    for (size_t i = 0; i < count; i++)
+        bytes += rows[i].items[PL_COPY_SOURCE].len;
+    if (count == 1 || bytes <= WRITE_BYTES_MAX)
+        rc = send_writes(client, table->sides[PL_COPY_TARGET].name, rows, count, why);
+    if (rc != PL_EREJECTED)
+        return rc;
+    if (count == 1) {
+        struct pl_reason refusal = *why;
+        struct pl_copy_row row = rows[0];
+
+        rc = row.key.len > 0
+                 ? 0
+                 : pl_copy_row_set_key(&row, table, row.items[PL_COPY_SOURCE], &client->arena, why);
+        return rc != 0 ? rc : pl_copy_report_rejected(table, &row, refusal.text, why);
+    }
+    rc = write_rows(table, client, rows, half, why);
+    return rc != 0 ? rc : write_rows(table, client, rows + half, count - half, why);
+}
+
+static int write_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    const struct batches *all = state;
+    size_t first = index * WRITES_MAX;
+
+    return write_rows(all->table, &worker->clients[all->side], all->rows + first,
+                      MIN(all->count - first, WRITES_MAX), why);
+}
+
+int pl_copy_items_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
+                        struct pl_reason *why)
+{
+    struct pl_copy_workers *workers = &table->copy->workers;
+
+    return pl_copy_workers_run(workers, workers->count, howmany(count, WRITES_MAX), write_batch,
+                               &(struct batches){ table, PL_COPY_TARGET, rows, count }, why);
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLI_COPY_SCHEMA_H
+#define PL_CLI_COPY_SCHEMA_H
+
+#include "cli/copy/copy.h"
+
+/** The definitions of the source and the target. For the main thread. */
+
+/** Read a table's description and ID. PL_ENOTFOUND. PL_EMISMATCH: it was created again since it was last described. */
+int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side, struct pl_reason *why);
+int pl_copy_schema_describe_ttl(struct pl_copy_table *table, enum pl_copy_side side, struct pl_reason *why);
+
+/** The time by the source's clock, as its last description gave it. It can be a second behind. */
+int64_t pl_copy_source_now_ms(const struct pl_copy *copy);
+
+bool pl_copy_schema_has_stream(const struct pl_copy_table *table);
+
+/** Fails if the target has other keys than its source, or is itself a source. */
+int pl_copy_schema_check_target(const struct pl_copy_table *table, struct pl_reason *why);
+int pl_copy_schema_check_empty(const struct pl_copy_table *table, struct pl_reason *why);
+
+/** Create the target on demand, with the source's local indexes and time to live, and wait for it. It can be repeated. */
+int pl_copy_schema_create(struct pl_copy_table *table, struct pl_reason *why);
+
+/**
+ * Begin the next global or vector index that the target lacks, unless it is busy. `*is_complete`: all are active.
+ * They come after the scan, because a table can hold items that a later index has skipped, and that a put would refuse.
+ */
+int pl_copy_schema_add_index(struct pl_copy_table *table, bool *is_complete, struct pl_reason *why);
+
+#endif
