@@ -3,7 +3,8 @@
 set(PL_JAVASCRIPT_DIR /usr/share/javascript CACHE PATH "Where the folders codemirror and chart.js are")
 set(PL_JAVASCRIPT_DOC_DIR /usr/share/doc CACHE PATH "Where libjs-codemirror/copyright and libjs-chart.js/copyright are")
 
-function(pl_write_console_files output)
+# Sets `paths` to the files' addresses below /console/, and `sources` to where they are.
+function(pl_list_console_files)
   # A file that was left out of a list would fail only in the browser, so all are taken.
   set(page ${PROJECT_SOURCE_DIR}/console)
   file(GLOB_RECURSE paths CONFIGURE_DEPENDS RELATIVE ${page} ${page}/*.html ${page}/*.js ${page}/*.css ${page}/*.svg)
@@ -18,12 +19,21 @@ function(pl_write_console_files output)
     list(APPEND paths vendor/${library}/copyright)
     list(APPEND sources ${PL_JAVASCRIPT_DOC_DIR}/libjs-${library}/copyright)
   endforeach()
+  return(PROPAGATE paths sources)
+endfunction()
 
+function(pl_write_console_files output)
+  set(paths "")
+  set(sources "")
+  if(PL_CONSOLE)
+    pl_list_console_files()
+  endif()
   set(text "#include \"daemon/http/console.h\"\n\n")
   set(rows "")
   foreach(path source IN ZIP_LISTS paths sources)
     if(NOT EXISTS ${source})
-      message(FATAL_ERROR "${source} is missing: install libjs-codemirror and libjs-chart.js, or run ./dev build")
+      message(FATAL_ERROR "${source} is missing: install libjs-codemirror and libjs-chart.js, set PL_JAVASCRIPT_DIR and "
+                          "PL_JAVASCRIPT_DOC_DIR, or build without the console with -DPL_CONSOLE=OFF")
     endif()
     string(MAKE_C_IDENTIFIER pl_console_${path} name)
     string(APPEND text "extern const char ${name}[] __attribute__((visibility(\"hidden\")));\n"

@@ -1,32 +1,38 @@
 # What `cmake --install` puts under the prefix, and the Debian package, which is the same under /usr.
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/lua/ DESTINATION share/lua/5.4 FILES_MATCHING PATTERN *.lua)
-install(TARGETS perilune_lua LIBRARY DESTINATION lib/lua/5.4)
+include(GNUInstallDirs)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/lua/ DESTINATION ${CMAKE_INSTALL_DATADIR}/lua/5.4 FILES_MATCHING PATTERN *.lua)
+install(TARGETS perilune_lua LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}/lua/5.4)
 if(NOT PL_SERVER)
   return()
 endif()
 
-install(TARGETS perilune RUNTIME DESTINATION bin)
-install(PROGRAMS nightly-backup DESTINATION libexec/perilune)
+install(TARGETS perilune RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(PROGRAMS nightly-backup DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/perilune)
 install(FILES perilune-backup.timer perilune-archive-verify.timer DESTINATION lib/systemd/system)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs ${CMAKE_SOURCE_DIR}/examples DESTINATION share/doc/perilune)
-install(DIRECTORY monitoring DESTINATION share/perilune)
-install(FILES ${CMAKE_SOURCE_DIR}/README.md DESTINATION share/doc/perilune)
-install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/perilune RENAME copyright)
-foreach(library codemirror chart.js) # they are in the program, for the console
-  install(FILES ${PL_JAVASCRIPT_DOC_DIR}/libjs-${library}/copyright DESTINATION share/doc/perilune RENAME copyright.${library})
-endforeach()
-install(FILES completions/perilune.bash DESTINATION share/bash-completion/completions RENAME perilune)
-install(FILES completions/perilune.fish DESTINATION share/fish/vendor_completions.d)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs ${CMAKE_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/perilune)
+install(FILES ${CMAKE_SOURCE_DIR}/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)
+if(PL_CONSOLE)
+  foreach(library codemirror chart.js) # they are in the program
+    install(FILES ${PL_JAVASCRIPT_DOC_DIR}/libjs-${library}/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright.${library})
+  endforeach()
+endif()
+install(FILES completions/perilune.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME perilune)
+install(FILES completions/perilune.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
 # The manual is made from what the program says of itself.
 add_custom_command(OUTPUT perilune.1 DEPENDS perilune manual
                    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual $<TARGET_FILE:perilune> > perilune.1.part
                    COMMAND ${CMAKE_COMMAND} -E rename perilune.1.part perilune.1 VERBATIM)
 add_custom_target(perilune_manual ALL DEPENDS perilune.1)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/perilune.1 DESTINATION share/man/man1)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/perilune.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 
 # The rest depends on the prefix, which is known only when it is installed.
 install(CODE "set(templates ${CMAKE_CURRENT_SOURCE_DIR})\nset(made ${CMAKE_CURRENT_BINARY_DIR})\nset(version ${PROJECT_VERSION})")
+foreach(name BINDIR LIBDIR LIBEXECDIR DATADIR SYSCONFDIR)
+  install(CODE "set(${name} \"${CMAKE_INSTALL_${name}}\")")
+endforeach()
 install(SCRIPT install.cmake)
 
 set(CPACK_GENERATOR DEB)

@@ -5,6 +5,7 @@
 #include "base/folder.h"
 #include "base/machine.h"
 #include "daemon/admin/port.h"
+#include "daemon/http/console.h"
 #include "daemon/http/dax_connection.h"
 #include "daemon/http/dax_shared.h"
 #include "daemon/http/http_connection.h"
@@ -108,6 +109,7 @@ static void decide_on_console(struct pl_frontend *f)
 
     f->http.has_console = config->http.console == PL_CONSOLE_AUTO ? is_loopback || pl_frontend_has_keys(f)
                                                                   : config->http.console == PL_CONSOLE_ON;
+    f->http.has_console &= pl_console_is_built();
     f->http.console_eval =
         config->clients.eval == PL_EVAL_AUTO && is_loopback ? PL_EVAL_ON : config->clients.eval;
 }

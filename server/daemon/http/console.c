@@ -28,6 +28,8 @@ static const char console_is_off[] =
     "Without access keys, everybody who reaches the console can read and change all data.\n"
     "A cache has no console, so open that of its database.\n";
 
+static const char console_is_absent[] = "This server was built without the console (PL_CONSOLE=OFF).\n";
+
 static struct pl_loop *loop_of(const struct pl_exchange *x)
 {
     return x->client->loop;
@@ -323,7 +325,7 @@ static void serve_get(struct pl_exchange *x, struct pl_bytes path)
     size_t root_len = strlen(ROOT);
 
     if (!shared(x)->options->has_console) {
-        answer(x, 404, PLAIN, pl_str(console_is_off));
+        answer(x, 404, PLAIN, pl_str(pl_console_is_built() ? console_is_off : console_is_absent));
     } else if (path.len < root_len) {
         /* The address is relative, so that it stays under a proxy's prefix. */
         pl_buf_append_bytes(&x->more, pl_str("Location: console/\r\n"));

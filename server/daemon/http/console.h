@@ -35,4 +35,10 @@ struct pl_console_file {
 
 extern const struct pl_console_file pl_console_files[];
 
+/** False in a build with PL_CONSOLE=OFF. */
+static inline bool pl_console_is_built(void)
+{
+    return pl_console_files[0].path != NULL;
+}
+
 #endif
