@@ -8,7 +8,7 @@ BEGIN { most = 60; brief = 25 }
   sub(/^[0-9]+: /, "")
   if (/^skipped: /) skipped[id, skip_count[id]++] = substr($0, 10)
   if (/^used: [0-9.]+ [0-9.]+$/) cpu[id] = $2 + $3
-  else if (/^skipped: / || /: not true: |ERROR: .*Sanitizer|runtime error|WARNING: Thread/) notes[id] = notes[id] "           " $0 "\n"
+  else if (/^(skipped|note): / || /: not true: |ERROR: .*Sanitizer|runtime error|WARNING: Thread/) notes[id] = notes[id] "           " $0 "\n"
   else lines[id, count[id]++ % most] = substr($0, 1, 300)
   next
 }

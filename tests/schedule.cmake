@@ -1,33 +1,45 @@
 # When each test runs, and what it needs of the machine. A name that ends in / stands for a directory, and the longest name wins.
 #
-# GROUPS     quick       ./dev test               at its quick size, with AddressSanitizer and UndefinedBehaviorSanitizer
+# GROUPS     core        ./dev test               at its quick size, optimized
+#            quick       ./dev test --ci          at its quick size, with AddressSanitizer and UndefinedBehaviorSanitizer
+#            ci          ./dev test --ci          at its quick size, optimized
+#            slow        ./dev test --long        as `quick`, for tests that CI has no time for
 #            long        ./dev test --long        at its full size, optimized
 #            threads     ./dev test --long        at its quick size, with ThreadSanitizer
 #            sanitized   ./dev campaign release   at its full size, with the sanitizers of `quick`
 #            extended    ./dev campaign release   at its full size, optimized
 #            planted     ./dev campaign release   a planted bug, optimized
 #            upgrades    ./dev campaign release   once more, with the servers of older releases
-#            A quick test that has a larger size is also in `long` and `sanitized`, unless it is in `extended`. The mark #threads
-#            in its source adds `threads`, and PL_PREVIOUS adds `upgrades`.
+#            A test's source changes its groups:
+#            - With a larger size, a test of `core`, `quick` or `slow` is also in `long` and `sanitized`, unless it is in `extended`.
+#            - With a larger size or PL_PREVIOUS, a test of `ci` moves to `long`, unless its row names both.
+#            - If it uses Python, Node.js or lua-cjson, a test of `core` moves to `quick`.
+#            - The mark #threads adds `threads`, and PL_PREVIOUS adds `upgrades`.
 # WEIGHT     the tenths of a core that the queue reserves for it
 # SECONDS    about how long it takes. The longest tests start first. build/logs/times.tsv has the times of the last run
-# DEADLINE   the seconds after which it has failed
+# DEADLINE   the seconds after which it has failed. Slower builds multiply them by PL_TIME_FACTOR
 # ALONE      no other test runs beside it
 # IN_MEMORY  its files are in memory, because a disk that other tests keep busy can stall for longer than an election takes
 # NICE       it only computes, so it runs at the lowest priority
 
 pl_schedule(/ GROUPS quick WEIGHT 4 SECONDS 1 DEADLINE 900)
 
-# Lint starts first, because its results are wanted early. A bare Debian has no lua-language-server.
+# The core tier has only the packages in core_test_packages of ./dev. The rows for crash/ and cluster/ add to it.
+pl_schedule(unit/base/ unit/model/ lua/server/serve_spec lua/server/restart_spec lua/server/curl_spec GROUPS core quick)
+pl_schedule(lua/data/ lua/scripts/ GROUPS core slow)
+
+# Each allocation and each disk call fails in turn.
+pl_schedule(fault/ GROUPS slow SECONDS 10)
+
+# Lint starts first, because its results are wanted early.
 pl_schedule(lint/ SECONDS 1000)
-pl_schedule(lint/lua-language-server GROUPS quick long)
 pl_schedule(lint/clang-tidy-changed GROUPS long NICE WEIGHT 1 DEADLINE 3600)
 pl_schedule(lint/clang-tidy GROUPS extended NICE DEADLINE 3600)
 
-# One process or one server, but too slow for the quick tier.
+# One process or one server, but too slow for CI.
 pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax/
             lua/cli/backup_spec lua/cli/export_spec lua/cli/import_spec lua/cli/offline_backup_spec lua/cli/terminal_spec
-            lua/data/recovery_life_spec lua/repository/examples_spec lua/repository/formats_spec
+            lua/data/recovery_life_spec lua/repository/examples_spec
             lua/scripts/rebuild_spec lua/scripts/trigger_kill_spec lua/server/cache_line_spec lua/server/clients_spec
             lua/server/cold_spec lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long sanitized SECONDS 30)
@@ -39,12 +51,12 @@ pl_schedule(dynamo/copy/ GROUPS long sanitized WEIGHT 2 SECONDS 50 IN_MEMORY)
 pl_schedule(lua/cli/archive_spec SECONDS 30)
 pl_schedule(lua/server/damaged_store_spec SECONDS 30)
 pl_schedule(lua/repository/docs_spec SECONDS 60)
-pl_schedule(lua/scripts/embedding_spec GROUPS quick long)
+pl_schedule(lua/repository/formats_spec GROUPS ci long sanitized SECONDS 30)
 pl_schedule(lua/repository/rocks_spec GROUPS quick extended)
 
 # Tests in C that start threads.
-pl_schedule(unit/base/sleeper_test unit/model/allowance_test
-            unit/storage/store_test unit/storage/journal_threads_test unit/storage/state_threads_test
+pl_schedule(unit/base/sleeper_test unit/model/allowance_test GROUPS core quick threads)
+pl_schedule(unit/storage/store_test unit/storage/journal_threads_test unit/storage/state_threads_test
             unit/node/hot_keys_test unit/node/node_member_test unit/node/node_test unit/node/node_threads_test
             unit/node/replica_set_test unit/daemon/node_peers_test unit/daemon/peers_test unit/daemon/peers_strangers_test
             protocol/http_connection_test protocol/migration_test protocol/forwarding_test protocol/rpc_server_test
@@ -53,11 +65,13 @@ pl_schedule(unit/base/sleeper_test unit/model/allowance_test
 # Several nodes, which mostly wait.
 pl_schedule(lua/cluster/ lua/ring/ lua/regions/ lua/repository/cluster_docs_spec dynamo/cluster/ dynamo/permissions/matrix
             GROUPS long sanitized WEIGHT 2 SECONDS 20 IN_MEMORY)
+pl_schedule(lua/cluster/ lua/ring/ lua/regions/ GROUPS ci sanitized)
 pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/cache_histories dynamo/cluster/follower
             dynamo/cluster/groups dynamo/cluster/regions dynamo/cluster/spare dynamo/permissions/matrix lua/ring/ring_space_spec
             WEIGHT 4 SECONDS 120)
 pl_schedule(dynamo/current/ GROUPS long)
-pl_schedule(compatibility GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
+pl_schedule(compatibility/ GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
+pl_schedule(compatibility/server GROUPS ci)
 
 # It demands progress of eight processes whose TLS handshakes come in bursts. Without spare CPU time, those delay their heartbeats.
 pl_schedule(everything GROUPS long WEIGHT 14 SECONDS 200)
@@ -65,14 +79,15 @@ pl_schedule(everything GROUPS long WEIGHT 14 SECONDS 200)
 # Real nodes under faults. Those that run alone allow no election but the ones that they cause.
 pl_schedule(cluster/ GROUPS long WEIGHT 8 SECONDS 60 IN_MEMORY)
 pl_schedule(cluster/few_kills cluster/few_histories GROUPS quick WEIGHT 4)
+pl_schedule(cluster/few_kills GROUPS core quick)
 pl_schedule(cluster/kills cluster/order cluster/moves disturbed GROUPS long ALONE)
 
 # Simulated clusters and power losses. Their campaigns try many more seeds.
 pl_schedule(simulator/ crash/ GROUPS long WEIGHT 5 SECONDS 10 DEADLINE 1800)
-pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/regions simulator/region_clocks
-            crash/journal_powerloss crash/engine_powerloss
-            GROUPS quick extended)
-pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone GROUPS quick)
+pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/regions simulator/region_clocks GROUPS slow extended)
+pl_schedule(crash/journal_powerloss GROUPS core quick extended)
+pl_schedule(crash/engine_powerloss GROUPS quick extended)
+pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone GROUPS slow)
 pl_schedule(crash/engine_powerloss_concurrent GROUPS sanitized)
 
 # Some of the planted bugs are races, which show sooner when each test has a core.

@@ -99,7 +99,7 @@ describe("the memory for clients #direct", function()
       server.execute("kill -CONT " .. node.pid)
       cluster.wait_until("one is closed", function() return node:read_log():find "over %-%-client%-memory%-mb" end)
       assert.are.equal("OK", connect():ask "PING")
-      if (os.getenv "PL_BUILD" or ""):find "optimized$" then -- the sanitizers keep memory that was freed
+      if (os.getenv "PL_BUILD" or ""):find "release$" then -- the sanitizers keep memory that was freed
         assert.is_true(peak() - before < 100 * MB) -- half of all replies
       end
     end)
