@@ -31,7 +31,7 @@ local MODULES = {
     triggers = { held = { paused = true, run = function() end } } }]],
 }
 
--- The same for the features that are newer than every release.
+-- The same for the features of 0.2.0.
 local NEW_MODULES = {
   ["declared-types"] = [[return { table = "Typed", partition_key = "P:S", attributes = { Tags = "L" } }]],
   ["library-2"] = [[local perilune = require "perilune"
@@ -40,6 +40,7 @@ local NEW_MODULES = {
     migrations = { { name = "keep", raw = true, run = function() end } } }]],
 }
 local LACKED_MODULES = HAS_FEATURES and NEW_MODULES or MODULES
+local it_with_lacked_modules = release.is_before(PREVIOUS, "0.2.0") and it or function() end
 
 -- With a rate of 1, a rebuild stops after about 150 items.
 local function write_marks(folder, mark, rate)
@@ -186,11 +187,14 @@ describe("a cluster of the previous release #long", function()
   it_with_features("enables the features that both releases have, and can still go back", function()
     restart("n1", true)
     cluster.lead "n1"
+    local also_shared = release.is_before(PREVIOUS, "0.2.0") and {} or NEW_MODULES
     for feature in pairs(MODULES) do write_module(feature) end
+    for feature in pairs(also_shared) do write_module(feature) end
     assert.are.equal("OK\n", (nodes.n1:shell("-c", "RELOAD")))
     cluster.must 'PUT Things {"P":"raw"} RAW'
     for _, name in ipairs(NAMES) do
       for feature in pairs(MODULES) do wait_for_feature(name, feature) end
+      for feature in pairs(also_shared) do wait_for_feature(name, feature) end
       wait_for_feature(name, "raw-writes")
     end
     restart("n1", false)
@@ -263,7 +267,7 @@ describe("a cluster of the previous release #long", function()
     wait_for_feature("n4", "raw-writes")
   end)
 
-  it("refuses modules that an older node could not run, whichever node leads", function()
+  it_with_lacked_modules("refuses modules that an older node could not run, whichever node leads", function()
     restart("n1", true)
     restart("n2", true)
     for _, leader in ipairs { "n1", "n3" } do

@@ -3,6 +3,7 @@ local cluster = require "cluster"
 local line_client = require "line_client"
 local markdown = require "markdown"
 local recovery = require "recovery"
+local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -226,11 +227,15 @@ describe("shared locks in a ring", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then pending "it needs PL_PREVIOUS_RING" end
     found({ ["accounts.lua"] = BANK }, 2, 2, { n2 = previous })
-    cluster.wait_until("the calls have contended", function()
-      pay_all()
-      return cluster.ask("n1", "STATS").lock_waits > 200
-    end)
-    assert.are.equal(0, shared_adds "n1")
+    if release.is_before(previous, "0.2.0") then
+      cluster.wait_until("the calls have contended", function()
+        pay_all()
+        return cluster.ask("n1", "STATS").lock_waits > 200
+      end)
+      assert.are.equal(0, shared_adds "n1")
+    else
+      pay_until_shared() -- that release has shared locks, so nothing waits
+    end
     expect_payments()
     cluster.stop "n2"
     ring.programs.n2 = nil
