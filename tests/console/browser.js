@@ -18,7 +18,7 @@ const require = createRequire(new URL("../dynamo/", import.meta.url));
 const { PATH = "", PL_CONSOLE, PL_PROXY, PL_SCREENSHOTS, PL_STRICT } = process.env;
 
 const CHROMIUM = PATH.split(delimiter).map((folder) => join(folder, "chromium")).find(existsSync);
-const PATIENCE_MS = Number(process.env.PL_PATIENCE_MS ?? 120_000);
+const PATIENCE_MS = Number(process.env.PL_PATIENCE_MS ?? 120_000 * Number(process.env.PL_TIME_FACTOR ?? 1));
 const WIDE = { width: 1280, height: 800 }, NARROW = { width: 390, height: 800 };
 // The name foreign.test stands for another site. It is on loopback too, and no other name resolves.
 const HOSTS = "MAP foreign.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1";

@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises";
 import { inspect } from "node:util";
 import { openLine } from "./line.js";
 
-const DEADLINE_MS = 120_000; // even a very busy machine meets it
+const DEADLINE_MS = 120_000 * Number(process.env.PL_TIME_FACTOR ?? 1); // even a very busy machine meets it
 const SHOWN_LINES = 40;
 
 /** @type {Set<string[]>} what each server has printed, unless it has ended without an error */

@@ -1,6 +1,6 @@
 --- `for _ in polling() do ... end` repeats its body, with pauses, until a deadline that even a very busy machine meets.
 -- The body returns or breaks when its condition holds, and the code after the loop reports the failure.
-local DEADLINE_S = 120
+local DEADLINE_S = 120 * (os.getenv "PL_TIME_FACTOR" or 1)
 
 return function()
   local deadline, round = os.time() + DEADLINE_S, 0

@@ -7,6 +7,8 @@ server.__index = server
 
 local program = assert(os.getenv("PL_BUILD"), "PL_BUILD must name a build's folder: see tests/README.md") .. "/perilune"
 
+local COMMAND_DEADLINE_S = tostring(60 * (os.getenv "PL_TIME_FACTOR" or 1))
+
 --- The program's own path, for those who write scripts around it.
 server.program = program
 
@@ -38,7 +40,7 @@ end
 
 --- Run `perilune WORD...` to its end. One that should have ended and serves instead is stopped (code 124).
 function server.run(...)
-  return server.execute(command_line({ "timeout", "60", program, ... }))
+  return server.execute(command_line({ "timeout", COMMAND_DEADLINE_S, program, ... }))
 end
 
 --- Stop processes with SIGSTOP. `kill` returns before their threads have stopped, and one could still answer a request.
@@ -289,7 +291,7 @@ end
 --- `perilune shell WORD...`, connected to this server. PL_SHELL names a program that starts more quickly.
 function server:shell(...)
   local shell = os.getenv "PL_SHELL" or program
-  return server.execute(command_line { "timeout", "60", shell, "shell", "--connect", self.address, ... })
+  return server.execute(command_line { "timeout", COMMAND_DEADLINE_S, shell, "shell", "--connect", self.address, ... })
 end
 
 --- The names of the tables, from the start lines. Those of a spare have none.

@@ -14,7 +14,7 @@ import sys
 import termios
 import time
 
-PATIENCE_S = 60
+PATIENCE_S = 60 * int(os.environ.get("PL_TIME_FACTOR", 1))
 columns, lines, steps, *command = sys.argv[1:]
 
 

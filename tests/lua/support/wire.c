@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -57,7 +58,8 @@ static int push_file(lua_State *L, int fd, const char *mode, lua_CFunction close
 static int open_socket(const char *host, const char *port)
 {
     struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *found = NULL;
-    struct timeval patience = { .tv_sec = PATIENCE_S };
+    const char *factor = getenv("PL_TIME_FACTOR");
+    struct timeval patience = { .tv_sec = PATIENCE_S * (factor != NULL ? atol(factor) : 1) };
     int fd = -1, one = 1;
 
     if (getaddrinfo(host, port, &hints, &found) != 0)

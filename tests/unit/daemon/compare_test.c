@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 /* Node 1 compares its replica with that of node 2. Both stay connected, but frames are lost, or a read is slow. */
-enum { ACTION_OFFSET = 9, PATIENCE_MS = 30000 };
+enum { ACTION_OFFSET = 9 };
 
 /* It also stands for the node's engine and links. */
 static struct side {
@@ -60,7 +60,7 @@ void __wrap_pl_digest_serve(struct pl_node *node, const struct pl_digest_request
     if (request->action != PL_DIGEST_READ || node != sides[1].neighbours.node)
         return;
     wire.reads++;
-    for (int ms = 0; ms < PATIENCE_MS && wire.requests < wire.read_until; ms++)
+    for (int ms = 0; ms < test_patience_ms() && wire.requests < wire.read_until; ms++)
         usleep(1000);
 }
 

@@ -8,7 +8,7 @@
 #include <signal.h>
 #include <unistd.h>
 
-enum { NODES = 3, PATIENCE_MS = 30000, ITEMS = 60 };
+enum { NODES = 3, ITEMS = 60 };
 
 struct member {
     struct rig rig;
@@ -123,7 +123,7 @@ static void member_init(struct member *m, uint8_t number)
 /* Ask one after the other, until one that leads has answered. */
 static struct member *must(struct member *all, const char *line)
 {
-    for (int waited_ms = 0; waited_ms < PATIENCE_MS; waited_ms += 5) {
+    for (int waited_ms = 0; waited_ms < test_patience_ms(); waited_ms += 5) {
         for (int i = 0; i < NODES; i++) {
             int rc = all[i].up ? rig_ask(&all[i].rig, line) : PL_ENOTLEADER;
 
@@ -153,7 +153,7 @@ static void wait_until_it_has_all(struct member *m)
     for (int i = 0, waited_ms = 0; i < ITEMS; i++) {
         snprintf(line, sizeof line, "GET Things {\"P\":\"%d\"}", i);
         while (rig_ask(&m->rig, line) != 0 || !m->rig.op.reply.has_item) {
-            CHECK_MSG(waited_ms < PATIENCE_MS, "node %u lacks item %d", m->options.number, i);
+            CHECK_MSG(waited_ms < test_patience_ms(), "node %u lacks item %d", m->options.number, i);
             usleep(5000);
             waited_ms += 5;
         }
@@ -210,7 +210,7 @@ static void wait_for_votes(struct member *all, int count)
     uint32_t voters = 0;
 
     for (int waited_ms = 0; voters != NODES; waited_ms += 20) {
-        CHECK_MSG(waited_ms < PATIENCE_MS, "%u voters", voters);
+        CHECK_MSG(waited_ms < test_patience_ms(), "%u voters", voters);
         for (int i = 0; i < count; i++)
             heed_others(&all[i]);
         usleep(20000);

@@ -13,7 +13,7 @@
  * Two nodes meet while allocations fail, on whatever thread and in OpenSSL too: from the n-th on, a few of them. It costs
  * time, and nothing else: they are connected in the end, and messages arrive.
  */
-enum { PATIENCE_MS = 20000, HEARTBEAT_MS = 5 };
+enum { HEARTBEAT_MS = 5 };
 
 static atomic_long allocations, fail_from = LONG_MAX, fail_count;
 
@@ -92,7 +92,7 @@ static bool try_to_meet(long from, long count, bool secret)
     start(&b);
     while (pl_peers_dial(a.peers, pl_peers_address(b.peers)) != 0)
         continue;
-    for (; waited_ms < PATIENCE_MS && (atomic_load(&a.count) == 0 || atomic_load(&b.count) == 0);
+    for (; waited_ms < test_patience_ms() && (atomic_load(&a.count) == 0 || atomic_load(&b.count) == 0);
          waited_ms += 2) {
         say_something(&a, 2);
         say_something(&b, 1);
@@ -101,7 +101,7 @@ static bool try_to_meet(long from, long count, bool secret)
     atomic_store(&fail_from, LONG_MAX);
     pl_peers_stop(a.peers);
     pl_peers_stop(b.peers);
-    CHECK_MSG(waited_ms < PATIENCE_MS, "%ld allocations from the %ldth on", count, from);
+    CHECK_MSG(waited_ms < test_patience_ms(), "%ld allocations from the %ldth on", count, from);
     return atomic_load(&allocations) > from && from < 6000;
 }
 

@@ -8,8 +8,6 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-enum { PATIENCE_MS = 20000 };
-
 /* One node: its links, and what came by them. */
 struct member {
     struct pl_peers *peers;
@@ -141,7 +139,7 @@ static bool is_connected(struct member *member, uint16_t node)
 /* Until the condition holds; it is false when that takes too long. */
 #define WAIT_UNTIL(condition)                                                                                \
     do {                                                                                                     \
-        for (int waited_ms = 0; waited_ms < PATIENCE_MS && !(condition); waited_ms += 5)                     \
+        for (int waited_ms = 0; waited_ms < test_patience_ms() && !(condition); waited_ms += 5)              \
             usleep(5000);                                                                                    \
         CHECK(condition);                                                                                    \
     } while (0)
@@ -300,7 +298,7 @@ static atomic_bool holds_hellos;
 static int admit_when_let(void *state, const struct pl_hello *hello, struct pl_reason *why)
 {
     (void)state, (void)why;
-    for (int ms = 0; ms < PATIENCE_MS && hello->use == PL_LINK_CONSENSUS && atomic_load(&holds_hellos);
+    for (int ms = 0; ms < test_patience_ms() && hello->use == PL_LINK_CONSENSUS && atomic_load(&holds_hellos);
          ms += 5)
         usleep(5000);
     return 0;

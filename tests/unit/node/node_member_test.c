@@ -192,7 +192,7 @@ static struct member *named_in(struct cluster *c, const char *sentence)
 /* Ask as a client does that follows refusals. Returns who has answered: with `rc`. */
 static struct member *ask(struct cluster *c, const char *line, int *rc)
 {
-    uint64_t until = now_ms() + PATIENCE_MS;
+    uint64_t until = now_ms() + (uint64_t)test_patience_ms();
     struct member *at = NULL;
 
     for (uint32_t i = 0; now_ms() < until; i++) {
@@ -235,7 +235,7 @@ static bool holds(struct member *m, const char *key)
 
 static void wait_until_it_holds(struct member *m, const char *key)
 {
-    uint64_t until = now_ms() + PATIENCE_MS;
+    uint64_t until = now_ms() + (uint64_t)test_patience_ms();
 
     while (!holds(m, key)) {
         CHECK_MSG(now_ms() < until, "node %u has no %s", m->options.number, key);
@@ -405,7 +405,7 @@ static void who_ends_hands_over_first(void)
     cluster_start(&c, NULL);
     leader = create_things(&c);
     other = &c.members[leader->options.number % NODES];
-    until = now_ms() + PATIENCE_MS;
+    until = now_ms() + (uint64_t)test_patience_ms();
     while (leader_known_to(other) != leader->options.number && now_ms() < until)
         pause_ms(5);
     pl_node_leave(leader->rig.node);
@@ -428,7 +428,7 @@ static void who_is_alone_does_not_wait_for_an_heir(void)
     member_up(m);
     while (rig_ask(&m->rig, "CREATE Things {\"partition_key\":\"P:S\"}") == PL_ENOTLEADER)
         pause_ms(5);
-    until = now_ms() + PATIENCE_MS;
+    until = now_ms() + (uint64_t)test_patience_ms();
     while (!pl_driver_leave(m->rig.node->host->replica->driver))
         CHECK_MSG(now_ms() < until, "it still waits for an heir");
     member_down(m);
@@ -469,7 +469,7 @@ static int times_told(struct cluster *c, const char *id)
 
 static void wait_until_told(struct cluster *c, const char *id)
 {
-    uint64_t until = now_ms() + PATIENCE_MS;
+    uint64_t until = now_ms() + (uint64_t)test_patience_ms();
 
     while (times_told(c, id) == 0) {
         CHECK_MSG(now_ms() < until, "the trigger has not seen %s", id);

@@ -3,6 +3,7 @@
 #define PL_TESTS_UNIT_TEST_H
 
 #include <setjmp.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -44,8 +45,17 @@ static int test_pass_count, test_fail_count;
 
 #define RUN(test) test_run(#test, test)
 
+/* Unlike SIG_IGN, a handler is not inherited by the programs that a test starts. */
+static inline void test_ignore_signal(int number)
+{
+    (void)number;
+}
+
 static inline void test_run(const char *name, void (*test)(void))
 {
+    /* As in the server, a write to a closed connection only fails. */
+    if (signal(SIGPIPE, test_ignore_signal) == SIG_IGN)
+        signal(SIGPIPE, SIG_IGN);
     if (setjmp(test_failed) == 0) {
         test();
         test_pass_count++;
@@ -83,6 +93,14 @@ static inline uint64_t test_random(uint64_t *state)
 static inline int test_count(int quick, int full)
 {
     return getenv("PL_QUICK") != NULL ? quick : full;
+}
+
+/** How long a test waits for a state before it fails. Slower builds set PL_TIME_FACTOR. */
+static inline int test_patience_ms(void)
+{
+    const char *factor = getenv("PL_TIME_FACTOR");
+
+    return 30000 * (factor != NULL ? atoi(factor) : 1);
 }
 
 /** The setting `runs_after_bytes`, which a server takes from the same variable. A small one gives runs with tiny pieces. */
