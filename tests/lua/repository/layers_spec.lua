@@ -334,6 +334,21 @@ describe("the folders of server/", function()
     assert.are.equal("", table.concat(long_files(paths, function(path) return read("server/" .. path) end), "\n"))
   end)
 
+  it("define no struct twice, except for two known pairs", function()
+    local first_in, twice = {}, {}
+    for _, path in ipairs((sources())) do
+      for name in read("server/" .. path):gmatch "struct (pl_[%w_]+) {" do
+        twice[name] = first_in[name] and first_in[name] .. " and " .. path
+        first_in[name] = path
+      end
+    end
+    for _, known in ipairs { "pl_lag", "pl_loader" } do
+      assert(twice[known], known .. " is no pair any more")
+      twice[known] = nil
+    end
+    assert.are.same({}, twice)
+  end)
+
   it("link only to what they may see", function()
     local _, folders = sources()
     local wrong, seen = {}, 0

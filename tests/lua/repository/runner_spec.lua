@@ -38,6 +38,12 @@ describe("tests/run", function()
     assert.are.equal(1, code)
   end)
 
+  it("tries other seeds, and names the one that fails", function()
+    local said, code = run("a", "test $PL_SEED != 13", "PL_SEED=10", "--seeds 5")
+    assert.matches("round 3 of 5, with PL_SEED=13\n.*\n2 passed, 1 failed, 0 skipped\n$", said)
+    assert.are.equal(1, code)
+  end)
+
   it("refuses options that it does not understand", function()
     for _, options in ipairs { "--repeat often", "--repeat 0", "--group lost", "--fast" } do
       assert.are.equal(2, select(2, run("a", "true", "", options)), options)
