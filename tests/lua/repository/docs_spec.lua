@@ -10,6 +10,7 @@ local NOT_RUN = {
   ["./dev serve"] = "it builds, and serves until it is stopped",
   ["./dev build sanitize"] = "this test is part of that",
   ["examples/regions/run"] = "it builds, and examples_spec runs it",
+  ["cmake -S . -B build/plain -DCMAKE_INSTALL_PREFIX=/usr/local"] = "it changes the machine",
   ["./dev bench"] = "it takes minutes",
   ["useradd --system --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune"] = "it changes the machine",
   ["systemctl enable --now perilune-backup.timer"] = "it changes the machine",
@@ -330,7 +331,7 @@ for _, folder in ipairs(explained) do
   end)
 end
 
-for path in server.execute("ls examples/*/*.md tests/*.md tests/*/README.md"):gmatch "%S+" do
+for path in server.execute("ls C*.md SECURITY.md examples/*/*.md tests/*.md tests/*/README.md"):gmatch "%S+" do
   describe(path, function() check_links(path, markdown.read(path)) end)
 end
 

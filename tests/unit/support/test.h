@@ -89,7 +89,7 @@ static inline uint64_t test_random(uint64_t *state)
     return x * UINT64_C(0x2545F4914F6CDD1D);
 }
 
-/** How much work a test does: `quick` in the quick tier, which sets PL_QUICK, and otherwise `full`. */
+/** How much work a test does: `quick` if PL_QUICK is set, and otherwise `full`. */
 static inline int test_count(int quick, int full)
 {
     return getenv("PL_QUICK") != NULL ? quick : full;
