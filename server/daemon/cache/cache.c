@@ -16,7 +16,7 @@ enum {
 struct pl_cache_fill {
     struct pl_stripe *stripe;
     struct pl_cache_waiter *waiters, **waiters_end;
-    struct pl_entry pending; /* last, because its key follows it */
+    struct pl_cache_entry pending; /* last, because its key follows it */
 };
 
 /* A key, as the stripes see it at one moment. */
@@ -187,7 +187,7 @@ static bool begin_lookup(const struct pl_cache *cache, const struct pl_cache_key
 /* ---- reads ---- */
 
 /* Another thread may have seen a newer generation than this lookup, and its entry is as good. */
-static bool is_current(const struct pl_entry *entry, const struct lookup *lookup, uint64_t now_ns)
+static bool is_current(const struct pl_cache_entry *entry, const struct lookup *lookup, uint64_t now_ns)
 {
     return entry->generation >= lookup->generation && now_ns < entry->expires_ns;
 }
@@ -204,7 +204,7 @@ const struct pl_cache_value *pl_cache_get(struct pl_cache_thread *thread, const 
                                           uint64_t now_ns)
 {
     const struct pl_cache_value *value = NULL;
-    struct pl_entry *entry;
+    struct pl_cache_entry *entry;
     struct lookup lookup;
 
     if (!begin_lookup(thread->cache, key, now_ns, &lookup))
@@ -222,7 +222,7 @@ const struct pl_cache_value *pl_cache_get(struct pl_cache_thread *thread, const 
 void pl_cache_release(const struct pl_cache_value *value)
 {
     if (value != NULL && value != &no_memory)
-        pl_entry_release(pl_container_of(value, struct pl_entry, value));
+        pl_entry_release(pl_container_of(value, struct pl_cache_entry, value));
 }
 
 static uint64_t not_after(uint64_t expires_ns, const atomic_uint_fast64_t *unsettled_ns, uint64_t now_ns)
@@ -255,8 +255,8 @@ static char *copy_to(char *to, struct pl_bytes bytes)
 }
 
 /* NULL: no memory. */
-static struct pl_entry *begin_fill(struct pl_cache *cache, const struct pl_cache_key *key,
-                                   const struct lookup *lookup, uint64_t now_ns)
+static struct pl_cache_entry *begin_fill(struct pl_cache *cache, const struct pl_cache_key *key,
+                                         const struct lookup *lookup, uint64_t now_ns)
 {
     struct pl_cache_fill *fill = malloc(sizeof *fill + key->parts[0].len + key->parts[1].len);
 
@@ -273,7 +273,7 @@ static struct pl_entry *begin_fill(struct pl_cache *cache, const struct pl_cache
     return &fill->pending;
 }
 
-static void join(struct pl_cache_thread *thread, const struct pl_cache_key *key, struct pl_entry *entry,
+static void join(struct pl_cache_thread *thread, const struct pl_cache_key *key, struct pl_cache_entry *entry,
                  struct pl_cache_waiter *waiter)
 {
     struct pl_cache_fill *fill;
@@ -300,7 +300,7 @@ enum pl_cache_outcome pl_cache_miss(struct pl_cache_thread *thread, const struct
 {
     struct pl_cache *cache = thread->cache;
     enum pl_cache_outcome outcome = PL_CACHE_JOINED;
-    struct pl_entry *entry;
+    struct pl_cache_entry *entry;
     struct lookup lookup;
 
     if (!begin_lookup(cache, key, now_ns, &lookup)) {
@@ -329,7 +329,7 @@ enum pl_cache_outcome pl_cache_miss(struct pl_cache_thread *thread, const struct
 
 bool pl_cache_finish(struct pl_cache_fill *fill, const struct pl_cache_value *value)
 {
-    struct pl_entry *entry = pl_entry_new(&fill->pending, value, NULL);
+    struct pl_cache_entry *entry = pl_entry_new(&fill->pending, value, NULL);
     bool is_wanted;
 
     pthread_mutex_lock(&fill->stripe->lock);

@@ -27,12 +27,12 @@ void pl_segment_release(struct pl_segment *segment)
         free(segment);
 }
 
-struct pl_entry *pl_entry_new(const struct pl_entry *like, const struct pl_cache_value *value,
-                              struct pl_segment *segment)
+struct pl_cache_entry *pl_entry_new(const struct pl_cache_entry *like, const struct pl_cache_value *value,
+                                    struct pl_segment *segment)
 {
     size_t size = pl_entry_size(like, value->bytes.len);
     size_t key_len = (size_t)like->name.lengths[0] + like->name.lengths[1];
-    struct pl_entry *entry =
+    struct pl_cache_entry *entry =
         segment == NULL ? malloc(size) : pl_segment_entry_at(segment, segment->used_bytes);
     char *bytes;
 
@@ -42,12 +42,12 @@ struct pl_entry *pl_entry_new(const struct pl_entry *like, const struct pl_cache
         segment->used_bytes += size;
         atomic_fetch_add_explicit(&segment->references, 1, memory_order_relaxed);
     }
-    *entry = (struct pl_entry){ .value = *value,
-                                .name = like->name,
-                                .generation = like->generation,
-                                .expires_ns = like->expires_ns,
-                                .segment = segment,
-                                .references = 1 };
+    *entry = (struct pl_cache_entry){ .value = *value,
+                                      .name = like->name,
+                                      .generation = like->generation,
+                                      .expires_ns = like->expires_ns,
+                                      .segment = segment,
+                                      .references = 1 };
     bytes = (char *)(entry + 1) + key_len;
     memcpy(entry + 1, like + 1, key_len);
     if (value->bytes.len > 0)
@@ -56,7 +56,7 @@ struct pl_entry *pl_entry_new(const struct pl_entry *like, const struct pl_cache
     return entry;
 }
 
-void pl_entry_release(struct pl_entry *entry)
+void pl_entry_release(struct pl_cache_entry *entry)
 {
     if (atomic_fetch_sub_explicit(&entry->references, 1, memory_order_acq_rel) != 1)
         return;

@@ -21,7 +21,7 @@ struct pl_entry_name {
 };
 
 /** The two parts of the key follow it, and then the value's bytes. */
-struct pl_entry {
+struct pl_cache_entry {
     struct pl_cache_value value;
     struct pl_entry_name name;
     uint64_t generation, expires_ns;
@@ -31,9 +31,9 @@ struct pl_entry {
     /* The stripe's. */
     uint8_t place; /* enum pl_entry_place */
     uint8_t hits;
-    struct pl_entry *next_by_key;
-    struct pl_entry *next_by_scope, **at_by_scope;
-    struct pl_entry *older, *newer;
+    struct pl_cache_entry *next_by_key;
+    struct pl_cache_entry *next_by_scope, **at_by_scope;
+    struct pl_cache_entry *older, *newer;
 };
 
 /** Entries follow it, one after the other. All but `references` is the stripe's. */
@@ -44,31 +44,31 @@ struct pl_segment {
 };
 
 /** A multiple of 8. */
-static inline size_t pl_entry_size(const struct pl_entry *entry, size_t value_len)
+static inline size_t pl_entry_size(const struct pl_cache_entry *entry, size_t value_len)
 {
     return (sizeof *entry + entry->name.lengths[0] + entry->name.lengths[1] + value_len + 7) & ~(size_t)7;
 }
 
-static inline struct pl_entry *pl_segment_entry_at(struct pl_segment *segment, size_t offset)
+static inline struct pl_cache_entry *pl_segment_entry_at(struct pl_segment *segment, size_t offset)
 {
-    return (struct pl_entry *)((char *)(segment + 1) + offset);
+    return (struct pl_cache_entry *)((char *)(segment + 1) + offset);
 }
 
 /**
  * A new entry with one reference, which has the key of `like` and a copy of `value`. It is appended to `segment`, which must have
  * room. Without one it is allocated, and may be NULL.
  */
-struct pl_entry *pl_entry_new(const struct pl_entry *like, const struct pl_cache_value *value,
-                              struct pl_segment *segment);
+struct pl_cache_entry *pl_entry_new(const struct pl_cache_entry *like, const struct pl_cache_value *value,
+                                    struct pl_segment *segment);
 
-static inline const struct pl_cache_value *pl_entry_share(struct pl_entry *entry)
+static inline const struct pl_cache_value *pl_entry_share(struct pl_cache_entry *entry)
 {
     atomic_fetch_add_explicit(&entry->references, 1, memory_order_relaxed);
     return &entry->value;
 }
 
 /** On any thread. */
-void pl_entry_release(struct pl_entry *entry);
+void pl_entry_release(struct pl_cache_entry *entry);
 
 /** With one reference. NULL: no memory. */
 struct pl_segment *pl_segment_new(size_t bytes);

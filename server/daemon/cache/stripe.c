@@ -14,7 +14,7 @@ enum {
 
 /* A ghost stays until another takes its bucket, so there are about as many ghosts as entries. */
 struct pl_stripe_bucket {
-    struct pl_entry *by_key, *by_scope;
+    struct pl_cache_entry *by_key, *by_scope;
     uint32_t ghost;
 };
 
@@ -31,7 +31,8 @@ int pl_stripe_init(struct pl_stripe *stripe, size_t bytes_max, uint64_t seed)
 void pl_stripe_deinit(struct pl_stripe *stripe)
 {
     for (int place = PL_ENTRY_SMALL; place <= PL_ENTRY_MAIN; place++)
-        for (struct pl_entry *entry = stripe->queues[place].oldest, *next; entry != NULL; entry = next) {
+        for (struct pl_cache_entry *entry = stripe->queues[place].oldest, *next; entry != NULL;
+             entry = next) {
             next = entry->newer;
             pl_entry_release(entry);
         }
@@ -56,12 +57,12 @@ static struct pl_stripe_bucket *bucket_of(const struct pl_stripe *stripe, uint64
     return &stripe->buckets[hash & (stripe->bucket_count - 1)];
 }
 
-static uint32_t ghost_of(const struct pl_entry *entry)
+static uint32_t ghost_of(const struct pl_cache_entry *entry)
 {
     return (uint32_t)(entry->name.hash >> 32) | 1;
 }
 
-static bool has_parts(const struct pl_entry *entry, const struct pl_bytes parts[2])
+static bool has_parts(const struct pl_cache_entry *entry, const struct pl_bytes parts[2])
 {
     const char *key = (const char *)(entry + 1);
 
@@ -69,20 +70,21 @@ static bool has_parts(const struct pl_entry *entry, const struct pl_bytes parts[
            (parts[1].len == 0 || memcmp(key + parts[0].len, parts[1].data, parts[1].len) == 0);
 }
 
-struct pl_entry *pl_stripe_find(const struct pl_stripe *stripe, const struct pl_entry_name *name,
-                                const struct pl_bytes parts[2])
+struct pl_cache_entry *pl_stripe_find(const struct pl_stripe *stripe, const struct pl_entry_name *name,
+                                      const struct pl_bytes parts[2])
 {
-    struct pl_entry *entry = bucket_of(stripe, name->hash)->by_key;
+    struct pl_cache_entry *entry = bucket_of(stripe, name->hash)->by_key;
 
     while (entry != NULL && (memcmp(&entry->name, name, sizeof *name) != 0 || !has_parts(entry, parts)))
         entry = entry->next_by_key;
     return entry;
 }
 
-static void link_entry(struct pl_stripe *stripe, struct pl_entry *entry)
+static void link_entry(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
-    struct pl_entry **by_key = &bucket_of(stripe, entry->name.hash)->by_key;
-    struct pl_entry **by_scope = &bucket_of(stripe, pl_scope_hash(entry->name.scope, stripe->seed))->by_scope;
+    struct pl_cache_entry **by_key = &bucket_of(stripe, entry->name.hash)->by_key;
+    struct pl_cache_entry **by_scope =
+        &bucket_of(stripe, pl_scope_hash(entry->name.scope, stripe->seed))->by_scope;
 
     entry->next_by_key = *by_key;
     *by_key = entry;
@@ -93,9 +95,9 @@ static void link_entry(struct pl_stripe *stripe, struct pl_entry *entry)
     *by_scope = entry;
 }
 
-static void unlink_entry(struct pl_stripe *stripe, struct pl_entry *entry)
+static void unlink_entry(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
-    struct pl_entry **at = &bucket_of(stripe, entry->name.hash)->by_key;
+    struct pl_cache_entry **at = &bucket_of(stripe, entry->name.hash)->by_key;
 
     while (*at != entry)
         at = &(*at)->next_by_key;
@@ -118,7 +120,7 @@ static void resize(struct pl_stripe *stripe, size_t count)
     for (size_t i = 0; i < count; i++)
         buckets[i].ghost = old[i & (old_count - 1)].ghost;
     for (size_t i = 0; i < old_count; i++)
-        for (struct pl_entry *entry = old[i].by_key, *next; entry != NULL; entry = next) {
+        for (struct pl_cache_entry *entry = old[i].by_key, *next; entry != NULL; entry = next) {
             next = entry->next_by_key;
             link_entry(stripe, entry);
         }
@@ -135,12 +137,12 @@ static void fit_tables(struct pl_stripe *stripe)
 
 /* ---- the queues ---- */
 
-static size_t charge_of(struct pl_entry *entry)
+static size_t charge_of(struct pl_cache_entry *entry)
 {
     return entry->segment != NULL ? pl_entry_size(entry, entry->value.bytes.len) : malloc_usable_size(entry);
 }
 
-static void enqueue(struct pl_stripe *stripe, struct pl_entry *entry, enum pl_entry_place place)
+static void enqueue(struct pl_stripe *stripe, struct pl_cache_entry *entry, enum pl_entry_place place)
 {
     struct pl_stripe_queue *queue = &stripe->queues[place];
 
@@ -152,7 +154,7 @@ static void enqueue(struct pl_stripe *stripe, struct pl_entry *entry, enum pl_en
     queue->bytes += charge_of(entry);
 }
 
-static void dequeue(struct pl_stripe *stripe, struct pl_entry *entry)
+static void dequeue(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
     struct pl_stripe_queue *queue = &stripe->queues[entry->place];
 
@@ -161,7 +163,7 @@ static void dequeue(struct pl_stripe *stripe, struct pl_entry *entry)
     queue->bytes -= charge_of(entry);
 }
 
-static void discard(struct pl_stripe *stripe, struct pl_entry *entry)
+static void discard(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
     unlink_entry(stripe, entry);
     dequeue(stripe, entry);
@@ -174,7 +176,7 @@ static void discard(struct pl_stripe *stripe, struct pl_entry *entry)
     pl_entry_release(entry);
 }
 
-void pl_stripe_remove(struct pl_stripe *stripe, struct pl_entry *entry)
+void pl_stripe_remove(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
     if (entry->place == PL_ENTRY_PENDING) {
         unlink_entry(stripe, entry);
@@ -189,7 +191,7 @@ void pl_stripe_remove(struct pl_stripe *stripe, struct pl_entry *entry)
 static bool age(struct pl_stripe *stripe)
 {
     const struct pl_stripe_queue *small = &stripe->queues[PL_ENTRY_SMALL];
-    struct pl_entry *entry = stripe->queues[PL_ENTRY_MAIN].oldest;
+    struct pl_cache_entry *entry = stripe->queues[PL_ENTRY_MAIN].oldest;
     bool is_small = entry == NULL || small->bytes > stripe->bytes_max / SMALL_SHARE;
 
     if (is_small)
@@ -219,7 +221,7 @@ static size_t segment_bytes(const struct pl_stripe *stripe)
 }
 
 /* A copy in a segment. NULL: no memory. */
-static struct pl_entry *pack(struct pl_stripe *stripe, const struct pl_entry *entry)
+static struct pl_cache_entry *pack(struct pl_stripe *stripe, const struct pl_cache_entry *entry)
 {
     struct pl_segment *segment = stripe->segments;
 
@@ -235,10 +237,10 @@ static struct pl_entry *pack(struct pl_stripe *stripe, const struct pl_entry *en
 }
 
 /* The copy takes the entry's place in its queue. Readers keep the original. */
-static void relocate(struct pl_stripe *stripe, struct pl_entry *entry)
+static void relocate(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
     struct pl_stripe_queue *queue = &stripe->queues[entry->place];
-    struct pl_entry *copy = pack(stripe, entry);
+    struct pl_cache_entry *copy = pack(stripe, entry);
 
     if (copy == NULL) {
         discard(stripe, entry);
@@ -267,7 +269,7 @@ static void free_emptiest_segment(struct pl_stripe *stripe)
     segment = *emptiest;
     *emptiest = segment->next;
     for (size_t offset = 0; offset < segment->used_bytes;) {
-        struct pl_entry *entry = pl_segment_entry_at(segment, offset);
+        struct pl_cache_entry *entry = pl_segment_entry_at(segment, offset);
 
         offset += charge_of(entry);
         if (entry->place != PL_ENTRY_REMOVED)
@@ -279,13 +281,13 @@ static void free_emptiest_segment(struct pl_stripe *stripe)
 
 /* ---- adding and invalidating ---- */
 
-void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_entry *entry)
+void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
     entry->place = PL_ENTRY_PENDING;
     link_entry(stripe, entry);
 }
 
-void pl_stripe_store(struct pl_stripe *stripe, struct pl_entry *entry)
+void pl_stripe_store(struct pl_stripe *stripe, struct pl_cache_entry *entry)
 {
     struct pl_stripe_bucket *bucket = bucket_of(stripe, entry->name.hash);
     size_t size = pl_entry_size(entry, entry->value.bytes.len);
@@ -313,9 +315,9 @@ void pl_stripe_store(struct pl_stripe *stripe, struct pl_entry *entry)
 
 void pl_stripe_invalidate(struct pl_stripe *stripe, struct pl_scope scope)
 {
-    struct pl_entry *entry = bucket_of(stripe, pl_scope_hash(scope, stripe->seed))->by_scope;
+    struct pl_cache_entry *entry = bucket_of(stripe, pl_scope_hash(scope, stripe->seed))->by_scope;
 
-    for (struct pl_entry *next; entry != NULL; entry = next) {
+    for (struct pl_cache_entry *next; entry != NULL; entry = next) {
         next = entry->next_by_scope;
         if (memcmp(&entry->name.scope, &scope, sizeof scope) != 0)
             continue;

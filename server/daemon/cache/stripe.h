@@ -22,7 +22,7 @@ struct pl_stripe {
     size_t bucket_count; /* a power of two */
     uint64_t seed;
     struct pl_stripe_queue {
-        struct pl_entry *oldest, *newest;
+        struct pl_cache_entry *oldest, *newest;
         size_t bytes;
     } queues[2];
     struct pl_segment *segments; /* new entries go into the first */
@@ -48,24 +48,24 @@ int pl_stripe_init(struct pl_stripe *stripe, size_t bytes_max, uint64_t seed);
 void pl_stripe_deinit(struct pl_stripe *stripe);
 
 /** A stored or pending entry, or NULL. */
-struct pl_entry *pl_stripe_find(const struct pl_stripe *stripe, const struct pl_entry_name *name,
-                                const struct pl_bytes parts[2]);
+struct pl_cache_entry *pl_stripe_find(const struct pl_stripe *stripe, const struct pl_entry_name *name,
+                                      const struct pl_bytes parts[2]);
 
 /** A pending entry can be found and invalidated. It is not charged, and its memory stays the caller's. */
-void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_entry *entry);
+void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_cache_entry *entry);
 
 /** Keep a copy of an entry that is in no segment, or a reference, unless it is too large. Others are evicted for it. */
-void pl_stripe_store(struct pl_stripe *stripe, struct pl_entry *entry);
+void pl_stripe_store(struct pl_stripe *stripe, struct pl_cache_entry *entry);
 
 /** Remove a stored or pending entry. A stored one leaves a ghost. */
-void pl_stripe_remove(struct pl_stripe *stripe, struct pl_entry *entry);
+void pl_stripe_remove(struct pl_stripe *stripe, struct pl_cache_entry *entry);
 
 void pl_stripe_invalidate(struct pl_stripe *stripe, struct pl_scope scope);
 
 size_t pl_stripe_bytes(const struct pl_stripe *stripe);
 
 /** Note a hit, and take a reference. */
-static inline const struct pl_cache_value *pl_entry_hit(struct pl_entry *entry)
+static inline const struct pl_cache_value *pl_entry_hit(struct pl_cache_entry *entry)
 {
     entry->hits += entry->hits < 3;
     return pl_entry_share(entry);
