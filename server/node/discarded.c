@@ -15,17 +15,13 @@ static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
     int rc = 0;
 
     for (uint32_t partition = 0; rc == 0 && partition < node->partition_count; partition++) {
-        uint64_t positions[PL_PROGRESS_SLOTS_MAX] = { 0 };
-        struct pl_progress progress = { 0 };
+        struct pl_slot_positions positions;
 
         if (pl_ownership_epoch(ownership, partition) == 0)
             continue;
-        for (uint32_t slot = 0; rc == 0 && slot < source->trigger.parallel; slot++) {
-            rc = pl_progress_get(snapshot, (uint16_t)partition, source->trigger.id, (uint8_t)slot, &progress);
-            positions[slot] = progress.sequence;
-        }
+        rc = pl_slot_positions_get(snapshot, (uint16_t)partition, source->trigger.id, &positions);
         if (rc == 0)
-            rc = pl_lag_add(snapshot, source, (uint16_t)partition, positions, lag);
+            rc = pl_lag_add(snapshot, source, (uint16_t)partition, &positions, lag);
         if (lag->records == COUNT_MAX || pl_clock_monotonic_ns(&node->options.clock) > deadline_ns)
             return PL_ELIMIT;
     }

@@ -55,45 +55,22 @@ int pl_backlog_slot(const struct pl_table *table, uint32_t parallel, const struc
     return rc;
 }
 
-/* `*parallel` is the number of slots that the checkpoints were written for. The definition may have changed since. */
-static int read_checkpoints(const struct pl_stream_walk *walk, uint32_t trigger_id, uint64_t *sequences,
-                            uint32_t *parallel)
-{
-    *parallel = 1;
-    for (uint32_t slot = 0; slot < PL_PROGRESS_SLOTS_MAX; slot++) {
-        struct pl_progress progress;
-        int rc = pl_progress_get(walk->snapshot, walk->partition, trigger_id, (uint8_t)slot, &progress);
-
-        if (rc != 0)
-            return rc;
-        if (progress.parallel > PL_PROGRESS_SLOTS_MAX)
-            return PL_ECORRUPT;
-        sequences[slot] = progress.sequence;
-        if (progress.parallel != 0)
-            *parallel = progress.parallel;
-    }
-    return 0;
-}
-
 int pl_backlog_find_first(const struct pl_stream_walk *walk, const struct pl_table *table,
                           const struct pl_trigger *trigger, uint64_t last, struct pl_stream_record *out)
 {
-    uint64_t checkpoints[PL_PROGRESS_SLOTS_MAX], least = UINT64_MAX;
+    struct pl_slot_positions done;
     struct pl_buf scratch = { 0 };
-    uint32_t parallel;
     uint8_t slot;
-    int rc = read_checkpoints(walk, trigger->id, checkpoints, &parallel);
+    int rc = pl_slot_positions_get(walk->snapshot, walk->partition, trigger->id, &done);
 
     if (rc != 0)
         return rc;
-    for (uint32_t i = 0; i < parallel; i++)
-        least = checkpoints[i] < least ? checkpoints[i] : least;
-    for (rc = pl_stream_seek(walk, least + 1, out); rc == 0 && out->sequence <= last;
+    for (rc = pl_stream_seek(walk, pl_slot_positions_least(&done) + 1, out); rc == 0 && out->sequence <= last;
          rc = pl_stream_next(walk, out)) {
         if (!pl_backlog_wants(table->global, trigger, out))
             continue;
-        rc = pl_backlog_slot(table, parallel, out, &scratch, &slot);
-        if (rc != 0 || out->sequence > checkpoints[slot])
+        rc = pl_backlog_slot(table, done.parallel, out, &scratch, &slot);
+        if (rc != 0 || out->sequence > done.sequences[slot])
             break;
     }
     pl_buf_deinit(&scratch);

@@ -42,6 +42,35 @@ int pl_progress_get(struct pl_snapshot *snapshot, uint16_t partition, uint32_t t
     return pl_progress_read(value, out);
 }
 
+int pl_slot_positions_get(struct pl_snapshot *snapshot, uint16_t partition, uint32_t trigger_id,
+                          struct pl_slot_positions *out)
+{
+    out->parallel = 1;
+    for (uint32_t slot = 0; slot < PL_PROGRESS_SLOTS_MAX; slot++) {
+        struct pl_progress progress;
+        int rc = pl_progress_get(snapshot, partition, trigger_id, (uint8_t)slot, &progress);
+
+        if (rc != 0)
+            return rc;
+        if (progress.parallel > PL_PROGRESS_SLOTS_MAX)
+            return PL_ECORRUPT;
+        out->sequences[slot] = progress.sequence;
+        if (progress.parallel != 0)
+            out->parallel = progress.parallel;
+    }
+    return 0;
+}
+
+uint64_t pl_slot_positions_least(const struct pl_slot_positions *positions)
+{
+    uint64_t least = UINT64_MAX;
+
+    for (uint32_t i = 0; i < positions->parallel; i++)
+        if (positions->sequences[i] < least)
+            least = positions->sequences[i];
+    return least;
+}
+
 void pl_progress_put(struct pl_buf *change, uint16_t partition, uint32_t trigger_id, uint8_t slot,
                      const struct pl_progress *progress)
 {

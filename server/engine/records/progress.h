@@ -36,6 +36,17 @@ int pl_progress_read(struct pl_bytes value, struct pl_progress *out);
 int pl_progress_get(struct pl_snapshot *snapshot, uint16_t partition, uint32_t trigger_id, uint8_t slot,
                     struct pl_progress *out);
 
+/** Where all slots of a partition stand. Their number may be that of an earlier definition of the trigger. */
+struct pl_slot_positions {
+    uint32_t parallel;
+    uint64_t sequences[PL_PROGRESS_SLOTS_MAX];
+};
+
+/** The applied positions. Without any record there is one slot, at the beginning. PL_ECORRUPT, PL_EIO. */
+int pl_slot_positions_get(struct pl_snapshot *snapshot, uint16_t partition, uint32_t trigger_id,
+                          struct pl_slot_positions *out);
+uint64_t pl_slot_positions_least(const struct pl_slot_positions *positions);
+
 /** Append the effect that sets a slot's record or, with NULL, removes it. */
 void pl_progress_put(struct pl_buf *change, uint16_t partition, uint32_t trigger_id, uint8_t slot,
                      const struct pl_progress *progress);

@@ -1,26 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/lag.h"
 
-static uint64_t least(const uint64_t *positions, uint32_t count)
-{
-    uint64_t found = positions[0];
-
-    for (uint32_t i = 1; i < count; i++)
-        if (positions[i] < found)
-            found = positions[i];
-    return found;
-}
-
 static int count_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
-                        const uint64_t *positions, struct pl_buf *scratch, struct pl_lag *lag)
+                        const struct pl_slot_positions *positions, struct pl_buf *scratch, struct pl_lag *lag)
 {
     uint8_t slot;
     int rc = 0;
 
     if (!pl_backlog_wants(source->table->global, &source->trigger, record))
         return 0;
-    rc = pl_backlog_slot(source->table, source->trigger.parallel, record, scratch, &slot);
-    if (rc != 0 || record->sequence <= positions[slot])
+    rc = pl_backlog_slot(source->table, positions->parallel, record, scratch, &slot);
+    if (rc != 0 || record->sequence <= positions->sequences[slot])
         return rc;
     lag->records++;
     if (lag->oldest_ms == 0 || record->at_ms < lag->oldest_ms)
@@ -41,14 +31,14 @@ static int estimate_rest(const struct pl_stream_walk *walk, uint64_t first, uint
 }
 
 int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *source, uint16_t partition,
-               const uint64_t positions[PL_PROGRESS_SLOTS_MAX], struct pl_lag *lag)
+               const struct pl_slot_positions *positions, struct pl_lag *lag)
 {
     struct pl_stream_walk walk = { .snapshot = snapshot,
                                    .stream_id = source->table->stream_id,
                                    .partition = partition };
     struct pl_stream_record record;
     struct pl_buf scratch = { 0 };
-    int rc = pl_stream_seek(&walk, least(positions, source->trigger.parallel) + 1, &record);
+    int rc = pl_stream_seek(&walk, pl_slot_positions_least(positions) + 1, &record);
     uint64_t first = rc == 0 ? record.sequence : 0, before = lag->records;
 
     while (rc == 0 && lag->records < lag->records_max) {

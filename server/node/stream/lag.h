@@ -14,11 +14,11 @@ struct pl_lag {
 };
 
 /**
- * Add the records of one partition that the trigger of `source` has not handled. `positions` has one position
- * for each slot. The snapshot must be renewed, and have no other walk. PL_ENOMEM, PL_ECORRUPT, PL_EIO: the
+ * Add the records of one partition that the trigger of `source` has not handled.
+ * The snapshot must be renewed, and have no other walk. PL_ENOMEM, PL_ECORRUPT, PL_EIO: the
  * count is incomplete.
  */
 int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *source, uint16_t partition,
-               const uint64_t positions[PL_PROGRESS_SLOTS_MAX], struct pl_lag *lag);
+               const struct pl_slot_positions *positions, struct pl_lag *lag);
 
 #endif

@@ -25,6 +25,9 @@ struct place {
     uint64_t due_ns;               /* of loading */
     uint32_t turn_slot;            /* where the next search begins */
     uint32_t epoch;                /* of its lanes */
+    uint32_t parallel;             /* the trigger's, or that of its earlier definition */
+    bool is_level; /* the old slots have ended at `level`, and the next loading replaces them */
+    uint64_t level;
 };
 
 struct pl_schedule_entry {
@@ -76,9 +79,9 @@ void pl_schedule_own(struct pl_schedule *schedule, const struct pl_ownership *ow
 
 /* ---- entries ---------------------------------------------------------------------------------------- */
 
-static void free_place(struct pl_trigger_budget *budget, struct place *place, uint32_t parallel)
+static void free_place(struct pl_trigger_budget *budget, struct place *place)
 {
-    for (uint32_t i = 0; place->slots != NULL && i < parallel; i++) {
+    for (uint32_t i = 0; place->slots != NULL && i < place->parallel; i++) {
         atomic_fetch_sub(&budget->held_bytes, place->slots[i].lane.charged_bytes);
         pl_lane_deinit(&place->slots[i].lane.lane);
     }
@@ -96,7 +99,7 @@ static void free_entry(struct pl_schedule *schedule, struct pl_schedule_entry *e
     *at = entry->next;
     schedule->run_turn = schedule->deliver_turn = NULL;
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)
-        free_place(entry->source.budget, &entry->places[p], entry->source.trigger.parallel);
+        free_place(entry->source.budget, &entry->places[p]);
     pl_table_unref(entry->source.table);
     free(entry);
 }
@@ -149,19 +152,20 @@ static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *fro
 }
 
 /* A changed trigger must not get the records that it has passed before the change, even if no checkpoint says so yet. */
-static int inherit_place(struct place *place, const struct place *before, uint16_t partition,
-                         uint32_t parallel)
+static int inherit_place(struct place *place, const struct place *before, uint16_t partition)
 {
     if (before->slots == NULL)
         return 0;
-    place->slots = calloc(parallel, sizeof *place->slots);
+    place->slots = calloc(before->parallel, sizeof *place->slots);
     if (place->slots == NULL)
         return PL_ENOMEM;
     place->epoch = before->epoch;
-    for (uint32_t i = 0; i < parallel; i++)
+    place->parallel = before->parallel;
+    for (uint32_t i = 0; i < place->parallel; i++)
         place->slots[i] = (struct slot){
             .lane = { .partition = partition,
                       .slot = (uint8_t)i,
+                      .parallel = (uint8_t)place->parallel,
                       .epoch = place->epoch,
                       .passed = before->slots[i].position },
             .last = PL_LANE_READ,
@@ -173,14 +177,11 @@ static int inherit_place(struct place *place, const struct place *before, uint16
 static int inherit(const struct pl_schedule *schedule, struct pl_schedule_entry *entry,
                    struct pl_schedule_entry *before)
 {
-    uint32_t parallel = entry->source.trigger.parallel;
     int rc = 0;
 
     copy_stats(&entry->stats, &before->stats);
-    if (parallel != before->source.trigger.parallel)
-        return 0;
     for (uint32_t p = 0; p < schedule->options.partition_count && rc == 0; p++)
-        rc = inherit_place(&entry->places[p], &before->places[p], (uint16_t)p, parallel);
+        rc = inherit_place(&entry->places[p], &before->places[p], (uint16_t)p);
     return rc;
 }
 
@@ -308,25 +309,27 @@ static bool take_loading(struct pl_schedule_entry *entry, uint32_t partition, ui
         note_due(due_ns, place->due_ns);
         return false;
     }
-    place->fresh = calloc(entry->source.trigger.parallel, sizeof *place->fresh);
+    place->fresh = calloc(PL_PROGRESS_SLOTS_MAX, sizeof *place->fresh);
     if (place->fresh == NULL) {
         place->due_ns = now_ns + RELOAD_PAUSE_MS * UINT64_C(1000000);
         note_due(due_ns, place->due_ns);
         return false;
     }
-    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
-        place->fresh[i].epoch = place->epoch;
+    for (uint32_t i = 0; i < PL_PROGRESS_SLOTS_MAX; i++)
+        place->fresh[i] = (struct pl_trigger_lane){ .epoch = place->epoch,
+                                                    .passed = place->level,
+                                                    .replaces_slots = place->is_level };
     out->lanes = place->fresh;
     return true;
 }
 
-static bool take_lane(struct pl_schedule_entry *entry, struct place *place, uint64_t trims, uint64_t now_ns,
-                      struct pl_schedule_task *out, uint64_t *due_ns)
+static bool take_lane(struct place *place, uint64_t trims, uint64_t now_ns, struct pl_schedule_task *out,
+                      uint64_t *due_ns)
 {
-    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++) {
+    for (uint32_t i = 0; i < place->parallel; i++) {
         struct slot *slot = &place->slots[place->turn_slot];
 
-        if (++place->turn_slot == entry->source.trigger.parallel)
+        if (++place->turn_slot == place->parallel)
             place->turn_slot = 0;
         if (!is_ready(slot, out->applied, trims, now_ns, due_ns))
             continue;
@@ -342,14 +345,37 @@ static bool take_lane(struct pl_schedule_entry *entry, struct place *place, uint
 /* End the lanes of an earlier epoch. False: a task still has one. */
 static bool renew_place(struct pl_schedule_entry *entry, struct place *place, uint32_t epoch)
 {
-    for (uint32_t i = 0; place->slots != NULL && i < entry->source.trigger.parallel; i++)
+    for (uint32_t i = 0; place->slots != NULL && i < place->parallel; i++)
         if (place->slots[i].busy)
             return false;
     if (place->fresh != NULL)
         return false;
-    free_place(entry->source.budget, place, entry->source.trigger.parallel);
+    free_place(entry->source.budget, place);
     *place = (struct place){ .epoch = epoch };
     return true;
+}
+
+/* Bring the slots of an earlier `parallel` to one position by changing `*applied`, and end them when they are there. */
+static void level_slots(struct pl_schedule_entry *entry, struct place *place, uint64_t *applied)
+{
+    bool is_level = true, has_paused = false;
+    uint64_t foremost = 0;
+
+    for (uint32_t i = 0; i < place->parallel; i++)
+        if (place->slots[i].position > foremost)
+            foremost = place->slots[i].position;
+    for (uint32_t i = 0; i < place->parallel; i++) {
+        const struct slot *slot = &place->slots[i];
+
+        is_level = is_level && !slot->busy && slot->lane.loaded && slot->position == foremost;
+        has_paused = has_paused || slot->paused;
+    }
+    if (is_level) {
+        free_place(entry->source.budget, place);
+        *place = (struct place){ .epoch = place->epoch, .is_level = true, .level = foremost };
+    } else if (!has_paused) {
+        *applied = foremost;
+    }
 }
 
 static bool take_at(struct pl_schedule *schedule, struct pl_schedule_entry *entry, uint32_t partition,
@@ -367,15 +393,17 @@ static bool take_at(struct pl_schedule *schedule, struct pl_schedule_entry *entr
                                       .partition = (uint16_t)partition };
     out->applied = pl_sequences_applied_of(schedule->options.sequences, (uint16_t)partition,
                                            entry->source.table->stream_id);
+    if (place->slots != NULL && place->parallel != entry->source.trigger.parallel)
+        level_slots(entry, place, &out->applied);
     taken = place->slots == NULL ? take_loading(entry, partition, out->applied, now_ns, out, due_ns)
-                                 : take_lane(entry, place, trims, now_ns, out, due_ns);
+                                 : take_lane(place, trims, now_ns, out, due_ns);
     entry->held += taken;
     entry->taken += taken;
     return taken;
 }
 
-/* A changed trigger waits for its predecessor's deliveries, which could otherwise arrive after later records. */
-static bool follows_delivery(const struct pl_schedule_entry *entry)
+/* A changed trigger waits for its predecessor's steps. It would otherwise run their records too, or deliver later ones first. */
+static bool awaits_predecessor(const struct pl_schedule_entry *entry)
 {
     for (const struct pl_schedule_entry *older = entry->next; older != NULL; older = older->next)
         if (older->source.trigger.id == entry->source.trigger.id && older->taken > 0)
@@ -399,7 +427,7 @@ static bool may_take(const struct pl_schedule *schedule, const struct pl_schedul
 {
     if (entry->retired || entry->source.trigger.paused || entry->source.trigger.deliver != deliver)
         return false;
-    return !deliver || (may_add_delivery(schedule, entry) && !follows_delivery(entry));
+    return (!deliver || may_add_delivery(schedule, entry)) && !awaits_predecessor(entry);
 }
 
 /* Each trigger remembers its next partition, so one that often hits its limit still serves all of them. */
@@ -462,16 +490,12 @@ static void note_state(struct slot *slot)
     slot->paused = lane->pauses > 0;
 }
 
-static struct slot *slots_of(const struct pl_schedule_entry *entry)
+static void end_loading(struct place *place, int rc, uint64_t now_ns)
 {
-    return calloc(entry->source.trigger.parallel, sizeof(struct slot));
-}
+    struct slot *slots = rc == 0 ? calloc(place->fresh->parallel, sizeof *slots) : NULL;
 
-static void end_loading(struct pl_schedule_entry *entry, struct place *place, int rc, uint64_t now_ns)
-{
-    struct slot *slots = rc == 0 ? slots_of(entry) : NULL;
-
-    for (uint32_t i = 0; slots != NULL && i < entry->source.trigger.parallel; i++) {
+    place->parallel = place->fresh->parallel;
+    for (uint32_t i = 0; slots != NULL && i < place->parallel; i++) {
         slots[i].lane = place->fresh[i];
         slots[i].last = PL_LANE_READ;
         note_state(&slots[i]);
@@ -483,11 +507,13 @@ static void end_loading(struct pl_schedule_entry *entry, struct place *place, in
     place->fresh = NULL;
 }
 
-void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
+bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
                            enum pl_lane_step step, uint64_t now_ns)
 {
+    bool is_retired = task->entry->retired;
+
     if (task->lanes != NULL) {
-        end_loading(task->entry, &task->entry->places[task->partition], rc, now_ns);
+        end_loading(&task->entry->places[task->partition], rc, now_ns);
     } else {
         struct slot *slot = pl_container_of(task->lane, struct slot, lane);
 
@@ -504,6 +530,7 @@ void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedul
     task->entry->taken--;
     task->entry->quiet_until_ns = 0;
     release(schedule, task->entry);
+    return is_retired;
 }
 
 static bool save_entry(const struct pl_schedule *schedule, struct pl_schedule_entry *entry,
@@ -514,7 +541,7 @@ static bool save_entry(const struct pl_schedule *schedule, struct pl_schedule_en
 
         if (place->slots == NULL || place->epoch != schedule->epochs[p])
             continue;
-        for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
+        for (uint32_t i = 0; i < place->parallel; i++)
             if (pl_clock_monotonic_ns(&context->clock) >= deadline_ns ||
                 pl_trigger_save(context, &entry->source, &place->slots[i].lane) != 0)
                 return false;
@@ -548,25 +575,26 @@ void pl_schedule_release(struct pl_schedule *schedule, struct pl_schedule_entry 
     release(schedule, entry);
 }
 
-static uint64_t count_paused(const struct place *place, uint32_t parallel)
+static uint64_t count_paused(const struct place *place)
 {
     uint64_t paused = 0;
 
-    for (uint32_t i = 0; place->slots != NULL && i < parallel; i++)
+    for (uint32_t i = 0; place->slots != NULL && i < place->parallel; i++)
         paused += place->slots[i].paused;
     return paused;
 }
 
 bool pl_schedule_positions(struct pl_schedule *schedule, uint32_t trigger_id, uint16_t partition,
-                           uint64_t positions[PL_PROGRESS_SLOTS_MAX])
+                           struct pl_slot_positions *positions)
 {
     struct pl_schedule_entry *entry = find(schedule, trigger_id);
     const struct place *place = entry == NULL ? NULL : &entry->places[partition];
 
     if (place == NULL || place->slots == NULL || place->epoch != schedule->epochs[partition])
         return false;
-    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
-        positions[i] = place->slots[i].position;
+    positions->parallel = place->parallel;
+    for (uint32_t i = 0; i < place->parallel; i++)
+        positions->sequences[i] = place->slots[i].position;
     return true;
 }
 
@@ -583,6 +611,6 @@ bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struc
                                         .failures = atomic_load(&entry->stats.failures),
                                         .dead_letters = atomic_load(&entry->stats.dead_letters) };
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)
-        out->waiting += count_paused(&entry->places[p], entry->source.trigger.parallel);
+        out->waiting += count_paused(&entry->places[p]);
     return true;
 }

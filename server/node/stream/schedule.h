@@ -14,6 +14,9 @@
  *     learn ─▸ take ─▸ (a step, unlocked) ─▸ give back ─▸ take ─▸ ...   until nothing is ready before `due_ns`
  *
  * Lanes take turns, so a lane that always has more to do delays the others by one step at most.
+ *
+ * After a change of `parallel`, a partition keeps its old slots until they all stand at one position, because new slots could
+ * not tell which records are done. Meanwhile no lane reads beyond the foremost one, unless a lane waits for a retry.
  */
 struct pl_schedule;
 
@@ -48,8 +51,8 @@ struct pl_schedule_task {
     struct pl_schedule_entry *entry;
     const struct pl_trigger_source *source;
     uint16_t partition;
-    uint64_t applied;              /* as of now */
-    struct pl_trigger_lane *lanes; /* to load: as many as `parallel`; NULL: the task is a step */
+    uint64_t applied;              /* how far the lane may read */
+    struct pl_trigger_lane *lanes; /* to load: PL_PROGRESS_SLOTS_MAX of them; NULL: the task is a step */
     struct pl_trigger_lane *lane;
 };
 
@@ -59,8 +62,8 @@ struct pl_schedule_task {
  */
 bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_ns,
                       struct pl_schedule_task *out, uint64_t *due_ns);
-/** Give the task back with its result: what the step returned or, after loading, `rc`. */
-void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
+/** Give the task back with its result: what the step returned or, after loading, `rc`. True: a changed trigger may have waited for it. */
+bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
                            enum pl_lane_step step, uint64_t now_ns);
 
 /**
@@ -86,6 +89,6 @@ bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struc
  * there yet.
  */
 bool pl_schedule_positions(struct pl_schedule *schedule, uint32_t trigger_id, uint16_t partition,
-                           uint64_t positions[PL_PROGRESS_SLOTS_MAX]);
+                           struct pl_slot_positions *positions);
 
 #endif

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PIECE_RECORDS = 4096, STEPS_MAX = 8, SAME_WINDOW_CONFLICTS_MAX = 4 };
+enum { STEPS_MAX = 8, SAME_WINDOW_CONFLICTS_MAX = 4 };
 enum { BEHIND_MS = 30 }; /* the age of its next record from which a lane does not wait for its commit */
 enum { OUTAGE_PAUSES_MAX = 5 }; /* so that a lane continues within seconds when an absent group is back */
 
@@ -141,8 +141,7 @@ static struct pl_progress_update lane_update(const struct pl_trigger_source *sou
     progress_update.moves = true;
     progress_update.slot = at->slot;
     progress_update.from = at->lane.saved;
-    progress_update.to =
-        (struct pl_progress){ .sequence = to, .parallel = (uint8_t)source->trigger.parallel };
+    progress_update.to = (struct pl_progress){ .sequence = to, .parallel = at->parallel };
     if (to == at->lane.position)
         progress_update.to.failing_since_ms = at->lane.failing_since_ms;
     return progress_update;
@@ -185,94 +184,33 @@ static int read_progress(struct pl_trigger_context *context, const struct pl_tri
     return rc;
 }
 
-/* The number of slots at the last change of `parallel`; 0: no slot has any progress yet. */
-static uint8_t old_parallel(const struct pl_progress *slots, uint8_t parallel)
+/* The number of slots that the checkpoints were written for. Without any, it is `parallel`. */
+static uint8_t stored_parallel(const struct pl_progress *slots, uint8_t parallel)
 {
-    uint8_t old = 0;
-
     for (uint8_t i = 0; i < PL_PROGRESS_SLOTS_MAX; i++)
         if (slots[i].parallel != 0 && slots[i].parallel != parallel)
             return slots[i].parallel;
-        else if (slots[i].parallel != 0)
-            old = parallel;
-    return old;
+    return parallel;
 }
 
-/* A slot without a record stands at the beginning. */
-static uint64_t least_of(const struct pl_progress *slots, uint8_t count_of_slots)
+static bool is_any_beyond(const struct pl_progress *slots, uint64_t sequence)
 {
-    uint64_t least = UINT64_MAX;
-
-    for (uint8_t i = 0; i < count_of_slots && i < PL_PROGRESS_SLOTS_MAX; i++)
-        if (slots[i].sequence < least)
-            least = slots[i].sequence;
-    return least;
-}
-
-/* Walk on behind `*done` for a while. 1: an old slot had not done the next record; PL_ENOTFOUND: the end. */
-static int pass_done(struct pl_trigger_context *context, const struct pl_trigger_source *before,
-                     uint16_t partition, const struct pl_progress *slots, uint64_t *done)
-{
-    struct pl_stream_walk walk = { .snapshot = context->snapshot,
-                                   .stream_id = before->table->stream_id,
-                                   .partition = partition };
-    struct pl_stream_record record;
-    uint8_t slot = 0;
-    int rc = pl_snapshot_renew(context->snapshot);
-
-    if (rc == 0)
-        rc = pl_stream_seek(&walk, *done + 1, &record);
-    for (int i = 0; rc == 0 && i < PIECE_RECORDS; i++) {
-        bool wanted = pl_backlog_wants(before->table->global, &before->trigger, &record);
-
-        if (wanted)
-            rc = pl_backlog_slot(before->table, before->trigger.parallel, &record, &context->scratch, &slot);
-        if (rc == 0 && wanted && record.sequence > slots[slot].sequence)
-            rc = 1;
-        if (rc != 0)
-            break;
-        *done = record.sequence;
-        rc = pl_stream_next(&walk, &record);
-    }
-    pl_snapshot_reset(context->snapshot);
-    return rc;
-}
-
-/*
- * The last position up to which the old slots have done everything. A slot without a record, or with an old
- * one, may have had no records since: only the stream shows that.
- */
-static int find_done(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                     uint16_t partition, const struct pl_progress *slots, uint8_t old, uint64_t *done)
-{
-    struct pl_trigger_source before = *source;
-    int rc = 0;
-
-    before.trigger.parallel = old;
-    *done = least_of(slots, old);
-    while (rc == 0)
-        rc = pass_done(context, &before, partition, slots, done);
-    if (rc != 1 && rc != PL_ENOTFOUND)
-        return rc;
-    /* Then everything is done, even if the records were trimmed since. */
-    for (uint8_t i = 0; rc == PL_ENOTFOUND && i < old; i++)
-        if (slots[i].sequence > *done)
-            *done = slots[i].sequence;
-    return 0;
+    for (uint8_t i = 0; i < PL_PROGRESS_SLOTS_MAX; i++)
+        if (slots[i].sequence > sequence)
+            return true;
+    return false;
 }
 
 /* Change all slots at once, so that their number is always consistent. */
-static int cut_anew(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                    const struct pl_trigger_lane *at, struct pl_progress *slots, uint8_t old)
+static int replace_slots(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                         const struct pl_trigger_lane *at, struct pl_progress *slots)
 {
     uint16_t partition = at->partition;
     uint8_t parallel = (uint8_t)source->trigger.parallel;
-    struct pl_progress all = { .parallel = parallel };
+    struct pl_progress all = { .sequence = at->passed, .parallel = parallel };
     struct pl_progress_update progress_update = pl_trigger_progress_update(source);
-    int rc = find_done(context, source, partition, slots, old, &all.sequence);
+    int rc = pl_trigger_check_owner(context, at);
 
-    if (rc == 0)
-        rc = pl_trigger_check_owner(context, at);
     if (rc != 0)
         return rc;
     pl_buf_clear(&context->effects);
@@ -305,19 +243,21 @@ static void start_lane(const struct pl_trigger_context *context, const struct pl
 int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                     uint16_t partition, struct pl_trigger_lane *lanes)
 {
-    uint8_t parallel = (uint8_t)source->trigger.parallel, old;
+    uint8_t parallel = (uint8_t)source->trigger.parallel;
     struct pl_progress slots[PL_PROGRESS_SLOTS_MAX];
     int rc = read_progress(context, source, partition, slots);
 
     lanes[0].partition = partition;
-    old = rc == 0 ? old_parallel(slots, parallel) : 0;
-    if (old != 0 && old != parallel)
-        rc = cut_anew(context, source, &lanes[0], slots, old);
+    if (rc == 0 && lanes[0].replaces_slots && !is_any_beyond(slots, lanes[0].passed))
+        rc = replace_slots(context, source, &lanes[0], slots);
+    else if (rc == 0 && (parallel = stored_parallel(slots, parallel)) > PL_PROGRESS_SLOTS_MAX)
+        rc = PL_ECORRUPT;
     if (rc != 0)
         tell_trouble(context, source, rc, NULL);
     for (uint8_t i = 0; rc == 0 && i < parallel; i++) {
         lanes[i].partition = partition;
         lanes[i].slot = i;
+        lanes[i].parallel = parallel;
         start_lane(context, source, &lanes[i], &slots[i]);
     }
     return rc;

@@ -106,9 +106,11 @@ struct pl_trigger_lane {
     struct pl_lane lane;
     uint16_t partition;
     uint8_t slot;
-    uint32_t epoch;  /* in which the group owns the partition. In any other, the lane does nothing */
-    bool loaded;     /* it knows its checkpoint */
-    uint64_t passed; /* how far the lane of the trigger's previous definition had come, saved or not */
+    uint8_t parallel;    /* the slots of the partition, which may be those of an earlier definition */
+    bool replaces_slots; /* for pl_trigger_load() */
+    uint32_t epoch;      /* in which the group owns the partition. In any other, the lane does nothing */
+    bool loaded;         /* it knows its checkpoint */
+    uint64_t passed;     /* how far the lane of the trigger's previous definition had come, saved or not */
     uint32_t
         window_max; /* records in a run: halved by a conflict or limit, doubled by a success. 0: no limit */
     uint32_t conflicts; /* in a row */
@@ -117,9 +119,9 @@ struct pl_trigger_lane {
 };
 
 /**
- * Find out where the slots of a partition stand. When their number has changed, they begin again, all before
- * the first record that an old slot had not done. `lanes` has one for each slot, with its `epoch`. After a failure
- * they must be loaded again.
+ * Find out how many slots a partition has, and where they stand. `lanes` has PL_PROGRESS_SLOTS_MAX lanes with their `epoch`.
+ * With `replaces_slots`, all old slots have come to `passed`, and as many as the trigger now has begin there.
+ * After a failure the lanes must be loaded again.
  */
 int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                     uint16_t partition, struct pl_trigger_lane *lanes);

@@ -47,9 +47,7 @@ static int take_record(struct pl_trigger_context *context, const struct pl_trigg
 {
     bool wanted = pl_backlog_wants(source->table->global, at->lane.rules, record);
     uint8_t slot = at->slot;
-    int rc = wanted
-                 ? pl_backlog_slot(source->table, source->trigger.parallel, record, &context->scratch, &slot)
-                 : 0;
+    int rc = wanted ? pl_backlog_slot(source->table, at->parallel, record, &context->scratch, &slot) : 0;
 
     if (rc == 0 && wanted && slot == at->slot)
         rc = pl_lane_hold(&at->lane, record, value, pl_clock_monotonic_ns(&context->clock));
@@ -63,9 +61,9 @@ static int take_record(struct pl_trigger_context *context, const struct pl_trigg
     return 0;
 }
 
-/* On a renewed snapshot. PL_ENOTFOUND: the end of the stream was seen. */
+/* On a renewed snapshot. PL_ENOTFOUND: all records up to `applied` were seen. */
 static int walk_piece(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                      struct pl_trigger_lane *at, struct piece *piece)
+                      struct pl_trigger_lane *at, uint64_t applied, struct piece *piece)
 {
     struct pl_bytes key, value;
     struct pl_stream_record record;
@@ -78,6 +76,8 @@ static int walk_piece(struct pl_trigger_context *context, const struct pl_trigge
         if (key.len != start.len || memcmp(key.data, start.data, start.len - sizeof(uint64_t)) != 0)
             return PL_ENOTFOUND;
         rc = pl_stream_record_read(key, value, &record);
+        if (rc == 0 && record.sequence > applied && at->parallel != source->trigger.parallel)
+            return PL_ENOTFOUND; /* the old slots must meet there */
         if (rc == 0)
             rc = take_record(context, source, at, &record, value, piece);
         if (rc != 0 || !pl_lane_has_room(&at->lane) || piece->records == PIECE_RECORDS ||
@@ -96,7 +96,7 @@ int pl_trigger_read_piece(struct pl_trigger_context *context, const struct pl_tr
 
     if (rc != 0)
         return rc;
-    rc = walk_piece(context, source, at, &piece);
+    rc = walk_piece(context, source, at, applied, &piece);
     pl_snapshot_reset(context->snapshot);
     /* `applied` was read before the snapshot was taken, so the walk has seen all records up to there. */
     if (rc == PL_ENOTFOUND) {

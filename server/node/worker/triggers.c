@@ -346,9 +346,9 @@ static void give_back(struct pl_triggers *triggers, const struct pl_schedule_tas
     bool pauses = (step == PL_LANE_WAIT || rc != 0) && !task->source->trigger.deliver;
 
     pthread_mutex_lock(&triggers->lock);
-    pl_schedule_give_back(triggers->schedule, task, rc, step,
-                          pl_clock_monotonic_ns(&triggers->pool.options.clock));
-    if (pauses)
+    if (pl_schedule_give_back(triggers->schedule, task, rc, step,
+                              pl_clock_monotonic_ns(&triggers->pool.options.clock)) ||
+        pauses)
         notify_others(triggers);
     pthread_mutex_unlock(&triggers->lock);
 }
@@ -736,38 +736,31 @@ void pl_triggers_stop(struct pl_triggers *triggers)
 
 static int find_positions(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
                           const struct pl_trigger_source *source, uint16_t partition,
-                          uint64_t positions[PL_PROGRESS_SLOTS_MAX])
+                          struct pl_slot_positions *positions)
 {
     bool known;
-    int rc = 0;
 
     pthread_mutex_lock(&triggers->lock);
     known = pl_schedule_positions(triggers->schedule, source->trigger.id, partition, positions);
     pthread_mutex_unlock(&triggers->lock);
-    for (uint8_t i = 0; !known && rc == 0 && i < source->trigger.parallel; i++) {
-        struct pl_progress progress;
-
-        rc = pl_progress_get(snapshot, partition, source->trigger.id, i, &progress);
-        positions[i] = progress.sequence;
-    }
-    return rc;
+    return known ? 0 : pl_slot_positions_get(snapshot, partition, source->trigger.id, positions);
 }
 
 /* Once many records are counted, each further partition adds an estimate from a sample. */
 static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
                     const struct pl_trigger_source *source, struct pl_span span, struct pl_lag *lag)
 {
-    uint64_t positions[PL_PROGRESS_SLOTS_MAX];
+    struct pl_slot_positions positions;
     int rc = pl_snapshot_renew(snapshot);
 
     for (uint32_t p = span.first; rc == 0 && p <= span.last; p++) {
         if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
             continue;
-        rc = find_positions(triggers, snapshot, source, (uint16_t)p, positions);
+        rc = find_positions(triggers, snapshot, source, (uint16_t)p, &positions);
         if (lag->records_max < lag->records + LAG_SAMPLE_RECORDS)
             lag->records_max = lag->records + LAG_SAMPLE_RECORDS;
         if (rc == 0)
-            rc = pl_lag_add(snapshot, source, (uint16_t)p, positions, lag);
+            rc = pl_lag_add(snapshot, source, (uint16_t)p, &positions, lag);
     }
     pl_snapshot_reset(snapshot);
     return rc;

@@ -260,8 +260,7 @@ describe("a trigger", function()
       if round % 2 == 0 then db = scratch.reopen(db, path, { scripts = scripts }) end
     end
     wait_until_idle()
-    -- What had run ahead of the slowest slot runs again.
-    for item in db:scan("Things") do assert.is_true(db:get("Counts", { id = item.id }).n >= 1, item.id) end
+    for item in db:scan("Things") do assert.are.equal(1, db:get("Counts", { id = item.id }).n, item.id) end
   end)
 
   it("runs nothing twice when it is cut into other numbers of slots with nothing left to do", function()
