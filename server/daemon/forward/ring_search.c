@@ -19,7 +19,7 @@ struct ring_search {
     struct pl_operation *op;
     struct lane *lanes[LANES_MAX];
     uint32_t lane_count, pending;
-    struct pl_hit hits[PL_HITS_MAX]; /* the best so far, sorted */
+    struct pl_hit hits[PL_HITS_INTERNAL_MAX]; /* the best so far, sorted */
     uint32_t hit_count;
 };
 
@@ -29,9 +29,9 @@ static void add_hit(struct ring_search *search, const struct pl_hit *hit)
 
     while (position > 0 && pl_hit_compare(hit, &search->hits[position - 1]) < 0)
         position--;
-    if (position >= wanted || position == PL_HITS_MAX)
+    if (position >= wanted || position == PL_HITS_INTERNAL_MAX)
         return;
-    search->hit_count += search->hit_count < wanted && search->hit_count < PL_HITS_MAX;
+    search->hit_count += search->hit_count < wanted && search->hit_count < PL_HITS_INTERNAL_MAX;
     memmove(search->hits + position + 1, search->hits + position,
             (search->hit_count - 1 - position) * sizeof *hit);
     search->hits[position] = *hit;

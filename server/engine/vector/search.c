@@ -36,10 +36,11 @@ struct pl_search {
     uint32_t partition;
     struct pl_key position; /* where the next block begins */
 
-    double lows[PL_HITS_MAX]; /* the best lower bounds of the first pass, the highest first */
+    double lows[PL_HITS_INTERNAL_MAX]; /* the best lower bounds of the first pass, the highest first */
     struct pl_buf candidates; /* of struct candidate. While they are scored, the most promising is last */
     bool is_scoring;
-    struct pl_hit hits[PL_HITS_MAX]; /* sorted. Each owns one allocation, which begins with its key */
+    struct pl_hit
+        hits[PL_HITS_INTERNAL_MAX]; /* sorted. Each owns one allocation, which begins with its key */
     uint32_t hit_count;
 
     struct pl_arena arena; /* these two are scratch memory */

@@ -41,7 +41,7 @@ bool pl_hits_are_valid(struct pl_bytes hits)
 {
     struct pl_hit hit;
 
-    for (uint32_t count = 0; count < PL_HITS_MAX && pl_hits_take(&hits, &hit); count++)
+    for (uint32_t count = 0; count < PL_HITS_INTERNAL_MAX && pl_hits_take(&hits, &hit); count++)
         if (!isfinite(hit.score) || !isfinite(hit.rank) || pl_item_check(hit.item.bytes, &hit.item) != 0)
             return false;
     return hits.len == 0;

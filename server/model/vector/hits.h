@@ -17,6 +17,8 @@ struct pl_hit {
 };
 
 enum { PL_HITS_DEFAULT = 10, PL_HITS_MAX = 100, PL_HITS_BYTES_MAX = 16 << 20 };
+/* The limit of a search with `is_free`, by which the server replaces the hits that a transaction has written. */
+enum { PL_HITS_INTERNAL_MAX = 2 * PL_HITS_MAX };
 
 /** Negative if `a` comes first, and 0 for the same item with the same score. */
 int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b);
@@ -24,7 +26,7 @@ int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b);
 /** Step over the hit at the front of `*rest`. `out` has views of its bytes. False at the end. */
 bool pl_hits_take(struct pl_bytes *rest, struct pl_hit *out);
 
-/** For bytes from another node: are they at most PL_HITS_MAX sound hits? */
+/** For bytes from another node: are they at most PL_HITS_INTERNAL_MAX sound hits? */
 bool pl_hits_are_valid(struct pl_bytes hits);
 
 /** How many hits a SEARCH asks for. */

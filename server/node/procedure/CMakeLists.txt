@@ -3,6 +3,8 @@ add_library(pl_node_procedure STATIC
   fetch.c
   migrated.c
   page.c
+  page_hits.c
+  page_rows.c
   profile.c
   read_ahead.c
   repeat.c

@@ -6,7 +6,7 @@
 #include "node/procedure/executor.h"
 
 /**
- * One page of a function's query or scan, in which the stored rows of some items are replaced: by the function's own writes
+ * One page of a function's query, scan or search, in which the stored rows of some items are replaced: by the function's own writes
  * (runner.h), or by the migrated items (migrated.h).
  *
  *     open ─▸ the caller runs `stored` ─▸ remove or take rows ─▸ add items ─▸ close
@@ -14,7 +14,8 @@
  * `stored` reads the same keys as the request, without its filter and projection. Those are applied at the end. The page covers the
  * keys up to the last one that `stored` has read, and new rows outside of them are left to other pages.
  *
- * For a search, `stored` keeps the condition, and the rows are its hits. The items that replace them are tested and scored again.
+ * For a search, `stored` keeps the condition, and the rows are its hits. Added items are tested, scored and projected.
+ * Stored hits stay as they are, so a caller that does not take them all must let `stored` ask what the request asks.
  *
  * A failure's message is put into the request's reply.
  */
@@ -26,6 +27,8 @@ struct pl_page {
     bool is_rekeyed; /* after pl_page_add(): see engine/execute/index_preview.h */
 
     /* Private. */
+    const struct pl_page_kind *kind;
+    struct pl_probe *probe; /* of a search */
     struct pl_buf rows, scratch;
     struct pl_bytes start, end; /* the rows come after the first, and not after the second. Empty: no bound */
 };
@@ -36,10 +39,10 @@ int pl_page_open(struct pl_page *page, struct pl_executor *executor, struct pl_o
 /** Call this when `stored` has its reply. Returns its failure, if it has one. */
 int pl_page_receive(struct pl_page *page);
 
-/** Whether the item of a prepared write can have a row on a page of a table or local index. More exact once it is received. */
+/** Whether the item of a prepared write can have a row on the page. More exact once it is received. */
 bool pl_page_may_have(const struct pl_page *page, const struct pl_operation *write);
 
-/** Remove the row of that item, if there is one. */
+/** Remove the rows of that item. */
 void pl_page_remove(struct pl_page *page, const struct pl_operation *write);
 
 /** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
@@ -47,6 +50,9 @@ int pl_page_take(struct pl_page *page, struct pl_item **rows, uint32_t *count);
 
 /** Add the rows that these items have on the page. They are copied. For an index this waits for the shard, even without items. */
 int pl_page_add(struct pl_page *page, const struct pl_item *items, uint32_t count);
+
+/** True if so many rows were removed that `stored` needs a higher limit to fill the page. */
+bool pl_page_is_short(const struct pl_page *page);
 
 /** If `rc` is 0, give the request its rows and its reply. Frees the page, and returns `rc` or a new failure. */
 int pl_page_close(struct pl_page *page, int rc);

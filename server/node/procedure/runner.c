@@ -4,6 +4,7 @@
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/records/place.h"
+#include "model/vector/hits.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/page.h"
@@ -343,9 +344,6 @@ static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t
     uint32_t count = 0;
     int rc;
 
-    /* Each write may remove a row, and the page must still be full. */
-    for (const struct pl_operation *write = writes; write < end && page->stored.asked.walk.limit > 0; write++)
-        page->stored.asked.walk.limit += pl_page_may_have(page, write);
     pl_migrate_and_run(runner->executor, &page->stored);
     rc = pl_page_receive(page);
     for (const struct pl_operation *write = writes; write < end && rc == 0; write++) {
@@ -359,22 +357,56 @@ static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t
     return rc != 0 || count == 0 ? rc : pl_page_add(page, items, count);
 }
 
+/* Each write may remove a row, and the page must still be full. In a computed index it may remove many. */
+static void widen(const struct pl_runner *runner, struct pl_page *page, uint32_t write_count, uint32_t pass)
+{
+    struct pl_asked *asked = &page->stored.asked;
+    uint32_t more = 0;
+
+    for (uint32_t i = 0; i < write_count; i++)
+        more += pl_page_may_have(page, &runner->buffer.writes[i]);
+    if (page->request->name != PL_OP_SEARCH) {
+        asked->walk.limit += asked->walk.limit > 0 ? more << pass : 0;
+        return;
+    }
+    /* Hits can be large, so more are read only when they are needed. */
+    *asked = page->request->asked;
+    asked->is_free = pass > 0;
+    asked->walk.limit = pl_hits_wanted(page->request) + (pass > 0 ? more : 0);
+}
+
+/* The passes end, because a page of rows has a limit in bytes, and a second search is never short. */
+static int read_with_writes(struct pl_runner *runner, struct pl_operation *walk, uint32_t write_count)
+{
+    enum { SHORT = 1 };
+    int rc = SHORT;
+
+    for (uint32_t pass = 0; rc == SHORT; pass++) {
+        struct pl_page page;
+
+        rc = pl_page_open(&page, runner->executor, walk);
+        if (rc == 0) {
+            widen(runner, &page, write_count, pass);
+            rc = merge_writes(runner, &page, write_count);
+        }
+        /* The wider search has over 16 MB, or has reached a node of an older release. */
+        runner->exceeds_limit |= pass > 0 && page.stored.reply.rc == PL_EINVALID;
+        rc = pl_page_close(&page, rc == 0 && pl_page_is_short(&page) ? SHORT : rc);
+    }
+    return rc;
+}
+
 static int run_query(struct pl_runner *runner, struct pl_operation *query, uint32_t write_count)
 {
     bool reads_ahead = query->asked.iteration != NULL && !query->asked.unvalidated;
-    struct pl_page page;
     int rc;
 
     if (!query->asked.unvalidated)
         query->plan.read_set = &runner->reads;
     if (reads_ahead)
         pl_read_ahead_begin(&runner->ahead, query);
-    if (write_count == 0) {
-        rc = pl_migrate_and_run(runner->executor, query);
-    } else {
-        rc = pl_page_open(&page, runner->executor, query);
-        rc = pl_page_close(&page, rc != 0 ? rc : merge_writes(runner, &page, write_count));
-    }
+    rc = write_count == 0 ? pl_migrate_and_run(runner->executor, query)
+                          : read_with_writes(runner, query, write_count);
     if (rc == 0 && reads_ahead)
         pl_read_ahead_end(&runner->ahead, query);
     return rc != 0 ? rc : check_read_set(runner, query);
@@ -406,6 +438,10 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
         return rc;
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
+    if (write_count > 0 && runner->options.scans_own_writes) {
+        rc = read_with_writes(runner, walk, write_count);
+        return rc != 0 ? rc : check_read_set(runner, walk);
+    }
     rc = pl_migrate_and_run(runner->executor, walk);
     if (rc == 0 && write_count > 0)
         rc = exceed_limit(runner, walk,

@@ -37,6 +37,7 @@ struct pl_runner_options {
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
     bool fails_on_error;    /* the function may handle only a failed condition or a refusal by before_write */
     bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
+    bool scans_own_writes;  /* a scan, search or global index shows the buffered writes, instead of failing */
     bool can_split; /* the caller divides a run with too many writes, so repeated updates are not combined */
     /*
      * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit

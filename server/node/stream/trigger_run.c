@@ -148,6 +148,7 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                          .history = &run->history,
                                          .fails_on_error = run->source->trigger.atomic,
                                          .waits_for_indexes = true,
+                                         .scans_own_writes = !run->source->trigger.atomic,
                                          .can_split = record_count > 1,
                                          .flush = run->autocommit ? flush : NULL,
                                          .warn = warn,
