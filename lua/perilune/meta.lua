@@ -548,7 +548,7 @@ function database:dead_letters(source, options) end
 ---Run them again. Those that succeed are deleted.
 ---@param source string
 ---@param id? string                  one of them; all when absent
----@return { replayed: integer, failed: integer, error?: string }?
+---@return { replayed: integer, failed: integer, error?: string, skipped?: integer, warning?: string }?
 ---@return string? sentence
 ---@return string? code
 function database:replay_dead_letters(source, id) end

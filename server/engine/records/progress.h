@@ -21,6 +21,12 @@
  */
 enum { PL_PROGRESS_SLOTS_MAX = 10, PL_PROGRESS_KEY_BYTES = 2 + 1 + 4 + 8 + 1 };
 
+/**
+ * As `failing_since_ms`: a run in autocommit mode has stored additions for the record `sequence` + 1, which therefore must not
+ * run again. To an older release this is a record that has failed for very long, and that gets one more try.
+ */
+enum { PL_PROGRESS_PARTLY_APPLIED = 1 };
+
 struct pl_progress {
     uint64_t sequence; /* 0: there is no record */
     uint8_t parallel;

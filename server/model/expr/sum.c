@@ -11,6 +11,31 @@ bool pl_update_only_adds(const struct pl_update *update)
     return update != NULL;
 }
 
+/* Whether `path` is an operand of a sum, a difference or a list_append. `is_operand`: `node` is within one. */
+static bool builds_on(const struct pl_expr_node *node, const struct pl_path *path, bool is_operand)
+{
+    if (node->kind == PL_EXPR_NODE_PATH)
+        return is_operand && pl_path_equal(node->path, path);
+    is_operand =
+        is_operand || node->kind != PL_EXPR_NODE_CALL || node->function == PL_EXPR_FUNCTION_LIST_APPEND;
+    for (uint32_t i = 0; i < node->child_count; i++)
+        if (builds_on(node->children[i], path, is_operand))
+            return true;
+    return false;
+}
+
+bool pl_update_accumulates(const struct pl_update *update)
+{
+    for (uint32_t i = 0; update != NULL && i < update->action_count; i++) {
+        const struct pl_action *action = &update->actions[i];
+
+        if ((action->kind == PL_ACTION_ADD && action->value->value.type == PL_TYPE_N) ||
+            (action->kind == PL_ACTION_SET && builds_on(action->value, action->path, false)))
+            return true;
+    }
+    return false;
+}
+
 /* In the order of the paths. */
 static struct pl_value *amount_at(const struct pl_update *update, uint32_t i)
 {

@@ -7,6 +7,9 @@
 /** True if the update only has ADDs of numbers. The order of such updates does not change their result. `update` may be NULL. */
 bool pl_update_only_adds(const struct pl_update *update);
 
+/** True if the update adds to a number or appends to a list, so that applying it twice has twice the effect. `update` may be NULL. */
+bool pl_update_accumulates(const struct pl_update *update);
+
 /**
  * Add the amounts of `other` to those of `update`. Both must only add. The new amounts are in `arena`. False, and nothing
  * changes, if the two have different paths, a sum is no valid number, or there is no memory.

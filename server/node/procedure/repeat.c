@@ -3,9 +3,10 @@
 
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
+#include "model/expr/sum.h"
 #include "node/procedure/migrated.h"
 
-enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 200 };
+enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 200, CONTENTION_MS_MAX = 3000 };
 
 static bool take_pause(struct pl_executor *executor, uint32_t *paused_ms)
 {
@@ -70,13 +71,62 @@ int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request
     return rc;
 }
 
-int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, uint32_t *paused_ms)
+/* A changed table or module gives these errors too, and then waiting does not help. */
+static bool may_be_contention(int rc, uint32_t paused_ms)
 {
-    while (commit->reply.rc == PL_ETHROUGHPUT && take_pause(executor, paused_ms)) {
+    return (rc == PL_ECONFLICT || rc == PL_EOVERLOAD) && paused_ms < CONTENTION_MS_MAX;
+}
+
+int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, bool has_added,
+                     uint32_t *paused_ms)
+{
+    while ((commit->reply.rc == PL_ETHROUGHPUT ||
+            (has_added && may_be_contention(commit->reply.rc, *paused_ms))) &&
+           take_pause(executor, paused_ms)) {
         commit->reply = (struct pl_reply){ 0 };
         for (uint32_t i = 0; i < commit->child_count; i++)
             commit->children[i].reply = (struct pl_reply){ 0 };
         pl_executor_run(executor, commit);
     }
     return commit->reply.rc;
+}
+
+/* A condition such as attribute_exists() of the key is sure to hold the second time too. */
+static bool may_fail_second_time(const struct pl_operation *write)
+{
+    struct pl_path_list paths;
+    struct pl_value unused;
+
+    if (write->asked.condition_name.len > 0)
+        return true;
+    if (write->plan.condition == NULL)
+        return false;
+    paths = pl_condition_paths(write->plan.condition);
+    for (uint32_t i = 0; i < paths.count; i++)
+        if (!pl_item_find(write->asked.item, paths.paths[i]->steps[0].name, &unused))
+            return true;
+    return write->name == PL_OP_DELETE || !pl_condition_test(write->plan.condition, &write->asked.item);
+}
+
+bool pl_repeat_would_add(struct pl_operation *request)
+{
+    bool adds = false, is_guarded = false;
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(request, &count);
+
+    if (request->name != PL_OP_UPDATE &&
+        (request->name != PL_OP_TRANSACT_WRITE || request->asked.token.data != NULL))
+        return false;
+    for (uint32_t i = 0; i < count && !is_guarded; i++) {
+        struct pl_operation parsed;
+        int rc;
+
+        pl_operation_init(&parsed, parts[i].name);
+        parsed.asked = parts[i].asked;
+        rc = pl_operation_parse(&parsed);
+        adds = adds || rc == PL_ENOMEM || (rc == 0 && pl_update_accumulates(parsed.plan.update));
+        is_guarded = rc == 0 && may_fail_second_time(&parsed);
+        pl_operation_deinit(&parsed);
+    }
+    return adds && !is_guarded;
 }

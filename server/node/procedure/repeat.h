@@ -8,13 +8,17 @@
  * In autocommit mode a function's earlier writes are stored already, so running it again would repeat them. After a temporary
  * failure only the request is repeated, until `*paused_ms` has grown to the executor's `patience_ms`.
  *
- * Both functions return the `rc` of the last reply.
+ * pl_repeat_request() and pl_repeat_commit() return the `rc` of the last reply.
  */
 
 /** Run a request that is not prepared. Of a batch, only the unprocessed parts are repeated. */
 int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request, uint32_t *paused_ms);
 
-/** `commit` has a reply. Send it again for as long as it is throttled. */
-int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, uint32_t *paused_ms);
+/** `commit` has a reply. Send it again for as long as it is throttled, and with `has_added` for a while after a conflict or overload. */
+int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, bool has_added,
+                     uint32_t *paused_ms);
+
+/** Whether a second run of this unprepared request would add or append again, because no condition or token prevents it. */
+bool pl_repeat_would_add(struct pl_operation *request);
 
 #endif

@@ -4,6 +4,7 @@
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/records/place.h"
+#include "model/expr/sum.h"
 #include "model/vector/hits.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/migrated.h"
@@ -158,10 +159,25 @@ static int settle(struct pl_runner *runner, struct pl_operation *request, const 
 
 /* ---- writes ----------------------------------------------------------------------------------------- */
 
-static int flush(struct pl_runner *runner)
+static void note_autocommit(struct pl_runner *runner, int rc, bool adds)
 {
-    if (runner->buffer.count > 0)
-        runner->failure = runner->options.flush(runner->options.state, &runner->why);
+    if (rc != 0 && rc != PL_EUNSURE)
+        return;
+    runner->has_written = true;
+    runner->has_added = runner->has_added || adds;
+}
+
+static int flush(struct pl_runner *runner, bool will_add)
+{
+    uint32_t count = runner->buffer.count;
+    bool adds = false;
+
+    for (uint32_t i = 0; i < count && !adds && !runner->has_added; i++)
+        adds = pl_update_accumulates(runner->buffer.writes[i].plan.update);
+    if (count > 0 || will_add)
+        runner->failure = runner->options.flush(runner->options.state, adds || will_add, &runner->why);
+    if (count > 0)
+        note_autocommit(runner, runner->failure, adds);
     return runner->failure;
 }
 
@@ -173,7 +189,7 @@ static int make_room(struct pl_runner *runner, struct pl_operation *request, con
     if (runner->options.flush != NULL)
         return has_room && pl_write_buffer_find(&runner->buffer, &write->plan.place, NULL) == 0
                    ? 0
-                   : flush(runner);
+                   : flush(runner, false);
     if (has_room ||
         (!runner->options.can_split && pl_write_buffer_can_combine(&runner->buffer, write, image)))
         return 0;
@@ -461,10 +477,16 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
 
 static int run_by_itself(struct pl_runner *runner, struct pl_operation *request)
 {
-    int rc = flush(runner);
+    bool adds = !runner->has_added && pl_repeat_would_add(request);
+    int rc = flush(runner, adds);
 
+    if (rc != 0)
+        return rc;
     pl_request_set_actor(request, runner->options.actor, runner->options.cascade_depth);
-    return rc != 0 ? rc : pl_repeat_request(runner->executor, request, &runner->paused_ms);
+    rc = pl_repeat_request(runner->executor, request, &runner->paused_ms);
+    if (pl_operation_kind(request->name) == PL_OPERATION_WRITE)
+        note_autocommit(runner, rc, adds);
+    return rc;
 }
 
 static int dispatch(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
@@ -573,6 +595,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
     runner->options = *options;
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = false;
+    runner->has_written = runner->has_added = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
@@ -648,7 +671,7 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     unlock(runner);
     runner->executor->wait(runner->executor);
     if (runner->options.flush != NULL && op->child_count > 0)
-        pl_repeat_commit(runner->executor, op, &runner->paused_ms);
+        pl_repeat_commit(runner->executor, op, runner->has_added, &runner->paused_ms);
     if (op->reply.rc != 0)
         pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
     runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;

@@ -42,8 +42,9 @@ struct pl_runner_options {
     /*
      * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit
      * and name different items. Any other request calls this to commit them, and then runs by itself (repeat.h).
+     * `adds`: these writes, or that request, are the run's first to add or append. Then there may be no writes.
      */
-    int (*flush)(void *state, struct pl_reason *why);
+    int (*flush)(void *state, bool adds, struct pl_reason *why);
     /* Gets the message of an invalid request whose error the function may overlook. May be NULL. */
     void (*warn)(void *state, const char *message);
     void *state;
@@ -56,6 +57,8 @@ struct pl_runner {
     struct pl_read_set reads;
     bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
     bool has_dry_run;   /* the run has made one */
+    bool has_written;   /* in autocommit mode: a write is committed, or may be */
+    bool has_added;     /* such a write adds or appends, and a second run would repeat that */
 
     /* Private. */
     struct pl_arena arena;    /* of the buffered writes, unless the options have one */

@@ -17,7 +17,7 @@ struct work {
     uint64_t sequence;
     struct pl_dead_letter letter;
     struct pl_buf bytes; /* a copy of the dead letter, because no snapshot is held while the function runs */
-    uint64_t done, failed;
+    uint64_t done, failed, skipped;
     struct pl_dead_letter last; /* the place of the last of those */
     struct pl_reason why;       /* the first failure's */
 };
@@ -42,10 +42,11 @@ static int copy(struct work *work)
 
     pl_buf_clear(&work->bytes);
     pl_buf_append_bytes(&work->bytes, letter->record);
+    pl_buf_append_bytes(&work->bytes, letter->error);
     if (pl_buf_status(&work->bytes) != 0)
         return PL_ENOMEM;
-    letter->record = pl_buf_view(&work->bytes);
-    letter->error = pl_bytes(NULL, 0);
+    letter->record.data = work->bytes.data;
+    letter->error.data = work->bytes.data + letter->record.len;
     return 0;
 }
 
@@ -98,6 +99,11 @@ static int replay(struct work *work)
     int rc;
 
     while ((rc = find(work)) == 0) {
+        if (!work->alone && pl_trigger_is_partly_applied(&work->letter)) {
+            work->last = work->letter;
+            work->skipped++;
+            continue;
+        }
         rc = replay_one(work);
         if (rc != 0 || work->alone)
             return rc;
@@ -166,6 +172,10 @@ static int answer(struct work *work)
         pl_buf_append_bytes(out, pl_str(",\"error\":"));
         pl_json_write_string(out, pl_str(work->why.text));
     }
+    if (work->skipped > 0)
+        pl_buf_append_format(out, ",\"skipped\":%llu,\"warning\":\"%s\"", (unsigned long long)work->skipped,
+                             "partly applied dead letters were skipped, because a replay would repeat their "
+                             "additions: replay or purge each by its id");
     pl_buf_append_byte(out, '}');
     op->reply.text = pl_buf_view(out);
     return pl_buf_status(out);

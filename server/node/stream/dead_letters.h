@@ -8,6 +8,7 @@
  * Carry out a REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS of `source`'s trigger, and fill in its reply:
  *
  *     {"replayed":2,"failed":1,"error":"messages.lua:12: ..."}        the first error
+ *     {"replayed":2,"failed":0,"skipped":1,"warning":"..."}           only its id replays a partly applied one
  *     {"purged":3}
  *
  * PL_EINVALID: `asked.dead_letter` is not the name of a dead letter; PL_ENOTFOUND: there is no such one. They

@@ -140,6 +140,8 @@ static void forget_error(struct pl_lane *lane)
 
 const char *pl_lane_error(const struct pl_lane *lane)
 {
+    if (lane->error == NULL && lane->partly_applied > lane->position)
+        return PL_LANE_INTERRUPTED;
     return pl_reason_text(lane->error, PL_ESCRIPT);
 }
 
@@ -182,7 +184,7 @@ static bool may_be_delivered_twice(const struct pl_lane *lane, const struct pl_s
 static bool is_hopeless(const struct pl_lane *lane, const struct pl_stream_record *record, int64_t wall_ms)
 {
     return record->cascade_depth >= PL_LANE_DEPTH_MAX || is_too_old(lane, record, wall_ms) ||
-           may_be_delivered_twice(lane, record);
+           may_be_delivered_twice(lane, record) || record->sequence == lane->partly_applied;
 }
 
 /* The record at the front will not be run (again). When it is too old, the same is decided for those behind it. */
@@ -194,7 +196,10 @@ static bool gives_up(struct pl_lane *lane, int64_t wall_ms)
 
     if (lane->lost > 0 || !is_hopeless(lane, front, wall_ms))
         return lane->lost > 0;
-    if (front->cascade_depth >= PL_LANE_DEPTH_MAX) {
+    if (front->sequence == lane->partly_applied) {
+        lane->attempts++;
+        pl_reason_set(keep_error(lane), 0, PL_LANE_INTERRUPTED);
+    } else if (front->cascade_depth >= PL_LANE_DEPTH_MAX) {
         pl_reason_set(keep_error(lane), 0,
                       "cascade too deep: %d triggers have set off each other to make this write",
                       front->cascade_depth);
@@ -365,4 +370,12 @@ void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *wh
         fail_alone(lane, why, now_ns, wall_ms, retention_ms, chance);
     else
         cut(lane, lane->first + (first ? 1 : count / 2));
+}
+
+void pl_lane_failed_partly(struct pl_lane *lane, const char *error)
+{
+    lane->partly_applied = lane->records[lane->first].record.sequence;
+    lane->attempts++;
+    lane->lost = 1;
+    pl_reason_set(keep_error(lane), 0, PL_LANE_PARTLY_APPLIED "%s", error);
 }

@@ -32,6 +32,10 @@ enum {
     PL_LANE_ENDS_MAX = 64,
 };
 
+/** The error of a dead letter begins with this if its run has stored additions. Stored letters are recognized by it, so it cannot change. */
+#define PL_LANE_PARTLY_APPLIED "partly applied, so a replay would repeat its additions: "
+#define PL_LANE_INTERRUPTED    PL_LANE_PARTLY_APPLIED "the run was interrupted in autocommit mode"
+
 /** Views into the lane's own memory, until it has passed them. */
 struct pl_lane_record {
     struct pl_bytes value; /* as in the stream */
@@ -58,6 +62,7 @@ struct pl_lane {
     int64_t failing_since_ms; /* when that record first failed, perhaps before a restart; 0: it has not */
     uint32_t pauses;          /* failures in a row: each pause is longer */
     uint64_t due_ns;          /* the error of the record at the front, or of the window; NULL: none */
+    uint64_t partly_applied;  /* the sequence number of a record that must not run again; 0: none */
     uint32_t lost;            /* records at the front that become dead letters next */
     struct pl_reason *error;  /* ours: of the record at the front, or of the window; NULL: none */
 };
@@ -115,6 +120,8 @@ void pl_lane_passed(struct pl_lane *lane, uint32_t end);
  */
 void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *why, uint64_t now_ns,
                     int64_t wall_ms, int64_t retention_ms, uint64_t chance);
+/** The record at the front has failed with `error` after it has stored additions. It becomes a dead letter without a retry. */
+void pl_lane_failed_partly(struct pl_lane *lane, const char *error);
 /**
  * Free the held records while the lane pauses. They are read again from the stream, behind `position`.
  * Attempts are remembered: the record that they belong to is then run alone. Not while records wait to become

@@ -15,6 +15,7 @@ struct slot {
     uint64_t save_ns;       /* when it saves the records that it has passed; 0: no time is set */
     /* Copies for reports, because a lane that a worker has must not be read. */
     uint64_t position;
+    uint64_t reach; /* the same, or a partly applied record after it, which new slots would run again */
     bool paused;
 };
 
@@ -362,8 +363,8 @@ static void level_slots(struct pl_schedule_entry *entry, struct place *place, ui
     uint64_t foremost = 0;
 
     for (uint32_t i = 0; i < place->parallel; i++)
-        if (place->slots[i].position > foremost)
-            foremost = place->slots[i].position;
+        if (place->slots[i].reach > foremost)
+            foremost = place->slots[i].reach;
     for (uint32_t i = 0; i < place->parallel; i++) {
         const struct slot *slot = &place->slots[i];
 
@@ -487,6 +488,7 @@ static void note_state(struct slot *slot)
 
     if (slot->lane.loaded)
         slot->position = lane->position;
+    slot->reach = lane->partly_applied > slot->position ? lane->partly_applied : slot->position;
     slot->paused = lane->pauses > 0;
 }
 

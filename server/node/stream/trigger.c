@@ -171,6 +171,21 @@ static int save_position(struct pl_trigger_context *context, const struct pl_tri
     return rc;
 }
 
+/* The checkpoint moves to just before the record, and thereby names it. */
+static int mark_checkpoint(struct pl_trigger_run *run, struct pl_reason *why)
+{
+    struct pl_lane *lane = &run->lane->lane;
+    struct pl_progress_update mark =
+        lane_update(run->source, run->lane, lane->records[lane->first].record.sequence - 1);
+    int rc;
+
+    mark.to.failing_since_ms = PL_PROGRESS_PARTLY_APPLIED;
+    rc = pl_trigger_move(run->context, run->partition, &mark, why);
+    if (rc == 0)
+        lane->saved = lane->position = mark.to.sequence;
+    return rc;
+}
+
 /* ---- loading ---------------------------------------------------------------------------------------- */
 
 static int read_progress(struct pl_trigger_context *context, const struct pl_trigger_source *source,
@@ -235,6 +250,8 @@ static void start_lane(const struct pl_trigger_context *context, const struct pl
     at->lane.trust = context->trust;
     if (at->passed > checkpoint->sequence)
         pl_lane_looked(&at->lane, at->passed, 1);
+    else if (checkpoint->failing_since_ms == PL_PROGRESS_PARTLY_APPLIED)
+        at->lane.partly_applied = checkpoint->sequence + 1;
     else
         at->lane.failing_since_ms = checkpoint->failing_since_ms;
     at->loaded = true;
@@ -321,6 +338,28 @@ static void fail(struct pl_trigger_context *context, const struct pl_trigger_sou
     }
     if (source->stats != NULL && pl_trigger_is_failure(rc))
         count(&source->stats->failures, 1);
+}
+
+/* The run's earlier writes are stored. A retry is safe only if none of them adds. */
+static void fail_in_autocommit(struct pl_trigger_run *run, int rc, struct pl_reason *why)
+{
+    struct pl_trigger_context *context = run->context;
+    struct pl_trigger_lane *at = run->lane;
+
+    if (context->runner.has_added) {
+        pl_script_redact(context->script, why);
+        pl_lane_failed_partly(&at->lane, pl_reason_text(why, rc));
+        if (run->source->stats != NULL)
+            count(&run->source->stats->failures, 1);
+        pl_trigger_log(context, run->source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
+        return;
+    }
+    if (run->is_marked)
+        (void)save_position(context, run->source, at, NULL); /* the addition itself has failed */
+    fail(context, run->source, at, rc, true, why);
+    if (context->runner.has_written && at->lane.lost == 0)
+        pl_trigger_log(context, run->source, PL_LOG_WARN,
+                       "a trigger will repeat writes that it has committed", pl_reason_text(why, rc));
 }
 
 /* The place behind the last record before `sequence`. */
@@ -432,6 +471,8 @@ static bool end_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, u
     did_not_fit = size > 1 && pl_trigger_run_did_not_fit(run, rc);
     if (did_not_fit)
         at->window_max = may_win_next_run(run, rc) ? at->window_max : size / 2;
+    else if (rc != 0 && run->autocommit)
+        fail_in_autocommit(run, rc, why);
     else if (rc != 0)
         fail(run->context, run->source, at, rc, named, why);
     else if (at->window_max == size)
@@ -455,6 +496,7 @@ static bool run_window(struct pl_trigger_context *context, const struct pl_trigg
 {
     struct pl_trigger_run run = { .context = context,
                                   .source = source,
+                                  .lane = at,
                                   .partition = at->partition,
                                   .conflicts = at->conflicts,
                                   .history = at->history };
@@ -658,6 +700,7 @@ void pl_trigger_finish_step(struct pl_trigger_context *context, const struct pl_
 {
     struct pl_trigger_run run = { .context = context,
                                   .source = source,
+                                  .lane = at,
                                   .partition = at->partition,
                                   .history = commit->commit.history,
                                   .has_rejoin_record = commit->has_rejoin_record };
@@ -679,7 +722,7 @@ void pl_trigger_finish_step(struct pl_trigger_context *context, const struct pl_
 
 /* It has failed again: the new error replaces the old one. */
 static int keep_dead_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                            const struct pl_dead_letter *letter, const char *error)
+                            const struct pl_dead_letter *letter, const char *error, struct pl_reason *why)
 {
     struct pl_dead_letter again = *letter;
 
@@ -690,7 +733,22 @@ static int keep_dead_letter(struct pl_trigger_context *context, const struct pl_
     pl_dead_letter_put(&context->effects, source->trigger.id, &again, &context->scratch);
     if (pl_buf_status(&context->scratch) != 0)
         return PL_ENOMEM;
-    return pl_trigger_change(context, source, letter->partition, NULL);
+    return pl_trigger_change(context, source, letter->partition, why);
+}
+
+int pl_trigger_mark(struct pl_trigger_run *run, struct pl_reason *why)
+{
+    int rc = run->lane != NULL
+                 ? mark_checkpoint(run, why)
+                 : keep_dead_letter(run->context, run->source, run->letter, PL_LANE_INTERRUPTED, why);
+
+    run->is_marked = run->is_marked || rc == 0;
+    return rc;
+}
+
+bool pl_trigger_is_partly_applied(const struct pl_dead_letter *letter)
+{
+    return pl_bytes_has_prefix(letter->error, pl_str(PL_LANE_PARTLY_APPLIED));
 }
 
 void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigger_source *source,
@@ -743,7 +801,9 @@ static int try_replay(struct pl_trigger_run *run, const struct pl_dead_letter *l
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why)
 {
-    struct pl_trigger_run run = { .context = context, .source = source, .partition = letter->partition };
+    struct pl_trigger_run run = {
+        .context = context, .source = source, .letter = letter, .partition = letter->partition
+    };
     struct pl_lane_record record = { .value = letter->record };
     int rc = pl_dead_letter_record(letter, source->table->stream_id, &record.record);
 
@@ -754,9 +814,15 @@ int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigge
     do
         rc = try_replay(&run, letter, &record, why);
     while (!source->trigger.deliver && pl_trigger_run_again(&run, rc, why));
-    if (rc != 0)
-        pl_script_redact(context->script, why);
+    if (rc == 0)
+        return 0;
+    pl_script_redact(context->script, why);
+    if (pl_trigger_is_partly_applied(letter) || (run.autocommit && context->runner.has_added)) {
+        struct pl_reason cause = *why;
+
+        pl_reason_set(why, rc, PL_LANE_PARTLY_APPLIED "%s", pl_reason_text(&cause, rc));
+    }
     if (pl_trigger_is_failure(rc) && !context->is_ending(context->state))
-        keep_dead_letter(context, source, letter, pl_reason_text(why, rc));
+        keep_dead_letter(context, source, letter, pl_reason_text(why, rc), NULL);
     return rc;
 }

@@ -152,6 +152,9 @@ bool pl_trigger_is_failure(int rc);
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why);
 
+/** True if the run of this dead letter has stored additions, which a replay would repeat. */
+bool pl_trigger_is_partly_applied(const struct pl_dead_letter *letter);
+
 /** Append to `effects` the removal of the dead letter. */
 void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigger_source *source,
                                    const struct pl_dead_letter *letter);

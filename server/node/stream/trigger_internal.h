@@ -17,12 +17,15 @@
 struct pl_trigger_run {
     struct pl_trigger_context *context;
     const struct pl_trigger_source *source;
+    struct pl_trigger_lane *lane;        /* NULL in a replay */
+    const struct pl_dead_letter *letter; /* of a replay */
     uint16_t partition;
     uint32_t conflicts; /* of earlier runs, in a row */
     struct pl_commit_history history;
     uint32_t lone_conflicts;          /* those of them that had a single record */
     struct pl_trigger_commit *commit; /* not NULL: the run may leave its commit there */
     bool autocommit;
+    bool is_marked;         /* by pl_trigger_mark() */
     bool has_rejoin_record; /* the last window had a record that is from a rejoin */
 };
 
@@ -62,6 +65,12 @@ struct pl_progress_update pl_trigger_progress_update(const struct pl_trigger_sou
 /** Commit `progress_update` with the open run of `context->runner`, if any, and wait for the reply. */
 int pl_trigger_move(struct pl_trigger_context *context, uint16_t partition,
                     struct pl_progress_update *progress_update, struct pl_reason *why);
+
+/**
+ * Commit the buffered writes of a run in autocommit mode, and mark its record as partly applied, in the checkpoint or the dead
+ * letter. So the record does not run again if this node stops, or loses the partition, before the run has ended.
+ */
+int pl_trigger_mark(struct pl_trigger_run *run, struct pl_reason *why);
 
 /** Log an event of the trigger, at most once a minute for each place in its module. */
 void pl_trigger_log(struct pl_trigger_context *context, const struct pl_trigger_source *source,

@@ -54,13 +54,14 @@ static uint8_t depth_of(const struct pl_lane_record *records, uint32_t record_co
     return (uint8_t)(depth + 1);
 }
 
-/* In autocommit mode: commit the buffered writes without the checkpoint. */
-static int flush(void *state, struct pl_reason *why)
+/* In autocommit mode: commit the buffered writes without passing the record. */
+static int flush(void *state, bool adds, struct pl_reason *why)
 {
     struct pl_trigger_run *run = state;
     struct pl_progress_update progress_update = pl_trigger_progress_update(run->source);
 
-    return pl_trigger_move(run->context, run->partition, &progress_update, why);
+    return adds ? pl_trigger_mark(run, why)
+                : pl_trigger_move(run->context, run->partition, &progress_update, why);
 }
 
 static void warn(void *state, const char *message)
