@@ -38,7 +38,7 @@ return {
 
   -- Runs after the write, off the stream: at least once, in order for each key, with retries.
   triggers = {
-    welcome = { on = { "insert" }, batch = 100,
+    welcome = { on = { "insert" }, batch = 100, atomic = true,
       run = function(records, db)
         -- A user has one welcome, under their own key, so that a second run does no harm.
         for _, r in ipairs(records) do db:put("Inbox", { UserID = r.new.UserID, Text = "Welcome!" }) end

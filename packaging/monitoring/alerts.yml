@@ -186,6 +186,13 @@ groups:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has an old or large backlog"
           description: The backlog takes disk space until the trigger has handled it. Resume, fix or remove the trigger.
 
+      - alert: PeriluneTriggerInvalidRequests
+        expr: sum by (job, table, trigger) (increase(perilune_trigger_invalid_requests_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} goes on after invalid requests"
+          description: It may take a missing table for a missing item. STATS of the table has the error. With atomic = true, it retries instead.
+
       - alert: PeriluneDeadLetters
         expr: sum by (job, table, trigger) (perilune_trigger_dead_letters) > 0
         for: 5m

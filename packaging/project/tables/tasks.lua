@@ -33,6 +33,7 @@ return {
   triggers = {
     count = {
       on = { "insert" },
+      atomic = true, -- a run that meets an error writes nothing, and is retried
       run = function(records, db)
         for _, record in ipairs(records) do
           db:update("Projects", { ProjectId = record.new.ProjectId }, "ADD Created 1")

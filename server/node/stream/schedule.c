@@ -148,6 +148,7 @@ static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *fro
     atomic_store(&to->records, atomic_load(&from->records));
     atomic_store(&to->conflicts, atomic_load(&from->conflicts));
     atomic_store(&to->autocommit_runs, atomic_load(&from->autocommit_runs));
+    atomic_store(&to->invalid_requests, atomic_load(&from->invalid_requests));
     atomic_store(&to->failures, atomic_load(&from->failures));
     atomic_store(&to->dead_letters, atomic_load(&from->dead_letters));
 }
@@ -610,6 +611,7 @@ bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struc
                                         .records = atomic_load(&entry->stats.records),
                                         .conflicts = atomic_load(&entry->stats.conflicts),
                                         .autocommit_runs = atomic_load(&entry->stats.autocommit_runs),
+                                        .invalid_requests = atomic_load(&entry->stats.invalid_requests),
                                         .failures = atomic_load(&entry->stats.failures),
                                         .dead_letters = atomic_load(&entry->stats.dead_letters) };
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)

@@ -79,9 +79,10 @@ void pl_schedule_release(struct pl_schedule *schedule, struct pl_schedule_entry 
 
 /** The state of a trigger. */
 struct pl_schedule_report {
-    uint64_t runs, records, failures, dead_letters, conflicts, autocommit_runs; /* since the start */
-    uint64_t waiting;  /* lanes that pause after a failure */
-    int64_t oldest_ms; /* the time of the oldest record that is held and not done; 0: there is none */
+    uint64_t runs, records, failures, dead_letters, conflicts, autocommit_runs,
+        invalid_requests; /* since the start */
+    uint64_t waiting;     /* lanes that pause after a failure */
+    int64_t oldest_ms;    /* the time of the oldest record that is held and not done; 0: there is none */
 };
 bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struct pl_schedule_report *out);
 /**

@@ -26,7 +26,7 @@
 
 /** What a trigger has done since the server started. */
 struct pl_trigger_stats {
-    atomic_uint_fast64_t runs, records, failures, dead_letters, conflicts, autocommit_runs;
+    atomic_uint_fast64_t runs, records, failures, dead_letters, conflicts, autocommit_runs, invalid_requests;
 };
 
 /**

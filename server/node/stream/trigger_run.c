@@ -68,6 +68,8 @@ static void warn(void *state, const char *message)
 {
     struct pl_trigger_run *run = state;
 
+    if (run->source->stats != NULL)
+        atomic_fetch_add_explicit(&run->source->stats->invalid_requests, 1, memory_order_relaxed);
     pl_trigger_log(run->context, run->source, PL_LOG_WARN, "a trigger's request is invalid, and returns nil",
                    message);
 }
