@@ -387,7 +387,7 @@ static void widen(const struct pl_runner *runner, struct pl_page *page, uint32_t
     }
     /* Hits can be large, so more are read only when they are needed. */
     *asked = page->request->asked;
-    asked->is_free = pass > 0;
+    asked->walk.page_bytes = pass > 0; /* allows PL_HITS_INTERNAL_MAX */
     asked->walk.limit = pl_hits_wanted(page->request) + (pass > 0 ? more : 0);
 }
 
