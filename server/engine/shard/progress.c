@@ -5,6 +5,7 @@
 #include "engine/records/job_record.h"
 #include "engine/records/progress.h"
 #include "engine/shard/catalog_state.h"
+#include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
@@ -27,10 +28,24 @@ static int check_size(const struct pl_buf *change)
     return rc == 0 && change->len > PL_JOURNAL_PAYLOAD_MAX ? PL_ELIMIT : rc;
 }
 
+/* While a node is too old for the mark, the trigger runs without it. */
+static int allow_mark(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_reason unused;
+
+    if (op->asked.progress_update->to.failing_since_ms != PL_PROGRESS_PARTLY_APPLIED ||
+        pl_shard_check_features(shard, PL_FEATURE_TRIGGER_BACKLOG, &unused) != 0)
+        return 0;
+    return pl_shard_enable_in_evaluation(&shard->feature_gate, PL_FEATURE_TRIGGER_BACKLOG,
+                                         pl_operation_why(op));
+}
+
 int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc = check_room(shard, op);
 
+    if (rc == 0)
+        rc = allow_mark(shard, op);
     return rc != 0 ? rc
                    : pl_progress_update_check(op->asked.progress_update, op->plan.partition,
                                               pl_shard_catalog(shard)->tables, &shard->evaluator.view);
