@@ -124,6 +124,34 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
     return pl_host_open(node->host, 0, false, why);
 }
 
+static bool founds_from_data(struct pl_node *node)
+{
+    struct pl_datadir_facts facts = { 0 };
+    struct pl_reason unused;
+
+    return node->cluster.found &&
+           pl_datadir_look(&node->disk, node->options.settings.path, &facts, &unused) == 0 && facts.node == 0;
+}
+
+/* A record's id begins with that of its database, and a new cluster draws its own. */
+static void warn_of_new_ids(struct pl_node *node)
+{
+    struct pl_tables *tables = pl_node_tables(node);
+
+    for (uint32_t t = 0; tables != NULL && t < tables->count; t++) {
+        const struct pl_table *table = tables->tables[t];
+
+        for (uint32_t i = 0; i < table->trigger_count; i++)
+            if (table->triggers[i].deliver)
+                pl_log(node->options.logger, PL_LOG_WARN, "a webhook gets new record ids",
+                       "trigger %.*s/%.*s: its receiver cannot recognize a record that was first sent before "
+                       "--found",
+                       (int)table->name.len, table->name.data, (int)table->triggers[i].name.len,
+                       table->triggers[i].name.data);
+    }
+    pl_tables_unref(tables);
+}
+
 /* Most of the memory is left to the page cache. Without threads the caller waits for each checkpoint, so they stay short. */
 static uint64_t default_memory_bytes(const struct pl_node_options *options)
 {
@@ -136,6 +164,7 @@ static uint64_t default_memory_bytes(const struct pl_node_options *options)
 int pl_node_open(const struct pl_node_options *options, struct pl_node **out, struct pl_reason *why)
 {
     struct pl_node *node = calloc(1, sizeof *node);
+    bool changes_id;
     int rc;
 
     if (node == NULL)
@@ -163,11 +192,14 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pl_replica_set_init(&node->replicas);
     pl_role_init(&node->role);
     pl_relay_init(&node->relay);
+    changes_id = founds_from_data(node);
     rc = open_parts(node, why);
     if (rc != 0) {
         pl_node_close(node);
         return rc;
     }
+    if (changes_id)
+        warn_of_new_ids(node);
     pl_node_open_instance(node);
     *out = node;
     return 0;

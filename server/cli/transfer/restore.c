@@ -214,6 +214,16 @@ static int fill_folder(struct restore *restore)
     return pl_new_folder_close(&folder, rc, "format", restore->why);
 }
 
+static void warn_of_new_ids(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        if (table->triggers[i].deliver)
+            pl_progress_note("warning: the webhook %.*s/%.*s gets new record ids, so its receiver cannot "
+                             "recognize a record that is sent again",
+                             (int)table->name.len, table->name.data, (int)table->triggers[i].name.len,
+                             table->triggers[i].name.data);
+}
+
 static void tell_result(const struct restore *restore)
 {
     const struct pl_backup_manifest *manifest = &restore->reader.manifest;
@@ -229,6 +239,8 @@ static void tell_result(const struct restore *restore)
             "the backup was made at %s%s", moment,
             manifest->needs_modules ? "; serve the data with --scripts and its tables' Lua modules" : "");
     pl_backup_manifest_warn(manifest);
+    for (size_t i = 0; i < manifest->table_count; i++)
+        warn_of_new_ids(manifest->tables[i].definition);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
     if (restore->catalog.has_global_tables)
