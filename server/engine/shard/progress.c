@@ -28,16 +28,16 @@ static int check_size(const struct pl_buf *change)
     return rc == 0 && change->len > PL_JOURNAL_PAYLOAD_MAX ? PL_ELIMIT : rc;
 }
 
-/* While a node is too old for the mark, the trigger runs without it. */
-static int allow_mark(struct pl_shard *shard, struct pl_operation *op)
+/* While a node may be too old for the mark, the trigger runs without it. */
+static int allow_mark(struct pl_shard *shard, const struct pl_operation *op)
 {
-    struct pl_reason unused;
+    struct pl_reason unused = { 0 };
+    int rc;
 
-    if (op->asked.progress_update->to.failing_since_ms != PL_PROGRESS_PARTLY_APPLIED ||
-        pl_shard_check_features(shard, PL_FEATURE_TRIGGER_BACKLOG, &unused) != 0)
+    if (op->asked.progress_update->to.failing_since_ms != PL_PROGRESS_PARTLY_APPLIED)
         return 0;
-    return pl_shard_enable_in_evaluation(&shard->feature_gate, PL_FEATURE_TRIGGER_BACKLOG,
-                                         pl_operation_why(op));
+    rc = pl_shard_enable_in_evaluation(&shard->feature_gate, PL_FEATURE_TRIGGER_BACKLOG, &unused);
+    return rc == PL_EOVERLOAD ? 0 : rc;
 }
 
 int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
