@@ -565,8 +565,9 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
     else if (cause == PL_EREJECTED)
         note_refusal(runner, pl_commit_find_refused(request, rc), site);
     else if ((cause == PL_EINVALID || cause == PL_ENOTABLE) && runner->options.warn != NULL &&
-             runner->failure == 0)
+             runner->failure == 0 && !runner->is_noted)
         warn(runner, request, rc, site);
+    runner->is_noted = false;
 }
 
 static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)
@@ -575,11 +576,13 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     int rc;
 
     runner->paused_ms = 0;
+    runner->is_noted = false;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
     request->reply.rc = rc;
     if (rc == 0)
         return 0;
     note_error(runner, request, rc, site);
+    runner->is_noted = true;
     if (runner->failure == 0)
         return rc;
     runner->aborted = true;
@@ -595,7 +598,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
     runner->options = *options;
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = false;
-    runner->has_written = runner->has_added = false;
+    runner->has_written = runner->has_added = runner->is_noted = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';

@@ -68,6 +68,7 @@ struct pl_runner {
     uint64_t awaited_tables;  /* those of them whose earlier writes are all applied */
     int failure;              /* makes the run fail, whatever the function does */
     uint32_t paused_ms;       /* of the current request */
+    bool is_noted; /* the last request has failed, and the callback `failed` is about to report it again */
     struct pl_read_ahead ahead;
     struct pl_reason why;         /* of `failure` */
     struct pl_reason unvalidated; /* the error if a strict run writes; empty: it may write */
