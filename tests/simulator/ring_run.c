@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring_archive.h"
 
-#include "engine/execute/leader_turn.h"
+#include "engine/two_phase/coordinator.h"
 
 enum {
     RUN_MS = 3000,
     SETTLE_MS = 40000,
     REST_MS = 10000,
     CALM_THINK_MS = 300,
-    OUTAGE_MS = 3700,
+    OUTAGE_MS = PL_RESOLVE_WAIT_MS + 700,
     RECOVERY_MS = 2000,
     DEFAULT_GROUPS_SEEDS = 4, /* one seed of so many has nodes without --groups */
     PAIR_CUT_SEEDS = 3,       /* one seed of so many has cuts between pairs of nodes */

@@ -321,7 +321,6 @@ static void go_on_reading(struct ring *ring, struct ring_teller *teller, const s
 
 static void succeed(struct ring *ring, struct ring_teller *teller)
 {
-    teller->acknowledged = teller->call.request;
     if (request_of(ring, &teller->call)->has_token && ring_chance(ring, 4) == 0)
         send_later(ring, teller);
     else
@@ -350,6 +349,8 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
                   pl_error_name(call->rc));
     if (is_last)
         note_outcome(ring, call);
+    if (is_last && call->rc == 0)
+        teller->acknowledged = call->request; /* even if the teller has stopped waiting for it */
     if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request)
         return;
     if (call->rc == 0 && !is_last)
@@ -370,14 +371,16 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
 
 /*
  * A reply waits for the resolves and for the index entries. That to a repeated token knows only the queues of its own group,
- * which may have moved. The logs are looked at only after the turn that has replied.
+ * which may have moved. The logs are looked at only after the turn that has replied. The wait for entries can run out, and so can that
+ * of a trigger. But a scan, which passes locks, must find all items of any other request that has succeeded.
  */
 static void check_acknowledged(struct ring *ring, uint16_t number)
 {
     const struct ring_request *request = &ring->history.requests[number];
-    bool awaits_entries = request->open_sends == 1 || request->handoffs == ring->handoffs;
+    bool is_early = ring->machines.now_ms < BEFORE_TIMEOUTS_MS;
+    bool awaits_entries = is_early && (request->open_sends == 1 || request->handoffs == ring->handoffs);
 
-    for (uint16_t a = 0; a < RING_ACCOUNTS && ring->machines.now_ms < BEFORE_TIMEOUTS_MS; a++) {
+    for (uint16_t a = 0; a < RING_ACCOUNTS && (is_early || request->kind != RING_STEP); a++) {
         int16_t version;
 
         if (request->writes[a] == 0)

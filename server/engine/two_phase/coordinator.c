@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "engine/records/change.h"
 #include "engine/records/ownership.h"
+#include "engine/records/progress.h"
 #include "engine/two_phase/attempt.h"
 
 #include <stdlib.h>
@@ -267,11 +268,44 @@ static void send_resolves(struct pl_coordinator *c, const struct pl_leader_turn 
     wake_at(c, t, turn->now_ns + REPEAT_MS * PL_MS_NS);
 }
 
+static int report_unresolved(struct pl_operation *op)
+{
+    return pl_operation_refuse(op, PL_EUNSURE,
+                               "%s: not all groups of the transaction have confirmed it, see perilune ring",
+                               pl_error_sentence(PL_EUNSURE));
+}
+
+/* The wait begins when the commit's batch is through. A failure before that would be mistaken for "nothing was written". */
+static bool has_waited_for_resolves(const struct pl_leader_turn *turn, struct transaction *t)
+{
+    if (t->op->holds > 0) {
+        t->since_ns = turn->now_ns;
+        return false;
+    }
+    return turn->is_stopping || pl_deadline_passed(turn->now_ns, t->since_ns, PL_RESOLVE_WAIT_MS);
+}
+
+/* No client waits for a trigger, unless it replays a dead letter. In autocommit mode, an error would make it repeat its writes. */
+static bool is_from_trigger(const struct pl_operation *op)
+{
+    if (op->name == PL_OP_UPDATE_PROGRESS)
+        return !op->asked.progress_update->needs_letters;
+    return op->asked.actor == PL_ACTOR_TRIGGER && op->asked.cascade_depth > 0; /* a job has that actor too */
+}
+
+/* Scans and eventual reads do not wait for locks, so a client that is told of success could miss some of the writes. */
+static void release_unresolved(struct pl_coordinator *c, struct transaction *t)
+{
+    if (t->op->reply.rc == 0 && !is_from_trigger(t->op))
+        t->op->reply.rc = report_unresolved(t->op);
+    release(c, t);
+}
+
 /* After a handoff the new owner does the same. This leader goes on only for its client's reply. */
 static void keep_resolving(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
 {
-    if (pl_leader_turn_is_overdue(turn, t->since_ns))
-        release(c, t);
+    if (t->op != NULL && has_waited_for_resolves(turn, t))
+        release_unresolved(c, t);
     if (t->op == NULL && !pl_writer_owns(&turn->writer, t->attempt.coordinator))
         set_state(c, t, ENDED);
     else
@@ -354,13 +388,14 @@ static bool is_record_deleted(const struct pl_coordinator *c, struct pl_snapshot
 /* Once the operation's batch is through, only this hold is left. */
 static void watch_orphan(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
 {
-    if (t->op->reply.rc == 0 && !pl_leader_turn_is_overdue(turn, t->since_ns) &&
-        (t->op->holds > 0 || !is_record_deleted(c, turn->writer.view->snapshot, t))) {
+    if (t->op->reply.rc != 0 || (t->op->holds == 0 && is_record_deleted(c, turn->writer.view->snapshot, t)))
+        release(c, t);
+    else if (has_waited_for_resolves(turn, t))
+        release_unresolved(c, t);
+    if (t->op == NULL)
+        set_state(c, t, ENDED);
+    else
         wake_at(c, t, turn->now_ns + RETRY_MS * PL_MS_NS);
-        return;
-    }
-    release(c, t);
-    set_state(c, t, ENDED);
 }
 
 /* ---- deciding ----------------------------------------------------------------------------------------- */
@@ -470,6 +505,11 @@ static void begin_attempt(struct pl_coordinator *c, const struct pl_leader_turn 
     keep_preparing(c, turn, t, false);
 }
 
+static bool has_committed_before(struct pl_coordinator *c, const struct transaction *t)
+{
+    return t->token_hash != 0 && c->callbacks.check(c->callbacks.state, t->op) == 1;
+}
+
 static void end_rest(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
 {
     const struct transaction *twin = find_twin(c, t);
@@ -479,10 +519,10 @@ static void end_rest(struct pl_coordinator *c, const struct pl_leader_turn *turn
             begin_attempt(c, turn, t);
         else
             wake_at(c, t, turn->now_ns + (twin == NULL ? 1 : RETRY_MS * PL_MS_NS));
+    } else if (!turn->is_stopping && has_committed_before(c, t)) {
+        conclude(c, t, twin == NULL ? 0 : report_unresolved(t->op));
     } else if (twin == NULL || turn->is_stopping) {
         time_out(c, t, turn);
-    } else if (twin->state == RESOLVING && c->callbacks.check(c->callbacks.state, t->op) == 1) {
-        conclude(c, t, 0);
     } else {
         fail(c, t, PL_EINPROGRESS);
     }

@@ -19,6 +19,9 @@
  */
 struct pl_coordinator;
 
+/** How long a reply waits for the resolves. A participant's answer may itself wait PL_CROSS_GROUP_WAIT_MS for index entries. */
+enum { PL_RESOLVE_WAIT_MS = PL_CROSS_GROUP_WAIT_MS + 2000 };
+
 /** What the shard does for it. */
 struct pl_coordinator_callbacks {
     /** Before each attempt. 0: go on. 1: the reply is complete, because the token is known. Otherwise the failure. */
@@ -48,7 +51,7 @@ bool pl_coordinator_has_token(const struct pl_coordinator *c, const struct pl_op
 
 /**
  * Take a prepared transaction whose partition the group owns. If it has not committed after 3 s, it fails with PL_ECLOSED.
- * PL_ENOMEM, PL_EOVERLOAD: it is not taken.
+ * If it has, but its resolves are not confirmed in time, it fails with PL_EUNSURE. PL_ENOMEM, PL_EOVERLOAD: it is not taken.
  */
 int pl_coordinator_begin(struct pl_coordinator *c, struct pl_leader_turn *turn, struct pl_operation *op);
 

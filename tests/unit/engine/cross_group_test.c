@@ -4,6 +4,7 @@
 #include "engine/maintenance/restore.h"
 #include "engine/records/history.h"
 #include "engine/records/ownership.h"
+#include "engine/records/progress.h"
 
 #include "cross_group_rig.h"
 #include "test.h"
@@ -201,8 +202,89 @@ static void a_deposed_leader_answers_a_commit_after_its_resolves_or_in_the_end(v
     CHECK(rig_append(&coordinator.turn.writer, 0, pl_buf_view(change), PL_JOURNAL_SHRINK) == 0);
     rig_pass_ms(&coordinator, 10);
     CHECK(count(&coordinator, 0, PL_KIND_COMMIT) == 0 && coordinator.replies == 0);
+    rig_pass_ms(&coordinator, PL_RESOLVE_WAIT_MS);
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == PL_EUNSURE);
+}
+
+static void commit_without_resolves(void)
+{
+    lock_the_item("ADD V 1");
+    carry(&participant, &coordinator);
+    carry(&coordinator, NULL);
+}
+
+static void a_leader_that_stops_does_not_acknowledge_an_unresolved_commit(void)
+{
+    begin();
+    commit_without_resolves();
+    coordinator.turn.is_stopping = true;
+    rig_pass_ms(&coordinator, 0);
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == PL_EUNSURE);
+}
+
+static void the_wait_for_resolves_begins_when_the_commit_is_applied(void)
+{
+    begin();
+    commit_without_resolves();
+    transaction.holds++; /* as its batch would */
+    rig_pass_ms(&coordinator, 2 * PL_RESOLVE_WAIT_MS);
+    rig_release(&coordinator, &transaction);
     rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS);
+    exchange();
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == 0 && has_item());
+}
+
+static void a_transaction_succeeds_although_its_index_entries_are_late(void)
+{
+    begin();
+    lock_the_item(SET_G(THERE));
+    carry(&participant, &coordinator);
+    carry(&coordinator, &participant);
+    carry(&participant, NULL);
+    rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS + 500);
+    CHECK(coordinator.replies == 0 && has_item());
+    rig_pass_ms(&participant, PL_CROSS_GROUP_WAIT_MS);
+    carry(&participant, &coordinator);
     CHECK(coordinator.replies == 1 && transaction.reply.rc == 0);
+}
+
+static void a_trigger_is_not_made_to_repeat_an_unresolved_commit_but_a_replay_is_told(void)
+{
+    for (int is_replay = 0; is_replay <= 1; is_replay++) {
+        struct pl_progress_update step = { .needs_letters = is_replay };
+
+        begin();
+        commit_without_resolves();
+        transaction.name = PL_OP_UPDATE_PROGRESS;
+        transaction.asked.progress_update = &step;
+        rig_pass_ms(&coordinator, PL_RESOLVE_WAIT_MS);
+        CHECK(coordinator.replies == 1 && transaction.reply.rc == (is_replay ? PL_EUNSURE : 0));
+    }
+}
+
+/* Returns its result, after the longest wait. */
+static int repeat_token(void)
+{
+    struct pl_operation again;
+    int rc;
+
+    coordinator.knows_token = true;
+    rig_begin(&coordinator, &again, HERE, "ADD V 1");
+    rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS);
+    rc = again.reply.rc;
+    pl_operation_deinit(&again);
+    return rc;
+}
+
+static void a_repeated_token_succeeds_only_after_the_resolves_and_is_never_refused(void)
+{
+    begin();
+    coordinator.token = pl_str("token");
+    commit_without_resolves();
+    CHECK(repeat_token() == PL_EUNSURE && coordinator.replies == 1);
+    exchange();
+    coordinator.turn.is_blocked = true;
+    CHECK(repeat_token() == 0 && coordinator.replies == 3 && has_item());
 }
 
 static void an_attempt_ends_with_the_handoff_of_its_partition(void)
@@ -232,9 +314,9 @@ static void a_resolve_waits_for_disk_space_with_its_lock(void)
     lock_the_item("ADD V 1");
     participant.turn.space_error = PL_EFULL;
     exchange();
-    rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS);
+    rig_pass_ms(&coordinator, PL_RESOLVE_WAIT_MS);
     exchange();
-    CHECK(coordinator.replies == 1 && transaction.reply.rc == 0 && locks() == 1 && !has_item());
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == PL_EUNSURE && locks() == 1 && !has_item());
     participant.turn.space_error = 0;
     rig_pass_ms(&coordinator, 1000);
     exchange();
@@ -540,6 +622,11 @@ int main(void)
     RUN(a_prepared_attempt_does_not_commit_during_a_barrier);
     RUN(an_attempt_ends_with_its_term);
     RUN(a_deposed_leader_answers_a_commit_after_its_resolves_or_in_the_end);
+    RUN(a_leader_that_stops_does_not_acknowledge_an_unresolved_commit);
+    RUN(the_wait_for_resolves_begins_when_the_commit_is_applied);
+    RUN(a_transaction_succeeds_although_its_index_entries_are_late);
+    RUN(a_trigger_is_not_made_to_repeat_an_unresolved_commit_but_a_replay_is_told);
+    RUN(a_repeated_token_succeeds_only_after_the_resolves_and_is_never_refused);
     RUN(an_attempt_ends_with_the_handoff_of_its_partition);
     RUN(a_group_that_has_handed_the_lock_off_does_not_end_the_commit);
     RUN(a_resolve_waits_for_disk_space_with_its_lock);

@@ -35,6 +35,8 @@ struct rig {
     struct pl_coordinator *coordinator;
     struct pl_leader_turn turn;
     bool is_stalled;
+    struct pl_bytes token; /* for rig_begin() */
+    bool knows_token;
     uint64_t batch;
     uint32_t replies;
     uint32_t feature_requests; /* none is granted */
@@ -86,9 +88,7 @@ static inline uint64_t rig_newest_batch(const struct pl_leader_turn *turn)
 
 static inline int rig_check(void *state, struct pl_operation *op)
 {
-    (void)state;
-    (void)op;
-    return 0;
+    return op->asked.token.data != NULL && ((struct rig *)state)->knows_token;
 }
 
 static inline int rig_commit(void *state, struct pl_operation *op, struct pl_bytes record)
@@ -309,6 +309,7 @@ static inline void rig_begin(struct rig *rig, struct pl_operation *op, int key, 
     rig_ask(op->children, key, update);
     rig_require(pl_prepare_transaction(op, rig->catalog.tables, RIG_PARTITIONS) == 0);
     op->plan.partition = rig->rpcs.group;
+    op->asked.token = rig->token;
     rig_require(pl_coordinator_begin(rig->coordinator, &rig->turn, op) == 0);
 }
 
