@@ -28,11 +28,26 @@ struct link_state {
     struct pl_request *writes, **writes_end; /* that are scattered; only the first has left */
     struct served_call *spare;
     uint32_t spare_count;
+    bool has_synced; /* see sync_once() */
 };
 
 static struct link_state *state_of(struct pl_rpc_server *c)
 {
     return pl_rpc_server_state(c);
+}
+
+/*
+ * The eventual reads of a node that has just joined are routed here, with this node's watermarks. Those lack the writes that
+ * went through an earlier leader, so each link begins with the effect of a SYNC.
+ */
+static void sync_once(struct pl_rpc_server *c)
+{
+    struct pl_loop *loop = pl_rpc_server_loop(c);
+
+    if (!loop->is_spread || state_of(c)->has_synced)
+        return;
+    state_of(c)->has_synced = true;
+    atomic_fetch_add(&loop->routing->crossings, 1);
 }
 
 /* --- lines --- */
@@ -59,6 +74,7 @@ static bool may_leave(struct pl_request *request)
 {
     struct pl_rpc_server *c = request->owner;
 
+    sync_once(c);
     if (pl_operation_kind(request->op.name) == PL_OPERATION_READ)
         return true;
     *(state_of(c)->writes == NULL ? &state_of(c)->writes : state_of(c)->writes_end) = request;
@@ -227,6 +243,7 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
     served->call.clock = pl_clock_system();
     served->call.done = call_done;
     pl_rpc_server_hold(c, served->call.asked.body.len);
+    sync_once(c);
     pl_api_call_run(&served->call);
 }
 

@@ -31,6 +31,8 @@ void pl_remote_operation_complete(const struct pl_forward *forward, const struct
         return;
     }
     rc = pl_wire_read_reply(reply, tables, op, &why);
+    if (rc == 0 && op->reply.crosses_groups && !forward->is_routed)
+        atomic_fetch_add(&loop->routing->crossings, 1); /* the data has spread before this node heard of it */
     if (rc == 0)
         return;
     if (rc == PL_ESYNTAX) {

@@ -211,6 +211,9 @@ static void operation_done(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
 
+    /* The replies of these do not say which groups their functions have written to. */
+    if (request->loop->is_spread && (op->name == PL_OP_RUN_JOB || op->name == PL_OP_REPLAY_DEAD_LETTERS))
+        atomic_fetch_add(&request->loop->routing->crossings, 1);
     if (op->name == PL_OP_ALTER && op->reply.rc == 0 && request->loop->is_spread)
         describe_altered_table(request);
     else if (!goes_on_counting(request))

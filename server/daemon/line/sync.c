@@ -35,7 +35,7 @@ bool pl_line_sync_run(struct pl_request *request)
 {
     struct pl_loop *loop = request->loop;
 
-    if (loop->is_spread)
+    if (loop->role != NULL) /* a node that has just joined may not know of the groups yet */
         atomic_fetch_add(&loop->routing->crossings, 1);
     if (loop->role == NULL || loop->is_spread || pl_node_has_newest_state(loop->options.node)) {
         write_answer(request);

@@ -250,6 +250,15 @@ static bool is_over(const struct pl_rpc_client *rpc_client, const struct pl_forw
     }
 }
 
+/*
+ * The leader routes a client's own bytes itself, and its reply has only the meta group's entry. A node that has just joined does
+ * not even know yet whether there are other groups.
+ */
+static bool may_have_crossed_groups(const struct pl_forward *forward)
+{
+    return forward->outcome == PL_OUTCOME_WRITTEN && forward->request.protocol != PL_RPC_OPERATION;
+}
+
 static void finish(struct pl_rpc_client *rpc_client, struct pl_forward *forward)
 {
     struct pl_reason who_leads;
@@ -260,6 +269,8 @@ static void finish(struct pl_rpc_client *rpc_client, struct pl_forward *forward)
         pl_forward_fail(forward, PL_ENOTLEADER, &who_leads);
     }
     pl_role_acknowledge(rpc_client->role, forward->entry);
+    if (may_have_crossed_groups(forward))
+        atomic_fetch_add(&rpc_client->loop->routing->crossings, 1);
     if (forward->outcome == PL_OUTCOME_ALTERED)
         pl_role_acknowledge_tables(rpc_client->role, forward->entry);
     forward->done(forward, forward->rc, forward->why);

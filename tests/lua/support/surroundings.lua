@@ -20,6 +20,10 @@ function surroundings.set_clock(path, ahead_s) write(path, 0, ("i8"):pack(math.f
 function surroundings.delay_syncs(path, ms) write(path, 8, ("I4"):pack(ms * 1000)) end
 
 ---@param path string
+---@param mb_per_second integer a sync takes the time for what its thread has written; 0: no limit
+function surroundings.limit_disk(path, mb_per_second) write(path, 12, ("I4"):pack(mb_per_second)) end
+
+---@param path string
 ---@param hangs boolean whether writes and syncs wait until this is undone
 function surroundings.hang_disk(path, hangs) write(path, 16, ("I4"):pack(hangs and 1 or 0)) end
 
