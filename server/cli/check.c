@@ -194,6 +194,35 @@ static int list_shards(struct pl_datadir *dir, struct shard_list *out, struct pl
     return 0;
 }
 
+static int read_roster(const struct pl_datadir *dir, struct pl_roster *out, struct pl_reason *why)
+{
+    struct pl_buf text = { 0 };
+    int rc = pl_datadir_neighbours(dir, &text, why);
+
+    *out = (struct pl_roster){ .count = 1 };
+    pl_roster_parse(out, pl_buf_view(&text));
+    pl_buf_deinit(&text);
+    return rc;
+}
+
+/* The journal's own message advises a cut, after which this node could not start: see exclude(). */
+static void advise_member(struct check *check, const struct pl_datadir *dir)
+{
+    struct pl_reason fault = *check->why, advice;
+    struct pl_roster roster;
+
+    if (read_roster(dir, &roster, NULL) == 0 && roster.count == 1)
+        return;
+    pl_reason_set(
+        &advice, 0,
+        "This is a node of a cluster, so do not cut its journal: it could not start again. Start it, and "
+        "it rebuilds itself from the other nodes. If it exits instead, replace it, using an empty "
+        "directory, --join and --name %s",
+        pl_datadir_facts(dir)->name);
+    pl_json_add_text(check->json, "advice", advice.text);
+    pl_reason_set(check->why, PL_ECORRUPT, "%s\n%s", fault.text, advice.text);
+}
+
 static int check_files(struct check *check)
 {
     struct shard_list list = { 0 };
@@ -211,6 +240,8 @@ static int check_files(struct check *check)
     check->has_groups = list.has_groups;
     for (uint32_t i = 0; rc == 0 && i < list.count && !check->faulty; i++)
         rc = check_shard(check, dir, list.numbers[i], shards);
+    if (rc == 0 && check->faulty && check->member)
+        advise_member(check, dir);
     pl_datadir_close(dir);
     return rc;
 }
@@ -352,14 +383,12 @@ int pl_check_directory(const char *data_path, struct pl_buf *report, struct pl_r
 /* What is cut may be a vote, or one of the two copies of a write. The other members cannot always tell, so the node itself must. */
 static int exclude(const struct pl_datadir *dir, enum pl_exclusion *out, struct pl_reason *why)
 {
-    struct pl_roster roster = { .count = 1 };
+    struct pl_roster roster;
     struct pl_buf text = { 0 };
-    int rc = pl_datadir_neighbours(dir, &text, why);
+    int rc = read_roster(dir, &roster, why);
 
-    pl_roster_parse(&roster, pl_buf_view(&text));
     if (rc == 0 && roster.count > 1) {
         *out = roster.exclusion = PL_EXCLUDED_CUT;
-        pl_buf_clear(&text);
         pl_roster_print(&roster, &text);
         rc = pl_buf_status(&text) != 0 ? PL_ENOMEM : pl_datadir_keep_neighbours(dir, pl_buf_view(&text), why);
     }

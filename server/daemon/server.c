@@ -789,7 +789,8 @@ static int begin_rebuild(struct server *server, FILE *out)
         pl_log(
             &server->logger, PL_LOG_ERROR, "cannot rebuild this replica",
             "%s. Keep this directory. If the other nodes have a leader, start this node again, or replace it "
-            "using an empty directory, --join and --name",
+            "using an empty directory, --join and --name. Cut its journal only if it is the cluster's only "
+            "node",
             pl_reason_text(&why, rc));
     return rc;
 }

@@ -337,6 +337,7 @@ static struct pl_peers_options peers_options(struct pl_cluster *cluster)
     if (is_given(&cluster->options.settings.advertise_peer))
         pl_address_format(&cluster->options.settings.advertise_peer, options.self.peer_address);
     options.self.features = pl_features_supported();
+    options.self.keys = cluster->options.has_access_keys ? PL_HELLO_WITH_KEYS : PL_HELLO_WITHOUT_KEYS;
     options.self.expects = (uint8_t)cluster->options.settings.bootstrap_expect;
     options.self.named = cluster->options.settings.node_name != NULL || options.self.expects > 0 ||
                          cluster->options.former != NULL || cluster->discovery.replaces;

@@ -57,8 +57,15 @@ static void report_difference(struct step *step, const char *text)
     report(step->comparison, PL_COMPARISON_FAULT, text);
 }
 
-static void report_status(struct pl_replica_comparison *comparison, const char *name,
-                          enum pl_digest_status status)
+static void report_omission(struct step *step, const char *text)
+{
+    struct pl_reason named = name_group(step->comparison, text);
+
+    pl_log(step->neighbours->options->logger, PL_LOG_WARN, "a replica was not compared", "%s", named.text);
+    report(step->comparison, PL_COMPARISON_OMISSION, text);
+}
+
+static void report_status(struct step *step, const char *name, enum pl_digest_status status)
 {
     static const char *const problems[PL_DIGEST_STATUSES] = {
         [PL_DIGEST_SILENT] = "does not answer",
@@ -72,7 +79,10 @@ static void report_status(struct pl_replica_comparison *comparison, const char *
     struct pl_reason text;
 
     pl_reason_set(&text, 0, "the replica on %s %s", name, problems[status]);
-    report(comparison, status >= PL_DIGEST_DAMAGED ? PL_COMPARISON_FAULT : PL_COMPARISON_OMISSION, text.text);
+    if (status >= PL_DIGEST_DAMAGED)
+        report(step->comparison, PL_COMPARISON_FAULT, text.text);
+    else
+        report_omission(step, text.text);
 }
 
 /* ---- who takes part ----------------------------------------------------------------------------------- */
@@ -91,10 +101,10 @@ static void add_replica(struct step *step, uint16_t number, uint16_t id)
 
     if (node == NULL || !is_heard(&step->roster, node)) {
         pl_reason_set(&text, 0, "%s is missing", node == NULL ? "a node" : node->name);
-        report(comparison, PL_COMPARISON_OMISSION, text.text);
+        report_omission(step, text.text);
     } else if (node != step->roster.each && !node->status.takes_roll_calls) {
         pl_reason_set(&text, 0, "%s runs an older release", node->name);
-        report(comparison, PL_COMPARISON_OMISSION, text.text);
+        report_omission(step, text.text);
     } else {
         *replica = (struct pl_compared_replica){ .node = number, .id = id };
         pl_text_fill(replica->name, sizeof replica->name, node->name);
@@ -173,7 +183,7 @@ static void remove_failed(struct step *step, bool keeps_transient)
             i++;
             continue;
         }
-        report_status(step->comparison, step->comparison->replicas[i].name, status);
+        report_status(step, step->comparison->replicas[i].name, status);
         remove_replica(step, i);
     }
 }

@@ -364,6 +364,16 @@ static void introduce(struct pl_peer_node *node)
     }
 }
 
+/* The node is not refused, because keys are introduced by restarting one node at a time. */
+static void warn_of_missing_keys(const struct pl_peers *peers, const struct pl_hello *node,
+                                 const struct pl_hello *other)
+{
+    if (node->keys == PL_HELLO_WITHOUT_KEYS && other->keys == PL_HELLO_WITH_KEYS)
+        pl_log(peers->options.logger, PL_LOG_WARN, "a node has no access keys",
+               "the clients of %s can read and write all data without a key: give it the same keys as %s",
+               node->name, other->name);
+}
+
 static void greet(struct pl_peer_node *node, const struct pl_contact *contact)
 {
     struct pl_peers *peers = node->peers;
@@ -380,6 +390,8 @@ static void greet(struct pl_peer_node *node, const struct pl_contact *contact)
     pl_peers_show(peers); /* a node that stops before the next tick must still learn this address */
     pl_log(peers->options.logger, PL_LOG_INFO, "connected to a node", "%s at %s", contact->hello.name,
            contact->hello.peer_address);
+    warn_of_missing_keys(peers, &contact->hello, &peers->options.self);
+    warn_of_missing_keys(peers, &peers->options.self, &contact->hello);
     if (events->met != NULL)
         events->met(events->state, &contact->hello);
 }

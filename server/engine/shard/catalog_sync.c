@@ -128,6 +128,8 @@ static void give_up(struct pl_shard *shard, struct pl_operation *op)
     op->reply.rc = pl_operation_refuse(
         op, PL_EUNSURE, "the change is stored, but g%u does not have it yet, and will get it later",
         shard->catalog_sync->slowest);
+    pl_log(shard->options.logger, PL_LOG_WARN, "a change takes effect despite its error",
+           "new tables or modules are stored, and g%u will get them later", shard->catalog_sync->slowest);
     pl_shard_finish(shard, op);
 }
 

@@ -27,14 +27,23 @@ int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, str
     return shard->is_meta ? check_nodes(shard, features, why) : 0;
 }
 
+/* These end the way back to older releases although nobody has asked for them, so the operator is warned. */
+enum { AUTOMATIC_FEATURES = PL_FEATURE_TRIGGER_BACKLOG | PL_FEATURE_HISTORY_GAPS | PL_FEATURE_SHARED_LOCKS };
+
+static void log_feature(const struct pl_shard *shard, uint32_t feature)
+{
+    pl_log(shard->options.logger, (feature & AUTOMATIC_FEATURES) != 0 ? PL_LOG_WARN : PL_LOG_INFO,
+           "enabled a feature", "%s: releases without it can no longer open this data directory",
+           pl_feature_word(feature));
+}
+
 int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
 {
     uint32_t added = features & ~pl_datadir_features(shard->options.dir);
     int rc = pl_datadir_add_features(shard->options.dir, added, why);
 
     for (; rc == 0 && added != 0; added &= added - 1)
-        pl_log(shard->options.logger, PL_LOG_INFO, "enabled a feature",
-               "%s: releases without it can no longer open this data directory", pl_feature_word(added));
+        log_feature(shard, added & -added);
     return rc;
 }
 

@@ -326,6 +326,9 @@ void pl_shard_report_damage(struct pl_shard *shard)
     pl_log(shard->options.logger, PL_LOG_ERROR, "the store is damaged",
            "a read in %s failed its checksum: CHECK tells where, and a backup restores the data",
            pl_datadir_path(shard->options.dir));
+    pl_log(shard->options.logger, PL_LOG_WARN, "the database may not open again", "%s",
+           "before you stop it, make a backup, or DROP the damaged table and wait until CHECK passes. "
+           "Afterwards, only perilune backup --salvage may be able to read it");
 }
 
 void pl_shard_reject_state(struct pl_shard *shard)

@@ -166,11 +166,15 @@ int pl_snapshot_sum_fault(struct pl_buf *sum, const char *fault)
 
 int pl_snapshot_sum_omission(struct pl_buf *sum, const char *omission)
 {
+    static const char warning[] = "the check is incomplete: repeat it when all replicas can be compared";
     cJSON *json = parse(pl_buf_view(sum)), *all = pl_json_get(json, "not_compared");
     bool is_added;
 
-    if (all == NULL && json != NULL)
+    if (all == NULL && json != NULL) {
         all = cJSON_AddArrayToObject(json, "not_compared");
+        if (cJSON_AddStringToObject(json, "warning", warning) == NULL)
+            all = NULL;
+    }
     is_added = all != NULL && (cJSON_GetArraySize(all) >= FAULTS_MAX ||
                                cJSON_AddItemToArray(all, cJSON_CreateString(omission)));
     return conclude(is_added ? 0 : PL_ENOMEM, json, NULL, sum);

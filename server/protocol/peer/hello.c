@@ -21,7 +21,8 @@ enum tag {
     TAG_CALLEE = 16,
     TAG_EXPECTS = 17,
     TAG_RING_VERSION = 18,
-    TAG_LAST = TAG_RING_VERSION,
+    TAG_KEYS = 19,
+    TAG_LAST = TAG_KEYS,
 };
 
 enum {
@@ -77,6 +78,8 @@ void pl_hello_encode(const struct pl_hello *hello, struct pl_buf *out)
     add(out, TAG_CALLEE, hello->callee, strlen(hello->callee));
     add_number(out, TAG_EXPECTS, hello->expects, 1);
     add_number(out, TAG_RING_VERSION, hello->ring_version, 8);
+    if (hello->keys != PL_HELLO_KEYS_UNKNOWN)
+        add_number(out, TAG_KEYS, hello->keys, 1);
 }
 
 /* --- reading --- */
@@ -167,6 +170,10 @@ static bool get_field(struct pl_hello *hello, uint8_t tag, struct pl_bytes bytes
         return sound;
     case TAG_CALLEE:
         return get_text(bytes, hello->callee, sizeof hello->callee);
+    case TAG_KEYS:
+        sound = get_number(bytes, 1, &number);
+        hello->keys = (uint8_t)number;
+        return sound;
     case TAG_EXPECTS:
         sound = get_number(bytes, 1, &number);
         hello->expects = (uint8_t)number;

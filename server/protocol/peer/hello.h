@@ -31,6 +31,9 @@ enum pl_link_use {
     PL_LINK_USES,
 };
 
+/** Whether a node has access keys for its clients. Older releases do not say. The numbers are sent. */
+enum pl_hello_keys { PL_HELLO_KEYS_UNKNOWN, PL_HELLO_WITHOUT_KEYS, PL_HELLO_WITH_KEYS };
+
 struct pl_hello {
     uint16_t protocol_lowest, protocol_highest;
     enum pl_link_use use;
@@ -50,6 +53,7 @@ struct pl_hello {
     char peer_address[PL_HELLO_ADDRESS_MAX]; /* where other nodes do */
     char callee[PL_HELLO_TEXT_MAX]; /* the member that it expects at the address it dialled; empty: none */
     uint8_t expects;                /* its --bootstrap-expect */
+    uint8_t keys;                   /* an enum pl_hello_keys, or a later release's value */
     int64_t wall_ms;                /* its clock: milliseconds since 1970 */
 };
 

@@ -63,6 +63,7 @@ describe("a reload in a ring", function()
     cluster.kill(groups[2].leader)
     local client <close> = begin_reload(groups[1].leader)
     for i = 1, 8 do assert.are.equal("#e OK " .. i, (client:ask('#e EVAL "return %d"', i))) end
-    cluster.kill(groups[1].leader) -- a stop would wait for the reload's answer
+    assert.matches("^#r ERR InternalServerError the change is stored, but g1 ", (client:reply()))
+    cluster.wait_for(groups[1].leader, "a change takes effect despite its error")
   end)
 end)

@@ -152,6 +152,7 @@ describe("a trigger on a server #direct", function()
         and running:read_log():find("enabled a feature: trigger-backlog", 1, true)
       if is_hidden then break end
     end
+    assert.matches("warn%a* +enabled a feature: trigger%-backlog", running:read_log():lower())
     assert.is_truthy(is_hidden)
     running:kill()
     write(false)

@@ -221,6 +221,9 @@ describe("sorted runs #direct", function()
     await("it is logged", function()
       return server.execute("grep -c 'store is damaged' " .. folder .. "/log") == "1\n"
     end)
+    await("it warns against a stop", function()
+      return server.execute("grep -c 'may not open again: before you stop it' " .. folder .. "/log") == "1\n"
+    end)
   end)
 
   it("survive --cut-journal at a write that later merges have passed", function()

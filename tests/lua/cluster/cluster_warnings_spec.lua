@@ -1,0 +1,39 @@
+--- A cluster says when it is less safe than it looks.
+local cluster = require "cluster"
+local server = require "server"
+
+describe("a cluster warns", function()
+  local folder, nodes
+
+  before_each(function() folder, nodes = cluster.open() end)
+  after_each(cluster.close)
+
+  it("on both sides of a node without access keys, and of no other", function()
+    local function start(name, ...)
+      cluster.start(name, { "--name", name, "--cluster-secret", folder .. "/secret", ... })
+    end
+    server.run("secret", folder .. "/secret")
+    start("n1", "--access-keys", "id:secret", "--bootstrap-expect", "1")
+    start("n2", "--access-keys", "id:secret", "--join", nodes.n1.peer)
+    start("n3", "--join", nodes.n1.peer)
+    for name in pairs(nodes) do cluster.wait_for(name, "a node has no access keys: the clients of n3 ") end
+    assert.are.equal("", (server.execute(("grep 'the clients of n[12]' %s/*.log"):format(folder))))
+  end)
+
+  it("of a replica that CHECK has not compared", function()
+    local report
+    cluster.start_three()
+    cluster.wait_until("all replicas are compared", function()
+      report = cluster.ask("n1", "CHECK")
+      return not report.not_compared
+    end)
+    assert.is_nil(report.warning)
+    cluster.stop "n3"
+    cluster.wait_until("n3 is missing", function() return cluster.row("n1", "n3").state == "missing" end)
+    report = cluster.ask("n1", "CHECK")
+    assert.is_true(report.ok)
+    assert.matches("^the check is incomplete", report.warning)
+    cluster.wait_for("n1", "a replica was not compared: n3 is missing")
+    assert.is_nil(cluster.logs():find "no access keys")
+  end)
+end)
