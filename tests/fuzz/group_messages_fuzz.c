@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         rig_take(from, &messages);
         rig_hear(to, pl_bytes(data, size));
         rig_hear(to, pl_buf_view(&messages));
-        rig_pass_ms(to, round < QUICK_ROUNDS ? 1 : PL_CROSS_GROUP_WAIT_MS);
+        rig_pass_ms(to, round < QUICK_ROUNDS ? 1 : PL_RESOLVE_WAIT_MS);
     }
     PL_ASSERT(rigs[0].replies == 1);
     rig_close(&rigs[0]);
