@@ -159,6 +159,8 @@ static int fill_by_salvage(struct pl_database_options options, struct pl_bytes m
     pl_database_close(&db);
     for (size_t at = 0; rc == 0 && at < rescue->orphans.len; at += 4)
         rc = export_orphan(rescue, pl_get_le32(rescue->orphans.data + at), why);
+    if (rc == 0 && rescue->losses.len == 0 && rescue->cause.text[0] != '\0')
+        pl_progress_note("warning: %s. Nothing is lost", rescue->cause.text);
     return rc == 0 && rescue->losses.len > 0 ? report_losses(rescue, why) : rc;
 }
 

@@ -102,9 +102,11 @@ static int read_only_open_dir(void *state, const char *path, struct pl_file **di
 static int read_only_make_dir(void *state, const char *path, struct pl_reason *why)
 {
     struct pl_file *there;
+    int rc = pl_disk_open_dir(state, path, &there, NULL);
 
-    if (pl_disk_open_dir(state, path, &there, NULL) != 0)
-        return refuse(path, why);
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? pl_reason_set(why, PL_EFULL, "the folder %s is missing", path)
+                                  : refuse(path, why);
     pl_disk_close(state, there);
     return PL_EINUSE;
 }

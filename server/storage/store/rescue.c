@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/rescue.h"
 
+#include "storage/store/leaf_search.h"
 #include "storage/store/run_list.h"
 #include "storage/store/store_internal.h"
-#include "storage/store/store_verifier.h"
 
 enum { DIRTY_BYTES_MAX = 32 << 20 };
 
@@ -281,10 +281,11 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     int rc = pl_txn_begin(to, &copy.txn);
 
     if (rc == 0)
-        rc = pl_store_visit_file(options->disk, path, facts,
-                                 &(struct pl_store_visitor){ take_from_tree, open_gap, &copy }, why);
+        rc = pl_leaf_search_visit(options->disk, path, facts,
+                                  &(struct pl_store_visitor){ take_from_tree, open_gap, &copy },
+                                  &rescue->cause, why);
     /* The list is the tree's last record. */
-    if (rc == 0 && copy.is_in_gap && options->may_have_pieces)
+    if (rc == 0 && copy.is_in_gap && copy.list == NULL && options->may_have_pieces)
         rc = lose_runs(&copy, path);
     if (rc == 0)
         rc = close_gap(&copy, pl_str(PL_RUN_LIST_KEY));

@@ -455,6 +455,8 @@ static int visit(struct pl_store_verifier *verifier)
     level->next = level->count = 0;
     if (rc != 0)
         return forgive(verifier, rc);
+    if (verifier->phase == MAIN_TREE && verifier->visitor != NULL && verifier->visitor->page != NULL)
+        verifier->visitor->page(verifier->visitor->arg, level->page, count);
     if (leaf)
         return check_leaf(verifier, level, count);
     count_branch(verifier, level, count);
@@ -734,5 +736,85 @@ int pl_store_visit_file(const struct pl_disk *disk, const char *path, const stru
         return rc;
     rc = pl_store_verifier_step(verifier, UINT64_MAX, &(struct pl_reason){ 0 });
     pl_store_verifier_close(verifier);
+    return rc;
+}
+
+/* ---- pages without their tree ---- */
+
+/* A page that is neither free nor in a tree could be an old leaf. */
+static int claim_free_pages(struct pl_store_verifier *verifier)
+{
+    const struct pl_page_tree *tree = &verifier->tree;
+    int rc = begin_phase(verifier, FREE_TREE);
+
+    while (rc == 0 && verifier->phase == FREE_TREE)
+        rc = advance(verifier);
+    if (rc != 0)
+        return rc;
+    count_lost(verifier);
+    if (verifier->report.lost_pages != tree->branch_pages + tree->leaf_pages + tree->overflow_pages)
+        return damage(verifier, "its free list does not have all pages that are not in use");
+    return 0;
+}
+
+int pl_store_verifier_open_pages(const struct pl_disk *disk, const char *path,
+                                 const struct pl_checkpoint_facts *facts,
+                                 struct pl_store_verifier_totals *totals, struct pl_store_verifier **out,
+                                 struct pl_reason *why)
+{
+    struct pl_store_verifier *verifier;
+    int rc = open_verifier(disk, path, facts, &(struct pl_store_visitor){ 0 }, &verifier, why);
+
+    if (rc != 0)
+        return rc;
+    verifier->visitor = NULL; /* the file may be cut, but no damage to the free list is forgiven */
+    verifier->why = why;
+    rc = claim_free_pages(verifier);
+    verifier->why = NULL;
+    if (rc != 0) {
+        pl_store_verifier_close(verifier);
+        return rc;
+    }
+    *totals = (struct pl_store_verifier_totals){ verifier->last_page + 1, verifier->tree.leaf_pages,
+                                                 verifier->tree.entries };
+    *out = verifier;
+    return 0;
+}
+
+/* The further pages of a long value hold users' bytes, which may look like a leaf. So `*span` covers them. */
+static int visit_alone(struct pl_store_verifier *verifier, uint64_t number, uint64_t *span)
+{
+    uint8_t header[PL_PAGE_HEADER_BYTES] = { 0 };
+    int rc = (verifier->seen[number >> 6] >> (number & 63) & 1) != 0
+                 ? damage(verifier, "page %" PRIu64 " is used twice", number)
+                 : read_at(verifier, header, sizeof header, number);
+
+    if (rc != 0)
+        return forgive(verifier, rc);
+    if (pl_page_number(header) != number || pl_page_flags(header) == PL_PAGE_OVERFLOW) {
+        if (pl_page_number(header) == number && pl_page_run(header) > 0 &&
+            pl_page_run(header) <= verifier->tree.overflow_pages)
+            *span = pl_page_run(header);
+        return forgive(verifier, damage(verifier, "page %" PRIu64 " is no leaf or branch", number));
+    }
+    verifier->tree.root = number;
+    verifier->tree.depth = pl_page_flags(header) == PL_PAGE_LEAF ? 1 : 2;
+    return enter_root(verifier);
+}
+
+int pl_store_verifier_visit_page(struct pl_store_verifier *verifier, const struct pl_store_visitor *visitor,
+                                 uint64_t *number)
+{
+    struct pl_reason why = { 0 };
+    uint64_t span = 1;
+    int rc;
+
+    verifier->visitor = visitor;
+    verifier->why = &why;
+    verifier->depth = 1;
+    rc = visit_alone(verifier, *number, &span);
+    verifier->visitor = NULL;
+    verifier->why = NULL;
+    *number += span;
     return rc;
 }

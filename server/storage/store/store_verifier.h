@@ -70,10 +70,30 @@ struct pl_store_visitor {
     void (*damage)(void *arg,
                    const char *sentence); /* records may be missing between the last one and the next */
     void *arg;
+    /** May be NULL. Gets each branch, and each leaf before its records, if its layout and keys are right. */
+    void (*page)(void *arg, const uint8_t *page, uint32_t node_count);
 };
 
 /** Verify in the same way, but go on after each page or value that is damaged or cannot be read. */
 int pl_store_visit_file(const struct pl_disk *disk, const char *path, const struct pl_checkpoint_facts *facts,
                         const struct pl_store_visitor *visitor, struct pl_reason *why);
+
+/** As the meta page says: the pages of the file, and the leaves and records of the main tree. */
+struct pl_store_verifier_totals {
+    uint64_t page_count, leaf_count, entry_count;
+};
+
+/** Open a verifier for the next function only. PL_ECORRUPT: the free list does not prove which pages are in use. */
+int pl_store_verifier_open_pages(const struct pl_disk *disk, const char *path,
+                                 const struct pl_checkpoint_facts *facts,
+                                 struct pl_store_verifier_totals *totals, struct pl_store_verifier **out,
+                                 struct pl_reason *why);
+
+/**
+ * Visit one page without the branches above it, at most once, and advance `*number` to the next page that may be a leaf or branch.
+ * `*number` is below `page_count`. A page that is free or of another kind counts as damage.
+ */
+int pl_store_verifier_visit_page(struct pl_store_verifier *verifier, const struct pl_store_visitor *visitor,
+                                 uint64_t *number);
 
 #endif

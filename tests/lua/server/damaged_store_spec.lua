@@ -218,6 +218,44 @@ describe("a damaged store #direct", function()
     assert.is_nil(said:find "Users")
   end)
 
+  for who, flags in pairs { server = { "--runs", "off" }, ["server with runs"] = STORES["sorted runs"],
+    node = { "--runs", "off", "--peer", "127.0.0.1:0" } } do
+    it("of a " .. who .. " is salvaged completely without any of its branch pages", function()
+      fill(flags)
+      says(client:ask 'ALTER Logs {"stream":"new_image"}', "OK") -- which stays in the tree
+      assert.is_nil(store.each(client, 1, 200, function(id) return put_log(id, ("new"):rep(id * 10)) end))
+      stop()
+      local file = assert(io.open(data .. "/data/0.mdb", "r+b"))
+      local bytes = file:read "a"
+      local page_bytes = string.unpack("<I4", bytes, 41)
+      local free_list_roots = {}
+      for meta = 0, 1 do free_list_roots[string.unpack("<I8", bytes, meta * page_bytes + 81)] = true end
+      for at = 0, #bytes - page_bytes, page_bytes do
+        local number, kind = string.unpack("<I8xxI2", bytes, at + 1)
+        if number == at // page_bytes and kind == 1 and not free_list_roots[number] then
+          file:seek("set", at)
+          file:write(("\0"):rep(512))
+        end
+      end
+      file:close()
+      says(salvage(0), "Nothing is lost")
+      assert.are.equal(200, serve_restored())
+      assert.is_nil(store.each(client, 1, 200, function(id)
+        return ('DEL Logs {"Id":%d,"At":1} IF begins_with(Text, "new")'):format(id)
+      end))
+    end)
+  end
+
+  it("is not salvaged without its journal, and says so", function()
+    start(data)
+    says(client:ask 'CREATE Users {"partition_key":"Id:N"}', "OK")
+    stop()
+    for _, lost in ipairs { "/journal/*/*", "/journal/*", "/journal" } do
+      server.execute("rm -r " .. data .. lost)
+      assert.is_truthy(salvage(1):find "journal.* is missing")
+    end
+  end)
+
   it("is salvaged only when its server has stopped", function()
     fill(STORES.LMDB)
     says(server.run("backup", "--salvage", folder .. "/saved"), "requires --data")

@@ -402,6 +402,101 @@ static void a_salvage_has_the_newest_value_of_a_key_or_reports_its_loss(void)
     CHECK_MSG(lost > 0 && lost < rounds * KEYS / 5, "%d", lost);
 }
 
+enum other_damage { NO_OTHER_DAMAGE, LEAF_TOO, FREE_LIST_TOO, OLD_LEAF_IN_USE, OTHER_DAMAGE_COUNT };
+
+/* The page `depth` levels below the root, on a random path. */
+static uint8_t *draw_page(uint8_t *file, struct pl_page_tree tree, uint32_t depth)
+{
+    uint8_t *page = file + tree.root * pl_meta_page_bytes(file);
+
+    while (depth-- > 0) {
+        uint32_t child = draw(r, (pl_page_lower(page) - PL_PAGE_HEADER_BYTES) / 2u);
+
+        page = file + pl_page_node_child(page + pl_page_slot(page, child)) * pl_meta_page_bytes(file);
+    }
+    return page;
+}
+
+static struct pl_page_tree newest_tree(const uint8_t *file, size_t at)
+{
+    const uint8_t *second = file + pl_meta_page_bytes(file);
+
+    return pl_meta_tree(pl_meta_txn_id(second) > pl_meta_txn_id(file) ? second : file, at);
+}
+
+static const uint8_t *first_key_of(const uint8_t *leaf)
+{
+    return leaf + pl_page_slot(leaf, 0) + PL_PAGE_NODE_HEADER_BYTES;
+}
+
+/* As after a lost write, the page keeps what it held before: old records from the middle of another partition. */
+static void put_old_leaf(uint8_t *leaf, uint8_t *old)
+{
+    struct pl_page_tree tree = newest_tree(old, PL_META_MAIN_TREE);
+    const uint8_t *other;
+
+    do
+        other = draw_page(old, tree, tree.depth - 1u);
+    while (first_key_of(other)[1] == first_key_of(leaf)[1] || first_key_of(other)[2] != 17);
+    memcpy(leaf + 8, other + 8, pl_meta_page_bytes(old) - 8);
+}
+
+/* `old` is an earlier state of the file. */
+static void spoil_branch(enum other_damage other, uint8_t *old)
+{
+    size_t len;
+    uint8_t *file = scratch_read(scratch_path(r->folder, "0.mdb"), &len);
+    struct pl_page_tree tree = newest_tree(file, PL_META_MAIN_TREE);
+    uint8_t *branch = draw_page(file, tree, other >= FREE_LIST_TOO ? 0 : draw(r, tree.depth - 1u));
+    uint8_t *leaf = draw_page(file, tree, tree.depth - 1u);
+
+    if (other == LEAF_TOO)
+        memset(leaf, 0, 512);
+    if (other == FREE_LIST_TOO)
+        memset(draw_page(file, newest_tree(file, PL_META_FREE_TREE), 0), 0, 512);
+    if (other == OLD_LEAF_IN_USE)
+        put_old_leaf(leaf, old);
+    if (other == NO_OTHER_DAMAGE && draw(r, 2) == 0)
+        branch[pl_page_slot(branch, 1)] ^= (uint8_t)(1 << draw(r, 8)); /* a child's number */
+    else
+        memset(branch, 0, 512);
+    scratch_write(scratch_path(r->folder, "0.mdb"), file, len);
+    free(file);
+}
+
+static void a_salvage_takes_the_leaves_below_a_damaged_branch_only_if_they_are_current(void)
+{
+    for (int round = 0; round < test_count(16, 160); round++) {
+        enum other_damage other = (enum other_damage)(round % OTHER_DAMAGE_COUNT);
+        struct pl_store_run_options options = { &r->fault.disk, pl_str("identity") };
+        struct pl_rescue rescue = { 0 };
+        struct pl_store *copy;
+        uint8_t *old;
+        size_t len;
+        int lost;
+
+        begin_with_items(false);
+        old = scratch_read(scratch_path(r->folder, "0.mdb"), &len);
+        for (int i = 0; i < 3; i++) {
+            set_some(r, 900);
+            flush(r);
+        }
+        close_store(r);
+        spoil_branch(other, old);
+        CHECK(pl_store_open(scratch_path(r->folder, "copy"), &(struct pl_store_options){ .create = true },
+                            &copy, NULL) == 0);
+        CHECK(pl_rescue_copy(&rescue, scratch_path(r->folder, "0.mdb"), NULL, &options, copy, &r->why) == 0);
+        lost = compare_copy(copy, &rescue);
+        CHECK_MSG(other >= FREE_LIST_TOO ? lost > KEYS / 2 : lost < KEYS / 16, "round %d lost %d", round,
+                  lost);
+        CHECK(rescue.cause.text[0] != '\0' && (rescue.losses.len == 0) == (other == NO_OTHER_DAMAGE));
+        pl_store_close(copy);
+        pl_rescue_deinit(&rescue);
+        scratch_remove(r->folder);
+        free(old);
+    }
+}
+
 int main(void)
 {
     RUN(an_unreadable_page_fails_only_the_reads_that_need_it);
@@ -418,5 +513,6 @@ int main(void)
     RUN(writes_at_a_destroyed_leaf_stop_until_its_keyspace_is_discarded);
     RUN(deletes_that_leave_their_leaves_full_enough_need_no_neighbour);
     RUN(a_salvage_has_the_newest_value_of_a_key_or_reports_its_loss);
+    RUN(a_salvage_takes_the_leaves_below_a_damaged_branch_only_if_they_are_current);
     return test_summary();
 }
