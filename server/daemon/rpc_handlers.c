@@ -262,7 +262,7 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
         pl_remote_operation_serve(c, frame->request, &asked, true);
         return 0;
     }
-    if (asked.protocol == PL_RPC_SNAPSHOT && pl_bytes_equal(asked.head, pl_str(PL_ARCHIVE_RPC_HEAD)))
+    if (asked.protocol == PL_RPC_SNAPSHOT && pl_bytes_has_prefix(asked.head, pl_str(PL_ARCHIVE_RPC_HEAD)))
         pl_archive_route_serve(c, frame->request, &asked);
     else if (asked.protocol == PL_RPC_SNAPSHOT)
         pl_remote_part_serve(c, frame->request, &asked);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/archive/route.h"
 
+#include "daemon/archive/replicas.h"
 #include "daemon/backup/remote_rows.h"
 #include "daemon/rpc/port.h"
 
@@ -87,14 +88,40 @@ static bool is_listed(struct pl_bytes groups, uint16_t group)
     return false;
 }
 
-static void end_as_gone(struct route *route)
+static void end_with_state(struct route *route, enum pl_archive_state state)
 {
     struct pl_buf json = { 0 };
 
-    pl_archive_reply_write_json(&route->request, &(struct pl_archive_reply){ .state = PL_ARCHIVE_IS_GONE },
-                                &json);
+    pl_archive_reply_write_json(&route->request, &(struct pl_archive_reply){ .state = state }, &json);
     end(route, pl_buf_status(&json), NULL, pl_buf_view(&json));
     pl_buf_deinit(&json);
+}
+
+static void replicas_answered(void *route, int rc, const struct pl_reason *why, struct pl_bytes answer)
+{
+    struct pl_fields in = { .rest = answer };
+
+    (void)pl_fields_take_sized(&in);
+    if (rc == PL_ENOTFOUND)
+        end_with_state(route, PL_ARCHIVE_IS_TRIMMED);
+    else
+        end(route, rc, why, in.rest);
+}
+
+static void take_leaders_reply(struct route *route, struct pl_bytes json)
+{
+    struct pl_buf trimmed = { 0 };
+    int rc;
+
+    if (route->request.action == PL_ARCHIVE_LOG && route->options.loop->role != NULL)
+        pl_archive_reply_write_json(&route->request,
+                                    &(struct pl_archive_reply){ .state = PL_ARCHIVE_IS_TRIMMED }, &trimmed);
+    if (trimmed.len == 0 || !pl_bytes_equal(json, pl_buf_view(&trimmed)))
+        end(route, pl_buf_status(&trimmed), NULL, json);
+    else if ((rc = pl_archive_ask_replicas(route->options.loop, route->options.text, replicas_answered,
+                                           route)) != 0)
+        end(route, rc, NULL, pl_str(""));
+    pl_buf_deinit(&trimmed);
 }
 
 /* The list begins with the group that has just answered. */
@@ -123,11 +150,11 @@ static void answered(void *state, int rc, const struct pl_reason *why, struct pl
             pl_buf_append_bytes(&route->groups, groups);
         turn_off_next(route, in.rest);
     } else if (!is_first || route->request.group == PL_META_GROUP) {
-        end(route, 0, NULL, in.rest);
+        take_leaders_reply(route, in.rest);
     } else if (is_listed(groups, route->request.group)) {
         go_on(route, route->request.group);
     } else {
-        end_as_gone(route);
+        end_with_state(route, PL_ARCHIVE_IS_GONE);
     }
 }
 
@@ -148,7 +175,7 @@ int pl_archive_route(const struct pl_archive_route_options *options, struct pl_r
     return rc;
 }
 
-/* --- at the leader --- */
+/* --- at the node that is asked --- */
 
 struct served {
     struct pl_rpc_server *server;
@@ -192,7 +219,12 @@ void pl_archive_route_serve(struct pl_rpc_server *server, uint32_t number, const
     pl_rpc_server_hold(server, 0);
     if (rc == 0) {
         *call = (struct served){ server, number };
-        request.group = pl_rpc_server_port(server)->group;
+        if (pl_bytes_equal(asked->head, pl_str(PL_ARCHIVE_RPC_HEAD_META)))
+            request.addressee = PL_ARCHIVE_TO_META;
+        else if (pl_bytes_equal(asked->head, pl_str(PL_ARCHIVE_RPC_HEAD_REPLICA)))
+            request.addressee = PL_ARCHIVE_TO_REPLICA;
+        else
+            request.group = pl_rpc_server_port(server)->group;
         rc = pl_node_archive(pl_rpc_server_loop(server)->attachment, &request, served, call);
     }
     if (rc == 0)

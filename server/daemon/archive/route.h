@@ -30,7 +30,7 @@ struct pl_archive_route_options {
 /** 0: `done` is called once. PL_EINVALID, with a sentence: the request is malformed. PL_ENOMEM, PL_EOVERLOAD. */
 int pl_archive_route(const struct pl_archive_route_options *options, struct pl_reason *why);
 
-/** At the leader: answer an RPC, now or later. */
+/** Answer an RPC whose head begins with PL_ARCHIVE_RPC_HEAD, now or later. */
 void pl_archive_route_serve(struct pl_rpc_server *server, uint32_t number,
                             const struct pl_rpc_request *asked);
 

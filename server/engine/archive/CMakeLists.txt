@@ -1,5 +1,6 @@
 add_library(pl_engine_archive STATIC
   chunk.c
+  lag.c
   progress.c
   request.c
   stamp.c)

@@ -16,7 +16,8 @@ void pl_archive_chunk_write(const struct pl_archive_chunk *chunk, struct pl_buf 
     pl_buf_append_bytes(out, chunk->body);
 }
 
-int pl_archive_chunk_read(struct pl_bytes bytes, struct pl_archive_chunk *out, struct pl_reason *why)
+static int read_chunk(struct pl_bytes bytes, uint32_t known_features, struct pl_archive_chunk *out,
+                      struct pl_reason *why)
 {
     struct pl_fields in = { .rest = bytes };
     uint64_t format = pl_fields_take(&in, 1, UINT8_MAX);
@@ -29,11 +30,21 @@ int pl_archive_chunk_read(struct pl_bytes bytes, struct pl_archive_chunk *out, s
     chunk.at_ms = (int64_t)pl_fields_take(&in, 8, PL_ARCHIVE_MS_MAX);
     chunk.cursor = pl_archive_cursor_take(&in);
     chunk.body = in.rest;
-    if (format > PL_ARCHIVE_FORMAT || (chunk.features & ~pl_features_supported()) != 0)
+    if (format > PL_ARCHIVE_FORMAT || (chunk.features & ~known_features) != 0)
         return pl_reason_set(why, PL_EFORMAT,
                              "a newer release has made this archive: restore it with that one");
     if (in.failed || format == 0 || chunk.kind == 0 || chunk.partition_count == 0)
         return pl_reason_set(why, PL_ECORRUPT, "a part of the archive cannot be read");
     *out = chunk;
     return 0;
+}
+
+int pl_archive_chunk_read(struct pl_bytes bytes, struct pl_archive_chunk *out, struct pl_reason *why)
+{
+    return read_chunk(bytes, pl_features_supported(), out, why);
+}
+
+int pl_archive_chunk_look(struct pl_bytes bytes, struct pl_archive_chunk *out, struct pl_reason *why)
+{
+    return read_chunk(bytes, UINT32_MAX, out, why);
 }

@@ -36,6 +36,9 @@ void pl_archive_chunk_write(const struct pl_archive_chunk *chunk, struct pl_buf 
 /** PL_ECORRUPT. PL_EFORMAT: it needs a newer release. */
 int pl_archive_chunk_read(struct pl_bytes bytes, struct pl_archive_chunk *out, struct pl_reason *why);
 
+/** The same, but with any features, because an archiver may be older than its database. */
+int pl_archive_chunk_look(struct pl_bytes bytes, struct pl_archive_chunk *out, struct pl_reason *why);
+
 /** The cursor of a group's first entry. */
 static inline struct pl_archive_cursor pl_archive_cursor_of_new_group(void)
 {

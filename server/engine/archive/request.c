@@ -140,6 +140,23 @@ int pl_archive_request_parse(struct pl_bytes text, struct pl_archive_request *ou
 
 /* ---- replies ------------------------------------------------------------------------------------------ */
 
+static const char *const states[] = {
+    [PL_ARCHIVE_IS_OK] = "ok",       [PL_ARCHIVE_IS_OFF] = "off",         [PL_ARCHIVE_IS_TAKEN] = "taken",
+    [PL_ARCHIVE_IS_STALE] = "stale", [PL_ARCHIVE_IS_TRIMMED] = "trimmed", [PL_ARCHIVE_IS_FORKED] = "forked",
+    [PL_ARCHIVE_IS_GONE] = "gone",
+};
+
+bool pl_archive_state_parse(const char *word, enum pl_archive_state *out)
+{
+    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
+        if (strcmp(word, states[i]) == 0) {
+            *out = (enum pl_archive_state)i;
+            return true;
+        }
+    }
+    return false;
+}
+
 void pl_archive_reply_deinit(struct pl_archive_reply *reply)
 {
     pl_buf_deinit(&reply->groups);
@@ -237,13 +254,6 @@ static void write_log(const struct pl_archive_reply *reply, struct pl_buf *out)
 void pl_archive_reply_write_json(const struct pl_archive_request *request,
                                  const struct pl_archive_reply *reply, struct pl_buf *out)
 {
-    static const char *const states[] = {
-        [PL_ARCHIVE_IS_OK] = "ok",           [PL_ARCHIVE_IS_OFF] = "off",
-        [PL_ARCHIVE_IS_TAKEN] = "taken",     [PL_ARCHIVE_IS_STALE] = "stale",
-        [PL_ARCHIVE_IS_TRIMMED] = "trimmed", [PL_ARCHIVE_IS_FORKED] = "forked",
-        [PL_ARCHIVE_IS_GONE] = "gone",
-    };
-
     if (request->action == PL_ARCHIVE_INFO) {
         write_info(reply, out);
         return;

@@ -15,9 +15,17 @@ enum pl_archive_action {
     PL_ARCHIVE_OFF,
 };
 
+/** A LOG that the leader answers with `trimmed` is asked again in the last two ways (daemon/archive/replicas.h). */
+enum pl_archive_addressee {
+    PL_ARCHIVE_TO_LEADER,
+    PL_ARCHIVE_TO_META,    /* its leader replies only with the nodes that hold `group`, in `groups` */
+    PL_ARCHIVE_TO_REPLICA, /* any replica replies with the log, or fails with PL_ENOTFOUND */
+};
+
 /** Plain data. */
 struct pl_archive_request {
     enum pl_archive_action action;
+    enum pl_archive_addressee addressee;
     uint16_t group;
     bool is_for_all;                                  /* OFF without a group */
     char destination[PL_ARCHIVE_DESTINATION_MAX + 1]; /* START, DONE */
@@ -36,10 +44,13 @@ enum pl_archive_state {
     PL_ARCHIVE_IS_OFF,     /* the group was not started */
     PL_ARCHIVE_IS_TAKEN,   /* by another destination */
     PL_ARCHIVE_IS_STALE,   /* the group has a higher number */
-    PL_ARCHIVE_IS_TRIMMED, /* the log at the cursor is gone */
+    PL_ARCHIVE_IS_TRIMMED, /* the log at the cursor is gone or damaged */
     PL_ARCHIVE_IS_FORKED,  /* the cursor is of another log */
     PL_ARCHIVE_IS_GONE,    /* the ring has no such group */
 };
+
+/** The `state` in a reply's JSON. False: it is no such word. */
+bool pl_archive_state_parse(const char *word, enum pl_archive_state *out);
 
 /** Zeroes are an empty one. */
 struct pl_archive_reply {

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-/** The archive's records. Each group has its own, in partition 0, and no backup has them. */
+/** The archive's records. Each group has its own, in partition 0. A backup has only a stamp with PL_STAMP_OFF. */
 enum pl_archive_record {
     PL_ARCHIVE_STAMP,
     PL_ARCHIVE_PROGRESS, /* progress.h */

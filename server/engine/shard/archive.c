@@ -48,20 +48,45 @@ static int conclude(struct pl_archive_call *call, enum pl_archive_state state)
 
 /* ---- the database ------------------------------------------------------------------------------------- */
 
-static int list_groups(struct pl_shard *shard, struct pl_buf *out, struct pl_reason *why)
+/* The caller frees `*out`, also after a failure. It stays NULL outside a ring. */
+static int read_ring(struct pl_shard *shard, struct pl_ring **out, struct pl_reason *why)
 {
-    struct pl_ring *ring;
     struct pl_bytes value;
     int rc = pl_snapshot_get(shard->evaluator.view.snapshot, pl_shard_ring_key(), &value);
 
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    *out = malloc(sizeof **out);
+    return *out == NULL ? PL_ENOMEM : pl_ring_decode(value, *out, why);
+}
+
+static int list_groups(struct pl_shard *shard, struct pl_buf *out, struct pl_reason *why)
+{
+    struct pl_ring *ring = NULL;
+    int rc = read_ring(shard, &ring, why);
+
     pl_buf_clear(out);
     pl_fields_put(out, PL_META_GROUP, 2);
-    if (rc != 0)
-        return rc == PL_ENOTFOUND ? pl_buf_status(out) : rc;
-    ring = malloc(sizeof *ring);
-    rc = ring == NULL ? PL_ENOMEM : pl_ring_decode(value, ring, why);
-    for (uint32_t i = 1; rc == 0 && i < ring->group_count; i++)
+    for (uint32_t i = 1; rc == 0 && ring != NULL && i < ring->group_count; i++)
         pl_fields_put(out, ring->groups[i].id, 2);
+    free(ring);
+    return rc != 0 ? rc : pl_buf_status(out);
+}
+
+/* Outside a ring, members have the numbers of their nodes. */
+static int list_nodes(struct pl_shard *shard, uint16_t id, struct pl_buf *out, struct pl_reason *why)
+{
+    struct pl_members members = pl_shard_members(shard);
+    struct pl_ring *ring = NULL;
+    int rc = read_ring(shard, &ring, why);
+    const struct pl_ring_group *group = rc == 0 && ring != NULL ? pl_ring_find_group(ring, id) : NULL;
+
+    for (uint32_t i = 0; group != NULL && i < group->replica_count; i++)
+        pl_fields_put(out, group->replicas[i].node, 2);
+    for (int i = 0; ring == NULL && i < members.voter_count; i++)
+        pl_fields_put(out, members.voters[i], 2);
+    for (int i = 0; ring == NULL && i < members.learner_count; i++)
+        pl_fields_put(out, members.learners[i], 2);
     free(ring);
     return rc != 0 ? rc : pl_buf_status(out);
 }
@@ -87,7 +112,10 @@ static int describe(struct pl_shard *shard, struct pl_archive_call *call, struct
         memcpy(reply->destination, progress.destination.data, progress.destination.len);
         reply->destination[progress.destination.len] = '\0';
         reply->number = progress.number;
-        reply->silent_ms = now_ms > progress.heard_ms ? now_ms - progress.heard_ms : 0;
+        reply->silent_ms = now_ms - progress.heard_ms;
+        /* A report from the future must not keep a second archiver standing by until then. */
+        if (reply->silent_ms < 0)
+            reply->silent_ms = reply->silent_ms < -PL_CLOCK_STEP_MS ? -reply->silent_ms : 0;
     }
     if (rc != 0 && rc != PL_ENOTFOUND)
         return rc;
@@ -273,6 +301,8 @@ static int begin(struct pl_shard *shard, struct pl_archive_call *call, struct pl
 
 static int step(struct pl_shard *shard, struct pl_archive_call *call, struct pl_reason *why)
 {
+    if (call->request.addressee == PL_ARCHIVE_TO_META)
+        return list_nodes(shard, call->request.group, &call->reply.groups, why);
     if (call->phase == PL_ARCHIVE_STAMPED) {
         if (call->batch > pl_shard_applied_batch(shard))
             return PL_ARCHIVE_WAITS;
@@ -293,6 +323,9 @@ int pl_shard_step_archive(struct pl_shard *shard, struct pl_archive_call *call, 
 {
     int rc;
 
+    if (call->request.addressee == PL_ARCHIVE_TO_REPLICA)
+        return pl_shard_read_replica_log(shard, call->request.cursor, chunk_bytes_of(call), &call->reply,
+                                         why);
     if (call->phase == PL_ARCHIVE_NEW)
         call->term = pl_shard_lead_term(shard);
     if (!pl_shard_leads(shard) || call->term != pl_shard_lead_term(shard))

@@ -6,10 +6,15 @@
 #include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/features.h"
+#include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
 
-enum { WATCH_MS = 250 };
+#include <errno.h>
+
+enum { WATCH_MS = 250, RESTORED_WARNING_MS = 10000 };
+
+static bool find_progress(struct pl_shard *shard, struct pl_archive_progress *out);
 
 /* ---- reading ------------------------------------------------------------------------------------------ */
 
@@ -89,6 +94,14 @@ static int read_entries(struct pl_shard *shard, uint64_t end, uint32_t bytes, st
     return rc;
 }
 
+static bool was_reported(struct pl_shard *shard, struct pl_archive_cursor cursor)
+{
+    struct pl_archive_progress progress;
+
+    return find_progress(shard, &progress) && progress.cursor.next == cursor.next &&
+           progress.cursor.stamp_id == cursor.stamp_id;
+}
+
 /* In another journal, a position may lie inside a record. */
 static int read_journal(struct pl_shard *shard, uint64_t end, uint32_t bytes, struct pl_archive_reply *reply,
                         struct pl_reason *why)
@@ -108,7 +121,7 @@ static int read_journal(struct pl_shard *shard, uint64_t end, uint32_t bytes, st
         pl_fields_end_sized(&reply->body, begun);
     }
     pl_journal_cursor_close(cursor);
-    if (rc != PL_ECORRUPT || reply->body.len > 0)
+    if (rc != PL_ECORRUPT || reply->body.len > 0 || was_reported(shard, reply->cursor))
         return rc;
     reply->state = PL_ARCHIVE_IS_FORKED;
     return 0;
@@ -136,6 +149,7 @@ int pl_shard_read_log(struct pl_shard *shard, struct pl_archive_cursor cursor, u
     uint64_t end = find_end(shard);
     int rc = 0;
 
+    errno = 0; /* only this tells a bad sector from a lack of descriptors, which passes */
     reply->chunk.kind = PL_ARCHIVE_CHUNK_LOG;
     reply->chunk.cursor = reply->cursor = cursor;
     reply->chunk.features = pl_shard_catalog(shard)->features;
@@ -147,6 +161,12 @@ int pl_shard_read_log(struct pl_shard *shard, struct pl_archive_cursor cursor, u
         rc = read_entries(shard, end, bytes, reply, why);
     else
         rc = read_journal(shard, end, bytes, reply, why);
+    if (rc == PL_ECORRUPT || (rc == PL_EIO && errno == EIO)) {
+        pl_log(shard->options.logger, PL_LOG_ERROR, "cannot read the journal for the archive", "group=%u: %s",
+               shard->options.number, pl_reason_text(why, rc));
+        reply->state = PL_ARCHIVE_IS_TRIMMED;
+        return 0;
+    }
     reply->has_more = reply->cursor.next < end;
     if (reply->state == PL_ARCHIVE_IS_OK && !reply->has_more && reply->through_ms == 0)
         reply->state = PL_ARCHIVE_IS_FORKED;
@@ -155,39 +175,70 @@ int pl_shard_read_log(struct pl_shard *shard, struct pl_archive_cursor cursor, u
     return rc != 0 ? rc : pl_buf_status(&reply->body);
 }
 
+/* What a replica has applied is committed. Only the leader knows the end, so the archiver must ask again. */
+int pl_shard_read_replica_log(struct pl_shard *shard, struct pl_archive_cursor cursor, uint32_t bytes,
+                              struct pl_archive_reply *reply, struct pl_reason *why)
+{
+    int rc;
+
+    if (!shard->member || pl_shard_has_failed(shard) || pl_shard_is_receiving(shard) ||
+        pl_group_lacks_state(shard->group))
+        return PL_ENOTFOUND;
+    reply->chunk.group = (uint16_t)shard->options.number;
+    reply->chunk.partition_count = shard->partition_count;
+    rc = pl_shard_read_log(shard, cursor, bytes, reply, why);
+    reply->has_more = true;
+    return rc == 0 && reply->state != PL_ARCHIVE_IS_OK ? PL_ENOTFOUND : rc;
+}
+
 /* ---- keeping ------------------------------------------------------------------------------------------ */
 
-/* Zeroes for a new group that the archiver has not found yet. The view of the destination is not kept. */
-static int read_progress(struct pl_snapshot *snapshot, struct pl_archive_progress *out)
+struct stored {
+    enum { NOT_ARCHIVED, NOT_STAMPED, ARCHIVED } kind;
+    int64_t stamp_ms;
+    struct pl_archive_progress
+        progress; /* zeroes for a new group that the archiver has not found yet. It has no destination */
+};
+
+static struct stored read_stored(struct pl_snapshot *snapshot)
 {
+    struct stored stored = { .kind = ARCHIVED };
     struct pl_stamp stamp;
     struct pl_bytes value;
     int rc = pl_snapshot_get(snapshot, pl_archive_key(PL_ARCHIVE_STAMP), &value);
 
     if (rc != 0)
-        return rc;
+        return (struct stored){ .kind = rc == PL_ENOTFOUND ? NOT_STAMPED : ARCHIVED };
     if (!pl_stamp_read(value, &stamp) || (stamp.flags & PL_STAMP_OFF) != 0)
-        return PL_ENOTFOUND;
+        return (struct stored){ .kind = NOT_ARCHIVED };
     if (pl_snapshot_get(snapshot, pl_archive_key(PL_ARCHIVE_PROGRESS), &value) == 0)
-        (void)pl_archive_progress_read(value, out);
-    out->destination = pl_str("");
-    return 0;
+        (void)pl_archive_progress_read(value, &stored.progress);
+    stored.progress.destination = pl_str("");
+    stored.stamp_ms = stamp.at_ms;
+    return stored;
 }
 
-/* False: there is no archive. If the state cannot be read now, all of the log counts as needed. */
+/* If the state cannot be read now, all of the log counts as needed. */
+static struct stored find_stored(struct pl_shard *shard)
+{
+    struct stored stored = { .kind = ARCHIVED };
+
+    if ((pl_shard_features(shard) & PL_FEATURE_ARCHIVE) == 0 || pl_shard_is_receiving(shard))
+        return (struct stored){ .kind = NOT_ARCHIVED };
+    pl_shard_drop_view(shard);
+    if (pl_shard_renew_view(shard) == 0)
+        stored = read_stored(shard->evaluator.view.snapshot);
+    pl_shard_drop_view(shard);
+    return stored;
+}
+
+/* False: there is no archive. */
 static bool find_progress(struct pl_shard *shard, struct pl_archive_progress *out)
 {
-    int rc;
+    struct stored stored = find_stored(shard);
 
-    *out = (struct pl_archive_progress){ 0 };
-    if ((pl_shard_features(shard) & PL_FEATURE_ARCHIVE) == 0 || pl_shard_is_receiving(shard))
-        return false;
-    pl_shard_drop_view(shard);
-    rc = pl_shard_renew_view(shard);
-    if (rc == 0)
-        rc = read_progress(shard->evaluator.view.snapshot, out);
-    pl_shard_drop_view(shard);
-    return rc != PL_ENOTFOUND;
+    *out = stored.progress;
+    return stored.kind == ARCHIVED;
 }
 
 bool pl_shard_is_archived(struct pl_shard *shard)
@@ -237,20 +288,39 @@ uint64_t pl_shard_keep_for_archive(struct pl_shard *shard, uint64_t position)
     return needed < position ? needed : position;
 }
 
+/* A backup has the feature, but a stamp only if the archive was turned off. */
+static bool is_restored(const struct pl_shard *shard, const struct stored *stored)
+{
+    return stored->kind == NOT_STAMPED && shard->is_meta && !shard->options.settings.is_held;
+}
+
 void pl_shard_watch_archive(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_shard_stats *stats = &shard->stats;
-    struct pl_archive_progress progress;
-    int64_t now_ms;
+    uint64_t old_lag_ms = stats->archive_lag_ms;
+    struct stored stored;
 
     if (!pl_deadline_passed(now_ns, shard->archive_watched_ns, WATCH_MS))
         return;
     shard->archive_watched_ns = now_ns;
     stats->archive_lag_ms = stats->archive_kept_bytes = 0;
-    if (!find_progress(shard, &progress))
+    stored = find_stored(shard);
+    if (stored.kind == ARCHIVED)
+        stats->archive_kept_bytes =
+            pl_journal_end(shard->files.journal) - position_of(shard, stored.progress.cursor);
+    if (stored.progress.heard_ms == 0 && !is_restored(shard, &stored)) {
+        shard->archive_lag = (struct pl_archive_lag){ 0 };
         return;
-    now_ms = pl_clock_wall_ms(&shard->options.clock);
-    if (progress.through_ms != 0 && now_ms > progress.through_ms)
-        stats->archive_lag_ms = (uint64_t)(now_ms - progress.through_ms);
-    stats->archive_kept_bytes = pl_journal_end(shard->files.journal) - position_of(shard, progress.cursor);
+    }
+    stats->archive_lag_ms = pl_archive_lag_update(
+        &shard->archive_lag,
+        &(struct pl_archive_lag_reading){ .monotonic_ms = (int64_t)(now_ns / PL_MS_NS),
+                                          .wall_ms = pl_clock_wall_ms(&shard->options.clock),
+                                          .stamp_ms = stored.stamp_ms,
+                                          .through_ms = stored.progress.through_ms,
+                                          .heard_ms = stored.progress.heard_ms });
+    if (is_restored(shard, &stored) && old_lag_ms < RESTORED_WARNING_MS &&
+        stats->archive_lag_ms >= RESTORED_WARNING_MS)
+        pl_log(shard->options.logger, PL_LOG_WARN, "the restored database is not archived", "%s",
+               "its original had an archive: start an archiver, or send ARCHIVE OFF");
 }

@@ -9,10 +9,14 @@
 
 /**
  * Fill `reply` with about `bytes` of what is applied and synced from `cursor` on, or set its state to trimmed or forked. The log must
- * have a stamp that is newer than the cursor. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
+ * have a stamp that is newer than the cursor. A damaged part counts as trimmed. PL_ENOMEM, PL_EIO.
  */
 int pl_shard_read_log(struct pl_shard *shard, struct pl_archive_cursor cursor, uint32_t bytes,
                       struct pl_archive_reply *reply, struct pl_reason *why);
+
+/** The same at any replica, which may lack the end of the log. PL_ENOTFOUND: it has nothing to give. */
+int pl_shard_read_replica_log(struct pl_shard *shard, struct pl_archive_cursor cursor, uint32_t bytes,
+                              struct pl_archive_reply *reply, struct pl_reason *why);
 
 /** Nothing else needs the journal before `position`. Returns from where the archive does, within --archive-keep-mb. */
 uint64_t pl_shard_keep_for_archive(struct pl_shard *shard, uint64_t position);

@@ -179,6 +179,17 @@ static int add_owned_heads(struct pl_backup *backup, struct pl_shard *shard)
     return rc != 0 ? rc : pl_buf_status(&backup->extra);
 }
 
+/* Without this record, the restored database would report that it lacks an archiver. */
+static void add_end_of_archive(struct pl_backup *backup)
+{
+    struct pl_bytes key = pl_archive_key(PL_ARCHIVE_STAMP), value;
+    struct pl_stamp stamp;
+
+    if (pl_snapshot_get(backup->snapshot, key, &value) == 0 && pl_stamp_read(value, &stamp) &&
+        (stamp.flags & PL_STAMP_OFF) != 0)
+        pl_state_transfer_add_record(&backup->extra, key, value);
+}
+
 static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const struct pl_catalog *catalog,
                       struct pl_buf *manifest, struct pl_reason *why)
 {
@@ -192,6 +203,8 @@ static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const st
         rc = add_owned_heads(backup, shard);
     if (rc == 0 && owns(backup, 0))
         rc = pl_backup_add_modules(&backup->extra, modules);
+    if (rc == 0 && owns(backup, 0) && (features & PL_FEATURE_ARCHIVE) != 0)
+        add_end_of_archive(backup);
     backup->items.partition_count = shard->partition_count;
     return rc != 0 ? rc
                    : write_manifest(backup, shard, catalog->tables->tables, catalog->tables->count, features,

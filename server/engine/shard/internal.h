@@ -5,6 +5,7 @@
 #include "base/trusted_clock.h"
 #include "engine/shard/shard.h"
 
+#include "engine/archive/lag.h"
 #include "engine/execute/evaluate.h"
 #include "engine/execute/invalidations.h"
 #include "engine/execute/transact.h"
@@ -67,7 +68,8 @@ struct pl_shard {
     struct pl_gap_watch gap_watch;
     struct pl_direct_queue direct;
     struct pl_stamper stamper;
-    uint64_t archive_watched_ns;            /* archive_log.h */
+    uint64_t archive_watched_ns; /* archive_log.h */
+    struct pl_archive_lag archive_lag;
     struct pl_turn_queue *queue;            /* turn.h */
     struct pl_pipeline *pipeline;           /* pipeline.h */
     struct pl_applier *applier;             /* applier.h */

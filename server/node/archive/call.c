@@ -72,9 +72,13 @@ static int take_steps(struct call *call, struct pl_host *host)
 static void work(struct pl_attachment_job *job)
 {
     struct call *call = pl_container_of(job, struct call, job);
-    struct pl_host *host = pl_host_hold_group(call->node, call->archive.request.group);
+    const struct pl_archive_request *request = &call->archive.request;
+    struct pl_host *host = pl_host_hold_group(
+        call->node, request->addressee == PL_ARCHIVE_TO_META ? PL_META_GROUP : request->group);
 
-    call->rc = host == NULL ? PL_ENOTLEADER : take_steps(call, host);
+    call->rc = host != NULL                                  ? take_steps(call, host)
+               : request->addressee == PL_ARCHIVE_TO_REPLICA ? PL_ENOTFOUND
+                                                             : PL_ENOTLEADER;
     pl_host_release(host);
     if (call->rc == 0) {
         pl_fields_put_sized(&call->answer, pl_buf_view(&call->archive.reply.groups));

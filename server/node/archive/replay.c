@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-enum { MEMORY_BYTES = 128 << 20, JOURNAL_SEGMENT_BYTES = 64 << 10 };
+enum { MEMORY_BYTES = 64 << 20, JOURNAL_SEGMENT_BYTES = 64 << 10 };
 
 struct group {
     struct group *next;

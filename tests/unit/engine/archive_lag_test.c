@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/archive/lag.h"
+#include "test.h"
+
+#define DAY_MS INT64_C(86400000)
+#define NOW_MS (20000 * DAY_MS)
+
+static uint64_t after(struct pl_archive_lag *lag, struct pl_archive_lag_reading *now, int64_t ms)
+{
+    now->monotonic_ms += ms;
+    now->wall_ms += ms;
+    return pl_archive_lag_update(lag, now);
+}
+
+static void the_lag_grows_although_the_clock_is_set_back(void)
+{
+    struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS, NOW_MS - 300, NOW_MS };
+    struct pl_archive_lag lag = { 0 };
+
+    CHECK(after(&lag, &now, 0) == 300);
+    now.wall_ms -= DAY_MS;
+    CHECK(after(&lag, &now, 5000) == 5300);
+}
+
+static void the_lag_outlasts_a_restart_and_a_clock_that_catches_up_with_the_stamps(void)
+{
+    struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS, NOW_MS - 7000 };
+    struct pl_archive_lag lag = { 0 };
+
+    CHECK(after(&lag, &now, 0) == 7000);
+    CHECK(after(&lag, &now, DAY_MS) == DAY_MS + 7000);
+}
+
+static void a_backlog_shows_while_the_stamps_are_ahead(void)
+{
+    struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS, NOW_MS };
+    struct pl_archive_lag lag = { 0 };
+
+    (void)after(&lag, &now, 0);
+    for (uint64_t s = 1; s <= 110; s++) {
+        uint64_t lag_ms;
+
+        now.stamp_ms += 2;
+        now.through_ms = s <= 100 ? now.through_ms + 1 : now.stamp_ms;
+        now.heard_ms += 1000;
+        lag_ms = after(&lag, &now, 1000);
+        CHECK(s > 100 || lag_ms >= s * 500);
+        CHECK(s < 102 || lag_ms <= 1000);
+    }
+}
+
+int main(void)
+{
+    RUN(the_lag_grows_although_the_clock_is_set_back);
+    RUN(the_lag_outlasts_a_restart_and_a_clock_that_catches_up_with_the_stamps);
+    RUN(a_backlog_shows_while_the_stamps_are_ahead);
+    return test_summary();
+}
