@@ -4,6 +4,8 @@ add_library(pl_cli_archive STATIC
   commands.c
   commit.c
   inspect.c
+  log_scan.c
+  maintainer.c
   prune.c
   restore.c
   source.c

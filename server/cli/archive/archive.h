@@ -12,8 +12,9 @@ struct pl_archive_options {
     const char *timeline;
     struct pl_transfer transfer; /* the database, and what a restore makes */
     uint64_t commit;             /* 0: none */
-    uint64_t interval_ms, base_interval_ms, keep_ms;
-    bool runs_once, needs_base;
+    uint64_t interval_ms, base_interval_ms, verify_interval_ms, keep_ms;
+    uint64_t base_commit_count; /* 0: it depends on the size of the base */
+    bool runs_once, needs_base, lists_commits;
 };
 
 /* The commands. `timeline` is open. Each reports its progress and its result, and the caller prints a failure. */

@@ -4,11 +4,10 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "cli/archive/log_scan.h"
 #include "cli/format/cancel.h"
 
 #include <inttypes.h>
-
-#define FROM_FIRST_ENTRY "new" /* the cursor of a group that was formed while the archive ran */
 
 enum {
     COMMIT_BYTES = 8 << 20,
@@ -18,6 +17,9 @@ enum {
     /* A large log causes an early base. These keep a small, busy database from making one all the time. */
     EARLY_BASE_LOG_BYTES = 64 << 20,
     EARLY_BASE_AGE_MS = 60 * 60 * 1000,
+    /* Each commit costs a restore one request. A large base is not copied again to save only a few of them. */
+    BASE_COMMITS_MIN = 10000,
+    BASE_BYTES_PER_COMMIT = 256 << 10,
 };
 
 static uint64_t wall_ms(void)
@@ -30,6 +32,16 @@ static uint64_t wall_ms(void)
 static uint64_t restorable_ms(const struct pl_archive_commit *commit)
 {
     return commit->base_count == 0 ? 0 : pl_archive_commit_newest_base(commit)->until_ms;
+}
+
+static bool has_intact_base(const struct pl_archive_commit *commit)
+{
+    return commit->base_count > 0 && pl_archive_commit_newest_base(commit)->damaged_commit == 0;
+}
+
+bool pl_collector_is_whole(const struct pl_archive_commit *commit)
+{
+    return has_intact_base(commit) && !commit->has_gap;
 }
 
 void pl_collector_deinit(struct pl_collector *c)
@@ -45,6 +57,9 @@ int pl_collector_rewind(struct pl_collector *c)
 
     pl_archive_commit_advance(&c->next);
     memcpy(c->next.archiver, c->id, sizeof c->id);
+    c->next.origin = c->origin;
+    if (c->next.settled_ms == 0)
+        c->next.settled_ms = restorable_ms(&c->next);
     pl_buf_clear(&c->pieces);
     c->has_changes = false;
     return rc;
@@ -64,20 +79,40 @@ static int skip_on_failure(struct pl_collector *c, int rc, const struct pl_reaso
 
 /* ---- committing ------------------------------------------------------------------------------------- */
 
-/* The database may then release its log up to the cursors of `head`. `through_ms` feeds its metric of the lag. */
-static int report(struct pl_collector *c, uint64_t through_ms, struct pl_reason *why)
+/*
+ * The time from which the database counts its lag. Without an intact base nothing is known to be restorable, so it is the beginning
+ * of the oldest base. Bases and timelines that fail again and again do not advance that.
+ */
+static uint64_t find_protected_ms(struct pl_collector *c)
 {
+    const struct pl_archive_commit *next = &c->next;
+
+    if (has_intact_base(next)) {
+        c->unprotected_ms = 0;
+        return restorable_ms(next);
+    }
+    if (c->unprotected_ms == 0)
+        c->unprotected_ms = next->base_count > 0       ? next->bases[0].began_ms
+                            : next->unfinished.id != 0 ? next->unfinished.began_ms
+                                                       : wall_ms();
+    return c->unprotected_ms;
+}
+
+/* The database may then release its log up to the cursors of `head`. `next` has no change that `head` lacks. */
+static int report(struct pl_collector *c, struct pl_reason *why)
+{
+    uint64_t through_ms = find_protected_ms(c);
+
     for (size_t i = 0; i < c->head.group_count; i++) {
         const struct pl_archive_commit_group *group = &c->head.groups[i];
         int rc;
 
-        if (group->cursor[0] == '\0' || strcmp(group->cursor, FROM_FIRST_ENTRY) == 0)
+        if (group->cursor[0] == '\0' || strcmp(group->cursor, PL_CURSOR_OF_NEW_GROUP) == 0)
             continue;
         rc = pl_archive_source_ask(c->source, why, "DONE %" PRIu64 " %s %" PRIu64 " %s %" PRIu64, group->id,
-                                   c->label, c->head.number, group->cursor,
-                                   through_ms != 0 ? through_ms : c->head.unfinished.began_ms);
+                                   c->label, c->head.number, group->cursor, through_ms);
         rc = skip_on_failure(c, rc, why);
-        if (rc < 0 || rc == PL_ARCHIVE_STALE || (rc > 0 && group->id == 0))
+        if (rc < 0 || rc == PL_ARCHIVE_IS_STALE || (rc > 0 && group->id == 0))
             return rc;
     }
     return 0;
@@ -88,7 +123,7 @@ static int follow_winner(struct pl_collector *c, struct pl_reason *why)
 {
     int rc = pl_timeline_read(c->timeline, c->next.number, &c->head, why);
 
-    return rc != 0 ? rc : strcmp(c->head.archiver, c->id) == 0 ? PL_EEXISTS : PL_ARCHIVE_STALE;
+    return rc != 0 ? rc : strcmp(c->head.archiver, c->id) == 0 ? PL_EEXISTS : PL_ARCHIVE_IS_STALE;
 }
 
 static void note_new_base(struct pl_collector *c)
@@ -113,11 +148,12 @@ static int commit(struct pl_collector *c, struct pl_reason *why)
     if (rc != 0)
         return rc == PL_EEXISTS ? follow_winner(c, why) : rc;
     note_new_base(c);
+    c->needs_commit = false;
     c->committed_ms = pl_progress_now_ms();
     rc = pl_archive_commit_copy(&c->next, &c->head);
     if (rc == 0)
         rc = pl_collector_rewind(c);
-    return rc != 0 ? rc : report(c, restorable_ms(&c->head), why);
+    return rc != 0 ? rc : report(c, why);
 }
 
 /* `next` must already have the position after this piece. Pointers into `next` are invalid afterwards. */
@@ -135,13 +171,23 @@ static int end_round(struct pl_collector *c, struct pl_reason *why)
 {
     uint64_t old_ms = restorable_ms(&c->head), new_ms = restorable_ms(&c->next);
 
-    if (c->has_changes || (new_ms > old_ms && (old_ms < c->next.written_ms || c->options->runs_once ||
-                                               pl_progress_now_ms() - c->committed_ms >= IDLE_COMMIT_MS)))
+    if (c->has_changes || c->needs_commit ||
+        (new_ms > old_ms && (old_ms < c->next.written_ms || c->options->runs_once || c->is_stopping ||
+                             pl_progress_now_ms() - c->committed_ms >= IDLE_COMMIT_MS)))
         return commit(c, why);
-    return report(c, new_ms, why);
+    return report(c, why);
 }
 
 /* ---- bases ------------------------------------------------------------------------------------------ */
+
+static uint64_t commits_per_base(const struct pl_collector *c, const struct pl_archive_commit_base *base)
+{
+    uint64_t count = base->bytes / BASE_BYTES_PER_COMMIT;
+
+    if (c->options->base_commit_count != 0)
+        return c->options->base_commit_count;
+    return count > BASE_COMMITS_MIN ? count : BASE_COMMITS_MIN;
+}
 
 static bool is_base_due(const struct pl_collector *c)
 {
@@ -151,7 +197,8 @@ static bool is_base_due(const struct pl_collector *c)
 
     if (next->unfinished.id != 0)
         return false;
-    if (newest == NULL || next->has_gap || c->needs_base)
+    if (!pl_collector_is_whole(next) || c->needs_base ||
+        c->head.number - newest->usable_commit >= commits_per_base(c, newest))
         return true;
     age_ms = now_ms > newest->began_ms ? now_ms - newest->began_ms : newest->began_ms - now_ms;
     return age_ms >= c->options->base_interval_ms ||
@@ -167,6 +214,31 @@ static void abandon_base(struct pl_collector *c)
     for (size_t i = 0; i < c->next.group_count; i++)
         c->next.groups[i].lacks_pages = false;
     c->has_backlog = true;
+}
+
+void pl_collector_take_verdict(struct pl_collector *c, uint64_t base_id, uint64_t damaged_commit)
+{
+    if (base_id >= c->verified.id)
+        c->verified = (struct pl_archive_commit_base){ .id = base_id,
+                                                       .verified_ms = damaged_commit == 0 ? wall_ms() : 0,
+                                                       .damaged_commit = damaged_commit };
+}
+
+/* An unfinished base may have lost commits too. */
+static void apply_verdict(struct pl_collector *c)
+{
+    struct pl_archive_commit_base *base = pl_archive_commit_find_base(&c->next, c->verified.id);
+
+    if (base == NULL)
+        return;
+    base->verified_ms = c->verified.verified_ms;
+    if (c->verified.damaged_commit == 0 ||
+        (base->damaged_commit != 0 && base->damaged_commit <= c->verified.damaged_commit))
+        return;
+    if (base->damaged_commit == 0)
+        abandon_base(c);
+    base->damaged_commit = c->verified.damaged_commit;
+    c->has_changes = true;
 }
 
 static bool has_log(const struct pl_archive_commit *commit)
@@ -196,7 +268,7 @@ static int start_group(struct pl_collector *c, uint64_t id, struct pl_reason *wh
 {
     int rc = pl_archive_source_ask(c->source, why, "START %" PRIu64 " %s", id, c->label);
 
-    if (rc != PL_ARCHIVE_TAKEN)
+    if (rc != PL_ARCHIVE_IS_TAKEN)
         return rc;
     rc = pl_archive_source_ask(c->source, why, "OFF %" PRIu64, id);
     return rc != 0 ? rc : pl_archive_source_ask(c->source, why, "START %" PRIu64 " %s", id, c->label);
@@ -210,7 +282,7 @@ static int list_groups(struct pl_collector *c, cJSON **out, struct pl_reason *wh
     if (rc != 0)
         return rc;
     if (strcmp(pl_json_get_text(c->source->reply, "destination", ""), c->label) != 0)
-        return PL_ARCHIVE_TAKEN;
+        return PL_ARCHIVE_IS_TAKEN;
     *out = cJSON_DetachItemFromObjectCaseSensitive(c->source->reply, "groups");
     return cJSON_GetArraySize(*out) > 0 ? 0 : pl_reason_set(why, PL_EIO, "the database lists no groups");
 }
@@ -226,7 +298,7 @@ static int begin_base(struct pl_collector *c, struct pl_reason *why)
     if (rc == 0 && !has_log(next))
         next->group_count = 0; /* their first pages will say where their logs begin */
     if (rc == 0)
-        rc = add_groups(c, ids, has_log(next) ? FROM_FIRST_ENTRY : "");
+        rc = add_groups(c, ids, has_log(next) ? PL_CURSOR_OF_NEW_GROUP : "");
     if (rc == 0) {
         cJSON_ArrayForEach(id, ids) pl_archive_commit_find_group(next, (uint64_t)id->valueint)->lacks_pages =
             true;
@@ -236,7 +308,7 @@ static int begin_base(struct pl_collector *c, struct pl_reason *why)
         next->log_bytes = 0;
     }
     cJSON_Delete(ids);
-    return rc == PL_ARCHIVE_GONE ? 0 : skip_on_failure(c, rc, why);
+    return rc == PL_ARCHIVE_IS_GONE ? 0 : skip_on_failure(c, rc, why);
 }
 
 static struct pl_archive_commit_group *first_without_pages(const struct pl_archive_commit *commit)
@@ -259,24 +331,39 @@ static void record_gap(struct pl_collector *c, uint64_t group_id)
     c->has_changes = true;
 }
 
-static void forget_group(struct pl_collector *c, uint64_t id)
+/* A group is removed before the archive has its last move only if the archiver was away for long. Later times do not need it. */
+static int record_lost_log(struct pl_collector *c, const struct pl_archive_commit_group *group)
+{
+    uint64_t last_ms = group->through_ms > c->next.settled_ms ? group->through_ms : c->next.settled_ms;
+
+    if (c->next.base_count == 0 || group->needed_ms <= last_ms + 1)
+        return 0;
+    pl_log(c->logger, PL_LOG_WARN, "the archive has a gap",
+           "group %" PRIu64 " was dissolved before all of its log was archived", group->id);
+    return pl_archive_commit_add_range(&c->next, PL_RANGE_GAP,
+                                       (struct pl_archive_commit_range){ last_ms + 1, group->needed_ms - 1 });
+}
+
+static int forget_group(struct pl_collector *c, uint64_t id)
 {
     struct pl_archive_commit *next = &c->next;
     struct pl_archive_commit_group *group = pl_archive_commit_find_group(next, id);
+    int rc = record_lost_log(c, group);
 
     if (next->unfinished.id != 0)
         abandon_base(c);
     next->group_count--;
     memmove(group, group + 1, (size_t)(next->groups + next->group_count - group) * sizeof *group);
     c->has_changes = true;
+    return rc;
 }
 
 /* Act on a reply to PAGE or LOG that has no data. */
 static int take_refusal(struct pl_collector *c, uint64_t id, int rc, const struct pl_reason *why)
 {
-    if (rc == PL_ARCHIVE_GONE)
-        forget_group(c, id);
-    else if (rc == PL_ARCHIVE_TRIMMED || (rc == PL_ARCHIVE_OFF && id != 0))
+    if (rc == PL_ARCHIVE_IS_GONE)
+        return forget_group(c, id);
+    if (rc == PL_ARCHIVE_IS_TRIMMED || (rc == PL_ARCHIVE_IS_OFF && id != 0))
         record_gap(c, id);
     else
         return skip_on_failure(c, rc, why);
@@ -328,12 +415,14 @@ static int read_pages(struct pl_collector *c, struct pl_reason *why)
     return rc;
 }
 
-static int take_log(struct pl_collector *c, struct pl_archive_commit_group *group, struct pl_reason *why)
+static int take_log(struct pl_collector *c, uint64_t id, struct pl_reason *why)
 {
-    const cJSON *unsure = pl_json_get(c->source->reply, "unsure");
     uint64_t through_ms = pl_archive_source_number(c->source, "through_ms");
-    int rc = copy_word(c, "cursor", group->cursor, sizeof group->cursor, why);
+    int rc = pl_archive_scan_log(&c->next, id, pl_buf_view(&c->source->data), why);
+    struct pl_archive_commit_group *group = pl_archive_commit_find_group(&c->next, id);
 
+    if (rc == 0)
+        rc = copy_word(c, "cursor", group->cursor, sizeof group->cursor, why);
     if (through_ms > group->through_ms)
         group->through_ms = through_ms;
     if (cJSON_IsTrue(pl_json_get(c->source->reply, "has_writes"))) {
@@ -342,11 +431,6 @@ static int take_log(struct pl_collector *c, struct pl_archive_commit_group *grou
         if (through_ms >= c->next.written_ms)
             c->next.written_ms = through_ms + 1;
     }
-    if (rc == 0 && cJSON_GetArraySize(unsure) == 2 && unsure->child->valuedouble >= 0 &&
-        unsure->child->next->valuedouble >= 0)
-        rc = pl_archive_commit_add_unsure(
-            &c->next, (struct pl_archive_commit_range){ (uint64_t)unsure->child->valuedouble,
-                                                        (uint64_t)unsure->child->next->valuedouble });
     c->next.log_bytes += c->source->data.len;
     return rc != 0 ? rc : add_piece(c, 0, why);
 }
@@ -360,7 +444,7 @@ static int read_log(struct pl_collector *c, uint64_t id, struct pl_reason *why)
 
         if (rc != 0)
             return take_refusal(c, id, rc, why);
-        rc = take_log(c, group, why);
+        rc = take_log(c, id, why);
         if (rc != 0 || !has_more)
             return rc;
     }
@@ -368,14 +452,17 @@ static int read_log(struct pl_collector *c, uint64_t id, struct pl_reason *why)
     return 0;
 }
 
-/* Read the groups from the place `first` on. It goes backwards, because reading a group can remove it from the list. */
-static int read_logs(struct pl_collector *c, size_t first, struct pl_reason *why)
+/* It goes backwards, because reading a group can remove it from the list. */
+static int read_logs(struct pl_collector *c, bool reads_only_new, struct pl_reason *why)
 {
     int rc = 0;
 
-    for (size_t i = c->next.group_count; rc == 0 && i > first && i <= c->next.group_count; i--)
-        if (c->next.groups[i - 1].cursor[0] != '\0')
-            rc = read_log(c, c->next.groups[i - 1].id, why);
+    for (size_t i = c->next.group_count; rc == 0 && i > 0 && i <= c->next.group_count; i--) {
+        const struct pl_archive_commit_group *group = &c->next.groups[i - 1];
+
+        if (reads_only_new ? strcmp(group->cursor, PL_CURSOR_OF_NEW_GROUP) == 0 : group->cursor[0] != '\0')
+            rc = read_log(c, group->id, why);
+    }
     return rc;
 }
 
@@ -417,7 +504,6 @@ static int extend_bases(struct pl_collector *c, uint64_t until_ms)
 /* The groups are listed after their logs were read, so no group can be missed that had data at the resulting time. */
 static int advance(struct pl_collector *c, struct pl_reason *why)
 {
-    size_t known_count = c->next.group_count;
     cJSON *ids = NULL;
     int rc;
 
@@ -428,25 +514,32 @@ static int advance(struct pl_collector *c, struct pl_reason *why)
         cJSON_Delete(ids);
         return skip_on_failure(c, rc, why);
     }
-    rc = add_groups(c, ids, FROM_FIRST_ENTRY);
+    rc = add_groups(c, ids, PL_CURSOR_OF_NEW_GROUP);
     if (rc == 0)
-        rc = read_logs(c, known_count, why);
+        rc = read_logs(c, true, why);
     if (rc == 0)
         rc = extend_bases(c, lowest_through_ms(&c->next, ids));
+    if (rc == 0 && c->next.group_count > (size_t)cJSON_GetArraySize(ids))
+        c->has_backlog = true; /* the next round finds out about the group that is not listed */
+    if (rc == 0 && !c->has_backlog && c->skipped_rc == 0)
+        c->next.settled_ms = restorable_ms(&c->next);
     cJSON_Delete(ids);
     return rc;
 }
 
 int pl_collector_run_round(struct pl_collector *c, struct pl_reason *why)
 {
+    bool skips_base;
     int rc;
 
     c->has_backlog = false;
     c->skipped_rc = 0;
-    rc = is_base_due(c) ? begin_base(c, why) : 0;
+    apply_verdict(c);
+    skips_base = c->is_stopping && pl_collector_is_whole(&c->next);
+    rc = !skips_base && is_base_due(c) ? begin_base(c, why) : 0;
     if (rc == 0)
-        rc = read_logs(c, 0, why);
-    if (rc == 0)
+        rc = read_logs(c, false, why);
+    if (rc == 0 && !skips_base)
         rc = read_pages(c, why);
     if (rc == 0)
         rc = advance(c, why);

@@ -25,6 +25,9 @@ struct pl_collector {
     char id[PL_COMMIT_ID_MAX];          /* of this process */
     char label[PL_COLLECTOR_LABEL_MAX]; /* what the database calls the destination and the timeline */
     bool needs_base;                    /* begin one as soon as none is unfinished */
+    bool needs_commit;                  /* even without changes */
+    bool is_stopping;                   /* a base is continued only if the log is of no use without it */
+    struct pl_archive_commit_origin origin;
 
     struct pl_archive_commit
         head; /* the newest commit; the caller sets it, and then calls pl_collector_rewind() */
@@ -32,6 +35,10 @@ struct pl_collector {
     struct pl_buf pieces;  /* of `next` */
     bool has_changes;      /* they have more than stamps */
     uint64_t committed_ms; /* monotonic */
+    struct pl_archive_commit_base
+        verified; /* its `id`, `verified_ms` and `damaged_commit`, which outlast a rewind */
+    uint64_t
+        unprotected_ms; /* reported to the database while the newest state cannot be restored; 0: it can */
 
     /* The result of the last round. */
     bool has_backlog;
@@ -41,12 +48,18 @@ struct pl_collector {
 
 void pl_collector_deinit(struct pl_collector *collector);
 
+/** True if a restore of `commit` has all the log that was read. */
+bool pl_collector_is_whole(const struct pl_archive_commit *commit);
+
+/** The commits of a base were read. If `damaged_commit` is not 0, the next round records that, and begins a new base. */
+void pl_collector_take_verdict(struct pl_collector *collector, uint64_t base_id, uint64_t damaged_commit);
+
 /** Forget all that is not in `head`. Call it after every round that has not returned 0. PL_ENOMEM. */
 int pl_collector_rewind(struct pl_collector *collector);
 
 /**
- * Returns 0, a failure, or the reason why the timeline cannot be continued as it is: PL_ARCHIVE_FORKED, PL_ARCHIVE_OFF,
- * PL_ARCHIVE_TAKEN, or PL_ARCHIVE_STALE if another archiver writes it.
+ * Returns 0, a failure, or the reason why the timeline cannot be continued as it is: PL_ARCHIVE_IS_FORKED, PL_ARCHIVE_IS_OFF,
+ * PL_ARCHIVE_IS_TAKEN, or PL_ARCHIVE_IS_STALE if another archiver writes it.
  */
 int pl_collector_run_round(struct pl_collector *collector, struct pl_reason *why);
 

@@ -48,6 +48,9 @@ enum flag_name {
     BASE_INTERVAL,
     NEW_BASE,
     ONCE,
+    BASE_COMMITS,
+    VERIFY_INTERVAL,
+    COMMITS,
     DATA,
     TABLE,
     AS,
@@ -82,6 +85,11 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
                         "run: copy the whole database at least this often [7d]", RUN },
     [NEW_BASE] = { "--new-base", "", "run: begin with a copy of the whole database", RUN },
     [ONCE] = { "--once", "", "run: exit as soon as all earlier writes can be restored", RUN },
+    [BASE_COMMITS] = { "--base-commits", "N",
+                       "run: also copy it after so many uploads [10000, or 4 for each MB of data]", RUN },
+    [VERIFY_INTERVAL] = { "--verify-interval", "DURATION",
+                          "run: download and verify what a restore needs this often [1d]", RUN },
+    [COMMITS] = { "--commits", "", "list: also show the time of each commit", LIST },
     [DATA] = { "--data", "DIR", NULL, RESTORE },
     [TABLE] = { "--table", "NAME", NULL, RESTORE },
     [AS] = { "--as", "NAME", NULL, RESTORE },
@@ -256,6 +264,7 @@ static const char *assign(struct arguments *a)
     options->timeline = a->values[TIMELINE];
     options->runs_once = a->values[ONCE] != NULL;
     options->needs_base = a->values[NEW_BASE] != NULL;
+    options->lists_commits = a->values[COMMITS] != NULL;
     if ((a->values[KEY_FILE] == NULL) == (a->values[UNENCRYPTED] == NULL))
         return "an archive needs either --key-file FILE or --unencrypted";
     if (!read_count(a->values[KEEP], 0, DAYS_MAX, &days))
@@ -264,6 +273,10 @@ static const char *assign(struct arguments *a)
     if (!read_duration(a->values[INTERVAL], &options->interval_ms) ||
         !read_duration(a->values[BASE_INTERVAL], &options->base_interval_ms))
         return "expected a duration such as 500ms, 5s, 10m, 2h or 7d after --interval and --base-interval";
+    if (!read_duration(a->values[VERIFY_INTERVAL], &options->verify_interval_ms))
+        return "expected a duration such as 2h or 7d after --verify-interval";
+    if (!read_count(a->values[BASE_COMMITS], 1, UINT64_MAX, &options->base_commit_count))
+        return "expected a number of commits after --base-commits";
     return a->action == &restore ? assign_restore(a) : NULL;
 }
 
@@ -301,6 +314,7 @@ static int run_command(const char *command, const struct action *action, int cou
                            .options = { .transfer.database = { .connect.addresses = PL_CONNECT_ADDRESS,
                                                                .find_secret = configured },
                                         .interval_ms = INTERVAL_MS,
+                                        .verify_interval_ms = DAY_MS,
                                         .base_interval_ms = (uint64_t)BASE_INTERVAL_DAYS * DAY_MS } };
     int rc = read_arguments(&a, count, args), failure = rc != 0 ? EXIT_USAGE : EXIT_FAILURE;
 

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { PIECE_HEADER_BYTES = 8, UNSURE_MAX = 256 };
+enum { PIECE_HEADER_BYTES = 8, RANGES_MAX = 256 };
 
 /* ---- the state -------------------------------------------------------------------------------------- */
 
@@ -17,7 +17,8 @@ void pl_archive_commit_deinit(struct pl_archive_commit *commit)
 {
     free(commit->bases);
     free(commit->groups);
-    free(commit->unsure);
+    for (int kind = 0; kind < PL_RANGE_KINDS; kind++)
+        free(commit->ranges[kind].each);
     *commit = (struct pl_archive_commit){ 0 };
 }
 
@@ -32,11 +33,17 @@ static void *duplicate(const void *list, size_t count, size_t size)
 int pl_archive_commit_copy(const struct pl_archive_commit *from, struct pl_archive_commit *to)
 {
     struct pl_archive_commit copy = *from;
+    bool has_ranges = true;
 
     copy.bases = duplicate(from->bases, from->base_count, sizeof *from->bases);
     copy.groups = duplicate(from->groups, from->group_count, sizeof *from->groups);
-    copy.unsure = duplicate(from->unsure, from->unsure_count, sizeof *from->unsure);
-    if (copy.bases == NULL || copy.groups == NULL || copy.unsure == NULL) {
+    for (int kind = 0; kind < PL_RANGE_KINDS; kind++) {
+        const struct pl_archive_commit_ranges *ranges = &from->ranges[kind];
+
+        copy.ranges[kind].each = duplicate(ranges->each, ranges->count, sizeof *ranges->each);
+        has_ranges = has_ranges && copy.ranges[kind].each != NULL;
+    }
+    if (copy.bases == NULL || copy.groups == NULL || !has_ranges) {
         pl_archive_commit_deinit(&copy);
         return PL_ENOMEM;
     }
@@ -107,25 +114,39 @@ int pl_archive_commit_add_group(struct pl_archive_commit *commit, const struct p
 }
 
 /* When the list is full, the last range grows. That refuses more times than needed, but never fewer. */
-int pl_archive_commit_add_unsure(struct pl_archive_commit *commit, struct pl_archive_commit_range range)
+int pl_archive_commit_add_range(struct pl_archive_commit *commit, enum pl_archive_range_kind kind,
+                                struct pl_archive_commit_range range)
 {
+    struct pl_archive_commit_ranges *list = &commit->ranges[kind];
     struct pl_archive_commit_range *ranges;
 
-    for (size_t i = 0; i < commit->unsure_count; i++) {
-        struct pl_archive_commit_range *old = &commit->unsure[i];
+    for (size_t i = 0; i < list->count; i++) {
+        struct pl_archive_commit_range *old = &list->each[i];
 
-        if ((range.from_ms > old->until_ms + 1 || range.until_ms + 1 < old->from_ms) && i + 1 < UNSURE_MAX)
+        if ((range.from_ms > old->until_ms + 1 || range.until_ms + 1 < old->from_ms) && i + 1 < RANGES_MAX)
             continue;
         old->from_ms = range.from_ms < old->from_ms ? range.from_ms : old->from_ms;
         old->until_ms = range.until_ms > old->until_ms ? range.until_ms : old->until_ms;
         return 0;
     }
-    ranges = reallocarray(commit->unsure, commit->unsure_count + 1, sizeof *ranges);
+    ranges = reallocarray(list->each, list->count + 1, sizeof *ranges);
     if (ranges == NULL)
         return PL_ENOMEM;
-    commit->unsure = ranges;
-    ranges[commit->unsure_count++] = range;
+    list->each = ranges;
+    ranges[list->count++] = range;
     return 0;
+}
+
+const struct pl_archive_commit_range *pl_archive_commit_find_range(const struct pl_archive_commit *commit,
+                                                                   enum pl_archive_range_kind kind,
+                                                                   uint64_t at_ms)
+{
+    const struct pl_archive_commit_ranges *list = &commit->ranges[kind];
+
+    for (size_t i = 0; i < list->count; i++)
+        if (at_ms >= list->each[i].from_ms && at_ms <= list->each[i].until_ms)
+            return &list->each[i];
+    return NULL;
 }
 
 /* ---- JSON ------------------------------------------------------------------------------------------- */
@@ -135,29 +156,37 @@ struct field {
     const char *name;
     size_t offset;
     size_t text_max; /* 0: it is a uint64_t */
+    bool is_optional;
 };
 
 /* clang-format off */
-#define NUMBER(type, name) { #name, offsetof(struct type, name), 0 }
-#define TEXT(type, name)   { #name, offsetof(struct type, name), sizeof((struct type *)NULL)->name }
+#define NUMBER(type, name) { #name, offsetof(struct type, name), 0, false }
+#define TEXT(type, name)   { #name, offsetof(struct type, name), sizeof((struct type *)NULL)->name, false }
+#define OPTIONAL(type, name) { #name, offsetof(struct type, name), 0, true }
 
 static const struct field commit_fields[] = {
     NUMBER(pl_archive_commit, number), NUMBER(pl_archive_commit, first_kept), TEXT(pl_archive_commit, id), TEXT(pl_archive_commit, previous_id),
     TEXT(pl_archive_commit, archiver), TEXT(pl_archive_commit, database), NUMBER(pl_archive_commit, has_gap), NUMBER(pl_archive_commit, log_bytes),
-    NUMBER(pl_archive_commit, written_ms), NUMBER(pl_archive_commit, last_base_id), TEXT(pl_archive_commit, after), { 0 }
+    NUMBER(pl_archive_commit, written_ms), NUMBER(pl_archive_commit, last_base_id), TEXT(pl_archive_commit, after),
+    OPTIONAL(pl_archive_commit, settled_ms), { 0 }
+};
+static const struct field origin_fields[] = {
+    NUMBER(pl_archive_commit_origin, lineage), NUMBER(pl_archive_commit_origin, storage), NUMBER(pl_archive_commit_origin, interval_ms),
+    TEXT(pl_archive_commit_origin, host), { 0 }
 };
 static const struct field base_fields[] = {
     NUMBER(pl_archive_commit_base, id), NUMBER(pl_archive_commit_base, first_commit), NUMBER(pl_archive_commit_base, usable_commit),
     NUMBER(pl_archive_commit_base, bytes), NUMBER(pl_archive_commit_base, began_ms), NUMBER(pl_archive_commit_base, from_ms),
-    NUMBER(pl_archive_commit_base, until_ms), { 0 }
+    NUMBER(pl_archive_commit_base, until_ms), OPTIONAL(pl_archive_commit_base, verified_ms), OPTIONAL(pl_archive_commit_base, damaged_commit), { 0 }
 };
 static const struct field group_fields[] = {
     NUMBER(pl_archive_commit_group, id), TEXT(pl_archive_commit_group, cursor), NUMBER(pl_archive_commit_group, through_ms),
-    NUMBER(pl_archive_commit_group, lacks_pages), { 0 }
+    NUMBER(pl_archive_commit_group, lacks_pages), OPTIONAL(pl_archive_commit_group, needed_ms), OPTIONAL(pl_archive_commit_group, behind_ms), { 0 }
 };
 static const struct field range_fields[] = {
     NUMBER(pl_archive_commit_range, from_ms), NUMBER(pl_archive_commit_range, until_ms), { 0 }
 };
+static const char *const range_names[] = { [PL_RANGE_UNSURE] = "unsure", [PL_RANGE_SET_BACK] = "set_back", [PL_RANGE_GAP] = "gaps" };
 /* clang-format on */
 
 static void write_fields(cJSON *json, const struct field *fields, const void *from)
@@ -167,7 +196,7 @@ static void write_fields(cJSON *json, const struct field *fields, const void *fr
 
         if (field->text_max > 0)
             pl_json_add_text(json, field->name, member);
-        else
+        else if (!field->is_optional || *(const uint64_t *)member != 0)
             pl_json_add_number(json, field->name, (double)*(const uint64_t *)member);
     }
 }
@@ -183,13 +212,15 @@ int pl_archive_commit_encode(const struct pl_archive_commit *commit, struct pl_b
     cJSON *json = cJSON_CreateObject();
 
     write_fields(json, commit_fields, commit);
+    write_fields(pl_json_add_object(json, "origin"), origin_fields, &commit->origin);
     write_fields(pl_json_add_object(json, "unfinished"), base_fields, &commit->unfinished);
     write_list(pl_json_add_array(json, "bases"), base_fields, commit->bases, commit->base_count,
                sizeof *commit->bases);
     write_list(pl_json_add_array(json, "groups"), group_fields, commit->groups, commit->group_count,
                sizeof *commit->groups);
-    write_list(pl_json_add_array(json, "unsure"), range_fields, commit->unsure, commit->unsure_count,
-               sizeof *commit->unsure);
+    for (int kind = 0; kind < PL_RANGE_KINDS; kind++)
+        write_list(pl_json_add_array(json, range_names[kind]), range_fields, commit->ranges[kind].each,
+                   commit->ranges[kind].count, sizeof(struct pl_archive_commit_range));
     pl_json_print_and_delete(json, out);
     pl_buf_append_byte(out, '\n');
     return pl_buf_status(out);
@@ -201,6 +232,8 @@ static bool read_fields(const cJSON *json, const struct field *fields, void *to)
         const char *text = pl_json_get_text(json, field->name, NULL);
         void *member = (char *)to + field->offset;
 
+        if (field->is_optional && pl_json_get(json, field->name) == NULL)
+            continue;
         if (field->text_max == 0 ? !pl_manifest_count(json, field->name, member)
                                  : text == NULL || strlen(text) >= field->text_max)
             return false;
@@ -245,14 +278,19 @@ int pl_archive_commit_decode(struct pl_bytes content, struct pl_archive_commit *
     json = cJSON_ParseWithLength(content.data, (size_t)(end - content.data));
     if (!read_fields(json, commit_fields, &commit) ||
         !read_fields(pl_json_get(json, "unfinished"), base_fields, &commit.unfinished) ||
+        (pl_json_get(json, "origin") != NULL &&
+         !read_fields(pl_json_get(json, "origin"), origin_fields, &commit.origin)) ||
         !has_only_pieces(*pieces))
         rc = PL_ECORRUPT;
     commit.bases =
         read_list(pl_json_get(json, "bases"), base_fields, sizeof *commit.bases, &commit.base_count, &rc);
     commit.groups =
         read_list(pl_json_get(json, "groups"), group_fields, sizeof *commit.groups, &commit.group_count, &rc);
-    commit.unsure = read_list(pl_json_get(json, "unsure"), range_fields, sizeof *commit.unsure,
-                              &commit.unsure_count, &rc);
+    for (int kind = 0; kind < PL_RANGE_KINDS; kind++)
+        if (kind == PL_RANGE_UNSURE || pl_json_get(json, range_names[kind]) != NULL)
+            commit.ranges[kind].each =
+                read_list(pl_json_get(json, range_names[kind]), range_fields,
+                          sizeof(struct pl_archive_commit_range), &commit.ranges[kind].count, &rc);
     cJSON_Delete(json);
     pl_archive_commit_deinit(rc == 0 ? out : &commit);
     if (rc == 0)

@@ -8,16 +8,16 @@
 
 /* perilune archive list and perilune archive verify. */
 
-typedef int (*inspect_fn)(struct pl_timeline *timeline, struct pl_archive_commit *head,
-                          struct pl_reason *why);
+/* `head` begins as zeroes. */
+typedef int (*inspect_fn)(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                          struct pl_archive_commit *head, struct pl_reason *why);
 
-static int inspect(struct pl_timeline *timeline, inspect_fn look, struct pl_reason *why)
+static int inspect(const struct pl_archive_options *options, struct pl_timeline *timeline, inspect_fn look,
+                   struct pl_reason *why)
 {
     struct pl_archive_commit head = { 0 };
-    int rc = pl_timeline_read_head(timeline, &head, why);
+    int rc = look(options, timeline, &head, why);
 
-    if (rc == 0)
-        rc = look(timeline, &head, why);
     pl_archive_commit_deinit(&head);
     return rc;
 }
@@ -32,12 +32,12 @@ static int inspect_all(const struct pl_archive_options *options, struct pl_timel
 
     if (options->timeline != NULL) {
         rc = pl_timeline_choose(timeline, options->timeline, why);
-        return rc != 0 ? rc : inspect(timeline, look, why);
+        return rc != 0 ? rc : inspect(options, timeline, look, why);
     }
     rc = pl_timeline_list_names(timeline, &names, why);
     for (size_t i = 0; rc == 0 && i < names.count; i++) {
         memcpy(timeline->name, names.each[i], sizeof timeline->name);
-        rc = inspect(timeline, look, why);
+        rc = inspect(options, timeline, look, why);
         if (rc == 0 || rc == PL_ECANCELLED || names.count == 1)
             continue;
         fflush(stdout);
@@ -60,17 +60,49 @@ static void print_range(const char *label, uint64_t from_ms, uint64_t until_ms)
     printf("  %-15s %s to %s\n", label, from, until);
 }
 
-/* End a base's times where the commit before the missing one has ended them. */
-static int end_base_before(struct pl_timeline *timeline, struct pl_archive_commit_base *base,
-                           uint64_t missing, struct pl_reason *why)
+/* End a base's times where the last intact commit before `lost` has ended them. They are empty if there is none. */
+static int end_base_before(struct pl_timeline *timeline, struct pl_archive_commit_base *base, uint64_t lost,
+                           struct pl_reason *why)
 {
     struct pl_archive_commit last = { 0 };
-    int rc = pl_timeline_read(timeline, missing - 1, &last, why);
-    const struct pl_archive_commit_base *then = rc == 0 ? pl_archive_commit_find_base(&last, base->id) : NULL;
+    const struct pl_archive_commit_base *then;
+    int rc;
 
+    do
+        rc = pl_timeline_read(timeline, --lost, &last, why);
+    while (timeline->bad_commit != 0 && lost > base->usable_commit);
+    then = rc == 0 ? pl_archive_commit_find_base(&last, base->id) : NULL;
     if (then != NULL && then->until_ms < base->until_ms)
         base->until_ms = then->until_ms;
     pl_archive_commit_deinit(&last);
+    if (timeline->bad_commit == 0)
+        return rc;
+    base->until_ms = 0;
+    return 0;
+}
+
+/* Take the commits that an archiver has found damaged out of `objects`, unless they were repaired since. */
+static int drop_damaged(struct pl_timeline *timeline, const struct pl_archive_commit *head,
+                        struct pl_timeline_objects *objects, struct pl_reason *why)
+{
+    struct pl_archive_commit commit = { 0 };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < head->base_count; i++) {
+        size_t kept = 0;
+
+        if (head->bases[i].damaged_commit == 0)
+            continue;
+        rc = pl_timeline_read(timeline, head->bases[i].damaged_commit, &commit, why);
+        if (timeline->bad_commit == 0)
+            continue;
+        for (size_t j = 0; j < objects->count; j++)
+            if (objects->each[j].number != timeline->bad_commit)
+                objects->each[kept++] = objects->each[j];
+        objects->count = kept;
+        rc = 0;
+    }
+    pl_archive_commit_deinit(&commit);
     return rc;
 }
 
@@ -85,8 +117,9 @@ static int drop_lost_times(struct pl_timeline *timeline, const struct pl_timelin
         struct pl_archive_commit_base base = head->bases[i];
         uint64_t missing = pl_timeline_first_missing(objects, base.first_commit);
 
-        if (missing > base.usable_commit) {
-            rc = missing > head->number ? 0 : end_base_before(timeline, &base, missing, why);
+        if (missing > base.usable_commit && missing <= head->number)
+            rc = end_base_before(timeline, &base, missing, why);
+        if (missing > base.usable_commit && base.until_ms != 0) {
             head->bases[kept++] = base;
         } else if (kept > 0 && head->bases[kept - 1].until_ms >= base.from_ms) {
             head->bases[kept - 1].until_ms = base.from_ms - 1; /* a restore would choose the lost base */
@@ -96,19 +129,49 @@ static int drop_lost_times(struct pl_timeline *timeline, const struct pl_timelin
     return rc;
 }
 
+static void print_ranges(const char *label, const struct pl_archive_commit_ranges *ranges)
+{
+    for (size_t i = 0; i < ranges->count; i++)
+        print_range(label, ranges->each[i].from_ms, ranges->each[i].until_ms);
+}
+
+static void print_gaps(const struct pl_archive_commit *head)
+{
+    for (size_t i = 1; i < head->base_count; i++)
+        if (head->bases[i].from_ms > head->bases[i - 1].until_ms + 1)
+            print_range("gap", head->bases[i - 1].until_ms + 1, head->bases[i].from_ms - 1);
+    print_ranges("gap", &head->ranges[PL_RANGE_GAP]);
+}
+
+/* The gaps are in the order of their beginnings. */
+static void print_between_gaps(const char *label, const struct pl_archive_commit_ranges *gaps,
+                               uint64_t from_ms, uint64_t until_ms)
+{
+    for (size_t i = 0; i < gaps->count && gaps->each[i].from_ms <= until_ms; i++) {
+        if (gaps->each[i].from_ms > from_ms)
+            print_range(label, from_ms, gaps->each[i].from_ms - 1);
+        if (gaps->each[i].until_ms >= from_ms)
+            from_ms = gaps->each[i].until_ms + 1;
+    }
+    if (from_ms <= until_ms)
+        print_range(label, from_ms, until_ms);
+}
+
 /* Bases whose times overlap form one window. */
-static void print_windows(const struct pl_archive_commit *head)
+static void print_windows(const char *label, const struct pl_archive_commit *head)
 {
     for (size_t i = 0, first = 0; i < head->base_count; i++) {
         if (i + 1 < head->base_count && head->bases[i + 1].from_ms <= head->bases[i].until_ms)
             continue;
-        print_range("restorable", head->bases[first].from_ms, head->bases[i].until_ms);
+        print_between_gaps(label, &head->ranges[PL_RANGE_GAP], head->bases[first].from_ms,
+                           head->bases[i].until_ms);
         first = i + 1;
     }
     if (head->base_count == 0)
-        printf("  %-15s %s\n", "restorable", "nothing, until a base is complete");
-    for (size_t i = 0; i < head->unsure_count; i++)
-        print_range("clock in doubt", head->unsure[i].from_ms, head->unsure[i].until_ms);
+        printf("  %-15s %s\n", label, "nothing, until a base is complete");
+    print_gaps(head);
+    print_ranges("clock in doubt", &head->ranges[PL_RANGE_UNSURE]);
+    print_ranges("clock set back", &head->ranges[PL_RANGE_SET_BACK]);
 }
 
 static void print_commits(const struct pl_archive_commit *head, const struct pl_timeline_objects *objects)
@@ -136,24 +199,66 @@ static void print_base(const struct pl_archive_commit_base *base)
     printf("  %-15s %s, %s, from commit %" PRIu64 "\n", "base", from, size, base->first_commit);
 }
 
+static void print_summary(const struct pl_timeline *timeline, const struct pl_archive_commit *head,
+                          const struct pl_timeline_objects *objects)
+{
+    pl_text_print(stdout, true, "timeline %s of database %s\n", timeline->name, head->database);
+    print_windows("restorable", head);
+    print_commits(head, objects);
+    for (size_t i = 0; i < head->base_count; i++)
+        print_base(&head->bases[i]);
+    if (head->unfinished.id != 0)
+        print_base(&head->unfinished);
+}
+
+/* The storage's clock helps when the database's was wrong, and it needs no download. */
+static void print_commit_times(const struct pl_archive_commit *head,
+                               const struct pl_timeline_objects *objects)
+{
+    char stored[PL_TIMESTAMP_BYTES];
+
+    for (size_t i = 0; i < objects->count && objects->each[i].number <= head->number; i++) {
+        pl_timestamp_format(objects->each[i].modified_ms, stored);
+        if (objects->each[i].number >= head->first_kept)
+            printf("  %-15s %" PRIu64 " stored at %s\n", "commit", objects->each[i].number, stored);
+    }
+}
+
 /* The objects are listed again, because only a listing that begins after `head` was written is sure to have all its commits. */
-static int print_timeline(struct pl_timeline *timeline, struct pl_archive_commit *head, struct pl_reason *why)
+static int print_head(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                      struct pl_archive_commit *head, bool is_newest, struct pl_reason *why)
 {
     struct pl_timeline_objects objects;
     int rc = pl_timeline_list_objects(timeline, &objects, why);
 
     if (rc == 0)
+        rc = drop_damaged(timeline, head, &objects, why);
+    if (rc == 0)
         rc = drop_lost_times(timeline, &objects, head, why);
-    if (rc == 0) {
-        pl_text_print(stdout, true, "timeline %s of database %s\n", timeline->name, head->database);
-        print_windows(head);
-        print_commits(head, &objects);
-        for (size_t i = 0; i < head->base_count; i++)
-            print_base(&head->bases[i]);
-        if (head->unfinished.id != 0)
-            print_base(&head->unfinished);
+    if (rc == 0 && is_newest) {
+        print_summary(timeline, head, &objects);
+    } else if (rc == 0) {
+        printf("timeline %s cannot be read after commit %" PRIu64 "\n", timeline->name, head->number);
+        print_windows("still restorable", head);
     }
+    if (rc == 0 && head->origin.host[0] != '\0')
+        pl_text_print(stdout, true, "  %-15s %s\n", "host", head->origin.host);
+    if (rc == 0 && options->lists_commits)
+        print_commit_times(head, &objects);
     free(objects.each);
+    return rc;
+}
+
+static int print_timeline(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                          struct pl_archive_commit *head, struct pl_reason *why)
+{
+    struct pl_reason ignored = { { 0 } };
+    int rc = pl_timeline_read_head(timeline, head, why);
+
+    if (rc == 0)
+        return print_head(options, timeline, head, true, why);
+    if (timeline->bad_commit != 0 && pl_timeline_read_intact(timeline, head, &ignored) == 0)
+        (void)print_head(options, timeline, head, false, &ignored);
     return rc;
 }
 
@@ -163,17 +268,37 @@ int pl_archive_list(const struct pl_archive_options *options, struct pl_timeline
     return inspect_all(options, timeline, print_timeline, why);
 }
 
-static int verify_timeline(struct pl_timeline *timeline, struct pl_archive_commit *head,
-                           struct pl_reason *why)
+/* Replaces `head` with the newest commit. */
+static bool was_pruned(struct pl_timeline *timeline, struct pl_archive_commit *head)
 {
-    struct pl_timeline_walk walk = { .first = head->first_kept, .last = head->number, .verb = "verified" };
-    int rc = pl_timeline_walk(timeline, &walk, why);
+    uint64_t missing = timeline->bad_commit;
+    struct pl_reason ignored = { { 0 } };
 
-    if (rc == 0)
-        pl_progress_note("verified commits %" PRIu64 " to %" PRIu64 " of the timeline %s%s", walk.first,
-                         walk.last, timeline->name,
-                         head->base_count == 0 ? ", which has no complete base" : "");
-    return rc;
+    return missing != 0 && pl_timeline_read_head(timeline, head, &ignored) == 0 && head->first_kept > missing;
+}
+
+static int verify_timeline(const struct pl_archive_options *options, struct pl_timeline *timeline,
+                           struct pl_archive_commit *head, struct pl_reason *why)
+{
+    int rc = pl_timeline_read_head(timeline, head, why);
+
+    (void)options;
+    if (rc != 0)
+        return rc;
+    do
+        rc = pl_timeline_walk(
+            timeline,
+            &(struct pl_timeline_walk){ .first = head->first_kept, .last = head->number, .verb = "verified" },
+            why);
+    while (rc == PL_ENOTFOUND && was_pruned(timeline, head));
+    if (rc != 0)
+        return rc;
+    print_gaps(head);
+    fflush(stdout);
+    pl_progress_note("verified commits %" PRIu64 " to %" PRIu64 " of the timeline %s%s", head->first_kept,
+                     head->number, timeline->name,
+                     head->base_count == 0 ? ", which has no complete base" : "");
+    return 0;
 }
 
 int pl_archive_verify(const struct pl_archive_options *options, struct pl_timeline *timeline,

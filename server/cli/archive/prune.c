@@ -71,11 +71,14 @@ static void forget_before(struct pl_archive_commit *commit, const struct pl_arch
         if (commit->bases[i].id >= oldest->id)
             commit->bases[kept++] = commit->bases[i];
     commit->base_count = kept;
-    kept = 0;
-    for (size_t i = 0; i < commit->unsure_count; i++)
-        if (commit->unsure[i].until_ms >= oldest->from_ms)
-            commit->unsure[kept++] = commit->unsure[i];
-    commit->unsure_count = kept;
+    for (struct pl_archive_commit_ranges *list = commit->ranges; list < commit->ranges + PL_RANGE_KINDS;
+         list++) {
+        kept = 0;
+        for (size_t i = 0; i < list->count; i++)
+            if (list->each[i].until_ms >= oldest->from_ms)
+                list->each[kept++] = list->each[i];
+        list->count = kept;
+    }
     if (commit->first_kept < oldest->first_commit)
         commit->first_kept = oldest->first_commit;
 }

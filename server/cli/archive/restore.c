@@ -44,6 +44,7 @@ static int choose_by_time(struct restore *restore, struct pl_reason *why)
     const struct pl_archive_commit *head = &restore->head;
     const struct pl_archive_commit_base *newest = pl_archive_commit_newest_base(head), *base = newest;
     uint64_t at_ms = restore->at_ms;
+    const struct pl_archive_commit_range *unsure = pl_archive_commit_find_range(head, PL_RANGE_UNSURE, at_ms);
 
     if (at_ms < head->bases[0].from_ms || at_ms > newest->until_ms)
         return refuse(why, "the archive reaches", head->bases[0].from_ms, newest->until_ms,
@@ -52,11 +53,31 @@ static int choose_by_time(struct restore *restore, struct pl_reason *why)
         base--;
     if (at_ms > base->until_ms)
         return refuse(why, "the archive has a gap", base->until_ms, base[1].from_ms, "");
-    for (size_t i = 0; i < head->unsure_count; i++)
-        if (at_ms >= head->unsure[i].from_ms && at_ms <= head->unsure[i].until_ms)
-            return refuse(why, "a clock of the database was in doubt", head->unsure[i].from_ms,
-                          head->unsure[i].until_ms, ". Use another time, --at latest or --commit");
+    if (unsure != NULL)
+        return refuse(why, "a clock of the database was in doubt", unsure->from_ms, unsure->until_ms,
+                      ". Use another time, --at latest or --commit");
+    if (pl_archive_commit_find_range(head, PL_RANGE_SET_BACK, at_ms) != NULL)
+        pl_progress_note(
+            "warning: a clock of the database was later set back to before that time. The restore goes by "
+            "the clock as it was before, and has no write that was made after it was set back");
     restore->base = *base;
+    return 0;
+}
+
+/* An earlier commit may take the place of a damaged newest one only if it has the requested time. */
+static int read_head(struct restore *restore, struct pl_reason *why)
+{
+    int64_t at_ms = restore->options->transfer.at_ms;
+    struct pl_reason ignored = { { 0 } };
+    int rc = pl_timeline_read_head(restore->timeline, &restore->head, why);
+
+    if (restore->timeline->bad_commit == 0 || at_ms == PL_TRANSFER_LATEST ||
+        pl_timeline_read_intact(restore->timeline, &restore->head, &ignored) != 0 ||
+        restore->head.base_count == 0 ||
+        pl_archive_commit_newest_base(&restore->head)->until_ms < (uint64_t)at_ms)
+        return rc;
+    pl_progress_note("warning: %s. That time does not need it", pl_reason_text(why, rc));
+    why->text[0] = '\0';
     return 0;
 }
 
@@ -67,7 +88,7 @@ static int choose(struct restore *restore, struct pl_reason *why)
 
     if (rc == 0)
         rc = options->commit != 0 ? pl_timeline_read(restore->timeline, options->commit, &restore->head, why)
-                                  : pl_timeline_read_head(restore->timeline, &restore->head, why);
+                                  : read_head(restore, why);
     if (rc != 0)
         return rc;
     if (restore->head.base_count == 0)

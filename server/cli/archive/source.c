@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+enum { INODE_BITS = 40 };
+
 static void disconnect(struct pl_archive_source *source)
 {
     if (source->is_open)
@@ -34,6 +36,11 @@ int pl_archive_source_connect(struct pl_archive_source *source, struct pl_reason
     return PL_EMISMATCH;
 }
 
+uint64_t pl_archive_source_lineage(const struct pl_archive_source *source)
+{
+    return strtoull(source->db.client.instance, NULL, 16) & ((UINT64_C(1) << INODE_BITS) - 1);
+}
+
 void pl_archive_source_leave_node(struct pl_archive_source *source)
 {
     if (!source->is_open || source->db.client.fd < 0)
@@ -51,18 +58,13 @@ void pl_archive_source_close(struct pl_archive_source *source)
 
 static int read_reply(struct pl_archive_source *source, struct pl_bytes text, struct pl_reason *why)
 {
-    static const char *const states[] = {
-        [PL_ARCHIVE_OK] = "ok",     [PL_ARCHIVE_TRIMMED] = "trimmed", [PL_ARCHIVE_FORKED] = "forked",
-        [PL_ARCHIVE_OFF] = "off",   [PL_ARCHIVE_TAKEN] = "taken",     [PL_ARCHIVE_STALE] = "stale",
-        [PL_ARCHIVE_GONE] = "gone",
-    };
+    enum pl_archive_state state;
 
     source->reply = cJSON_ParseWithLength(text.data, text.len);
     if (cJSON_IsObject(source->reply) &&
-        pl_base64_read(pl_str(pl_json_get_text(source->reply, "data", "")), &source->data))
-        for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
-            if (strcmp(pl_json_get_text(source->reply, "state", "ok"), states[i]) == 0)
-                return (int)i;
+        pl_base64_read(pl_str(pl_json_get_text(source->reply, "data", "")), &source->data) &&
+        pl_archive_state_parse(pl_json_get_text(source->reply, "state", "ok"), &state))
+        return (int)state;
     return pl_reason_set(why, PL_EIO, "the database's reply to ARCHIVE cannot be read");
 }
 

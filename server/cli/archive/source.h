@@ -3,6 +3,7 @@
 #define PL_CLI_ARCHIVE_SOURCE_H
 
 #include "cli/transfer/database.h"
+#include "engine/archive/request.h"
 #include "model/json/tree.h"
 
 /** The archiver's connection to its database, for the ARCHIVE verb. Set `options`, and zero the rest. */
@@ -14,22 +15,17 @@ struct pl_archive_source {
     struct pl_buf data; /* of that reply, decoded */
 };
 
-/** The `state` of a reply. */
-enum pl_archive_state {
-    PL_ARCHIVE_OK,
-    PL_ARCHIVE_TRIMMED, /* the log at the cursor is gone */
-    PL_ARCHIVE_FORKED,  /* the cursor is not of this database's history */
-    PL_ARCHIVE_OFF,     /* the group is not archived */
-    PL_ARCHIVE_TAKEN,   /* it is archived to another destination or timeline */
-    PL_ARCHIVE_STALE,   /* another archiver has reported a later commit */
-    PL_ARCHIVE_GONE,    /* the group was dissolved */
-};
-
 /**
  * Connect to the next node if there is no connection. PL_EMISMATCH: the addresses now lead to another database or a copy, which
  * the next call accepts.
  */
 int pl_archive_source_connect(struct pl_archive_source *source, struct pl_reason *why);
+
+/**
+ * What tells the connected database from a copy of its files: the inode in its instance (model/instance.h). The device is left
+ * out, because its number can change with a reboot. 0: the database is in memory.
+ */
+uint64_t pl_archive_source_lineage(const struct pl_archive_source *source);
 
 /** Drop the connection, because its node may be cut off from the others. */
 void pl_archive_source_leave_node(struct pl_archive_source *source);

@@ -9,17 +9,18 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { NUMBER_DIGITS = 20 };
+enum { NUMBER_DIGITS = 20, WRONG_KEYS_MAX = 16 };
 
 /* The file has the form of a cluster's secret, and the reader's errors call it that. */
-static int read_key(struct pl_timeline *timeline, const char *path, struct pl_reason *why)
+static int read_key(const char *path, struct pl_secrets *out, struct pl_reason *why)
 {
     static const char secret[] = "the cluster's secret";
     struct pl_reason failure = { { 0 } };
-    int rc = pl_secrets_read(path, &timeline->secrets, &failure);
+    int rc = pl_secrets_read(path, out, &failure);
     const char *text = failure.text, *at = strstr(text, secret);
 
     if (rc == 0)
@@ -27,6 +28,33 @@ static int read_key(struct pl_timeline *timeline, const char *path, struct pl_re
     if (at == NULL)
         return pl_reason_set(why, rc, "%s", pl_reason_text(&failure, rc));
     return pl_reason_set(why, rc, "%.*sthe key file%s", (int)(at - text), text, at + strlen(secret));
+}
+
+static bool are_same_keys(const struct pl_secrets *a, const struct pl_secrets *b)
+{
+    for (uint32_t i = 0; i < a->count && i < b->count; i++)
+        if (!pl_bytes_equal(pl_bytes(a->each[i].text, a->each[i].len),
+                            pl_bytes(b->each[i].text, b->each[i].len)))
+            return false;
+    return a->count == b->count;
+}
+
+/* A pipe can be read only once. */
+int pl_timeline_reload_key(struct pl_timeline *timeline, struct pl_reason *why)
+{
+    struct pl_secrets secrets = { 0 };
+    struct stat file;
+    int rc;
+
+    if (timeline->key_path == NULL || (stat(timeline->key_path, &file) == 0 && !S_ISREG(file.st_mode)))
+        return 0;
+    rc = read_key(timeline->key_path, &secrets, why);
+    if (rc == 0 && !are_same_keys(&secrets, &timeline->secrets)) {
+        timeline->secrets = secrets;
+        timeline->key_changes++;
+    }
+    pl_secrets_wipe(&secrets);
+    return rc;
 }
 
 /* A timeline's folder is no archive, and an archiver would begin another timeline inside it. */
@@ -51,10 +79,10 @@ int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_op
 {
     int rc;
 
-    *timeline = (struct pl_timeline){ .options = options, .is_encrypted = key_path != NULL };
+    *timeline = (struct pl_timeline){ .options = options, .key_path = key_path };
     rc = check_destination(options->destination, why);
     if (rc == 0 && key_path != NULL)
-        rc = read_key(timeline, key_path, why);
+        rc = read_key(key_path, &timeline->secrets, why);
     return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
 }
 
@@ -114,12 +142,37 @@ static int list_sorted(struct pl_timeline *timeline, const char *folder, pl_repo
     return rc;
 }
 
+static void note_any_object(void *has_objects, const struct pl_repository_entry *entry)
+{
+    *(bool *)has_objects |= !entry->is_folder && entry->name[0] != '\0';
+}
+
+/* A folder that cannot be listed stays, so that its failure shows when it is used. */
+static void drop_empty(struct pl_timeline *timeline, struct pl_timeline_names *names)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < names->count; i++) {
+        char folder[PL_REPOSITORY_NAME_MAX];
+        struct pl_reason why;
+        bool has_objects = false;
+
+        snprintf(folder, sizeof folder, "%s/", names->each[i]);
+        if (pl_repository_list(timeline->repository, folder, note_any_object, &has_objects, &why) != 0 ||
+            has_objects)
+            memmove(names->each[kept++], names->each[i], sizeof *names->each);
+    }
+    names->count = kept;
+}
+
 int pl_timeline_list_names(struct pl_timeline *timeline, struct pl_timeline_names *out, struct pl_reason *why)
 {
     struct pl_buf names = { 0 };
     int rc = list_sorted(timeline, "", note_name, sizeof *out->each, compare_names, &names, why);
 
     *out = (struct pl_timeline_names){ (void *)names.data, names.len / sizeof *out->each };
+    if (out->count > 1)
+        drop_empty(timeline, out);
     if (rc == 0 && out->count == 0)
         return pl_reason_set(why, PL_ENOTFOUND, "there is no archive in %s",
                              timeline->repository->destination);
@@ -157,7 +210,7 @@ static void name_object(const void *state, uint64_t number, char out[PL_REPOSITO
 
 static const struct pl_secrets *secrets_of(const struct pl_timeline *timeline)
 {
-    return timeline->is_encrypted ? &timeline->secrets : NULL;
+    return timeline->key_path != NULL ? &timeline->secrets : NULL;
 }
 
 static void note_object(void *objects, const struct pl_repository_entry *entry)
@@ -208,11 +261,23 @@ static int unseal(struct pl_timeline *timeline, uint64_t number, struct pl_archi
     name_object(timeline, number, name);
 
     rc = pl_envelope_open(secrets_of(timeline), name, &timeline->sealed, &timeline->content, why);
+    if (rc == PL_ECONFIG && pl_timeline_reload_key(timeline, NULL) == 0)
+        rc = pl_envelope_open(secrets_of(timeline), name, &timeline->sealed, &timeline->content, why);
     if (rc != 0)
         return rc;
     rc = pl_archive_commit_decode(pl_buf_view(&timeline->content), out, pieces);
     if (rc == PL_ECORRUPT || (rc == 0 && out->number != number))
         return pl_reason_set(why, PL_ECORRUPT, "the object %s is not a commit", name);
+    return rc;
+}
+
+/* A changed header looks like another key or format. Those errors can also be the storage's, so it matters whether the object came. */
+static int note_result(struct pl_timeline *timeline, uint64_t number, bool was_fetched, int rc)
+{
+    bool is_bad =
+        was_fetched ? rc == PL_ECORRUPT || rc == PL_ECONFIG || rc == PL_EFORMAT : rc == PL_ENOTFOUND;
+
+    timeline->bad_commit = is_bad ? number : 0;
     return rc;
 }
 
@@ -225,7 +290,7 @@ int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_ar
 
     name_object(timeline, number, name);
     rc = pl_repository_get(timeline->repository, name, &timeline->sealed, why);
-    return rc != 0 ? rc : unseal(timeline, number, out, &pieces, why);
+    return note_result(timeline, number, rc == 0, rc != 0 ? rc : unseal(timeline, number, out, &pieces, why));
 }
 
 int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit *out, struct pl_reason *why)
@@ -233,14 +298,33 @@ int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit
     struct pl_timeline_objects objects;
     int rc = pl_timeline_list_objects(timeline, &objects, why);
 
+    timeline->bad_commit = 0;
     if (rc == 0)
         rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, out, why);
     free(objects.each);
     return rc;
 }
 
+/* A wrong key file must not cause a download of the whole archive. */
+int pl_timeline_read_intact(struct pl_timeline *timeline, struct pl_archive_commit *out,
+                            struct pl_reason *why)
+{
+    struct pl_timeline_objects objects;
+    int wrong_count = 0, rc = pl_timeline_list_objects(timeline, &objects, why);
+
+    for (size_t i = objects.count; i > 0 && wrong_count < WRONG_KEYS_MAX; i--) {
+        rc = pl_timeline_read(timeline, objects.each[i - 1].number, out, why);
+        if (timeline->bad_commit == 0)
+            break;
+        wrong_count += rc != PL_ECORRUPT;
+        rc = PL_ENOTFOUND;
+    }
+    free(objects.each);
+    return rc;
+}
+
 /* If the disk is not mounted, a commit would land in the empty mount point, and later be missing among the others. */
-static int check_folder(const struct pl_timeline *timeline, struct pl_reason *why)
+int pl_timeline_check_folder(const struct pl_timeline *timeline, struct pl_reason *why)
 {
     const char *destination = timeline->repository->destination;
     char path[PATH_MAX];
@@ -259,7 +343,7 @@ int pl_timeline_write(struct pl_timeline *timeline, const struct pl_archive_comm
                       struct pl_bytes pieces, struct pl_reason *why)
 {
     char name[PL_REPOSITORY_NAME_MAX];
-    int rc = commit->number > 1 ? check_folder(timeline, why) : 0;
+    int rc = commit->number > 1 ? pl_timeline_check_folder(timeline, why) : 0;
 
     if (rc != 0)
         return rc;
@@ -309,10 +393,11 @@ int pl_timeline_walk(struct pl_timeline *timeline, const struct pl_timeline_walk
     int rc = pl_object_read_ahead_open(timeline->options, &series, &ahead, why);
 
     meter.unit = "commits";
+    timeline->bad_commit = 0;
     for (uint64_t number = walk->first; rc == 0 && number <= walk->last; number++) {
         rc = pl_object_read_ahead_take(ahead, &timeline->sealed, why);
-        if (rc == 0)
-            rc = step(timeline, walk, number, &commit, why);
+        rc =
+            note_result(timeline, number, rc == 0, rc != 0 ? rc : step(timeline, walk, number, &commit, why));
         if (rc == 0 && walk->verb != NULL)
             rc = pl_progress_show(&meter, number - walk->first + 1, why);
     }

@@ -22,9 +22,12 @@ struct pl_timeline {
     const struct pl_repository_options *options;
     struct pl_repository *repository;
     char name[PL_TIMELINE_NAME_MAX]; /* of the current one; the caller may change it */
-    bool is_encrypted;
+    const char *key_path;            /* NULL: no encryption */
+    uint32_t key_changes;            /* since it was opened */
     struct pl_secrets secrets;
     struct pl_buf sealed, content;
+    uint64_t
+        bad_commit; /* at which the last read or walk has failed, if the object itself is missing or unreadable; otherwise 0 */
 };
 
 struct pl_timeline_names {
@@ -40,14 +43,21 @@ struct pl_timeline_objects {
     size_t count;
 };
 
-/** `options` are kept. `key_path` is NULL for no encryption. Close it after a failure too. */
+/** `options` and `key_path` are kept. That is NULL for no encryption. Close it after a failure too. */
 int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
                      const char *key_path, struct pl_reason *why);
 void pl_timeline_close(struct pl_timeline *timeline);
 
+/** Read the key file again. After a failure the old keys stay. A read that finds an unknown key does this too. */
+int pl_timeline_reload_key(struct pl_timeline *timeline, struct pl_reason *why);
+
+/** PL_EIO: the archive is a folder, and the timeline's folder is not there. */
+int pl_timeline_check_folder(const struct pl_timeline *timeline, struct pl_reason *why);
+
 bool pl_timeline_is_name(const char *text);
 void pl_timeline_make_name(char out[PL_TIMELINE_NAME_MAX]);
 
+/** Of several folders, the empty ones are left out: a versioned bucket still lists a timeline that was deleted. */
 int pl_timeline_list_names(struct pl_timeline *timeline, struct pl_timeline_names *out,
                            struct pl_reason *why);
 
@@ -69,6 +79,10 @@ int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_ar
 
 /** Read the commit with the highest number. PL_ENOTFOUND: there is none. */
 int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit *out, struct pl_reason *why);
+
+/** After that has failed with a `bad_commit`: read the newest commit that is intact. PL_ENOTFOUND: there is none. */
+int pl_timeline_read_intact(struct pl_timeline *timeline, struct pl_archive_commit *out,
+                            struct pl_reason *why);
 
 /** PL_EEXISTS: another process has taken the number. After other failures the commit may or may not exist. */
 int pl_timeline_write(struct pl_timeline *timeline, const struct pl_archive_commit *commit,

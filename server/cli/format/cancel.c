@@ -5,11 +5,13 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <unistd.h>
 
 /* A signal does not interrupt poll() if it arrives just before the call, or in another thread. */
 enum { RECHECK_MS = 200 };
 
-static atomic_bool requested, reported;
+static atomic_bool announced, requested, reported;
+static atomic_uint delay_s;
 
 static void request(int number)
 {
@@ -23,6 +25,33 @@ void pl_cancel_on_signals(void)
 
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
+}
+
+static void announce(int number)
+{
+    (void)number;
+    announced = true;
+    alarm(delay_s);
+}
+
+void pl_cancel_on_signals_after(unsigned grace_s)
+{
+    struct sigaction action = { .sa_handler = announce, .sa_flags = SA_RESETHAND | SA_RESTART };
+
+    delay_s = grace_s;
+    sigaction(SIGALRM, &(struct sigaction){ .sa_handler = request }, NULL);
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+}
+
+bool pl_cancel_was_announced(void)
+{
+    return announced || requested;
+}
+
+void pl_cancel_request(void)
+{
+    requested = true;
 }
 
 int pl_cancel_check(struct pl_reason *why)

@@ -9,6 +9,15 @@
 /** From now on the first SIGINT or SIGTERM requests cancellation. A second one ends the process. */
 void pl_cancel_on_signals(void);
 
+/** From now on the first signal only announces the cancellation, which is requested `grace_s` later. It uses SIGALRM. */
+void pl_cancel_on_signals_after(unsigned grace_s);
+
+/** True from the first signal on, also during that time. */
+bool pl_cancel_was_announced(void);
+
+/** Request cancellation now, for example to end the command's other threads. */
+void pl_cancel_request(void);
+
 /** Returns PL_ECANCELLED after a signal, but only once, so that the command can still clean up. */
 int pl_cancel_check(struct pl_reason *why);
 

@@ -12,7 +12,7 @@ local at, store
 local function put(id) at:ask(('PUT Things {"Id":%d,"V":"confidential"}'):format(id)) end
 
 local function once(more)
-  return store:run("archive run", ("--once --connect %s %s"):format(at.server.address, more or ""))
+  return store:run("archive run", ("--once --interval 100ms --connect %s %s"):format(at.server.address, more or ""))
 end
 
 local function object(number, timeline)
@@ -328,7 +328,9 @@ describe("an archive in a folder #direct", function()
     put(2)
     local victim = object(tonumber(once():match "in commit (%d+)"))
     at:run(("mv %s foreign && rm -r archive && mv before archive"):format(victim))
-    at:serve "snapshot"
+    at:stop()
+    at:run "rm -r data/* && cp -a snapshot/. data" -- in another directory it would get its own timeline
+    at:serve "data"
     for id = 3, 6 do
       put(id)
       once()

@@ -1,0 +1,375 @@
+--- An archive must restore whenever it looks healthy: it heals itself, and copies and mirrors cannot harm it.
+local archive = require "archive"
+local eventually = require "eventually"
+local server = require "server"
+local surroundings = require "surroundings"
+local workbench = require "workbench"
+
+local MONTH_S = 30 * 86400
+local at, store, other, written_ms -- the true time after each write, by its Id
+
+local function put()
+  at:ask(('PUT Things {"Id":%d,"V":"value-%d-"}'):format(#written_ms + 1, #written_ms + 1))
+  written_ms[#written_ms + 1] = archive.now_ms()
+end
+
+local function flags_of_once(bench) return "--once --interval 100ms --connect " .. (bench or at).server.address end
+
+local function once(more) return store:run("archive run", flags_of_once() .. " " .. (more or "")) end
+
+local function timeline() return at:ask "ARCHIVE INFO":match '"destination":"[^"]*/([^"/]*)"' end
+
+local function last_commit() return tonumber(at:ask "ARCHIVE INFO":match '"number":(%d+)') end
+
+local function object(number) return ("archive/%s/%020d"):format(timeline(), number) end
+
+local function lag_ms() return tonumber(at:ask "STATS":match '"archive_lag_ms":(%d+)') end
+
+local function flip(path, offset)
+  local file <close> = assert(io.open(at.folder .. "/" .. path, "r+b"))
+  file:seek("set", offset)
+  local byte = file:read(1):byte()
+  file:seek("set", offset)
+  file:write(string.char(byte ~ 1))
+end
+
+--- The number of items in a restore of the database's own timeline. 0 if that fails.
+local function count_restored(more)
+  local said, code = store:execute("restore", ("restored --timeline %s %s"):format(timeline(), more or ""))
+  server.remove(at.folder .. "/restored")
+  return code == 0 and tonumber(said:match "restored (%d+) item") or 0, said
+end
+
+local function wait_until_protected()
+  eventually("all writes are restorable", function()
+    local count, said = count_restored()
+    return count == #written_ms, said
+  end, function() return store:log() end)
+end
+
+local function mark_time()
+  local ms = archive.now_ms() + 3
+  repeat until archive.now_ms() > ms + 2
+  return archive.format_time(ms)
+end
+
+local function restart(ahead_s, program)
+  local clock = at.folder .. "/clock"
+  at:stop()
+  surroundings.set_clock(clock, ahead_s)
+  at.server = assert(server.start_by(("echo $$; exec env %s %s serve --listen %s --http off --data %s/data 2>%s/log")
+    :format(surroundings.environment(clock), program or server.program, at.server.address, at.folder, at.folder)))
+end
+
+--- Serve a snapshot of the running server as `other`, and delete an item there.
+local function start_copy()
+  if other then other:stop() end
+  server.pause(at.server.pid)
+  at:run("rm -rf copy && mkdir copy && cp -a data copy/; kill -CONT " .. at.server.pid)
+  other = setmetatable({ folder = at.folder .. "/copy" }, workbench)
+  other:serve "data"
+  other:ask 'DEL Things {"Id":1}'
+end
+
+--- Change the first letter of a text in the journal, if that still has it.
+local function flip_in_journal(text)
+  local path, offset = at:execute(("grep -raboH %s data/journal"):format(text)):match "^(.-):(%d+)"
+  if path then flip(path, tonumber(offset)) end
+end
+
+--- Returns a function that undoes it, because a server does not start with a damaged journal.
+local function damage_journal()
+  put()
+  local id = #written_ms
+  flip_in_journal(("value-%d-"):format(id))
+  return function() flip_in_journal(("walue-%d-"):format(id)) end
+end
+
+describe("an archive #direct", function()
+  before_each(function()
+    at, other, written_ms = workbench.open(), nil, {}
+    store = archive.open(at.folder)
+    at:ask 'CREATE Things {"partition_key":"Id:N"}'
+    put()
+  end)
+
+  after_each(function()
+    store:close()
+    if other then other:stop() end
+    at:close()
+  end)
+
+  it("gets a new base after damage in any part of a commit, and lists the gap until that is repaired", function()
+    once()
+    for _, offset in ipairs { 4, 20, 100 } do -- the version, the salt, the content
+      put()
+      once()
+      local victim = object(last_commit())
+      once()
+      flip(victim, offset)
+      assert.matches("the archive has a gap.*archived a base", once())
+      assert.are.equal(#written_ms, (count_restored()))
+      store:run("archive list", "", "  gap ")
+      flip(victim, offset)
+      assert.are.equal(1, #store:timelines()[1].windows)
+    end
+  end)
+
+  it("notices that it was emptied while the database is idle #threads", function()
+    store:start(at.server.address)
+    wait_until_protected()
+    at:run "rm archive/*/*"
+    store:wait_for_log "the archive has a gap"
+    wait_until_protected()
+    store:close()
+    at:run "rm archive/*/*"
+    assert.matches("the archive has a gap", once())
+    assert.are.equal(at:items "Things", store:restored "Things") -- the empty folder is no timeline
+  end)
+
+  it("keeps its timeline and reports a gap if the journal is damaged", function()
+    once()
+    damage_journal()
+    assert.matches("the archive has a gap", once())
+    assert.are.equal(at:items "Things", store:restored "Things")
+    store:run("archive verify", "", "  gap ")
+  end)
+
+  it("restores the times before damaged newest commits, but never calls them the latest", function()
+    once()
+    local early = mark_time()
+    once()
+    local good = last_commit()
+    put()
+    local late = mark_time()
+    for _ = 1, 2 do once() end
+    for number = good + 1, last_commit() do flip(object(number), 100) end
+    assert.are.equal(1, (count_restored("--at " .. early)))
+    for _, time in ipairs { late, "latest" } do store:fails("restore", "new --at " .. time, "is damaged") end
+    assert.matches("still restorable 2.*  host .*  commit +" .. good .. " stored at 2",
+      store:fails("archive list", "--commits", "is damaged"))
+  end)
+
+  it("gives a copy of the database its own timeline, and keeps the original's after a restart", function()
+    once()
+    local name = timeline()
+    start_copy()
+    store:run("archive run", flags_of_once(other), "this database is a copy")
+    restart(0)
+    once()
+    assert.are.same({ name, 1 }, { timeline(), (count_restored()) })
+  end)
+
+  it("refuses a mirror, but continues after it was moved", function()
+    local archiver, mirror = store:start(at.server.address, "--interval 2s"), archive.open(at.folder, "mirror")
+    store:wait_for_log "archived a base"
+    at:run "cp -a archive mirror"
+    mirror:fails("archive run", flags_of_once(), "copy of")
+    put()
+    store:stop(archiver)
+    mirror:fails("archive run", flags_of_once(), "without its newest commit")
+    once()
+    at:run "rm -r mirror && mv archive mirror"
+    put()
+    mirror:run("archive run", flags_of_once())
+    assert.are.equal(at:items "Things", mirror:restored "Things")
+  end)
+
+  it("uploads the last writes when it is stopped, and says so if it cannot", function()
+    local archiver = store:start(at.server.address, "--interval 1h")
+    store:wait_for_log "archived a base"
+    put()
+    store:stop(archiver)
+    assert.are.equal(2, (count_restored()))
+    at:run "rm archiver.log"
+    archiver = store:start(at.server.address)
+    store:wait_for_log "archiving"
+    at:stop()
+    store:stop(archiver)
+    assert.matches("stopped without the last writes", store:log())
+  end)
+
+  it("ends its last upload at a time limit #long", function()
+    local archiver = store:start(at.server.address)
+    store:wait_for_log "archived a base"
+    at:run "mv archive away"
+    put()
+    store:stop(archiver)
+    assert.matches("stopped without the last writes", store:log())
+  end)
+
+  it("follows its key file, unless that is unreadable #threads", function()
+    store:start(at.server.address)
+    wait_until_protected()
+    at:run "mv key old"
+    store:wait_for_log "kept the old keys"
+    at:run "perilune secret new && mv new key"
+    wait_until_protected() -- by a base that needs only the new key
+  end)
+
+  it("gets a new base after many commits", function()
+    once()
+    for _ = 1, 3 do assert.not_matches("archived a base", once()) end
+    assert.matches("archived a base", once "--base-commits 3")
+  end)
+
+  it("refuses only the times of a start with an old clock", function()
+    once()
+    local early = mark_time()
+    put()
+    restart(-MONTH_S)
+    local during = mark_time()
+    put()
+    once()
+    restart(0)
+    once()
+    local count, said = count_restored("--at " .. early)
+    assert.are.equal(1, count, said)
+    assert.matches("warning: a clock of the database was later set back", said)
+    store:fails("restore", "new --at " .. during, "was in doubt")
+    assert.are.equal(3, (count_restored()))
+  end)
+
+  it("is missed by a restored database, unless it was turned off", function()
+    once()
+    store:run("restore", "new")
+    at:serve "new"
+    eventually("the lag grows", function() return lag_ms() > 0 end)
+    at:ask "ARCHIVE OFF"
+    eventually("the lag ends", function() return lag_ms() == 0 end)
+    at:run "perilune backup $AT saved && perilune restore saved newer"
+    at:serve "newer"
+    eventually("a lag would show", function() return tonumber(at:ask "STATS":match '"uptime_ms":(%d+)') > 1500 end)
+    assert.are.equal(0, lag_ms())
+    once()
+    assert.are.equal(1, (count_restored()))
+  end)
+
+  local previous = os.getenv "PL_PREVIOUS"
+  if previous and not require "release".is_before(previous, "0.2.0") then
+    it("continues a timeline of the previous release, which can still read it #long", function()
+      local function old_once() at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once())) end
+      at:stop()
+      at:run "rm -r data"
+      restart(0, previous)
+      at:ask 'CREATE Things {"partition_key":"Id:N"}'
+      written_ms = {}
+      put()
+      old_once()
+      local early = mark_time()
+      for _, step in ipairs { old_once, once, function() restart(0) end, old_once, once } do
+        put()
+        step()
+      end
+      assert.are.same({ 1, 1 }, { #store:timelines(), store:timelines()[1].bases })
+      assert.are.same({ 1, 6 }, { count_restored("--at " .. early), (count_restored()) })
+      at:run(("%s restore %s back"):format(previous, store.words), "restored 6 items")
+    end)
+  end
+
+  local seed = tonumber(os.getenv "PL_SEED") or os.time()
+
+  it("has every write that is older than its lag, after random faults #long (PL_SEED=" .. seed .. ")", function()
+    local archiver, history = nil, {}
+    local function start() archiver = archiver or store:start(at.server.address, "--verify-interval 500ms") end
+    local function kill()
+      store:close()
+      archiver = nil
+    end
+    local function heal()
+      start()
+      put()
+      wait_until_protected()
+    end
+    local function count_gaps() return select(2, store:log():gsub("the archive has a gap", "")) end
+
+    --- Damage in the storage counts from when the archiver has had its time to notice it.
+    local function in_storage(damage)
+      return function()
+        heal()
+        local count, before = count_gaps(), last_commit()
+        for _ = 1, 2 do heal() end
+        damage(object(before + 1))
+        eventually("the damage is noticed", function() return count_gaps() > count or count_restored() > 0 end)
+        wait_until_protected()
+      end
+    end
+
+    local faults = {
+      { "a dead archiver", kill },
+      { "an orderly stop", function()
+        heal()
+        put()
+        store:stop(archiver)
+        archiver = nil
+        assert.are.equal(#written_ms, (count_restored()))
+      end },
+      { "a clock that was ahead", function()
+        restart(MONTH_S)
+        heal()
+        restart(0)
+        heal()
+        kill()
+      end },
+      { "a clock that is behind", function() restart(-MONTH_S) end },
+      { "a damaged journal", function()
+        heal()
+        kill()
+        local undo = damage_journal()
+        start()
+        return undo
+      end },
+      { "a damaged commit", in_storage(function(path) flip(path, math.random(0, 100)) end) },
+      { "a missing commit", in_storage(function(path) at:run("rm " .. path) end) },
+      { "an emptied storage", in_storage(function() at:run "rm archive/*/*" end) },
+      { "a folder that was away", function()
+        heal()
+        at:run "mv archive away && : >archiver.log"
+        put()
+        store:wait_for_log "cannot archive"
+        kill()
+        at:run "mv -T away archive"
+      end },
+      { "a copy of the server", function()
+        heal()
+        start_copy()
+        store:run("archive run", flags_of_once(other), "began a new timeline")
+      end },
+      { "a stale mirror", function()
+        heal()
+        at:run "rm -rf mirror && mkdir mirror && cd archive && cp --parents */* ../mirror"
+        for _ = 1, 2 do heal() end
+        archive.open(at.folder, "mirror"):fails("archive run", flags_of_once(), "the database is archived to")
+      end },
+      { "a new key", function() at:run "perilune secret new && cat key >>new && mv new key" end },
+    }
+
+    math.randomseed(seed)
+    heal()
+    while #faults > 0 do
+      local name, fault = table.unpack(table.remove(faults, math.random(#faults)))
+      history[#history + 1] = name
+      local undo = fault()
+      put()
+      -- The metric is renewed a few times a second, so wait for a value that was computed after `asked_ms`.
+      os.execute "exec sleep 0.3"
+      local asked_ms, lag = archive.now_ms(), lag_ms()
+      for _ = 1, 2 do
+        lag = eventually("the lag is renewed after " .. name, function()
+          local now = lag_ms()
+          return now ~= lag and now
+        end)
+      end
+      local count, said = count_restored()
+      assert(count == #written_ms or written_ms[count + 1] >= asked_ms - lag,
+        ("%d of %d writes, with a lag of %d ms, after %s\n%s%s")
+          :format(count, #written_ms, lag, table.concat(history, ", "), said, store:log()))
+      if undo then
+        heal()
+        undo()
+      end
+    end
+    heal()
+    assert.are.equal(at:items "Things", store:restored("Things", "--timeline " .. timeline()))
+  end)
+end)
