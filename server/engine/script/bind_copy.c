@@ -65,3 +65,18 @@ int pl_copy(lua_State *L)
     }
     return 1;
 }
+
+void pl_copy_if_view(lua_State *L, int index)
+{
+    const struct pl_item_view *view = pl_item_view_test(L, index);
+
+    if (view == NULL)
+        return;
+    if (pl_item_view_is_over(view))
+        luaL_error(L, "item used after its function returned");
+    index = lua_absindex(L, index);
+    lua_pushcfunction(L, pl_copy);
+    lua_pushvalue(L, index);
+    lua_call(L, 1, 1);
+    lua_replace(L, index);
+}

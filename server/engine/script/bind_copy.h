@@ -10,4 +10,7 @@
  */
 int pl_copy(lua_State *L);
 
+/** If the value at `index` is a view, replace it by a table. Raises if the view is no longer valid. Needs two slots of the stack. */
+void pl_copy_if_view(lua_State *L, int index);
+
 #endif

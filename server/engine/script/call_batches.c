@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/bind_copy.h"
+#include "engine/script/bind_item.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
@@ -48,7 +50,7 @@ static int make_child(lua_State *L, struct batch *batch, struct pl_bytes table, 
     child->asked.params = op->asked.params;
     child->asked.params.arena = &child->arena;
     child->asked.report = op->asked.report;
-    if (!lua_istable(L, -1))
+    if (!lua_istable(L, -1) && pl_item_view_test(L, -1) == NULL)
         refuse_type(L, "batch: expected tables in the list of", table);
     return pl_call_item(L, lua_gettop(L), batch->call, child, &child->asked.item);
 }
@@ -59,6 +61,7 @@ static int walk_list(lua_State *L, struct batch *batch, struct pl_bytes table, e
     lua_Integer count;
     int rc = 0;
 
+    pl_copy_if_view(L, -1);
     if (!lua_istable(L, -1))
         refuse_type(L, "batch: expected a list for", table);
     count = pl_call_list_length(L, -1, "batch");

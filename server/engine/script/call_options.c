@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/call_options.h"
 
+#include "engine/script/bind_item.h"
 #include "engine/script/call.h"
 #include "engine/script/diagnostics.h"
 
@@ -276,7 +277,7 @@ static int take_after(lua_State *L, struct pl_call *call)
     struct pl_value value;
     int rc;
 
-    if (!lua_istable(L, -1))
+    if (!lua_istable(L, -1) && pl_item_view_test(L, -1) == NULL)
         luaL_error(L, "after: expected a page's last_key, got a %s", luaL_typename(L, -1));
     rc = pl_call_value(L, lua_gettop(L), call, "after", &value);
     if (rc != 0)

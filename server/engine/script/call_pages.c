@@ -117,6 +117,7 @@ static int give_page(lua_State *L)
 
 static void check_where(lua_State *L)
 {
+    pl_copy_if_view(L, WHERE);
     luaL_argexpected(L, lua_istable(L, WHERE) || lua_type(L, WHERE) == LUA_TSTRING, WHERE, "table or string");
 }
 

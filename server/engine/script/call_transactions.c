@@ -104,7 +104,7 @@ static int take_child(lua_State *L, struct pl_call *call, lua_Integer i)
     if (rc != 0)
         return rc;
     hand_down(op, child);
-    if (lua_getfield(L, ENTRY, action->subject) != LUA_TTABLE)
+    if (lua_getfield(L, ENTRY, action->subject) != LUA_TTABLE && pl_item_view_test(L, -1) == NULL)
         luaL_error(L, "transact: item %I: expected a table as %s, got a %s", (LUAI_UACINT)i, action->subject,
                    luaL_typename(L, -1));
     return pl_call_item(L, lua_gettop(L), call, child, &child->asked.item);
