@@ -91,21 +91,23 @@ int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, 
     return commit->reply.rc;
 }
 
-/* A condition such as attribute_exists() of the key is sure to hold the second time too. */
-static bool may_fail_second_time(const struct pl_operation *write)
+/* Nothing is known of a named condition, so it is no guard. Neither is a transaction's check, whose item stays as it is. */
+static bool fails_second_time(const struct pl_operation *write)
 {
-    struct pl_path_list paths;
-    struct pl_value unused;
+    const struct pl_condition *condition = write->plan.condition;
 
-    if (write->asked.condition_name.len > 0)
-        return true;
-    if (write->plan.condition == NULL)
+    if (condition == NULL)
         return false;
-    paths = pl_condition_paths(write->plan.condition);
-    for (uint32_t i = 0; i < paths.count; i++)
-        if (!pl_item_find(write->asked.item, paths.paths[i]->steps[0].name, &unused))
-            return true;
-    return write->name == PL_OP_DELETE || !pl_condition_test(write->plan.condition, &write->asked.item);
+    switch (write->name) {
+    case PL_OP_PUT:
+        return !pl_condition_test(condition, &write->asked.item);
+    case PL_OP_DELETE:
+        return !pl_condition_test(condition, NULL);
+    case PL_OP_UPDATE:
+        return pl_update_is_guarded(write->plan.update, &write->asked.item, condition);
+    default:
+        return false;
+    }
 }
 
 bool pl_repeat_would_add(struct pl_operation *request)
@@ -125,7 +127,7 @@ bool pl_repeat_would_add(struct pl_operation *request)
         parsed.asked = parts[i].asked;
         rc = pl_operation_parse(&parsed);
         adds = adds || rc == PL_ENOMEM || (rc == 0 && pl_update_accumulates(parsed.plan.update));
-        is_guarded = rc == 0 && may_fail_second_time(&parsed);
+        is_guarded = rc == 0 && fails_second_time(&parsed);
         pl_operation_deinit(&parsed);
     }
     return adds && !is_guarded;

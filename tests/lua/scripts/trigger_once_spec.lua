@@ -17,9 +17,26 @@ local LARGE = [[
     append = function(db, key) db:update("Out", key, "SET L = list_append(if_not_exists(L, []), [1])") end,
     returns = function(db, key) add(db, key, { returns = "ALL_NEW" }) end,
     exists = function(db, key) add(db, key, { condition = "attribute_exists(Id)" }) end,
-    transact = function(db, key) db:transact { { update = "Out", key = { Id = key.Id }, expression = "ADD N 1" } } end,
+    transact = function(db, key) db:transact { { update = "Out", key = key, expression = "ADD N 1" } } end,
     set = function(db, key) db:update("Out", key, "SET N = if_not_exists(N, 1), M = if_not_exists(X, 0) + 1") end,
     guarded = function(db, key) add(db, key, { condition = "attribute_not_exists(N)" }) end,
+    bounded = function(db, key) add(db, key, { condition = "attribute_not_exists(N) OR N < 9" }) end,
+    unrelated = function(db, key) add(db, key, { condition = "attribute_not_exists(Frozen)" }) end,
+    checked = function(db, key)
+      db:transact { { update = "Out", key = key, expression = "ADD N 1" },
+        { check = "Out", key = { Id = "absent" }, condition = "attribute_not_exists(Id)" } }
+    end,
+    receipt = function(db, key)
+      db:transact { { update = "Out", key = key, expression = "ADD N 1" },
+        { put = "Out", item = { Id = "paid" }, condition = "attribute_not_exists(Id)" } }
+    end,
+    stamped = function(db, key)
+      db:update("Out", key, "ADD N 1 SET Seen = 7", { condition = "attribute_not_exists(Id) OR Seen <> 7" })
+    end,
+    listed = function(db, key)
+      db:update("Out", key, "SET L = list_append(if_not_exists(L, []), [1])",
+        { condition = "attribute_exists(Id) AND NOT contains(L, 1)" })
+    end,
     refused = function(db, key)
       add(db, { Id = "absent" }, { condition = "attribute_exists(Id)" })
       db:put("Out", { Id = key.Id, N = 1 })
@@ -121,6 +138,7 @@ for _, kind in ipairs(deployments.KINDS) do
 
     it("retries a run in autocommit mode only if it has stored no addition", function()
       local adds = { add = true, sum = true, append = true, returns = true, exists = true, transact = true,
+        bounded = true, unrelated = true, checked = true, receipt = false, stamped = false, listed = false,
         set = false, guarded = false, refused = false }
       for id in pairs(adds) do assert(db:put("Out", { Id = id }) and db:put("Large", { Id = id })) end
       catch_up "Large"
@@ -131,7 +149,7 @@ for _, kind in ipairs(deployments.KINDS) do
       end
       assert(db:put("Out", { Id = "open" }))
       local reply = assert(db:replay_dead_letters "Large/t")
-      assert.are.same({ 3, 0, 6 }, { reply.replayed, reply.failed, reply.skipped })
+      assert.are.same({ 6, 0, 9 }, { reply.replayed, reply.failed, reply.skipped })
       assert.matches("by its id", reply.warning)
       for id in pairs(adds) do assert.are.equal(1, times(id), id) end
       assert.are.equal(1, db:replay_dead_letters("Large/t", found.add.id).replayed)
@@ -230,6 +248,39 @@ for _, kind in ipairs(deployments.KINDS) do
     end)
   end)
 end
+
+describe("a run in autocommit mode that stays throttled #direct", function()
+  it("becomes a dead letter, and has added once", function()
+    local at = deployments.open("server", { ["out.lua"] = MODULES["out.lua"],
+      ["slow.lua"] = [[return { table = "Slow", partition_key = "Id:S", stream = "keys_only",
+        throughput = { read = 1000, write = 1 }, triggers = { t = { run = function(records, db)
+          db:update("Out", records[1].keys, "ADD N 1")
+          for i = 1, 101 do db:delete("Out", { Id = "none" .. i }) end
+          db:delete("Slow", { Id = "none" })
+        end } } }]] }, "--task-time-ms", "100")
+    finally(function() at:close() end)
+    assert(at.db:put("Slow", { Id = "a", Text = ("x"):rep(396 * 1024) })) -- a new table has 300 units
+    local letter = at:await("it gives up", function() return at.db:dead_letters("Slow/t").items[1] end)
+    assert.matches("^partly applied.*throughput", letter.error)
+    assert.are.equal(1, at.db:get("Out", { Id = "a" }).N)
+  end)
+end)
+
+describe("a search that needs over 16 MB to replace the hits that its run has deleted #direct", function()
+  it("is answered in autocommit mode", function()
+    local at = deployments.open("server", { ["out.lua"] = MODULES["out.lua"], ["docs.lua"] = MODULES["docs.lua"],
+      ["reads.lua"] = [[return { table = "Reads", partition_key = "Id:S", stream = "keys_only",
+        triggers = { t = { run = function(_, db)
+          for i = 1, 40 do db:delete("Docs", { Id = i }) end
+          db:put("Out", { Id = "hits", N = #db:search("Docs/Near", { 0, 0 }, { limit = 10 }) })
+        end } } }]] })
+    finally(function() at:close() end)
+    for i = 1, 51 do assert(at.db:put("Docs", { Id = i, V = { i, 0 }, Text = ("x"):rep(380000) })) end
+    assert(at.db:put("Reads", { Id = "a" }))
+    local hits = at:await("it has run", function() return at.db:get("Out", { Id = "hits" }) end)
+    assert.are.same({ 10, 1 }, { hits.N, at.db:stats("Reads").triggers.t.autocommit_runs })
+  end)
+end)
 
 describe("a change of `parallel`", function()
   after_each(scratch.clean)
