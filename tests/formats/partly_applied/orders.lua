@@ -1,0 +1,10 @@
+-- The trigger adds in autocommit mode. Then it fails or waits, until the item "open" exists.
+return { table = "Orders", partition_key = "Id:S", stream = "keys_only", triggers = { count = {
+  batch = 1,
+  run = function(records, db)
+    db:update("Totals", { Id = "all" }, "ADD Orders 1")
+    for i = 1, 101 do db:delete("Totals", { Id = "none" .. i }) end
+    while not db:get("Totals", { Id = "open" }) do assert(records[1].keys.Id == "waits", "not yet") end
+    db:put("Totals", records[1].keys)
+  end,
+} } }
