@@ -23,7 +23,12 @@ tests:
       - { series: 'perilune_archive_lag_seconds{job="healthy"}', values: 4x5 }
       - { series: 'perilune_archive_kept_bytes{job="dead"}', values: 2000000000x5 }
       - { series: 'perilune_archive_kept_bytes{job="healthy"}', values: 60000000x5 }
+      - { series: 'perilune_trigger_invalid_requests_total{job="failing"}', values: 0 0 0 0 1 1 }
+      - { series: 'perilune_trigger_invalid_requests_total{job="fixed"}', values: 0 1 1 1 1 1 }
     promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="PeriluneTriggerInvalidRequests",alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{job="failing"}', value: 1 }]
       - expr: count by (job) (ALERTS{alertname=~"PeriluneArchive.*",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{job="dead"}', value: 2 }]
@@ -36,7 +41,7 @@ tests:
 ]]
 
 describe("the alerts #long #direct", function()
-  it("fire when backups or the archive stop, and when no node may stop for long", function()
+  it("fire when backups or the archive stop, when no node may stop for long, and for invalid requests", function()
     local folder = server.new_folder()
     finally(function() server.remove(folder) end)
     assert(io.open(folder .. "/test.yml", "w")):write(TEST:format(lfs.currentdir())):close()
