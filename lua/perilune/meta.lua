@@ -509,6 +509,9 @@ function database:tail(table, options) end
 ---@field region? string              the only region in which it runs
 ---@field run? fun(records: table[], db: table)
 ---@field deliver? fun(record: table, db: table, http: perilune.http): any, string? instead of run
+---@field lambda? string              instead of run: the URL that invokes a Lambda handler
+---@field partial? boolean            with lambda: the handler may return batchItemFailures
+---@field concurrency? integer        with lambda: the most calls at once. 1 by default
 ---@field paused? boolean
 ---@field filter? fun(record: table): boolean
 ---@field batch? integer
@@ -520,7 +523,8 @@ function database:tail(table, options) end
 ---Modules and define may have functions; create_table and alter_table take data.
 ---@class perilune.table_definition
 ---@field table string
----@field partition_key string        "Name:S", "Name:N" or "Name:B"
+---@field attach? true                only adds functions to a table that is defined elsewhere
+---@field partition_key? string       "Name:S", "Name:N" or "Name:B". Required without attach
 ---@field sort_key? string
 ---@field ttl? string
 ---@field stream? "keys_only"|"new_image"|"old_image"|"new_and_old_images"|false

@@ -44,7 +44,9 @@
       "discards") /* markers that delete a whole keyspace. Backups leave them out, and lack it */            \
     X(SHARED_LOCKS, 20, "shared-locks") /* lock records that hold amounts to add */                          \
     X(ARCHIVE, 21, "archive")           /* stamps in each batch of the log, and the archive's progress */    \
-    X(VECTORS, 22, "vectors")           /* vector indexes */
+    X(VECTORS, 22, "vectors")           /* vector indexes */                                                 \
+    X(ATTACH, 26, "attach")             /* the table field attach */                                         \
+    X(LAMBDA, 27, "lambda")             /* the trigger fields lambda, partial and concurrency */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

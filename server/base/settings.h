@@ -300,6 +300,8 @@ int pl_setting_read(const struct pl_setting *setting, const char *text, void *se
 /** The settings of the node, its shard and its triggers. Texts must live as long as these do. */
 struct pl_engine_settings {
     PL_ENGINE_SETTINGS(PL_SETTING_FIELD)
+    struct pl_bytes
+        account; /* a server's --account, for the ARNs that Lambda handlers get; empty when embedded */
 };
 
 /** The rows of ENGINE, with their places in struct pl_engine_settings. The last one has no name. */

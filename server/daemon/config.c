@@ -604,6 +604,7 @@ static int read_all(struct pl_config *config, int arg_count, char *const *args, 
         rc = read_flags(config, arg_count, args, false, why);
     if (rc == 0)
         rc = understand_all(config, why);
+    config->engine.account = config->http.account;
     if (rc == 0)
         rc = pl_web_origin_check_list(config->http.origins, why);
     return rc != 0 || config->is_cache ? rc : check_combination(config, why);

@@ -26,6 +26,7 @@ add_library(pl_model STATIC
   region_request.c
   rows.c
   scope.c
+  stream_json.c
   table.c
   table_describe.c
   table_json.c

@@ -13,6 +13,8 @@ static int take_event(const struct pl_definition_reader *l, const struct pl_defi
 
     if (event == NULL)
         return pl_definition_expected(l, at, "\"insert\", \"modify\", \"remove\" or \"conflict\"", json);
+    if (event == &trigger->on_conflict && l->table->is_attached)
+        return pl_definition_wrong(l, at, "conflicts need a module that defines the table and its stream");
     if (event == &trigger->on_conflict && l->table->stream != PL_STREAM_NEW_AND_OLD_IMAGES)
         return pl_definition_wrong(l, at,
                                    "a conflict has the item that lost and the one that won, so it needs "
@@ -101,6 +103,8 @@ static int take_function(const struct pl_definition_reader *l, const struct pl_d
 
     if (rc != 0)
         return rc;
+    if (pl_json_get(json, "partial") != NULL || pl_json_get(json, "concurrency") != NULL)
+        return pl_definition_wrong(l, at, "partial and concurrency are only for a trigger with lambda");
     if (deliver && pl_json_get(json, "run") != NULL)
         return pl_definition_wrong(l, &function, "a trigger has either run or deliver, not both");
     if (deliver && trigger->atomic)
@@ -112,6 +116,34 @@ static int take_function(const struct pl_definition_reader *l, const struct pl_d
         trigger->batch = 1;
     trigger->deliver = deliver;
     return pl_definition_check_function(l, &function, pl_json_get(json, function.name));
+}
+
+/* engine/script/module.c checks the URL, because a description has none. */
+static int take_lambda(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                       const cJSON *json, struct pl_trigger *trigger)
+{
+    struct pl_definition_place lambda = { .outer = at, .name = "lambda" },
+                               partial = { .outer = at, .name = "partial" };
+    const char *url = pl_json_get_text(json, "lambda", "");
+    int64_t concurrency = 1;
+    int rc;
+
+    if (!l->functions)
+        return pl_definition_wrong(l, &lambda, "only a Lua module can define a trigger");
+    if (pl_json_get(json, "run") != NULL || pl_json_get(json, "deliver") != NULL ||
+        pl_json_get(json, "atomic") != NULL)
+        return pl_definition_wrong(l, &lambda, "a trigger with lambda has no run, deliver or atomic");
+    if (trigger->on_conflict)
+        return pl_definition_wrong(l, &lambda, "Lambda's records have no event for a conflict");
+    trigger->url =
+        pl_bytes(pl_arena_copy(&l->table->arena, pl_bytes(url, strlen(url) + 1)).data, strlen(url));
+    if (trigger->url.data == NULL)
+        return PL_ENOMEM;
+    trigger->is_lambda = trigger->deliver = true;
+    rc = pl_definition_take_integer(l, at, json, "concurrency", 1, PL_LAMBDA_CONCURRENCY_MAX, &concurrency);
+    trigger->concurrency = (uint8_t)concurrency;
+    return rc != 0 ? rc
+                   : pl_definition_take_bool(l, &partial, pl_json_get(json, "partial"), &trigger->partial);
 }
 
 /* Whose writes it gets, and where it runs. */
@@ -144,10 +176,11 @@ static int take_regions(const struct pl_definition_reader *l, const struct pl_de
 static int take_trigger(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
 {
-    static const char *const known[] = {
-        "on",  "batch",   "batch_window_ms", "retries", "max_age_s", "max_age", "parallel", "filter",
-        "run", "deliver", "paused",          "atomic",  "from",      "region",  NULL
-    };
+    static const char *const known[] = { "on",          "batch",   "batch_window_ms", "retries",
+                                         "max_age_s",   "max_age", "parallel",        "filter",
+                                         "run",         "deliver", "paused",          "atomic",
+                                         "from",        "region",  "lambda",          "partial",
+                                         "concurrency", NULL };
     struct pl_definition_place paused = { .outer = at, .name = "paused" },
                                filter = { .outer = at, .name = "filter" };
     int rc;
@@ -168,7 +201,8 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
     if (rc == 0)
         rc = take_regions(l, at, json, trigger);
     if (rc == 0)
-        rc = take_function(l, at, json, trigger);
+        rc = pl_json_get(json, "lambda") != NULL ? take_lambda(l, at, json, trigger)
+                                                 : take_function(l, at, json, trigger);
     if (rc == 0 && pl_json_get(json, "filter") != NULL) {
         trigger->has_filter = true;
         rc = pl_definition_check_function(l, &filter, pl_json_get(json, "filter"));
@@ -186,7 +220,7 @@ int pl_definition_take_triggers(const struct pl_definition_reader *l, const cJSO
         return 0;
     if (!pl_definition_is_object(json))
         return pl_definition_expected(l, &at, "an object with a trigger under each name", json);
-    if (json->child != NULL && table->stream == PL_STREAM_OFF)
+    if (json->child != NULL && table->stream == PL_STREAM_OFF && !table->is_attached)
         return pl_definition_wrong(
             l, &at,
             "triggers run from the stream, and this table has none: give it one, such as "

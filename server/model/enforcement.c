@@ -19,7 +19,7 @@ int pl_enforcement_read(struct pl_table *table)
     struct pl_reason why = { 0 };
     cJSON *noted;
 
-    if (!table->throughput.provisioned || table->dynamodb.len == 0 || table->module.len > 0)
+    if (!table->throughput.provisioned || table->dynamodb.len == 0 || pl_table_is_defined_by_module(table))
         return 0;
     if (pl_table_check_text(table->dynamodb, &why) != 0)
         return PL_ECORRUPT;

@@ -132,6 +132,12 @@ struct pl_trigger {
     bool paused;  /* it does not run, and keeps its position in the stream */
     bool atomic;  /* `run` never falls back to autocommit mode */
 
+    /* For `lambda`, which is a kind of `deliver`. */
+    bool is_lambda;
+    bool partial;        /* the handler may name the records that have failed */
+    uint8_t concurrency; /* the most calls at once from one node */
+    struct pl_bytes url; /* followed by a NUL. It may be a secret, so only a module's own definition has it */
+
     /* For global tables. */
     bool on_conflict;       /* it gets the records of writes made here that have lost to another region's */
     bool from_all;          /* it gets the writes of all regions, and not only those made here */
@@ -178,6 +184,7 @@ struct pl_table {
     struct pl_bytes *conditions; /* names of the conditions a client may name */
     uint32_t condition_count;
     bool has_before_write;
+    bool is_attached; /* `module` only adds functions: see engine/catalog/schema_attach.h */
     struct pl_declared_types attributes;
     struct pl_bytes module;   /* file name of the Lua module that defines it; empty: made by CREATE */
     struct pl_bytes dynamodb; /* JSON, as it was given: see pl_table_from_json(); empty: none */
@@ -204,6 +211,12 @@ struct pl_table {
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };
 
+/** If so, only a reload can change the table. */
+static inline bool pl_table_is_defined_by_module(const struct pl_table *table)
+{
+    return table->module.len > 0 && !table->is_attached;
+}
+
 /** The id of the table's newest migration, or 0 if all are finished. */
 static inline uint32_t pl_table_migration_id(const struct pl_table *table)
 {
@@ -216,6 +229,7 @@ uint32_t pl_table_features(const struct pl_table *table);
 enum {
     PL_TABLE_NAME_MIN = 3,
     PL_TABLE_NAME_MAX = 255,
+    PL_LAMBDA_CONCURRENCY_MAX = 32,
     PL_LOCAL_INDEXES_MAX = 5,
     PL_GLOBAL_INDEXES_MAX = 20,
     PL_INDEXES_MAX = PL_LOCAL_INDEXES_MAX + PL_GLOBAL_INDEXES_MAX + PL_VECTOR_INDEXES_MAX,
@@ -247,6 +261,9 @@ enum {
  *
  * "dynamodb" is kept and returned unchanged: it is what DynamoDB's API stores with a table (tags, table
  * class, ...). Only enforcement.h uses it. A module that does not mention it leaves it as it was.
+ *
+ * With "attach": true the keys may be missing, and triggers need no stream. A trigger's "lambda" is a URL in a module, and
+ * true in a description. It takes "partial" and "concurrency".
  *
  * Without `functions` a migration has no "run", and its name counts as finished.
  *
@@ -290,7 +307,8 @@ int pl_table_from_json(const struct cJSON *definition, bool functions, struct pl
     X("regions", OF_ONE_REGION, NOT_RESTORED) /* old items must not reach other regions by accident */       \
     X("migrations", OF_ONE_REGION, SET_BEFORE_RESTORE)                                                       \
     X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)                                                     \
-    X("attributes", SHARED, SET_AFTER_RESTORE)
+    X("attributes", SHARED, SET_AFTER_RESTORE)                                                               \
+    X("attach", LUA_CODE, NOT_RESTORED)
 
 enum pl_table_field_trait {
     PL_TABLE_FIELD_FIXED = 1 << 0,         /* sent to a new region, and never changed */

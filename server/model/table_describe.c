@@ -123,7 +123,7 @@ static void add_trigger(cJSON *json, const struct pl_trigger *trigger)
         pl_json_add_text(json, "from", "all");
     if (trigger->region.len > 0)
         pl_json_add_bytes(json, "region", trigger->region);
-    if (!trigger->deliver) {
+    if (!trigger->deliver || trigger->is_lambda) {
         pl_json_add_number(json, "batch", trigger->batch);
         pl_json_add_number(json, "batch_window_ms", trigger->batch_window_ms);
     }
@@ -134,7 +134,12 @@ static void add_trigger(cJSON *json, const struct pl_trigger *trigger)
     pl_json_add_if_true(json, "atomic", trigger->atomic);
     if (trigger->has_filter)
         add_function(json, pl_str("filter"));
-    add_function(json, pl_str(trigger->deliver ? "deliver" : "run"));
+    pl_json_add_if_true(json, "lambda", trigger->is_lambda);
+    pl_json_add_if_true(json, "partial", trigger->partial);
+    if (trigger->is_lambda)
+        pl_json_add_number(json, "concurrency", trigger->concurrency);
+    else
+        add_function(json, pl_str(trigger->deliver ? "deliver" : "run"));
 }
 
 static void add_triggers(cJSON *to, const struct pl_table *table)
@@ -189,6 +194,7 @@ static void add_table(cJSON *json, const struct pl_table *table)
     if (table->attributes.count > 0)
         pl_declared_types_describe(table->attributes, json, "attributes");
     add_indexes(json, table);
+    pl_json_add_if_true(json, "attach", table->is_attached);
     if (table->has_before_write)
         add_function(json, pl_str("before_write"));
     add_conditions(json, table);

@@ -233,6 +233,18 @@ static int take_name(const struct pl_definition_reader *l, const cJSON *json)
     return pl_definition_take_table_name(l, &at, json->valuestring, &l->table->name);
 }
 
+static int take_attach(const struct pl_definition_reader *l, const cJSON *json)
+{
+    struct pl_definition_place at = { .name = "attach" };
+
+    if (json == NULL)
+        return 0;
+    if (!l->functions)
+        return pl_definition_wrong(l, &at, "only a Lua module can attach to a table");
+    l->table->is_attached = true;
+    return cJSON_IsTrue(json) ? 0 : pl_definition_expected(l, &at, "true", json);
+}
+
 static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place protection = { .name = "deletion_protection" };
@@ -243,6 +255,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
     if (rc == 0)
         rc = take_name(l, pl_json_get(json, "table"));
     if (rc == 0)
+        rc = take_attach(l, pl_json_get(json, "attach"));
+    if (rc == 0 && (!table->is_attached || pl_json_get(json, "partition_key") != NULL))
         rc = pl_definition_take_keys(l, NULL, json, 1, &table->keys);
     if (rc == 0)
         rc = take_ttl(l, pl_json_get(json, "ttl"));

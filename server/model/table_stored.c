@@ -36,6 +36,8 @@
  * A vector index (PL_FEATURE_VECTORS) has the kind 2, and ends with: attribute ▸ dimensions u32 ▸ distance u8 ▸ count u8 ▸
  * for each filter: type u8 ▸ name.
  *
+ * PL_FEATURE_ATTACH adds 64 to the format. A trigger with the flag 128 (PL_FEATURE_LAMBDA) ends with: partial u8 ▸ concurrency u8.
+ *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
 enum {
@@ -45,11 +47,20 @@ enum {
     WITH_GAPS = 8,
     WITH_MIGRATIONS = 16,
     WITH_HASHES = 32,
+    ATTACHED = 64,
     WITH_TYPES = 128
 };
 
-enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
-enum { ALL_FLAGS = 127 };
+enum {
+    ON_INSERT = 1,
+    ON_MODIFY = 2,
+    ON_REMOVE = 4,
+    HAS_FILTER = 8,
+    DELIVER = 16,
+    PAUSED = 32,
+    ATOMIC = 64,
+    LAMBDA = 128
+};
 enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX };
 
 static bool uses_regions(const struct pl_table *table)
@@ -89,6 +100,8 @@ uint32_t pl_table_features(const struct pl_table *table)
 
     if (table->attributes.count > 0)
         features |= PL_FEATURE_DECLARED_TYPES;
+    if (table->is_attached)
+        features |= PL_FEATURE_ATTACH;
     if (uses_recovery(table))
         features |= PL_FEATURE_RECOVERY;
     if (table->history.gap_count > 0)
@@ -102,7 +115,7 @@ uint32_t pl_table_features(const struct pl_table *table)
         features |= PL_FEATURE_STREAM_TAGS;
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
-            features |= PL_FEATURE_TASKS;
+            features |= PL_FEATURE_TASKS | (table->triggers[i].is_lambda ? PL_FEATURE_LAMBDA : 0);
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].version != 0)
             features |= PL_FEATURE_INDEX_VERSIONS;
@@ -225,6 +238,8 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
         flags |= PAUSED;
     if (trigger->atomic)
         flags |= ATOMIC;
+    if (trigger->is_lambda)
+        flags |= LAMBDA;
     put_text(out, trigger->name);
     put_u32(out, trigger->id);
     put_u64(out, (uint64_t)trigger->created_ms);
@@ -234,6 +249,10 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u64(out, (uint64_t)trigger->retries);
     put_u64(out, (uint64_t)trigger->max_age_s);
     put_u32(out, trigger->parallel);
+    if (trigger->is_lambda) {
+        pl_buf_append_byte(out, trigger->partial);
+        pl_buf_append_byte(out, trigger->concurrency);
+    }
 }
 
 static void put_types(struct pl_buf *out, struct pl_declared_types types)
@@ -314,7 +333,7 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
     pl_buf_append_byte(
         out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) | (uses_recovery(table) ? WITH_RECOVERY : 0) |
-                 (table->history.gap_count > 0 ? WITH_GAPS : 0) |
+                 (table->history.gap_count > 0 ? WITH_GAPS : 0) | (table->is_attached ? ATTACHED : 0) |
                  (table->attributes.count > 0 ? WITH_TYPES : 0) |
                  (table->migration_count > 0 ? WITH_MIGRATIONS : 0) | (has_hashes(table) ? WITH_HASHES : 0));
     put_text(out, table->name);
@@ -561,7 +580,7 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->name = take_name(d);
     trigger->id = take_u32(d);
     trigger->created_ms = (int64_t)take_u64(d);
-    flags = take_u8(d, ALL_FLAGS);
+    flags = take_u8(d, UINT8_MAX);
     trigger->on_insert = (flags & ON_INSERT) != 0;
     trigger->on_modify = (flags & ON_MODIFY) != 0;
     trigger->on_remove = (flags & ON_REMOVE) != 0;
@@ -574,6 +593,13 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->retries = (int64_t)take_u64(d);
     trigger->max_age_s = (int64_t)take_u64(d);
     trigger->parallel = take_u32(d);
+    trigger->is_lambda = (flags & LAMBDA) != 0;
+    if (!trigger->is_lambda)
+        return;
+    trigger->partial = take_u8(d, 1);
+    trigger->concurrency = take_u8(d, PL_LAMBDA_CONCURRENCY_MAX);
+    if (!trigger->deliver || trigger->concurrency == 0)
+        fail(d, PL_ECORRUPT);
 }
 
 static void take_indexes(struct decoder *d, struct pl_table *table)
@@ -739,7 +765,7 @@ static void take_table(struct decoder *d, struct pl_table *table)
     enum { OPTIONS = WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS | WITH_HASHES | WITH_TYPES };
     uint8_t format = take_u8(d, UINT8_MAX);
 
-    if ((format & ~OPTIONS) != FORMAT)
+    if ((format & ~(OPTIONS | ATTACHED)) != FORMAT)
         fail(d, PL_ECORRUPT);
     table->name = take_text(d);
     table->id = take_u32(d);
@@ -758,6 +784,9 @@ static void take_table(struct decoder *d, struct pl_table *table)
     table->deletion_protection = take_u8(d, 1);
     table->has_before_write = take_u8(d, 1);
     table->module = take_text(d);
+    table->is_attached = (format & ATTACHED) != 0;
+    if (table->is_attached && table->module.len == 0)
+        fail(d, PL_ECORRUPT);
     take_indexes(d, table);
     take_triggers(d, table);
     table->conditions = take_texts(d, &table->condition_count);

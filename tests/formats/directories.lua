@@ -1172,6 +1172,28 @@ return {
       ]])
     end,
   },
+  {
+    name = "attached", format = 4, scripts = "attached", -- with a lambda trigger, in the store and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Orders {"partition_key":"Id:S"}
+        CHECK
+        ALTER Orders {"stream":"new_image"}
+        PUT Orders {"Id":"a"}
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, [[
+        DESCRIBE Orders
+        ALTER Orders {"deletion_protection":true}
+        PUT Orders {"Id":"b"}
+        check
+      ]])
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   { name = "shared_locks", format = 4, make = interrupt_additions, ask = look_at_additions },
   {

@@ -60,7 +60,8 @@ static void text(struct pl_bytes definition)
     int rc = pl_table_from_text(definition, true, &table, &why);
 
     if (rc == 0) {
-        check_survives(table);
+        if (!table->is_attached) /* such a definition is never stored by itself */
+            check_survives(table);
         pl_table_unref(table);
     } else {
         check(rc == PL_ESYNTAX || rc == PL_EINVALID);

@@ -1,6 +1,7 @@
 add_library(pl_engine_catalog STATIC
   catalog.c
   schema.c
+  schema_attach.c
   schema_migration.c
   schema_recovery.c
   schema_region.c

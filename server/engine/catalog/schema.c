@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/catalog/schema.h"
 
+#include "engine/catalog/schema_attach.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
@@ -86,6 +87,28 @@ static size_t count_fields(const cJSON *patch)
     return count;
 }
 
+/* A patch cannot change the functions of an attached module, so they are put back afterwards. */
+static int read_patched(const struct pl_table *table, const cJSON *json, struct pl_table **out,
+                        struct pl_reason *why)
+{
+    struct pl_table *patched = NULL;
+    int rc = pl_table_from_json(json, false, table->is_attached ? &patched : out, why);
+
+    if (patched != NULL)
+        rc = pl_schema_with_functions(patched, table, out);
+    pl_table_unref(patched);
+    return rc;
+}
+
+static int check_no_functions(const struct pl_table *table, const cJSON *patch, struct pl_reason *why)
+{
+    for (const cJSON *field = patch->child; field != NULL; field = field->next)
+        if (pl_table_field_has(field->string, PL_TABLE_FIELD_LUA_CODE))
+            return pl_reason_set(why, PL_EINVALID, "%s: it comes from %.*s: change it there and reload",
+                                 field->string, NAME(table->module));
+    return 0;
+}
+
 int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct pl_table **out,
                     struct pl_reason *why)
 {
@@ -104,13 +127,18 @@ int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct 
         cJSON_Delete(changes);
         return PL_ENOMEM;
     }
-    rc = pl_enforcement_patch(whole, changes);
+    if (table->is_attached) {
+        pl_table_delete_fields(whole, PL_TABLE_FIELD_LUA_CODE);
+        rc = check_no_functions(table, changes, why);
+    }
+    if (rc == 0)
+        rc = pl_enforcement_patch(whole, changes);
     if (rc == 0)
         rc = merge(whole, changes);
     cJSON_Delete(changes);
     if (rc == 0) {
         pl_enforcement_forget(whole);
-        rc = pl_table_from_json(whole, false, out, why);
+        rc = read_patched(table, whole, out, why);
     }
     cJSON_Delete(whole);
     return rc;
@@ -402,7 +430,7 @@ static int discard_replaced(struct pl_catalog *catalog, const struct pl_table *c
 /* A module does not define the table's metadata, so that is kept. */
 static int carry_over_metadata(const struct pl_table *current, struct pl_table *table)
 {
-    if (table->module.len == 0 || table->dynamodb.len > 0 || current->dynamodb.len == 0)
+    if (!pl_table_is_defined_by_module(table) || table->dynamodb.len > 0 || current->dynamodb.len == 0)
         return 0;
     table->dynamodb = pl_arena_copy(&table->arena, current->dynamodb);
     return table->dynamodb.data != NULL ? 0 : PL_ENOMEM;
@@ -510,6 +538,8 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
     struct pl_table *completed;
     int rc;
 
+    if (definition->is_attached)
+        return pl_schema_attach(catalog, definition, code_hash, now_ms, change, why);
     if (current == NULL)
         return pl_schema_create(catalog, definition, code_hash, now_ms, change, why);
     rc = pl_table_copy(definition, &completed);

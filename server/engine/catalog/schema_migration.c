@@ -124,7 +124,7 @@ static int check_listed(const struct pl_table *current, const struct pl_table *t
     for (uint32_t i = 0; i < current->migration_count; i++) {
         const struct pl_migration *old = &current->migrations[i];
 
-        if (old->id != 0 && (table->module.len == 0 || !has_name(table, old->name)))
+        if (old->id != 0 && (!pl_table_is_defined_by_module(table) || !has_name(table, old->name)))
             return pl_reason_set(
                 why, PL_EINVALID,
                 "migrations: %.*s of the table %.*s is not finished, so it must stay in the "
@@ -171,10 +171,10 @@ int pl_schema_carry_over_migrations(struct pl_catalog *catalog, const struct pl_
     for (uint32_t i = 0; i < table->migration_count; i++) {
         if (has_name(current, table->migrations[i].name))
             continue;
-        if (table->module.len > 0 && table->global != NULL)
+        if (pl_table_is_defined_by_module(table) && table->global != NULL)
             return pl_reason_set(why, PL_EINVALID, "migrations: %.*s " PL_MIGRATION_IN_REGIONS,
                                  NAME(table->name));
-        if (table->module.len > 0 && added.id == 0)
+        if (pl_table_is_defined_by_module(table) && added.id == 0)
             added = begin(catalog, table, now_ms, change);
         added.name = table->migrations[i].name;
         added.code_hash = table->migrations[i].code_hash;

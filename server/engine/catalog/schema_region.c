@@ -247,7 +247,7 @@ static int patch(struct alteration *a, const struct pl_table *table)
     struct pl_table *definition;
     int rc;
 
-    if (table->module.len > 0)
+    if (pl_table_is_defined_by_module(table))
         return pl_reason_set(a->why, PL_EINVALID, "the table %.*s is defined by %.*s", NAME(table->name),
                              NAME(table->module));
     rc = pl_schema_patch(table, a->request.definition, &definition, a->why);
@@ -255,7 +255,8 @@ static int patch(struct alteration *a, const struct pl_table *table)
         return rc;
     rc = check_name(a, definition);
     if (rc == 0)
-        rc = pl_schema_alter(a->next, table, definition, 0, a->now_ms, a->change, a->why);
+        rc = pl_schema_alter(a->next, table, definition, pl_catalog_code(a->next, table->id), a->now_ms,
+                             a->change, a->why);
     pl_table_unref(definition);
     return rc;
 }

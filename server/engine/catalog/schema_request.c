@@ -25,7 +25,7 @@ static int alter(struct pl_catalog *next, const struct pl_table *table, struct p
     struct pl_table *definition;
     int rc;
 
-    if (table->module.len > 0)
+    if (pl_table_is_defined_by_module(table))
         return pl_operation_refuse(
             op, PL_EINVALID, "the table %.*s is defined by %.*s: change it there and reload",
             (int)table->name.len, table->name.data, (int)table->module.len, table->module.data);
@@ -34,7 +34,8 @@ static int alter(struct pl_catalog *next, const struct pl_table *table, struct p
         return rc;
     rc = check_name(next, table, definition->name, op);
     if (rc == 0)
-        rc = pl_schema_alter(next, table, definition, 0, now_ms, change, pl_operation_why(op));
+        rc = pl_schema_alter(next, table, definition, pl_catalog_code(next, table->id), now_ms, change,
+                             pl_operation_why(op));
     pl_table_unref(definition);
     return rc;
 }
@@ -42,7 +43,9 @@ static int alter(struct pl_catalog *next, const struct pl_table *table, struct p
 static int drop(struct pl_catalog *next, const struct pl_table *table, struct pl_operation *op,
                 struct pl_script *script, int64_t now_ms, struct pl_buf *change)
 {
-    if (script != NULL && pl_script_table(script, table->name) != NULL)
+    const struct pl_table_script *module = script == NULL ? NULL : pl_script_table(script, table->name);
+
+    if (module != NULL && !pl_table_script_definition(module)->is_attached)
         return pl_operation_refuse(
             op, PL_EINVALID, "the table %.*s is defined by %.*s: remove it there and reload, then drop it",
             (int)table->name.len, table->name.data, (int)table->module.len, table->module.data);

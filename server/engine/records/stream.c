@@ -95,6 +95,23 @@ uint32_t pl_stream_record_size_bytes(const struct pl_stream_record *record, cons
            (record->has_old ? record->old.size_bytes : 0);
 }
 
+int pl_stream_record_to_reply(const struct pl_stream_record *record, const struct pl_key_schema *keys,
+                              struct pl_buf *buf, struct pl_reply_record *out)
+{
+    *out =
+        (struct pl_reply_record){ .event = pl_stream_event_name(record->event),
+                                  .view = record->view,
+                                  .by_service = record->actor == PL_ACTOR_EXPIRY && !record->origin.is_remote,
+                                  .at_ms = record->at_ms,
+                                  .sequence = record->sequence,
+                                  .size_bytes = pl_stream_record_size_bytes(record, keys),
+                                  .has_new = record->has_new,
+                                  .has_old = record->has_old,
+                                  .new = record->new,
+                                  .old = record->old };
+    return pl_stream_record_keys(record, keys, buf, &out->keys);
+}
+
 /* ---- writing ---------------------------------------------------------------------------------------- */
 
 static bool shows_new(enum pl_stream_view view)

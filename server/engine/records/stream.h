@@ -94,6 +94,10 @@ int pl_stream_record_keys(const struct pl_stream_record *record, const struct pl
 /** The size that DynamoDB would report: of keys and images. */
 uint32_t pl_stream_record_size_bytes(const struct pl_stream_record *record, const struct pl_key_schema *keys);
 
+/** The record as DynamoDB's API shows it. Uses `buf` and fails as pl_stream_record_keys(). */
+int pl_stream_record_to_reply(const struct pl_stream_record *record, const struct pl_key_schema *keys,
+                              struct pl_buf *buf, struct pl_reply_record *out);
+
 /**
  * A walk upwards over one partition of a stream. The snapshot must be renewed, and have no other walk
  * meanwhile. Views are good until the snapshot is reset. Records that are written meanwhile may be seen or

@@ -357,7 +357,8 @@ static void invite(struct pl_flow *flow)
         return;
     }
     /* The stream comes first, so that the newcomer has it from its first write on. */
-    if (flow->words[1].len > 0 && flow->table->stream == PL_STREAM_OFF && flow->table->module.len == 0) {
+    if (flow->words[1].len > 0 && flow->table->stream == PL_STREAM_OFF &&
+        !pl_table_is_defined_by_module(flow->table)) {
         pl_flow_change(flow, PL_REGION_SET, flow->table->global,
                        pl_str("{\"stream\":\"new_and_old_images\"}"), pl_flow_begin);
         return;
@@ -457,11 +458,13 @@ static void check_and_invite(struct pl_flow *flow)
         rc = pl_region_view_check_keys(flow, &view, flow->words[0], &why);
     if (rc == 0 && (view.items > 0 || view.global.own != 0) && !pl_region_is_related(global, &view))
         rc = refuse_unrelated(flow, &view, &why);
-    if (rc == 0 && !view.has_module && (pl_table_needs_module(flow->table) || flow->table->trigger_count > 0))
-        rc =
-            pl_reason_set(&why, PL_EINVALID,
-                          "%.*s has Lua functions, which clients in %.*s would bypass: load %.*s there first",
-                          PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]), PL_SHOWN(flow->table->module));
+    if (rc == 0 && !view.has_module && !view.is_attached &&
+        (pl_table_needs_module(flow->table) || flow->table->trigger_count > 0))
+        rc = pl_reason_set(
+            &why, PL_EINVALID,
+            "%.*s has Lua functions, which clients in %.*s would bypass: load %.*s there first%s",
+            PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]), PL_SHOWN(flow->table->module),
+            flow->table->is_attached ? ", and create the table there" : "");
     if (rc == 0 && global != NULL)
         rc = check_others(flow, &why);
     ((struct command *)flow->state)->has_founded |= global == NULL;

@@ -390,7 +390,7 @@ void pl_region_leave(struct pl_flow *flow, bool is_forced, bool drops, pl_flow_s
     int rc = 0;
 
     global.is_dropped = global.is_dropped || drops;
-    if (drops && (flow->table->deletion_protection || flow->table->module.len > 0))
+    if (drops && (flow->table->deletion_protection || pl_table_is_defined_by_module(flow->table)))
         rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s cannot be dropped, because %s",
                            PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name),
                            flow->table->deletion_protection ? "it is protected against deletion"
@@ -609,14 +609,15 @@ static void note_peer(struct pl_flow *flow, const struct pl_region_view *view)
 {
     struct pl_region_peer *peer = pl_container_of(flow->duty, struct pl_region_peer, sync);
     const struct pl_table *table = flow->table;
-    bool has_module = table->module.len > 0;
+    bool has_module = pl_table_is_defined_by_module(table);
 
     peer->is_gone = pl_region_is_gone(table->global, view);
     peer->knows_removal = !peer->is_gone && pl_region_is_removed(&view->global, table->global->own);
     peer->modules_differ =
-        view->exists && (view->has_module != has_module ||
+        view->exists && (view->has_module != has_module || view->is_attached != table->is_attached ||
                          (has_module && view->definition_hash != pl_region_module_hash(table)));
-    if (has_module && view->code_hash != 0 && table->code_hash != 0 && view->code_hash != table->code_hash)
+    if (table->module.len > 0 && view->code_hash != 0 && table->code_hash != 0 &&
+        view->code_hash != table->code_hash)
         peer->modules_differ = true;
     if (flow->partitions == NULL || peer->is_gone)
         return;

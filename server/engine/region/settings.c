@@ -631,9 +631,9 @@ int pl_region_settings_take(struct pl_flow *flow, const struct pl_region_view *v
     struct pl_reason cause = { "" };
     int rc;
 
-    change->is_complete = flow->table->module.len > 0 ||
+    change->is_complete = pl_table_is_defined_by_module(flow->table) ||
                           pl_timestamp_compare(view->global.settings_at, global->settings_at) <= 0;
-    if (view->settings.len == 0 || flow->table->module.len > 0 || !is_stamped(flow))
+    if (view->settings.len == 0 || pl_table_is_defined_by_module(flow->table) || !is_stamped(flow))
         return 0;
     rc = read_theirs(view, &theirs, &cause);
     if (rc == 0) {

@@ -246,8 +246,11 @@ void pl_region_view_write(struct pl_flow *flow)
     pl_message_put_text(&flow->out, "keys", pl_buf_view(&keys));
     flow->out.failed |= keys.failed;
     pl_buf_deinit(&keys);
-    if (table->module.len > 0) {
+    if (pl_table_is_defined_by_module(table)) {
         pl_message_put_number(&flow->out, "module", pl_region_module_hash(table));
+        pl_message_put_number(&flow->out, "code", table->code_hash);
+    } else if (table->is_attached) {
+        pl_message_put_flag(&flow->out, "attached", true);
         pl_message_put_number(&flow->out, "code", table->code_hash);
     }
     if (table->global != NULL && table->global->own != 0)
@@ -313,6 +316,7 @@ int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message,
     *out = (struct pl_region_view){
         .exists = pl_message_has(message, "keys"),
         .has_module = pl_message_has(message, "module"),
+        .is_attached = pl_message_has(message, "attached"),
         .keys = pl_message_text(message, "keys"),
         .definition_hash = pl_message_number(message, "module", UINT64_MAX),
         .code_hash = pl_message_number(message, "code", UINT64_MAX),

@@ -10,8 +10,8 @@
  */
 struct pl_region_view {
     bool exists;
-    bool has_module;
-    struct pl_global global; /* `own` is 0 unless it has joined or founded a global table */
+    bool has_module, is_attached; /* a module defines the table, or only adds functions */
+    struct pl_global global;      /* `own` is 0 unless it has joined or founded a global table */
     struct pl_bytes keys;
     uint64_t definition_hash, code_hash; /* the second is 0 if a spare has answered */
     struct pl_bytes settings, stamps;    /* only in a reply to a region with other settings */

@@ -88,7 +88,7 @@ static void answer_positions(struct pl_flow *flow)
     }
     if (global->state >= PL_GLOBAL_ACTIVE && pl_region_settings_had_ttl(flow))
         put_ends(flow, count);
-    if (flow->table->module.len == 0 && flow->table->ttl_attribute.len > 0)
+    if (!pl_table_is_defined_by_module(flow->table) && flow->table->ttl_attribute.len > 0)
         pl_message_put_text(out, "ttl", flow->table->ttl_attribute);
     pl_flow_reply(flow);
 }
@@ -243,7 +243,8 @@ bool pl_region_may_lack_expired(struct pl_flow *flow, const struct pl_incarnatio
     struct pl_bytes ttl = pl_message_text(&pl_flow_call_to(flow, other->region)->reply, "ttl");
     struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
 
-    if (ttl.len > 0 && flow->table->module.len == 0 && !pl_bytes_equal(ttl, flow->table->ttl_attribute)) {
+    if (ttl.len > 0 && !pl_table_is_defined_by_module(flow->table) &&
+        !pl_bytes_equal(ttl, flow->table->ttl_attribute)) {
         pl_reason_set(why, 0, "%.*s still has another ttl", PL_SHOWN(other->region));
         return true;
     }

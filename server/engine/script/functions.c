@@ -596,7 +596,7 @@ static int trigger_body(lua_State *L)
     call->batch->handled = 0;
     call->batch->failed_from = 0;
     push_records(L, call);
-    if (call->batch->handled == 0)
+    if (call->batch->handled == 0 || call->batch->only_filters)
         return 0;
     push_function(L, call, call->function);
     lua_insert(L, 1);
@@ -628,6 +628,10 @@ int pl_functions_trigger(const struct pl_functions *functions, uint32_t i, struc
                          .batch = batch,
                          .why = why };
 
+    if (batch->only_filters) {
+        call.what = "filter";
+        call.function = call.filter;
+    }
     return run(&call, trigger_body);
 }
 

@@ -225,6 +225,37 @@ static int check_migrations(const cJSON *definition, struct pl_reason *why)
     return 0;
 }
 
+/* A description of an attached table has all fields, but its module has only functions. */
+static int check_attached(const cJSON *definition, struct pl_reason *why)
+{
+    if (!cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(definition, "attach")))
+        return 0;
+    for (const cJSON *field = definition->child; field != NULL; field = field->next)
+        if (strcmp(field->string, "table") != 0 &&
+            pl_table_field_has(field->string,
+                               PL_TABLE_FIELD_FIXED | PL_TABLE_FIELD_SHARED | PL_TABLE_FIELD_OF_ONE_REGION))
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "%s: a module with attach leaves the table's definition alone: remove this field, or attach",
+                field->string);
+    return 0;
+}
+
+/* The message does not quote the URL, which may be a secret. */
+static int check_lambdas(const struct pl_table *table, struct pl_reason *why)
+{
+    for (uint32_t i = 0; table != NULL && i < table->trigger_count; i++) {
+        const struct pl_trigger *trigger = &table->triggers[i];
+
+        if (trigger->is_lambda && !pl_bytes_has_prefix(trigger->url, pl_str("http://")) &&
+            !pl_bytes_has_prefix(trigger->url, pl_str("https://")))
+            return pl_reason_set(why, PL_EINVALID,
+                                 "triggers.%.*s.lambda: expected a URL that begins with http:// or https://",
+                                 (int)trigger->name.len, trigger->name.data);
+    }
+    return 0;
+}
+
 /* The check of the definition gives the field and the sentence. The file and line are added here. */
 static int read_definition(lua_State *L, struct run *run)
 {
@@ -236,10 +267,14 @@ static int read_definition(lua_State *L, struct run *run)
     if (rc != 0)
         return rc;
     rc = pl_routines_take(run->definition, &run->module->routines, &why);
+    if (rc == 0)
+        rc = check_attached(run->definition, &why);
     if (rc == 0 && (run->module->routines.all == NULL || run->definition->child != NULL))
         rc = pl_table_from_json(run->definition, true, &run->table, &why);
     if (rc == 0)
         rc = check_migrations(run->definition, &why);
+    if (rc == 0)
+        rc = check_lambdas(run->table, &why);
     if (rc == 0)
         return 0;
     if (rc == PL_ENOMEM)

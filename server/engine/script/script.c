@@ -504,7 +504,8 @@ int pl_script_trigger_named(struct pl_table_script *table, struct pl_bytes name,
 
     for (uint32_t i = 0; i < definition->trigger_count; i++)
         if (pl_bytes_equal(definition->triggers[i].name, name) &&
-            definition->triggers[i].deliver == (batch->http != NULL))
+            definition->triggers[i].deliver == (batch->http != NULL) &&
+            definition->triggers[i].is_lambda == batch->only_filters)
             return pl_script_trigger(table, i, batch, callbacks, why);
     return pl_reason_set(why, PL_ENOTFOUND, "the table %.*s has no trigger named %.*s",
                          (int)definition->name.len, definition->name.data, (int)name.len, name.data);

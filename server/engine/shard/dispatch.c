@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/dispatch.h"
 
+#include "engine/catalog/schema_attach.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/catalog/schema_request.h"
@@ -138,6 +139,9 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
                  ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
                  : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
 
+    if (rc == 0)
+        rc = pl_schema_attach_waiting(next, writer.script, pl_clock_wall_ms(writer.clock), change,
+                                      pl_operation_why(op));
     if (rc == 0)
         rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                      shard->options.settings.region, shard->options.settings.regions,

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_attach.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
@@ -99,6 +100,10 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
 
     if (current == NULL)
         return 0;
+    if (definition->is_attached) {
+        rc = pl_schema_check_attachable(current, &problem);
+        return rc == 0 ? 0 : locate(module, "attach", rc, &problem, why);
+    }
     /* Other groups may have items. */
     rc = pl_schema_check_keys(current, definition,
                               shard->is_spread || pl_counters_total(shard->counters, current->id).items > 0,
@@ -174,7 +179,7 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
         if (rc == 0 && !is_being_restored(next, definition->name))
             rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
-        if (rc == 0)
+        if (rc == 0 && !definition->is_attached)
             next->features |=
                 features_of_migrations(shard, definition, pl_tables_find(next->tables, definition->name));
     }
@@ -223,7 +228,7 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
     const struct pl_migration *lost;
     struct pl_reason doubt, text;
 
-    if (table == NULL)
+    if (table == NULL || table->is_attached)
         return;
     for (uint32_t i = 0; i < table->migration_count; i++) {
         if (!pl_schema_doubt_migration(current, previous, table, i, &doubt))
@@ -239,10 +244,57 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
                (int)name.len, name.data, (int)lost->name.len, lost->name.data);
 }
 
+/* A table's first module never had these, so their absence is no sign that its author wants them gone. */
+static void log_takeover(struct pl_shard *shard, const struct pl_logger *logger, const struct pl_table *table)
+{
+    const struct pl_table *old = pl_tables_find(pl_shard_catalog(shard)->tables, table->name);
+    struct pl_buf lost = { 0 };
+
+    if (old == NULL || pl_table_is_defined_by_module(old) || !pl_table_is_defined_by_module(table))
+        return;
+    if (old->stream_id != 0 && old->stream != table->stream)
+        pl_buf_append_bytes(&lost, pl_str(", stream"));
+    if (old->expiry_id != 0 && old->expiry_id != table->expiry_id)
+        pl_buf_append_bytes(&lost, pl_str(", ttl"));
+    if (old->deletion_protection && !table->deletion_protection)
+        pl_buf_append_bytes(&lost, pl_str(", deletion_protection"));
+    if (old->throughput.provisioned && !table->throughput.provisioned)
+        pl_buf_append_bytes(&lost, pl_str(", throughput"));
+    if (old->attributes.count > table->attributes.count)
+        pl_buf_append_bytes(&lost, pl_str(", attributes"));
+    for (uint32_t i = 0; i < old->index_count; i++) {
+        const struct pl_index *index = &old->indexes[i], *kept = pl_table_index(table, index->name);
+
+        if (kept == NULL || kept->id != index->id)
+            pl_buf_append_format(&lost, ", index %.*s", (int)index->name.len, index->name.data);
+    }
+    if (lost.len > 0)
+        pl_log(logger, PL_LOG_WARN, "a table's first module discards settings",
+               "table %.*s: %.*s lacks or changes its%.*s. A module with attach = true leaves the definition "
+               "alone",
+               (int)table->name.len, table->name.data, (int)table->module.len, table->module.data,
+               (int)lost.len - 1, lost.data + 1);
+    pl_buf_deinit(&lost);
+}
+
+static void log_waiting(const struct pl_logger *logger, const struct pl_table *definition,
+                        const struct pl_tables *next)
+{
+    const struct pl_table *table = pl_tables_find(next, definition->name);
+
+    if (definition->is_attached && (table == NULL || (table->trigger_count > 0 && table->stream_id == 0)))
+        pl_log(logger, table == NULL ? PL_LOG_INFO : PL_LOG_WARN, "an attached module waits",
+               "table %.*s: %s", (int)definition->name.len, definition->name.data,
+               table == NULL ? "it does not exist yet" : "its triggers need a stream");
+}
+
 static void log_doubts(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
                        const struct pl_tables *next)
 {
+    for (uint32_t i = 0; i < pl_script_table_count(script); i++)
+        log_waiting(logger, pl_script_definition(script, i), next);
     for (uint32_t i = 0; i < next->count; i++) {
+        log_takeover(shard, logger, next->tables[i]);
         log_kept_indexes(shard, script, logger, next->tables[i]);
         log_doubtful_migrations(shard, script, logger, next->tables[i]->name);
     }

@@ -2,6 +2,7 @@
 #include "engine/shard/restores.h"
 
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_attach.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
@@ -20,7 +21,9 @@ static int take_over(struct pl_shard *shard, const struct pl_table *table, struc
     const struct pl_table *definition = module == NULL ? NULL : pl_table_script_definition(module);
 
     /* Loading refuses other keys, but a module may be older than the restore. That must not keep the restore from ending. */
-    if (definition == NULL || pl_schema_check_keys(table, definition, true, &(struct pl_reason){ 0 }) != 0)
+    if (definition == NULL ||
+        (definition->is_attached ? pl_schema_check_attachable(table, NULL)
+                                 : pl_schema_check_keys(table, definition, true, NULL)) != 0)
         return 0;
     return pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
                                      pl_clock_wall_ms(&shard->options.clock), change, why);

@@ -408,7 +408,7 @@ static int forget_definition(struct pl_perilune *db, struct pl_operation *drop)
     const struct pl_table *table =
         db->program == NULL ? NULL : pl_program_table(db->program, drop->asked.table_name);
 
-    if (table == NULL)
+    if (table == NULL || table->is_attached)
         return 0;
     if (table->deletion_protection)
         return pl_operation_refuse(drop, PL_EINVALID,

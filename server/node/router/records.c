@@ -5,23 +5,13 @@ enum { PAGE_BYTES_MAX = 1 << 20 };
 
 static int give(struct pl_operation *op, const struct pl_stream_record *stored, uint64_t *page_bytes)
 {
-    struct pl_reply_record record = { .event = pl_stream_event_name(stored->event),
-                                      .view = stored->view,
-                                      .by_service =
-                                          stored->actor == PL_ACTOR_EXPIRY && !stored->origin.is_remote,
-                                      .at_ms = stored->at_ms,
-                                      .sequence = stored->sequence,
-                                      .has_new = stored->has_new,
-                                      .has_old = stored->has_old,
-                                      .new = stored->new,
-                                      .old = stored->old };
+    struct pl_reply_record record;
     int rc;
 
     pl_buf_clear(&op->bytes);
-    rc = pl_stream_record_keys(stored, &op->plan.table->keys, &op->bytes, &record.keys);
+    rc = pl_stream_record_to_reply(stored, &op->plan.table->keys, &op->bytes, &record);
     if (rc != 0)
         return rc;
-    record.size_bytes = pl_stream_record_size_bytes(stored, &op->plan.table->keys);
     *page_bytes += record.size_bytes;
     op->reply.count++;
     op->reply.position = stored->sequence;

@@ -8,6 +8,7 @@ add_library(pl_node_stream STATIC
   schedule.c
   trigger.c
   trigger_deliver.c
+  trigger_lambda.c
   trigger_read.c
   trigger_run.c)
 target_link_libraries(pl_node_stream PUBLIC pl_node_task)

@@ -139,7 +139,8 @@ static bool is_same(const struct pl_trigger_source *source, const struct pl_tabl
            a->on_remove == b->on_remove && a->batch == b->batch && a->batch_window_ms == b->batch_window_ms &&
            a->retries == b->retries && a->max_age_s == b->max_age_s && a->parallel == b->parallel &&
            a->deliver == b->deliver && a->paused == b->paused && a->atomic == b->atomic &&
-           a->on_conflict == b->on_conflict && a->from_all == b->from_all;
+           a->on_conflict == b->on_conflict && a->from_all == b->from_all && a->is_lambda == b->is_lambda &&
+           a->concurrency == b->concurrency;
 }
 
 static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)
@@ -223,7 +224,7 @@ static int learn_trigger(struct pl_schedule *schedule, struct pl_table *table,
     struct pl_trigger rules = pl_trigger_source_of(table, trigger, schedule->options.settings).trigger;
     struct pl_schedule_entry *entry = find(schedule, trigger->id);
 
-    rules.paused = rules.paused || is_being_copied(table);
+    rules.paused = rules.paused || is_being_copied(table) || table->stream_id == 0;
     if (entry != NULL && is_same(&entry->source, table, &rules)) {
         entry->was_named = true;
         return 0;
@@ -252,7 +253,7 @@ int pl_schedule_learn(struct pl_schedule *schedule, const struct pl_tables *tabl
     for (uint32_t t = 0; t < tables->count && rc == 0; t++) {
         struct pl_table *table = tables->tables[t];
 
-        for (uint32_t i = 0; i < table->trigger_count && table->stream_id != 0 && rc == 0; i++)
+        for (uint32_t i = 0; i < table->trigger_count && rc == 0; i++)
             rc = learn_trigger(schedule, table, &table->triggers[i]);
     }
     if (rc == 0)
@@ -417,12 +418,13 @@ static bool awaits_predecessor(const struct pl_schedule_entry *entry)
 static bool may_add_delivery(const struct pl_schedule *schedule, const struct pl_schedule_entry *entry)
 {
     enum { SHARED_DELIVERIES_MAX = 32 };
-    uint32_t deliveries = 0;
+    const struct pl_trigger *trigger = &entry->source.trigger;
+    uint32_t deliveries = 0,
+             own_max = trigger->is_lambda ? trigger->concurrency : schedule->options.deliveries_max;
 
     for (const struct pl_schedule_entry *other = schedule->entries; other != NULL; other = other->next)
         deliveries += other->source.trigger.deliver ? other->taken : 0;
-    return entry->taken == 0 ||
-           (entry->taken < schedule->options.deliveries_max && deliveries < SHARED_DELIVERIES_MAX);
+    return entry->taken == 0 || (entry->taken < own_max && deliveries < SHARED_DELIVERIES_MAX);
 }
 
 static bool may_take(const struct pl_schedule *schedule, const struct pl_schedule_entry *entry, bool deliver)

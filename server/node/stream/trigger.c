@@ -537,6 +537,24 @@ static void deliver_record(struct pl_trigger_context *context, const struct pl_t
         fail(context, source, at, rc, true, &why);
 }
 
+static void invoke_lambda(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          struct pl_trigger_lane *at)
+{
+    struct pl_reason why = { .text = "" }, unsaved = { .text = "" };
+    struct pl_trigger_invocation call;
+    uint32_t first = at->lane.first;
+    int rc = pl_trigger_invoke(context, source, &at->lane.records[first], pl_lane_end(&at->lane) - first,
+                               &call, &why);
+    int save_rc = call.done_count == 0
+                      ? 0
+                      : finish_records(context, source, at, first + call.done_count, call.was_sent, &unsaved);
+
+    if (save_rc != 0)
+        fail(context, source, at, save_rc, true, &unsaved);
+    else if (rc != 0)
+        fail(context, source, at, rc, call.blames_next, &why);
+}
+
 static void write_dead_letters(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                                struct pl_trigger_lane *at)
 {
@@ -673,7 +691,9 @@ static enum pl_lane_step take_step(struct pl_trigger_context *context, const str
         rc = pl_trigger_check_owner(context, at);
     if (rc != 0)
         return pause_reading(context, source, at, rc);
-    if (step == PL_LANE_RUN && source->trigger.deliver)
+    if (step == PL_LANE_RUN && source->trigger.is_lambda)
+        invoke_lambda(context, source, at);
+    else if (step == PL_LANE_RUN && source->trigger.deliver)
         deliver_record(context, source, at);
     else if (step == PL_LANE_RUN)
         run_records(context, source, at);
@@ -781,7 +801,9 @@ static int try_replay(struct pl_trigger_run *run, const struct pl_dead_letter *l
     struct pl_trigger_context *context = run->context;
     struct pl_script_batch batch = { 0 };
     bool delivered;
-    int rc = run->source->trigger.deliver
+    int rc = run->source->trigger.is_lambda ? pl_trigger_invoke(context, run->source, record, 1,
+                                                                &(struct pl_trigger_invocation){ 0 }, why)
+             : run->source->trigger.deliver
                  ? pl_trigger_deliver(context, run->source, &record->record, &delivered, why)
                  : pl_trigger_run_records(run, record, 1, &batch, why);
 

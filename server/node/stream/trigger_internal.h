@@ -11,6 +11,7 @@
  *     trigger_read.c   records are copied from the stream
  *     trigger_run.c    one run of the Lua function, and the fallback to autocommit mode
  *     trigger_deliver.c  one call of a `deliver` function
+ *     trigger_lambda.c   one call of a `lambda` handler
  */
 
 /** One run of the function, and its requests. */
@@ -58,6 +59,18 @@ int pl_trigger_show_record(const struct pl_trigger_source *source, const struct 
 /** Call the trigger's `deliver`. After 0, `*delivered` is false if the filter rejected the record. */
 int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                        const struct pl_stream_record *record, bool *delivered, struct pl_reason *why);
+
+/** The outcome of pl_trigger_invoke(), also after a failure. */
+struct pl_trigger_invocation {
+    uint32_t done_count; /* records at the front that are handled, or filtered out */
+    bool was_sent;
+    bool blames_next; /* the failure is that of the record after those, and not of the whole batch */
+};
+
+/** Post as many of `records` to the trigger's `lambda` as fit into one event. After 0, at least one is done. */
+int pl_trigger_invoke(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                      const struct pl_lane_record *records, uint32_t count, struct pl_trigger_invocation *out,
+                      struct pl_reason *why);
 
 /** An update of the trigger's progress that changes nothing yet. */
 struct pl_progress_update pl_trigger_progress_update(const struct pl_trigger_source *source);

@@ -3,6 +3,7 @@ add_library(pl_node_task STATIC
   bind_http.c
   http_client.c
   job.c
+  lambda.c
   task.c
   url.c)
 target_link_libraries(pl_node_task PUBLIC pl_node_procedure)

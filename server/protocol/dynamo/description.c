@@ -355,7 +355,7 @@ static void write_indexes(const struct description *d)
 static void write_stream_view(const struct description *d, const char *member)
 {
     pl_buf_append_format(d->out, ",\"%s\":{\"StreamEnabled\":true,\"StreamViewType\":\"%s\"}", member,
-                         pl_dynamo_view_type(d->table->stream));
+                         pl_stream_json_view_type(d->table->stream));
 }
 
 static void write_stream(const struct description *d)

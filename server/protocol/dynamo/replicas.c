@@ -192,7 +192,7 @@ static int check_overrides(struct pl_dynamo_request *request, const struct pl_ta
     struct pl_bytes key = pl_dynamo_get_text(action, "KMSMasterKeyId");
     int rc = pl_dynamo_table_class_check(request, pl_dynamo_get_text(action, "TableClassOverride"));
 
-    if (rc == 0 && table->module.len > 0)
+    if (rc == 0 && pl_table_is_defined_by_module(table))
         rc =
             pl_dynamo_invalid(request, "the table %.*s is defined by %.*s, so its replicas have no overrides",
                               NAME(table->name), NAME(table->module));
@@ -341,7 +341,7 @@ static int begin_patch(struct pl_dynamo_request *request, const struct pl_table 
     write_replicas(request, metadata, out);
     pl_buf_append_byte(out, '}');
     cJSON_Delete(metadata);
-    if (table->module.len == 0 && (pl_buf_status(out) != 0 || out->len > sizeof "{}" - 1))
+    if (!pl_table_is_defined_by_module(table) && (pl_buf_status(out) != 0 || out->len > sizeof "{}" - 1))
         return pl_dynamo_alter(request, table);
     name = pl_arena_copy(&request->arena, table->name);
     return name.data == NULL ? PL_ENOMEM : pl_dynamo_describe(request, name);

@@ -73,5 +73,5 @@ bool pl_dynamo_is_native_table(const struct pl_dynamo_request *request)
     if (name.len == 0 || (pl_dynamo_arn_is(name) && !pl_dynamo_arn_table(name, &name)))
         return false;
     table = pl_tables_find(request->context->tables, name);
-    return table != NULL && (table->module.len > 0 || table->dynamodb.len == 0);
+    return table != NULL && (pl_table_is_defined_by_module(table) || table->dynamodb.len == 0);
 }

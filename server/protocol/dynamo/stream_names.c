@@ -5,13 +5,6 @@
 
 #include <inttypes.h>
 
-const char *pl_dynamo_view_type(enum pl_stream_view view)
-{
-    static const char *const names[] = { "", "KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES" };
-
-    return names[view];
-}
-
 /* ---- reading ---------------------------------------------------------------------------------------- */
 
 static bool take_text(struct pl_bytes *in, const char *text)
@@ -122,11 +115,6 @@ bool pl_dynamo_shard_id_read(struct pl_bytes text, uint32_t stream_id, uint16_t 
     pl_buf_deinit(&again);
     *partition = (uint16_t)number;
     return is;
-}
-
-void pl_dynamo_sequence_write(struct pl_buf *out, uint64_t sequence)
-{
-    pl_buf_append_format(out, "1%020" PRIu64, sequence);
 }
 
 bool pl_dynamo_sequence_read(struct pl_bytes text, uint64_t *sequence)

@@ -2,6 +2,7 @@
 #ifndef PL_PROTOCOL_DYNAMO_STREAM_NAMES_H
 #define PL_PROTOCOL_DYNAMO_STREAM_NAMES_H
 
+#include "model/stream_json.h"
 #include "protocol/dynamo/dynamo.h"
 
 /**
@@ -26,7 +27,6 @@ const struct pl_table *pl_dynamo_stream_find(const struct pl_tables *tables, str
 void pl_dynamo_shard_id_write(struct pl_buf *out, uint32_t stream_id, uint16_t partition);
 bool pl_dynamo_shard_id_read(struct pl_bytes text, uint32_t stream_id, uint16_t *partition);
 
-void pl_dynamo_sequence_write(struct pl_buf *out, uint64_t sequence);
 /** 1 at least. */
 bool pl_dynamo_sequence_read(struct pl_bytes text, uint64_t *sequence);
 
@@ -40,8 +40,5 @@ struct pl_dynamo_iterator {
 void pl_dynamo_iterator_write(struct pl_buf *out, const struct pl_dynamo_context *context,
                               const struct pl_table *table, uint16_t partition, uint64_t position);
 bool pl_dynamo_iterator_read(struct pl_bytes text, struct pl_dynamo_iterator *out);
-
-/** "NEW_IMAGE". */
-const char *pl_dynamo_view_type(enum pl_stream_view view);
 
 #endif

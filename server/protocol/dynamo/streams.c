@@ -284,10 +284,10 @@ static void write_shard(struct pl_dynamo_request *request, const struct pl_table
     pl_buf_append_bytes(out, pl_str("{\"ShardId\":\""));
     pl_dynamo_shard_id_write(out, table->stream_id, (uint16_t)partition);
     pl_buf_append_bytes(out, pl_str("\",\"SequenceNumberRange\":{\"StartingSequenceNumber\":\""));
-    pl_dynamo_sequence_write(out, shards->are_closed ? 1 : position + 1);
+    pl_stream_json_write_sequence(out, shards->are_closed ? 1 : position + 1);
     if (shards->are_closed) {
         pl_buf_append_bytes(out, pl_str("\",\"EndingSequenceNumber\":\""));
-        pl_dynamo_sequence_write(out, position > 0 ? position : 1);
+        pl_stream_json_write_sequence(out, position > 0 ? position : 1);
     }
     pl_buf_append_bytes(out, pl_str("\"}}"));
 }
@@ -318,9 +318,9 @@ static int write_description(struct pl_dynamo_request *request, const struct pl_
     write_arn(request, "{\"StreamDescription\":{\"StreamArn\":", table);
     pl_buf_append_byte(out, ',');
     write_label(out, table);
-    pl_buf_append_format(out,
-                         ",\"StreamStatus\":\"%s\",\"StreamViewType\":\"%s\",\"CreationRequestDateTime\":",
-                         shards->are_closed ? "DISABLED" : "ENABLED", pl_dynamo_view_type(table->stream));
+    pl_buf_append_format(
+        out, ",\"StreamStatus\":\"%s\",\"StreamViewType\":\"%s\",\"CreationRequestDateTime\":",
+        shards->are_closed ? "DISABLED" : "ENABLED", pl_stream_json_view_type(table->stream));
     pl_dynamo_time_write(out, table->stream_created_ms);
     pl_buf_append_bytes(out, pl_str(",\"TableName\":"));
     pl_json_write_string(out, table->name);
@@ -515,47 +515,16 @@ static int finish_iterator(struct pl_dynamo_request *request)
 
 /* ---- records ---------------------------------------------------------------------------------------- */
 
-static void write_image(struct pl_buf *out, const char *name, struct pl_item item)
-{
-    pl_buf_append_format(out, ",\"%s\":", name);
-    pl_json_write_item(out, PL_JSON_TYPED, item);
-}
-
-static void write_data(struct pl_buf *out, const struct pl_reply_record *record)
-{
-    pl_buf_append_format(out, "\"dynamodb\":{\"ApproximateCreationDateTime\":%" PRId64, record->at_ms / 1000);
-    write_image(out, "Keys", record->keys);
-    if (record->has_new)
-        write_image(out, "NewImage", record->new);
-    if (record->has_old)
-        write_image(out, "OldImage", record->old);
-    pl_buf_append_bytes(out, pl_str(",\"SequenceNumber\":\""));
-    pl_dynamo_sequence_write(out, record->sequence);
-    pl_buf_append_format(out, "\",\"SizeBytes\":%u,\"StreamViewType\":\"%s\"}", record->size_bytes,
-                         pl_dynamo_view_type(record->view));
-}
-
 static int write_record(struct pl_operation *op, const struct pl_reply_record *record)
 {
     struct pl_dynamo_request *request = pl_dynamo_request_of(op);
-    struct pl_buf *out = &request->body;
-    const char *event = record->event[0] == 'i' ? "INSERT" : record->event[0] == 'm' ? "MODIFY" : "REMOVE";
+    struct pl_stream_json_source source = { .stream_id = op->asked.records.id,
+                                            .partition = op->asked.records.partition,
+                                            .region = request->region };
 
-    pl_buf_append(out, ",", request->row_count++ > 0);
-    pl_buf_append_format(out,
-                         "{\"eventID\":\"%08" PRIx32 "%08" PRIx32 "%016" PRIx64 "\",\"eventName\":\"%s\","
-                         "\"eventVersion\":\"1.1\",\"eventSource\":\"aws:dynamodb\",\"awsRegion\":\"",
-                         op->asked.records.id, (uint32_t)op->asked.records.partition, record->sequence,
-                         event);
-    pl_buf_append_bytes(out, request->region);
-    pl_buf_append_bytes(out, pl_str("\","));
-    write_data(out, record);
-    if (record->by_service)
-        pl_buf_append_bytes(
-            out,
-            pl_str(",\"userIdentity\":{\"Type\":\"Service\",\"PrincipalId\":\"dynamodb.amazonaws.com\"}"));
-    pl_buf_append_byte(out, '}');
-    return pl_buf_status(out);
+    pl_buf_append(&request->body, ",", request->row_count++ > 0);
+    pl_stream_json_write_record(&request->body, &source, record);
+    return pl_buf_status(&request->body);
 }
 
 static int begin_get(struct pl_dynamo_request *request)

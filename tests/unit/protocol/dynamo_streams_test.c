@@ -256,7 +256,7 @@ static void names_are_read_back(void)
     uint64_t sequence;
     uint16_t partition;
 
-    pl_dynamo_sequence_write(&text, UINT64_MAX);
+    pl_stream_json_write_sequence(&text, UINT64_MAX);
     CHECK(pl_dynamo_sequence_read(pl_buf_view(&text), &sequence) && sequence == UINT64_MAX);
     CHECK(!pl_dynamo_sequence_read(pl_str("199999999999999999999"), &sequence));
     CHECK(!pl_dynamo_sequence_read(pl_str("100000000000000000000"), &sequence));
