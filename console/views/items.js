@@ -138,7 +138,7 @@ function showItems(table, { query, signal }) {
     function draw() {
       const chosen = items.filter((item) => boxes.get(item)?.checked);
       const remove = () => importDeletion()
-        .then(({ deleteAll, deleteSelected }) => (chosen.length > 0 ? deleteSelected(table, chosen) : deleteAll(table, search)))
+        .then(({ deleteAll, deleteSelected }) => (chosen.length > 0 ? deleteSelected(table, chosen, search) : deleteAll(table, search)))
         .then((hasChanged) => void (hasChanged && !signal.aborted && showWritten()), showError);
       const showNearest = () => importNearest().then((nearest) => nearest.showNearest(table, pick(chosen[0], keys), signal), showError);
       all.checked = chosen.length === items.length;

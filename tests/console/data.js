@@ -3,6 +3,7 @@
 import "./tables.js";
 import "./items.js";
 import "./grid.js";
+import "./deletion.js";
 import "./workbench.js";
 import "./statements.js";
 import "./procedures.js";

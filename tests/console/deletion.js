@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: MIT
+// Deleting the results of an index, whose entries are not the items.
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { folderWith } from "../dynamo/lib/local.js";
+import { startNode } from "../dynamo/lib/server.js";
+import { press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
+
+const MODULE = `return { table = "Tickets", partition_key = "No:N", indexes = {
+  ByTeam = { partition_key = "Team:S", project = "keys_only" },
+  ByWord = { partition_key = "Word:S", project = function() return { { Word = "a" }, { Word = "b" } } end },
+} }`;
+const NOT_OPEN = `filter=${encodeURIComponent('[{"name":"Status","test":"<>","values":["open"]}]')}`;
+
+suite("deleting through an index", () => {
+  const at = sharedPage(() => startNode("--scripts", folderWith({ "tickets.lua": MODULE })));
+
+  // Each case deletes another number of items, so that it waits for its own message.
+  for (const [index, filter, selects, closed] of [["ByWord", NOT_OPEN, false, 2], ["ByTeam", NOT_OPEN, false, 3], ["ByWord", NOT_OPEN, true, 4], ["ByWord", "", false, 5]])
+    it(`deletes each of ${selects ? "the selected" : "all"} items of ${index} once${filter && ", if it meets the filter"}`, async () => {
+      const { page, server } = at, put = Array.from({ length: 3 + closed }, (_, No) => ({ No, Team: "t", Status: No < 3 ? "open" : "closed" }));
+      await run(server, `BATCH WRITE ${JSON.stringify({ Tickets: { put } })}`);
+      await visit(page, `#/items/Tickets?index=${index}&${filter}`);
+      const rows = put.length * (index === "ByWord" ? 2 : 1);
+      await page.getByText(new RegExp(`^${rows} items`)).waitFor();
+      if (selects) await page.getByLabel("Select this page").check();
+      await press(page, selects ? `Delete ${rows} selected…` : "Delete all…");
+      if (!selects) await page.getByLabel("Type Tickets to confirm").fill("Tickets");
+      await press(page, "Delete");
+      await page.getByText(filter ? `Deleted ${closed} items. Skipped 3 items` : `Deleted ${put.length} items`).waitFor();
+      for (const clause of ["", 'FILTER Status = "open"'])
+        assert.equal((await resultOf(server, `COUNT Tickets ${clause} CONSISTENT`)).count, filter ? 3 : 0);
+    });
+});
