@@ -53,11 +53,18 @@ static size_t take_size(struct pl_bytes *in)
     return size;
 }
 
-static uint64_t take_hashed(struct pl_bytes *in, size_t len, uint64_t hash)
+static struct pl_bytes take_bytes(struct pl_bytes *in, size_t len)
 {
     len = len < in->len ? len : in->len;
     *in = pl_bytes(in->data + len, in->len - len);
-    return XXH3_64bits_withSeed(in->data - len, len, hash);
+    return pl_bytes(in->data - len, len);
+}
+
+static uint64_t take_hashed(struct pl_bytes *in, size_t len, uint64_t hash)
+{
+    struct pl_bytes taken = take_bytes(in, len);
+
+    return XXH3_64bits_withSeed(taken.data, taken.len, hash);
 }
 
 static uint64_t take_prototype(struct pl_bytes *in, uint64_t hash)
@@ -119,6 +126,117 @@ static uint64_t hash_logic(lua_State *L, struct walk *walk, int depth)
     return hash;
 }
 
+/* ---- global variables: the instructions are those of lopcodes.h in Lua 5.4 -------------------------- */
+
+enum { OPCODE_MASK = 0x7F, OP_GETTABUP = 11, OPERAND_C_SHIFT = 24, OPERAND_C_MAX = 255, LONG_STRING = 0x14 };
+
+/* These would tie the hash to one build of Lua or of this library. */
+static bool is_standard(struct pl_bytes name)
+{
+    static const char *const names[] = {
+        "_G",       "_VERSION",     "assert",   "collectgarbage", "coroutine", "debug",    "dofile",
+        "error",    "getmetatable", "io",       "ipairs",         "load",      "loadfile", "math",
+        "next",     "os",           "package",  "pairs",          "pcall",     "perilune", "print",
+        "rawequal", "rawget",       "rawlen",   "rawset",         "require",   "select",   "setmetatable",
+        "string",   "table",        "tonumber", "tostring",       "type",      "utf8",     "warn",
+        "xpcall"
+    };
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (pl_bytes_equal(name, pl_str(names[i])))
+            return true;
+    return false;
+}
+
+/* A variable that is nil leaves the hash as it is. */
+static uint64_t hash_global(lua_State *L, struct walk *walk, int depth, struct pl_bytes name, uint64_t hash)
+{
+    int top = lua_gettop(L);
+
+    lua_pushglobaltable(L);
+    lua_pushlstring(L, name.data, name.len);
+    if (!is_standard(name) && lua_rawget(L, -2) != LUA_TNIL)
+        hash = XXH3_64bits_withSeed(name.data, name.len, mix(hash, hash_value(L, walk, depth + 1)));
+    lua_settop(L, top);
+    return hash;
+}
+
+/* Whether an instruction uses the constant as a key of an upvalue, such as _ENV. */
+static bool is_looked_up(struct pl_bytes code, size_t constant)
+{
+    for (size_t at = 0; at + INSTRUCTION_BYTES <= code.len; at += INSTRUCTION_BYTES) {
+        uint32_t instruction;
+
+        memcpy(&instruction, code.data + at, sizeof instruction);
+        if ((instruction & OPCODE_MASK) == OP_GETTABUP && instruction >> OPERAND_C_SHIFT == constant)
+            return true;
+    }
+    return false;
+}
+
+/* Any string may name a global if it does not fit into an instruction, or follows a use of _G. */
+static uint64_t take_globals(lua_State *L, struct walk *walk, int depth, struct pl_bytes *in, uint64_t hash)
+{
+    bool uses_table = false;
+    struct pl_bytes code;
+
+    for (int i = 0; i < 3; i++)
+        take_size(in);
+    take_bytes(in, 3);
+    code = take_bytes(in, take_size(in) * INSTRUCTION_BYTES);
+    for (size_t i = 0, count = take_size(in); i < count && in->len > 0; i++) {
+        uint8_t tag = (uint8_t)take_bytes(in, 1).data[0];
+        struct pl_bytes name;
+
+        if ((tag & 0x0F) == LUA_TNUMBER)
+            take_bytes(in, sizeof(lua_Number));
+        if ((tag & 0x0F) != LUA_TSTRING)
+            continue;
+        name = take_bytes(in, take_size(in) - 1);
+        if (uses_table || i > OPERAND_C_MAX || tag == LONG_STRING || is_looked_up(code, i))
+            hash = hash_global(L, walk, depth, name, hash);
+        uses_table = uses_table || pl_bytes_equal(name, pl_str("_G"));
+    }
+    take_bytes(in, take_size(in) * UPVALUE_BYTES);
+    for (size_t inner = take_size(in); inner > 0 && in->len > 0; inner--)
+        hash = take_globals(L, walk, depth, in, hash);
+    for (int i = 0; i < DUMP_DEBUG_SIZES; i++)
+        take_size(in);
+    return hash;
+}
+
+struct dump {
+    char *bytes; /* NULL: it is only measured */
+    size_t len;
+};
+
+static int copy_code(lua_State *L, const void *bytes, size_t len, void *state)
+{
+    struct dump *dump = state;
+
+    (void)L;
+    if (dump->bytes != NULL)
+        memcpy(dump->bytes + dump->len, bytes, len);
+    dump->len += len;
+    return 0;
+}
+
+/* Add the globals that the Lua function on top of the stack reads. Lua owns the bytecode's memory, because hashing may raise. */
+static uint64_t hash_globals(lua_State *L, struct walk *walk, int depth, uint64_t hash)
+{
+    struct dump dump = { 0 };
+    struct pl_bytes in;
+
+    lua_dump(L, copy_code, &dump, true);
+    dump = (struct dump){ lua_newuserdatauv(L, dump.len, 0), 0 };
+    lua_pushvalue(L, -2);
+    lua_dump(L, copy_code, &dump, true);
+    in = pl_bytes(dump.bytes + DUMP_HEADER_BYTES, dump.len - DUMP_HEADER_BYTES);
+    hash = take_globals(L, walk, depth, &in, hash);
+    lua_pop(L, 2);
+    return hash;
+}
+
 /* ---- values ----------------------------------------------------------------------------------------- */
 
 /* Addresses differ between runs, but the name of a library and an offset into it do not. */
@@ -153,7 +271,7 @@ static uint64_t hash_function(lua_State *L, struct walk *walk, int depth)
         lua_dump(L, hash_code, &hash, true);
     for (int i = 1; lua_getupvalue(L, -1, i) != NULL; i++)
         hash = mix(hash, hash_value(L, walk, depth + 1));
-    return hash;
+    return function != NULL ? hash : hash_globals(L, walk, depth, hash);
 }
 
 static uint64_t hash_table(lua_State *L, struct walk *walk, int depth)

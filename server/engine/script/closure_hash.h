@@ -7,9 +7,9 @@
 #include <stdint.h>
 
 /**
- * A hash of the value at `index` that is the same in every run of a program. For a function it covers the bytecode and
- * the upvalues, and for a table the contents and the metatable. A C function counts by its place in its library. Global
- * variables and the value at `ignored`, which must not be nil, do not count.
+ * A hash of the value at `index` that is the same in every run of a program. For a function it covers the bytecode, the
+ * upvalues and the global variables that it reads by name, and for a table the contents and the metatable. A C function counts by its
+ * place in its library. The globals of the standard library and the value at `ignored`, which must not be nil, do not count.
  *
  * Returns false if the hash leaves out something else: a coroutine, a userdata other than a decimal or binary, or what
  * is nested too deeply. Runs no Lua code but finalizers. May raise.
