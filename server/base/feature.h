@@ -45,6 +45,7 @@
     X(SHARED_LOCKS, 20, "shared-locks") /* lock records that hold amounts to add */                          \
     X(ARCHIVE, 21, "archive")           /* stamps in each batch of the log, and the archive's progress */    \
     X(VECTORS, 22, "vectors")           /* vector indexes */                                                 \
+    X(INDEX_SKIPS, 23, "index-skips")   /* items whose optional nulls or overlong words an index skips */    \
     X(ATTACH, 26, "attach")             /* the table field attach */                                         \
     X(LAMBDA, 27, "lambda")             /* the trigger fields lambda, partial and concurrency */
 

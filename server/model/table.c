@@ -103,6 +103,54 @@ const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *in
     return pl_key_schema_find(&index->keys, name);
 }
 
+static void mark_optional(const struct pl_table *table, struct pl_key_attribute *attributes, uint8_t count)
+{
+    for (uint8_t i = 0; i < count; i++)
+        attributes[i].is_optional = pl_declared_types_is_optional(table->attributes, attributes[i].name);
+}
+
+void pl_table_mark_optional(struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct pl_index *index = &table->indexes[i];
+        struct pl_vector_index *vector = (struct pl_vector_index *)index->vector; /* the table owns it */
+
+        if (index->projection == PL_PROJECT_FUNCTION)
+            continue;
+        mark_optional(table, index->keys.partition, index->keys.partition_count);
+        mark_optional(table, index->keys.sort, index->keys.sort_count);
+        if (vector == NULL)
+            continue;
+        mark_optional(table, vector->filters, vector->filter_count);
+        vector->is_optional = pl_declared_types_is_optional(table->attributes, vector->attribute);
+    }
+}
+
+static bool is_null(struct pl_item item, struct pl_bytes name)
+{
+    struct pl_value value;
+
+    return pl_item_find(item, name, &value) && value.type == PL_TYPE_NULL;
+}
+
+static bool has_optional_null(const struct pl_key_attribute *attributes, uint8_t count, struct pl_item item)
+{
+    for (uint8_t i = 0; i < count; i++)
+        if (attributes[i].is_optional && is_null(item, attributes[i].name))
+            return true;
+    return false;
+}
+
+bool pl_index_skips_null(const struct pl_index *index, struct pl_item item)
+{
+    const struct pl_vector_index *vector = index->vector;
+
+    return has_optional_null(index->keys.partition, index->keys.partition_count, item) ||
+           has_optional_null(index->keys.sort, index->keys.sort_count, item) ||
+           (vector != NULL && (has_optional_null(vector->filters, vector->filter_count, item) ||
+                               (vector->is_optional && is_null(item, vector->attribute))));
+}
+
 static bool is_name_character(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
@@ -195,7 +243,7 @@ static enum pl_key_found encode_attribute(const struct pl_key_attribute *attribu
     if (!pl_item_find(item, attribute->name, &value))
         return PL_KEY_MISSING;
     if (value.type != attribute->type)
-        return PL_KEY_WRONG_TYPE;
+        return value.type == PL_TYPE_NULL && attribute->is_optional ? PL_KEY_MISSING : PL_KEY_WRONG_TYPE;
     if (value.type != PL_TYPE_N) {
         if (value.payload.len == 0)
             return PL_KEY_EMPTY;

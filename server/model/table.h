@@ -20,6 +20,7 @@ struct cJSON;
 struct pl_key_attribute {
     struct pl_bytes name; /* owned by the table */
     enum pl_type type;    /* S, N or B */
+    bool is_optional;     /* a null counts as absent: see pl_table_mark_optional() */
 };
 
 /** The key attributes of a table or an index. Tables and local indexes have 1 + (0 or 1). */
@@ -59,6 +60,7 @@ enum { PL_VECTOR_INDEXES_MAX = 5, PL_VECTOR_DIMENSIONS_MAX = 4096, PL_VECTOR_FIL
 /** What only a vector index has. Its `keys` are one partition key, called the tenant, or nothing. */
 struct pl_vector_index {
     struct pl_bytes attribute;
+    bool is_optional; /* as for a key attribute */
     uint32_t dimensions;
     enum pl_distance distance;
     struct pl_key_attribute filters[PL_VECTOR_FILTERS_MAX]; /* in the order given */
@@ -79,10 +81,15 @@ struct pl_index {
     struct pl_throughput throughput;  /* global only */
     struct pl_allowances *allowances; /* as a table's; NULL for a local one */
 
-    /* For PL_PROJECT_FUNCTION. A rebuild replaces the entries in place, so the index stays readable. */
+    /* For PL_PROJECT_FUNCTION, and rebuilds also for vectors. A rebuild replaces the entries in place, so the index stays readable. */
     uint32_t version;    /* the module's; 0: none, and any change of its code rebuilds the index */
     uint32_t rebuild_id; /* of the latest rebuild, drawn like a keyspace's id; 0: there was none */
     bool is_rebuilding;  /* some entries may still come from an earlier function */
+
+    /* What this process has seen, for the warnings of engine/execute/item_mistakes.h. Copies lack this. */
+    _Atomic uint64_t filtered_names; /* attributes that an entry has had, or whose filter was warned of */
+    atomic_uint
+        keyless_items; /* for which the function has returned no whole key; UINT_MAX: it has returned one */
 };
 
 static inline bool pl_index_is_local(const struct pl_index *index)
@@ -92,6 +99,9 @@ static inline bool pl_index_is_local(const struct pl_index *index)
 
 /** The key attribute of that name, or the filter attribute of a vector index. NULL when there is none. */
 const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name);
+
+/** True if the item has a null in an optional key, vector or filter of the index. */
+bool pl_index_skips_null(const struct pl_index *index, struct pl_item item);
 
 /** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
 static inline uint32_t pl_index_fill_id(const struct pl_index *index)
@@ -206,7 +216,8 @@ struct pl_table {
     uint32_t migration_count;
     /* What this process has seen of the unfinished ones (engine/execute/migrate.h). Copies lack this. */
     atomic_uint rekeyed_indexes; /* a bit for each index in which they have changed an item's keys */
-    atomic_bool is_sampled;
+    atomic_bool is_sampled, has_logged_stop;
+    _Atomic uint64_t mistyped_names; /* attributes that were warned of (engine/execute/item_mistakes.h) */
 
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };
@@ -342,6 +353,9 @@ void pl_table_encode(const struct pl_table *table, struct pl_buf *out);
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out);
 /** PL_ECORRUPT when the bytes are no table. The result has one reference. */
 int pl_table_decode(struct pl_bytes bytes, struct pl_table **out);
+
+/** Derive `is_optional` of the attributes of indexes without a function from the declared types. Reading a table does this. */
+void pl_table_mark_optional(struct pl_table *table);
 
 /** A copy to be changed before any other thread sees it (a later version of the same table). */
 int pl_table_copy(const struct pl_table *table, struct pl_table **out);

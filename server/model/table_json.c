@@ -304,6 +304,7 @@ int pl_table_from_json(const cJSON *definition, bool functions, struct pl_table 
         pl_table_unref(l.table);
         return rc;
     }
+    pl_table_mark_optional(l.table);
     *out = l.table;
     return 0;
 }

@@ -121,7 +121,7 @@ uint32_t pl_table_features(const struct pl_table *table)
             features |= PL_FEATURE_INDEX_VERSIONS;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].vector != NULL)
-            features |= PL_FEATURE_VECTORS;
+            features |= PL_FEATURE_VECTORS | (table->indexes[i].rebuild_id != 0 ? PL_FEATURE_INDEX_SKIPS : 0);
     return features;
 }
 
@@ -640,7 +640,8 @@ static void take_builds(struct decoder *d, struct pl_table *table)
         index->version = take_u32(d);
         index->rebuild_id = take_u32(d);
         index->is_rebuilding = take_u8(d, index->rebuild_id != 0);
-        if (pl_index_has_build(index) && index->projection != PL_PROJECT_FUNCTION)
+        if (pl_index_has_build(index) && index->projection != PL_PROJECT_FUNCTION &&
+            (index->vector == NULL || index->version != 0))
             fail(d, PL_ECORRUPT);
     }
     if (!has_builds(table))
@@ -825,6 +826,7 @@ int pl_table_decode(struct pl_bytes bytes, struct pl_table **out)
         pl_table_unref(table);
         return d.rc;
     }
+    pl_table_mark_optional(table);
     *out = table;
     return 0;
 }

@@ -28,6 +28,7 @@ add_library(pl_node STATIC
   probe.c
   reload.c
   reload_report.c
+  reload_trials.c
   reload_warnings.c
   ring_api.c
   script_folder.c

@@ -42,6 +42,7 @@ static void prepare_attachments(struct pl_node *node)
                                                        .watchers = &node->watchers,
                                                        .hot_keys = &node->hot_keys,
                                                        .search_pool = &node->search_pool,
+                                                       .logger = node->options.logger,
                                                        .partition_count = node->partition_count,
                                                        .clock = node->options.clock,
                                                        .threads = node->options.threads,

@@ -17,6 +17,7 @@ struct reload {
     struct pl_operation op;
     struct pl_scripts scripts;
     bool only_checks;
+    struct pl_bytes samples;            /* of a check */
     struct pl_buf report;               /* of a check */
     struct pl_reload_warnings warnings; /* of a check */
     pl_node_done_fn done;
@@ -67,8 +68,8 @@ static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 static void check_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, switching);
-    int rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->warnings, &reload->report,
-                              pl_operation_why(&reload->op));
+    int rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->warnings, reload->samples,
+                              &reload->report, pl_operation_why(&reload->op));
 
     if (rc != 0)
         pl_operation_fail(&reload->op, rc, NULL);
@@ -142,7 +143,7 @@ static void run_reload(struct pl_attachment_job *job)
 }
 
 static int start_reload(struct pl_attachment *attachment, struct pl_bytes modules, bool only_checks,
-                        pl_node_done_fn done, void *state)
+                        struct pl_bytes samples, pl_node_done_fn done, void *state)
 {
     struct reload *reload = calloc(1, sizeof *reload);
     int rc;
@@ -155,6 +156,7 @@ static int start_reload(struct pl_attachment *attachment, struct pl_bytes module
     reload->job.done = finish_reload;
     reload->only_checks = only_checks;
     reload->switching.body = only_checks ? check_scripts : switch_scripts;
+    reload->samples = samples;
     reload->done = done;
     reload->state = state;
     pl_operation_init(&reload->op, PL_OP_ALTER);
@@ -171,11 +173,11 @@ static int start_reload(struct pl_attachment *attachment, struct pl_bytes module
 int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
                    void *state)
 {
-    return start_reload(attachment, modules, false, done, state);
+    return start_reload(attachment, modules, false, pl_bytes(NULL, 0), done, state);
 }
 
-int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
-                         void *state)
+int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, struct pl_bytes samples,
+                         pl_node_done_fn done, void *state)
 {
-    return start_reload(attachment, modules, true, done, state);
+    return start_reload(attachment, modules, true, samples, done, state);
 }

@@ -2,11 +2,10 @@
 #include "node/reload_report.h"
 
 #include "base/feature.h"
-#include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 #include "model/json/json.h"
-#include "model/json/tree.h"
 #include "node/discarded.h"
+#include "node/reload_trials.h"
 
 struct report {
     struct pl_host *host;
@@ -141,69 +140,6 @@ static void compare_table(struct report *r, struct pl_table *before, const struc
             add_change(r, "create", "migration", after, after->migrations[i].name);
 }
 
-/* ---- migrations --------------------------------------------------------------------------------------- */
-
-static void add_names(cJSON *to, const struct pl_table *table, const struct pl_table_script *module)
-{
-    cJSON *names = pl_json_add_array(to, "names"), *triggers = pl_json_add_array(to, "triggers");
-    bool reaches_triggers = false;
-
-    for (uint32_t i = 0; i < table->migration_count; i++)
-        if (table->migrations[i].id != 0) {
-            pl_json_add_bytes(names, NULL, table->migrations[i].name);
-            reaches_triggers = reaches_triggers || !pl_migrate_is_raw(module, table->migrations[i].name);
-        }
-    for (uint32_t i = 0; i < table->trigger_count && reaches_triggers; i++)
-        if (table->triggers[i].on_modify)
-            pl_json_add_bytes(triggers, NULL, table->triggers[i].name);
-}
-
-static int add_trial(const struct report *r, cJSON *to, const struct pl_table *table)
-{
-    struct pl_migration_trial trial = { 0 };
-    int rc = pl_shard_try_migrations(r->shard, r->new_script, table, &trial);
-
-    pl_json_add_number(to, "tried", trial.tried);
-    pl_json_add_number(to, "changed", trial.changed);
-    if (trial.error.text[0] != '\0') {
-        pl_script_redact(r->new_script, &trial.error);
-        pl_json_add_text(to, "error", trial.error.text);
-    } else if (trial.changed > 0) {
-        pl_json_add_raw(to, "before", &trial.before);
-        pl_json_add_raw(to, "after", &trial.after);
-    }
-    pl_buf_deinit(&trial.before);
-    pl_buf_deinit(&trial.after);
-    return rc;
-}
-
-static int add_migrations(const struct report *r, const struct pl_tables *tables)
-{
-    cJSON *list = cJSON_CreateArray();
-    int rc = 0;
-
-    for (uint32_t i = 0; i < tables->count && rc == 0; i++) {
-        const struct pl_table *table = tables->tables[i];
-        const struct pl_table_script *module = pl_script_table(r->new_script, table->name);
-        cJSON *json;
-
-        if (module == NULL || pl_table_migration_id(table) == 0)
-            continue;
-        json = pl_json_add_object(list, NULL);
-        pl_json_add_bytes(json, "table", table->name);
-        add_names(json, table, module);
-        rc = add_trial(r, json, table);
-    }
-    if (rc == 0)
-        rc = pl_json_status(list);
-    if (rc == 0 && cJSON_GetArraySize(list) > 0) {
-        pl_buf_append_bytes(r->out, pl_str(",\"migrations\":"));
-        rc = pl_json_print(list, r->out);
-    }
-    cJSON_Delete(list);
-    return rc;
-}
-
 /* ---- the report --------------------------------------------------------------------------------------- */
 
 /* The routines that `script` has and `other` lacks. Either may be NULL. */
@@ -218,7 +154,8 @@ static void add_routines(struct report *r, const char *action, enum pl_routine_k
 }
 
 int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
-                     struct pl_reload_warnings *warnings, struct pl_buf *out, struct pl_reason *why)
+                     struct pl_reload_warnings *warnings, struct pl_bytes samples, struct pl_buf *out,
+                     struct pl_reason *why)
 {
     struct report r = { .host = host,
                         .shard = shard,
@@ -247,7 +184,7 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
     if (r.has_changes || !pl_shard_has_same_modules(shard, pl_buf_view(&scripts->packed)))
         rc = pl_reload_warnings_write(warnings, out); /* before a trial logs its failure there */
     if (rc == 0)
-        rc = add_migrations(&r, after);
+        rc = pl_reload_trials_write(shard, r.new_script, before, after, samples, out);
     pl_buf_append_byte(out, '}');
     pl_tables_unref(before);
     pl_tables_unref(after);

@@ -10,9 +10,10 @@
  *
  *     { "changes": [ { "action": "rebuild", "kind": "index", "table": "Links", "name": "ByDomain", "readable": true } ] }
  *
- * Call it on the shard's thread. It changes nothing, and fails as pl_shard_load() would.
+ * Call it on the shard's thread. It changes nothing, and fails as pl_shard_load() would. `samples` is as for pl_node_check_reload().
  */
 int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
-                     struct pl_reload_warnings *warnings, struct pl_buf *out, struct pl_reason *why);
+                     struct pl_reload_warnings *warnings, struct pl_bytes samples, struct pl_buf *out,
+                     struct pl_reason *why);
 
 #endif

@@ -273,7 +273,7 @@ static int administer(struct rig *rig, const struct pl_line *line)
     if (line->verb == &pl_verbs[PL_VERB_CHECK])
         rc = pl_node_check(rig->attachment, take_report, rig);
     else if (line->rest.len > 0)
-        rc = pl_node_check_reload(rig->attachment, pl_bytes(NULL, 0), take_reload, rig);
+        rc = pl_node_check_reload(rig->attachment, pl_bytes(NULL, 0), pl_bytes(NULL, 0), take_reload, rig);
     else
         rc = pl_node_reload(rig->attachment, pl_bytes(NULL, 0), take_reload, rig);
     if (rc != 0)

@@ -97,6 +97,20 @@ local function fill_cluster(stage)
   lead_in_turn()
 end
 
+local function look_at_nulls(say)
+  say "check"
+  say.at(BEGIN_MS + MINUTE_MS)
+  all(say, [[
+    SEARCH Docs/Near [1] WHERE attribute_not_exists(A)
+    DEL Docs {"Id":"a"}
+    UPDATE Docs {"Id":"b"} SET A = "x"
+    SEARCH Docs/Near [1]
+    SCAN Docs/ByA
+    DESCRIBE Docs
+    check
+  ]])
+end
+
 local function look_at_filled(say)
   say.at(BEGIN_MS + MINUTE_MS)
   say.await("COUNT Things CONSISTENT", '"count":8,')
@@ -1193,6 +1207,35 @@ return {
         check
       ]])
     end,
+  },
+  {
+    name = "null_left_out", format = 4, scripts = "index_lists", -- by a release without index-skips
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Docs {"partition_key":"Id:S","attributes":{"A":"S?"}}
+        BATCH WRITE {"Docs":{"put":[{"Id":"a","V":[1],"A":null},{"Id":"b","V":[1],"A":null},{"Id":"c","V":[1]}]}}
+        ALTER Docs {"indexes":{"ByA":{"partition_key":"A:S"},"Near":{"vector":"V","dimensions":1,"filters":["A:S"]}}}
+      ]])
+      stage:await("DESCRIBE Docs", function(answer) return not answer[1]:find "backfilling" end)
+      stage:stop()
+    end,
+    ask = look_at_nulls,
+  },
+  {
+    name = "index_skips", format = 4, scripts = "index_lists", -- nulls in entries' items, and a rebuilt vector index
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Docs {"partition_key":"Id:S",
+          "indexes":{"ByA":{"partition_key":"A:S"},"Near":{"vector":"V","dimensions":1,"filters":["A:S"]}}}
+        ALTER Docs {"attributes":{"A":"S?","V":"L?"}}
+        BATCH WRITE {"Docs":{"put":[{"Id":"a","V":[1],"A":null},{"Id":"b","V":[1],"A":null},{"Id":"c","V":null}]}}
+      ]])
+      stage:await("DESCRIBE Docs", function(answer) return not answer[1]:find "backfilling" end)
+      stage:kill()
+    end,
+    ask = look_at_nulls,
   },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   { name = "shared_locks", format = 4, make = interrupt_additions, ask = look_at_additions },

@@ -439,9 +439,10 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     return 0;
 }
 
-int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
-                         void *state)
+int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, struct pl_bytes samples,
+                         pl_node_done_fn done, void *state)
 {
+    (void)samples;
     return pl_node_reload(attachment, modules, done, state);
 }
 

@@ -21,7 +21,8 @@ struct walk {
     struct pl_reply sum;        /* of the runs so far */
     uint64_t index_halves;
     /* DESCRIBE */
-    struct pl_table *table; /* a reference, from the first run on */
+    struct pl_table *table;          /* a reference, from the first run on */
+    struct pl_bytes migration_error; /* of the first run that has one */
     bool is_incomplete;
     uint16_t absent; /* the last group that was left out */
 };
@@ -175,6 +176,7 @@ static int begin_sizes(struct walk *walk, struct pl_operation *op, struct pl_tab
 {
     pl_table_unref(walk->table);
     walk->table = pl_table_ref(table);
+    walk->migration_error = pl_str("");
     walk->sum.keyspace_count = pl_describe_count_sizes(table);
     walk->sum.keyspace_sizes =
         pl_arena_zalloc(&op->arena, walk->sum.keyspace_count, sizeof *walk->sum.keyspace_sizes);
@@ -201,6 +203,10 @@ static int add_sizes(struct walk *walk, const struct pl_leg *leg, struct pl_tabl
         walk->is_incomplete = true;
         walk->absent = leg->group;
     }
+    if (rc == 0 && reply->rc == 0 && reply->text.len > 0 && walk->migration_error.len == 0) {
+        walk->migration_error = pl_arena_copy(&leg->op->arena, reply->text);
+        rc = walk->migration_error.data == NULL ? PL_ENOMEM : 0;
+    }
     for (uint32_t i = 0; rc == 0 && i < reply->keyspace_count && i < walk->sum.keyspace_count; i++) {
         walk->sum.keyspace_sizes[i].items += reply->keyspace_sizes[i].items;
         walk->sum.keyspace_sizes[i].size_bytes += reply->keyspace_sizes[i].size_bytes;
@@ -212,6 +218,7 @@ static int describe(struct walk *walk, struct pl_operation *op, struct pl_table 
 {
     struct pl_description description = { .table = table,
                                           .sizes = walk->sum.keyspace_sizes,
+                                          .migration_error = walk->migration_error,
                                           .is_incomplete = walk->is_incomplete,
                                           .now_ms = now_ms };
     int rc;

@@ -285,7 +285,8 @@ static int load_build(struct pl_catalog *catalog, uint32_t index_id, struct pl_b
         index->version = pl_fields_take_u32(&in);
         index->rebuild_id = pl_fields_take_u32(&in);
         index->is_rebuilding = pl_fields_take(&in, 1, index->rebuild_id != 0) == 1;
-        if (in.failed || in.rest.len > 0 || index->projection != PL_PROJECT_FUNCTION)
+        if (in.failed || in.rest.len > 0 ||
+            (index->projection != PL_PROJECT_FUNCTION && (index->vector == NULL || index->version != 0)))
             return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of index %u cannot be read",
                                  index_id);
         return remember_code(catalog, table, code_hash);

@@ -194,6 +194,15 @@ static bool same_function(const struct pl_index *old, const struct pl_index *new
            (old->version == new->version && (same_code || new->version != 0));
 }
 
+/* A vector index may have left out items with a null in a filter that now becomes optional. */
+static bool takes_more_nulls(const struct pl_index *old, const struct pl_index *new)
+{
+    for (uint8_t i = 0; new->vector != NULL &&i < new->vector->filter_count; i++)
+        if (new->vector->filters[i].is_optional && !old->vector->filters[i].is_optional)
+            return true;
+    return false;
+}
+
 static bool is_kept(const struct pl_index *old, const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
@@ -438,11 +447,12 @@ static int carry_over_metadata(const struct pl_table *current, struct pl_table *
 
 /* An index that cannot be read yet has nothing to lose, so with another function it starts again. */
 static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *old, struct pl_index *index,
-                             bool same_code, struct pl_buf *change)
+                             bool same_code, bool has_all_items, struct pl_buf *change)
 {
     bool is_alike = old != NULL && same_entries(old, index);
 
-    if (is_alike && same_function(old, index, same_code)) {
+    if (is_alike && same_function(old, index, same_code) &&
+        (has_all_items || !takes_more_nulls(old, index))) {
         index->id = old->id;
         index->state = old->state;
         index->rebuild_id = old->rebuild_id;
@@ -487,6 +497,8 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
                     struct pl_buf *change, struct pl_reason *why)
 {
     bool same_code = pl_catalog_code(catalog, current->id) == code_hash, same;
+    /* Only a restore renames a table. It has put the items after the indexes were made, so none was left out. */
+    bool ends_restore = !pl_bytes_equal(current->name, definition->name);
     struct pl_table *table;
     int rc;
 
@@ -503,7 +515,7 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     table->changed_ms = current->changed_ms;
     for (uint32_t i = 0; i < table->index_count; i++)
         carry_over_index(catalog, pl_table_index(current, table->indexes[i].name), &table->indexes[i],
-                         same_code, change);
+                         same_code, ends_restore, change);
     carry_over_expiry(catalog, current, table, change);
     carry_over_collections(catalog, current, table, change);
     carry_over_stream(catalog, current, table, now_ms, change);

@@ -55,7 +55,8 @@ static int copy_for_backup(const struct pl_table *table, struct pl_table **out)
     for (uint32_t i = 0; i < copy->index_count; i++) {
         struct pl_index index = copy->indexes[i];
 
-        index.id = 0;
+        index.id = index.rebuild_id = 0;
+        index.is_rebuilding = false;
         index.state = PL_INDEX_ACTIVE;
         if (index.projection != PL_PROJECT_FUNCTION)
             copy->indexes[kept++] = index;

@@ -28,5 +28,7 @@ add_library(pl_engine_execute STATIC
   region_read.c
   search_hit.c
   shared_lock.c
-  transact.c)
+  transact.c
+  trial.c
+  write_warnings.c)
 target_link_libraries(pl_engine_execute PUBLIC pl_engine_script pl_engine_records)

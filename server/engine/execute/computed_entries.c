@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/computed_entries.h"
 
+#include "engine/execute/item_mistakes.h"
 #include "engine/script/sentence.h"
 #include "model/json/json.h"
 
@@ -52,9 +53,22 @@ static int refuse_key(const struct pl_index *index, const struct pl_key_attribut
     return PL_ESCRIPT;
 }
 
-/* The entry's key becomes a view of `key`. */
-static int encode_key(const struct pl_index *index, struct pl_computed_entry *entry, bool is_listed,
-                      struct pl_buf *key, struct pl_reason *why)
+static bool is_copied(struct pl_bytes name, struct pl_item entry, struct pl_item item)
+{
+    struct pl_value in_entry, in_item;
+
+    return pl_item_find(entry, name, &in_entry) && pl_item_find(item, name, &in_item) &&
+           pl_value_equal(in_entry, in_item);
+}
+
+enum { OVERLONG = 1 };
+
+/*
+ * The entry's key becomes a view of `key`. `lister` is the item if the entry is one of a list, and otherwise NULL. OVERLONG: the
+ * function has computed a key that is too long. An attribute of the item is still refused, because it would cost all entries.
+ */
+static int encode_key(const struct pl_index *index, struct pl_computed_entry *entry,
+                      const struct pl_item *lister, struct pl_buf *key, struct pl_reason *why)
 {
     const struct pl_key_attribute *bad = NULL;
     enum pl_key_found found;
@@ -64,14 +78,16 @@ static int encode_key(const struct pl_index *index, struct pl_computed_entry *en
     entry->key = pl_buf_view(key);
     if (found == PL_KEY_WHOLE || found == PL_KEY_MISSING)
         return found == PL_KEY_WHOLE ? pl_buf_status(key) : PL_ENOTFOUND;
-    return refuse_key(index, bad, entry->item, is_listed, why);
+    if (found == PL_KEY_TOO_LONG && lister != NULL && !is_copied(bad->name, entry->item, *lister))
+        return OVERLONG;
+    return refuse_key(index, bad, entry->item, lister != NULL, why);
 }
 
 int pl_computed_entry_encode(const struct pl_index_work *work, const struct pl_index *index,
                              struct pl_computed_entry *entry, struct pl_reason *why)
 {
     struct pl_buf key = { 0 };
-    int rc = encode_key(index, entry, false, &key, why);
+    int rc = encode_key(index, entry, NULL, &key, why);
 
     if (rc == 0)
         rc = keep(work, &key, &entry->key);
@@ -130,7 +146,9 @@ struct job {
     struct pl_item result;
     struct attribute *keys; /* those of the item that are keys of the table or the index, in their order */
     uint32_t key_count;
-    uint64_t size_bytes; /* of the entries so far */
+    uint64_t size_bytes;     /* of the entries so far */
+    bool has_skipped;        /* a null or an overlong key */
+    struct pl_bytes keyless; /* the first result that lacks a key; NULL: none does */
     struct pl_buf result_bytes, entry_bytes, key_bytes;
 };
 
@@ -274,6 +292,20 @@ static struct pl_item add_keys(struct job *job, struct pl_bytes computed)
     return (struct pl_item){ pl_buf_view(&job->entry_bytes), size_bytes };
 }
 
+static int skip_overlong(struct job *job)
+{
+    const struct pl_index_work *work = job->work;
+    struct pl_reason text;
+
+    job->has_skipped = true;
+    if (work->warn == NULL)
+        return 0;
+    pl_reason_set(&text, 0, "index %.*s/%.*s: an entry is skipped, because its key is too long",
+                  NAME(work->table->name), NAME(job->index->name));
+    work->warn(work, job->index, *job->item, &text);
+    return 0;
+}
+
 /* Of entries with equal keys, the first stays. One that lacks a key is none. */
 static int add_entry(struct job *job, struct pl_bytes computed, struct pl_computed_entries *entries)
 {
@@ -282,7 +314,11 @@ static int add_entry(struct job *job, struct pl_bytes computed, struct pl_comput
     int rc = pl_buf_status(&job->entry_bytes);
 
     if (rc == 0)
-        rc = encode_key(job->index, &entry, entries->is_list, &job->key_bytes, job->why);
+        rc = encode_key(job->index, &entry, entries->is_list ? job->item : NULL, &job->key_bytes, job->why);
+    if (rc == OVERLONG)
+        return skip_overlong(job);
+    if (rc == PL_ENOTFOUND && job->keyless.data == NULL)
+        job->keyless = computed.len > 0 ? computed : pl_str("");
     if (rc != 0 || pl_computed_entries_find(entries, entry.key, &at))
         return rc == PL_ENOTFOUND ? 0 : rc;
     job->size_bytes += entry.item.size_bytes;
@@ -328,19 +364,61 @@ static int add_entries(struct job *job, struct pl_computed_entries *entries)
     return rc;
 }
 
-int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
-                           const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
+static void look_for_mistake(struct job *job, const struct pl_computed_entries *entries)
+{
+    const struct pl_index_work *work = job->work;
+    struct pl_reason text;
+
+    if (entries->count > 0)
+        pl_item_mistake_note_entry(job->index);
+    if (job->keyless.data != NULL &&
+        pl_item_mistake_in_entry(work->table, job->index, *job->item,
+                                 (struct pl_item){ .bytes = job->keyless }, entries->is_list, &text))
+        work->warn(work, job->index, *job->item, &text);
+}
+
+static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
+                   bool has_skipped, struct pl_computed_entries *out, struct pl_reason *why)
 {
     struct attribute keys[4 * PL_KEY_COMPONENTS_MAX];
-    struct job job = { .work = work, .index = index, .item = item, .why = why, .keys = keys };
+    struct job job = {
+        .work = work, .index = index, .item = item, .why = why, .keys = keys, .has_skipped = has_skipped
+    };
     int rc = get_result(&job);
 
     if (rc == 0 && job.kind != PL_PROJECTED_NOTHING)
         rc = add_entries(&job, out);
+    if (rc == 0 && job.has_skipped)
+        rc = pl_index_enable_skips(work, job.kind != PL_PROJECTED_NOTHING && out->count > 0, why);
+    if (rc == 0 && job.kind != PL_PROJECTED_NOTHING && work->warn != NULL)
+        look_for_mistake(&job, out);
     if (rc != 0 || job.kind == PL_PROJECTED_NOTHING)
         *out = (struct pl_computed_entries){ 0 };
     pl_buf_deinit(&job.result_bytes);
     pl_buf_deinit(&job.entry_bytes);
     pl_buf_deinit(&job.key_bytes);
     return rc;
+}
+
+/* A function that handles nulls keeps its results, because it gets the item without them only after a failure. */
+int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
+                           const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
+{
+    size_t results_len = work->results != NULL ? work->results->len : 0;
+    struct pl_item without_nulls = *item;
+    struct pl_buf bytes = { 0 };
+    int rc = compute(work, index, item, false, out, why), dropped;
+
+    if (rc != PL_ESCRIPT)
+        return rc;
+    dropped = pl_declared_types_drop_nulls(work->table->attributes, &bytes, &without_nulls);
+    if (dropped == 1) {
+        if (work->results != NULL)
+            work->results->len = results_len;
+        if (why != NULL)
+            why->text[0] = '\0';
+        rc = compute(work, index, &without_nulls, true, out, why);
+    }
+    pl_buf_deinit(&bytes);
+    return dropped < 0 ? dropped : rc;
 }

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/evaluate.h"
 
-#include "base/deadline.h"
 #include "base/trusted_clock.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
-#include "engine/execute/item_mistakes.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_plan.h"
 #include "engine/execute/shared_lock.h"
+#include "engine/execute/write_warnings.h"
 #include "engine/records/change.h"
 #include "engine/records/collection.h"
 #include "engine/records/early_expiry.h"
@@ -492,35 +491,6 @@ static int update_collection(struct write *w)
     return rc == PL_COLLECTION_UNCOUNTED ? 0 : rc;
 }
 
-/* Once an hour for a table's or an index's `id`. */
-static void warn_of_item(struct pl_evaluator *e, uint32_t id, const char *event, const struct pl_reason *text)
-{
-    enum { PAUSE_MS = 60 * 60 * 1000 };
-    uint64_t *quiet_until_ns = &e->ttl_quiet_until_ns[id % (sizeof e->ttl_quiet_until_ns / sizeof(uint64_t))];
-
-    if (e->logger == NULL || pl_clock_monotonic_ns(&e->clock) < *quiet_until_ns)
-        return;
-    *quiet_until_ns = pl_clock_monotonic_ns(&e->clock) + PAUSE_MS * PL_MS_NS;
-    pl_log(e->logger, PL_LOG_WARN, event, "%s", text->text);
-}
-
-static void warn_of_wrong_ttl(struct write *w)
-{
-    struct pl_reason text;
-
-    if (w->has_new && pl_item_mistake_in_ttl(w->table, w->new, &w->evaluator->clock, &text))
-        warn_of_item(w->evaluator, w->table->id, "an item will not expire", &text);
-}
-
-static void warn_of_misspelt_keys(struct write *w)
-{
-    struct pl_reason text;
-
-    for (uint32_t i = 0; i < w->table->index_count; i++)
-        if (pl_item_mistake_in_index(w->table, &w->table->indexes[i], w->new, &text))
-            warn_of_item(w->evaluator, w->table->indexes[i].id, "an item is missing from an index", &text);
-}
-
 /* Nothing changes, but the reply shows the collection's size. */
 static int tell_collection(struct write *w)
 {
@@ -549,6 +519,8 @@ static int write_effects(struct write *w)
                                   .change = &e->change,
                                   .capacity = &w->used,
                                   .gate = e->gate,
+                                  .warn = e->logger != NULL ? pl_warn_of_entry : NULL,
+                                  .warn_state = e,
                                   .routes = e->routes,
                                   .partition = w->op->plan.partition,
                                   .results = e->intents,
@@ -575,14 +547,18 @@ static int write_effects(struct write *w)
         if (rc != 0)
             return rc;
         if (lacks_entry)
-            warn_of_misspelt_keys(w);
+            pl_warn_of_misspelt_keys(e, w->table, w->new);
     }
     if (w->table->expiry_id != 0) {
-        warn_of_wrong_ttl(w);
+        if (w->has_new)
+            pl_warn_of_wrong_ttl(e, w->table, w->new);
         rc = pl_expiry_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL);
         if (rc != 0)
             return rc;
     }
+    if (w->table->migration_count > 0 && w->has_new && !is_decided(w) &&
+        !pl_actor_is_migration(w->op->asked.actor))
+        pl_warn_of_old_shape(e, w->table, w->new);
     if (w->table->history.id != 0)
         write_history(w);
     if (w->table->global != NULL)

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "engine/execute/feature_gate.h"
+#include "engine/execute/item_mistakes.h"
 #include "engine/execute/lock.h"
 #include "engine/records/history_clock.h"
 #include "engine/records/outbox.h"
@@ -38,7 +39,6 @@ struct pl_evaluator {
     struct pl_fence *fence;                /* the node's; may be NULL */
     uint32_t kept_items;                   /* whose expiry arrived far too early; the owner resets it */
     const struct pl_logger *logger;        /* for likely mistakes in items; NULL: none are reported */
-    uint64_t ttl_quiet_until_ns[16];       /* of such reports, by the remainder of the table's id */
     struct pl_arena arena;                 /* emptied before each write */
     struct pl_buf new_bytes;               /* of the item an update or a script makes */
     struct pl_buf script_bytes;
@@ -46,6 +46,8 @@ struct pl_evaluator {
     struct pl_buf change;                                   /* the result; empty: nothing changes */
     struct pl_reason why;                                   /* of a refusal, on its way into the reply */
     struct pl_index_capacity used[PL_CAPACITY_INDEXES_MAX]; /* by the table's indexes */
+    uint64_t quiet_until_ns[251]; /* of the reports of likely mistakes, by their subject */
+    struct pl_old_shapes old_shapes;
 };
 
 void pl_evaluator_deinit(struct pl_evaluator *evaluator);

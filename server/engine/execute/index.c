@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/index.h"
 
+#include "base/feature.h"
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
@@ -42,7 +43,7 @@ static bool has_attributes(struct pl_item item, const struct pl_key_attribute *a
     struct pl_value value;
 
     for (uint32_t i = 0; i < count; i++)
-        if (!pl_item_find(item, attributes[i].name, &value))
+        if (!pl_item_find(item, attributes[i].name, &value) || value.type == PL_TYPE_NULL)
             return false;
     return true;
 }
@@ -184,7 +185,7 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
     if (is_computed(index))
         return first_computed(work, index, item, out, why);
     if (index->vector != NULL)
-        return pl_vector_entry_of(work, index, *item, out, why);
+        return pl_vector_entry_of(work, index, *item, false, out, why);
     rc = entry_item(work, index, item, &out->item, why);
     if (rc == 0)
         rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, why);
@@ -245,12 +246,14 @@ static int stored_entry(const struct pl_index_work *work, const struct pl_index 
                         const struct pl_item *item, struct pl_index_entry *out)
 {
     struct pl_reason unheard;
-    int rc = pl_index_entry_of(work, index, item, out, &unheard);
+    bool has_null = index->vector != NULL && pl_vector_has_null_filter(index, *item);
+    int rc = has_null ? pl_vector_entry_of(work, index, *item, true, out, &unheard)
+                      : pl_index_entry_of(work, index, item, out, &unheard);
 
     if (rc == PL_EINVALID)
         return PL_ENOTFOUND; /* written before the index existed, which could not take it when it was filled */
     /* While an index is being filled, an entry may still be missing: only what is stored counts. */
-    if (rc != 0 || index->state != PL_INDEX_BACKFILLING)
+    if (rc != 0 || (index->state != PL_INDEX_BACKFILLING && !has_null))
         return rc;
     rc = pl_index_is_queued(work, index, &out->place);
     if (rc != 0)
@@ -331,16 +334,38 @@ bool pl_index_leaves_out(const struct pl_index_work *work, int rc)
     return true;
 }
 
+int pl_index_enable_skips(const struct pl_index_work *work, bool has_entry, struct pl_reason *why)
+{
+    bool is_decided = work->is_fill || work->resolved != NULL || work->left_out != NULL;
+    int rc;
+
+    if (work->gate == NULL || (is_decided && !has_entry))
+        return 0; /* an older release leaves such an item out too */
+    rc = work->gate->enable(work->gate, PL_FEATURE_INDEX_SKIPS, why);
+    return rc != 0 && rc != PL_ENOMEM && work->resolved != NULL ? PL_EOVERLOAD : rc;
+}
+
+/* pl_index_entry_of() for an entry that will be stored. */
+static int new_entry(const struct pl_index_work *work, const struct pl_index *index,
+                     const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why)
+{
+    int has = pl_index_entry_of(work, index, item, out, why), rc = 0;
+
+    if ((has == PL_ENOTFOUND || (has == 0 && index->vector != NULL)) && pl_index_skips_null(index, *item))
+        rc = pl_index_enable_skips(work, has == 0, why);
+    return rc != 0 ? rc : has;
+}
+
 static int update_plain(const struct pl_index_work *work, const struct pl_index *index,
                         const struct pl_item *before, const struct pl_item *after,
                         struct pl_index_local_bytes *local, struct pl_reason *why)
 {
     struct pl_index_entry old, new;
-    int has = after == NULL ? PL_ENOTFOUND : pl_index_entry_of(work, index, after, &new, why), had, rc;
+    int has = after == NULL ? PL_ENOTFOUND : new_entry(work, index, after, &new, why), had, rc;
 
     if (has == PL_ENOTFOUND && after != NULL && work->lacks_entry != NULL)
         *work->lacks_entry = true;
-    if (has == PL_EINVALID && pl_index_leaves_out(work, has))
+    if ((has == PL_EINVALID || has == PL_EOVERLOAD) && pl_index_leaves_out(work, has))
         has = PL_ENOTFOUND;
     if (has == 0 && stays(work, index, before, after)) {
         old = new;
@@ -444,7 +469,7 @@ static int fill(const struct pl_index_work *work, const struct pl_index *index, 
 
     if (is_computed(index))
         return fill_computed(work, index, item, why);
-    rc = pl_index_entry_of(work, index, item, &entry, why);
+    rc = new_entry(work, index, item, &entry, why);
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
     rc = pl_index_is_queued(work, index, &entry.place);
@@ -460,6 +485,7 @@ int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index
     struct pl_index_work routed = *work;
 
     routed.queued = &queued;
+    routed.is_fill = true;
     return push_queued(&routed, false, fill(&routed, index, item, why), why);
 }
 
@@ -471,6 +497,7 @@ int pl_index_replace(const struct pl_index_work *work, const struct pl_index *in
     struct pl_index_work routed = *work;
 
     routed.queued = &queued;
+    routed.is_fill = true;
     return push_queued(&routed, false,
                        update_one(&routed, index, item, is_left_out ? NULL : item, &unused, why), why);
 }

@@ -31,12 +31,23 @@ bool pl_vector_entry_is_same(const struct pl_index *index, struct pl_item a, str
            agree_in(index->vector->attribute, a, b);
 }
 
+bool pl_vector_has_null_filter(const struct pl_index *index, struct pl_item item)
+{
+    struct pl_value value;
+
+    for (uint8_t i = 0; index->vector != NULL && i < index->vector->filter_count; i++)
+        if (pl_item_find(item, index->vector->filters[i].name, &value) && value.type == PL_TYPE_NULL)
+            return true;
+    return false;
+}
+
 /* Read the vector, and append the encoded tenant to `key`. PL_ENOTFOUND: the item is not in the index. */
-static int read_item(const struct pl_index *index, struct pl_item item, float *vector, struct pl_buf *key,
-                     struct pl_reason *why)
+static int read_item(const struct pl_index *index, struct pl_item item, bool is_indexed, float *vector,
+                     struct pl_buf *key, struct pl_reason *why)
 {
     const struct pl_key_attribute *bad = NULL;
-    int rc = pl_floats_from_item(index, item, vector, why);
+    int rc = is_indexed ? pl_floats_from_indexed(index, item, vector)
+                        : pl_floats_from_item(index, item, vector, why);
     enum pl_key_found found;
 
     if (rc == PL_EINVALID)
@@ -51,7 +62,7 @@ int pl_vector_entry_check(const struct pl_index *index, struct pl_item item, str
 {
     float vector[PL_VECTOR_DIMENSIONS_MAX];
     struct pl_buf tenant = { 0 };
-    int rc = read_item(index, item, vector, &tenant, why);
+    int rc = read_item(index, item, false, vector, &tenant, why);
 
     pl_buf_deinit(&tenant);
     return rc == PL_ENOTFOUND ? 0 : rc;
@@ -100,7 +111,7 @@ static int make_item(const struct pl_index_work *work, const struct pl_index *in
             pl_builder_name(&b, name);
             pl_builder_binary(&b, pl_bytes(code, pl_code_bytes(index->vector->dimensions)));
         } else if (pl_key_schema_has(&work->table->keys, name) ||
-                   pl_index_find_attribute(index, name) != NULL) {
+                   (value.type != PL_TYPE_NULL && pl_index_find_attribute(index, name) != NULL)) {
             pl_builder_name(&b, name);
             pl_builder_value(&b, value);
         }
@@ -114,11 +125,11 @@ static int make_item(const struct pl_index_work *work, const struct pl_index *in
 }
 
 int pl_vector_entry_of(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
-                       struct pl_index_entry *out, struct pl_reason *why)
+                       bool is_indexed, struct pl_index_entry *out, struct pl_reason *why)
 {
     float vector[PL_VECTOR_DIMENSIONS_MAX];
     struct pl_buf scratch = { 0 };
-    int rc = read_item(index, item, vector, &scratch, why);
+    int rc = read_item(index, item, is_indexed, vector, &scratch, why);
 
     if (rc == 0)
         rc = make_place(work, index, item, &scratch, &out->place);

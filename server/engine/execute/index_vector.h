@@ -13,9 +13,15 @@
  * share their first PL_KEY_PREFIX_BYTES, and are called a *range*.
  */
 
-/** As pl_index_entry_of(). */
+/** As pl_index_entry_of(). With `is_indexed`, the item is read as by pl_floats_from_indexed(). */
 int pl_vector_entry_of(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
-                       struct pl_index_entry *out, struct pl_reason *why);
+                       bool is_indexed, struct pl_index_entry *out, struct pl_reason *why);
+
+/**
+ * True if the index is a vector index, and one of its filters is null in the item. Only the store knows whether such an item has
+ * an entry. That depends on whether the filter was optional when the item was indexed, and on the release that did it.
+ */
+bool pl_vector_has_null_filter(const struct pl_index *index, struct pl_item item);
 
 /** True if two versions of an item agree in all that the entry is made from. */
 bool pl_vector_entry_is_same(const struct pl_index *index, struct pl_item a, struct pl_item b);

@@ -8,6 +8,7 @@
 #include "engine/execute/migration_record.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
+#include "engine/records/change.h"
 #include "model/json/json.h"
 #include "model/record.h"
 
@@ -116,6 +117,11 @@ static bool differ_in(const struct pl_key_attribute *attributes, uint32_t count,
     return false;
 }
 
+static bool is_own(const struct run *run)
+{
+    return pl_writer_owns(run->writer, pl_get_be16(run->place->key.data));
+}
+
 static bool has_changed_keys(const struct run *run, const struct pl_index *index)
 {
     const struct pl_key_schema *keys = &index->keys;
@@ -126,24 +132,65 @@ static bool has_changed_keys(const struct run *run, const struct pl_index *index
                                   .change = &run->writer->evaluator->change };
 
     if (index->projection == PL_PROJECT_FUNCTION)
-        return pl_computed_index_changes_keys(&work, index, run->old);
+        return is_own(run) && pl_computed_index_changes_keys(&work, index, run->old);
     if (index->vector != NULL)
         return !pl_vector_entry_is_same(index, run->old, run->put.reply.item);
     return differ_in(keys->partition, keys->partition_count, run->old, run->put.reply.item) ||
            differ_in(keys->sort, keys->sort_count, run->old, run->put.reply.item);
 }
 
-static void note_change(const struct run *run)
+static void note_changed_keys(const struct run *run, uint32_t position)
 {
     struct pl_table *table = (struct pl_table *)run->table; /* only its atomic members change */
+    const struct pl_index *index = &table->indexes[position];
 
-    for (uint32_t i = 0; i < table->index_count && run->trial == NULL; i++)
-        if (has_changed_keys(run, &table->indexes[i]))
-            atomic_fetch_or(&table->rekeyed_indexes, 1u << i);
+    if ((atomic_fetch_or(&table->rekeyed_indexes, 1u << position) >> position & 1) == 0 &&
+        index->state == PL_INDEX_ACTIVE)
+        pl_log(run->writer->evaluator->logger, PL_LOG_WARN, "a migration changes the keys of an index",
+               "index %.*s/%.*s, migration %.*s: from the start of the migration to its end, reads of the "
+               "index can miss items under their new keys",
+               NAME(table->name), NAME(index->name), NAME(run->name));
+}
+
+static void note_change(const struct run *run)
+{
+    for (uint32_t i = 0; i < run->table->index_count; i++)
+        if (has_changed_keys(run, &run->table->indexes[i]))
+            note_changed_keys(run, i);
     if (run->trial != NULL && run->trial->changed++ == 0) {
         pl_json_write_item(&run->trial->before, PL_JSON_PLAIN, run->old);
         pl_json_write_item(&run->trial->after, PL_JSON_PLAIN, run->put.reply.item);
     }
+}
+
+/* A write may keep a fault of the stored item, so nothing else notices a migration that fails to correct it. */
+static void warn_of_types(const struct run *run, struct pl_item item)
+{
+    const struct pl_table *table = run->table;
+    struct pl_reason text;
+
+    if (pl_declared_types_check_item(table->attributes, table->name, item, NULL, NULL) == 0)
+        return;
+    for (uint32_t i = 0; i < table->attributes.count; i++) {
+        struct pl_bytes name = table->attributes.all[i].name;
+
+        if (pl_name_filter_has(&table->mistyped_names, name) ||
+            !pl_item_mistake_in_type(table, i, item, &text))
+            continue;
+        (void)pl_name_filter_add(&table->mistyped_names, name);
+        pl_item_mistake_add_key(table, item, &text);
+        pl_log(run->writer->evaluator->logger, PL_LOG_WARN, "a migrated item does not fit its declared types",
+               "migration %.*s: %s: correct such items with another migration", NAME(run->name), text.text);
+    }
+}
+
+static int note_result(const struct run *run, struct pl_item item)
+{
+    if (run->trial != NULL)
+        return run->trial->visit(run->trial, run->old, item, is_own(run));
+    warn_of_types(run, item);
+    pl_old_shapes_note(&run->writer->evaluator->old_shapes, run->table, run->old, item);
+    return 0;
 }
 
 static int run_functions(struct run *run, uint32_t first)
@@ -159,13 +206,14 @@ static int run_functions(struct run *run, uint32_t first)
         rc = call_function(run);
     }
     if (rc != 0 || pl_bytes_equal(put->asked.item.bytes, run->old.bytes))
-        return rc;
+        return rc != 0 ? rc : note_result(run, run->old);
     rc = pl_evaluate(run->writer->evaluator, put, run->table, run->script);
     if (rc == PL_ESCRIPT || rc == PL_EINVALID || rc == PL_EREJECTED || rc == PL_ECOLLECTION)
         return reject(run, pl_reply_sentence(&put->reply));
-    if (rc == 0)
-        note_change(run);
-    return rc;
+    if (rc != 0)
+        return rc;
+    note_change(run);
+    return note_result(run, put->reply.item);
 }
 
 /* 0 if the key is not pending, or if it has no item: `run->is_pending` tells those apart. */
@@ -242,6 +290,9 @@ static bool is_complete(const struct sample *s)
 static int sample_item(struct sample *s, struct pl_place place)
 {
     struct pl_reason why;
+    struct run run = {
+        .writer = s->writer, .table = s->table, .place = &place, .why = &why, .trial = s->trial
+    };
     int rc;
 
     s->count++;
@@ -249,8 +300,9 @@ static int sample_item(struct sample *s, struct pl_place place)
         (void)pl_migrate_item(s->writer, s->table, &place, false, &why); /* the walk reports failures */
         return 0;
     }
-    rc = evaluate(&(struct run){
-        .writer = s->writer, .table = s->table, .place = &place, .why = &why, .trial = s->trial });
+    rc = evaluate(&run);
+    if (rc == 0 && !run.is_pending && pl_place_get(&place, s->writer->view, &run.old) == 0)
+        rc = note_result(&run, run.old);
     s->trial->tried += rc == 1 || rc == PL_EREJECTED;
     if (rc == PL_EREJECTED)
         s->trial->error = why;
@@ -262,10 +314,11 @@ static int sample_partition(struct sample *s, uint16_t partition)
 {
     struct pl_keyspace space = { PL_KIND_ITEM, s->table->id, s->writer->partition_count };
     struct pl_snapshot *snapshot = s->writer->view->snapshot;
-    struct pl_migration_cursor cursor;
+    struct pl_migration_cursor cursor = { 0 };
     struct pl_bytes key, record;
     struct pl_key first;
-    int rc = pl_migration_cursor_get(s->writer->view, pl_table_migration_id(s->table), partition, &cursor);
+    uint32_t id = pl_table_migration_id(s->table);
+    int rc = id == 0 ? 0 : pl_migration_cursor_get(s->writer->view, id, partition, &cursor);
 
     if (rc != 0 || cursor.is_done)
         return rc;
@@ -287,6 +340,48 @@ static int sample_partition(struct sample *s, uint16_t partition)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+/* The item of another group is evaluated as in a dry run: on an overlay that has it. */
+static int sample_overlaid(struct sample *s, struct pl_operation *put, struct pl_item item,
+                           struct pl_inflight *overlay)
+{
+    struct pl_evaluator *e = s->writer->evaluator;
+    struct pl_write_view under = e->view;
+    struct pl_effect effect;
+    int rc = pl_place_set(&put->plan.place, &under, &item, &e->scratch, &put->bytes);
+    struct pl_bytes change = pl_buf_view(&put->bytes);
+
+    if (rc == 0)
+        rc = pl_buf_status(&put->bytes);
+    while (rc == 0 && pl_change_take(&change, &effect) == 1)
+        rc = pl_inflight_set(overlay, 1, effect.key, effect.value, false);
+    if (rc != 0)
+        return rc;
+    e->view = (struct pl_write_view){ .inflight = overlay, .under = &under, .snapshot = under.snapshot };
+    rc = sample_item(s, put->plan.place);
+    e->view = under;
+    return rc;
+}
+
+static int sample_other(struct sample *s, struct pl_bytes bytes)
+{
+    struct pl_inflight *overlay;
+    struct pl_operation put;
+    struct pl_item item;
+    int rc = pl_inflight_new(0, &overlay);
+
+    if (rc != 0)
+        return rc;
+    pl_operation_init(&put, PL_OP_PUT);
+    rc = pl_item_check(bytes, &item);
+    if (rc == 0)
+        rc = pl_prepare_place(&put, s->table, item, s->writer->partition_count);
+    if (rc == 0 && !pl_writer_owns(s->writer, pl_get_be16(put.plan.place.key.data)))
+        rc = sample_overlaid(s, &put, item, overlay);
+    pl_operation_deinit(&put);
+    pl_inflight_free(overlay);
+    return rc == PL_ECORRUPT ? 0 : rc; /* the table was replaced since the item was read */
+}
+
 static int take_sample(struct pl_writer *writer, const struct pl_table *table,
                        struct pl_migration_trial *trial)
 {
@@ -296,6 +391,12 @@ static int take_sample(struct pl_writer *writer, const struct pl_table *table,
     for (uint32_t p = 0; p < writer->partition_count && rc == 0 && !is_complete(&s); p++)
         if (pl_writer_owns(writer, p))
             rc = sample_partition(&s, (uint16_t)p);
+    if (trial == NULL)
+        return rc;
+    for (struct pl_fields in = { .rest = trial->others };
+         rc == 0 && pl_fields_remain(&in) && !is_complete(&s);)
+        rc = sample_other(&s, pl_fields_take_sized(&in));
+    trial->is_exhausted = rc == 0 && !is_complete(&s);
     return rc;
 }
 
@@ -311,16 +412,20 @@ bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *ta
 int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial)
 {
     struct pl_feature_gate *gate = writer->evaluator->gate;
+    const struct pl_logger *logger = writer->evaluator->logger;
     struct pl_table *copy;
     int rc = pl_table_copy(table, &copy);
 
     if (rc != 0)
         return rc;
-    /* A trial must not draw sequence numbers, count items or enable a feature. */
+    /* A trial must not draw sequence numbers, count items, log or enable a feature. */
     copy->stream_id = copy->history.id = copy->collection_id = 0;
     writer->evaluator->gate = NULL;
+    writer->evaluator->logger = NULL;
     rc = take_sample(writer, copy, trial);
     writer->evaluator->gate = gate;
+    writer->evaluator->logger = logger;
+    trial->rekeyed_indexes = atomic_load(&copy->rekeyed_indexes);
     pl_table_unref(copy);
     return rc == PL_EREJECTED ? 0 : rc;
 }

@@ -61,16 +61,23 @@ int pl_migrate_for_transaction(struct pl_writer *writer, const struct pl_tables 
  */
 bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *table, uint32_t position);
 
-/** What the unfinished migrations do to some of this group's pending items. Begin with zeroes, and free the buffers. */
+/** What the unfinished migrations do to a sample of the table's items. Begin with zeroes, and free the buffers. */
 struct pl_migration_trial {
-    uint32_t tried, changed;
+    /** Items of any group, each as length u32 ▸ bytes, for when this group has too few. None may have passed the migrations. */
+    struct pl_bytes others;
+    /** Gets each item before and after the migrations, which are good during the call. A failure ends the trial. */
+    int (*visit)(struct pl_migration_trial *trial, struct pl_item old, struct pl_item new, bool is_own);
+
+    uint32_t tried, changed;     /* of the pending items */
+    uint32_t rekeyed_indexes;    /* as in a table */
+    bool is_exhausted;           /* the sample had room for more items */
     struct pl_buf before, after; /* JSON of the first item that changes */
     struct pl_reason error;      /* of the first item that fails, which ends the trial; empty: none has */
 };
 
 /**
- * Try up to 100 items, for up to 100 ms, and store nothing. `table` and `writer->script` need not be loaded yet.
- * Failures of the buffers show in pl_buf_status().
+ * Try up to 100 items, for up to 100 ms, and store nothing. `table` and `writer->script` need not be loaded yet, and the table
+ * need not have migrations. Failures of the buffers show in pl_buf_status().
  */
 int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial);
 

@@ -272,7 +272,8 @@ static int check_constant(struct pl_operation *op, struct pl_bytes name, const s
         const struct pl_index *index = &op->plan.table->indexes[i];
         const struct pl_key_attribute *key = pl_key_schema_find(&index->keys, name);
 
-        if (index->projection == PL_PROJECT_FUNCTION || index->vector != NULL || key == NULL)
+        if (index->projection == PL_PROJECT_FUNCTION || index->vector != NULL || key == NULL ||
+            (key->is_optional && value->type == PL_TYPE_NULL))
             continue;
         if (key->type != value->type)
             return pl_operation_refuse(

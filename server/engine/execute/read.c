@@ -2,6 +2,7 @@
 #include "engine/execute/read.h"
 
 #include "engine/execute/admission.h"
+#include "engine/execute/item_mistakes.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
 #include "engine/records/place.h"
@@ -66,6 +67,61 @@ static int read_one(struct pl_read_context *context, struct pl_operation *op)
     return 0;
 }
 
+/* ---- filters on computed entries -------------------------------------------------------------------- */
+
+/* Only the entries show which attributes a function returns, so such a filter cannot be refused beforehand. */
+static bool filters_computed(const struct pl_operation *op)
+{
+    return op->plan.filter != NULL && op->plan.index != NULL &&
+           op->plan.index->projection == PL_PROJECT_FUNCTION && !op->plan.walk.fetches_item;
+}
+
+/* True if the filter has an attribute that is still unknown after this entry. */
+static bool note_filtered(const struct pl_operation *op, struct pl_item entry)
+{
+    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
+    bool has_unknown = false;
+    struct pl_value unused;
+
+    for (uint32_t i = 0; i < paths.count; i++) {
+        struct pl_bytes name = paths.paths[i]->steps[0].name;
+
+        if (pl_name_filter_has(&op->plan.index->filtered_names, name))
+            continue;
+        if (pl_item_find(entry, name, &unused))
+            (void)pl_name_filter_add(&op->plan.index->filtered_names, name);
+        else
+            has_unknown = true;
+    }
+    return has_unknown;
+}
+
+/* Warns once of each name that no entry has had so far. A direct run has no log, so it leaves that read to a worker. */
+static int warn_of_filter(const struct pl_read_context *context, const struct pl_operation *op)
+{
+    const struct pl_index *index = op->plan.index;
+    struct pl_path_list paths;
+
+    if (op->reply.scanned == 0)
+        return 0;
+    paths = pl_condition_paths(op->plan.filter);
+    for (uint32_t i = 0; i < paths.count; i++) {
+        struct pl_bytes name = paths.paths[i]->steps[0].name;
+
+        if (pl_name_filter_has(&index->filtered_names, name))
+            continue;
+        if (context->overlay != NULL)
+            return PL_EOVERLOAD;
+        if (pl_name_filter_add(&index->filtered_names, name))
+            pl_log(context->logger, PL_LOG_WARN, "a filter names an attribute that an index lacks",
+                   "index %.*s/%.*s: no entry that was read has %.*s, and a filter does not see the items: "
+                   "check that project returns it",
+                   (int)op->plan.table->name.len, op->plan.table->name.data, (int)index->name.len,
+                   index->name.data, (int)pl_bytes_shortened(name, PL_KEY_ATTRIBUTE_NAME_MAX).len, name.data);
+    }
+    return 0;
+}
+
 /* ---- one row of a walk ------------------------------------------------------------------------------ */
 
 /* A walk in progress. */
@@ -81,6 +137,7 @@ struct walk {
     uint64_t filter_cost; /* since the last look at the clock */
     uint64_t deadline_ns; /* 0: there was no such look */
     bool full;            /* the page is */
+    bool doubts_filter;   /* see note_filtered() */
 };
 
 enum { GO_ON = 0, STOP = 1 };
@@ -199,6 +256,8 @@ static int visit(struct walk *walk, struct pl_item entry)
         walk->fetched_halves += pl_capacity_read(item.size_bytes, op->asked.consistent);
     }
     op->reply.scanned++;
+    if (walk->doubts_filter)
+        walk->doubts_filter = note_filtered(op, entry);
     walk->size_bytes += entry.size_bytes;
     walk->page_bytes += walk->plan->fetches_item ? item.size_bytes : entry.size_bytes;
     if (op->plan.filter == NULL ||
@@ -691,12 +750,15 @@ static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
     int rc;
 
     walk.space = pl_read_keyspace(op, context->partition_count);
+    walk.doubts_filter = filters_computed(op);
     walk.page_bytes = op->asked.walk.page_bytes;
     if (op->name == PL_OP_SCAN)
         rc = scan(&walk);
     else
         rc = op->plan.read_set == NULL ? query(&walk, NULL) : query_in_transaction(&walk);
     op->reply.page_bytes = (uint32_t)walk.page_bytes;
+    if (rc == 0 && walk.doubts_filter)
+        rc = warn_of_filter(context, op);
     return rc != 0 ? rc : charge(&walk);
 }
 

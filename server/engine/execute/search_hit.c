@@ -17,8 +17,8 @@ bool pl_search_hit_score(const struct pl_operation *op, const struct pl_probe *p
 {
     float vector[PL_VECTOR_DIMENSIONS_MAX];
 
-    if ((op->plan.filter != NULL && !pl_condition_test(op->plan.filter, &hit->item)) ||
-        pl_floats_from_item(op->plan.index, hit->item, vector, NULL) != 0)
+    if ((op->plan.filter != NULL && !pl_condition_test_without_nulls(op->plan.filter, &hit->item)) ||
+        pl_floats_from_indexed(op->plan.index, hit->item, vector) != 0)
         return false;
     hit->score = pl_probe_score(probe, vector);
     hit->rank = probe->distance == PL_DISTANCE_DOT_PRODUCT ? -hit->score : hit->score;

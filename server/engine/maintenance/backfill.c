@@ -161,11 +161,14 @@ static void tell_left_out(const struct pl_backfill *job, const struct pl_table *
                (unsigned long long)job->walk.done, (int)table->name.len, table->name.data);
 }
 
-/* A rebuild ends with the entries that a new index would have, so an item that is left out loses its old entry. */
+/*
+ * A rebuild ends with the entries that a new index would have, so an item that is left out loses its old entry. That of a vector
+ * index only adds entries.
+ */
 static int fill_index(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
                       struct pl_item item)
 {
-    bool is_rebuild = index->state == PL_INDEX_ACTIVE, is_left_out;
+    bool is_rebuild = index->state == PL_INDEX_ACTIVE && index->vector == NULL, is_left_out;
     struct pl_reason why;
     int rc;
 
@@ -234,15 +237,34 @@ static int fill_version(const struct pl_index_work *work, struct pl_evaluator *e
     return pl_version_replace(&versions, NULL, &stored, 0, work->scratch, work->change);
 }
 
+static void warn_once(struct pl_backfill *job, const struct pl_reason *text)
+{
+    if (!job->has_warned)
+        pl_log(job->options.logger, PL_LOG_WARN, "an item is missing from an index", "%s", text->text);
+    job->has_warned = true;
+}
+
+static void warn_of_entry(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
+                          const struct pl_reason *text)
+{
+    struct pl_reason keyed = *text;
+
+    (void)index;
+    pl_item_mistake_add_key(work->table, item, &keyed);
+    warn_once(work->warn_state, &keyed);
+}
+
 /* Here and below: `index` is NULL when expiries or versions are filled. */
-static void warn_of_item(const struct pl_backfill *job, const struct pl_writer *writer,
+static void warn_of_item(struct pl_backfill *job, const struct pl_writer *writer,
                          const struct pl_table *table, const struct pl_index *index, struct pl_item item)
 {
     struct pl_reason text;
 
-    if (index != NULL && pl_item_mistake_in_index(table, index, item, &text))
-        pl_log(job->options.logger, PL_LOG_WARN, "an item is missing from an index", "%s", text.text);
-    if (job->fill_id == table->expiry_id && pl_item_mistake_in_ttl(table, item, writer->clock, &text))
+    if (index != NULL && !job->has_warned && pl_item_mistake_in_index(table, index, item, &text))
+        warn_once(job, &text);
+    /* A mistake in the definition of the ttl shows in the first item. */
+    if (job->fill_id == table->expiry_id && job->walk.done == 0 &&
+        pl_item_mistake_in_ttl(table, item, writer->clock, &text))
         pl_log(job->options.logger, PL_LOG_WARN, "an item will not expire", "%s", text.text);
 }
 
@@ -255,8 +277,7 @@ static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct 
 
     while (rc == 0 && pl_record_next(&cursor, &entry)) {
         pl_buf_clear(work->change);
-        if (job->walk.done == 0) /* a mistake in the definition shows in the first item */
-            warn_of_item(job, writer, work->table, index, entry.item);
+        warn_of_item(job, writer, work->table, index, entry.item);
         if (job->fill_id == work->table->versions_id)
             rc = fill_version(work, writer->evaluator, entry.item);
         else
@@ -345,6 +366,8 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
                                   .change = &change,
                                   .capacity = &capacity,
                                   .gate = writer->evaluator->gate,
+                                  .warn = warn_of_entry,
+                                  .warn_state = job,
                                   .routes = writer->evaluator->routes,
                                   .partition = (uint16_t)job->walk.partition };
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);

@@ -31,6 +31,7 @@ struct pl_backfill_options {
 struct pl_backfill {
     struct pl_backfill_options options;
     uint32_t fill_id; /* pl_index_fill_id(), or the id of the expiries, versions or restore */
+    bool has_warned;  /* of an entry that the index does not get */
     bool is_restore;
     uint32_t index_id;                   /* 0: no index is filled, or no step has run */
     struct pl_walk walk;                 /* over the table's items */

@@ -131,11 +131,15 @@ static int store_without_item(struct step *s, bool is_done, const char *error)
 
 static int stop(struct step *s)
 {
+    struct pl_table *table = (struct pl_table *)s->table; /* only its atomic members change */
+    bool is_stored = pl_bytes_equal(s->cursor.error, pl_str(s->why.text));
     int rc;
 
-    if (pl_bytes_equal(s->cursor.error, pl_str(s->why.text)))
+    /* After a start or a reload, an old error is logged again, because those calls succeed. */
+    if (!atomic_exchange(&table->has_logged_stop, true) || !is_stored)
+        pl_log(s->logger, PL_LOG_ERROR, "a migration has stopped", "%s", s->why.text);
+    if (is_stored)
         return PL_EREJECTED;
-    pl_log(s->logger, PL_LOG_ERROR, "a migration has stopped", "%s", s->why.text);
     rc = store_without_item(s, false, s->why.text);
     return rc != 0 ? rc : PL_EREJECTED;
 }

@@ -39,20 +39,19 @@ int pl_shard_migrate_for(struct pl_shard *shard, struct pl_operation *op, const 
     return pl_migrate_for_transaction(&writer, writer.catalog->tables, op, parts, count, reads);
 }
 
-int pl_shard_try_migrations(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table,
-                            struct pl_migration_trial *trial)
+int pl_shard_run_trial(struct pl_shard *shard, struct pl_script *script, struct pl_trial *trial)
 {
-    struct pl_writer writer = pl_shard_writer(shard);
     int rc;
 
     if (!pl_shard_leads(shard) || (shard->crosses_groups && !pl_shard_has_loaded(shard)))
-        return 0;
-    writer.script = script;
+        return 1;
     rc = pl_shard_renew_view(shard);
     if (rc == 0)
-        rc = pl_migrate_try(&writer, table, trial);
+        rc = pl_trial_run(trial, pl_shard_writer(shard), script);
     pl_shard_drop_view(shard);
-    return rc;
+    return rc != 0
+               ? rc
+               : shard->is_spread && trial->migration.is_exhausted && trial->migration.others.data == NULL;
 }
 
 /* ---- the meta group ----------------------------------------------------------------------------------- */

@@ -2,7 +2,7 @@
 #ifndef PL_ENGINE_SHARD_MIGRATIONS_H
 #define PL_ENGINE_SHARD_MIGRATIONS_H
 
-#include "engine/execute/migrate.h"
+#include "engine/execute/trial.h"
 #include "engine/shard/shard.h"
 
 /**
@@ -31,8 +31,10 @@ void pl_shard_take_migration_report(struct pl_shard *shard, struct pl_bytes body
 int pl_shard_migrate_for(struct pl_shard *shard, struct pl_operation *op, const struct pl_operation *parts,
                          uint32_t count, struct pl_bytes reads);
 
-/** pl_migrate_try() for a table of pl_shard_preview_load(), between two turns. A shard that does not lead tries nothing. */
-int pl_shard_try_migrations(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table,
-                            struct pl_migration_trial *trial);
+/**
+ * pl_trial_run() for a table of pl_shard_preview_load(), between two turns. Returns 1 if the sample is small although the table
+ * may have more items: other groups have them, or this shard does not lead and has tried nothing.
+ */
+int pl_shard_run_trial(struct pl_shard *shard, struct pl_script *script, struct pl_trial *trial);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "engine/execute/computed_index.h"
 #include "engine/execute/expiry.h"
+#include "engine/execute/index_vector.h"
 #include "engine/records/collection.h"
 #include "engine/records/token.h"
 #include "model/record.h"
@@ -171,7 +172,8 @@ static int check_entries(struct walk *walk, const struct pl_index *index, const 
         rc = check_entry(walk, index, &entry, NULL);
     if (rc != PL_ENOTFOUND)
         return rc;
-    index_fault(walk, index, "an item has no entry");
+    if (!pl_vector_has_null_filter(index, *item))
+        index_fault(walk, index, "an item has no entry");
     return 0;
 }
 

@@ -81,6 +81,7 @@ struct subject {
     const struct pl_item *item; /* NULL: there is none */
     const uint32_t *marks;      /* offsets of attributes in the item's bytes */
     uint32_t mark_count;
+    bool null_is_absent;
 };
 
 static uint32_t set_marks(struct pl_bytes attributes, uint32_t marks[MARKS_MAX])
@@ -299,9 +300,9 @@ static bool call(const struct pl_expr_node *node, const struct subject *subject)
 
     switch (node->function) {
     case PL_EXPR_FUNCTION_ATTRIBUTE_EXISTS:
-        return found;
+        return found && !(subject->null_is_absent && first.value.type == PL_TYPE_NULL);
     case PL_EXPR_FUNCTION_ATTRIBUTE_NOT_EXISTS:
-        return !found;
+        return !found || (subject->null_is_absent && first.value.type == PL_TYPE_NULL);
     case PL_EXPR_FUNCTION_ATTRIBUTE_TYPE:
         return found && first.value.type == node->wanted;
     case PL_EXPR_FUNCTION_BEGINS_WITH:
@@ -346,4 +347,9 @@ bool pl_condition_test(const struct pl_condition *condition, const struct pl_ite
     if (item != NULL && (uint64_t)condition->paths.count * item->bytes.len >= MARKED_COST_MIN)
         return test_with_marks(condition->root, item);
     return test(condition->root, &(struct subject){ .item = item });
+}
+
+bool pl_condition_test_without_nulls(const struct pl_condition *condition, const struct pl_item *item)
+{
+    return test(condition->root, &(struct subject){ .item = item, .null_is_absent = true });
 }

@@ -88,6 +88,9 @@ int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, st
  */
 bool pl_condition_test(const struct pl_condition *condition, const struct pl_item *item);
 
+/** The same, but a null counts as absent for attribute_exists and attribute_not_exists, as in the entries of a vector index. */
+bool pl_condition_test_without_nulls(const struct pl_condition *condition, const struct pl_item *item);
+
 struct pl_path_list pl_condition_paths(const struct pl_condition *condition);
 
 enum pl_range_kind {

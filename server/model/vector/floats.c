@@ -91,13 +91,19 @@ static int read_vector(const struct pl_index *index, struct pl_value list, float
                          NAME(index->name));
 }
 
+static bool find(struct pl_item item, struct pl_bytes name, bool skips_null, struct pl_value *out)
+{
+    return pl_item_find(item, name, out) && !(skips_null && out->type == PL_TYPE_NULL);
+}
+
 static int check_types(const struct pl_index *index, const struct pl_key_attribute *attributes, uint8_t count,
-                       struct pl_item item, struct pl_reason *why)
+                       struct pl_item item, bool skips_nulls, struct pl_reason *why)
 {
     struct pl_value value;
 
     for (uint8_t i = 0; i < count; i++)
-        if (pl_item_find(item, attributes[i].name, &value) && value.type != attributes[i].type)
+        if (find(item, attributes[i].name, skips_nulls || attributes[i].is_optional, &value) &&
+            value.type != attributes[i].type)
             return pl_reason_set(why, PL_EINVALID,
                                  INVALID
                                  "Attribute '%.*s' type mismatch. Expected: %s, Actual: %s. IndexName: %.*s",
@@ -106,18 +112,30 @@ static int check_types(const struct pl_index *index, const struct pl_key_attribu
     return 0;
 }
 
-int pl_floats_from_item(const struct pl_index *index, struct pl_item item, float *out, struct pl_reason *why)
+static int read_item(const struct pl_index *index, struct pl_item item, bool is_indexed, float *out,
+                     struct pl_reason *why)
 {
     const struct pl_key_schema *keys = &index->keys;
+    const struct pl_vector_index *vector = index->vector;
     struct pl_value value;
-    int rc = check_types(index, keys->partition, keys->partition_count, item, why);
+    int rc = check_types(index, keys->partition, keys->partition_count, item, false, why);
 
     if (rc == 0)
-        rc = check_types(index, index->vector->filters, index->vector->filter_count, item, why);
+        rc = check_types(index, vector->filters, vector->filter_count, item, is_indexed, why);
     if (rc == 0)
-        rc = pl_item_find(item, index->vector->attribute, &value) ? read_vector(index, value, out, why)
-                                                                  : PL_ENOTFOUND;
-    if (rc == 0 && keys->partition_count > 0 && !pl_item_find(item, keys->partition[0].name, &value))
+        rc = find(item, vector->attribute, vector->is_optional, &value) ? read_vector(index, value, out, why)
+                                                                        : PL_ENOTFOUND;
+    if (rc == 0 && keys->partition_count > 0 && !find(item, keys->partition[0].name, true, &value))
         return PL_ENOTFOUND;
     return rc;
+}
+
+int pl_floats_from_item(const struct pl_index *index, struct pl_item item, float *out, struct pl_reason *why)
+{
+    return read_item(index, item, false, out, why);
+}
+
+int pl_floats_from_indexed(const struct pl_index *index, struct pl_item item, float *out)
+{
+    return read_item(index, item, true, out, NULL);
 }

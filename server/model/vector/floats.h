@@ -19,4 +19,7 @@ uint32_t pl_floats_from_list(struct pl_bytes payload, uint32_t count_max, float 
  */
 int pl_floats_from_item(const struct pl_index *index, struct pl_item item, float *out, struct pl_reason *why);
 
+/** The same for an item that may be in the index already. Any filter may be null, because it may have been optional then. */
+int pl_floats_from_indexed(const struct pl_index *index, struct pl_item item, float *out);
+
 #endif

@@ -794,7 +794,8 @@ int pl_perilune_check_reload(struct pl_perilune *db, struct pl_buf *report, stru
 
     end_snapshot(db);
     db->answered = false;
-    rc = outcome_of_reload(db, pl_node_check_reload(db->attachment, pl_bytes(NULL, 0), take_answer, db), why);
+    rc = outcome_of_reload(
+        db, pl_node_check_reload(db->attachment, pl_bytes(NULL, 0), pl_bytes(NULL, 0), take_answer, db), why);
     return rc != 0 ? rc : append_report(db, report);
 }
 

@@ -179,7 +179,8 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
     struct pl_router_options options = { .partition_count = source->partition_count,
                                          .shard_count = 1,
                                          .clock = source->clock,
-                                         .hot_keys = source->hot_keys };
+                                         .hot_keys = source->hot_keys,
+                                         .logger = source->logger };
     int rc;
 
     if (attachment == NULL)

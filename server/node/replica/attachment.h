@@ -30,6 +30,7 @@ struct pl_attachment_source {
     struct pl_search_pool *search_pool;
     uint32_t partition_count;
     struct pl_clock clock;
+    const struct pl_logger *logger;
     bool threads; /* false: the caller's thread does everything */
     /** RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: `op` comes back through pl_attachment_return(). */
     void (*dead_letters)(struct pl_replica *replica, struct pl_operation *op);

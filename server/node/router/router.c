@@ -40,6 +40,7 @@ int pl_router_new(const struct pl_router_options *options, struct pl_router **ou
     router->options = *options;
     router->read_context.partition_count = options->partition_count;
     router->read_context.clock = options->clock;
+    router->read_context.logger = options->logger;
     router->hot_keys = pl_hot_keys_new(options->hot_keys, &options->clock);
     if (router->hot_keys == NULL) {
         free(router);
@@ -355,6 +356,7 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
     struct pl_table *table = pl_tables_find_described(pl_router_tables(router), op->asked.table_name);
+    struct pl_span span = pl_run_span(&op->asked.run, router->options.partition_count);
     struct pl_description description = { .table = table,
                                           .now_ms = pl_clock_wall_ms(&router->options.clock),
                                           .filled = callbacks->filled,
@@ -370,10 +372,13 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
     rc = measure(router, op, table);
     description.sizes = op->reply.keyspace_sizes;
     if (pl_table_migration_id(table) != 0 && take_snapshot(router) == 0)
-        description.migration_error =
-            pl_migration_find_error(router->read_context.snapshot, pl_table_migration_id(table), 0,
-                                    (uint16_t)(router->options.partition_count - 1));
+        description.migration_error = pl_migration_find_error(
+            router->read_context.snapshot, pl_table_migration_id(table), span.first, span.last);
     description.lacks_space = table->origin.fill_id != 0 && !pl_state_has_spare_room(router->replica.state);
+    if (rc == 0 && op->asked.run.epochs.len > 0 && !op->asked.wants_metrics) {
+        pl_buf_append_bytes(&op->bytes, description.migration_error); /* for the node that adds up the runs */
+        return pl_buf_status(&op->bytes);
+    }
     if (rc != 0 || op->asked.run.epochs.len > 0 || op->asked.walk.select == PL_SELECT_COUNT)
         return rc; /* only the sizes are wanted */
     return pl_describe_table(&description, &op->bytes);

@@ -28,6 +28,7 @@
  * protocol, HTTP and the embedded engine all use it.
  */
 struct pl_router;
+struct pl_logger;
 struct pl_ownership;
 
 /** What a router needs from its node. All functions are called on the router's own thread. */
@@ -62,6 +63,7 @@ struct pl_router_options {
     struct pl_clock clock;
     struct pl_hot_keys_set *hot_keys; /* outlives the router, which adds its operations */
     struct pl_router_callbacks callbacks;
+    const struct pl_logger *logger; /* may be NULL */
 };
 
 /** What a router reads from a replica on its node. */

@@ -76,6 +76,16 @@ describe("a single server #long", function()
     at:expect(code, "$PL_PREVIOUS check data", sentence)
   end)
 
+  it("can go back with optional keys until an index has skipped a null", function()
+    at:ask 'CREATE Docs {"partition_key":"Id:S","attributes":{"A":"S?"},"indexes":{"ByA":{"partition_key":"A:S"}}}'
+    at:ask 'PUT Docs {"Id":"a"}'
+    at:expect(release.is_before(PREVIOUS, "0.2.0") and 1 or 0, "perilune backup $AT one && $PL_PREVIOUS check one")
+    at:ask 'PUT Docs {"Id":"b","A":null}'
+    at:run("cat data/format", "index-skips")
+    at:kill()
+    at:expect(release.version_of(PREVIOUS) < "0.3" and 1 or 0, "$PL_PREVIOUS check data")
+  end)
+
   it("can go back during the rebuild of an index", function()
     local folder, running = server.new_folder(), nil
     local function start(program)

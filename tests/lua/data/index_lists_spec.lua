@@ -50,10 +50,21 @@ describe("a list of index entries", function()
     local BAD = "indexes.ByTag.project: Tag must be a non-empty S within the key limits"
     local function refusal(entries) return (select(2, put { Rank = "r", Entries = entries }):match "indexes.*") end
     open "return post.Entries"
-    for tag, shown in pairs { [7] = "7", [""] = '""', [("é"):rep(2000)] = '"' .. ("é"):rep(29) .. "..." } do
+    for tag, shown in pairs { [7] = "7", [""] = '""' } do
       assert.are.equal(BAD .. ", but one entry has " .. shown, refusal { { Tag = "t" }, { Tag = tag } })
     end
     assert.are.equal(BAD, refusal { Tag = 7 })
+  end)
+
+  it("skips an entry with an overlong key, unless that is the item's own attribute", function()
+    local long = ("é"):rep(2000)
+    open "return post.Entries"
+    assert(put { Rank = "r", Entries = { { Tag = long }, { Tag = "t" }, { Tag = "u", Rank = long } } })
+    assert.are.equal(1, count())
+    assert.matches("feature index%-skips", markdown.read(path .. "/format"))
+    assert.matches('but one entry has "' .. ("é"):rep(29) .. "...",
+      select(2, put { Rank = long, Entries = { { Tag = "t" } } }), 1, true)
+    assert.matches("within the key limits", select(2, put { Rank = "r", Entries = { Tag = long } }))
   end)
 
   it("is no entry if it is empty, unlike {}, and only then needs no feature", function()

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/write_warnings.h"
+
+#include "base/deadline.h"
+
+/* Once an hour for each event and a table's or an index's `id`. */
+static void warn_of_item(struct pl_evaluator *e, uint32_t id, const char *event, const struct pl_reason *text)
+{
+    enum { PAUSE_MS = 60 * 60 * 1000 };
+    uint64_t *quiet_until_ns =
+        &e->quiet_until_ns[(id + pl_key_hash(pl_str(event))) % (sizeof e->quiet_until_ns / sizeof(uint64_t))];
+
+    if (e->logger == NULL || pl_clock_monotonic_ns(&e->clock) < *quiet_until_ns)
+        return;
+    *quiet_until_ns = pl_clock_monotonic_ns(&e->clock) + PAUSE_MS * PL_MS_NS;
+    pl_log(e->logger, PL_LOG_WARN, event, "%s", text->text);
+}
+
+void pl_warn_of_wrong_ttl(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item)
+{
+    struct pl_reason text;
+
+    if (pl_item_mistake_in_ttl(table, item, &e->clock, &text))
+        warn_of_item(e, table->id, "an item will not expire", &text);
+}
+
+void pl_warn_of_old_shape(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item)
+{
+    struct pl_reason text;
+
+    if (pl_item_mistake_in_shape(&e->old_shapes, table, item, &text))
+        warn_of_item(e, table->id, "an item was written in an old shape", &text);
+}
+
+void pl_warn_of_misspelt_keys(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item)
+{
+    struct pl_reason text;
+
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (pl_item_mistake_in_index(table, &table->indexes[i], item, &text))
+            warn_of_item(e, table->indexes[i].id, "an item is missing from an index", &text);
+}
+
+void pl_warn_of_entry(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
+                      const struct pl_reason *text)
+{
+    struct pl_reason keyed = *text;
+
+    pl_item_mistake_add_key(work->table, item, &keyed);
+    warn_of_item(work->warn_state, index->id, "an item is missing from an index", &keyed);
+}
