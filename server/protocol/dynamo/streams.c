@@ -584,8 +584,11 @@ static int records_failed(struct pl_dynamo_request *request)
 static int describe_failed(struct pl_dynamo_request *request)
 {
     const struct shards *shards = request->state;
+    int rc = request->op.reply.rc;
+    bool is_unavailable = rc == PL_ECLOSED || rc == PL_ENOTLEADER || rc == PL_EMOVED || rc == PL_EUNSURE ||
+                          rc == PL_EREGION || rc == PL_EOVERLOAD || rc == PL_ECORRUPT;
 
-    return shards->are_closed ? records_failed(request) : finish_describe(request);
+    return is_unavailable && !shards->are_closed ? finish_describe(request) : records_failed(request);
 }
 
 /* Only the steps of a search can meet trimmed records. */

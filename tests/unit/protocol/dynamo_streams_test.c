@@ -85,6 +85,28 @@ static void streams_are_listed_and_described(void)
     world_end(&w);
 }
 
+static void an_open_stream_is_described_while_a_partition_is_unavailable(void)
+{
+    struct pl_dynamo_context context;
+    char body[1024];
+
+    start();
+    context = world_context(&w);
+    snprintf(body, sizeof body, "{\"StreamArn\":\"%s\"}", arn);
+    pl_dynamo_request_reset(&w.request);
+    CHECK(pl_dynamo_read(&w.request, pl_str(STREAMS "DescribeStream"), pl_str(body), &context) ==
+          PL_DYNAMO_RUN);
+    w.request.op.reply.position = 41;
+    CHECK(pl_dynamo_advance(&w.request, &context) == PL_DYNAMO_RUN);
+    w.request.op.reply.rc = PL_ECLOSED;
+    CHECK(pl_dynamo_advance(&w.request, &context) == PL_DYNAMO_ANSWERED && w.request.status == 200);
+    snprintf(w.text, sizeof w.text, "%.*s", (int)w.request.body.len, w.request.body.data);
+    CHECK(strstr(w.text, "\"100000000000000000042\"") != NULL &&
+          strstr(w.text, "\"100000000000000000001\"") != NULL);
+    pl_router_release_snapshot(pl_attachment_router(w.attachment));
+    world_end(&w);
+}
+
 static void each_change_has_its_record(void)
 {
     struct pl_buf all = { 0 };
@@ -275,6 +297,7 @@ static void names_are_read_back(void)
 int main(void)
 {
     RUN(streams_are_listed_and_described);
+    RUN(an_open_stream_is_described_while_a_partition_is_unavailable);
     RUN(each_change_has_its_record);
     RUN(a_closed_stream_is_listed_and_read_to_its_end);
     RUN(what_is_wrong_with_a_stream_is_said);
