@@ -149,7 +149,7 @@ export class Operator {
     const said = await attempt(this.clients.command(at, "ring", "wait", "--json", "--nodes", names.length, "--timeout", 300));
     expect("progress", !(said instanceof Failure), `${said}`);
     const ring = JSON.parse(said), owned = ring.groups.flatMap(({ partitions }) => partitions);
-    expect("ring wait", `${ring.nodes.toSorted()}` === `${names}` && !ring.moves?.length && new Set(owned).size === PARTITIONS &&
+    expect("ring wait", `${[...ring.nodes].sort()}` === `${names}` && !ring.moves?.length && new Set(owned).size === PARTITIONS &&
       ring.groups.every(({ followers }) => followers.length >= 2), `ring wait at ${at.name} succeeds with ${said}`);
     this.counts["ring wait"]++;
     return at;
