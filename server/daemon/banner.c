@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/banner.h"
 
+#include "daemon/http/console.h"
+
 static void print_table(const struct pl_table *table, FILE *out)
 {
     const char *separator = " (";
@@ -158,7 +160,7 @@ static void print_console(const struct pl_banner *banner, FILE *out)
         snprintf(address, sizeof address, "[::1]:%u", banner->http->port);
     if (banner->has_console)
         fprintf(out, "  console        %s://%s/console/\n", banner->has_tls ? "https" : "http", address);
-    else if (banner->config->http.console == PL_CONSOLE_AUTO)
+    else if (banner->config->http.console == PL_CONSOLE_AUTO && pl_console_is_built())
         fputs("  console        off, because other machines can connect without a key: see --console\n", out);
 }
 
