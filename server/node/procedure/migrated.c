@@ -199,7 +199,7 @@ static int run_query(struct pl_executor *executor, struct pl_operation *query)
 
 /* ---- indexes ------------------------------------------------------------------------------------------ */
 
-static int walk_collection(struct pl_page *page, struct pl_value partition_key)
+static int walk_collection(struct pl_result_page *page, struct pl_value partition_key)
 {
     struct pl_operation *query = page->request;
     struct pl_expr_placeholder name = { .name = pl_str("#p"),
@@ -226,7 +226,7 @@ static int walk_collection(struct pl_page *page, struct pl_value partition_key)
 }
 
 /* Any item of the partition key may enter the range of a local index. New items are never pending, so one walk is enough. */
-static int migrate_collection(struct pl_page *page)
+static int migrate_collection(struct pl_result_page *page)
 {
     const struct pl_plan *plan = &page->parsed.plan;
     uint64_t hash = pl_key_hash(plan->pk) + pl_table_migration_id(plan->table);
@@ -238,7 +238,7 @@ static int migrate_collection(struct pl_page *page)
         return 0;
     rc = pl_key_condition_fit(plan->walk.key_parts, &plan->index->keys, &where, NULL);
     if (rc == 0)
-        rc = pl_page_add(page, NULL, 0);
+        rc = pl_result_page_add(page, NULL, 0);
     if (rc == 0)
         rc = walk_collection(page, where.partition[0]);
     if (rc == 0)
@@ -247,7 +247,7 @@ static int migrate_collection(struct pl_page *page)
 }
 
 /* Migrate the items of `rows`, read them, and put their entries on the page. `gets` is memory for as many operations. */
-static int add_migrated(struct pl_page *page, const struct pl_item *rows, uint32_t count,
+static int add_migrated(struct pl_result_page *page, const struct pl_item *rows, uint32_t count,
                         struct pl_operation *gets)
 {
     struct pl_executor *executor = page->executor;
@@ -269,18 +269,18 @@ static int add_migrated(struct pl_page *page, const struct pl_item *rows, uint32
         else if (gets[i].reply.has_item)
             items[found++] = gets[i].reply.item;
     if (rc == 0)
-        rc = pl_page_add(page, items, found);
+        rc = pl_result_page_add(page, items, found);
     for (uint32_t i = 0; i < count; i++)
         pl_operation_deinit(&gets[i]);
     return rc;
 }
 
-static int replace_rows(struct pl_page *page)
+static int replace_rows(struct pl_result_page *page)
 {
     struct pl_operation *gets = calloc(PARALLEL_ITEMS, sizeof *gets);
     struct pl_item *rows = NULL;
     uint32_t count = 0;
-    int rc = gets == NULL ? PL_ENOMEM : pl_page_take(page, &rows, &count);
+    int rc = gets == NULL ? PL_ENOMEM : pl_result_page_take(page, &rows, &count);
 
     for (uint32_t i = 0; i < count && rc == 0; i += PARALLEL_ITEMS)
         rc = add_migrated(page, rows + i, count - i < PARALLEL_ITEMS ? count - i : PARALLEL_ITEMS, gets);
@@ -294,13 +294,13 @@ static bool only_counts(const struct pl_operation *request)
     return request->asked.walk.select == PL_SELECT_COUNT && request->asked.filter_text.len == 0;
 }
 
-static int read_stored(struct pl_page *page)
+static int read_stored(struct pl_result_page *page)
 {
     pl_executor_run(page->executor, &page->stored);
-    return pl_page_receive(page);
+    return pl_result_page_receive(page);
 }
 
-static int read_index(struct pl_page *page)
+static int read_index(struct pl_result_page *page)
 {
     struct pl_operation *request = page->request;
     bool may_miss = request->asked.unvalidated;
@@ -310,7 +310,7 @@ static int read_index(struct pl_page *page)
         rc = migrate_collection(page);
         return rc != 0 ? rc : read_stored(page);
     }
-    rc = pl_page_add(page, NULL, 0);
+    rc = pl_result_page_add(page, NULL, 0);
     if (rc == 0 && page->is_rekeyed && !may_miss)
         return refuse_index(request);
     if (rc == 0)
@@ -322,26 +322,26 @@ static int read_index(struct pl_page *page)
 
 static int run_on_index(struct pl_executor *executor, struct pl_operation *request)
 {
-    struct pl_page page;
+    struct pl_result_page page;
     int rc;
 
     pl_read_ahead_shorten(request, FIRST_PAGE_ITEMS);
-    rc = pl_page_open(&page, executor, request);
-    return pl_page_close(&page, rc != 0 ? rc : read_index(&page));
+    rc = pl_result_page_open(&page, executor, request);
+    return pl_result_page_close(&page, rc != 0 ? rc : read_index(&page));
 }
 
 /* A hit is lost if its item was deleted meanwhile, or no longer matches. Another pass finds the item that takes its place. */
 static int run_search(struct pl_executor *executor, struct pl_operation *search)
 {
     for (int pass = 0; pass < QUERY_PASSES_MAX; pass++) {
-        struct pl_page page;
+        struct pl_result_page page;
         uint64_t stored_count;
-        int rc = pl_page_open(&page, executor, search);
+        int rc = pl_result_page_open(&page, executor, search);
 
         if (rc == 0)
             rc = read_index(&page);
         stored_count = page.stored.reply.count;
-        rc = pl_page_close(&page, rc);
+        rc = pl_result_page_close(&page, rc);
         if (rc != 0 || search->reply.count == stored_count)
             return rc;
     }

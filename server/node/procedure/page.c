@@ -5,18 +5,18 @@
 #include "engine/execute/index_preview.h"
 #include "engine/execute/prepare.h"
 
-static int adopt(struct pl_page *page, const struct pl_operation *op)
+static int adopt(struct pl_result_page *page, const struct pl_operation *op)
 {
     return op->reply.rc == 0 ? 0 : pl_operation_fail(page->request, op->reply.rc, op->reply.why);
 }
 
-int pl_page_keep(struct pl_arena *arena, struct pl_bytes *bytes)
+int pl_result_page_keep(struct pl_arena *arena, struct pl_bytes *bytes)
 {
     *bytes = pl_arena_copy(arena, *bytes);
     return bytes->data == NULL ? PL_ENOMEM : 0;
 }
 
-bool pl_page_is_key_of(struct pl_bytes key, const struct pl_operation *write)
+bool pl_result_page_is_key_of(struct pl_bytes key, const struct pl_operation *write)
 {
     size_t pk_len = write->plan.pk.len;
 
@@ -24,8 +24,8 @@ bool pl_page_is_key_of(struct pl_bytes key, const struct pl_operation *write)
            pl_bytes_equal(pl_bytes(key.data + pk_len, key.len - pk_len), write->plan.tail);
 }
 
-int pl_page_preview(struct pl_page *page, const struct pl_item *items, uint32_t count,
-                    int (*take)(void *state, struct pl_item entry, struct pl_item item))
+int pl_result_page_preview(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
+                           int (*take)(void *state, struct pl_item entry, struct pl_item item))
 {
     struct pl_index_preview preview = { .table_id = page->parsed.plan.table->id,
                                         .index_id = page->parsed.plan.index->id,
@@ -98,13 +98,15 @@ static int drop_expressions(struct pl_operation *op)
     return rc;
 }
 
-int pl_page_open(struct pl_page *page, struct pl_executor *executor, struct pl_operation *request)
+int pl_result_page_open(struct pl_result_page *page, struct pl_executor *executor,
+                        struct pl_operation *request)
 {
     int rc;
 
-    *page = (struct pl_page){ .executor = executor,
-                              .request = request,
-                              .kind = request->name == PL_OP_SEARCH ? &pl_page_of_hits : &pl_page_of_rows };
+    *page = (struct pl_result_page){ .executor = executor,
+                                     .request = request,
+                                     .kind = request->name == PL_OP_SEARCH ? &pl_result_page_of_hits
+                                                                           : &pl_result_page_of_rows };
     pl_operation_init(&page->parsed, request->name);
     pl_operation_init(&page->stored, request->name);
     page->parsed.asked = page->stored.asked = request->asked;
@@ -114,34 +116,34 @@ int pl_page_open(struct pl_page *page, struct pl_executor *executor, struct pl_o
     return rc != 0 ? rc : page->kind->open(page);
 }
 
-int pl_page_receive(struct pl_page *page)
+int pl_result_page_receive(struct pl_result_page *page)
 {
     int rc = adopt(page, &page->stored);
 
     return rc != 0 ? rc : page->kind->receive(page);
 }
 
-void pl_page_remove(struct pl_page *page, const struct pl_operation *write)
+void pl_result_page_remove(struct pl_result_page *page, const struct pl_operation *write)
 {
     page->kind->remove(page, write);
 }
 
-int pl_page_take(struct pl_page *page, struct pl_item **rows, uint32_t *count)
+int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count)
 {
     return page->kind->take(page, rows, count);
 }
 
-int pl_page_add(struct pl_page *page, const struct pl_item *items, uint32_t count)
+int pl_result_page_add(struct pl_result_page *page, const struct pl_item *items, uint32_t count)
 {
     return page->kind->add(page, items, count);
 }
 
-bool pl_page_is_short(const struct pl_page *page)
+bool pl_result_page_is_short(const struct pl_result_page *page)
 {
     return page->kind->is_short(page);
 }
 
-int pl_page_close(struct pl_page *page, int rc)
+int pl_result_page_close(struct pl_result_page *page, int rc)
 {
     if (rc == 0)
         rc = page->kind->give(page);

@@ -19,42 +19,43 @@
  *
  * A failure's message is put into the request's reply.
  */
-struct pl_page {
+struct pl_result_page {
     struct pl_executor *executor;
     struct pl_operation *request;
     struct pl_operation parsed; /* a prepared copy of the request */
     struct pl_operation stored;
-    bool is_rekeyed; /* after pl_page_add(): see engine/execute/index_preview.h */
+    bool is_rekeyed; /* after pl_result_page_add(): see engine/execute/index_preview.h */
 
     /* Private. */
-    const struct pl_page_kind *kind;
+    const struct pl_result_page_kind *kind;
     struct pl_probe *probe; /* of a search */
     struct pl_buf rows, scratch;
     struct pl_bytes start, end; /* the rows come after the first, and not after the second. Empty: no bound */
 };
 
 /** `request` must not be prepared, and `page` must not move. Close it after a failure too. */
-int pl_page_open(struct pl_page *page, struct pl_executor *executor, struct pl_operation *request);
+int pl_result_page_open(struct pl_result_page *page, struct pl_executor *executor,
+                        struct pl_operation *request);
 
 /** Call this when `stored` has its reply. Returns its failure, if it has one. */
-int pl_page_receive(struct pl_page *page);
+int pl_result_page_receive(struct pl_result_page *page);
 
 /** Whether the item of a prepared write can have a row on the page. More exact once it is received. */
-bool pl_page_may_have(const struct pl_page *page, const struct pl_operation *write);
+bool pl_result_page_may_have(const struct pl_result_page *page, const struct pl_operation *write);
 
 /** Remove the rows of that item. */
-void pl_page_remove(struct pl_page *page, const struct pl_operation *write);
+void pl_result_page_remove(struct pl_result_page *page, const struct pl_operation *write);
 
 /** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
-int pl_page_take(struct pl_page *page, struct pl_item **rows, uint32_t *count);
+int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);
 
 /** Add the rows that these items have on the page. They are copied. For an index this waits for the shard, even without items. */
-int pl_page_add(struct pl_page *page, const struct pl_item *items, uint32_t count);
+int pl_result_page_add(struct pl_result_page *page, const struct pl_item *items, uint32_t count);
 
 /** True if so many rows were removed that `stored` needs a higher limit to fill the page. */
-bool pl_page_is_short(const struct pl_page *page);
+bool pl_result_page_is_short(const struct pl_result_page *page);
 
 /** If `rc` is 0, give the request its rows and its reply. Frees the page, and returns `rc` or a new failure. */
-int pl_page_close(struct pl_page *page, int rc);
+int pl_result_page_close(struct pl_result_page *page, int rc);
 
 #endif

@@ -5,13 +5,13 @@
 
 #include <stdlib.h>
 
-static struct pl_hit *hits_of(const struct pl_page *page, uint32_t *count)
+static struct pl_hit *hits_of(const struct pl_result_page *page, uint32_t *count)
 {
     *count = (uint32_t)(page->rows.len / sizeof(struct pl_hit));
     return (void *)page->rows.data;
 }
 
-static int open_hits(struct pl_page *page)
+static int open_hits(struct pl_result_page *page)
 {
     page->probe = pl_arena_alloc(&page->parsed.arena, sizeof *page->probe);
     if (page->probe == NULL)
@@ -20,7 +20,7 @@ static int open_hits(struct pl_page *page)
     return 0;
 }
 
-static int receive_hits(struct pl_page *page)
+static int receive_hits(struct pl_result_page *page)
 {
     struct pl_hit hit;
 
@@ -29,18 +29,18 @@ static int receive_hits(struct pl_page *page)
     return pl_buf_status(&page->rows);
 }
 
-static void remove_hit(struct pl_page *page, const struct pl_operation *write)
+static void remove_hit(struct pl_result_page *page, const struct pl_operation *write)
 {
     uint32_t count;
     struct pl_hit *hits = hits_of(page, &count);
 
     for (uint32_t i = count; i-- > 0;)
-        if (pl_page_is_key_of(hits[i].key, write))
+        if (pl_result_page_is_key_of(hits[i].key, write))
             hits[i] = hits[--count];
     page->rows.len = count * sizeof *hits;
 }
 
-static int take_hits(struct pl_page *page, struct pl_item **rows, uint32_t *count)
+static int take_hits(struct pl_result_page *page, struct pl_item **rows, uint32_t *count)
 {
     const struct pl_hit *hits = hits_of(page, count);
 
@@ -53,7 +53,7 @@ static int take_hits(struct pl_page *page, struct pl_item **rows, uint32_t *coun
     return 0;
 }
 
-static int add_hit(struct pl_page *page, struct pl_item item)
+static int add_hit(struct pl_result_page *page, struct pl_item item)
 {
     struct pl_arena *arena = &page->parsed.arena;
     struct pl_hit hit = { .item = item };
@@ -66,25 +66,25 @@ static int add_hit(struct pl_page *page, struct pl_item item)
         PL_KEY_WHOLE)
         return PL_ECORRUPT;
     hit.key = pl_buf_view(&page->scratch);
-    if (pl_buf_status(&page->scratch) != 0 || pl_page_keep(arena, &hit.key) != 0 ||
+    if (pl_buf_status(&page->scratch) != 0 || pl_result_page_keep(arena, &hit.key) != 0 ||
         pl_search_hit_project(&page->parsed, &hit, arena, &page->scratch) != 0 ||
-        (hit.item.bytes.len > 0 && pl_page_keep(arena, &hit.item.bytes) != 0))
+        (hit.item.bytes.len > 0 && pl_result_page_keep(arena, &hit.item.bytes) != 0))
         return PL_ENOMEM;
     pl_buf_append(&page->rows, &hit, sizeof hit);
     return pl_buf_status(&page->rows);
 }
 
-static int add_hits(struct pl_page *page, const struct pl_item *items, uint32_t count)
+static int add_hits(struct pl_result_page *page, const struct pl_item *items, uint32_t count)
 {
     int rc = 0;
 
     for (uint32_t i = 0; i < count && rc == 0; i++)
         rc = add_hit(page, items[i]);
-    return rc != 0 ? rc : pl_page_preview(page, NULL, 0, NULL);
+    return rc != 0 ? rc : pl_result_page_preview(page, NULL, 0, NULL);
 }
 
 /* An added hit that is farther than the last stored one does not count, because an item that was not read may be nearer. */
-static bool is_short(const struct pl_page *page)
+static bool is_short(const struct pl_result_page *page)
 {
     uint32_t count, sure_count = 0;
     const struct pl_hit *hits = hits_of(page, &count);
@@ -104,7 +104,7 @@ static int compare_hits(const void *a, const void *b)
     return pl_hit_compare(a, b);
 }
 
-static int give_hits(struct pl_page *page)
+static int give_hits(struct pl_result_page *page)
 {
     uint32_t count, wanted = pl_hits_wanted(&page->parsed);
     struct pl_hit *hits = hits_of(page, &count), none;
@@ -116,10 +116,10 @@ static int give_hits(struct pl_page *page)
     return pl_hits_set_reply(page->request, hits, count < wanted ? count : wanted);
 }
 
-const struct pl_page_kind pl_page_of_hits = { .open = open_hits,
-                                              .receive = receive_hits,
-                                              .remove = remove_hit,
-                                              .take = take_hits,
-                                              .add = add_hits,
-                                              .is_short = is_short,
-                                              .give = give_hits };
+const struct pl_result_page_kind pl_result_page_of_hits = { .open = open_hits,
+                                                            .receive = receive_hits,
+                                                            .remove = remove_hit,
+                                                            .take = take_hits,
+                                                            .add = add_hits,
+                                                            .is_short = is_short,
+                                                            .give = give_hits };

@@ -5,26 +5,26 @@
 #include "node/procedure/page.h"
 
 /** What differs between the rows of a query or scan (page_rows.c) and the hits of a search (page_hits.c). See page.h for each function. */
-struct pl_page_kind {
-    int (*open)(struct pl_page *page);
-    int (*receive)(struct pl_page *page);
-    void (*remove)(struct pl_page *page, const struct pl_operation *write);
-    int (*take)(struct pl_page *page, struct pl_item **rows, uint32_t *count);
-    int (*add)(struct pl_page *page, const struct pl_item *items, uint32_t count);
-    bool (*is_short)(const struct pl_page *page);
-    int (*give)(struct pl_page *page); /* the rows and the reply, to the request */
+struct pl_result_page_kind {
+    int (*open)(struct pl_result_page *page);
+    int (*receive)(struct pl_result_page *page);
+    void (*remove)(struct pl_result_page *page, const struct pl_operation *write);
+    int (*take)(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);
+    int (*add)(struct pl_result_page *page, const struct pl_item *items, uint32_t count);
+    bool (*is_short)(const struct pl_result_page *page);
+    int (*give)(struct pl_result_page *page); /* the rows and the reply, to the request */
 };
 
-extern const struct pl_page_kind pl_page_of_rows, pl_page_of_hits;
+extern const struct pl_result_page_kind pl_result_page_of_rows, pl_result_page_of_hits;
 
 /** Ask the shard for the index entries of `items`, and set `is_rekeyed`. `take` gets the page as its state. */
-int pl_page_preview(struct pl_page *page, const struct pl_item *items, uint32_t count,
-                    int (*take)(void *state, struct pl_item entry, struct pl_item item));
+int pl_result_page_preview(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
+                           int (*take)(void *state, struct pl_item entry, struct pl_item item));
 
 /** Replace the view by a copy in `arena`. PL_ENOMEM. */
-int pl_page_keep(struct pl_arena *arena, struct pl_bytes *bytes);
+int pl_result_page_keep(struct pl_arena *arena, struct pl_bytes *bytes);
 
 /** Whether `key` is the encoded primary key of the prepared write. */
-bool pl_page_is_key_of(struct pl_bytes key, const struct pl_operation *write);
+bool pl_result_page_is_key_of(struct pl_bytes key, const struct pl_operation *write);
 
 #endif

@@ -12,7 +12,7 @@ struct row {
     struct pl_bytes pk, tail, item_key; /* views into `position` */
 };
 
-static struct row *rows_of(const struct pl_page *page, size_t *count)
+static struct row *rows_of(const struct pl_result_page *page, size_t *count)
 {
     *count = page->rows.len / sizeof(struct row);
     return (void *)page->rows.data;
@@ -21,7 +21,8 @@ static struct row *rows_of(const struct pl_page *page, size_t *count)
 /* ---- positions ---------------------------------------------------------------------------------------- */
 
 /* The views of `out` are good until the next call. `index` is NULL for a position in the table. */
-static int locate(struct pl_page *page, const struct pl_index *index, struct pl_item entry, struct row *out)
+static int locate(struct pl_result_page *page, const struct pl_index *index, struct pl_item entry,
+                  struct row *out)
 {
     struct pl_buf *key = &page->scratch;
     size_t pk_len = 0, item_pk_len = 0, item_at;
@@ -45,12 +46,12 @@ static int locate(struct pl_page *page, const struct pl_index *index, struct pl_
 }
 
 /* The rows of a query differ only in their tails. */
-static struct pl_bytes order_of(const struct pl_page *page, const struct row *row)
+static struct pl_bytes order_of(const struct pl_result_page *page, const struct row *row)
 {
     return page->parsed.name == PL_OP_QUERY ? row->tail : row->position;
 }
 
-static int set_bound(struct pl_page *page, struct pl_item key, struct pl_bytes *bound)
+static int set_bound(struct pl_result_page *page, struct pl_item key, struct pl_bytes *bound)
 {
     struct row row;
     int rc = locate(page, page->parsed.plan.index, key, &row);
@@ -58,15 +59,15 @@ static int set_bound(struct pl_page *page, struct pl_item key, struct pl_bytes *
     if (rc != 0)
         return rc;
     *bound = order_of(page, &row);
-    return pl_page_keep(&page->parsed.arena, bound);
+    return pl_result_page_keep(&page->parsed.arena, bound);
 }
 
-static bool precedes(const struct pl_page *page, struct pl_bytes a, struct pl_bytes b)
+static bool precedes(const struct pl_result_page *page, struct pl_bytes a, struct pl_bytes b)
 {
     return page->parsed.asked.walk.descending ? pl_bytes_compare(a, b) > 0 : pl_bytes_compare(a, b) < 0;
 }
 
-static bool covers(const struct pl_page *page, const struct row *row)
+static bool covers(const struct pl_result_page *page, const struct row *row)
 {
     const struct pl_asked_walk *asked = &page->parsed.asked.walk;
     const struct pl_plan *plan = &page->parsed.plan;
@@ -81,7 +82,7 @@ static bool covers(const struct pl_page *page, const struct row *row)
            (plan->walk.high.len == 0 || pl_bytes_compare(row->tail, plan->walk.high) < 0);
 }
 
-bool pl_page_may_have(const struct pl_page *page, const struct pl_operation *write)
+bool pl_result_page_may_have(const struct pl_result_page *page, const struct pl_operation *write)
 {
     const struct pl_plan *plan = &page->parsed.plan;
 
@@ -95,16 +96,17 @@ bool pl_page_may_have(const struct pl_page *page, const struct pl_operation *wri
 /* ---- rows --------------------------------------------------------------------------------------------- */
 
 /* A kept row has no `pk` and `tail`. */
-static int keep_row(struct pl_page *page, const struct row *found)
+static int keep_row(struct pl_result_page *page, const struct row *found)
 {
     struct row row = { .read = found->read, .position = found->position };
     struct pl_arena *arena = &page->parsed.arena;
 
-    if (pl_page_keep(arena, &row.position) != 0 || pl_page_keep(arena, &row.read.entry.bytes) != 0)
+    if (pl_result_page_keep(arena, &row.position) != 0 ||
+        pl_result_page_keep(arena, &row.read.entry.bytes) != 0)
         return PL_ENOMEM;
     if (!page->parsed.plan.walk.fetches_item)
         row.read.item = row.read.entry;
-    else if (pl_page_keep(arena, &row.read.item.bytes) != 0)
+    else if (pl_result_page_keep(arena, &row.read.item.bytes) != 0)
         return PL_ENOMEM;
     row.item_key = pl_bytes(row.position.data + row.position.len - found->item_key.len, found->item_key.len);
     pl_buf_append(&page->rows, &row, sizeof row);
@@ -112,14 +114,14 @@ static int keep_row(struct pl_page *page, const struct row *found)
 }
 
 /* A fetched item may lack the keys that a function has computed for its entry. */
-static bool lacks_entries(const struct pl_page *page)
+static bool lacks_entries(const struct pl_result_page *page)
 {
     return page->parsed.plan.walk.fetches_item && page->parsed.plan.index->projection == PL_PROJECT_FUNCTION;
 }
 
 static int take_stored(struct pl_operation *op, struct pl_item item)
 {
-    struct pl_page *page = pl_container_of(op, struct pl_page, stored);
+    struct pl_result_page *page = pl_container_of(op, struct pl_result_page, stored);
     struct row row = { .read = { item, item } };
     int rc = locate(page, lacks_entries(page) ? NULL : page->parsed.plan.index, item, &row);
 
@@ -130,14 +132,14 @@ static int take_stored(struct pl_operation *op, struct pl_item item)
 
 static int take_new(void *state, struct pl_item entry, struct pl_item item)
 {
-    struct pl_page *page = state;
+    struct pl_result_page *page = state;
     struct row row = { .read = { entry, item } };
     int rc = locate(page, page->parsed.plan.index, entry, &row);
 
     return rc != 0 || !covers(page, &row) ? rc : keep_row(page, &row);
 }
 
-static int add_rows(struct pl_page *page, const struct pl_item *items, uint32_t count)
+static int add_rows(struct pl_result_page *page, const struct pl_item *items, uint32_t count)
 {
     int rc = 0;
 
@@ -147,18 +149,18 @@ static int add_rows(struct pl_page *page, const struct pl_item *items, uint32_t 
         return rc;
     }
     for (; count > PREVIEW_ITEMS_MAX && rc == 0; items += PREVIEW_ITEMS_MAX, count -= PREVIEW_ITEMS_MAX)
-        rc = pl_page_preview(page, items, PREVIEW_ITEMS_MAX, take_new);
-    return rc != 0 ? rc : pl_page_preview(page, items, count, take_new);
+        rc = pl_result_page_preview(page, items, PREVIEW_ITEMS_MAX, take_new);
+    return rc != 0 ? rc : pl_result_page_preview(page, items, count, take_new);
 }
 
 /* A computed index may have several entries for one item. */
-static void remove_rows(struct pl_page *page, const struct pl_operation *write)
+static void remove_rows(struct pl_result_page *page, const struct pl_operation *write)
 {
     size_t count;
     struct row *rows = rows_of(page, &count);
 
     for (size_t i = count; i-- > 0;)
-        if (pl_page_is_key_of(rows[i].item_key, write))
+        if (pl_result_page_is_key_of(rows[i].item_key, write))
             rows[i] = rows[--count];
     page->rows.len = count * sizeof *rows;
 }
@@ -168,7 +170,7 @@ static int compare_items(const void *a, const void *b)
     return pl_bytes_compare(((const struct row *)a)->item_key, ((const struct row *)b)->item_key);
 }
 
-static int take_rows(struct pl_page *page, struct pl_item **rows, uint32_t *count)
+static int take_rows(struct pl_result_page *page, struct pl_item **rows, uint32_t *count)
 {
     size_t all_count;
     struct row *all = rows_of(page, &all_count);
@@ -190,12 +192,12 @@ static int take_rows(struct pl_page *page, struct pl_item **rows, uint32_t *coun
 
 static int pass_on(struct pl_operation *op, struct pl_item item)
 {
-    struct pl_page *page = pl_container_of(op, struct pl_page, parsed);
+    struct pl_result_page *page = pl_container_of(op, struct pl_result_page, parsed);
 
     return page->request->row(page->request, item);
 }
 
-static int open_rows(struct pl_page *page)
+static int open_rows(struct pl_result_page *page)
 {
     const struct pl_asked_walk *walk = &page->request->asked.walk;
 
@@ -206,7 +208,7 @@ static int open_rows(struct pl_page *page)
     return walk->has_start_key ? set_bound(page, walk->start_key, &page->start) : 0;
 }
 
-static int receive_rows(struct pl_page *page)
+static int receive_rows(struct pl_result_page *page)
 {
     struct pl_item *items;
     uint32_t count;
@@ -227,7 +229,7 @@ static int compare_positions(const void *a, const void *b)
     return pl_bytes_compare(((const struct row *)a)->position, ((const struct row *)b)->position);
 }
 
-static int give_rows(struct pl_page *page)
+static int give_rows(struct pl_result_page *page)
 {
     struct pl_read_context context = { 0 };
     size_t count;
@@ -243,7 +245,7 @@ static int give_rows(struct pl_page *page)
     return rc < 0 ? rc : 0;
 }
 
-static int give_reply(const struct pl_page *page)
+static int give_reply(const struct pl_result_page *page)
 {
     const struct pl_reply *given = &page->parsed.reply,
                           *last = given->has_last_key ? given : &page->stored.reply;
@@ -258,27 +260,27 @@ static int give_reply(const struct pl_page *page)
                                 .capacity = page->stored.reply.capacity };
     rc = pl_capacity_keep(&reply->capacity, arena);
     for (uint32_t i = 0; i < reply->capacity.index_count && rc == 0; i++)
-        rc = pl_page_keep(arena, &reply->capacity.indexes[i].name);
-    return rc != 0 || !reply->has_last_key ? rc : pl_page_keep(arena, &reply->last_key.bytes);
+        rc = pl_result_page_keep(arena, &reply->capacity.indexes[i].name);
+    return rc != 0 || !reply->has_last_key ? rc : pl_result_page_keep(arena, &reply->last_key.bytes);
 }
 
-static int give(struct pl_page *page)
+static int give(struct pl_result_page *page)
 {
     int rc = give_rows(page);
 
     return rc != 0 ? rc : give_reply(page);
 }
 
-static bool is_short(const struct pl_page *page)
+static bool is_short(const struct pl_result_page *page)
 {
     return page->stored.reply.has_last_key && page->stored.reply.scanned == page->stored.asked.walk.limit &&
            page->rows.len / sizeof(struct row) < page->parsed.asked.walk.limit;
 }
 
-const struct pl_page_kind pl_page_of_rows = { .open = open_rows,
-                                              .receive = receive_rows,
-                                              .remove = remove_rows,
-                                              .take = take_rows,
-                                              .add = add_rows,
-                                              .is_short = is_short,
-                                              .give = give };
+const struct pl_result_page_kind pl_result_page_of_rows = { .open = open_rows,
+                                                            .receive = receive_rows,
+                                                            .remove = remove_rows,
+                                                            .take = take_rows,
+                                                            .add = add_rows,
+                                                            .is_short = is_short,
+                                                            .give = give };

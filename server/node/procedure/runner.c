@@ -342,7 +342,7 @@ static bool is_written_again(const struct pl_operation *write, const struct pl_o
 }
 
 /* An update may move an item within an index. If a loop saw that, it would meet the item twice or never. */
-static struct pl_item watch_image(struct pl_write_buffer *buffer, const struct pl_page *page,
+static struct pl_item watch_image(struct pl_write_buffer *buffer, const struct pl_result_page *page,
                                   uint32_t position)
 {
     const struct pl_iteration *loop = page->parsed.plan.index != NULL ? page->request->asked.iteration : NULL;
@@ -353,7 +353,7 @@ static struct pl_item watch_image(struct pl_write_buffer *buffer, const struct p
     return pl_write_buffer_image(buffer, position, loop->write_count);
 }
 
-static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t write_count)
+static int merge_writes(struct pl_runner *runner, struct pl_result_page *page, uint32_t write_count)
 {
     const struct pl_operation *writes = runner->buffer.writes, *end = writes + write_count;
     struct pl_item items[PL_WRITE_BUFFER_SLOTS];
@@ -361,26 +361,27 @@ static int merge_writes(struct pl_runner *runner, struct pl_page *page, uint32_t
     int rc;
 
     pl_migrate_and_run(runner->executor, &page->stored);
-    rc = pl_page_receive(page);
+    rc = pl_result_page_receive(page);
     for (const struct pl_operation *write = writes; write < end && rc == 0; write++) {
-        if (!pl_page_may_have(page, write) || is_written_again(write, end))
+        if (!pl_result_page_may_have(page, write) || is_written_again(write, end))
             continue;
         rc = settle(runner, page->request, write);
-        pl_page_remove(page, write);
+        pl_result_page_remove(page, write);
         items[count] = watch_image(&runner->buffer, page, (uint32_t)(write - writes));
         count += items[count].bytes.len > 0;
     }
-    return rc != 0 || count == 0 ? rc : pl_page_add(page, items, count);
+    return rc != 0 || count == 0 ? rc : pl_result_page_add(page, items, count);
 }
 
 /* Each write may remove a row, and the page must still be full. In a computed index it may remove many. */
-static void widen(const struct pl_runner *runner, struct pl_page *page, uint32_t write_count, uint32_t pass)
+static void widen(const struct pl_runner *runner, struct pl_result_page *page, uint32_t write_count,
+                  uint32_t pass)
 {
     struct pl_asked *asked = &page->stored.asked;
     uint32_t more = 0;
 
     for (uint32_t i = 0; i < write_count; i++)
-        more += pl_page_may_have(page, &runner->buffer.writes[i]);
+        more += pl_result_page_may_have(page, &runner->buffer.writes[i]);
     if (page->request->name != PL_OP_SEARCH) {
         asked->walk.limit += asked->walk.limit > 0 ? more << pass : 0;
         return;
@@ -398,16 +399,16 @@ static int read_with_writes(struct pl_runner *runner, struct pl_operation *walk,
     int rc = SHORT;
 
     for (uint32_t pass = 0; rc == SHORT; pass++) {
-        struct pl_page page;
+        struct pl_result_page page;
 
-        rc = pl_page_open(&page, runner->executor, walk);
+        rc = pl_result_page_open(&page, runner->executor, walk);
         if (rc == 0) {
             widen(runner, &page, write_count, pass);
             rc = merge_writes(runner, &page, write_count);
         }
         /* The wider search has over 16 MB, or has reached a node of an older release. */
         runner->exceeds_limit |= pass > 0 && page.stored.reply.rc == PL_EINVALID;
-        rc = pl_page_close(&page, rc == 0 && pl_page_is_short(&page) ? SHORT : rc);
+        rc = pl_result_page_close(&page, rc == 0 && pl_result_page_is_short(&page) ? SHORT : rc);
     }
     return rc;
 }
