@@ -12,6 +12,9 @@ if(prefix STREQUAL "/usr")
 endif()
 file(INSTALL ${templates}/completions/_perilune DESTINATION ${DATADIR}/zsh/${zsh})
 
+# Two installations from one build may run at the same time.
+string(MD5 destination "$ENV{DESTDIR}${prefix}")
+set(made ${made}/for-${destination})
 set(units ${prefix}/lib/systemd/system) # systemd does not look in lib64
 foreach(file IN ITEMS ${units}/perilune.service ${units}/perilune-backup.service ${units}/perilune-cache.service
                       ${units}/perilune-archive.service ${units}/perilune-archive-verify.service ${LIBDIR}/pkgconfig/perilune.pc)
@@ -20,6 +23,7 @@ foreach(file IN ITEMS ${units}/perilune.service ${units}/perilune-backup.service
   configure_file(${templates}/${name}.in ${made}/${name} @ONLY)
   file(INSTALL ${made}/${name} DESTINATION ${folder})
 endforeach()
+file(REMOVE_RECURSE ${made})
 
 # The configuration may have been edited, so a new version leaves it alone, and it is not in the manifest.
 foreach(name IN ITEMS perilune.conf cache.conf)
