@@ -189,10 +189,16 @@ static int apply_update(struct write *w)
     struct pl_evaluator *e = w->evaluator;
     const struct pl_update *update = w->op->plan.update;
     struct pl_item old = w->has_old ? w->old : w->op->asked.item;
-    int rc = pl_update_apply(update, old, !w->has_old, &e->arena, &e->new_bytes, &w->new, &e->why);
     struct pl_bytes attribute;
     struct pl_reason start;
+    int rc;
 
+    e->why.text[0] = '\0';
+    rc = pl_update_apply(update, old, !w->has_old, &e->arena, &e->new_bytes, &w->new, &e->why);
+    if (rc == 0 && e->why.text[0] != '\0') {
+        pl_warn_of_lost_digits(e, w->table, w->new, &e->why);
+        e->why.text[0] = '\0';
+    }
     if (rc != PL_EINVALID || !pl_prepare_names_causes(w->op))
         return rc;
     start = e->why;

@@ -41,6 +41,16 @@ void pl_warn_of_misspelt_keys(struct pl_evaluator *e, const struct pl_table *tab
             warn_of_item(e, table->indexes[i].id, "an item is missing from an index", &text);
 }
 
+void pl_warn_of_lost_digits(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item,
+                            const struct pl_reason *cause)
+{
+    struct pl_reason text;
+
+    pl_reason_set(&text, 0, "table %.*s: %s", (int)table->name.len, table->name.data, cause->text);
+    pl_item_mistake_add_key(table, item, &text);
+    warn_of_item(e, table->id, "a sum has lost digits", &text);
+}
+
 void pl_warn_of_entry(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
                       const struct pl_reason *text)
 {

@@ -9,6 +9,8 @@
 void pl_warn_of_wrong_ttl(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item);
 void pl_warn_of_old_shape(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item);
 void pl_warn_of_misspelt_keys(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item);
+void pl_warn_of_lost_digits(struct pl_evaluator *e, const struct pl_table *table, struct pl_item item,
+                            const struct pl_reason *cause);
 
 /** The `warn` of a struct pl_index_work whose `warn_state` is the evaluator. */
 void pl_warn_of_entry(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,

@@ -321,6 +321,56 @@ static void check_loops(struct lint *lint)
                           " is an iterator that gives only items: write for item in db:query(...) do");
 }
 
+static bool is_compared_with_numeral(struct pl_source_scan s)
+{
+    return take_tokens(&s, TOKENS(" == ~= ")) && s.after.len > 0 && s.after.data[0] >= '0' &&
+           s.after.data[0] <= '9';
+}
+
+/* Advance from a function's name to the end of its arguments. */
+static void skip_arguments(struct pl_source_scan *s)
+{
+    for (int open = 0; pl_source_scan_next(s);) {
+        open += is_among(s->token, " ( ") - is_among(s->token, " ) ");
+        if (open <= 0)
+            return;
+    }
+}
+
+/* Advance to where the rest of the block compares `variable` with a numeral. A new value that is not calculated from it ends the search. */
+static bool find_comparison(struct pl_source_scan *s, struct pl_bytes variable)
+{
+    for (uint32_t depth = s->depth; pl_source_scan_next(s) && s->depth >= depth;) {
+        if (!pl_bytes_equal(s->token, variable) || is_among(s->before, " . : "))
+            continue;
+        if (is_compared_with_numeral(*s))
+            return true;
+        if (take_tokens(s, TOKENS(" = ")) &&
+            !(pl_source_scan_next(s) && pl_bytes_equal(s->token, variable) && is_among(s->after, " + - * ")))
+            return false;
+    }
+    return false;
+}
+
+/* Lua calls no metamethod when it compares a userdata with a number, so this mistake cannot be noticed at run time. */
+static void check_decimals(struct lint *lint)
+{
+    for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);) {
+        struct pl_source_scan use = s;
+
+        if (!take_tokens(&use, TOKENS(" perilune ", " . ", " decimal number ")))
+            continue;
+        skip_arguments(&use);
+        if (is_compared_with_numeral(use) ||
+            (s.depth > 0 && is_among(s.token, " = ") && !is_among(use.after, " : , } ") &&
+             find_comparison(&use, s.before)))
+            warn_at_token(lint, use.after,
+                          "a decimal never equals a plain number: write perilune.decimal on both sides of ",
+                          "");
+        pl_sandbox_charge(lint->L, use.at - s.at);
+    }
+}
+
 /* True if the rest of the block assigns to a field of `variable`, and never uses the variable as a whole. */
 static bool is_changed_in_vain(struct pl_source_scan s, struct pl_bytes variable, bool is_local)
 {
@@ -371,6 +421,7 @@ void pl_lint_module(lua_State *L, const struct pl_lua_file *file)
     check_unused_hook(&lint);
     check_constructors(&lint);
     check_loops(&lint);
+    check_decimals(&lint);
     if (has_field(&lint, "before_write"))
         check_copies(&lint);
     if (has_field(&lint, "triggers"))

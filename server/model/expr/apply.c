@@ -94,6 +94,7 @@ static int calculate(struct application *a, enum pl_expr_node_kind kind, struct 
         if (!a->update->drops_digits || finer->exponent >= SHORT_SUM_EXPONENT)
             return pl_number_add(&x, &y, &result, a->why);
         drop_last_digit(finer);
+        pl_reason_set(a->why, 0, "an update has kept only the first 38 digits of a sum");
     }
     return keep_number(a, &result, out);
 }

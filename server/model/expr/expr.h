@@ -166,7 +166,7 @@ bool pl_update_creates(const struct pl_update *update);
 /**
  * Apply the update to `old`, the stored item. For a missing item, with `missing` true, `old` has only the key
  * attributes. PL_EINVALID with DynamoDB's sentence when the item does not fit the update. `out` is a view
- * into `buf`, in which `old` must not lie. The caller checks size and keys.
+ * into `buf`, in which `old` must not lie. The caller checks size and keys. A success changes `why` only if a sum has lost digits.
  */
 int pl_update_apply(const struct pl_update *update, struct pl_item old, bool missing, struct pl_arena *arena,
                     struct pl_buf *buf, struct pl_item *out, struct pl_reason *why);

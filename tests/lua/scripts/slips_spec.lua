@@ -122,6 +122,9 @@ local WARNINGS = {
   { "procedures = { j = function(db) db:update('Things1', { P = 'j' }, { add = { N = nil } }) end }",
     "2: update: nothing is added", call = "j" },
   { "migrations = { { name = 'm', run = function(db, item) end } }", "2: parameter 2 is named item" },
+  { "procedures = { m = function(_, a) return perilune.decimal(a.n) == 1 end }", "2: a decimal never equals" },
+  { "procedures = { n = function(_, a) local d = perilune.decimal '0' d = d + a.n return d ~= 0 end }",
+    "2: a decimal never equals" },
 }
 
 -- Much like the mistakes above, but correct.
@@ -134,6 +137,11 @@ local FINE = [[
     if read.V == 1 then new = perilune.copy(new) new.V = 2 end
     if new then local copy = perilune.copy(new) copy.V = 3 return copy end
     return new
+  end
+  local function is_zero(n)
+    local d = perilune.decimal(n)
+    if d == perilune.decimal(0) or perilune.decimal(n):tonumber() == 0 then d = d:tonumber() end
+    return d == 0
   end
   local function wanted(r)
     local a, b = r.new, r.old
@@ -253,6 +261,17 @@ describe("a TTL that will never expire", function()
     end)
   end
 end)
+
+for amount, warnings in pairs { ["1e37"] = 0, ["1e39"] = 1 } do
+  it(("adding 1 to %s gives %d warnings of lost digits"):format(amount, warnings), function()
+    local text, code = server.execute(os.getenv "PL_LUA" .. " -e " .. server.quote(([[
+      local db <close> = assert(require("perilune").open { memory = true, partitions = 1 })
+      assert(db:create_table { table = "Things", partition_key = "P:N" })
+      for _, n in ipairs { %s, 1, 1 } do assert(db:update("Things", { P = 1 }, { add = { N = n } })) end]])
+      :format(amount)))
+    assert.are.same({ 0, warnings }, { code, (select(2, text:gsub("a sum has lost digits: table Things", ""))) }, text)
+  end)
+end
 
 describe("an attribute that a definition spells differently is one warning:", function()
   local INDEX = "indexes = { ByX = { partition_key = 'X:S', sort_key = 'UserId:N' } }"
