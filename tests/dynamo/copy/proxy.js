@@ -24,7 +24,7 @@ export async function startProxy(t, origin, script = {}) {
     response.writeHead(!output.__type ? 200 : /Internal|Unavailable/.test(output.__type) ? 500 : 400).end(JSON.stringify(output));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close().closeAllConnections());
+  t.after(() => (server.close(), server.closeAllConnections()));
   return { endpoint: `http://127.0.0.1:${server.address().port}`, script, calls, count: (name) => calls.filter((call) => call.operation === name).length };
 }
 

@@ -32,7 +32,7 @@ const scripts = folderWith({
 const server = await startLocal("-inMemory", "-sharedDb", "--listen", "127.0.0.1:0", "--scripts", scripts, "--script-hosts", "127.0.0.1", "--partitions", "1",
   "--region", "eu-west-1", "--account", "123456789012");
 server.line = /line protocol +(\S+)/.exec(server.said.join(""))[1];
-after(() => server.stop().finally(() => handler.close().closeAllConnections()));
+after(() => server.stop().finally(() => (handler.close(), handler.closeAllConnections())));
 
 const post = async (path) => (await fetch(server.endpoint + path, { method: "POST" })).ok;
 const deadLetters = async (table) => (await askOnce(server, `DEADLETTERS ${table}/t`)).slice(0, -1).map((row) => JSON.parse(row.slice(4)));
