@@ -151,6 +151,7 @@ describe("cmake --install #long", function()
     local known, allowed = add_calls("@known", {}), add_calls(unit:match "\nSystemCallFilter=([^~\n]+)", {})
     -- Sanitizers import these functions, which do not make the system calls of the same names.
     known.getpagesize, known.syslog = nil, nil
+    allowed.gethostname = allowed.uname -- the system call that the C library makes for it
     local imports = all(run("nm -Du " .. program), " U ([%w_]+)")
     assert(known.madvise and #imports > 50)
     for _, name in ipairs(imports) do assert(allowed[name] or not known[name], "the unit forbids " .. name) end
