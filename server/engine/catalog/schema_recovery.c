@@ -551,6 +551,8 @@ static int check_gaps(const struct recovery *r, const struct pl_table *source)
         return refuse_gap(r, source, stored);
     rc = pl_history_find_gap(r->writer->view->snapshot, &source->history, r->writer->partition_count,
                              newest_possible_ms(r, source), slack_ms, &found);
+    if (rc == 0)
+        found.after_ms = pl_history_gap_begin_ms(&source->history, found, newest_possible_ms(r, source));
     if (rc == 0 && !r->writer->shares_catalog)
         found.after_ms =
             pl_history_clock_narrow(&r->writer->evaluator->history, found.after_ms,

@@ -179,6 +179,15 @@ int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_hist
     return 0;
 }
 
+int64_t pl_history_gap_begin_ms(const struct pl_table_history *history, struct pl_history_gap found,
+                                int64_t now_ms)
+{
+    const struct pl_history_gap *stored = pl_recovery_find_gap(history, now_ms);
+    bool covers = stored != NULL && stored->before_ms >= found.before_ms && stored->before_ms != INT64_MAX;
+
+    return covers && stored->after_ms > found.after_ms ? stored->after_ms : found.after_ms;
+}
+
 /* ---- the clock ---------------------------------------------------------------------------------------- */
 
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall)

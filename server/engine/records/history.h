@@ -69,6 +69,10 @@ int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_hist
                         uint32_t partition_count, int64_t now_ms, int64_t slack_ms,
                         struct pl_history_gap *out);
 
+/** Where such a gap begins. If a stored gap covers it from `now_ms` on, the leader that stored it may have known a later beginning. */
+int64_t pl_history_gap_begin_ms(const struct pl_table_history *history, struct pl_history_gap found,
+                                int64_t now_ms);
+
 /** The time of the write that is being evaluated. It raises the clock. */
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall);
 

@@ -14,6 +14,7 @@ add_library(pl_engine_shard STATIC
   catalog_sync.c
   checkpoint.c
   commit.c
+  clock_jump.c
   cross_group.c
   direct.c
   direct_queue.c

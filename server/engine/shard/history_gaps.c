@@ -172,8 +172,14 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
     if (table->recovery_days == 0 || now_ms < table->history.since_ms)
         return false;
     if (is_ahead && find_gap(shard, table, now_ms, out)) {
+        const struct pl_clock_jump *jump = &shard->gap_watch.jump;
+
         if (!shard->is_spread)
-            out->after_ms = pl_history_clock_narrow(clock, out->after_ms, now_ms, pl_shard_now_ns(shard));
+            out->after_ms =
+                pl_history_clock_narrow(clock, pl_history_gap_begin_ms(&table->history, *out, now_ms), now_ms,
+                                        pl_shard_now_ns(shard));
+        else if (jump->undone_ns != 0 && out->after_ms < jump->right_until_ms)
+            out->after_ms = jump->right_until_ms;
         if (suspect.before_ms != 0 && suspect.after_ms < out->after_ms)
             out->after_ms = suspect.after_ms;
         return true;
@@ -334,6 +340,49 @@ static bool notice_lag(struct pl_shard *shard, int64_t step_ms, bool doubts_rise
     return has_risen && has_led;
 }
 
+/* A jump is not noted if there are signs that the clock was slow. Other groups may believe it sooner than this one. */
+static void note_jump(struct pl_shard *shard)
+{
+    struct pl_gap_watch *watch = &shard->gap_watch;
+
+    pl_clock_jump_forget(&watch->jump);
+    if (watch->has_fallen || watch->is_unstored || watch->undoubted_ms == 0 ||
+        watch->lag.last_ms > watch->ticked_ms + MEMBER_LAG_MS)
+        return;
+    watch->jump = (struct pl_clock_jump){
+        .before = { watch->ticked_ms, watch->ticked_ns },
+        .right_until_ms = shard->is_spread ? watch->undoubted_ms - PL_CLOCK_STEP_MS : watch->ticked_ms,
+        .tables = shard->is_meta ? pl_tables_ref(pl_shard_catalog(shard)->tables) : NULL,
+    };
+}
+
+/* Call this with each tick, before notice_lag(). Only a leader that has led throughout knows which times the writes got. */
+static void notice_jump(struct pl_shard *shard, int64_t step_ms, int64_t doubted_ms,
+                        struct pl_clock_reading now)
+{
+    struct pl_gap_watch *watch = &shard->gap_watch;
+    struct pl_clock_jump *jump = &watch->jump;
+
+    if (step_ms > PL_CLOCK_STEP_MS && !watch->is_set_back)
+        note_jump(shard);
+    if (llabs(step_ms) > PL_CLOCK_STEP_MS) {
+        watch->has_fallen = step_ms < 0;
+        jump->undone_ns = 0;
+    }
+    if (!pl_shard_leads(shard) || shard->evaluator.history.loaded_ns > jump->before.monotonic_ns)
+        pl_clock_jump_forget(jump);
+    if (jump->undone_ns == 0 &&
+        pl_clock_jump_is_undone(jump, now, pl_trusted_clock_noise_ms(shard->options.trust))) {
+        jump->undone_ns = now.monotonic_ns;
+        watch->has_fallen = false;
+    }
+    if (doubted_ms != 0)
+        return;
+    watch->undoubted_ms = now.wall_ms;
+    if (jump->undone_ns != 0 && watch->lag.corrected_ms > now.wall_ms)
+        watch->lag.ms = 0; /* the jump has corrected nothing */
+}
+
 /* True if more is suspect now. */
 static bool notice_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_clock_reading now)
 {
@@ -354,6 +403,8 @@ static bool notice_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_c
     bool is_behind = (clock->was_raised || step_ms > PL_CLOCK_STEP_MS) && clock->last_ms > now_ms + slack_ms;
     bool is_inherited = is_behind && shard->member && clock->loaded_ns > watch->ticked_ns;
 
+    if (!believes_steps)
+        notice_jump(shard, step_ms, doubted_ms, now);
     if (!believes_steps && doubted_ms >= 0)
         notice_slow_spell(shard, step_ms, now_ms);
     if (!believes_steps)
@@ -418,6 +469,29 @@ static void remember_gaps(struct pl_shard *shard, int64_t now_ms)
     }
 }
 
+/* Members first wait for the gaps that are still pending. The gap of an old copy may begin before the jump, and must stay. */
+static void shorten_gaps(struct pl_shard *shard, uint64_t now_ns)
+{
+    struct pl_clock_jump *jump = &shard->gap_watch.jump;
+    struct pl_table_history history;
+    const struct pl_table *table;
+    struct pl_tables *tables;
+    int rc = 0;
+
+    if (jump->tables == NULL || jump->undone_ns == 0 || shard->gap_watch.lost.before_ms != 0 ||
+        (shard->member && now_ns < jump->undone_ns + REPEAT_MS * PL_MS_NS))
+        return;
+    tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
+    for (uint32_t i = 0; rc == 0 && (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (pl_clock_jump_shorten_gaps(jump, table, &history))
+            rc = store_history(shard, table, &history, &(struct pl_reason){ 0 });
+    pl_tables_unref(tables);
+    if (rc != 0)
+        return;
+    pl_tables_unref(jump->tables);
+    jump->tables = NULL;
+}
+
 /* Each of these needs the tables with the gaps that the one before it has stored. */
 static void add_other_gaps(struct pl_shard *shard, int64_t now_ms)
 {
@@ -474,6 +548,8 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
             add_gap(shard, table, gap);
     pl_tables_unref(tables);
     add_other_gaps(shard, now_ms);
+    if (step_ms == 0)
+        shorten_gaps(shard, now_ns);
 }
 
 /* ---- asking all groups before a restore --------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SHARD_HISTORY_GAPS_H
 #define PL_ENGINE_SHARD_HISTORY_GAPS_H
 
+#include "engine/shard/clock_jump.h"
 #include "engine/shard/shard.h"
 
 /**
@@ -60,6 +61,9 @@ struct pl_gap_watch {
     bool is_unstored;   /* the last look found a gap that the catalog lacks */
     uint64_t warned_ns; /* that a gap cannot be stored yet; 0: never */
     struct pl_lag_watch lag;
+    struct pl_clock_jump jump;
+    int64_t undoubted_ms;              /* the wall time of the last tick without a step in doubt */
+    bool has_fallen;                   /* the last large step went back, and undid no jump */
     struct pl_gap_question *questions; /* the restores that wait for answers */
     struct pl_history_gap lost;        /* see pl_shard_report_lost_history(); zeroes: none */
 };

@@ -203,3 +203,35 @@ it("refuses the true times of slow writes, although the leader that saw the step
   local request = recovery.restore_request("Things", "Back", "AT " .. at_ms)
   assert.matches("InvalidRestoreTime", (nodes.n2:shell("-c", request)))
 end)
+
+it("restores all groups to a time before a jump that was believed and then undone", function()
+  local folder, nodes = ring.open("--voters", "1", "--partitions", "2", "--clock-settle-s", "1")
+  finally(ring.close)
+  local function set_clock(ahead_s) surroundings.set_clock(folder .. "/n1.clock", ahead_s) end
+  local function now_ms() return tonumber(ring.must("n1", "DESCRIBE Things"):match '"latest_ms":(%d+)') end
+  local function wait_for(request, pattern)
+    cluster.wait_until(request, function()
+      local said = nodes.n1:shell("-c", request)
+      return said:find(pattern), said
+    end)
+  end
+  set_clock(0)
+  ring.start_in_zones(1)
+  cluster.wait_until("the ring is on", function() return select(2, nodes.n1:shell("-c", "RING GROUPS 2")) == 0 end)
+  cluster.wait_until("it has two groups", function()
+    local now = cluster.ask("n1", "RING")
+    return now.balanced and #now.groups == 2, now.step
+  end)
+  ring.must("n1", 'CREATE Things {"partition_key":"Id:N","recovery_days":35,"ttl":"Until"}')
+  for id = 1, 12 do ring.must("n1", ('PUT Things {"Id":%d,"Until":%d}'):format(id, os.time() + 3600)) end
+  local before_ms = now_ms() + 100
+  server.execute "sleep 13" -- In a ring, the gap begins 10 s before the jump.
+  set_clock(86400)
+  wait_for("COUNT Things", "%f[%d]0%f[%D]")
+  cluster.wait_for("n1", "a history has a gap")
+  set_clock(0)
+  wait_for(recovery.restore_request("Things", "Back", "AT " .. before_ms), "^OK")
+  wait_for("COUNT Back", "%f[%d]12%f[%D]")
+  local request = recovery.restore_request("Things", "Wrong", "AT " .. now_ms())
+  assert.matches("a clock was wrong", (nodes.n1:shell("-c", request)))
+end)

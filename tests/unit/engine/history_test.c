@@ -651,6 +651,52 @@ static void a_step_that_was_believed_leaves_a_gap_when_it_is_undone(void)
     pl_trusted_clock_deinit(&server_clock);
 }
 
+static void the_gap_of_a_jump_that_is_undone_exactly_begins_at_that_jump(void)
+{
+    for (int error_ms = 0; error_ms <= 3000; error_ms += 3000) {
+        int64_t before_ms, after_ms;
+
+        begin(RECOVERABLE);
+        restart_as_server(0);
+        pass_seconds(10, 0);
+        CHECK(write_item(1, 1) == 0);
+        dump(&dumps[0]);
+        pass_seconds(10, 0);
+        before_ms = r.wall_ms;
+        pass_seconds(310, HOUR_MS);
+        CHECK(write_item(1, 2) == 0);
+        after_ms = r.wall_ms - HOUR_MS + 1;
+        pass_seconds(10, error_ms - HOUR_MS);
+        CHECK(begin_restore("Copy", 0, before_ms) == PL_ERESTORETIME); /* the step back may be the mistake */
+        for (int run = 0; run < 2; run++) {
+            pass_seconds(300, 0);
+            CHECK(error_ms == 0 ? restores_to(0, before_ms, &dumps[0])
+                                : begin_restore("Copy", 0, before_ms) == PL_ERESTORETIME);
+            CHECK(begin_restore("Copy", 0, after_ms) == PL_ERESTORETIME);
+            crash();
+        }
+        finish();
+        pl_trusted_clock_deinit(&server_clock);
+    }
+}
+
+static void a_jump_that_is_undone_keeps_the_gaps_from_before_it(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(3000);
+    pass_seconds(1, 0);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    pass_seconds(60, -3000);
+    pass_seconds(310, HOUR_MS);
+    CHECK(write_item(1, 2) == 0);
+    pass_seconds(310, -HOUR_MS);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2000) == PL_ERESTORETIME);
+    CHECK(restores_to(0, BEGIN_MS + 50000, &dumps[0]));
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
 static void a_step_back_by_mistake_leaves_no_gap_when_it_is_undone(void)
 {
     begin(RECOVERABLE);
@@ -1068,6 +1114,8 @@ int main(void)
     RUN(the_correction_of_a_slow_start_leaves_a_gap_until_the_true_time_of_its_writes);
     RUN(a_step_forward_of_a_clock_that_has_held_refuses_only_the_times_of_doubt);
     RUN(a_step_that_was_believed_leaves_a_gap_when_it_is_undone);
+    RUN(the_gap_of_a_jump_that_is_undone_exactly_begins_at_that_jump);
+    RUN(a_jump_that_is_undone_keeps_the_gaps_from_before_it);
     RUN(a_step_back_by_mistake_leaves_no_gap_when_it_is_undone);
     RUN(the_correction_of_a_clock_that_was_behind_keeps_older_gaps);
     RUN(a_gap_includes_the_writes_before_the_step_back_was_noticed);
