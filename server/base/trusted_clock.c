@@ -12,6 +12,8 @@ enum {
     MEMBER_NOISE_MS = 10,     /* the agreed time of a cluster is measured over the network too */
     UNNOTICED_MS = 5 * 60000, /* a machine that wakes may serve for so long before its clock is set */
     LEAP_GRAIN_MS = 60000,    /* a leap grows in such steps, because each change is written to the disk */
+    DAY_MS = 24 * 3600 * 1000,
+    DOWNTIME_MS_MAX = 7 * DAY_MS, /* a longer one may be a wrong date */
 };
 
 struct pl_clock_reading pl_clock_read(const struct pl_clock *clock)
@@ -74,6 +76,20 @@ static bool has_cause_for_doubt(const struct pl_trusted_clock *trust)
     return step_ms(trust) != 0 || trust->inherits_step || is_disputed(trust);
 }
 
+/* The apparent time since the previous run. It is 0 once the clock has held. */
+static int64_t downtime_ms(const struct pl_trusted_clock *trust)
+{
+    if (trust->has_settled || trust->last_run_ms == 0)
+        return 0;
+    return trust->started_ms + atomic_load(&trust->trusted_offset_ms) - trust->last_run_ms;
+}
+
+/* A long downtime pauses deletions. It is no evidence of a wrong clock, so it refuses no restore. */
+static bool has_cause_to_pause(const struct pl_trusted_clock *trust)
+{
+    return has_cause_for_doubt(trust) || downtime_ms(trust) > DOWNTIME_MS_MAX;
+}
+
 static bool allows(const struct pl_trusted_clock *trust, enum pl_guarded_work work)
 {
     enum pl_comparison regions = trust->comparisons[PL_WITNESS_REGIONS];
@@ -88,14 +104,17 @@ static void explain_doubt(const struct pl_trusted_clock *trust, char out[PL_CLOC
     char step[64] = "", end[48] = "";
     const char *comparison = differs(trust, PL_WITNESS_NODES)
                                  ? "the last comparison with other nodes disagreed"
-                             : is_disputed(trust)         ? "the last comparison with other regions disagreed"
-                             : has_cause_for_doubt(trust) ? ""
-                                                          : "the nodes have not compared their clocks yet";
+                             : is_disputed(trust)        ? "the last comparison with other regions disagreed"
+                             : has_cause_to_pause(trust) ? ""
+                                                         : "the nodes have not compared their clocks yet";
 
     if (step_ms(trust) != 0)
         snprintf(step, sizeof step, "the clock has stepped by %+.0f s", (double)step_ms(trust) / 1000);
     else if (trust->inherits_step)
         snprintf(step, sizeof step, "the clock had stepped forward before the start");
+    else if (downtime_ms(trust) > DOWNTIME_MS_MAX)
+        snprintf(step, sizeof step, "the server seems to have been stopped for %d days",
+                 (int)(downtime_ms(trust) / DAY_MS));
     if (comparison[0] == '\0')
         snprintf(end, sizeof end, ". It is believed in %lld s",
                  (long long)(ms_until_steady(trust) + 999) / 1000);
@@ -183,7 +202,7 @@ static void enter(struct pl_trusted_clock *trust)
 /* Publish the state, and release the lock. */
 static void leave(struct pl_trusted_clock *trust)
 {
-    bool has_cause = has_cause_for_doubt(trust);
+    bool has_cause = has_cause_to_pause(trust);
     char text[PL_CLOCK_EXPLANATION_BYTES];
 
     if (!trust->inherits_step && step_ms(trust) <= 0)
@@ -298,6 +317,23 @@ void pl_trusted_clock_inherit(struct pl_trusted_clock *trust, struct pl_clock_su
     leave(trust);
 }
 
+void pl_trusted_clock_set_last_run(struct pl_trusted_clock *trust, int64_t last_run_ms)
+{
+    enter(trust);
+    trust->last_run_ms = last_run_ms;
+    leave(trust);
+}
+
+bool pl_trusted_clock_may_be_slow(struct pl_trusted_clock *trust)
+{
+    bool may_be_slow;
+
+    enter(trust);
+    may_be_slow = differs(trust, PL_WITNESS_NODES) || downtime_ms(trust) < -PL_CLOCK_STEP_MS;
+    leave(trust);
+    return may_be_slow;
+}
+
 int64_t pl_trusted_clock_inherited_since_ms(struct pl_trusted_clock *trust)
 {
     int64_t since_ms;
@@ -410,7 +446,7 @@ enum pl_clock_pause pl_trusted_clock_explain(struct pl_trusted_clock *trust,
     if (trust == NULL)
         return PL_PAUSES_NOTHING;
     enter(trust);
-    if (has_cause_for_doubt(trust) || trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED)
+    if (has_cause_to_pause(trust) || trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED)
         explain_doubt(trust, out);
     for (int work = PL_GUARDED_WORKS; work-- > 0 && out[0] == '\0';)
         if (trust->is_waiting[work] && !allows(trust, work)) {

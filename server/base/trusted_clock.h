@@ -77,6 +77,7 @@ struct pl_trusted_clock {
     pthread_mutex_t lock;       /* of the rest, and of changes to the above */
     int64_t boot_ms, offset_ms; /* of the source, when it was last looked at */
     int64_t started_ms;         /* by the boot clock */
+    int64_t last_run_ms;        /* see pl_trusted_clock_set_last_run() */
     struct pl_clock_step step;  /* as pl_trusted_clock_suspicion() gave it last, or as it was inherited */
     bool continues_step;        /* the trusted time goes on from the previous run's */
     int64_t steady_since_ms;    /* by the boot clock: the start or the last step */
@@ -167,6 +168,12 @@ struct pl_clock_suspicion pl_trusted_clock_suspicion(struct pl_trusted_clock *tr
 
 /** Take over the suspicion of the previous run. If the clock still shows its step, the time from before that step goes on. */
 void pl_trusted_clock_inherit(struct pl_trusted_clock *trust, struct pl_clock_suspicion suspicion);
+
+/** The previous run trusted this time; 0: unknown. A clock that shows over a week more is in doubt until it has held or is confirmed. */
+void pl_trusted_clock_set_last_run(struct pl_trusted_clock *trust, int64_t last_run_ms);
+
+/** True while other nodes disagree, or while the clock is behind the previous run and has not held yet. */
+bool pl_trusted_clock_may_be_slow(struct pl_trusted_clock *trust);
 
 /** While that time goes on, the step's `since_ms`. Otherwise 0. */
 int64_t pl_trusted_clock_inherited_since_ms(struct pl_trusted_clock *trust);

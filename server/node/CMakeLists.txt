@@ -18,6 +18,7 @@ add_library(pl_node STATIC
   exposition.c
   fence_file.c
   host.c
+  last_run.c
   loader.c
   metrics.c
   missing_modules.c

@@ -9,6 +9,7 @@
 #include "node/clock_file.h"
 #include "node/fence_file.h"
 #include "node/host.h"
+#include "node/last_run.h"
 #include "node/placement.h"
 #include "node/replica/replica_set.h"
 #include "node/replica/search_pool.h"
@@ -46,6 +47,9 @@ struct pl_node {
     struct pl_trusted_clock trust;  /* `options.clock` is its view */
     struct pl_pending_gaps pending_gaps;
     struct pl_clock_file clock_file; /* as it is in the data directory */
+    struct pl_last_run last_run;
+    bool has_opened;           /* pl_node_open() has succeeded */
+    bool has_warned_of_expiry; /* during the present step forward */
     struct pl_fence fence;
     struct pl_fence_file fence_file;
     struct pl_disk disk;

@@ -202,6 +202,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     if (changes_id)
         warn_of_new_ids(node);
     pl_node_open_instance(node);
+    pl_node_write_last_run(node, false);
+    node->has_opened = true;
     *out = node;
     return 0;
 }
@@ -235,6 +237,8 @@ void pl_node_close(struct pl_node *node)
         pl_node_write_clock_file(node);
         pl_node_tick_fence(node);
     }
+    if (node->has_opened)
+        pl_node_write_last_run(node, true);
     pl_placement_free(node->placement);
     pl_script_log_free(node->script_log);
     pl_script_settings_free(node->script_settings);

@@ -93,6 +93,11 @@ static void write_at_once(struct pl_pending_gaps *pending)
     pl_node_write_clock_file(pl_container_of(pending, struct pl_node, pending_gaps));
 }
 
+static bool keeps_last_run(const struct pl_node *node)
+{
+    return node->options.threads && node->options.clock_settle_ms != 0;
+}
+
 /* Only a server inherits doubt, because a program that embeds the engine could never end it. The gaps hold for backups and programs too. */
 void pl_node_read_clock_file(struct pl_node *node)
 {
@@ -106,6 +111,8 @@ void pl_node_read_clock_file(struct pl_node *node)
     if (inherits)
         pl_trusted_clock_inherit(&node->trust, file.suspicion);
     pl_trusted_clock_add_leaps(&node->trust, &file.leaps);
+    if (keeps_last_run(node))
+        node->last_run = pl_last_run_load(&node->disk, pl_datadir_path(node->dir), &node->trust);
     if (file.spell.until_ms != 0)
         pl_pending_gaps_inherit_spell(&node->pending_gaps, file.spell, pl_node_wall_ms(node));
     if (!node->options.threads)
@@ -133,8 +140,33 @@ void pl_node_write_clock_file(struct pl_node *node)
     (void)pl_clock_file_update(&node->disk, pl_datadir_path(node->dir), &next, &node->clock_file);
 }
 
+void pl_node_write_last_run(struct pl_node *node, bool is_closing)
+{
+    if (keeps_last_run(node))
+        pl_last_run_update(&node->last_run, &node->disk, pl_datadir_path(node->dir), &node->trust,
+                           is_closing);
+}
+
+/* An item does not show from which clock its expiry time was computed, so only an operator can correct it. */
+static void warn_of_expiry(struct pl_node *node)
+{
+    int64_t step_s = (pl_trusted_clock_step_ms(&node->trust) + 500) / 1000;
+    struct pl_tables *tables = step_s > 0 && !node->has_warned_of_expiry ? pl_node_tables(node) : NULL;
+
+    for (uint32_t i = 0; tables != NULL && i < tables->count; i++)
+        if (tables->tables[i]->ttl_attribute.len > 0)
+            pl_log(node->options.logger, PL_LOG_WARN, "items may expire early",
+                   "table %.*s: if the new time is right, expiry times from perilune.now() are %lld s too "
+                   "early until the clock is trusted. To keep such items, remove the table's ttl before then",
+                   (int)tables->tables[i]->name.len, tables->tables[i]->name.data, (long long)step_s);
+    node->has_warned_of_expiry = step_s > 0;
+    pl_tables_unref(tables);
+}
+
 void pl_node_tick_clock(struct pl_node *node)
 {
     pl_node_hear_gaps(node, &(struct pl_gap_list){ 0 });
     pl_node_write_clock_file(node);
+    pl_node_write_last_run(node, false);
+    warn_of_expiry(node);
 }

@@ -12,6 +12,7 @@
 void pl_node_init_clock(struct pl_node *node);
 void pl_node_read_clock_file(struct pl_node *node);
 void pl_node_write_clock_file(struct pl_node *node);
+void pl_node_write_last_run(struct pl_node *node, bool is_closing);
 
 /** Like pl_trusted_clock_explain(), but it also knows the tables whose regions disagree. Any thread. */
 enum pl_clock_pause pl_node_explain_clock(struct pl_node *node, char out[PL_CLOCK_EXPLANATION_BYTES]);

@@ -307,7 +307,7 @@ describe("a server with a wrong clock", function()
     db:must "DROP Gone"
     local before = db:moment "Things"
     db:stop()
-    set_clock(YEAR_S)
+    set_clock(6 * 86400)
     db = nil
     serve()
     db:wait_for("STATS", '"clock_problem":"old histories and dropped tables are kept')
