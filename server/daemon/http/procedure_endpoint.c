@@ -4,6 +4,7 @@
 #include "daemon/http/local_endpoint.h"
 #include "daemon/line/line_call.h"
 #include "daemon/loop/audit.h"
+#include "model/json/foreign.h"
 #include "model/json/json.h"
 #include "model/transaction.h"
 #include "protocol/line/line_reply.h"
@@ -186,9 +187,10 @@ static int append_arguments(struct pl_buf *line, struct pl_bytes body, struct pl
     rc = pl_json_skip(&reader, why);
     if (rc == 0)
         rc = pl_json_take_end(&reader, why);
+    if (rc == 0)
+        rc = pl_json_escape_foreign(body, arena, line);
     if (rc != 0)
         return rc;
-    pl_buf_append_bytes(line, body);
     /* In valid JSON, a line break can only be white space. */
     for (char *at = line->data + start, *end = line->data + line->len; at < end; at++)
         if (*at == '\n' || *at == '\r')

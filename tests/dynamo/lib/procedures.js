@@ -60,6 +60,20 @@ export function itCallsProcedures(start) {
     assert.equal((await call("nothing")).body, "null");
   });
 
+  it("reads an object as a map if its name has a dollar sign, but it is no marker", async () => {
+    const id = { $oid: "5f1d" }, map = ($map) => ({ $map });
+    for (const [value, result] of [
+      [[id, { a: id }, "$"], [map(id), { a: map(id) }, "$"]],
+      [{ $date: { $numberLong: "1" } }, map({ $date: map({ $numberLong: "1" }) })],
+      [{ $set: { a: { $set: [1] } } }, map({ $set: { a: { $set: [1] } } })],
+      [{ $binary: { base64: "" } }, map({ $binary: { base64: "" } })],
+      [map({ $ref: id }), map({ $ref: map(id) })],
+      [{ $map: id, b: {} }, { $map: map(id), b: {} }],
+    ]) assert.deepEqual((await call("echo", JSON.stringify({ value }, null, 1))).json, result);
+    assert.deepEqual((await call("echo", '{"value":{"\\u0024oid":"5f1d"}}')).json, map(id));
+    assert.equal((await call("echo", { value: { $set: [] } })).status, 400);
+  });
+
   it("gives each error its status, code and message", async () => {
     const [refused, crashed] = [await call("refuse"), await call("crash")];
     assert.deepEqual([refused.status, refused.json], [422, { code: "WriteRejectedException", message: 'sold "out"' }]);
