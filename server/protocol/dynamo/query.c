@@ -289,7 +289,8 @@ static int query_failed(struct pl_dynamo_request *request)
 {
     struct pl_operation *op = &request->op;
     const struct pl_plan *plan = &op->plan;
-    bool has_schema = op->asked.walk.index_name.len > 0 ? plan->index != NULL : plan->table != NULL;
+    bool has_schema = op->asked.walk.index_name.len > 0 ? plan->index != NULL && plan->index->vector == NULL
+                                                        : plan->table != NULL;
 
     if (op->reply.rc == PL_EINVALID && has_schema && plan->walk.key_parts != NULL &&
         !pl_dynamo_is_native_table(request))
