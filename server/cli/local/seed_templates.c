@@ -1,19 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/local/seed_templates.h"
 
+#include "protocol/dynamo/call.h"
+
 #include <stdlib.h>
 
 /* The properties that make a table. The others do not change what a test sees, and often refer to other resources. */
 #define SCHEMA                                                                                               \
     " AttributeDefinitions KeySchema GlobalSecondaryIndexes LocalSecondaryIndexes StreamSpecification "      \
     "TimeToLiveSpecification VectorIndexes "
-/* The members of those properties, at any depth. */
-#define SCHEMA_MEMBERS                                                                                       \
-    " AttributeName AttributeType KeySchema KeyType IndexName Projection ProjectionType NonKeyAttributes "   \
-    "StreamEnabled StreamViewType Enabled ReadCapacityUnits WriteCapacityUnits MaxReadRequestUnits "         \
-    "MaxWriteRequestUnits ReadUnitsPerSecond WriteUnitsPerSecond VectorAttribute Dimensions "                \
-    "DistanceFunction "                                                                                      \
-    "SearchSchema SearchSchemaElementType "
 /* A table works without these, so one that cannot be resolved is left out. */
 #define CAPACITY " BillingMode ProvisionedThroughput OnDemandThroughput WarmThroughput "
 /* A property that is neither here nor above gets a warning, because it may be a misspelled index or a source of items. */
@@ -23,6 +18,8 @@
     "ResourcePolicy Replicas MultiRegionConsistency GlobalTableWitnesses "                                   \
     "WriteProvisionedThroughputSettings WriteOnDemandThroughputSettings "
 #define TABLE_TYPES " AWS::DynamoDB::Table AWS::DynamoDB::GlobalTable AWS::Serverless::SimpleTable "
+
+enum { MEMBER_STEPS = 400 }; /* what looking up a member counts towards the limit of an evaluation */
 
 struct stack {
     struct pl_template template;
@@ -69,52 +66,81 @@ static bool is_ok(const struct stack *s)
 
 /* ---- one table -------------------------------------------------------------------------------------- */
 
-/* The name of a member shows its type. */
-static cJSON *typed(const char *name, const char *text)
+/* NULL: the structure has no such member. */
+static const struct pl_dynamo_shape *find_shape(const struct pl_dynamo_shape *structure, const char *name)
 {
+    for (uint32_t i = 0; i < structure->member_count; i++)
+        if (strcmp(structure->members[i].name, name) == 0)
+            return structure->members[i].shape;
+    /* A template has the time to live among the table's properties. */
+    return structure == pl_dynamo_create_table.input ? find_shape(pl_dynamo_update_time_to_live.input, name)
+                                                     : NULL;
+}
+
+static bool read_boolean(const struct stack *s, const struct pl_element *at, const char *text)
+{
+    static const char *const words[][2] = { { "false", "true" }, { "no", "yes" }, { "off", "on" } };
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        for (int truth = 0; truth < 2; truth++)
+            if (strcasecmp(text, words[i][truth]) == 0)
+                return truth;
+    warn(s, at,
+         pl_template_format(&s->template, "\"%.64s\" is neither true nor false, and is read as false", text));
+    return false;
+}
+
+/* Every scalar of a template is text. CreateTable refuses a number that stays text here. */
+static cJSON *typed(const struct stack *s, const struct pl_element *value, enum pl_dynamo_kind kind)
+{
+    const char *text = pl_template_resolve(&s->template, value);
     char *end;
     double number = (double)strtoll(text, &end, 10);
 
-    if (name != NULL && strstr(name, "Units") != NULL && end != text && *end == '\0')
+    if ((kind == PL_DYNAMO_INTEGER || kind == PL_DYNAMO_LONG) && end != text && *end == '\0')
         return cJSON_CreateNumber(number);
-    if (name != NULL && strstr(name, "Enabled") != NULL)
-        return cJSON_CreateBool(strcasecmp(text, "true") == 0 || strcasecmp(text, "yes") == 0 ||
-                                strcasecmp(text, "on") == 0);
-    return cJSON_CreateString(text);
+    return kind == PL_DYNAMO_BOOLEAN ? cJSON_CreateBool(read_boolean(s, value, text))
+                                     : cJSON_CreateString(text);
 }
 
-static void add_members(const struct stack *s, cJSON *to, const struct pl_element *map, const char *names);
+static void add_members(const struct stack *s, cJSON *to, const struct pl_element *map,
+                        const struct pl_dynamo_shape *structure, const char *names);
 
-static void add_value(const struct stack *s, cJSON *to, const char *name, const struct pl_element *value)
+static void add_value(const struct stack *s, cJSON *to, const char *name, const struct pl_element *value,
+                      const struct pl_dynamo_shape *shape)
 {
     if (value == NULL || !pl_template_enter(&s->template, value))
         return;
     if (value->kind == PL_ELEMENT_MAP) {
-        add_members(s, pl_json_add_object(to, name), value, SCHEMA_MEMBERS CAPACITY);
+        add_members(s, pl_json_add_object(to, name), value, shape, NULL);
     } else if (value->kind == PL_ELEMENT_LIST) {
         cJSON *list = pl_json_add_array(to, name);
 
         for (const struct pl_element *each = value->first; each != NULL && is_ok(s); each = each->next)
-            add_value(s, list, NULL, pl_template_evaluate(&s->template, each));
+            add_value(s, list, NULL, pl_template_evaluate(&s->template, each),
+                      shape->element != NULL ? shape->element : shape);
         /* Fn::If can leave no index, and the API refuses an empty list. */
         if (cJSON_IsArray(list) && list->child == NULL && name != NULL &&
             (strstr(name, "Indexes") != NULL || value->first != NULL || !s->is_plain_json))
             cJSON_Delete(cJSON_DetachItemViaPointer(to, list));
     } else {
-        pl_json_add(to, name, typed(name, pl_template_resolve(&s->template, value)));
+        pl_json_add(to, name, typed(s, value, shape->kind));
     }
     pl_template_leave(&s->template);
 }
 
-/* A capacity that is not known becomes null. */
-static void add_members(const struct stack *s, cJSON *to, const struct pl_element *map, const char *names)
+/* Adds the members that `structure` has, or only those among `names` if that is not NULL. A capacity that is not known becomes null. */
+static void add_members(const struct stack *s, cJSON *to, const struct pl_element *map,
+                        const struct pl_dynamo_shape *structure, const char *names)
 {
     for (const struct pl_element *member = pl_element_first(map); member != NULL && is_ok(s);
          member = member->next) {
-        s->template.evaluator->steps += strlen(names);
-        if (!is_among(member->name, names))
+        const struct pl_dynamo_shape *shape = find_shape(structure, member->name);
+
+        s->template.evaluator->steps += MEMBER_STEPS;
+        if (shape == NULL || (names != NULL && !is_among(member->name, names)))
             continue;
-        add_value(s, to, member->name, pl_template_get(&s->template, map, member->name));
+        add_value(s, to, member->name, pl_template_get(&s->template, map, member->name), shape);
         if (is_among(member->name, CAPACITY) && forgive(s, false, "the throughput is unlimited instead")) {
             cJSON_DeleteItemFromObjectCaseSensitive(to, member->name);
             pl_json_add(to, member->name, cJSON_CreateNull());
@@ -192,8 +218,10 @@ static void add_table(const struct stack *s, const struct pl_element *at, const 
     pl_json_add_text(request, "TableName", pl_template_table_name(t, at->name, properties));
     if (kind == SIMPLE_TABLE)
         add_simple_key(t, request, pl_template_get(t, properties, "PrimaryKey"));
-    add_members(s, request, properties, SCHEMA "BillingMode ProvisionedThroughput ");
-    add_members(s, request, pl_element_member(properties, "BillingModeSummary"), " BillingMode ");
+    add_members(s, request, properties, pl_dynamo_create_table.input,
+                SCHEMA "BillingMode ProvisionedThroughput ");
+    add_members(s, request, pl_element_member(properties, "BillingModeSummary"), pl_dynamo_create_table.input,
+                " BillingMode ");
     expiry = pl_json_get(request, "TimeToLiveSpecification");
     if (expiry != NULL && pl_json_get(expiry, "Enabled") == NULL)
         warn(s, at, "its TimeToLiveSpecification is ignored, because Enabled is missing");

@@ -368,3 +368,13 @@ test("refuses values of the wrong shape, and a cdk.out without stacks or with a 
     [{ "tree.json": {}, "manifest.json": '{\n"artifacts": oops\n}' }, /manifest.json:2: this is not valid JSON/],
   ]) fails(78, message, "-inMemory", "--seed", folderWith(files));
 });
+
+test("gives a template's values the types of CreateTable, and warns of a misspelled boolean", async (t) => {
+  const server = await start(t, treeWith({ "t.json": { Resources: { Docs: resource("Docs", {
+    VectorIndexes: [{ IndexName: "Near", VectorAttribute: { AttributeName: "7" }, Dimensions: "4", DistanceFunction: "COSINE", Projection: { ProjectionType: "ALL" } }],
+    TimeToLiveSpecification: { AttributeName: "until", Enabled: "ture" },
+  }) } } }));
+  await assertLogged(server, /t.json: Docs: "ture" is neither true nor false/);
+  await assert.rejects(ask(server.client, "Query", { TableName: "Docs", IndexName: "Near", KeyConditionExpression: "p = :p", ExpressionAttributeValues: { ":p": { S: "a" } } }),
+    /Query operation not supported on this index type/);
+});
