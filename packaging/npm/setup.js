@@ -20,12 +20,22 @@ function readProject(folder) {
 }
 
 /**
- * The nearest package.json above a test file that has options, or else that of the working directory.
+ * The package that contains the working directory, or else that directory. A test runner may be started in any folder of its package.
+ * @returns {string}
+ */
+function findRoot() {
+  for (let folder = process.cwd(); folder !== dirname(folder); folder = dirname(folder))
+    if (existsSync(join(folder, "package.json"))) return folder;
+  return process.cwd();
+}
+
+/**
+ * The nearest package.json above a test file that has options, or else that of the working directory's package.
  * @param {string} [testPath]
  * @returns {Project}
  */
 function findProject(testPath) {
-  const root = process.cwd();
+  const root = findRoot();
   for (let folder = testPath ? dirname(testPath) : root; folder !== root && folder !== dirname(folder); folder = dirname(folder)) {
     const project = readProject(folder);
     if (project) return project;

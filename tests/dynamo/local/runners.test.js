@@ -76,3 +76,9 @@ for (const [command, serverCount, isLong] of [
     for (const endpoint of endpoints) await until(() => fetch(endpoint).then(() => false, () => true));
   });
 }
+
+it("finds the options of the package from any folder in it", () => {
+  const code = `require(${JSON.stringify(resolve("packaging/npm/setup.js"))}).findProject(process.cwd() + "/a.test.js").folder`;
+  for (const name of ["packages/api", "packages/web"])
+    assert.equal(spawnSync(process.execPath, ["-p", code], { cwd: join(root, name, "test"), encoding: "utf8" }).stdout.trim(), join(root, name));
+});
