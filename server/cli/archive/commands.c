@@ -54,6 +54,7 @@ enum flag_name {
     DATA,
     TABLE,
     AS,
+    NO_TTL,
     AT,
     FLAG_COUNT
 };
@@ -93,6 +94,7 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [DATA] = { "--data", "DIR", NULL, RESTORE },
     [TABLE] = { "--table", "NAME", NULL, RESTORE },
     [AS] = { "--as", "NAME", NULL, RESTORE },
+    [NO_TTL] = { "--no-ttl", "", NULL, RESTORE },
     [AT] = { "--at", "TIME", NULL, RESTORE },
 };
 
@@ -237,10 +239,14 @@ static const char *assign_restore(struct arguments *a)
 
     transfer->destination = a->words[1];
     transfer->table = a->values[TABLE];
+    transfer->omits_ttl = a->values[NO_TTL] != NULL;
     transfer->new_name = a->values[AS] != NULL ? a->values[AS] : transfer->table;
     transfer->database.directory = (struct pl_directory_options){ .path = a->values[DATA], .writes = true };
     if (transfer->table == NULL && (connects || a->values[AS] != NULL || a->values[DATA] != NULL))
         return "--as, --data and the flags of a connection need --table";
+    if (transfer->table == NULL && transfer->omits_ttl)
+        return "--no-ttl needs --table: to keep the expired items of a whole database, serve it with --hold "
+               "yes";
     if (connects && a->values[DATA] != NULL)
         return "--data goes with none of the flags of a connection";
     if (transfer->table != NULL && !(pl_table_name_is_valid(pl_str(transfer->table)) &&

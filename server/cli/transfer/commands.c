@@ -30,6 +30,7 @@ enum flag_name {
     FORMAT,
     DRY_RUN,
     RAW,
+    IF_ABSENT,
     SOURCE,
     ANY_ORDER,
     ENCODING,
@@ -44,6 +45,7 @@ enum flag_name {
     PROGRESS,
     TABLE,
     AS,
+    NO_TTL,
     AT,
     FLAG_COUNT
 };
@@ -58,8 +60,10 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
                  EXPORT | IMPORT },
     [DRY_RUN] = { "--dry-run", "", "show the types and the first items, and write nothing", IMPORT },
     [RAW] = { "--raw", "", "skip before_write and triggers", IMPORT },
+    [IF_ABSENT] = { "--if-absent", "", "add only the items that the table lacks", IMPORT },
     [SOURCE] = { "--source", "NAME", "the table or array to read, if the input has several", IMPORT },
-    [ANY_ORDER] = { "--any-order", "", "accept an incremental S3 export out of order", IMPORT },
+    [ANY_ORDER] = { "--any-order", "", "accept an incremental S3 export out of order, or of another table",
+                    IMPORT },
     [ENCODING] = { "--encoding", "NAME", "the encoding if it is not Unicode, such as windows-1252", IMPORT },
     [DELIMITER] = { "--delimiter", "CHARACTER", "CSV: the character between cells, or tab", IMPORT },
     [DECIMAL] = { "--decimal", "point|comma", "CSV: the decimal mark; COLUMN:point for one column", IMPORT },
@@ -72,6 +76,7 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [PROGRESS] = { "--progress", "FILE", "save the position for resuming here [FILE.progress]", IMPORT },
     [TABLE] = { "--table", "NAME", "restore only this table, into an existing database", RESTORE },
     [AS] = { "--as", "NAME", "the name of the restored table", RESTORE },
+    [NO_TTL] = { "--no-ttl", "", "with --table: leave out its ttl, so that expired items stay", RESTORE },
     [AT] = { "--at", "TIME",
              "from a table's history or an archive: 2026-01-31T12:00:00Z, 10m (ago) or latest", RESTORE },
 };
@@ -251,6 +256,8 @@ static void assign_flags(struct arguments *a)
     transfer->format =
         a->values[FORMAT] == NULL && has_any(a, DELIMITER, QUOTES) ? PL_FORMAT_CSV : a->choices[FORMAT];
     transfer->is_raw = a->values[RAW] != NULL;
+    transfer->keeps_existing = a->values[IF_ABSENT] != NULL;
+    transfer->omits_ttl = a->values[NO_TTL] != NULL;
     transfer->allows_any_order = a->values[ANY_ORDER] != NULL;
     transfer->is_dry_run = a->values[DRY_RUN] != NULL;
     if (transfer->is_dry_run) /* loading modules could create or alter tables */

@@ -224,6 +224,21 @@ static void warn_of_new_ids(const struct pl_table *table)
                              table->triggers[i].name.data);
 }
 
+/* Jobs are not in the manifest, so any module may have some. */
+static void warn_of_background_work(const struct restore *restore)
+{
+    const struct pl_backup_manifest *manifest = &restore->reader.manifest;
+    bool expires = false, runs_lua = restore->has_modules || manifest->needs_modules;
+
+    for (size_t i = 0; i < manifest->table_count; i++)
+        expires |= manifest->tables[i].definition->ttl_attribute.len > 0;
+    if (expires || runs_lua)
+        pl_progress_note(
+            "a server on this directory at once %s%s%s. To see the data as it was, start it with --hold yes",
+            expires ? "deletes expired items" : "", expires && runs_lua ? ", and " : "",
+            runs_lua ? "runs any triggers and jobs" : "");
+}
+
 static void tell_result(const struct restore *restore)
 {
     const struct pl_backup_manifest *manifest = &restore->reader.manifest;
@@ -241,6 +256,7 @@ static void tell_result(const struct restore *restore)
     pl_backup_manifest_warn(manifest);
     for (size_t i = 0; i < manifest->table_count; i++)
         warn_of_new_ids(manifest->tables[i].definition);
+    warn_of_background_work(restore);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
     if (restore->catalog.has_global_tables)

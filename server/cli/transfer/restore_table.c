@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/clock.h"
 #include "base/text.h"
+#include "cli/format/s3_manifest.h"
 #include "cli/transfer/backup_reader.h"
 #include "cli/transfer/loader.h"
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
 #include "engine/catalog/catalog.h"
+#include "engine/execute/expiry.h"
 #include "model/json/tree.h"
 
+#include <inttypes.h>
+#include <unistd.h>
+
 enum { SUFFIX_DIGITS = 8, STEM_MAX = PL_TABLE_NAME_MAX - (sizeof PL_CATALOG_INCOMPLETE - 1) - SUFFIX_DIGITS };
+enum { POLL_US = 50000, STALLED_MS = 60000 };
 
 /*
  *     verify the backup ─▸ CREATE with keys and indexes ─▸ put the items ─▸ ALTER for the name and other settings
@@ -16,6 +22,9 @@ enum { SUFFIX_DIGITS = 8, STEM_MAX = PL_TABLE_NAME_MAX - (sizeof PL_CATALOG_INCO
  * So the items are neither throttled nor streamed, and the table can be dropped after a failure. Until the last step
  * it is named NAME.incomplete-restore-1a2b3c4d, so even a killed process leaves nothing that looks complete. The
  * random suffix keeps two restores from writing to one table.
+ *
+ * A table may have items that a later index has skipped, and that a put would not accept. If an item is refused, the restore therefore
+ * starts again without indexes. They are added after the items, and their backfill skips the same items.
  */
 struct restore {
     const struct pl_transfer *transfer;
@@ -23,7 +32,10 @@ struct restore {
     struct pl_backup_reader reader;
     const struct pl_backup_table *table;
     struct pl_progress_meter meter;
-    uint64_t count;
+    uint64_t count, expired_count;
+    uint64_t id, created_ms; /* of the new table; the time is by the server's clock */
+    char *late_indexes;      /* JSON of the indexes, if they are added after the items; otherwise NULL */
+    bool has_refused_item, leaves_backfill;
     char staging[PL_TABLE_NAME_MAX + 1]; /* the table's name while it is filled */
     struct pl_reason *why;
 };
@@ -84,20 +96,28 @@ static int refuse_name(struct restore *restore)
                          restore->transfer->new_name);
 }
 
-static int find_id(struct restore *restore, const char *name, double *id)
+/* The caller deletes `*out`. */
+static int describe(struct restore *restore, const char *name, cJSON **out)
 {
     struct pl_reply_line reply;
-    cJSON *description;
     int rc = pl_database_ask(restore->db, &reply, restore->why, "DESCRIBE %s", name);
 
     if (rc != 0)
         return rc;
-    description = cJSON_ParseWithLength(reply.text.data, reply.text.len);
-    if (description == NULL)
-        return PL_ENOMEM;
-    *id = cJSON_GetNumberValue(pl_json_get(description, "id"));
+    *out = cJSON_ParseWithLength(reply.text.data, reply.text.len);
+    return *out == NULL ? PL_ENOMEM : 0;
+}
+
+/* Sets `id` and `created_ms`. */
+static int identify(struct restore *restore, const char *name)
+{
+    cJSON *description = NULL;
+    int rc = describe(restore, name, &description);
+
+    (void)pl_manifest_count(description, "id", &restore->id);
+    (void)pl_manifest_count(description, "created_ms", &restore->created_ms);
     cJSON_Delete(description);
-    return 0;
+    return rc;
 }
 
 /* Append the names of the database's tables, each with its NUL. */
@@ -159,7 +179,8 @@ static int row_done(void *state, const struct pl_row *row, struct pl_reason *why
 {
     struct restore *restore = state;
 
-    if (row->kind == PL_ROW_REJECTED)
+    restore->has_refused_item = row->kind == PL_ROW_REJECTED;
+    if (restore->has_refused_item)
         return pl_reason_set(why, PL_EINVALID, "an item was refused: %s", row->reason);
     return pl_progress_show(&restore->meter, ++restore->count, why);
 }
@@ -173,40 +194,92 @@ static int put_items(struct restore *restore)
     int rc = 0;
 
     restore->meter = pl_progress_begin("restored", restore->table->item_count);
-    restore->count = 0;
+    restore->count = restore->expired_count = 0;
+    /* Only a catalog gives a table this id, and without one no item counts as expired. */
+    restore->table->definition->expiry_id = restore->table->definition->ttl_attribute.len > 0;
     while (rc == 0 && (rc = pl_backup_reader_next_item(&restore->reader, restore->table->id, &row.item,
-                                                       restore->why)) == 1)
+                                                       restore->why)) == 1) {
+        restore->expired_count +=
+            pl_expiry_is_due(restore->table->definition, row.item, (int64_t)restore->created_ms);
         rc = pl_loader_add(&loader, &row, restore->why);
+    }
     if (rc == 0)
         rc = pl_loader_flush(&loader, restore->why);
     pl_loader_deinit(&loader);
     return rc;
 }
 
+/* 1: an index is still being backfilled. Adds the entries of all indexes to `*entry_count`. */
+static int is_backfilling(struct restore *restore, uint64_t *entry_count)
+{
+    cJSON *description = NULL;
+    int rc = describe(restore, restore->staging, &description);
+
+    for (const cJSON *index = cJSON_GetArrayItem(pl_json_get(description, "index_state"), 0); index != NULL;
+         index = index->next) {
+        uint64_t count;
+
+        *entry_count += pl_manifest_count(index, "items", &count) ? count : 0;
+        if (strcmp(pl_json_get_text(index, "state", ""), "active") != 0)
+            rc = 1;
+    }
+    cJSON_Delete(description);
+    return rc;
+}
+
+/* A backfill that does not advance, as in a directory at rest, is left to the server. */
+static int add_indexes(struct restore *restore)
+{
+    struct pl_progress_meter meter = pl_progress_begin("indexed", 0);
+    uint64_t advanced_ms = meter.start_ms, last_count = 0;
+    struct pl_reply_line reply;
+    int rc = pl_database_ask(restore->db, &reply, restore->why, "ALTER %s {\"indexes\":%s}", restore->staging,
+                             restore->late_indexes);
+
+    while (rc == 0 && restore->db->directory == NULL && pl_progress_now_ms() - advanced_ms < STALLED_MS) {
+        uint64_t count = 0;
+
+        rc = is_backfilling(restore, &count);
+        if (rc != 1)
+            return rc;
+        if (count != last_count)
+            advanced_ms = pl_progress_now_ms();
+        last_count = count;
+        usleep(POLL_US);
+        rc = pl_progress_show(&meter, count, restore->why);
+    }
+    restore->leaves_backfill = true;
+    return rc;
+}
+
 static int complete_table(struct restore *restore, const char *definition)
 {
     struct pl_reply_line reply;
-    double id, renamed_id;
-    int rc = find_id(restore, restore->staging, &id);
+    uint64_t id = restore->id;
+    int rc = pl_database_ask(restore->db, &reply, restore->why, "ALTER %s %s", restore->staging, definition);
 
-    if (rc != 0)
-        return rc;
-    rc = pl_database_ask(restore->db, &reply, restore->why, "ALTER %s %s", restore->staging, definition);
     /* After a failover the request is sent again, and the first one may have renamed the table. */
-    if (rc == PL_ENOTABLE && find_id(restore, restore->transfer->new_name, &renamed_id) == 0 &&
-        renamed_id == id)
+    if (rc == PL_ENOTABLE && identify(restore, restore->transfer->new_name) == 0 && restore->id == id)
         return 0;
     return rc == PL_EINUSE ? refuse_name(restore) : rc;
 }
 
-static int make_table(struct restore *restore, const char *bare, const char *complete)
+static int make_table(struct restore *restore, const cJSON *bare, const char *complete)
 {
+    char *text = cJSON_PrintUnformatted(bare);
     struct pl_reply_line reply;
-    int rc = pl_database_ask(restore->db, &reply, restore->why, "CREATE %s %s", restore->staging, bare);
+    int rc = text == NULL
+                 ? PL_ENOMEM
+                 : pl_database_ask(restore->db, &reply, restore->why, "CREATE %s %s", restore->staging, text);
 
+    cJSON_free(text);
     if (rc != 0)
         return rc;
-    rc = put_items(restore);
+    rc = identify(restore, restore->staging);
+    if (rc == 0)
+        rc = put_items(restore);
+    if (rc == 0 && restore->late_indexes != NULL)
+        rc = add_indexes(restore);
     if (rc == 0)
         rc = complete_table(restore, complete);
     if (rc != 0)
@@ -214,14 +287,10 @@ static int make_table(struct restore *restore, const char *bare, const char *com
     return rc;
 }
 
-static int make_table_in_place(struct restore *restore, const char *bare, const char *complete)
+static int make_table_again(struct restore *restore, const cJSON *bare, const char *complete)
 {
     int rc;
 
-    pl_progress_note(
-        "the server runs an older release, which cannot rename a table: restoring it again as %s",
-        restore->transfer->new_name);
-    pl_text_fill(restore->staging, sizeof restore->staging, restore->transfer->new_name);
     restore->why->text[0] = '\0';
     pl_backup_reader_close(&restore->reader);
     rc = pl_backup_reader_open(&restore->reader, restore->transfer->path, restore->why);
@@ -230,26 +299,73 @@ static int make_table_in_place(struct restore *restore, const char *bare, const 
     return rc != 0 ? rc : make_table(restore, bare, complete);
 }
 
+static int make_table_with_backfill(struct restore *restore, cJSON *bare, const char *complete)
+{
+    pl_progress_note("starting again, and adding the indexes last so that they can skip items, because %s",
+                     restore->why->text);
+    restore->late_indexes = cJSON_PrintUnformatted(pl_json_get(bare, "indexes"));
+    cJSON_DeleteItemFromObject(bare, "indexes");
+    return restore->late_indexes == NULL ? PL_ENOMEM : make_table_again(restore, bare, complete);
+}
+
+static int make_table_in_place(struct restore *restore, const cJSON *bare, const char *complete)
+{
+    pl_progress_note(
+        "the server runs an older release, which cannot rename a table: restoring it again as %s",
+        restore->transfer->new_name);
+    pl_text_fill(restore->staging, sizeof restore->staging, restore->transfer->new_name);
+    return make_table_again(restore, bare, complete);
+}
+
 static int restore_table(struct restore *restore)
 {
     cJSON *definition = pl_table_to_json(restore->table->definition);
-    char *complete = NULL, *bare;
+    char *complete = NULL;
     int rc;
 
     cJSON_DeleteItemFromObject(definition, "table");
     remove_functions(definition);
     pl_table_delete_fields(definition, PL_TABLE_FIELD_NOT_RESTORED);
+    if (restore->transfer->omits_ttl)
+        cJSON_DeleteItemFromObject(definition, "ttl");
     if (cJSON_AddStringToObject(definition, "table", restore->transfer->new_name) != NULL)
         complete = cJSON_PrintUnformatted(definition);
     remove_settings(definition);
-    bare = cJSON_PrintUnformatted(definition);
-    cJSON_Delete(definition);
-    rc = complete == NULL || bare == NULL ? PL_ENOMEM : make_table(restore, bare, complete);
+    rc = complete == NULL ? PL_ENOMEM : make_table(restore, definition, complete);
+    if (restore->has_refused_item && cJSON_GetArraySize(pl_json_get(definition, "indexes")) > 0)
+        rc = make_table_with_backfill(restore, definition, complete);
     if (rc == PL_EINVALID && strstr(restore->why->text, "a table cannot be renamed") != NULL)
-        rc = make_table_in_place(restore, bare, complete);
+        rc = make_table_in_place(restore, definition, complete);
     cJSON_free(complete);
-    cJSON_free(bare);
+    cJSON_free(restore->late_indexes);
+    cJSON_Delete(definition);
     return rc;
+}
+
+/* ---- afterwards ------------------------------------------------------------------------------------- */
+
+static void warn_of_expiry(const struct restore *restore)
+{
+    if (restore->transfer->omits_ttl || restore->table->definition->ttl_attribute.len == 0)
+        return;
+    if (restore->expired_count == 0)
+        pl_progress_note(
+            "the table keeps its ttl, so its items are deleted when they expire; --no-ttl prevents that");
+    else
+        pl_progress_note("warning: the table keeps its ttl, so the server deletes %" PRIu64
+                         " expired %s at once. "
+                         "To keep expired items, restore again with --no-ttl",
+                         restore->expired_count, restore->expired_count == 1 ? "item" : "items");
+}
+
+static void report_result(const struct restore *restore)
+{
+    pl_progress_end(&restore->meter, restore->count, "to", restore->transfer->new_name);
+    if (restore->leaves_backfill)
+        pl_progress_note(
+            "warning: the indexes cannot be read until a server has backfilled them: see DESCRIBE %s",
+            restore->transfer->new_name);
+    warn_of_expiry(restore);
 }
 
 int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_database *db,
@@ -273,7 +389,7 @@ int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_data
     if (rc == 0)
         rc = restore_table(&restore);
     if (rc == 0)
-        pl_progress_end(&restore.meter, restore.count, "to", transfer->new_name);
+        report_result(&restore);
     pl_backup_reader_close(&restore.reader);
     return rc;
 }

@@ -16,6 +16,8 @@ struct pl_transfer {
     int64_t at_ms; /* of --at */
     enum pl_format format;
     bool is_dry_run, is_raw, allows_any_order;
+    bool keeps_existing; /* --if-absent */
+    bool omits_ttl;      /* --no-ttl */
     struct pl_read_options read_options;
 };
 
