@@ -13,6 +13,7 @@ struct reader {
     uint64_t previous_line; /* where the record before the current one ends */
     uint64_t repeated_header_count;
     uint64_t row_count, wider_row_count; /* wider: by one cell than the header */
+    uint64_t totals_line;                /* of the last row that looks like one of totals; 0: none */
     bool has_stray_quote, has_underline;
     struct pl_buf typed_header; /* saved with rejected rows, so that they get the same types later */
     struct pl_buf item, binary;
@@ -97,6 +98,23 @@ static bool is_null(const struct reader *reader, const struct pl_cell *cell)
     return false;
 }
 
+/* Spreadsheets label such a row in its first cell that is not empty. It may also be an item, so it only gets a warning. */
+static bool looks_like_totals(const struct pl_csv_records *records)
+{
+    static const char *const labels[] = { "total", "totals", "subtotal", "grand total", "sum",
+                                          "summe", "gesamt", "totale",   "totaal" };
+    struct pl_bytes label = { 0 };
+
+    for (size_t i = 0; i < records->count && label.len == 0; i++)
+        label = pl_bytes_trim(records->cells[i].text);
+    if (label.len > 0 && label.data[label.len - 1] == ':')
+        label.len--;
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++)
+        if (pl_name_equal_ignoring_case(label, pl_str(labels[i])))
+            return true;
+    return false;
+}
+
 static int observe_row(struct reader *reader)
 {
     const struct pl_csv_records *records = &reader->records;
@@ -110,6 +128,8 @@ static int observe_row(struct reader *reader)
         rc = pl_csv_header_check_rival(&reader->header, records, reader->previous_line, reader->why);
     if (rc != 0 || check_shape(reader) != 0)
         return rc;
+    if (looks_like_totals(records))
+        reader->totals_line = records->line;
     for (size_t i = 0; i < reader->header.column_count; i++)
         if (!pl_cell_is_empty(&records->cells[i]) && !is_null(reader, &records->cells[i]))
             pl_column_observe(&reader->header.columns[i], records->cells[i].text, records->line);
@@ -303,6 +323,10 @@ static void report_findings(const struct reader *reader)
     if (reader->repeated_header_count > 0)
         reader->job->note("skipped %" PRIu64 " %s of the header", reader->repeated_header_count,
                           reader->repeated_header_count == 1 ? "repetition" : "repetitions");
+    if (reader->totals_line != 0)
+        reader->job->note("warning: line %" PRIu64
+                          " looks like a row of totals, but is read like any other row",
+                          reader->totals_line);
     if (reader->has_underline)
         reader->job->note("skipped the dashes below the header");
     if (reader->row_count > 1 && reader->wider_row_count == reader->row_count)

@@ -48,10 +48,13 @@ struct pl_read_options {
     struct pl_option_list nulls;    /* words that stand for a missing value */
 };
 
+enum { PL_EXPORT_SOURCE_BYTES = 512 };
+
 /** The time that an S3 export covers, in milliseconds since 1970. A time that the manifest lacks is 0. */
 struct pl_export_period {
     bool is_incremental;
     int64_t from_ms, to_ms;
+    char source[PL_EXPORT_SOURCE_BYTES]; /* the ARN and ID of the exported table; empty: unknown */
 };
 
 struct pl_read_job {

@@ -105,6 +105,15 @@ static struct pl_bytes unwrap_request(struct pl_row *row)
     return content;
 }
 
+/* Keys alone are not enough: a stream's record without images would be taken for a delete. */
+static bool is_change(const struct pl_json_rows *rows, struct pl_bytes text)
+{
+    return pl_json_scan_find(pl_json_scan_find(text, pl_str("Metadata")), pl_str("WriteTimestampMicros"))
+                   .len > 0 &&
+           pl_json_begins_with(pl_json_scan_find(text, pl_str("Keys")), '{') &&
+           pl_json_scan_find(text, key_name(rows)).len == 0;
+}
+
 static int parse_change(struct pl_json_rows *rows, struct pl_row *row)
 {
     int rc;
@@ -141,6 +150,8 @@ static int parse(struct pl_json_rows *rows, struct pl_row *row)
     if (read_in_any_form(rows, text, &row->item) &&
         (format == PL_FORMAT_DETECT || (format == PL_FORMAT_JSON) == (rows->form == PLAIN)))
         return 0;
+    if (format != PL_FORMAT_JSON && is_change(rows, row->text))
+        return parse_change(rows, row);
     return read_as(rows, intended_form(rows, text), text, &row->item);
 }
 
@@ -191,7 +202,8 @@ bool pl_json_rows_recognize(struct pl_json_rows *rows, struct pl_bytes text)
     key = pl_json_scan_find(text, key_name(rows));
     if (key.len > 0 || text.len < row.text.len)
         return !pl_json_begins_with(key, '[');
-    return text.len <= PL_INPUT_LINE_BYTES_MAX && read_in_any_form(rows, text, &row.item);
+    return is_change(rows, text) ||
+           (text.len <= PL_INPUT_LINE_BYTES_MAX && read_in_any_form(rows, text, &row.item));
 }
 
 void pl_json_rows_deinit(struct pl_json_rows *rows)

@@ -13,7 +13,7 @@
  *     {"Item":{"Id":{"N":"1"}}}             a line of an S3 export, or the reply to GetItem
  *     {"PutRequest":{"Item":{..}}}          elements of a BatchWriteItem request, plain or typed
  *     {"DeleteRequest":{"Key":{..}}}
- *     {"Keys":{..},"NewImage":{..}}         with `are_changes`; without NewImage the item is deleted
+ *     {"Keys":{..},"NewImage":{..}}         with `are_changes` or an export's Metadata; without NewImage the item is deleted
  *
  * A key is never a map, so only one of the forms gives an item that has the table's key.
  *

@@ -18,6 +18,15 @@ bool pl_manifest_count(const cJSON *object, const char *name, uint64_t *out)
     return (double)*out == number->valuedouble;
 }
 
+/* A table that was deleted and created again has the same ARN, but another ID. */
+static void name_source(const cJSON *summary, char out[PL_EXPORT_SOURCE_BYTES])
+{
+    const char *arn = pl_json_get_text(summary, "tableArn", ""),
+               *id = pl_json_get_text(summary, "tableId", "");
+
+    snprintf(out, PL_EXPORT_SOURCE_BYTES, "%.400s%s%.64s", arn, id[0] != '\0' ? " with the ID " : "", id);
+}
+
 int pl_s3_summary_parse(struct pl_bytes text, struct pl_s3_summary *out, struct pl_reason *why)
 {
     cJSON *json = cJSON_ParseWithLength(text.data, text.len);
@@ -25,6 +34,7 @@ int pl_s3_summary_parse(struct pl_bytes text, struct pl_s3_summary *out, struct 
                *type = pl_json_get_text(json, "exportType", "FULL_EXPORT");
     int rc = 0;
 
+    name_source(json, out->period.source);
     out->period.is_incremental = strcmp(type, "INCREMENTAL_EXPORT") == 0;
     out->period.from_ms = pl_timestamp_parse(pl_json_get_text(json, "exportFromTime", ""));
     out->period.to_ms = pl_timestamp_parse(

@@ -45,7 +45,7 @@ static int error_of(const struct pl_reply_line *line)
 {
     static const int known[] = { PL_EINVALID,  PL_ESYNTAX,   PL_EREJECTED, PL_ESCRIPT,    PL_ECOLLECTION,
                                  PL_ENOTABLE,  PL_EINUSE,    PL_ENEEDAUTH, PL_ENOTLEADER, PL_ETHROUGHPUT,
-                                 PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED,   PL_EEXISTS };
+                                 PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED,   PL_EEXISTS,    PL_ECONDITION };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (pl_reply_line_has_code(line, known[i]))

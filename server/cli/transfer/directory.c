@@ -132,6 +132,24 @@ static int prepare_member(const struct pl_directory *directory, struct pl_reason
     return rc;
 }
 
+/* Modules begin the migrations of all their tables, and not only of the one that the command is about. */
+static void warn_of_migrations(struct pl_node *node)
+{
+    struct pl_tables *tables = pl_node_tables(node);
+
+    for (uint32_t i = 0; i < tables->count; i++) {
+        const struct pl_table *table = tables->tables[i];
+
+        for (uint32_t m = 0; m < table->migration_count; m++)
+            if (table->migrations[m].id != 0)
+                pl_progress_note("warning: the migration %.*s of the table %.*s has begun. The next server "
+                                 "continues it, and needs a module that lists it",
+                                 (int)table->migrations[m].name.len, table->migrations[m].name.data,
+                                 (int)table->name.len, table->name.data);
+    }
+    pl_tables_unref(tables);
+}
+
 static int serve(struct pl_directory *directory, int *fd)
 {
     struct pl_loop_options options = { .node = directory->node,
@@ -166,6 +184,8 @@ int pl_directory_open(const struct pl_directory_options *options, struct pl_dire
         rc = compare_clusters(directory, options, why);
     if (rc == 0 && pl_node_facts(directory->node)->node != 0)
         rc = prepare_member(directory, why);
+    if (rc == 0 && options->scripts != NULL)
+        warn_of_migrations(directory->node);
     if (rc == 0)
         rc = serve(directory, fd);
     if (rc != 0) {

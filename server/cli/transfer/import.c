@@ -75,9 +75,12 @@ static int find_table(struct importer *importer, struct pl_database *db, struct 
     return rc != 0 ? rc : read_description(importer, reply.text, why);
 }
 
-static uint64_t put_count(const struct pl_import_state *state)
+static uint64_t put_count(const struct importer *importer)
 {
-    return state->row_count - state->rejected_count - state->deleted_count;
+    const struct pl_import_state *state = &importer->state;
+    uint64_t skipped_count = importer->transfer->keeps_existing ? state->replaced_count : 0;
+
+    return state->row_count - state->rejected_count - state->deleted_count - skipped_count;
 }
 
 static void check_index_keys(struct importer *importer, const struct pl_row *row)
@@ -142,6 +145,10 @@ static int row_read(void *state, const struct pl_row *read, struct pl_reason *wh
     struct pl_row copy = *read, *row = &copy;
     int rc = 0;
 
+    if (row->kind == PL_ROW_DELETE && importer->transfer->keeps_existing) {
+        row->kind = PL_ROW_REJECTED;
+        row->reason = "the row is a delete, and --if-absent changes no existing item";
+    }
     if (row->kind == PL_ROW_PUT && importer->table->index_count > 0) {
         check_index_keys(importer, row);
         rc = omit_blank_index_keys(importer, row);
@@ -166,7 +173,7 @@ static int row_done(void *state, const struct pl_row *row, struct pl_reason *why
     struct importer *importer = state;
     int rc = pl_import_state_add(&importer->state, row, why);
 
-    return rc != 0 ? rc : pl_progress_show(&importer->meter, put_count(&importer->state), why);
+    return rc != 0 ? rc : pl_progress_show(&importer->meter, put_count(importer), why);
 }
 
 static int period_read(void *state, const struct pl_export_period *period, struct pl_reason *why)
@@ -174,6 +181,10 @@ static int period_read(void *state, const struct pl_export_period *period, struc
     struct importer *importer = state;
 
     importer->period = *period;
+    if (importer->transfer->keeps_existing && !period->is_incremental)
+        return 0;
+    if (!importer->was_empty)
+        pl_export_order_warn_of_deletes(importer->table, period);
     return importer->transfer->allows_any_order ? 0 : pl_export_order_check(importer->table, period, why);
 }
 
@@ -206,13 +217,15 @@ static int load_rows(struct importer *importer, struct pl_database *db, struct p
     importer->loader = (struct pl_loader){
         .db = db, .table = transfer->table, .done = row_done, .state = importer, .is_raw = transfer->is_raw
     };
+    if (transfer->keeps_existing)
+        importer->loader.absent_key = importer->table->keys.partition->name;
     rc = read_file(importer, why);
     if (rc == 0)
         rc = pl_loader_flush(&importer->loader, why);
     else if (!importer->loader.failed && rc != PL_ECANCELLED)
         (void)pl_loader_flush(&importer->loader, &ignored); /* the rows before a file's damage count */
     pl_loader_deinit(&importer->loader);
-    if (rc == 0 && importer->period.to_ms != 0)
+    if (rc == 0 && importer->period.to_ms != 0 && (!transfer->keeps_existing || importer->was_empty))
         pl_export_order_record(importer->table, &importer->period);
     return pl_import_state_close(&importer->state, rc, why);
 }
@@ -221,8 +234,12 @@ static void report_replaced(const struct importer *importer)
 {
     uint64_t count = importer->state.replaced_count;
     const char *rows = count == 1 ? "row" : "rows";
+    bool has_repeated = importer->is_resumed || importer->loader.lost_replies;
 
-    if (importer->is_resumed || importer->loader.lost_replies)
+    if (importer->transfer->keeps_existing)
+        pl_progress_note("skipped %" PRIu64 " %s whose key the table already had%s", count, rows,
+                         has_repeated ? ", counting rows that were sent twice" : "");
+    else if (has_repeated)
         pl_progress_note("up to %" PRIu64
                          " %s replaced an item with the same key, counting rows that were sent twice",
                          count, rows);
@@ -243,7 +260,7 @@ static int tell_result(const struct importer *importer, int rc, struct pl_reason
             state->progress_path[0] != '\0' && !is_damaged ? "; the same command goes on from there" : "");
     if (rc != 0)
         return rc;
-    pl_progress_end(&importer->meter, put_count(state), "into", importer->transfer->table);
+    pl_progress_end(&importer->meter, put_count(importer), "into", importer->transfer->table);
     if (state->deleted_count > 0)
         pl_progress_note("and deleted %" PRIu64, state->deleted_count);
     if (state->replaced_count > 0)

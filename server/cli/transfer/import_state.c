@@ -65,6 +65,7 @@ static uint64_t fingerprint_of(const struct pl_transfer *transfer, uint64_t tabl
                                  transfer->is_raw };
     uint64_t hash = XXH3_64bits_withSeed(numbers, sizeof numbers, table_identity);
 
+    hash = mix(hash, transfer->keeps_existing ? "if absent" : NULL);
     hash = mix_list(mix_list(mix_list(hash, options->types), options->decimals), options->nulls);
     return mix(mix(mix(hash, transfer->table), options->source), options->encoding);
 }
@@ -144,8 +145,6 @@ int pl_import_state_open(struct pl_import_state *state, const struct pl_transfer
         return rc;
     if (is_same_file(state->rejected_path, &file))
         return pl_reason_set(why, PL_EINVALID, "--rejected names the file that is imported");
-    state->replaces_rejected =
-        transfer->rejected_path == NULL && strcmp(basename(transfer->path), transfer->table) != 0;
     state->fingerprint = fingerprint_of(transfer, table_identity);
     rc = name_file(state->progress_path, transfer->progress_path, transfer->path, "progress", why);
     return rc != 0 ? rc : load_progress(state, why);
@@ -187,7 +186,7 @@ static bool open_rejected(struct pl_import_state *state)
     bool is_regular = pl_file_resolve(state->rejected_path, path);
     int fd;
 
-    if (is_regular && state->rejected_bytes == 0 && !state->replaces_rejected && !keep_earlier_rows(path))
+    if (is_regular && state->rejected_bytes == 0 && !keep_earlier_rows(path))
         return false;
     fd = open(state->rejected_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0)

@@ -17,8 +17,6 @@ struct pl_import_state {
     char progress_path[PATH_MAX]; /* empty: none is kept */
 
     uint64_t fingerprint, rejected_bytes, saved_ms;
-    bool
-        replaces_rejected; /* the rows in an existing file came from the same source, so they are not the only copy */
     FILE *rejected; /* NULL until a row is */
     struct pl_buf line;
 };

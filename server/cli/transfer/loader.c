@@ -38,6 +38,11 @@ static int enqueue(struct pl_loader *loader, const struct pl_row *row)
         pl_buf_append_bytes(queue, pl_str(loader->table));
         pl_buf_append_byte(queue, ' ');
         pl_json_write_item(queue, PL_JSON_PLAIN, row->item);
+        if (loader->absent_key.len > 0) {
+            pl_buf_append_bytes(queue, pl_str(" IF attribute_not_exists(#k) NAMES {\"#k\":"));
+            pl_json_write_string(queue, loader->absent_key);
+            pl_buf_append_byte(queue, '}');
+        }
         if (loader->is_raw)
             pl_buf_append_bytes(queue, pl_str(" RAW"));
     }
@@ -101,13 +106,15 @@ static void send_waiting(struct pl_loader *loader)
     }
 }
 
-/* Record the successful reply to the entry at `offset`. Returns true if its first write has replaced an item. */
+/* Record the reply to the entry at `offset`: a success, or a failed condition. Returns true if its first write has found an item. */
 static bool record_outcome(struct pl_loader *loader, size_t offset, const struct pl_reply_line *reply)
 {
     char *outcome = loader->queue.data + offset + offsetof(struct entry, outcome);
 
     if (*outcome == UNKNOWN)
-        *outcome = reply->text.len == 0 || reply->text.data[0] == '0' ? CREATED : REPLACED;
+        *outcome = reply->kind != PL_REPLY_ERR && (reply->text.len == 0 || reply->text.data[0] == '0')
+                       ? CREATED
+                       : REPLACED;
     return *outcome == REPLACED;
 }
 
@@ -148,6 +155,10 @@ static int complete_first(struct pl_loader *loader, struct pl_reason *why)
     if (row.kind != PL_ROW_REJECTED) {
         rc = pl_database_receive(loader->db, &reply, &refusal);
         loader->in_flight--;
+        if (rc == PL_ECONDITION && loader->absent_key.len > 0) {
+            loader->db->failing_since_ms = 0;
+            rc = 0;
+        }
         row.has_replaced = rc == 0 && record_outcome(loader, loader->first, &reply);
     }
     if (rc == PL_ESYNTAX && !loader->lacks_count && strstr(refusal.text, "does not take 'COUNT'") != NULL) {

@@ -23,6 +23,8 @@ struct pl_loader {
     int (*done)(void *state, const struct pl_row *row, struct pl_reason *why);
     void *state;
     bool is_raw; /* skip before_write and triggers */
+    /* The name of the partition key, if existing items are to stay. `has_replaced` then means that the row was skipped. */
+    struct pl_bytes absent_key;
 
     struct pl_buf queue;
     size_t first, next; /* offsets */

@@ -303,6 +303,22 @@ perilune import: 1 row would be rejected
       at:run("rm -r in.state; touch in.state; " .. import(1), "later incremental exports cannot be checked")
     end)
 
+    it("notices the changes of another table, and a second full export", function()
+      local function import(kind, day, id)
+        write_export(day, kind, kind == "FULL_EXPORT" and FULL or {})
+        at:run(([[sed -i '1a "tableId":"%s","exportFromTime":"2026-03-01T00:00:00Z","%s":"2026-03-0%dT00:00:00Z",' ]] ..
+          "in/*/%d/manifest-summary.json")
+          :format(id, kind == "FULL_EXPORT" and "exportTime" or "exportToTime", day, day))
+        return ("XDG_STATE_HOME=$PWD/in.state perilune import $AT Things in/*/%d "):format(day)
+      end
+      assert.does_not.match("warning", at:run(import("FULL_EXPORT", 1, "a")))
+      at:fails(import("INCREMENTAL_EXPORT", 2, "b"), "is of arn:aws:dynamodb:us-east-1:000000000000:table/Things with")
+      assert.does_not.match("warning", at:run(import("INCREMENTAL_EXPORT", 2, "a")))
+      at:run(import("FULL_EXPORT", 3, "a"), "items that were deleted at the source")
+      at:run(import("INCREMENTAL_EXPORT", 4, "b") .. "--any-order")
+      at:run(import("FULL_EXPORT", 5, "c"), "but the last imported one was of")
+    end)
+
     it("goes on within the same export, and starts over with another in its place", function()
       write_export("01-a", "FULL_EXPORT", { FULL[1], { "{}" } })
       at:fails(IMPORT .. "--rejected /dev/full", "stopped after row 2")
