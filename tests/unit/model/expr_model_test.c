@@ -168,7 +168,7 @@ __attribute__((format(printf, 2, 3))) static void add(struct text *t, const char
     CHECK(t->len < sizeof t->at);
 }
 
-static void write(struct text *t, const struct value *v)
+static void write_value(struct text *t, const struct value *v)
 {
     static const char *const open[] = { [L] = "[", [M] = "{", [SS] = "{\"$set\":[", [NS] = "{\"$set\":[" };
     static const char *const close[] = { [L] = "]", [M] = "}", [SS] = "]}", [NS] = "]}" };
@@ -187,7 +187,7 @@ static void write(struct text *t, const struct value *v)
             add(t, i > 0 ? "," : "");
             if (v->kind == M)
                 add(t, "\"%c\":", v->names[i]);
-            write(t, v->kids[i]);
+            write_value(t, v->kids[i]);
         }
         add(t, "%s", close[v->kind]);
     }
@@ -272,7 +272,7 @@ static void write_operand(struct text *t, const struct operand *o)
 {
     add(t, o->kind == SIZE ? "size(" : "");
     if (o->kind == CONSTANT)
-        write(t, o->constant);
+        write_value(t, o->constant);
     else
         write_path(t, &o->path);
     add(t, o->kind == SIZE ? ")" : "");
@@ -728,7 +728,7 @@ static const char *projected(const struct action *actions, int count, const stru
     }
     some = project(marked);
     t.len = 0;
-    write(&t, some != NULL ? some : make(M));
+    write_value(&t, some != NULL ? some : make(M));
     return t.at;
 }
 
@@ -739,7 +739,7 @@ static struct pl_item stored_item(struct request *r, const struct value *item)
     static struct text t;
 
     t.len = 0;
-    write(&t, item);
+    write_value(&t, item);
     return request_item(r, t.at);
 }
 
@@ -805,7 +805,7 @@ static bool check_applied(const struct pl_update *update, struct action *actions
     CHECK_MSG((rc == 0) == (item != NULL), "%s\non %s: %s", text, request_json(stored), r->why.text);
     if (rc == 0) {
         expected.len = 0;
-        write(&expected, item);
+        write_value(&expected, item);
         CHECK_MSG(strcmp(request_json(updated), expected.at) == 0, "%s\non %s\ngives %s", text, expected.at,
                   request_json(updated));
         request_check_sound(updated);
