@@ -141,6 +141,13 @@ static int activate(struct archiver *a, const struct info *info, const char *lab
         a->goal_ms = 0;
     }
     c->origin = describe_origin(a);
+    if (c->skips_reports) {
+        c->origin.storage = c->head.origin.storage;
+        c->origin.interval_ms = c->head.origin.interval_ms;
+        pl_log(&a->logger, PL_LOG_WARN, "another archiver uses another path or endpoint",
+               "%s may be a mirror, so this run does not lower the database's lag",
+               a->options->repository.destination);
+    }
     c->needs_commit = c->head.number != 0 && (c->origin.storage != c->head.origin.storage ||
                                               c->origin.interval_ms != c->head.origin.interval_ms);
     memcpy(c->head.database, info->database, sizeof info->database);
@@ -262,8 +269,11 @@ static int attach_to_commits(struct archiver *a, const struct info *info, uint64
                               why);
     if (is_elsewhere && (is_behind || is_damaged))
         return refuse_destination(a, info, "is a copy of that archive without its newest commit", why);
-    if ((is_behind || (is_elsewhere && !has_writer_ended)) && !is_silent(a, info))
-        return await_silence(a, info, is_behind || a->options->runs_once);
+    if ((is_behind || (is_elsewhere && !has_writer_ended)) && !is_silent(a, info)) {
+        if (is_behind || !a->options->runs_once)
+            return await_silence(a, info, is_behind);
+        a->collector.skips_reports = true;
+    }
     if (is_damaged)
         return begin_timeline(a, info, "the newest commit of the last one is damaged", why);
     if (is_behind)
@@ -281,6 +291,7 @@ static int attach(struct archiver *a, struct pl_reason *why)
 
     if (rc != 0)
         return rc;
+    a->collector.skips_reports = false;
     if (info.label[0] == '\0')
         return begin_timeline(a, &info, "this database is new, restored, or was taken off its archive", why);
     pl_text_fill(a->timeline->name, sizeof a->timeline->name, info.timeline);
@@ -288,7 +299,7 @@ static int attach(struct archiver *a, struct pl_reason *why)
     if (rc == PL_ENOTFOUND)
         return attach_without_commits(a, &info, why);
     last = rc == 0 ? head->number : a->timeline->bad_commit;
-    if (rc == PL_ECORRUPT && last != 0)
+    if (rc != 0 && last != 0 && (rc == PL_ECORRUPT || pl_timeline_has_damaged_header(a->timeline)))
         rc = pl_timeline_read_intact(a->timeline, head, why);
     if (rc == PL_ENOTFOUND)
         pl_archive_commit_deinit(head);
@@ -486,9 +497,11 @@ static int report_end(const struct archiver *a, struct pl_reason *why)
 {
     char until[PL_TIMESTAMP_BYTES];
 
-    if (!a->is_finished && !a->options->runs_once && a->mode != STANDING_BY)
+    if (!a->is_finished && !a->options->runs_once && a->mode != STANDING_BY) {
         pl_log(&a->logger, PL_LOG_WARN, "stopped without the last writes", "%s",
                "the database keeps them for the next archiver");
+        return pl_reason_set(why, PL_EIO, "the last writes may not be archived");
+    }
     if (!a->is_finished)
         return a->options->runs_once ? pl_reason_set(why, PL_ECANCELLED, "interrupted") : 0;
     pl_timestamp_format((int64_t)pl_archive_commit_newest_base(&a->collector.head)->until_ms, until);

@@ -103,6 +103,8 @@ static int report(struct pl_collector *c, struct pl_reason *why)
 {
     uint64_t through_ms = find_protected_ms(c);
 
+    if (c->skips_reports)
+        return 0;
     for (size_t i = 0; i < c->head.group_count; i++) {
         const struct pl_archive_commit_group *group = &c->head.groups[i];
         int rc;

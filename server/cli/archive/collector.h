@@ -44,6 +44,8 @@ struct pl_collector {
     bool has_backlog;
     int skipped_rc; /* the first failure of a group that was left out; 0: none */
     struct pl_reason skipped_why;
+    bool
+        skips_reports; /* the storage may be a mirror, so the database must keep its log for the real archive */
 };
 
 void pl_collector_deinit(struct pl_collector *collector);

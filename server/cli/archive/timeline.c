@@ -305,6 +305,14 @@ int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit
     return rc;
 }
 
+bool pl_timeline_has_damaged_header(struct pl_timeline *timeline)
+{
+    char name[PL_REPOSITORY_NAME_MAX];
+
+    name_object(timeline, timeline->bad_commit, name);
+    return pl_envelope_has_damaged_header(secrets_of(timeline), name, &timeline->sealed);
+}
+
 /* A wrong key file must not cause a download of the whole archive. */
 int pl_timeline_read_intact(struct pl_timeline *timeline, struct pl_archive_commit *out,
                             struct pl_reason *why)

@@ -105,4 +105,7 @@ struct pl_timeline_walk {
 int pl_timeline_walk(struct pl_timeline *timeline, const struct pl_timeline_walk *walk,
                      struct pl_reason *why);
 
+/* Call it once, right after a read has refused the key or format of `bad_commit`. True: the cause is damage. */
+bool pl_timeline_has_damaged_header(struct pl_timeline *timeline);
+
 #endif

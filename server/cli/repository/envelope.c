@@ -200,3 +200,37 @@ int pl_envelope_open(const struct pl_secrets *secrets, const char *name, struct 
     rc = memeql_sec(tag, header + HEADER_BYTES + len, TAG_BYTES) ? decompress(header, len, out) : PL_ECORRUPT;
     return rc == PL_ECORRUPT ? damaged(name, why) : rc;
 }
+
+/* Whether another value of one byte of the salt or the key check would make the key fit. */
+static bool nearly_fits(const struct pl_secret *secret, uint8_t *header)
+{
+    uint8_t check[CHECK_BYTES];
+    bool fits = false;
+
+    for (size_t at = AT_SALT; at < HEADER_BYTES; at++) {
+        for (unsigned bits = 1; !fits && bits <= UINT8_MAX; bits++) {
+            header[at] ^= (uint8_t)bits;
+            derive_check(secret, header, check);
+            fits = memeql_sec(check, header + AT_CHECK, CHECK_BYTES);
+            header[at] ^= (uint8_t)bits;
+        }
+    }
+    return fits;
+}
+
+bool pl_envelope_has_damaged_header(const struct pl_secrets *secrets, const char *name, struct pl_buf *sealed)
+{
+    uint8_t *header = (uint8_t *)sealed->data;
+    struct pl_buf content = { 0 };
+    bool is_damaged;
+
+    if (sealed->len < HEADER_BYTES)
+        return true;
+    header[AT_VERSION] = VERSION;
+    header[AT_IS_ENCRYPTED] = secrets != NULL;
+    is_damaged = pl_envelope_open(secrets, name, sealed, &content, NULL) == 0;
+    pl_buf_deinit(&content);
+    for (uint32_t i = 0; !is_damaged && secrets != NULL && i < secrets->count; i++)
+        is_damaged = nearly_fits(&secrets->each[i], header);
+    return is_damaged;
+}

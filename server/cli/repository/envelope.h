@@ -28,4 +28,8 @@ int pl_envelope_seal(const struct pl_secrets *secrets, const char *name, struct 
 int pl_envelope_open(const struct pl_secrets *secrets, const char *name, struct pl_buf *sealed,
                      struct pl_buf *out, struct pl_reason *why);
 
+/* After PL_ECONFIG or PL_EFORMAT from opening: whether one changed byte explains that error. It overwrites `sealed`. */
+bool pl_envelope_has_damaged_header(const struct pl_secrets *secrets, const char *name,
+                                    struct pl_buf *sealed);
+
 #endif

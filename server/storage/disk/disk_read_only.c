@@ -105,8 +105,12 @@ static int read_only_make_dir(void *state, const char *path, struct pl_reason *w
     int rc = pl_disk_open_dir(state, path, &there, NULL);
 
     if (rc != 0)
-        return rc == PL_ENOTFOUND ? pl_reason_set(why, PL_EFULL, "the folder %s is missing", path)
-                                  : refuse(path, why);
+        return rc == PL_ENOTFOUND
+                   ? pl_reason_set(
+                         why, PL_EFULL,
+                         "%s would have to be changed, and it cannot be written to: the folder is missing",
+                         path)
+                   : refuse(path, why);
     pl_disk_close(state, there);
     return PL_EINUSE;
 }

@@ -85,6 +85,12 @@ local function damage_journal()
   return function() flip_in_journal(("walue-%d-"):format(id)) end
 end
 
+local function exit_code_of(archiver)
+  store.running[archiver] = nil
+  at:run("kill -TERM " .. archiver.pid)
+  return select(3, archiver.pipe:close())
+end
+
 describe("an archive #direct", function()
   before_each(function()
     at, other, written_ms = workbench.open(), nil, {}
@@ -160,11 +166,57 @@ describe("an archive #direct", function()
     assert.are.same({ name, 1 }, { timeline(), (count_restored()) })
   end)
 
+  it("takes --once through another path while its archiver runs", function()
+    local archiver = store:start(at.server.address, "--interval 1h")
+    store:wait_for_log "archived a base"
+    at:run(("mkdir mount && ln -s ../archive/%s mount/"):format(timeline()))
+    for count = 2, 3 do
+      put()
+      archive.open(at.folder, "mount"):run("archive run", flags_of_once(), "another path")
+      assert.are.equal(count, (count_restored()))
+    end
+    put()
+    store:stop(archiver)
+    assert.are.same({ 1, 4 }, { #store:timelines(), (count_restored()) })
+  end)
+
+  it("begins a timeline if the newest header is damaged, but not for a wrong key", function()
+    once()
+    for _, offset in ipairs { 4, 5, 20, 45 } do -- the version, the encryption flag, the salt, the key check
+      flip(object(last_commit()), offset)
+      assert.matches("the newest commit of the last one is damaged", once())
+      assert.are.equal(1, (count_restored()))
+    end
+    at:run "mv key old && perilune secret key && cat old >>key"
+    once()
+    at:run "mv old key"
+    store:fails("archive run", flags_of_once(), "wrong key")
+  end)
+
+  it("keeps the original restorable after a clone with the same inode has taken its timeline", function()
+    once()
+    local name, before = timeline(), last_commit()
+    at:stop()
+    at:run "cp -a data original"
+    restart(0)
+    at:ask 'DEL Things {"Id":1}'
+    once()
+    at:stop()
+    at:run "rm -r data/* && cp -a original/. data"
+    restart(0)
+    put()
+    assert.matches("began a new timeline", once())
+    assert.are.equal(2, (count_restored()))
+    store:run("restore", ("early --timeline %s --commit %d"):format(name, before), "restored 1 item")
+  end)
+
   it("refuses a mirror, but continues after it was moved", function()
     local archiver, mirror = store:start(at.server.address, "--interval 2s"), archive.open(at.folder, "mirror")
     store:wait_for_log "archived a base"
     at:run "cp -a archive mirror"
-    mirror:fails("archive run", flags_of_once(), "copy of")
+    at:run "cp -a archive current"
+    archive.open(at.folder, "current"):run("archive run", flags_of_once(), "may be a mirror")
+    at:run("test -e " .. object(last_commit()))
     put()
     store:stop(archiver)
     mirror:fails("archive run", flags_of_once(), "without its newest commit")
@@ -185,7 +237,7 @@ describe("an archive #direct", function()
     archiver = store:start(at.server.address)
     store:wait_for_log "archiving"
     at:stop()
-    store:stop(archiver)
+    assert.are.equal(1, exit_code_of(archiver))
     assert.matches("stopped without the last writes", store:log())
   end)
 
@@ -194,7 +246,7 @@ describe("an archive #direct", function()
     store:wait_for_log "archived a base"
     at:run "mv archive away"
     put()
-    store:stop(archiver)
+    assert.are.equal(1, exit_code_of(archiver))
     assert.matches("stopped without the last writes", store:log())
   end)
 

@@ -196,4 +196,27 @@ describe("a bucket #direct", function()
       store:fails("archive list", "", "cannot read token")
     end)
   end)
+
+  local seed = tonumber(os.getenv "PL_SEED") or os.time()
+
+  it("has every write that is older than the lag, during each fault (PL_SEED=" .. seed .. ")", function()
+    local faults = { "page(200)", "({ status: 202 })", 'error(503, "SlowDown")', '"drop"' }
+    local function lag_ms() return tonumber(at:ask "STATS":match '"archive_lag_ms":(%d+)') end
+    finally(function() store:close() end)
+    math.randomseed(seed)
+    store:start(at.server.address)
+    while #faults > 0 do
+      local fault = table.remove(faults, math.random(#faults))
+      rule('kind == "PUT" && commit && ' .. fault)
+      local before = at:items "Things"
+      at:ask(('PUT Things {"Id":%d}'):format(1000 + #faults))
+      local written_ms = archive.now_ms()
+      eventually("the upload is repeated", function() return count "PUT %S+/0000000000%d+ " >= 2 end)
+      local age_ms = archive.now_ms() - written_ms
+      eventually("the lag covers the write after " .. fault, function() return lag_ms() > age_ms + 500 end)
+      assert.are.equal(before, store:restored "Things")
+      rule ""
+      eventually("the write is restorable", function() return at:items "Things" == store:restored "Things" end)
+    end
+  end)
 end)
