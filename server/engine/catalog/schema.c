@@ -87,14 +87,23 @@ static size_t count_fields(const cJSON *patch)
     return count;
 }
 
-/* A patch cannot change the functions of an attached module, so they are put back afterwards. */
+/*
+ * A patch cannot change the functions of an attached module, so they are put back afterwards. Triggers read only the current
+ * stream, and no group knows the backlogs of the others. So the stream must stay even if the triggers seem to have caught up.
+ */
 static int read_patched(const struct pl_table *table, const cJSON *json, struct pl_table **out,
                         struct pl_reason *why)
 {
     struct pl_table *patched = NULL;
     int rc = pl_table_from_json(json, false, table->is_attached ? &patched : out, why);
 
-    if (patched != NULL)
+    if (patched != NULL && table->trigger_count > 0 && table->stream != PL_STREAM_OFF &&
+        patched->stream == PL_STREAM_OFF)
+        rc = pl_reason_set(why, PL_EINVALID,
+                           "stream: the triggers of %.*s read it, and would lose their unhandled records. "
+                           "When their lag_records is 0, remove them there and reload",
+                           NAME(table->module));
+    else if (patched != NULL)
         rc = pl_schema_with_functions(patched, table, out);
     pl_table_unref(patched);
     return rc;

@@ -82,19 +82,16 @@ bool pl_shard_tables_are_taken(const struct pl_shard *shard)
 
 /* ---- changing ----------------------------------------------------------------------------------------- */
 
-/* Only a table with an attached module can lose its stream and keep its triggers. */
-static void log_lost_streams(struct pl_shard *shard, const struct pl_tables *next)
+/* Only a table with an attached module can have triggers without a stream. */
+static void log_missing_streams(struct pl_shard *shard, const struct pl_tables *next)
 {
     for (uint32_t i = 0; i < next->count; i++) {
-        const struct pl_table *table = next->tables[i], *old;
+        const struct pl_table *table = next->tables[i];
 
-        if (table->trigger_count == 0 || table->stream_id != 0)
-            continue;
-        old = pl_tables_find_id(shard->catalog_state->newest.tables, table->id);
-        if (old == NULL || old->stream_id != 0)
+        if (table->trigger_count > 0 && table->stream_id == 0 &&
+            pl_tables_find_id(shard->catalog_state->newest.tables, table->id) == NULL)
             pl_log(shard->options.logger, PL_LOG_WARN, "an attached module waits",
-                   "table %.*s: its triggers need a stream%s", (int)table->name.len, table->name.data,
-                   old == NULL ? "" : ", and will not get any unhandled records of the disabled one");
+                   "table %.*s: its triggers need a stream", (int)table->name.len, table->name.data);
     }
 }
 
@@ -123,7 +120,7 @@ int pl_shard_adopt_catalog(struct pl_shard *shard, int rc, struct pl_catalog *ne
     }
     if (shard->is_meta) {
         pl_shard_log_recovery(shard, next);
-        log_lost_streams(shard, next->tables);
+        log_missing_streams(shard, next->tables);
     }
     pl_catalog_deinit(&state->newest);
     state->newest = *next;

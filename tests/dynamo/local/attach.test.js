@@ -50,15 +50,12 @@ for (const [where, start] of [["one server", (flags) => startNode("--partitions"
     await until(async () => (await askOnce(server, "DEADLETTERS Orders/note")).length > 1);
     await ask(client, "TagResource", { ResourceArn: Table.TableArn, Tags: [{ Key: "a", Value: "b" }] });
     await ask(client, "UpdateTable", { TableName, DeletionProtectionEnabled: false });
-    await ask(client, "UpdateTable", { TableName, StreamSpecification: { StreamEnabled: false } });
-    await logs(server, /will not get any unhandled records/);
+    await assert.rejects(ask(client, "UpdateTable", { TableName, StreamSpecification: { StreamEnabled: false } }), /triggers of orders.lua read it/);
     await assertGuarded(server);
-    assert.equal((await must(server, "STATS Orders")).triggers.note.lag_records, 0);
     assert.equal((await must(server, "DEADLETTERS Orders/note REPLAY ALL")).failed, 1);
     const folder = folderWith({}), connect = `--connect=${server.line}`, perilune = (...words) => execFileSync(BINARY, words, { stdio: "pipe" });
     perilune("backup", connect, `${folder}/backup`);
-    await ask(client, "UpdateTable", { TableName, StreamSpecification: STREAM });
-    await assertAttached(server, "new stream");
+    await assertAttached(server, "changed");
 
     const { BackupArn } = (await ask(client, "CreateBackup", { TableName, BackupName: "kept" })).BackupDetails;
     for (const [how, bringBack] of [

@@ -59,6 +59,18 @@ describe("an attached module", function()
     assert.are.same({ "first", "again" }, posted)
   end)
 
+  it("keeps the stream and its unhandled records until its triggers are removed", function()
+    local db = scratch.open()
+    assert(db:create_table(ORDERS))
+    assert(db:define { table = "Orders", attach = true, triggers = { t = { paused = true, run = function() end } } })
+    assert(db:put("Orders", { Id = "a" }))
+    refused("unhandled records", db:alter_table("Orders", { stream = false }))
+    assert(db:alter_table("Orders", { stream = "keys_only" }))
+    assert.are.equal(1, db:stats("Orders").triggers.t.lag_records)
+    assert(db:define { table = "Orders", attach = true })
+    assert(db:alter_table("Orders", { stream = false }))
+  end)
+
   it("is refused with the field that is wrong", function()
     local scripts = scratch.scripts { ["orders.lua"] = GUARD }
     local db = scratch.open { scripts = scripts }
