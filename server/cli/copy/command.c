@@ -206,7 +206,7 @@ static int read_arguments(struct pl_copy *copy, int count, char **args, struct p
 int pl_copy_main(int count, char **args)
 {
     struct pl_copy copy = { .tables = calloc((size_t)count + 1, sizeof *copy.tables),
-                            .rejected_lock = PTHREAD_MUTEX_INITIALIZER };
+                            .lock = PTHREAD_MUTEX_INITIALIZER };
     struct pl_reason why = { { 0 } };
     int rc = copy.tables == NULL ? PL_ENOMEM : read_arguments(&copy, count, args, &why), code = EXIT_USAGE;
 

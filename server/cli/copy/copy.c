@@ -47,7 +47,8 @@ static int describe(struct pl_copy_table *table, struct pl_reason *why)
     if (rc != 0)
         return rc;
     rc = pl_copy_schema_describe(table, PL_COPY_TARGET, why);
-    if (rc == PL_ENOTFOUND && table->copy->options.writes)
+    /* With --no-scan a new table would stay incomplete, and would hide a wrong name or endpoint. */
+    if (rc == PL_ENOTFOUND && table->copy->options.writes && table->copy->options.scans)
         return 0;
     return rc != 0 ? rc : pl_copy_schema_describe_ttl(table, PL_COPY_TARGET, why);
 }
@@ -173,8 +174,10 @@ static int add_indexes(struct pl_copy_table *table, struct pl_reason *why)
 /* The descriptions show whether these are still the tables with which the copy began. */
 static int finish(struct pl_copy_table *table, struct pl_reason *why)
 {
-    int rc = pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
+    int rc = pl_copy_follow_resolve_doubts(table, why);
 
+    if (rc == 0)
+        rc = pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
     enter(table, PL_COPY_FINISHED);
     table->lag_ms = 0;
     return rc != 0 ? rc : pl_copy_schema_describe(table, PL_COPY_TARGET, why);
@@ -222,6 +225,8 @@ static int run_rounds(struct pl_copy *copy, struct pl_reason *why)
             copy->tables[i].next_listing_ms = 0; /* the last round must not miss a new shard */
         copy->has_backlog = false;
         rc = for_each_table(copy, advance, why);
+        if (rc == 0 && is_quiet_at(copy, begun_ms))
+            rc = for_each_table(copy, pl_copy_follow_resolve_doubts, why);
         if (rc == PL_ETRIMMED)
             (void)pl_copy_progress_save(copy, NULL);
         if (rc == 0 && copy->has_unsaved_progress)
@@ -262,6 +267,7 @@ static void deinit_table(struct pl_copy_table *table)
         pl_buf_deinit(&table->shards[i].iterator);
     free(table->shards);
     pl_copy_rows_deinit(&table->suspects);
+    pl_copy_rows_deinit(&table->in_doubt);
     pl_copy_report_close(table);
 }
 

@@ -17,6 +17,9 @@
  *
  * Each step is complete before the next begins. Otherwise an item that a scan has read could overwrite a newer version whose
  * record is already consumed.
+ *
+ * A write that has failed without a clear refusal is *in doubt*: it may still arrive, after a newer one. So its key is refreshed
+ * once more later.
  */
 
 enum {
@@ -102,9 +105,11 @@ struct pl_copy_table {
     size_t shard_count;
     int64_t started_ms, followed_ms;
     uint64_t scanned_count, changed_count, rejected_count, different_count;
+    struct pl_copy_rows in_doubt; /* keys, which may repeat */
 
+    uint64_t doubted_ms;                        /* monotonic: when `in_doubt` last grew */
     uint64_t next_listing_ms, next_indexing_ms; /* monotonic */
-    bool is_stream_disabled;
+    bool is_stream_disabled, has_skipped_records;
     int64_t lag_ms;
     struct pl_copy_rows suspects; /* keys that have differed once, and will be read again */
     uint64_t unsettled_count;     /* items that kept changing on both sides */
@@ -116,7 +121,7 @@ struct pl_copy {
     struct pl_copy_endpoint endpoints[PL_COPY_ENDPOINT_COUNT];
     struct pl_copy_table *tables;
     size_t table_count;
-    pthread_mutex_t rejected_lock; /* for each table's `rejected` and `rejected_count` */
+    pthread_mutex_t lock; /* among workers, for each table's rejected rows and keys in doubt */
 
     struct pl_copy_workers workers;
     cJSON *progress;

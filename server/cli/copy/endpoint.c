@@ -388,6 +388,7 @@ int pl_copy_client_call(struct pl_copy_client *client, const char *operation, st
         uint64_t patience_ms;
 
         rc = call_once(client, operation, &failure);
+        client->is_in_doubt |= rc == PL_EIO;
         patience_ms = rc == PL_EIO && client->endpoint->has_answered ? OUTAGE_MS : BRIEF_OUTAGE_MS;
         if (rc == PL_ETHROUGHPUT)
             since_ms = pl_progress_now_ms();

@@ -39,6 +39,7 @@ void pl_copy_endpoint_deinit(struct pl_copy_endpoint *endpoint);
 /** One connection, for one thread at a time. It must not be moved. */
 struct pl_copy_client {
     struct pl_buf request; /* the caller writes the next call's body here */
+    bool is_in_doubt;      /* a failed try may still take effect. Only the caller clears this */
 
     struct pl_copy_endpoint *endpoint;
     const atomic_bool *is_stopping;

@@ -6,6 +6,7 @@
 #include "cli/copy/compare.h"
 #include "cli/copy/items.h"
 #include "cli/copy/schema.h"
+#include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
 
 #include <stdlib.h>
@@ -18,6 +19,9 @@ enum {
     SHARDS_AT_ONCE = 64,           /* bounds the keys in memory */
     BACKLOG_BYTES = 128 << 10,     /* after a page of this size, more records are probably waiting */
     ITERATOR_TRIES_MAX = 10,
+    DOUBT_MS = 2 * 60000, /* how long a write in doubt gets to arrive */
+    DOUBT_MS_MIN = 5000,  /* the same, when the copy must wait for it */
+    DOUBTS_MAX = 10000,
 };
 
 /* ---- listing shards --------------------------------------------------------------------------------- */
@@ -180,6 +184,7 @@ struct page {
     struct pl_copy_rows keys;
     int64_t oldest_ms; /* the time of its first record; 0: it has none */
     size_t bytes;
+    bool has_skipped_records;
 };
 
 struct reading {
@@ -263,8 +268,10 @@ static int read_record(const struct pl_copy_table *table, struct page *page, str
                     pl_copy_source_now_ms(table->copy));
     if (page->oldest_ms == 0)
         page->oldest_ms = at_ms;
-    if (shard->is_before_start && at_ms < table->started_ms - START_MARGIN_MS)
+    if (shard->is_before_start && at_ms < table->started_ms - START_MARGIN_MS) {
+        page->has_skipped_records = true;
         return 0;
+    }
     shard->is_before_start = shard->may_be_trimmed = false;
     rc = pl_copy_row_set_key(&row, table, keys, &page->keys.arena, why);
     return rc != 0 ? rc : pl_copy_rows_add(&page->keys, &row);
@@ -324,22 +331,56 @@ static int compare_keys(const void *a, const void *b)
     return pl_bytes_compare(left->canonical_key, right->canonical_key);
 }
 
-static int refresh_distinct(struct reading *reading, struct pl_reason *why)
+static int refresh_distinct(struct pl_copy_table *table, struct pl_copy_rows *keys, struct pl_reason *why)
+{
+    size_t count = 1;
+
+    if (keys->count == 0)
+        return 0;
+    qsort(keys->all, keys->count, sizeof *keys->all, compare_keys);
+    for (size_t i = 1; i < keys->count; i++)
+        if (compare_keys(&keys->all[count - 1], &keys->all[i]) != 0)
+            keys->all[count++] = keys->all[i];
+    return pl_copy_items_slice(table, keys->all, count, refresh, why);
+}
+
+static int refresh_pages(struct reading *reading, struct pl_reason *why)
 {
     struct pl_copy_rows *keys = &reading->pages[0].keys;
-    size_t count = 1;
     int rc = 0;
 
     for (size_t i = 1; i < reading->count; i++)
         for (size_t at = 0; at < reading->pages[i].keys.count && rc == 0; at++)
             rc = pl_copy_rows_add(keys, &reading->pages[i].keys.all[at]);
-    if (rc != 0 || keys->count == 0)
-        return rc;
-    qsort(keys->all, keys->count, sizeof *keys->all, compare_keys);
-    for (size_t i = 1; i < keys->count; i++)
-        if (compare_keys(&keys->all[count - 1], &keys->all[i]) != 0)
-            keys->all[count++] = keys->all[i];
-    return pl_copy_items_slice(reading->table, keys->all, count, refresh, why);
+    return rc != 0 ? rc : refresh_distinct(reading->table, keys, why);
+}
+
+int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason *why)
+{
+    uint64_t age_ms = pl_progress_now_ms() - table->doubted_ms;
+    struct pl_copy_rows keys = table->in_doubt;
+    int rc;
+
+    if (keys.count == 0 || table->phase == PL_COPY_FINISHED)
+        return 0;
+    pl_progress_note("%s: copying some items again, because a failed write may have arrived late",
+                     table->sides[PL_COPY_SOURCE].name);
+    if (age_ms < DOUBT_MS_MIN)
+        pl_cancel_sleep(DOUBT_MS_MIN - age_ms);
+    table->in_doubt = (struct pl_copy_rows){ 0 };
+    table->copy->has_unsaved_progress = true;
+    rc = refresh_distinct(table, &keys, why);
+    pl_copy_rows_deinit(&keys);
+    return rc;
+}
+
+static void note_skipped_records(struct pl_copy_table *table)
+{
+    if (!table->has_skipped_records && !table->copy->options.scans)
+        pl_progress_note("%s: warning: --no-scan skips changes from more than five minutes before its start, "
+                         "and the stream has some. Check the target with --verify",
+                         table->sides[PL_COPY_SOURCE].name);
+    table->has_skipped_records = true;
 }
 
 /* Raises `*lag_ms` to the age of the oldest record. */
@@ -350,7 +391,7 @@ static int follow_shards(struct reading *reading, int64_t *lag_ms, struct pl_rea
                                  read_shard, reading, why);
 
     if (rc == 0)
-        rc = refresh_distinct(reading, why);
+        rc = refresh_pages(reading, why);
     for (struct page *page = reading->pages; page < reading->pages + reading->count; page++) {
         if (page->oldest_ms != 0)
             *lag_ms = MAX(*lag_ms, pl_copy_source_now_ms(copy) - page->oldest_ms);
@@ -360,6 +401,8 @@ static int follow_shards(struct reading *reading, int64_t *lag_ms, struct pl_rea
         }
         if (page->shard->is_finished)
             reading->table->next_listing_ms = 0; /* it has children, or the stream has ended */
+        if (page->has_skipped_records)
+            note_skipped_records(reading->table);
         copy->has_backlog |= page->bytes >= BACKLOG_BYTES;
         pl_copy_rows_deinit(&page->keys);
     }
@@ -380,6 +423,9 @@ int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why)
         rc = follow_shards(&reading, &lag_ms, why);
     }
     table->lag_ms = lag_ms;
+    if (rc == 0 &&
+        (table->in_doubt.count >= DOUBTS_MAX || pl_progress_now_ms() - table->doubted_ms >= DOUBT_MS))
+        rc = pl_copy_follow_resolve_doubts(table, why);
     return rc;
 }
 

@@ -15,6 +15,9 @@ int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why);
  */
 int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why);
 
+/** Refresh the keys in doubt, and forget them. First waits until the last such write is a few seconds old. */
+int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason *why);
+
 /** True when the stream is disabled, and each shard was read to its end. */
 bool pl_copy_follow_is_finished(const struct pl_copy_table *table);
 

@@ -369,13 +369,36 @@ static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client
     return rc != 0 ? rc : write_rows(table, client, rows + half, count - half, why);
 }
 
+int pl_copy_items_doubt(struct pl_copy_table *table, struct pl_bytes item, struct pl_reason *why)
+{
+    struct pl_copy_row row = { 0 };
+    int rc;
+
+    pthread_mutex_lock(&table->copy->lock);
+    table->doubted_ms = pl_progress_now_ms();
+    rc = pl_copy_row_set_key(&row, table, item, &table->in_doubt.arena, why);
+    if (rc == 0)
+        rc = pl_copy_rows_add(&table->in_doubt, &row);
+    pthread_mutex_unlock(&table->copy->lock);
+    return rc;
+}
+
+/* Without --follow a key gets only one version, so a late write does no harm. */
 static int write_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
 {
     const struct batches *all = state;
-    size_t first = index * WRITES_MAX;
+    const struct pl_copy_row *rows = all->rows + index * WRITES_MAX;
+    struct pl_copy_client *client = &worker->clients[all->side];
+    size_t count = MIN(all->count - index * WRITES_MAX, WRITES_MAX);
+    int rc;
 
-    return write_rows(all->table, &worker->clients[all->side], all->rows + first,
-                      MIN(all->count - first, WRITES_MAX), why);
+    client->is_in_doubt = false;
+    rc = write_rows(all->table, client, rows, count, why);
+    if (!client->is_in_doubt || !all->table->copy->options.follows)
+        return rc;
+    for (const struct pl_copy_row *row = rows; row < rows + count && rc == 0; row++)
+        rc = pl_copy_items_doubt(all->table, row->key.len > 0 ? row->key : row->items[PL_COPY_SOURCE], why);
+    return rc;
 }
 
 int pl_copy_items_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,

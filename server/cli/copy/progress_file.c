@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cli/copy/follow.h"
+#include "cli/copy/items.h"
 #include "cli/copy/report.h"
 #include "cli/format/output.h"
 
@@ -122,7 +123,7 @@ static int read_lists(struct pl_copy_table *table, const cJSON *segments, const 
 
 static int read_position(struct pl_copy_table *table, const cJSON *saved, struct pl_reason *why)
 {
-    const cJSON *segments = pl_json_get(saved, "segments");
+    const cJSON *segments = pl_json_get(saved, "segments"), *in_doubt = pl_json_get(saved, "in_doubt"), *key;
 
     while (table->phase < PL_COPY_FINISHED && !has_text(saved, "phase", phases[table->phase]))
         table->phase++;
@@ -136,6 +137,11 @@ static int read_position(struct pl_copy_table *table, const cJSON *saved, struct
     table->changed_count = natural(saved, "changed");
     table->rejected_count = natural(saved, "rejected");
     table->different_count = natural(saved, "different");
+    cJSON_ArrayForEach(key, in_doubt)
+    {
+        if (!cJSON_IsString(key) || pl_copy_items_doubt(table, pl_str(key->valuestring), why) != 0)
+            return invalid(table->copy, why);
+    }
     return read_lists(table, segments, pl_json_get(saved, "shards"));
 }
 
@@ -173,7 +179,10 @@ int pl_copy_progress_resume(struct pl_copy_table *table, struct pl_reason *why)
 static void write_lists(cJSON *saved, const struct pl_copy_table *table)
 {
     cJSON *segments = pl_json_add_array(saved, "segments"), *shards = pl_json_add_array(saved, "shards");
+    cJSON *in_doubt = pl_json_add_array(saved, "in_doubt");
 
+    for (size_t i = 0; i < table->in_doubt.count; i++)
+        pl_json_add_bytes(in_doubt, NULL, table->in_doubt.all[i].key);
     for (size_t i = 0; i < table->segment_count; i++) {
         cJSON *segment = pl_json_add_object(segments, NULL);
 

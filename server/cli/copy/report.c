@@ -74,12 +74,12 @@ int pl_copy_report_rejected(struct pl_copy_table *table, const struct pl_copy_ro
 {
     int rc;
 
-    pthread_mutex_lock(&table->copy->rejected_lock);
+    pthread_mutex_lock(&table->copy->lock);
     if (table->rejected_count++ < SHOWN_REJECTIONS_MAX)
         pl_progress_note("%s: rejected %.*s: %s", table->sides[PL_COPY_SOURCE].name, (int)row->key.len,
                          row->key.data, reason);
     rc = save_row(table, PL_COPY_SOURCE, row, reason, why);
-    pthread_mutex_unlock(&table->copy->rejected_lock);
+    pthread_mutex_unlock(&table->copy->lock);
     return rc;
 }
 
@@ -172,6 +172,10 @@ static bool report_comparison(const struct pl_copy_table *table)
 
     pl_progress_note("%s: compared with %s: scanned=%" PRIu64 " different=%" PRIu64, name,
                      table->sides[PL_COPY_TARGET].name, table->scanned_count, table->different_count);
+    if (strcmp(table->sides[PL_COPY_SOURCE].id, table->sides[PL_COPY_TARGET].id) == 0)
+        pl_progress_note("%s: warning: both sides have the same table ID. Unless one was restored from a "
+                         "backup of the other, the table was compared with itself",
+                         name);
     if (table->different_count > 0)
         pl_progress_note("%s: if no copy is still catching up, add --repair to correct the "
                          "target. " PL_COPY_REPAIR_WARNING,

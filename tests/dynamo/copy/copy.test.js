@@ -55,6 +55,8 @@ test("refuses a source as target under any URL, other keys, a target with items,
   await copy("Second Guarded=Numbered").exits(1, /Guarded: .*other keys/);
   await copy("Guarded=Used").exits(1, /already has items.*no application writes/);
   await copy("--follow Second").exits(1, /update-table .*--table-name Second --stream-specification/);
+  await start(source, await startProxy(t, source), "--verify Guarded").exits(0, /compared with itself/);
+  await copy("--follow --no-scan Second").exits(1, /no table Second/);
   await copy("Nothing").exits(1, /no table Nothing/);
   await copy("--verify Second").exits(1, /no table Second/);
   assert.deepEqual([await scan(source, "Second"), await scan(target, "Used")], [[], [item("own")]]);
@@ -184,6 +186,31 @@ test("outlasts throttling, server errors, cut connections and unprocessed items 
   await disableStream(source, "Throttled");
   await command.exits(0);
   await assertEqual("Throttled");
+});
+
+test("corrects a failed write that arrives after a newer one, also after a restart", (t) => Promise.all(["Overtaken", "Restarted"].map(async (name) => {
+  await create(source, name, items(2));
+  await call(source, "UpdateTable", { TableName: name, ...STREAM });
+  let arrive;
+  const proxy = await startProxy(t, target, { BatchWriteItem: (_, forward) => (arrive ? forward() : ((arrive = forward), failure("InternalServerError"))) });
+  const words = `--follow --progress ${name} ${name}`, command = await start(source, proxy, words).says(FOLLOWING);
+  await put(source, name, items(1, NEW));
+  await call(source, "DeleteItem", { TableName: name, Key: item(1) });
+  await command.until(() => readLines(name)[0].tables[name].changed === 2);
+  await arrive();
+  assert.deepEqual(await scan(target, name), items(2));
+  if (name === "Restarted") await command.kill().then(() => copy(`--until-quiet 1 ${words}`).exits(0));
+  else await disableStream(source, name).then(() => command.exits(0));
+  await assertEqual(name);
+})));
+
+test("--no-scan warns if it starts too late for some changes", async (t) => {
+  await create(source, "Missed", items(1), STREAM);
+  await create(target, "Missed");
+  const proxy = await startProxy(t, source, {
+    DescribeTable: (_input, forward, _request, response) => (response.setHeader("Date", new Date(Date.now() + 600_000).toUTCString()), forward()),
+  });
+  await start(proxy, target, "--follow --no-scan --until-quiet 1 Missed").exits(0, /warning: --no-scan skips/);
 });
 
 for (const [name, pattern, cause] of [
