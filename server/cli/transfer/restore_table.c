@@ -34,7 +34,7 @@ struct restore {
     struct pl_progress_meter meter;
     uint64_t count, expired_count;
     uint64_t id, created_ms; /* of the new table; the time is by the server's clock */
-    char *late_indexes;      /* JSON of the indexes, if they are added after the items; otherwise NULL */
+    char *late_indexes;      /* the patch that adds the indexes after the items, or NULL */
     bool has_refused_item, leaves_backfill;
     char staging[PL_TABLE_NAME_MAX + 1]; /* the table's name while it is filled */
     struct pl_reason *why;
@@ -233,7 +233,7 @@ static int add_indexes(struct restore *restore)
     struct pl_progress_meter meter = pl_progress_begin("indexed", 0);
     uint64_t advanced_ms = meter.start_ms, last_count = 0;
     struct pl_reply_line reply;
-    int rc = pl_database_ask(restore->db, &reply, restore->why, "ALTER %s {\"indexes\":%s}", restore->staging,
+    int rc = pl_database_ask(restore->db, &reply, restore->why, "ALTER %s %s", restore->staging,
                              restore->late_indexes);
 
     while (rc == 0 && restore->db->directory == NULL && pl_progress_now_ms() - advanced_ms < STALLED_MS) {
@@ -299,11 +299,27 @@ static int make_table_again(struct restore *restore, const cJSON *bare, const ch
     return rc != 0 ? rc : make_table(restore, bare, complete);
 }
 
+/* The declared types go with the indexes, because they decide whether a backfill takes an item with a null. NULL: no memory. */
+static char *print_index_patch(const cJSON *bare, const char *complete)
+{
+    cJSON *definition = cJSON_Parse(complete), *patch = cJSON_CreateObject();
+    cJSON *types = pl_json_get(definition, "attributes");
+    char *text = NULL;
+
+    if (definition != NULL &&
+        cJSON_AddItemReferenceToObject(patch, "indexes", pl_json_get(bare, "indexes")) &&
+        (types == NULL || cJSON_AddItemReferenceToObject(patch, "attributes", types)))
+        text = cJSON_PrintUnformatted(patch);
+    cJSON_Delete(patch);
+    cJSON_Delete(definition);
+    return text;
+}
+
 static int make_table_with_backfill(struct restore *restore, cJSON *bare, const char *complete)
 {
     pl_progress_note("starting again, and adding the indexes last so that they can skip items, because %s",
                      restore->why->text);
-    restore->late_indexes = cJSON_PrintUnformatted(pl_json_get(bare, "indexes"));
+    restore->late_indexes = print_index_patch(bare, complete);
     cJSON_DeleteItemFromObject(bare, "indexes");
     return restore->late_indexes == NULL ? PL_ENOMEM : make_table_again(restore, bare, complete);
 }
