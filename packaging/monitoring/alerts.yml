@@ -126,7 +126,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
-          description: Newer writes would be lost with the disks. `journalctl -u perilune-archive` says why.
+          description: Newer writes would be lost with the disks. A lag of decades means that there is no intact base. `journalctl -u perilune-archive` says why.
 
       - alert: PeriluneArchiveBacklog
         expr: max by (job, instance) (perilune_archive_kept_bytes) > 1024 * 1024 * 1024

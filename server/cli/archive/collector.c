@@ -6,6 +6,7 @@
 #include "base/timestamp.h"
 #include "cli/archive/log_scan.h"
 #include "cli/format/cancel.h"
+#include "engine/archive/progress.h"
 
 #include <inttypes.h>
 
@@ -79,29 +80,10 @@ static int skip_on_failure(struct pl_collector *c, int rc, const struct pl_reaso
 
 /* ---- committing ------------------------------------------------------------------------------------- */
 
-/*
- * The time from which the database counts its lag. Without an intact base nothing is known to be restorable, so it is the beginning
- * of the oldest base. Bases and timelines that fail again and again do not advance that.
- */
-static uint64_t find_protected_ms(struct pl_collector *c)
-{
-    const struct pl_archive_commit *next = &c->next;
-
-    if (has_intact_base(next)) {
-        c->unprotected_ms = 0;
-        return restorable_ms(next);
-    }
-    if (c->unprotected_ms == 0)
-        c->unprotected_ms = next->base_count > 0       ? next->bases[0].began_ms
-                            : next->unfinished.id != 0 ? next->unfinished.began_ms
-                                                       : wall_ms();
-    return c->unprotected_ms;
-}
-
 /* The database may then release its log up to the cursors of `head`. `next` has no change that `head` lacks. */
 static int report(struct pl_collector *c, struct pl_reason *why)
 {
-    uint64_t through_ms = find_protected_ms(c);
+    uint64_t through_ms = has_intact_base(&c->next) ? restorable_ms(&c->next) : PL_ARCHIVE_NOTHING_MS;
 
     if (c->skips_reports)
         return 0;

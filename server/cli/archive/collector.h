@@ -37,8 +37,6 @@ struct pl_collector {
     uint64_t committed_ms; /* monotonic */
     struct pl_archive_commit_base
         verified; /* its `id`, `verified_ms` and `damaged_commit`, which outlast a rewind */
-    uint64_t
-        unprotected_ms; /* reported to the database while the newest state cannot be restored; 0: it can */
 
     /* The result of the last round. */
     bool has_backlog;

@@ -21,6 +21,9 @@ struct pl_archive_cursor pl_archive_cursor_take(struct pl_fields *in);
 
 enum { PL_ARCHIVE_DESTINATION_MAX = 200 };
 
+/** The `through_ms` of an archive without an intact base. Every write is newer, so the lag covers all of them. */
+enum { PL_ARCHIVE_NOTHING_MS = 1 };
+
 /**
  * What the archiver has last told a group. The record exists from START until OFF.
  *

@@ -168,7 +168,10 @@ static int start(struct pl_shard *shard, struct pl_archive_call *call, struct pl
         return PL_ARCHIVE_WAITS;
     rc = pl_shard_start_stamps(shard, why);
     if (rc == 0 && call->reply.destination[0] == '\0') {
-        rc = store_progress(shard, &call->request, pl_clock_wall_ms(&shard->options.clock), why);
+        /* Only the meta group begins a timeline. Another group may join one that has a base. */
+        int64_t through_ms = shard->is_meta ? PL_ARCHIVE_NOTHING_MS : pl_clock_wall_ms(&shard->options.clock);
+
+        rc = store_progress(shard, &call->request, through_ms, why);
         if (rc == 0)
             pl_log(shard->options.logger, PL_LOG_INFO, "the archive has started", "group=%u destination=%s",
                    shard->options.number, call->request.destination);

@@ -121,6 +121,15 @@ describe("an archive #direct", function()
     end
   end)
 
+  it("has a lag that covers every write until its first base is complete", function()
+    at:ask("ARCHIVE START 0 " .. at.folder .. "/elsewhere")
+    eventually("the lag covers all writes", function() return lag_ms() > MONTH_S * 1000 end)
+    at:ask "ARCHIVE OFF"
+    store:start(at.server.address)
+    wait_until_protected()
+    eventually("the lag is small", function() return lag_ms() < 60000 end)
+  end)
+
   it("notices that it was emptied while the database is idle #threads", function()
     store:start(at.server.address)
     wait_until_protected()
@@ -343,7 +352,9 @@ describe("an archive #direct", function()
         for _ = 1, 2 do heal() end
         damage(object(before + 1))
         eventually("the damage is noticed", function() return count_gaps() > count or count_restored() > 0 end)
-        wait_until_protected()
+        -- The archiver reports within a round. It dies then, whether its new base is complete or not.
+        eventually("it is reported", function() return lag_ms() > MONTH_S * 1000 or count_restored() > 0 end)
+        kill()
       end
     end
 
