@@ -29,6 +29,7 @@ const servers = [await startFilled("archived"), await startFilled("plain")];
 const command = ["archive", "run", ...ARCHIVE, "--connect", `127.0.0.1:${servers[0].port}`];
 await run(PROGRAM, [...command, "--once"]);
 const archiver = launch([PROGRAM, ...command]);
+await pause(1000); // the metric still shows the time before the first base for a moment
 let puts = 0, lagMs = 0;
 
 /** The server's CPU seconds for each put. @param {number} which */
