@@ -34,13 +34,15 @@ struct pl_bytes pl_aws_reply_element(struct pl_bytes xml, const char *tag)
 static long decode_entity(struct pl_bytes entity)
 {
     static const char *const names[] = { "&amp;", "&lt;", "&gt;", "&quot;", "&apos;" };
+    char text[16] = "";
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (pl_bytes_equal(entity, pl_str(names[i])))
             return "&<>\"'"[i];
-    if (pl_bytes_has_prefix(entity, pl_str("&#x")))
-        return strtol(entity.data + 3, NULL, 16);
-    return entity.data[1] == '#' ? strtol(entity.data + 2, NULL, 10) : 0;
+    if (entity.len >= sizeof text || entity.data[1] != '#')
+        return 0;
+    memcpy(text, entity.data, entity.len);
+    return text[2] == 'x' ? strtol(text + 3, NULL, 16) : strtol(text + 2, NULL, 10);
 }
 
 bool pl_aws_reply_copy_text(struct pl_bytes xml, const char *tag, char *out, size_t size)
