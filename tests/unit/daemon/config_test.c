@@ -73,7 +73,8 @@ static void zeroed_settings_of_the_engine_are_its_defaults(void)
     pl_engine_settings_complete(&settings);
     CHECK(settings.script_memory_bytes == 64 << 20 && settings.stream_retention_ms == 24 * 60 * 60 * 1000);
     settings.path = config.engine.path;
-    settings.region = config.engine.region; /* the engine uses it only together with `regions` */
+    settings.region = config.engine.region;   /* the engine uses it only together with `regions` */
+    settings.account = config.engine.account; /* a server passes on that of its API */
     CHECK(memcmp(&settings, &config.engine, sizeof settings) == 0);
     settings.ttl_sweep_ms = 1; /* less than a flag may say */
     pl_engine_settings_complete(&settings);
