@@ -202,6 +202,7 @@ static void abandon_base(struct pl_collector *c)
 
 void pl_collector_take_verdict(struct pl_collector *c, uint64_t base_id, uint64_t damaged_commit)
 {
+    c->has_backlog |= damaged_commit != 0; /* only the next round tells the database */
     if (base_id >= c->verified.id)
         c->verified = (struct pl_archive_commit_base){ .id = base_id,
                                                        .verified_ms = damaged_commit == 0 ? wall_ms() : 0,
