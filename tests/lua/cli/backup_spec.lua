@@ -7,7 +7,7 @@ local server = require "server"
 local wire = require "wire"
 local workbench = require "workbench"
 
-local CHAT = lfs.currentdir() .. "/examples/chat"
+local CHAT = require "plain_chat"
 local at
 
 local function fill(count, value)

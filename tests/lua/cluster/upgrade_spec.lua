@@ -1,13 +1,12 @@
 --- Upgrades from the previous release and back, with its real server. PL_PREVIOUS is the path of that program.
 local cluster = require "cluster"
-local lfs = require "lfs"
 local polling = require "polling"
 local release = require "release"
 local server = require "server"
 local workbench = require "workbench"
 
 local PREVIOUS = os.getenv "PL_PREVIOUS"
-local CHAT = lfs.currentdir() .. "/examples/chat"
+local CHAT = require "plain_chat"
 local NAMES = { "n1", "n2", "n3" }
 local TOO_NEW = "format 4"
 
