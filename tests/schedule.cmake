@@ -31,6 +31,9 @@ pl_schedule(lua/data/ lua/scripts/ GROUPS core slow)
 # Each allocation and each disk call fails in turn.
 pl_schedule(fault/ GROUPS slow SECONDS 10)
 
+# Histories of a server that is killed again and again.
+pl_schedule(consistency/ GROUPS slow)
+
 # Lint starts first, because its results are wanted early.
 pl_schedule(lint/ SECONDS 1000)
 pl_schedule(lint/clang-tidy-changed GROUPS long NICE WEIGHT 1 DEADLINE 3600)
@@ -50,9 +53,9 @@ pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(dynamo/copy/ dynamo/lambda/ GROUPS long sanitized WEIGHT 2 SECONDS 50 IN_MEMORY)
 pl_schedule(dynamo/copy/copy GROUPS slow)
 pl_schedule(dynamo/copy/kills SECONDS 100)
-pl_schedule(lua/cli/archive_spec SECONDS 30)
+pl_schedule(lua/cli/archive_spec GROUPS slow SECONDS 30)
 pl_schedule(lua/cli/archive_faults_spec SECONDS 30)
-pl_schedule(lua/server/damaged_store_spec SECONDS 30)
+pl_schedule(lua/server/damaged_store_spec lua/server/client_memory_spec GROUPS slow SECONDS 30)
 pl_schedule(lua/repository/docs_spec SECONDS 60)
 pl_schedule(lua/repository/formats_spec GROUPS ci long sanitized SECONDS 30)
 pl_schedule(lua/repository/rocks_spec GROUPS quick extended)
