@@ -5,7 +5,7 @@
 #include "engine/archive/chunk.h"
 #include "model/key.h"
 
-/** The requests and replies of the verb ARCHIVE, and their text. docs/line-protocol.md describes them. */
+/** The requests and replies of the verb ARCHIVE, and their text. docs/internals/archive.md describes them. */
 enum pl_archive_action {
     PL_ARCHIVE_INFO,
     PL_ARCHIVE_START,
