@@ -137,8 +137,12 @@ void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body)
 
     gap.after_ms = (int64_t)pl_fields_take(&in, 8, PL_HISTORY_TIME_MS_MAX);
     gap.before_ms = (int64_t)pl_fields_take(&in, 8, PL_HISTORY_TIME_MS_MAX);
-    if (!in.failed && shard->is_meta && history_id != 0)
-        add_to_histories(shard, (struct pl_pending_gap){ history_id, gap });
+    if (in.failed || !shard->is_meta || history_id == 0)
+        return;
+    /* The sender may have seen a jump before this group's next tick, which would take the gap for an older one. */
+    pl_shard_drop_view(shard);
+    pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard));
+    add_to_histories(shard, (struct pl_pending_gap){ history_id, gap });
 }
 
 /* Several channels may report it. Each knows a time that was before the copy, so the latest one is right. */
