@@ -32,6 +32,7 @@ static int try_timeline(const struct pl_archive_options *options, struct pl_time
     trial.timeline = name;
     trial.transfer.destination = folder;
     trial.transfer.at_ms = PL_TRANSFER_LATEST;
+    trial.transfer.is_trial = true;
     rc = pl_archive_restore(&trial, timeline, why);
     if (rc == 0)
         rc = check(folder, why);

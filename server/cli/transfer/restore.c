@@ -254,6 +254,8 @@ static void tell_result(const struct restore *restore)
             "the backup was made at %s%s", moment,
             manifest->needs_modules ? "; serve the data with --scripts and its tables' Lua modules" : "");
     pl_backup_manifest_warn(manifest);
+    if (restore->transfer->is_trial)
+        return;
     for (size_t i = 0; i < manifest->table_count; i++)
         warn_of_new_ids(manifest->tables[i].definition);
     warn_of_background_work(restore);

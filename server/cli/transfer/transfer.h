@@ -18,6 +18,7 @@ struct pl_transfer {
     bool is_dry_run, is_raw, allows_any_order;
     bool keeps_existing; /* --if-absent */
     bool omits_ttl;      /* --no-ttl */
+    bool is_trial;       /* the restored directory will not be served, so it needs no advice */
     struct pl_read_options read_options;
 };
 

@@ -36,6 +36,7 @@ describe("perilune archive verify --restore #direct", function()
     local said = verify(0, "restores and passes the check")
     assert.is_truthy(said:find "restored 2 items", said)
     assert.is_nil(said:find "the trigger has run")
+    assert.is_nil(said:find("--hold", 1, true), said)
     store.environment = "TMPDIR=absent"
     verify(1, "absent")
   end)
