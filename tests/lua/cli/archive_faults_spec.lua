@@ -1,5 +1,6 @@
 --- An archive must restore whenever it looks healthy: it heals itself, and copies and mirrors cannot harm it.
 local archive = require "archive"
+local bucket = require "bucket"
 local eventually = require "eventually"
 local server = require "server"
 local surroundings = require "surroundings"
@@ -330,7 +331,8 @@ describe("an archive #direct", function()
 
   local seed = tonumber(os.getenv "PL_SEED") or os.time()
 
-  it("has every write that is older than its lag, after random faults #long (PL_SEED=" .. seed .. ")", function()
+  --- `root` comes before the names of the archive and its mirror. Each of `refusals` is a reply of the mock bucket.
+  local function mix_faults(root, refusals)
     local archiver, history = nil, {}
     local function start() archiver = archiver or store:start(at.server.address, "--verify-interval 500ms") end
     local function kill()
@@ -380,19 +382,14 @@ describe("an archive #direct", function()
         kill()
         local undo = damage_journal()
         start()
-        return undo
+        return function()
+          heal()
+          undo()
+        end
       end },
       { "a damaged commit", in_storage(function(path) flip(path, math.random(0, 100)) end) },
       { "a missing commit", in_storage(function(path) at:run("rm " .. path) end) },
       { "an emptied storage", in_storage(function() at:run "rm archive/*/*" end) },
-      { "a folder that was away", function()
-        heal()
-        at:run "mv archive away && : >archiver.log"
-        put()
-        store:wait_for_log "cannot archive"
-        kill()
-        at:run "mv -T away archive"
-      end },
       { "a copy of the server", function()
         heal()
         start_copy()
@@ -402,10 +399,29 @@ describe("an archive #direct", function()
         heal()
         at:run "rm -rf mirror && mkdir mirror && cd archive && cp --parents */* ../mirror"
         for _ = 1, 2 do heal() end
-        archive.open(at.folder, "mirror"):fails("archive run", flags_of_once(), "the database is archived to")
+        archive.open(at.folder, root .. "mirror", store.environment)
+          :fails("archive run", flags_of_once(), "the database is archived to")
       end },
       { "a new key", function() at:run "perilune secret new && cat key >>new && mv new key" end },
     }
+    if root == "" then
+      table.insert(faults, { "a folder that was away", function()
+        heal()
+        at:run "mv archive away && : >archiver.log"
+        put()
+        store:wait_for_log "cannot archive"
+        kill()
+        at:run "mv -T away archive"
+      end })
+    end
+    for _, refusal in ipairs(refusals) do
+      table.insert(faults, { "uploads that get " .. refusal, function()
+        heal()
+        at:write("rule", 'kind == "PUT" && commit && ' .. refusal)
+        put()
+        return function() at:write("rule", "") end
+      end })
+    end
 
     math.randomseed(seed)
     heal()
@@ -427,12 +443,22 @@ describe("an archive #direct", function()
       assert(count == #written_ms or written_ms[count + 1] >= asked_ms - lag,
         ("%d of %d writes, with a lag of %d ms, after %s\n%s%s")
           :format(count, #written_ms, lag, table.concat(history, ", "), said, store:log()))
-      if undo then
-        heal()
-        undo()
-      end
+      if undo then undo() end
     end
     heal()
     assert.are.equal(at:items "Things", store:restored("Things", "--timeline " .. timeline()))
+  end
+
+  describe("has every write that is older than its lag, after random faults #long (PL_SEED=" .. seed .. ")", function()
+    it("in a folder", function() mix_faults("", {}) end)
+
+    it("in a bucket", function()
+      at:write("rule", "")
+      local mock = bucket.spawn(("node tests/lua/support/s3_mock.mjs %s 1000"):format(at.folder))
+      finally(function() bucket.kill(mock) end)
+      store = archive.open(at.folder, "s3://bucket/archive", bucket.clean_environment ..
+        "AWS_ACCESS_KEY_ID=fixed AWS_SECRET_ACCESS_KEY=secret AWS_ENDPOINT_URL=http://127.0.0.1:" .. mock.pipe:read "n")
+      mix_faults("s3://bucket/", { "page(200)", "({ status: 202 })", 'error(503, "SlowDown")', '"drop"' })
+    end)
   end)
 end)

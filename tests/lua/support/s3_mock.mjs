@@ -1,17 +1,20 @@
-// s3_mock.mjs FOLDER: a bucket in memory that checks no signature, with a token service. It is also a proxy that leads only to itself.
+// s3_mock.mjs FOLDER [NAMES_IN_A_PAGE]: a bucket that checks no signature, with a token service. It is also a proxy that leads only to itself.
+// Its objects are the files below FOLDER, where a test can damage them.
 // It prints its port and, if FOLDER has certificates, that for TLS. FOLDER/requests gets a line for each request.
 // FOLDER/rule is an expression for each request. It gives a reply { status, headers, body }, "drop", "stall", or nothing for the normal one.
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { connect } from "node:net";
+import { dirname } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { runInNewContext } from "node:vm";
 
 process.chdir(process.argv[2]);
-const objects = new Map(), tries = new Map();
+const tries = new Map();
+const PAGE = Number(process.argv[3] ?? 3);
 let keyCount = 0;
 
 const md5 = (bytes, encoding) => createHash("md5").update(bytes).digest(encoding);
@@ -26,11 +29,12 @@ function issueKey(lifetimeMs = 3600000) {
 // Its pages are short, and its tokens need XML's escapes.
 function list(query) {
   const prefix = query.get("prefix"), first = Number(query.get("continuation-token")?.replace(/^&/, "") ?? 0);
-  const names = [...objects.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length).replace(/\/.*/, "/"));
-  const entries = [...new Set(names)].sort().map((name) => name.endsWith("/") ? `<CommonPrefixes><Prefix>${prefix}${name}</Prefix></CommonPrefixes>`
-    : `<Contents><Key>${prefix}${name}</Key><LastModified>${objects.get(prefix + name).time}</LastModified></Contents>`);
-  return { body: `<ListBucketResult><IsTruncated>${first + 3 < entries.length}</IsTruncated>` +
-    `<NextContinuationToken>&amp;${first + 3}</NextContinuationToken>${entries.slice(first, first + 3).join("")}</ListBucketResult>` };
+  const names = (existsSync(prefix) ? readdirSync(prefix, { withFileTypes: true }) : [])
+    .filter((each) => each.isFile() || readdirSync(prefix + each.name).length > 0).map((each) => each.name + (each.isFile() ? "" : "/"));
+  const entries = names.sort().slice(first, first + PAGE).map((name) => name.endsWith("/") ? `<CommonPrefixes><Prefix>${prefix}${name}</Prefix></CommonPrefixes>`
+    : `<Contents><Key>${prefix}${name}</Key><LastModified>${statSync(prefix + name).mtime.toISOString()}</LastModified></Contents>`);
+  return { body: `<ListBucketResult><IsTruncated>${first + PAGE < names.length}</IsTruncated>` +
+    `<NextContinuationToken>&amp;${first + PAGE}</NextContinuationToken>${entries.join("")}</ListBucketResult>` };
 }
 
 function serve(kind, url, headers, body) {
@@ -38,15 +42,17 @@ function serve(kind, url, headers, body) {
   if (kind === "LIST") return list(url.searchParams);
   const name = url.pathname.replace("/bucket/", "");
   if (kind === "DELETE") {
-    objects.delete(name);
+    rmSync(name, { force: true });
     return { status: 204 };
   }
   if (kind === "PUT") {
     if (headers["content-md5"] !== md5(body, "base64")) return error(400, "InvalidRequest");
-    if (objects.has(name)) return error(412, "PreconditionFailed");
-    objects.set(name, { body, time: new Date().toISOString() });
+    if (existsSync(name)) return error(412, "PreconditionFailed");
+    mkdirSync(dirname(name), { recursive: true });
+    writeFileSync("upload", body);
+    renameSync("upload", name);
   }
-  const stored = objects.get(name)?.body;
+  const stored = existsSync(name) && readFileSync(name);
   return stored ? { headers: { etag: `"${md5(stored, "hex")}"` }, body: kind === "GET" ? stored : "" } : error(404, "NoSuchKey");
 }
 
@@ -62,8 +68,14 @@ async function handle(request, response) {
   else if (reply !== "stall") response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
 }
 
-const servers = [createServer(handle)];
-if (existsSync("server.pem")) servers.push(createTlsServer({ cert: readFileSync("server.pem"), key: readFileSync("server.key") }, handle));
+// A test may delete a file while a request reads it.
+const answer = (request, response) => handle(request, response).catch((failure) => {
+  if (failure.code !== "ENOENT") throw failure;
+  response.destroy();
+});
+
+const servers = [createServer(answer)];
+if (existsSync("server.pem")) servers.push(createTlsServer({ cert: readFileSync("server.pem"), key: readFileSync("server.key") }, answer));
 for (const server of servers) await once(server.listen(0, "127.0.0.1"), "listening");
 servers[0].on("connect", (request, socket) => {
   appendFileSync("requests", `CONNECT ${request.headers["proxy-authorization"]} ${request.headers.authorization}\n`);
