@@ -86,6 +86,16 @@ static const char *expected_words(const struct pl_setting *setting)
     return strcmp(setting->name, "runs") == 0 ? "auto|on|off" : setting->argument;
 }
 
+/* YAML and the tools that read it write `true` for yes and on, and `false` for no and off. */
+static bool means(const char *text, struct pl_bytes word)
+{
+    if (strcmp(text, "true") == 0)
+        return pl_bytes_equal(word, pl_str("yes")) || pl_bytes_equal(word, pl_str("on"));
+    if (strcmp(text, "false") == 0)
+        return pl_bytes_equal(word, pl_str("no")) || pl_bytes_equal(word, pl_str("off"));
+    return pl_bytes_equal(word, pl_str(text));
+}
+
 static int read_choice(const struct pl_setting *setting, const char *text, unsigned *out,
                        struct pl_reason *why)
 {
@@ -93,7 +103,7 @@ static int read_choice(const struct pl_setting *setting, const char *text, unsig
 
     for (unsigned i = 0;; i++, word = end + 1) {
         end = word + strcspn(word, "|");
-        if (pl_bytes_equal(pl_str(text), pl_bytes(word, (size_t)(end - word)))) {
+        if (means(text, pl_bytes(word, (size_t)(end - word)))) {
             *out = i;
             return 0;
         }

@@ -22,11 +22,12 @@ static int cannot(const char *what, const char *path, struct pl_reason *why)
 
 /*
  * Kubernetes and systemd give a service a file of root that its group, or an access control list, lets it read.
- * A server that runs as root accepts that only for a mounted secret, which not even the owner may write.
+ * Root accepts that only if the group is another than its own, or for a mounted secret, which not even the owner may write.
  */
 static mode_t forbidden_modes(const struct stat *info)
 {
-    bool is_provided = info->st_uid == 0 && (geteuid() != 0 || (info->st_mode & S_IWUSR) == 0);
+    bool is_provided =
+        info->st_uid == 0 && (geteuid() != 0 || info->st_gid != getegid() || (info->st_mode & S_IWUSR) == 0);
 
     return is_provided ? S_IWGRP | S_IRWXO : S_IRWXG | S_IRWXO;
 }
