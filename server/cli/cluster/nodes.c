@@ -26,7 +26,9 @@ enum {
 struct nodes {
     const char *verb, *name; /* LEAD or REMOVE, and of which node; NULL: list or wait */
     struct pl_admin admin;
-    bool json, waits;
+    const char **names; /* all that were given; the array is owned */
+    int name_count;
+    bool json, waits, removes, if_present;
     unsigned long timeout_s;
 };
 
@@ -272,19 +274,28 @@ static int wrong_arguments(const char *sentence, const char *found)
     return EXIT_USAGE;
 }
 
-enum { JSON = PL_FLAG_OWN, TIMEOUT };
-enum { LIST = 1, WAIT = 2 };
+enum { JSON = PL_FLAG_OWN, TIMEOUT, IF_PRESENT };
+enum { LIST = 1, WAIT = 2, REMOVE = 4 };
 
 static const struct pl_flag flags[] = {
     PL_ADMIN_FLAGS,
     [JSON] = { "--json", "", "print the list as JSON", LIST },
     [TIMEOUT] = { "--timeout", "S", "seconds after which wait gives up; 0 checks once [300]", WAIT },
+    [IF_PRESENT] = { "--if-present", "", "let remove skip the names that the cluster does not have", REMOVE },
     { 0 },
 };
 
 void pl_nodes_print_flags(FILE *out)
 {
-    pl_flag_print(flags, LIST | WAIT, 24, out);
+    pl_flag_print(flags, LIST | WAIT | REMOVE, 24, out);
+}
+
+static int add_name(struct nodes *nodes, const char *action, const char *name)
+{
+    if (name[0] == '\0' || strncmp(name, "--", 2) == 0 || strpbrk(name, " \t\r\n;") != NULL)
+        return wrong_arguments("expected a node's name after ", action);
+    nodes->name = nodes->names[nodes->name_count++] = name;
+    return 0;
 }
 
 static int read_action(struct nodes *nodes, int count, char **args)
@@ -297,11 +308,8 @@ static int read_action(struct nodes *nodes, int count, char **args)
     nodes->verb = strcmp(action, "lead") == 0 ? "LEAD" : strcmp(action, "remove") == 0 ? "REMOVE" : NULL;
     if (nodes->verb == NULL)
         return wrong_arguments("expected: perilune node list | lead NAME | remove NAME | wait", "");
-    nodes->name = count > 1 ? args[1] : "";
-    if (nodes->name[0] == '\0' || strncmp(nodes->name, "--", 2) == 0 ||
-        strpbrk(nodes->name, " \t\r\n;") != NULL)
-        return wrong_arguments("expected a node's name after ", action);
-    return 0;
+    nodes->removes = strcmp(action, "remove") == 0;
+    return nodes->removes ? 0 : add_name(nodes, action, count > 1 ? args[1] : "");
 }
 
 static int read_arguments(struct nodes *nodes, int count, char **args)
@@ -312,11 +320,16 @@ static int read_arguments(struct nodes *nodes, int count, char **args)
 
     if (read_action(nodes, count, args) != 0)
         return EXIT_USAGE;
-    reader.command = nodes->waits ? WAIT : nodes->verb == NULL ? LIST : 0;
-    for (int i = nodes->verb == NULL ? 1 : 2; i < count; i++) {
+    reader.command = nodes->waits ? WAIT : nodes->verb == NULL ? LIST : nodes->removes ? REMOVE : 0;
+    for (int i = 1 + nodes->name_count; i < count; i++) {
         struct pl_reason why;
         int rc = pl_flag_read(&reader, &i, &why);
 
+        if (rc == PL_ENOTFOUND && nodes->removes && (nodes->name_count == 0 || args[i][0] != '-')) {
+            if (add_name(nodes, args[0], args[i]) != 0)
+                return EXIT_USAGE;
+            continue;
+        }
         if (rc == PL_ENOTFOUND)
             return wrong_arguments(nodes->waits ? "expected --connect, --user or --timeout, found "
                                                 : "expected --connect, --user, or --json after list, found ",
@@ -326,8 +339,9 @@ static int read_arguments(struct nodes *nodes, int count, char **args)
         if (rc != 0)
             return wrong_arguments(why.text, "");
         nodes->json = nodes->json || reader.row == JSON;
+        nodes->if_present = nodes->if_present || reader.row == IF_PRESENT;
     }
-    return 0;
+    return nodes->removes && nodes->name_count == 0 ? add_name(nodes, args[0], "") : 0;
 }
 
 static int fail(const struct pl_reason *why, int rc)
@@ -346,13 +360,20 @@ static bool is_ring(struct nodes *nodes)
     return is_on;
 }
 
+static const cJSON *find_row(const cJSON *all, const char *name)
+{
+    const cJSON *row = all->child;
+
+    while (row != NULL && !pl_admin_is(row, "node", name))
+        row = row->next;
+    return row;
+}
+
 static bool is_listed(struct nodes *nodes)
 {
     cJSON *all = NULL;
-    bool found = false;
+    bool found = ask_for_nodes(nodes, &all, NULL) == 0 && find_row(all, nodes->name) != NULL;
 
-    for (cJSON *row = ask_for_nodes(nodes, &all, NULL) == 0 ? all->child : NULL; row != NULL; row = row->next)
-        found = found || pl_admin_is(row, "node", nodes->name);
     cJSON_Delete(all);
     return found;
 }
@@ -370,7 +391,7 @@ static bool may_pass(int rc, const struct pl_reason *why)
  */
 static int drain(struct nodes *nodes, struct pl_reason *why)
 {
-    bool was_listed = is_listed(nodes);
+    bool may_be_gone = nodes->if_present || nodes->name_count > 1 || is_listed(nodes);
     uint64_t heard_ms = pl_machine_uptime_ms();
     struct pl_admin_stall stall = { 0 };
     char statement[256];
@@ -380,7 +401,7 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
         int rc = pl_admin_ask(&nodes->admin, statement, NULL, why);
         const char *progress = rc == 0 ? NULL : strstr(why->text, PL_REPLY_DRAINING);
 
-        if (rc == 0 || (was_listed && pl_admin_has_code(why, PL_ENOTFOUND)))
+        if (rc == 0 || (may_be_gone && pl_admin_has_code(why, PL_ENOTFOUND)))
             return 0;
         if (progress != NULL) {
             const char *step = strstr(progress, ": "); /* the size before it changes with clients' writes */
@@ -396,6 +417,43 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
             usleep(RETRY_MS * 1000);
         }
     }
+}
+
+/* A removal cannot be cancelled, so a misspelt name must be found before the first one. The node that answers goes last. */
+static int prepare_names(struct nodes *nodes, struct pl_reason *why)
+{
+    cJSON *all = NULL;
+    int rc = ask_for_nodes(nodes, &all, why), last = nodes->name_count - 1;
+
+    for (int i = last; i >= 0 && rc == 0; i--) {
+        const char *name = nodes->names[i];
+        const cJSON *row = find_row(all, name);
+
+        if (row == NULL && !nodes->if_present)
+            rc = pl_reason_set(why, PL_ENOTFOUND, "the cluster has no node %s, so none was removed",
+                               pl_config_shown(name));
+        if (cJSON_IsTrue(cJSON_GetObjectItem(row, "self"))) {
+            nodes->names[i] = nodes->names[last];
+            nodes->names[last] = name;
+        }
+    }
+    cJSON_Delete(all);
+    return rc;
+}
+
+static int drain_all(struct nodes *nodes, struct pl_reason *why)
+{
+    int rc = nodes->name_count > 1 ? prepare_names(nodes, why) : 0;
+
+    for (int i = 0; i < nodes->name_count && rc == 0; i++) {
+        nodes->name = nodes->names[i];
+        rc = drain(nodes, why);
+        if (rc == 0 && nodes->name_count > 1) {
+            printf("%s is not in the cluster any more\n", nodes->name);
+            fflush(stdout);
+        }
+    }
+    return rc;
 }
 
 /* As one statement of the shell, which waits while nobody leads. */
@@ -428,10 +486,10 @@ static int run(struct nodes *nodes, pl_shell_secret_fn configured)
 
     if (rc != 0)
         return fail(&why, rc);
-    if (nodes->verb != NULL && (strcmp(nodes->verb, "REMOVE") != 0 || !is_ring(nodes)))
+    if (nodes->name_count == 1 && !nodes->if_present && (!nodes->removes || !is_ring(nodes)))
         return run_command(nodes, configured);
     if (nodes->verb != NULL)
-        rc = drain(nodes, &why);
+        rc = drain_all(nodes, &why);
     else
         rc = nodes->waits ? wait_until_safe(nodes, &why) : ask_for_nodes(nodes, &all, &why);
     alarm(0);
@@ -449,10 +507,13 @@ static int run(struct nodes *nodes, pl_shell_secret_fn configured)
 int pl_nodes_main(int arg_count, char **args, pl_shell_secret_fn configured)
 {
     struct nodes nodes = { .admin.options.addresses = PL_CONNECT_ADDRESS, .timeout_s = TIMEOUT_S };
-    int code = read_arguments(&nodes, arg_count, args);
+    int code;
 
+    nodes.names = calloc((size_t)arg_count + 1, sizeof *nodes.names);
+    code = nodes.names == NULL ? fail(NULL, PL_ENOMEM) : read_arguments(&nodes, arg_count, args);
     if (code == 0)
         code = run(&nodes, configured);
     pl_admin_close(&nodes.admin);
+    free(nodes.names);
     return code;
 }
