@@ -381,6 +381,7 @@ void pl_host_stop_workers(struct pl_host *host)
     pthread_mutex_lock(&host->start_lock);
     atomic_store(&host->may_start, false);
     pthread_mutex_unlock(&host->start_lock);
+    atomic_store(&host->loader.is_stopping, true);
     pl_procedures_stop(host->procedures);
     pl_tasks_stop(host->tasks);
     pl_triggers_stop(host->triggers);

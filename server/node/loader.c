@@ -63,7 +63,8 @@ static void begin_stored(struct pl_loader *loader, struct pl_shard *shard)
 static void end_stored(struct pl_loader *loader, struct pl_shard *shard)
 {
     if (end_loading(loader) != 0)
-        pl_shard_fail_modules(shard, loader->hash, failure(loader));
+        pl_shard_fail_modules(shard, loader->hash,
+                              atomic_load(&loader->is_stopping) ? NULL : failure(loader));
     else if (pl_shard_take_modules(shard, loader->hash, loader->scripts.script))
         pl_scripts_switch(&loader->scripts, loader->host);
     pl_scripts_deinit(&loader->scripts);

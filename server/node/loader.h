@@ -18,6 +18,8 @@ struct pl_loader {
     uint64_t hash;     /* of the catalog's set that is being loaded */
     bool running;
     pthread_t thread;
+    atomic_bool
+        is_stopping; /* the workers end all Lua code now, so a failure says nothing about the modules. Any thread */
 
     /* The thread's, until it is `done`. */
     struct pl_scripts scripts;

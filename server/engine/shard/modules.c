@@ -549,8 +549,9 @@ void pl_shard_fail_modules(struct pl_shard *shard, uint64_t hash, const char *se
     if (!is_still_wanted(shard, hash))
         return;
     if (!pl_shard_lacks_modules(shard)) {
-        pl_log(shard->options.logger, PL_LOG_ERROR,
-               "this node does not lead: it cannot load the cluster's Lua modules", "%s", sentence);
+        if (sentence != NULL) /* else the node is stopping */
+            pl_log(shard->options.logger, PL_LOG_ERROR,
+                   "this node does not lead: it cannot load the cluster's Lua modules", "%s", sentence);
         modules->retry_ms = RETRY_MS_MIN;
     } else if (modules->retry_ms < RETRY_MS_MAX) {
         modules->retry_ms *= 2;
