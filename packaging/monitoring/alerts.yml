@@ -10,13 +10,49 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: Start the node again. A second failure can stop writes.
 
+      # Where targets are discovered, a node that cannot be started is no target, so its `up` never becomes 0.
+      - alert: PeriluneAbsent
+        expr: absent(up{job="perilune"})
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no nodes"
+          description: Prometheus finds no target. Check that the nodes can be started, and that the scrape job has this name.
+
+      - alert: PeriluneSeveralDatabases
+        expr: count by (job) (count by (job, database) (perilune_database_info)) > 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} serve {{ $value }} different databases"
+          description: Clients may be writing to each. perilune_database_info shows which nodes have the new one. Stop those, and keep their directories.
+
+      # An ID that was unknown an hour ago, in a job that has had another one. So the first database raises no alert.
+      - alert: PeriluneNewDatabase
+        expr: >-
+          (count by (job, database) (perilune_database_info)
+          unless count by (job, database) (last_over_time(perilune_database_info[7d] offset 1h)))
+          and on (job) count by (job) (count by (job, database) (last_over_time(perilune_database_info[7d]))) > 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} serves a new database"
+          description: This is expected after a restore or --found. Otherwise the nodes have lost their directories, and have started empty.
+
+      - alert: PeriluneModulesDiffer
+        expr: perilune_modules_differ == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster runs other Lua modules than the files of {{ $labels.instance }}"
+          description: Give all nodes the same files. Without --watch, send RELOAD. RELOAD CHECK shows whether the files load.
+
       - alert: PeriluneNodeNotReady
         expr: perilune_ready == 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} runs, but cannot serve clients"
-          description: It is still starting, or reaches no leader. /readyz gives the reason.
+          description: It is still starting, or reaches no leader. /readyz?own-replicas gives the reason.
 
       - alert: PeriluneNoLeader
         expr: perilune_has_leader == 0 or perilune_leaderless_partitions > 0
@@ -150,7 +186,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} expires within 7 days, or has expired"
-          description: Replace the files of tls-cert and tls-key, then send SIGHUP.
+          description: Replace the files of tls-cert and tls-key, then send SIGHUP unless the node has --watch-secrets.
 
       - alert: PeriluneIndexLag
         expr: perilune_index_lag_seconds > 60

@@ -51,12 +51,14 @@
     CLUSTER(join, ADDRESS_LIST, "join", "off", 0, 0, "HOST:PORT,...|off",                                    \
             "peer addresses of the cluster to join; off creates a new cluster")                              \
     CLUSTER(bootstrap_expect, NUMBER, "bootstrap-expect", "0", 0, 128, "N",                                  \
-            "create the cluster once exactly N empty nodes have met; 0 disables this")                       \
+            "create the cluster once at least N empty nodes have met; 0 disables this")                      \
     CLUSTER(advertise, ADDRESS_OR_OFF, "advertise", "off", 0, 0, "HOST:PORT|off",                            \
             "line protocol address announced to clients; off uses --listen")                                 \
     CLUSTER(advertise_peer, ADDRESS_OR_OFF, "advertise-peer", "off", 0, 0, "HOST:PORT|off",                  \
             "peer address announced to other nodes; off uses --peer")                                        \
     CLUSTER(found, CHOICE, "found", "no", 0, 0, "no|yes", "allow creating a cluster from existing data")     \
+    CLUSTER(rejoin, CHOICE, "rejoin", "no", 0, 0, "no|yes",                                                  \
+            "join the cluster again as a new node if this one was removed before its start")                 \
     CLUSTER(node_name, TEXT, "name", "", 0, 0, "NAME",                                                       \
             "name of this node; defaults to the name of the --data directory, "                              \
             "or to the host name with --bootstrap-expect")                                                   \
@@ -88,6 +90,8 @@
             "whether clients may use EVAL; auto is off if other machines can connect without a key")         \
     SERVER(keys_file, TEXT, "keys-file", "", 0, 0, "FILE",                                                   \
            "file of access keys with permissions, written by perilune key new; SIGHUP reloads it")           \
+    SERVER(watches_secrets, CHOICE, "watch-secrets", "no", 0, 0, "no|yes",                                   \
+           "reload the TLS certificate and the keys file whenever their files change")                       \
     ENGINE(region, NAME, "region", "us-east-1", 0, 64, "NAME",                                               \
            "this database's region, in ARNs and global tables")                                              \
     ENGINE(regions, TEXT, "regions", "", 0, 0, "NAME=HOST:PORT,...",                                         \

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/config_file.h"
 #include "base/descriptors.h"
+#include "base/process.h"
 #include "cli/archive/commands.h"
 #include "cli/check.h"
 #include "cli/cluster/nodes.h"
@@ -245,7 +246,7 @@ static const struct command commands[] = {
     { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
       "send statements to a server, interactively or from a file", shell },
     { "node",
-      "perilune node list [--json] | lead NAME | remove NAME | wait [--connect HOST:PORT,...] [--user ID]",
+      "perilune node list [--json] | lead NAME | remove NAME... | wait [--connect HOST:PORT,...] [--user ID]",
       "list the nodes of a cluster, choose the leader, remove a node, or wait until one may stop", node },
     { "ring",
       "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on] "
@@ -373,6 +374,7 @@ int main(int count, char **args)
     const struct command *command;
 
     pl_descriptors_occupy_standard();
+    pl_process_end_on_signals();
     /* A disconnected client causes an error of its socket, and must not end the process. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a limit on file sizes is reported like a full disk */

@@ -17,8 +17,10 @@ add_library(pl_daemon STATIC
   banner.c
   cache_server.c
   config.c
+  file_watch.c
   frontend.c
   heap.c
+  input_watch.c
   io_thread.c
   keyring.c
   regions.c

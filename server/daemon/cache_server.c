@@ -2,6 +2,7 @@
 #include "daemon/cache_server.h"
 
 #include "base/descriptors.h"
+#include "base/process.h"
 #include "daemon/admin/port.h"
 #include "daemon/frontend.h"
 #include "daemon/proxy/credentials.h"
@@ -174,15 +175,23 @@ static void told_to_stop(uv_signal_t *handle, int number)
     stop(server);
 }
 
-static void told_to_reload(uv_signal_t *handle, int number)
+static void reload_certificate(struct server *server)
 {
-    struct server *server = handle->data;
-
-    (void)number;
     pl_client_tls_reload(&server->tls, &server->logger);
     show_at_admin_port(server);
+}
+
+static void reload_keys(struct server *server)
+{
     pl_frontend_reload_keys(&server->front);
     pl_credentials_adopt_keys(server->proxy->credentials, pl_frontend_keys(&server->front));
+}
+
+static void told_to_reload(uv_signal_t *handle, int number)
+{
+    (void)number;
+    reload_certificate(handle->data);
+    reload_keys(handle->data);
 }
 
 static void watched(uv_timer_t *timer)
@@ -191,6 +200,10 @@ static void watched(uv_timer_t *timer)
     struct pl_reason why;
 
     pl_frontend_tick(&server->front);
+    if (pl_file_watch_poll(&server->front.certificate_watch, uv_now(&server->uv)))
+        reload_certificate(server);
+    if (pl_file_watch_poll(&server->front.keys_watch, uv_now(&server->uv)))
+        reload_keys(server);
     if (pl_proxy_failure(server->proxy, &why) == 0)
         return;
     pl_log(&server->logger, PL_LOG_ERROR, "stopping: the origin is not one database", "%s", why.text);
@@ -268,6 +281,7 @@ int pl_cache_server_run(const struct pl_config *config, char *const *environment
         await_first_probe(&server);
         show_at_admin_port(&server);
         print_start(&server, out);
+        pl_process_notify_ready("running");
     } else {
         server.exit_code = rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
         stop(&server);

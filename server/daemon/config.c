@@ -27,7 +27,7 @@ static const char *const shared[] = {
     "dax",          "advertise-dax", "tls-cert",      "tls-key",         "access-keys",      "line-access",
     "eval",         "keys-file",     "region",        "account",         "io-threads",       "log-format",
     "log-level",    "slow-ms",       "admin",         "max-connections", "max-line-bytes",   "max-in-flight",
-    "idle-timeout", "stall-timeout", "drain-timeout", "http-origins",    "client-memory-mb",
+    "idle-timeout", "stall-timeout", "drain-timeout", "http-origins",    "client-memory-mb", "watch-secrets",
 };
 
 static const char PREFIX[] = "PERILUNE_"; /* of variables */
@@ -455,13 +455,18 @@ static int read_file(struct pl_config *config, struct pl_reason *why)
 
 /* --- reading the texts --- */
 
+static bool is_off(const char *text)
+{
+    return strcmp(text, "off") == 0 || strcmp(text, "false") == 0;
+}
+
 static int read_address(const struct pl_setting *setting, const char *text, void *out, struct pl_reason *why)
 {
     struct pl_reason said;
     bool may_be_off = setting->kind != PL_SETTING_ADDRESS;
     int rc;
 
-    if (may_be_off && strcmp(text, "off") == 0) {
+    if (may_be_off && is_off(text)) {
         if (setting->kind == PL_SETTING_ADDRESS_OR_OFF) /* a row before it may have the same field */
             *(struct pl_address *)out = (struct pl_address){ 0 };
         return 0;
@@ -503,7 +508,7 @@ static int understand(struct pl_config *config, int key, struct pl_reason *why)
         return pl_reason_set(why, PL_ECONFIG,
                              "%s: expected the name of a file, found other text " PL_CONFIG_NOT_SHOWN,
                              setting->name);
-    if (config->local.imitates_local && field == &config->server.listen && strcmp(text, "off") == 0)
+    if (config->local.imitates_local && field == &config->server.listen && is_off(text))
         return 0;
     switch (setting->kind) {
     case PL_SETTING_ADDRESS:
@@ -675,7 +680,8 @@ static const struct {
     const char *names; /* each has a space before and after it */
 } groups[] = {
     { "Common", " scripts watch data in-memory seed seed-var listen http " },
-    { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins console " },
+    { "Access",
+      " tls-cert tls-key access-keys line-access eval keys-file watch-secrets http-origins console " },
     { "Monitoring", " log-format log-level slow-ms admin " },
     { "Storage", " partitions sync memory-mb vector-memory-mb archive-keep-mb hold runs runs-after-bytes"
                  " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
@@ -685,8 +691,9 @@ static const struct {
              "trigger-time-ms task-threads task-time-ms " },
     { "DynamoDB API and DAX",
       " dax advertise-dax account table-delay-ms provisioned-throughput item-collection-bytes " },
-    { "Cluster", " peer join bootstrap-expect advertise advertise-peer found name cluster-secret voters "
-                 "copy-bytes-per-second election-timeout-ms " },
+    { "Cluster",
+      " peer join bootstrap-expect advertise advertise-peer found rejoin name cluster-secret voters "
+      "copy-bytes-per-second election-timeout-ms " },
     { "Ring", " zone ring replace-after-s balance-window-s balance-min-writes groups " },
     { "Regions", " region regions region-user region-ca tombstone-round-ms " },
     { "Other", "" },

@@ -4,6 +4,7 @@
 #include "base/descriptors.h"
 #include "base/folder.h"
 #include "base/machine.h"
+#include "base/process.h"
 #include "daemon/admin/port.h"
 #include "daemon/http/console.h"
 #include "daemon/http/dax_connection.h"
@@ -31,6 +32,10 @@ void pl_frontend_open_handles(struct pl_frontend *f, uv_loop_t *uv)
     uv_timer_init(uv, &f->watch);
     uv_timer_init(uv, &f->balance_soon);
     f->balance_soon.data = f;
+    if (f->config->server.watches_secrets) {
+        pl_file_watch_init(&f->certificate_watch, f->tls->chain_path, f->tls->key_path);
+        pl_file_watch_init(&f->keys_watch, f->config->server.keys_file, NULL);
+    }
 }
 
 bool pl_frontend_watch(struct pl_frontend *f, uv_signal_cb stop, uv_signal_cb reload, uv_timer_cb tick,
@@ -50,6 +55,7 @@ void pl_frontend_close_handles(struct pl_frontend *f)
     uv_close((uv_handle_t *)&f->hangup, NULL);
     uv_close((uv_handle_t *)&f->watch, NULL);
     uv_close((uv_handle_t *)&f->balance_soon, NULL);
+    pl_process_end_on_signals();
 }
 
 void pl_frontend_reload_keys(struct pl_frontend *f)
@@ -66,7 +72,11 @@ const struct pl_access_keys *pl_frontend_keys(const struct pl_frontend *f)
 
 uint32_t pl_frontend_loop_count(const struct pl_config *config)
 {
-    return config->server.io_threads > 0 ? (uint32_t)config->server.io_threads : uv_available_parallelism();
+    static uint32_t core_count; /* read once, because arrays have this size, and a CPU limit can change */
+
+    if (core_count == 0)
+        core_count = pl_machine_core_count();
+    return config->server.io_threads > 0 ? (uint32_t)config->server.io_threads : core_count;
 }
 
 static bool speaks_lines(const struct pl_config *config)

@@ -3,6 +3,7 @@
 #define PL_DAEMON_FRONTEND_H
 
 #include "daemon/config.h"
+#include "daemon/file_watch.h"
 #include "daemon/keyring.h"
 #include "daemon/loop/balance.h"
 #include "daemon/loop/client_tls.h"
@@ -24,6 +25,8 @@ struct pl_frontend {
     uv_loop_t *uv;
     uv_signal_t terminate, interrupt, hangup;
     uv_timer_t watch;
+    struct pl_file_watch certificate_watch,
+        keys_watch; /* the owner polls them. Without --watch-secrets they have no files */
     struct pl_request_metrics *requests;
     struct pl_loop **loops;
     uint32_t loop_count;

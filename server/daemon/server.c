@@ -2,24 +2,24 @@
 #include "daemon/server.h"
 
 #include "base/descriptors.h"
+#include "base/process.h"
 #include "daemon/admin/port.h"
 #include "daemon/banner.h"
 #include "daemon/frontend.h"
 #include "daemon/heap.h"
+#include "daemon/input_watch.h"
 #include "daemon/io_thread.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/rebuild.h"
+#include "daemon/membership/rejoin.h"
 #include "daemon/regions.h"
 #include "daemon/rpc/link_pool.h"
 #include "node/backup/scrub.h"
 #include "node/script_poller.h"
 #include "storage/disk/quarantine.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /*
  * A node, the loops that serve its clients, the listeners, and the signals:
@@ -50,9 +50,9 @@ struct server {
     uv_async_t wake;
     atomic_bool has_cluster_news;
     struct pl_heap heap;
-    uv_poll_t input; /* for --exit-with-stdin; open if its `data` is set */
+    struct pl_input_watch input;
     struct pl_attachment *attachment;
-    struct pl_script_poller *poller; /* NULL: no --watch */
+    struct pl_script_poller *poller; /* for --watch on a single server; else NULL */
     uint32_t reloads;                /* under way: the attachment must wait for them */
     bool stopping;
     int exit_code;
@@ -64,6 +64,7 @@ struct server {
 
     /* A new node whose number is taken closes everything too, and starts with an empty directory. */
     bool may_draw_again, draws_again;
+    bool rejoins; /* so does a removed node with --rejoin */
 };
 
 /* --- opening --- */
@@ -119,6 +120,7 @@ static struct pl_cluster_options cluster_options(struct server *server, FILE *ou
     return (struct pl_cluster_options){
         .settings = server->config->cluster,
         .engine = server->config->engine,
+        .watches_scripts = server->config->server.watches_scripts,
         .has_access_keys = pl_frontend_has_keys(&server->front),
         .logger = &server->logger,
         .out = out,
@@ -140,6 +142,8 @@ static int open_cluster(struct server *server, FILE *out)
         rc = pl_quarantine_resume(&disk, options.engine.path, &server->former, &why);
     if (server->former.node != 0)
         options.former = &server->former;
+    if (rc == 0 && options.former != NULL)
+        rc = pl_rejoin_resume(options.engine.path, &why);
     if (rc == 0 && options.settings.peer.host[0] != '\0')
         rc = pl_cluster_open(&options, &server->cluster, &why);
     return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
@@ -288,11 +292,12 @@ static int start_scrubber(struct server *server)
     return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
 }
 
-static bool decide_to_draw_again(struct server *server, int rc)
+static bool decide_to_join_again(struct server *server, int rc)
 {
     server->draws_again =
         rc == PL_ECONFIG && server->may_draw_again && pl_cluster_drew_taken_number(server->cluster);
-    return server->draws_again;
+    server->rejoins = rc == PL_ECONFIG && pl_cluster_may_rejoin(server->cluster);
+    return server->draws_again || server->rejoins;
 }
 
 /* The others are told where clients reach this server, so it listens for them already. */
@@ -303,7 +308,7 @@ static int connect_to_cluster(struct server *server)
                  ? 0
                  : pl_cluster_connect(server->cluster, server->node, &server->front.listener.address, &why);
 
-    if (rc == 0 || rc == PL_ECLOSED || decide_to_draw_again(server, rc))
+    if (rc == 0 || rc == PL_ECLOSED || decide_to_join_again(server, rc))
         return rc;
     return failed(server, "cannot start", rc, &why);
 }
@@ -328,8 +333,7 @@ static void close_own_handles(struct server *server)
     pl_cluster_stop_waking(server->cluster);
     pl_script_poller_stop(server->poller);
     server->poller = NULL;
-    if (server->input.data != NULL)
-        uv_close((uv_handle_t *)&server->input, NULL);
+    pl_input_watch_close(&server->input);
     pl_frontend_close_handles(&server->front);
     uv_close((uv_handle_t *)&server->wake, NULL);
 }
@@ -358,37 +362,12 @@ static void told_to_stop(uv_signal_t *handle, int number)
     stop(server);
 }
 
-static void stop_without_input(struct server *server)
+static void stop_without_input(void *state)
 {
+    struct server *server = state;
+
     pl_log(&server->logger, PL_LOG_INFO, "stopping", "%s", "standard input has ended");
     stop(server);
-}
-
-/* The kernel closes a pipe however the process at its other end dies. */
-static void read_input(uv_poll_t *handle, int status, int events)
-{
-    char bytes[4096];
-    ssize_t len = status < 0 ? 0 : read(STDIN_FILENO, bytes, sizeof bytes);
-
-    (void)events;
-    if (len > 0 || (len < 0 && (errno == EINTR || errno == EAGAIN)))
-        return;
-    uv_poll_stop(handle);
-    stop_without_input(handle->data);
-}
-
-/* A file or /dev/null cannot be polled, and nothing has to be waited for to reach its end. */
-static void watch_input(struct server *server)
-{
-    int flags = fcntl(STDIN_FILENO, F_GETFL);
-
-    if (uv_poll_init(&server->uv, &server->input, STDIN_FILENO) != 0) {
-        stop_without_input(server);
-        return;
-    }
-    (void)fcntl(STDIN_FILENO, F_SETFL, flags); /* libuv sets O_NONBLOCK, which the parent would see too */
-    server->input.data = server;
-    uv_poll_start(&server->input, UV_READABLE, read_input);
 }
 
 static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
@@ -426,8 +405,10 @@ static void reload_saved_modules(struct server *server)
 {
     struct pl_buf modules = { 0 };
 
-    if (server->poller != NULL && server->reloads == 0 && !server->stopping &&
-        pl_script_poller_take(server->poller, &modules))
+    if (!server->config->server.watches_scripts || server->reloads > 0 || server->stopping)
+        return;
+    if (server->cluster != NULL ? pl_cluster_take_agreed_modules(server->cluster, &modules)
+                                : pl_script_poller_take(server->poller, &modules))
         reload_modules(server, pl_buf_view(&modules));
     pl_buf_deinit(&modules);
 }
@@ -448,13 +429,18 @@ static void show_at_admin_port(struct server *server)
         pl_admin_port_show(server->admin, &subject);
 }
 
+static void reload_certificate(struct server *server)
+{
+    pl_client_tls_reload(server->front.tls, &server->logger);
+    show_at_admin_port(server);
+}
+
 static void told_to_reload(uv_signal_t *handle, int number)
 {
     struct server *server = handle->data;
 
     (void)number;
-    pl_client_tls_reload(server->front.tls, &server->logger);
-    show_at_admin_port(server);
+    reload_certificate(server);
     reload_keys(server);
     if (server->cluster != NULL) {
         pl_cluster_warn_of_changed_secret(server->cluster);
@@ -513,7 +499,7 @@ static void look_after_cluster(struct server *server)
     if (rc == 0 || server->stopping)
         return;
     server->exit_code = PL_EXIT_CONFIG;
-    if (!decide_to_draw_again(server, rc))
+    if (!decide_to_join_again(server, rc))
         failed(server, "stopping: this node is no member any more", rc, &why);
     stop(server);
 }
@@ -564,7 +550,7 @@ static void finish_rebuild(struct server *server)
     int rc;
 
     pl_cluster_roster(server->cluster, &roster);
-    if (!pl_rebuild_is_complete(&roster, server->former.node))
+    if (!pl_rebuild_is_complete(&roster, server->former.node) || !pl_rebuild_has_all_leaders(&roster))
         return;
     server->former.node = 0;
     rc = pl_quarantine_discard(&disk, server->config->engine.path, &why);
@@ -590,9 +576,14 @@ static void watched(uv_timer_t *timer)
     pl_node_tick_clock(server->node);
     pl_node_tick_fence(server->node);
     pl_frontend_tick(&server->front);
+    if (pl_file_watch_poll(&server->front.certificate_watch, uv_now(&server->uv)))
+        reload_certificate(server);
+    if (pl_file_watch_poll(&server->front.keys_watch, uv_now(&server->uv)))
+        reload_keys(server);
     pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);
     look_after_replica(server);
+    reload_saved_modules(server);
     look_after_node(server);
 }
 
@@ -639,10 +630,10 @@ static int watch_scripts(struct server *server)
     if (config->engine.scripts == NULL)
         rc = pl_reason_set(&why, PL_ECONFIG, "--watch needs --scripts DIR");
     else if (config->cluster.peer.host[0] != '\0')
-        rc = pl_reason_set(&why, PL_ECONFIG,
-                           "--watch is for a single server: change a cluster's modules with RELOAD");
+        rc = 0; /* see membership/module_watch.h */
     else
-        rc = pl_script_poller_start(&config->engine, wake, server, &server->poller);
+        rc =
+            pl_script_poller_start(&config->engine, PL_SCRIPT_POLLER_PAUSE_MS, wake, server, &server->poller);
     return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
@@ -759,8 +750,9 @@ static int serve(struct server *server, FILE *out)
         reload_keys(server);
         show_at_admin_port(server);
         print_start(server, start_ns, out);
+        pl_process_notify_ready("running");
         if (server->config->local.exits_with_stdin)
-            watch_input(server);
+            pl_input_watch_open(&server->input, &server->uv, stop_without_input, server);
         uv_run(&server->uv, UV_RUN_DEFAULT);
     }
     close_handles(server);
@@ -807,6 +799,17 @@ static int begin_anew(struct server *server)
     return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
+static int begin_rejoin(struct server *server, FILE *out)
+{
+    struct pl_cluster_options options = cluster_options(server, out);
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    signal(SIGHUP, SIG_IGN); /* as above */
+    rc = pl_rejoin_begin(&options, &why);
+    return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
+}
+
 /* A port that the system has chosen stays the same for the life of the process. */
 static void keep_port(struct pl_address *setting, const struct pl_listener *listener)
 {
@@ -836,13 +839,18 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
 
         server.logger.quota = &server.log_quota;
         exit_code = serve(&server, out);
-        if (server.rebuild == REBUILD_NO && !server.draws_again) {
+        if (server.rejoins) {
+            int rc = begin_rejoin(&server, out);
+
+            if (rc != 0)
+                return rc == PL_ECLOSED ? PL_EXIT_OK : rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
+        } else if (server.rebuild == REBUILD_NO && !server.draws_again) {
             if (exit_code == PL_EXIT_OK)
                 pl_log(&server.logger, PL_LOG_INFO, "stopped", "%s", "");
             return exit_code;
-        }
-        if ((server.draws_again ? begin_anew(&server) : begin_rebuild(&server, out)) != 0)
+        } else if ((server.draws_again ? begin_anew(&server) : begin_rebuild(&server, out)) != 0) {
             return PL_EXIT_FAILURE;
+        }
         draws += server.draws_again;
         keep_port(&current->server.listen, &server.front.listener);
         keep_port(&current->server.http, &server.front.http_listener);

@@ -141,6 +141,7 @@ static struct pl_node_standing standing_of(struct pl_replica *replica)
         .full = stats.full,
         .damaged = stats.health != PL_SHARD_HEALTHY,
         .features = stats.features,
+        .modules_hash = stats.modules_hash,
         .lacks_modules = stats.lacks_modules,
         .copying = pl_state_sender_progress(replica->sender, stats.copied_percent),
         .applied_entry = stats.applied_entry,

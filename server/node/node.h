@@ -197,6 +197,7 @@ struct pl_node_standing {
     bool full;                 /* puts find no room here */
     bool damaged;              /* its store or journal has failed */
     bool lacks_modules;        /* it cannot load those of the catalog */
+    uint64_t modules_hash;     /* pl_pack_hash() of the modules in the catalog; 0: it has none */
     struct pl_copy_progress copying;
     uint64_t applied_entry, last_entry;
     uint64_t safe_entry; /* the log here reaches it after any restart */

@@ -10,7 +10,6 @@
 #include <xxhash.h>
 
 enum {
-    PAUSE_MS = 200,
     PAUSE_PER_READING = 10, /* the pause grows by this multiple of a reading's time, for large directories */
     READING_MS_MAX = 300, /* more does not count, so that one stall does not delay the next reload for long */
 };
@@ -19,6 +18,7 @@ struct pl_script_poller {
     const struct pl_engine_settings *settings;
     void (*changed)(void *state);
     void *state;
+    uint32_t pause_ms;
     pthread_t thread;
     uint64_t reported_hash, last_hash;
 
@@ -63,7 +63,8 @@ static void compare_files(struct pl_script_poller *poller)
     poller->modules = modules;
     poller->has_news = true;
     pthread_mutex_unlock(&poller->lock);
-    poller->changed(poller->state);
+    if (poller->changed != NULL)
+        poller->changed(poller->state);
 }
 
 /* False: the poller is stopping. */
@@ -87,7 +88,7 @@ static void *run(void *arg)
     struct pl_clock clock = pl_clock_system();
     uint64_t reading_ns = 0;
 
-    while (pause_for(poller, PAUSE_MS * PL_MS_NS + PAUSE_PER_READING * reading_ns)) {
+    while (pause_for(poller, poller->pause_ms * PL_MS_NS + PAUSE_PER_READING * reading_ns)) {
         uint64_t start_ns = pl_clock_monotonic_ns(&clock);
 
         compare_files(poller);
@@ -106,15 +107,19 @@ static void free_poller(struct pl_script_poller *poller)
     free(poller);
 }
 
-int pl_script_poller_start(const struct pl_engine_settings *settings, void (*changed)(void *state),
-                           void *state, struct pl_script_poller **out)
+int pl_script_poller_start(const struct pl_engine_settings *settings, uint32_t pause_ms,
+                           void (*changed)(void *state), void *state, struct pl_script_poller **out)
 {
     struct pl_script_poller *poller = malloc(sizeof *poller);
     int rc;
 
     if (poller == NULL)
         return PL_ENOMEM;
-    *poller = (struct pl_script_poller){ .settings = settings, .changed = changed, .state = state };
+    *poller = (struct pl_script_poller){ .settings = settings,
+                                         .changed = changed,
+                                         .state = state,
+                                         .pause_ms = pause_ms,
+                                         .has_news = changed == NULL };
     pthread_mutex_init(&poller->lock, NULL);
     pl_deadline_cond_init(&poller->wake);
     poller->reported_hash = poller->last_hash = read_files(settings, &poller->modules);

@@ -13,12 +13,14 @@
  */
 struct pl_script_poller;
 
+enum { PL_SCRIPT_POLLER_PAUSE_MS = 200 }; /* between two readings for --watch */
+
 /**
  * Read the files, and start the thread. That calls `changed(state)` when pl_script_poller_take() has news. `settings` must
- * outlive the poller. PL_ENOMEM.
+ * outlive the poller. Without `changed`, the caller asks regularly, and the first files count as news too. PL_ENOMEM.
  */
-int pl_script_poller_start(const struct pl_engine_settings *settings, void (*changed)(void *state),
-                           void *state, struct pl_script_poller **out);
+int pl_script_poller_start(const struct pl_engine_settings *settings, uint32_t pause_ms,
+                           void (*changed)(void *state), void *state, struct pl_script_poller **out);
 
 /** Wait for the thread, and free the poller. NULL is allowed. */
 void pl_script_poller_stop(struct pl_script_poller *poller);

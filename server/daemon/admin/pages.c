@@ -6,6 +6,7 @@
 #include "daemon/cache/cache.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/membership/cluster.h"
+#include "daemon/membership/waiting.h"
 #include "node/exposition.h"
 
 #include <time.h>
@@ -35,12 +36,14 @@ static bool has_parameter(struct pl_bytes query, struct pl_bytes name)
     return false;
 }
 
-static unsigned write_readiness(const struct pl_admin_subject *subject, bool needs_replicas,
+static unsigned write_readiness(const struct pl_admin_subject *subject, struct pl_bytes query,
                                 struct pl_buf *out)
 {
     struct pl_reason why = { "the server is starting or stopping" };
-    bool lacks_replicas =
-        needs_replicas && subject->cluster != NULL && !pl_cluster_has_ready_replicas(subject->cluster, &why);
+    bool needs_all = has_parameter(query, pl_str("replicas")),
+         needs_own = has_parameter(query, pl_str("own-replicas"));
+    bool lacks_replicas = (needs_all || needs_own) && subject->cluster != NULL &&
+                          !pl_cluster_has_ready_replicas(subject->cluster, !needs_all, &why);
 
     if (!lacks_replicas && is_ready(subject)) {
         pl_buf_append_bytes(out, pl_str("ready\n"));
@@ -50,6 +53,8 @@ static unsigned write_readiness(const struct pl_admin_subject *subject, bool nee
         (void)check_cache(subject, &why);
     else if (!lacks_replicas && subject->node != NULL && pl_node_failed(subject->node) == 0)
         pl_node_tell_leader(subject->node, &why);
+    else if (needs_own)
+        pl_waiting_describe(&why);
     pl_buf_append_format(out, "not ready: %s\n", why.text);
     return 503;
 }
@@ -88,6 +93,23 @@ static void write_info(const struct pl_admin_subject *subject, struct pl_buf *ou
                              "The release, and the node's name in its cluster.");
     pl_prometheus_write_sample(out, "perilune_info", &labels, 1);
     pl_buf_deinit(&labels);
+}
+
+static void write_database(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    char id[PL_NODE_DATABASE_ID_LEN + 1];
+    struct pl_buf labels = { 0 };
+
+    pl_node_database_id(subject->node, id);
+    pl_prometheus_add_label(&labels, "database", pl_str(id));
+    pl_prometheus_write_head(out, "perilune_database_info", "gauge",
+                             "The ID of the database that this node serves.");
+    pl_prometheus_write_sample(out, "perilune_database_info", &labels, 1);
+    pl_buf_deinit(&labels);
+    if (subject->cluster != NULL)
+        write_single(out, "perilune_modules_differ", "gauge",
+                     "1 if the files of --scripts are not the modules that the cluster runs.",
+                     pl_cluster_has_other_modules(subject->cluster));
 }
 
 static void write_cache(struct pl_cache *cache, struct pl_buf *out)
@@ -162,8 +184,10 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
         write_single(out, "perilune_tls_expiry_timestamp_seconds", "gauge",
                      "When the certificate of the client ports expires.",
                      (double)subject->certificate_expiry);
-    if (subject->node != NULL)
+    if (subject->node != NULL) {
+        write_database(subject, out);
         write_last_backup(subject, out);
+    }
     pl_request_metrics_write(subject->requests, out);
     if (subject->cache != NULL)
         write_cache(subject->cache, out);
@@ -175,7 +199,7 @@ unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_b
                              struct pl_bytes query, struct pl_buf *out)
 {
     if (pl_bytes_equal(path, pl_str("/readyz")))
-        return write_readiness(subject, has_parameter(query, pl_str("replicas")), out);
+        return write_readiness(subject, query, out);
     if (pl_bytes_equal(path, pl_str("/livez"))) {
         pl_buf_append_bytes(out, pl_str("alive\n"));
         return 200;

@@ -11,10 +11,12 @@ add_library(pl_daemon_membership STATIC
   gossip.c
   groups.c
   health.c
+  module_watch.c
   neighbours.c
   reach.c
   readiness.c
   rebuild.c
+  rejoin.c
   report.c
   ring_view.c
   roll_call.c

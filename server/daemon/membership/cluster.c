@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/cluster.h"
 
+#include "base/machine.h"
 #include "base/text.h"
 #include "daemon/membership/clock_call.h"
 #include "daemon/membership/discovery.h"
@@ -232,7 +233,7 @@ static bool cannot_be_dialled(const struct pl_address *address)
 int pl_cluster_count_groups(const struct pl_cluster_settings *settings)
 {
     char *end;
-    long count = settings->groups == NULL ? (long)uv_available_parallelism() / CORES_FOR_A_GROUP
+    long count = settings->groups == NULL ? (long)pl_machine_core_count() / CORES_FOR_A_GROUP
                                           : strtol(settings->groups, &end, 10);
 
     if (settings->groups == NULL)
@@ -246,6 +247,7 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
     const char *lonely = settings->join.count > 0              ? "join"
                          : settings->bootstrap_expect > 0      ? "bootstrap-expect"
                          : settings->found                     ? "found"
+                         : settings->rejoin                    ? "rejoin"
                          : settings->ring                      ? "ring"
                          : settings->cluster_secret != NULL    ? "cluster-secret"
                          : settings->node_name != NULL         ? "name"
@@ -261,7 +263,9 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
                                               "%s is for a node of a cluster: say with --peer HOST:PORT "
                                               "where other nodes reach it",
                                               lonely);
-    if (settings->join.count > 0 && settings->found)
+    if (settings->rejoin && settings->join.count == 0)
+        return pl_reason_set(why, PL_ECONFIG, "rejoin: give the addresses of other nodes with --join");
+    if (settings->join.count > 0 && settings->found && settings->bootstrap_expect == 0)
         return pl_reason_set(why, PL_ECONFIG,
                              "a node founds a cluster or joins one: leave out --found or --join");
     if (settings->bootstrap_expect > PL_MEMBERS_MAX && !settings->ring)
@@ -366,7 +370,7 @@ static void choose_name(struct pl_cluster *cluster)
 }
 
 /* A directory is made for one cluster, and with its number of partitions, so both must be known before. */
-static int discover(struct pl_cluster *cluster, struct pl_reason *why)
+static int discover(struct pl_cluster *cluster, uint32_t own_partitions, struct pl_reason *why)
 {
     const struct pl_cluster_settings *settings = &cluster->options.settings;
     const struct pl_datadir_facts *former = cluster->options.former;
@@ -374,7 +378,7 @@ static int discover(struct pl_cluster *cluster, struct pl_reason *why)
     struct pl_discovery *discovery = &cluster->discovery;
     int rc;
 
-    if (former != NULL) {
+    if (former != NULL && own_partitions == 0) {
         discovery->found = true;
         discovery->partitions = former->partition_count;
         discovery->number = pl_discovery_draw_number(&former->node, 1);
@@ -385,9 +389,15 @@ static int discover(struct pl_cluster *cluster, struct pl_reason *why)
     if (settings->join.count == 0 && (settings->peer.port == 0 || settings->bootstrap_expect == 1))
         return 0;
     pl_text_fill(options.self.name, sizeof options.self.name, cluster->name);
+    options.self.partitions = own_partitions;
     rc = pl_discovery_run(options, &settings->join, cluster->options.out, discovery, why);
     if (rc == 0)
         cluster->listen = discovery->listen;
+    if (rc == 0 && !discovery->found && settings->join.count == 0)
+        pl_log(cluster->options.logger, pl_address_is_loopback(&settings->peer) ? PL_LOG_INFO : PL_LOG_WARN,
+               "creating a new database", "%s",
+               "the directory is empty, and no member has called. If this node has lost its disk, stop it, "
+               "empty the directory, and add --join");
     return rc;
 }
 
@@ -414,9 +424,9 @@ static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
     cluster->member.features = settings->ring ? PL_FEATURE_RING : 0;
     cluster->neighbours.roster.has_adopted_data = rc == 0 && settings->found;
     cluster->neighbours.must_keep = cluster->neighbours.roster.has_adopted_data;
-    if (rc != PL_ENOTFOUND)
+    if (rc != PL_ENOTFOUND && !(cluster->neighbours.roster.has_adopted_data && cluster->member.joins))
         return 0;
-    rc = discover(cluster, why);
+    rc = discover(cluster, facts.partition_count, why);
     if (cluster->discovery.found)
         cluster->member.features = 0; /* the cluster decides */
     cluster->member.joins = cluster->discovery.found;
@@ -470,6 +480,23 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
     return 0;
 }
 
+int pl_cluster_find_member(const struct pl_cluster_options *options, const struct pl_datadir_facts *facts,
+                           struct pl_discovery *out, struct pl_reason *why)
+{
+    struct pl_cluster *cluster;
+    int rc = pl_cluster_open(options, &cluster, why);
+
+    if (rc != 0)
+        return rc;
+    cluster->options.settings.bootstrap_expect = 0;
+    pl_text_fill(cluster->name, sizeof cluster->name, facts->name);
+    rc = discover(cluster, facts->partition_count, why);
+    if (rc == 0)
+        *out = cluster->discovery;
+    pl_cluster_close(cluster);
+    return rc;
+}
+
 const struct pl_node_cluster *pl_cluster_node(const struct pl_cluster *cluster)
 {
     return &cluster->member;
@@ -500,6 +527,19 @@ static bool has_tried_all(struct pl_peers *peers)
     return count > 0;
 }
 
+/* With --bootstrap-expect 3 or more, the node waits for three voters instead. */
+static void warn_if_alone(struct pl_cluster *cluster)
+{
+    struct pl_roster roster;
+
+    pl_neighbours_look(&cluster->neighbours, &roster);
+    if (roster.count == 1 && cluster->options.settings.bootstrap_expect < 3)
+        pl_log(
+            cluster->options.logger, PL_LOG_WARN, "accepting writes alone", "%s",
+            "this directory has a cluster with one member, and no other member answers at the addresses of "
+            "--join. If they have another cluster, it will not get these writes");
+}
+
 /* A cluster's only member acknowledges writes at once, so it first finds out whether --join leads to another cluster. */
 static int poll_join(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
@@ -512,6 +552,8 @@ static int poll_join(void *state, uint64_t elapsed_ms, struct pl_reason *why)
         return 0;
     is_over = elapsed_ms >= JOIN_WAIT_MS || has_tried_all(peers_of(cluster));
     rc = pl_neighbours_tick(&cluster->neighbours, why);
+    if (rc == 0 && is_over)
+        warn_if_alone(cluster);
     return rc != 0 || is_over ? rc : PL_WAITING;
 }
 
@@ -634,18 +676,41 @@ bool pl_cluster_drew_taken_number(struct pl_cluster *cluster)
     return roster.exclusion == PL_EXCLUDED_FORGETFUL && pl_gate_is_newcomer(&roster);
 }
 
+bool pl_cluster_may_rejoin(struct pl_cluster *cluster)
+{
+    struct pl_neighbours *neighbours = &cluster->neighbours;
+    bool is_removed;
+
+    pthread_mutex_lock(&neighbours->lock);
+    is_removed = neighbours->roster.exclusion == PL_EXCLUDED_REMOVED;
+    pthread_mutex_unlock(&neighbours->lock);
+    return cluster->options.settings.rejoin && is_removed && !neighbours->was_confirmed &&
+           !cluster->discovery.found;
+}
+
+bool pl_cluster_has_other_modules(struct pl_cluster *cluster)
+{
+    return atomic_load(&cluster->neighbours.module_watch.differs);
+}
+
+bool pl_cluster_take_agreed_modules(struct pl_cluster *cluster, struct pl_buf *modules)
+{
+    return pl_module_watch_take(&cluster->neighbours.module_watch,
+                                pl_clocks_now_ms(&cluster->neighbours.clocks), modules);
+}
+
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out)
 {
     pl_neighbours_look(&cluster->neighbours, out);
 }
 
-bool pl_cluster_has_ready_replicas(struct pl_cluster *cluster, struct pl_reason *why_not)
+bool pl_cluster_has_ready_replicas(struct pl_cluster *cluster, bool only_own, struct pl_reason *why_not)
 {
     struct pl_neighbours *neighbours = &cluster->neighbours;
     bool is_ready;
 
     pthread_mutex_lock(&neighbours->lock);
-    is_ready = neighbours->readiness.is_ready;
+    is_ready = only_own ? neighbours->readiness.has_own_replicas : neighbours->readiness.is_ready;
     if (!is_ready)
         *why_not = neighbours->readiness.why_not;
     pthread_mutex_unlock(&neighbours->lock);

@@ -34,6 +34,7 @@ struct pl_cluster_options {
     /** Who this node was before its damaged files were set aside, or NULL. It rejoins under a new number, and replaces itself. */
     const struct pl_datadir_facts *former;
     bool has_access_keys; /* clients must prove who they are */
+    bool watches_scripts;
     const struct pl_logger *logger;
     FILE *out; /* for start lines */
     /** Takes a link for forwarded requests (daemon/peers/peers.h). Called on the peers thread, until pl_cluster_close_inbox(). May be NULL. */
@@ -85,6 +86,14 @@ int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why);
  */
 bool pl_cluster_drew_taken_number(struct pl_cluster *cluster);
 
+/** After the same errors: true if the cause is a removal that --rejoin undoes (rejoin.h). */
+bool pl_cluster_may_rejoin(struct pl_cluster *cluster);
+
+struct pl_discovery;
+/** While no cluster is open: wait for a member of any cluster, as the former member `facts`. Fails like pl_cluster_open(). */
+int pl_cluster_find_member(const struct pl_cluster_options *options, const struct pl_datadir_facts *facts,
+                           struct pl_discovery *out, struct pl_reason *why);
+
 /** `wake` is not called once this has returned. NULL is allowed. */
 void pl_cluster_stop_waking(struct pl_cluster *cluster);
 
@@ -93,7 +102,13 @@ struct pl_roster;
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out);
 
 /** The verdict of readiness.h as of the last tick. False fills `why_not`. Any thread, after pl_cluster_connect(). */
-bool pl_cluster_has_ready_replicas(struct pl_cluster *cluster, struct pl_reason *why_not);
+bool pl_cluster_has_ready_replicas(struct pl_cluster *cluster, bool only_own, struct pl_reason *why_not);
+
+/** True if the cluster runs other modules than this node's files, as of the last tick. Any thread. */
+bool pl_cluster_has_other_modules(struct pl_cluster *cluster);
+
+/** For --watch: see pl_module_watch_take(). */
+bool pl_cluster_take_agreed_modules(struct pl_cluster *cluster, struct pl_buf *modules);
 
 /** For a reload: log a warning if the file of the secret has changed, because only a start reads it. */
 void pl_cluster_warn_of_changed_secret(const struct pl_cluster *cluster);

@@ -17,6 +17,7 @@ enum {
 
 struct search {
     const struct pl_hello *self;
+    const struct pl_address_list *join;
     struct pl_peers *peers;
     struct pl_peer_status others[PL_PEERS_MAX];
     uint32_t count;
@@ -66,33 +67,114 @@ static void await_address(const struct pl_peer_status *other, struct pl_reason *
         pl_reason_set(awaited, 0, "%s, to join its cluster: %s", text, other->trouble.text);
 }
 
+/* A node that is too damaged to start (rebuild.h) is known only by what its HELLO lacks. */
+static bool is_empty(const struct pl_hello *hello)
+{
+    return hello->node == 0 && hello->partitions == 0 &&
+           (hello->expects != 0 || hello->keys != PL_HELLO_KEYS_UNKNOWN);
+}
+
+static bool has_data(const struct pl_hello *hello)
+{
+    return hello->node != 0 || hello->partitions != 0;
+}
+
+/* Two nodes that have lost their link must not both go on without the other, so their names decide. */
+static bool may_skip(const struct pl_peer_status *silent, const char *first)
+{
+    return is_empty(&silent->hello) && !silent->is_listed && strcmp(silent->hello.name, first) > 0;
+}
+
+static void await_flag(const struct pl_hello *self, const struct pl_hello *other, struct pl_reason *awaited)
+{
+    pl_reason_set(awaited, 0, "%s to be started with --bootstrap-expect %u", other->name, self->expects);
+}
+
+/* A further node, which only waits to join, is no obstacle. */
+static bool is_obstacle(const struct pl_hello *self, const struct pl_peer_status *other,
+                        struct pl_reason *awaited)
+{
+    const struct pl_hello *hello = &other->hello;
+
+    if (hello->node == 0 && has_data(hello))
+        pl_reason_set(awaited, 0, "the cluster of %s, which has data", hello->name);
+    else if (hello->node != 0 || !other->connected)
+        await_address(other, awaited);
+    else if (hello->expects == self->expects || (hello->expects == 0 && is_empty(hello) && !other->is_listed))
+        return false;
+    else
+        await_flag(self, hello, awaited);
+    return true;
+}
+
 bool pl_discovery_may_create(const struct pl_hello *self, const struct pl_peer_status *others, uint32_t count,
                              struct pl_reason *awaited)
 {
+    const struct pl_peer_status *other, *uncounted = NULL;
     const char *first = self->name;
     uint32_t known = 1;
 
-    for (const struct pl_peer_status *other = others; other < others + count; other++) {
-        if (other->hello.node != 0 || (!other->connected && may_hide_a_node(other, others, count))) {
-            await_address(other, awaited);
-            return false;
+    for (other = others; other < others + count; other++) {
+        if (other->connected && other->hello.expects != self->expects) {
+            uncounted = other;
+        } else if (other->connected) {
+            known++;
+            first = strcmp(other->hello.name, first) < 0 ? other->hello.name : first;
         }
-        if (!other->connected)
-            continue;
-        if (other->hello.expects != self->expects) {
-            pl_reason_set(awaited, 0, "%s to be started with --bootstrap-expect %u", other->hello.name,
-                          self->expects);
-            return false;
-        }
-        known++;
-        if (strcmp(other->hello.name, first) < 0)
-            first = other->hello.name;
     }
-    if (known != self->expects)
-        pl_reason_set(awaited, 0, "exactly %u nodes, to create a cluster: it knows %u", self->expects, known);
-    else if (first != self->name)
+    for (other = others; other < others + count; other++) {
+        bool matters = other->connected || other->hello.node != 0 ||
+                       (may_hide_a_node(other, others, count) && !may_skip(other, first));
+
+        if (matters && is_obstacle(self, other, awaited))
+            return false;
+    }
+    if (known < self->expects && uncounted != NULL)
+        await_flag(self, &uncounted->hello, awaited);
+    else if (known < self->expects)
+        pl_reason_set(awaited, 0, "at least %u nodes, to create a cluster: it knows %u", self->expects,
+                      known);
+    else if (first != self->name && !has_data(self))
         pl_reason_set(awaited, 0, "%s to create the cluster", first);
-    return known == self->expects && first == self->name;
+    else
+        return true;
+    return false;
+}
+
+/* True if the node advertises a host that differs from `host`, but only in its digits. */
+static bool is_sibling(const struct pl_hello *hello, const char *host)
+{
+    static const char digits[] = "0123456789";
+    struct pl_address advertised;
+
+    if (pl_address_parse(hello->peer_address, &advertised, NULL) != 0 || strcmp(advertised.host, host) == 0)
+        return false;
+    for (const char *own = advertised.host;; own++, host++) {
+        size_t own_len = strspn(own, digits), len = strspn(host, digits);
+
+        own += own_len;
+        host += len;
+        if (*own != *host || (own_len == 0) != (len == 0))
+            return false;
+        if (*own == '\0')
+            return true;
+    }
+}
+
+bool pl_discovery_has_met_all(const struct pl_hello *self, const struct pl_address_list *join,
+                              const struct pl_peer_status *others, uint32_t count, struct pl_reason *awaited)
+{
+    for (const struct pl_address *listed = join->each; listed < join->each + join->count; listed++) {
+        bool is_missing = family_of(listed) == AF_UNSPEC && is_sibling(self, listed->host);
+
+        for (uint32_t i = 0; i < count && is_missing; i++)
+            is_missing = !others[i].connected || is_sibling(&others[i].hello, listed->host);
+        if (is_missing) {
+            pl_reason_set(awaited, 0, "%s, whose name leads to another node", listed->host);
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- looking for a cluster -------------------------------------------------------------------------- */
@@ -125,6 +207,18 @@ static bool may_find_better(const struct search *search, const struct pl_peer_st
     return false;
 }
 
+static int check_founder(const struct search *search, struct pl_reason *why)
+{
+    for (const struct pl_peer_status *other = search->others; other < search->others + search->count; other++)
+        if (has_data(&other->hello))
+            return pl_reason_set(
+                why, PL_ECONFIG,
+                "--found needs the other nodes to be empty, but %s has data too. This directory is "
+                "unchanged: keep the data of only one of them",
+                other->hello.name);
+    return 0;
+}
+
 static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
     struct search *search = state;
@@ -136,6 +230,8 @@ static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *wh
     rc = pl_gate_limit_wait_for_name(&search->name_deadline_ms,
                                      pl_gate_is_name_refused(name, search->others, search->count), name,
                                      elapsed_ms, why);
+    if (rc == 0 && has_data(search->self) && search->self->expects != 0)
+        rc = check_founder(search, why);
     if (rc != 0)
         return rc;
     member = find_member(search);
@@ -150,7 +246,8 @@ static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *wh
                           "--join, or give all nodes --bootstrap-expect");
         return PL_WAITING;
     }
-    if (!pl_discovery_may_create(search->self, search->others, search->count, why))
+    if (!pl_discovery_may_create(search->self, search->others, search->count, why) ||
+        !pl_discovery_has_met_all(search->self, search->join, search->others, search->count, why))
         search->unsettled_ms = elapsed_ms;
     if (elapsed_ms < SETTLE_MS)
         why->text[0] = '\0'; /* the others have had no time to answer */
@@ -223,9 +320,12 @@ static void conclude(const struct search *search, struct pl_discovery *out)
 int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
                      struct pl_discovery *out, struct pl_reason *why)
 {
-    struct search search = { .self = &options.self };
+    struct pl_hello self = options.self;
+    struct search search = { .self = &self, .join = join };
     int rc;
 
+    if (has_data(&self))
+        options.self.expects = 0;
     /* Nodes tell each other apart by their directories, and this one has none yet. */
     pl_put_le64(options.self.directory, pl_random_next(&options.random));
     options.events = (struct pl_peers_events){ .admit = note_caller, .state = &search };

@@ -11,8 +11,11 @@
  * out whether its cluster exists:
  *
  *     --join                 wait for any member, and join its cluster
- *     and --bootstrap-expect the same, but if exactly N nodes are known and all are empty, the first by name creates the cluster
+ *     and --bootstrap-expect the same, but if at least N nodes are known and all are empty, the first by name creates the cluster
  *     neither                listen for as long as members take to dial again. Create a cluster only if none calls
+ *
+ * A node that has data but no number looks too: a single server with --found, which creates the cluster whatever its name, or a
+ * removed node with --rejoin. Its HELLO has `partitions` and no `expects`, so that no empty node of any release creates one.
  */
 struct pl_discovery {
     bool found;    /* a cluster exists. False: this node is to create it */
@@ -25,8 +28,9 @@ struct pl_discovery {
 };
 
 /**
- * Blocks until it is decided, and prints to `progress` what it waits for. `options.self` has the node's name and `expects`.
- * PL_ECONFIG: a cluster calls that this node was not told to join. Otherwise fails like pl_peers_start() and pl_waiting_run().
+ * Blocks until it is decided, and prints to `progress` what it waits for. `options.self` has the node's name and `expects`,
+ * and `partitions` if it has data. PL_ECONFIG: a cluster calls that this node was not told to join, or it is to found one and
+ * another node has data too. Otherwise fails like pl_peers_start() and pl_waiting_run().
  */
 int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
                      struct pl_discovery *out, struct pl_reason *why);
@@ -34,6 +38,13 @@ int pl_discovery_run(struct pl_peers_options options, const struct pl_address_li
 /** The rule of --bootstrap-expect. If it returns false, `awaited` says what the node waits for, or is unchanged. */
 bool pl_discovery_may_create(const struct pl_hello *self, const struct pl_peer_status *others, uint32_t count,
                              struct pl_reason *awaited);
+
+/**
+ * A stale DNS record can lead the name of a missing node to a running one. That shows where all nodes advertise numbered names,
+ * such as db-0.example: false, with `awaited`, if `join` has such a name that no node advertises.
+ */
+bool pl_discovery_has_met_all(const struct pl_hello *self, const struct pl_address_list *join,
+                              const struct pl_peer_status *others, uint32_t count, struct pl_reason *awaited);
 
 /** How long an empty node without --join listens at `peer` for members before it creates a cluster. */
 uint32_t pl_discovery_listen_ms(const struct pl_address *peer);

@@ -9,6 +9,7 @@
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/reach.h"
+#include "daemon/membership/rejoin.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
 
@@ -214,6 +215,7 @@ void pl_neighbours_deinit(struct pl_neighbours *neighbours)
     pl_digest_service_deinit(&neighbours->digests);
     pl_disk_watch_deinit(&neighbours->disk_watch);
     pl_gossip_deinit(&neighbours->gossip);
+    pl_module_watch_close(&neighbours->module_watch);
     pl_buf_deinit(&neighbours->kept);
     pl_buf_deinit(&neighbours->pace.said);
 }
@@ -247,6 +249,8 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     struct pl_ring ring;
     int rc = pl_node_neighbours(node, &neighbours->kept, why);
 
+    if (rc == 0)
+        rc = pl_module_watch_open(&neighbours->module_watch, neighbours->options);
     if (rc != 0)
         return rc;
     neighbours->node = node;
@@ -442,6 +446,7 @@ bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t fro
     if (node != NULL) {
         uint64_t answered_ms = node->answered_ms;
 
+        pl_module_watch_hear(node, payload, now_ms(neighbours));
         has_news =
             pl_roll_call_hear(&neighbours->roster, &neighbours->guard, node, payload, now_ms(neighbours)) ||
             (node->answered_ms != answered_ms && !atomic_load(&neighbours->is_admitted));
@@ -461,6 +466,7 @@ static void note_link(struct pl_neighbours *neighbours, const struct pl_peer_sta
     if (node->run != link->hello.run) {
         neighbours->must_keep = true;
         node->links = (struct pl_link_test){ 0 }; /* it may have another clock and another release now */
+        node->files = (struct pl_module_files){ 0 };
     }
     note_hello(node, &link->hello);
     format_if_given(&link->address, node->address);
@@ -806,6 +812,9 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     }
     pl_reach_dial(&roster, neighbours->peers);
     send_charges(neighbours, &roster);
+    pl_module_watch_tick(&neighbours->module_watch, neighbours->options, &roster, neighbours->node,
+                         neighbours->peers);
+    neighbours->was_confirmed = neighbours->was_confirmed || pl_rejoin_is_confirmed(&roster);
     if (pl_roster_is_ring(&roster))
         run_ring(neighbours, &roster);
     else

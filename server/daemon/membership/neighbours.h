@@ -7,6 +7,7 @@
 #include "daemon/membership/digest_service.h"
 #include "daemon/membership/disk_watch.h"
 #include "daemon/membership/gossip.h"
+#include "daemon/membership/module_watch.h"
 #include "daemon/membership/readiness.h"
 #include "daemon/membership/roll_call.h"
 #include "daemon/membership/status_pace.h"
@@ -42,6 +43,8 @@ struct pl_neighbours {
     struct pl_digest_service digests;
     struct pl_disk_watch disk_watch;
     struct pl_gossip gossip;
+    struct pl_module_watch module_watch;
+    bool was_confirmed; /* pl_rejoin_is_confirmed() has held since the start */
     bool told_ring_off; /* in the log */
 
     struct pl_buf kept; /* the roster as it was written last */

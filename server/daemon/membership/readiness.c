@@ -53,10 +53,24 @@ static int check_self(const struct pl_roster *roster, bool may_vote, struct pl_r
     return rc == 0 && pl_groups_are_several(roster) ? pl_groups_check_node(roster, self, why) : rc;
 }
 
+/* A node that has lost its directory looks like a spare, until the planner gives it the replicas of its former self. */
+static int check_former_self(const struct pl_roster *roster, struct pl_reason *why)
+{
+    const struct pl_roster_node *self = roster->each;
+
+    for (const struct pl_roster_node *node = self + 1; node < self + roster->count; node++)
+        if (strcmp(node->name, self->name) == 0 &&
+            (pl_roster_votes(roster, node) || pl_ring_count_held(&roster->ring, node->node) > 0))
+            return pl_reason_set(why, PL_EINVALID, "%s has not replaced its former replicas yet", self->name);
+    return 0;
+}
+
 void pl_readiness_update(struct pl_readiness *readiness, const struct pl_roster *roster, bool may_vote)
 {
     int rc = check_self(roster, may_vote, &readiness->why_not);
 
+    readiness->has_own_replicas =
+        rc == 0 && (readiness->has_been_ready || check_former_self(roster, &readiness->why_not) == 0);
     if (rc == 0 && !readiness->has_been_ready && should_survive_a_failure(roster))
         rc = pl_groups_check_all(roster, &readiness->why_not);
     readiness->is_ready = rc == 0;

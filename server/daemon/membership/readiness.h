@@ -14,6 +14,7 @@
 struct pl_readiness {
     bool has_been_ready; /* since the start */
     bool is_ready;
+    bool has_own_replicas; /* the verdict of /readyz?own-replicas, which never waits for other nodes */
     struct pl_reason why_not;
 };
 

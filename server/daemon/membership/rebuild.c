@@ -44,6 +44,18 @@ bool pl_rebuild_is_complete(const struct pl_roster *roster, uint16_t former)
            pl_members_has(&standing->members, self) && !pl_members_has(&standing->members, former);
 }
 
+bool pl_rebuild_has_all_leaders(const struct pl_roster *roster)
+{
+    struct pl_group_view group;
+
+    for (uint32_t i = 0; i < roster->ring.group_count; i++) {
+        pl_groups_look(roster, roster->ring.groups[i].id, &group);
+        if (group.has_data && group.leader == NULL)
+            return false;
+    }
+    return true;
+}
+
 /* ---- a node that cannot run ------------------------------------------------------------------------- */
 
 struct probe {
@@ -69,8 +81,8 @@ static int read_roster(const char *path, struct pl_datadir_facts *facts, struct 
 }
 
 /*
- * The HELLO has no node number, so this node takes no part in consensus. It has no `expects` either, so empty nodes
- * do not count this one when they decide whether to create a cluster.
+ * The HELLO has no node number, so this node takes no part in consensus. It has neither `expects` nor `keys`, by which
+ * empty nodes know that they must not create a cluster.
  */
 static int start_links(const struct pl_cluster_options *cluster, const char *name, struct pl_peers **out,
                        struct pl_reason *why)

@@ -29,4 +29,7 @@ int pl_rebuild_probe(const struct pl_cluster_options *options, struct pl_reason 
 /** True once this node has replaced the member `former`, and the data is complete here or, in a ring, elsewhere. */
 bool pl_rebuild_is_complete(const struct pl_roster *roster, uint16_t former);
 
+/** False while a group of the ring has no leader. Files that were set aside may then be all that is left of its data. */
+bool pl_rebuild_has_all_leaders(const struct pl_roster *roster);
+
 #endif

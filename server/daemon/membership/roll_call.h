@@ -33,6 +33,8 @@ enum pl_roll_call_kind {
     PL_ROLL_CALL_DISK_HANGS,     /* follows each status while that is so: see disk_watch.h */
     PL_ROLL_CALL_CLOCK_QUESTION, /* this and the next: see clock_call.h */
     PL_ROLL_CALL_CLOCK_ANSWER,
+    PL_ROLL_CALL_MODULE_FILES, /* this and the next: see module_watch.h */
+    PL_ROLL_CALL_MODULES,
 };
 
 /** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */

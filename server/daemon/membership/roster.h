@@ -71,6 +71,14 @@ struct pl_roster_node {
         uint64_t dialled_ms; /* the last attempt at that */
         bool is_due;         /* this tick makes one */
     } reach;
+
+    /* Kept by module_watch.c. */
+    uint64_t modules_hash; /* of the cluster's modules, as it last told them as the leader */
+    struct pl_module_files {
+        uint64_t hash;      /* of its --scripts; 0: they cannot be read */
+        bool is_superseded; /* the cluster has run these files, and has then got others */
+        uint64_t heard_ms;  /* 0: it has not reported any */
+    } files;
 };
 
 /** The nodes of a cluster as this one knows them: the members, and whoever else is connected. Plain data, which may be copied. */

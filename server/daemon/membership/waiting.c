@@ -2,7 +2,9 @@
 #include "daemon/membership/waiting.h"
 
 #include "base/clock.h"
+#include "base/process.h"
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <unistd.h>
@@ -11,7 +13,25 @@ enum { STEP_MS = 40 };
 
 static atomic_bool stop_requested; /* a signal handler has no other place for its state */
 
-/* The default action would not do: the kernel does not apply it to the first process of a container. */
+/* Like the signal handlers, a wait belongs to the whole process. */
+static pthread_mutex_t shown_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct pl_reason shown;
+
+static void show(const struct pl_reason *line)
+{
+    pthread_mutex_lock(&shown_lock);
+    shown = *line;
+    pthread_mutex_unlock(&shown_lock);
+}
+
+void pl_waiting_describe(struct pl_reason *out)
+{
+    pthread_mutex_lock(&shown_lock);
+    if (shown.text[0] != '\0')
+        *out = shown;
+    pthread_mutex_unlock(&shown_lock);
+}
+
 static void request_stop(int number)
 {
     (void)number;
@@ -32,7 +52,10 @@ static int poll_until_done(pl_waiting_fn poll, void *state, FILE *out, struct pl
             return rc == 0 ? 0 : pl_reason_set(why, rc, "%s", reason.text);
         if (reason.text[0] != '\0' && strcmp(reason.text, printed.text) != 0) {
             printed = reason;
-            fprintf(out, "waits for %s\n", reason.text);
+            pl_reason_set(&reason, 0, "waits for %s", printed.text);
+            show(&reason);
+            pl_process_notify_ready(reason.text);
+            fprintf(out, "%s\n", reason.text);
             fflush(out);
         }
         usleep(STEP_MS * 1000);
@@ -48,6 +71,7 @@ int pl_waiting_run(pl_waiting_fn poll, void *state, FILE *out, struct pl_reason 
     sigaction(SIGTERM, &action, &terminate);
     sigaction(SIGINT, &action, &interrupt);
     rc = poll_until_done(poll, state, out, why);
+    show(&(struct pl_reason){ { 0 } });
     sigaction(SIGTERM, &terminate, NULL);
     sigaction(SIGINT, &interrupt, NULL);
     if (atomic_exchange(&stop_requested, false))

@@ -345,7 +345,7 @@ static void hear_neighbour(struct pl_contact *contact, struct pl_bytes payload)
 
     snprintf(text, sizeof text, "%.*s", (int)payload.len, payload.data);
     if (pl_address_parse(text, &address, &why) == 0)
-        pl_peer_node_dial(contact->peers, &address);
+        pl_peer_node_dial(contact->peers, &address, false);
     else
         pl_contact_refuse(contact, &why);
 }
@@ -408,7 +408,7 @@ void pl_contact_end(struct pl_contact *contact, const struct pl_reason *why)
 static void ended(struct pl_peer_link *link, const struct pl_reason *why)
 {
     /* A caller that hangs up during the handshake has given up dialling. A wrong secret fails the handshake instead. */
-    if (!link->dials && !link->open && link->hung_up)
+    if (!link->dials && (!link->open || !link->greeted) && link->hung_up)
         return;
     pl_peer_node_lost(of_link(link), why);
 }

@@ -73,6 +73,8 @@ struct pl_peer_node {
     struct pl_lookup lookup;    /* of status.address */
     union pl_endpoint endpoint; /* where it last answered, or else a guess from where it has connected */
     bool is_guess;
+    bool
+        has_hung_up[PL_LINKS_KEPT]; /* it has closed the last connection that was dialled, before its HELLO */
     uint32_t attempts, pause_ms;
     uint64_t due_ms;
     uint64_t resolving_since_ms; /* 0: no dial waits for the lookup */
@@ -86,6 +88,7 @@ struct pl_seed {
     struct pl_address name;
     struct pl_lookup lookup;
     uint64_t queried_ms;
+    bool is_listed; /* see struct pl_peer_status */
 };
 
 /** The process that last answered at an endpoint. */
@@ -180,7 +183,7 @@ struct pl_buf *pl_contact_begin(struct pl_peers *peers);
 
 /* --- node.c --- */
 
-void pl_peer_node_dial(struct pl_peers *peers, const struct pl_address *address);
+void pl_peer_node_dial(struct pl_peers *peers, const struct pl_address *address, bool is_listed);
 /** Does nothing if the endpoint is in the table already, or the table is full. */
 void pl_peer_node_add_probe(struct pl_peers *peers, const union pl_endpoint *endpoint);
 /** Ignores probes. NULL: not known. */

@@ -102,27 +102,31 @@ static struct pl_peer_node *take_free(struct pl_peers *peers)
 }
 
 /* A node may be dialled at another address than the one that it tells. */
-static bool is_told(struct pl_peers *peers, const char *address)
+static struct pl_peer_node *find_told(struct pl_peers *peers, const char *address)
 {
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
         if (node->used && strcmp(node->status.hello.peer_address, address) == 0)
-            return true;
-    return false;
+            return node;
+    return NULL;
 }
 
-void pl_peer_node_dial(struct pl_peers *peers, const struct pl_address *address)
+void pl_peer_node_dial(struct pl_peers *peers, const struct pl_address *address, bool is_listed)
 {
-    struct pl_peer_node *node;
+    struct pl_peer_node *node = pl_peer_node_find_address(peers, address);
     char text[PL_ADDRESS_TEXT_MAX];
     struct pl_reason why;
 
     pl_address_format(address, text);
-    if (pl_peer_node_find_address(peers, address) != NULL || is_told(peers, text) ||
-        pl_seeds_has(peers, address))
+    if (node == NULL)
+        node = find_told(peers, text);
+    if (node != NULL)
+        node->status.is_listed |= is_listed;
+    if (node != NULL || pl_seeds_has(peers, address))
         return;
     node = take_free(peers);
     if (node != NULL) {
         node->status.address = *address;
+        node->status.is_listed = is_listed;
         return;
     }
     pl_reason_set(&why, 0, too_many, PL_PEERS_MAX);
@@ -328,6 +332,7 @@ static struct pl_peer_node *find_node(struct pl_contact *contact)
         return dialled != NULL ? dialled : take_free(contact->peers);
     if (dialled != NULL && dialled != node) {
         dialled->dialled[contact->use] = NULL;
+        node->status.is_listed |= dialled->status.is_listed;
         pl_peer_node_drop(dialled);
     }
     return node;
@@ -383,6 +388,7 @@ static void greet(struct pl_peer_node *node, const struct pl_contact *contact)
     node->status.trouble.text[0] = '\0';
     node->pause_ms = PAUSE_MIN_MS;
     node->attempts = 0;
+    node->has_hung_up[contact->use] = false;
     if (contact->use == PL_LINK_REST) {
         introduce(node);
         return;
@@ -466,12 +472,26 @@ static void log_loss(struct pl_contact *contact, const struct pl_reason *why)
         pl_log(logger, PL_LOG_WARN, "cannot reach a node", "%s: %s", address, why->text);
 }
 
+/* A node that is stopping, or has just found its cluster, also hangs up. Only a repetition points to a wrong secret. */
+static bool note_first_hang_up(struct pl_peer_node *node, const struct pl_contact *contact)
+{
+    bool had_hung_up = node->has_hung_up[contact->use];
+
+    node->has_hung_up[contact->use] = contact->link.hung_up && !contact->greeted;
+    return node->has_hung_up[contact->use] && !had_hung_up;
+}
+
 void pl_peer_node_lost(struct pl_contact *contact, const struct pl_reason *why)
 {
     struct pl_peer_node *node = contact->node;
 
     if (contact->quiet || contact->peers->stopping)
         return;
+    if (node != NULL && node->dialled[contact->use] == contact && note_first_hang_up(node, contact)) {
+        node->dialled[contact->use] = NULL;
+        contact->node = NULL;
+        return;
+    }
     log_loss(contact, why);
     if (node == NULL)
         return;

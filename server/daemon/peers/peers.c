@@ -476,7 +476,7 @@ static void obey(struct pl_peers *peers, struct pl_peers_order *first)
 
         first = order->next;
         if (order->what == PL_ORDER_DIAL)
-            pl_peer_node_dial(peers, &order->address);
+            pl_peer_node_dial(peers, &order->address, true);
         else if (order->what == PL_ORDER_DIAL_FOR_REQUESTS)
             pl_request_link_want(peers, order->node, order->origin);
         else if (order->what == PL_ORDER_FORGET)

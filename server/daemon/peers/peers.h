@@ -139,6 +139,7 @@ struct pl_peer_status {
     bool connected;            /* by the link for consensus */
     uint64_t silent_ms;        /* since anything came from it; UINT64_MAX: nothing ever */
     struct pl_reason trouble;  /* why there is no link; empty: none is known */
+    bool is_listed;            /* pl_peers_dial() has named it. Only kept while this node has no number */
     bool was_refused; /* the last connection ended with a refusal by either side, so the node was running */
     bool was_cut;     /* a link has ended without a refusal, and no attempt to dial has failed since */
 };

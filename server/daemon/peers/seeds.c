@@ -72,7 +72,9 @@ static void remove_seed(struct pl_peers *peers, uint32_t i)
 void pl_seeds_add(const struct pl_peer_node *node)
 {
     struct pl_peers *peers = node->peers;
-    struct pl_seed seed = { .name = node->status.address, .lookup = node->lookup };
+    struct pl_seed seed = { .name = node->status.address,
+                            .lookup = node->lookup,
+                            .is_listed = node->status.is_listed };
 
     if (!pl_lookup_is_name(&seed.name) || pl_seeds_has(peers, &seed.name))
         return;
@@ -122,8 +124,31 @@ static void probe(struct pl_peers *peers, struct pl_seed *seed, uint64_t now_ms)
             pl_peer_node_add_probe(peers, &seed->lookup.found[i]);
 }
 
+static bool leads_to(const struct pl_seed *seed, const struct pl_peer_node *node)
+{
+    const struct pl_answer *answers = node->peers->answers;
+    union pl_endpoint numeric;
+
+    if (pl_address_equal(&node->status.address, &seed->name) ||
+        (pl_endpoint_parse(&node->status.address, &numeric) && pl_lookup_has(&seed->lookup, &numeric)))
+        return true;
+    for (const struct pl_answer *at = answers; at < answers + PL_ANSWERS_MAX && at->at_ms != 0; at++)
+        if (at->run == node->status.hello.run && pl_lookup_has(&seed->lookup, &at->endpoint))
+            return true;
+    return false;
+}
+
+static void mark_listed(struct pl_peers *peers, const struct pl_seed *seed)
+{
+    for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
+        if (node->used && seed->is_listed && !node->status.is_listed)
+            node->status.is_listed = leads_to(seed, node);
+}
+
 void pl_seeds_tick(struct pl_peers *peers, uint64_t now_ms)
 {
+    for (uint32_t i = 0; i < peers->seed_count && peers->options.self.node == 0; i++)
+        mark_listed(peers, &peers->seeds[i]);
     for (uint32_t i = 0; i < peers->seed_count;)
         if (pl_peer_node_find_address(peers, &peers->seeds[i].name) != NULL)
             remove_seed(peers, i);

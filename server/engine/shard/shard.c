@@ -313,6 +313,7 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
     stats.full = pl_shard_check_space(shard) != 0;
     stats.health = pl_shard_disk_health(shard);
     stats.features = pl_shard_features(shard);
+    stats.modules_hash = pl_shard_catalog_modules(shard);
     stats.lacks_modules = pl_shard_lacks_modules(shard);
     stats.whole = !transfer->under_way;
     if (transfer->under_way && transfer->after.len >= 2)

@@ -400,8 +400,9 @@ struct pl_shard_stats {
     uint32_t copied_percent; /* then: how much of it is here */
     bool full;
     enum pl_shard_health health;
-    bool lacks_modules;  /* those of the cluster's catalog do not load here */
-    uint64_t current_ns; /* a follower has applied all that it knew to be committed at this time */
+    uint64_t modules_hash; /* pl_shard_catalog_modules() */
+    bool lacks_modules;    /* those of the cluster's catalog do not load here */
+    uint64_t current_ns;   /* a follower has applied all that it knew to be committed at this time */
     struct pl_maintenance_stats maintenance;
     struct pl_cross_group_stats cross_group;
     uint32_t features; /* enabled (base/feature.h) */

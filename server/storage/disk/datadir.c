@@ -491,7 +491,8 @@ static bool is_left_for_rebuild(const char *name)
     return strcmp(name, PL_DATADIR_DAMAGED) == 0 || strcmp(name, PL_DATADIR_NEIGHBOURS) == 0 ||
            strcmp(name, PL_DATADIR_NEIGHBOURS ".new") == 0 || strcmp(name, "ring.new") == 0 ||
            strcmp(name, PL_DATADIR_DAX_NAMES) == 0 || strcmp(name, PL_DATADIR_CLOCK) == 0 ||
-           strcmp(name, PL_DATADIR_FENCE) == 0 || strcmp(name, PL_DATADIR_FENCE ".new") == 0;
+           strcmp(name, PL_DATADIR_FENCE) == 0 || strcmp(name, PL_DATADIR_FENCE ".new") == 0 ||
+           strcmp(name, "scripts") == 0; /* from a restore */
 }
 
 /* What a directory without a `format` may hold: the files of a creation that was interrupted. */

@@ -65,7 +65,8 @@ local FOLDERS = {
   { "protocol/dax", "protocol/access" },
 
   { "daemon/peers", "storage/raft", "protocol/net", "protocol/peer" },
-  { "daemon/membership", "storage/raft", "node", "protocol/net", "protocol/peer", "protocol/line", "daemon/peers" },
+  { "daemon/membership", "storage/disk", "storage/raft", "engine/script", "node", "protocol/net", "protocol/peer",
+    "protocol/line", "daemon/peers" },
   { "daemon/local", "storage/disk", "node", "protocol/dynamo" },
   { "daemon/loop", "node", "protocol/net", "protocol/peer", "protocol/access", "protocol/line",
     "protocol/dynamo" },

@@ -90,7 +90,7 @@ describe("--watch #direct #threads", function()
     await(3)
   end)
 
-  it("is refused without modules, and in a cluster", function()
+  it("is refused without modules", function()
     local function refusal(...)
       local said, code = server.run("serve", "--data", folder .. "/data", "--listen", "127.0.0.1:0", "--http", "off",
         "--watch", ...)
@@ -98,6 +98,5 @@ describe("--watch #direct #threads", function()
       return said
     end
     assert.matches("--watch needs --scripts", refusal(), 1, true)
-    assert.matches("--watch is for a single server", refusal("--scripts", folder, "--peer", "127.0.0.1:0"), 1, true)
   end)
 end)

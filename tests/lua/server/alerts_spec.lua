@@ -38,10 +38,34 @@ tests:
       - expr: count by (job) (ALERTS{alertname="PeriluneNoNodeMayStop",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{job="degraded"}', value: 1 }]
+  - interval: 5m
+    input_series:
+      - { series: 'up{job="perilune"}', values: 1x24 stale }
+      - { series: 'perilune_database_info{job="first",database="a"}', values: _x25 1x30 }
+      - { series: 'perilune_database_info{job="restarted",database="a"}', values: 1x3 stale _x20 1x30 }
+      - { series: 'perilune_database_info{job="wiped",database="a"}', values: 1x3 stale }
+      - { series: 'perilune_database_info{job="wiped",database="b"}', values: _x25 1x30 }
+      - { series: 'perilune_database_info{job="split",database="a"}', values: 1x55 }
+      - { series: 'perilune_database_info{job="split",database="b"}', values: 1x55 }
+      - { series: 'perilune_modules_differ{job="stuck"}', values: 1x55 }
+      - { series: 'perilune_modules_differ{job="deployed"}', values: 0x36 1 1 0 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname=~"PeriluneNewDatabase|PeriluneAbsent",alertstate="firing"})
+        eval_time: 125m
+        exp_samples: [{ labels: '{job="wiped"}', value: 1 }]
+      - expr: count by (job) (ALERTS{alertname="PeriluneNewDatabase",alertstate="firing"})
+        eval_time: 180m
+        exp_samples: [{ labels: '{job="wiped"}', value: 1 }]
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 190m
+        exp_samples:
+          - { labels: '{job="perilune",alertname="PeriluneAbsent"}', value: 1 }
+          - { labels: '{job="split",alertname="PeriluneSeveralDatabases"}', value: 1 }
+          - { labels: '{job="stuck",alertname="PeriluneModulesDiffer"}', value: 1 }
 ]]
 
 describe("the alerts #long #direct", function()
-  it("fire when backups or the archive stop, when no node may stop for long, and for invalid requests", function()
+  it("fire for the jobs that have their problem, and for no other", function()
     local folder = server.new_folder()
     finally(function() server.remove(folder) end)
     assert(io.open(folder .. "/test.yml", "w")):write(TEST:format(lfs.currentdir())):close()

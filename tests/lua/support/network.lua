@@ -34,6 +34,12 @@ function network.open()
   return true
 end
 
+--- From now on `host` resolves to the address of a node, also for nodes that are running.
+function network.add_name(host, name)
+  local file <close> = assert(io.open(hosts, "a"))
+  file:write(("%s %s\n"):format(network.host(name), host))
+end
+
 function network.close()
   if not holder then return end
   server.execute = execute

@@ -15,12 +15,12 @@ static bool a_creates(const struct pl_peer_status *others, uint32_t count)
     return pl_discovery_may_create(&(struct pl_hello){ .name = "a", .expects = 3 }, others, count, NULL);
 }
 
-static void only_the_first_of_exactly_the_expected_nodes_creates_the_cluster(void)
+static void only_the_first_of_at_least_the_expected_nodes_creates_the_cluster(void)
 {
     struct pl_peer_status others[] = { b, c, { .hello = { .name = "d", .expects = 3 }, .connected = true } };
 
     for (uint32_t count = 0; count <= 3; count++)
-        CHECK(a_creates(others, count) == (count == 2));
+        CHECK(a_creates(others, count) == (count >= 2));
     CHECK(!pl_discovery_may_create(&others[2].hello, others, 2, NULL));
 }
 
@@ -49,10 +49,66 @@ static void a_silent_address_blocks_it_if_a_node_could_be_there(void)
     CHECK(!blocks((struct pl_peer_status){ .address.host = "127.0.0.4", .hello.name = "c" }));
 }
 
+static void a_silent_node_is_skipped_only_if_it_was_empty_is_not_listed_and_sorts_later(void)
+{
+    CHECK(!blocks((struct pl_peer_status){ .hello = { .name = "d", .expects = 3 } }));
+    CHECK(!blocks((struct pl_peer_status){ .hello = { .name = "d", .keys = PL_HELLO_WITH_KEYS } }));
+    CHECK(blocks((struct pl_peer_status){ .hello = { .name = "d", .expects = 3 }, .is_listed = true }));
+    CHECK(blocks((struct pl_peer_status){ .hello = { .name = "A", .expects = 3 } }));
+    CHECK(blocks((struct pl_peer_status){ .hello = { .name = "d", .expects = 3, .node = 7 } }));
+    CHECK(blocks(
+        (struct pl_peer_status){ .hello = { .name = "d", .keys = PL_HELLO_WITH_KEYS, .partitions = 64 } }));
+}
+
+static void a_node_without_the_flag_is_ignored_only_if_it_is_empty_and_not_listed(void)
+{
+    struct pl_peer_status further = { .hello = { .name = "A", .keys = PL_HELLO_WITH_KEYS },
+                                      .connected = true };
+    struct pl_peer_status damaged = further, restored = further, listed = further;
+
+    damaged.hello.keys = PL_HELLO_KEYS_UNKNOWN;
+    restored.hello.partitions = 64;
+    listed.is_listed = true;
+    CHECK(!blocks(further) && blocks(damaged) && blocks(restored) && blocks(listed));
+    CHECK(!a_creates((struct pl_peer_status[]){ b, further }, 2));
+}
+
+static void a_node_with_data_founds_whatever_its_name(void)
+{
+    struct pl_hello self = { .name = "z", .expects = 3, .partitions = 64 };
+    struct pl_peer_status others[] = { b, c, { .address.host = "127.0.0.4", .is_listed = true } };
+
+    for (uint32_t count = 0; count <= 3; count++)
+        CHECK(pl_discovery_may_create(&self, others, count, NULL) == (count == 2));
+}
+
+static bool has_met(const char *list, const char *advertised)
+{
+    struct pl_peer_status other = b;
+    struct pl_address_list join;
+
+    CHECK(pl_address_parse_list(list, &join, NULL) == 0);
+    snprintf(other.hello.peer_address, sizeof other.hello.peer_address, "%s", advertised);
+    return pl_discovery_has_met_all(&(struct pl_hello){ .peer_address = "db0.test:1" }, &join, &other, 1,
+                                    NULL);
+}
+
+static void another_node_does_not_count_for_a_numbered_name(void)
+{
+    CHECK(has_met("db0.test:1,db1.test:1", "db1.test:1"));
+    CHECK(!has_met("db0.test:1,db1.test:1", "db14.test:1"));
+    CHECK(has_met("db0.test:1,db1.test:1", "0.0.0.0:1"));
+    CHECK(has_met("db.test:1,127.0.0.2:1", "db1.test:1"));
+}
+
 int main(void)
 {
-    RUN(only_the_first_of_exactly_the_expected_nodes_creates_the_cluster);
+    RUN(only_the_first_of_at_least_the_expected_nodes_creates_the_cluster);
     RUN(all_nodes_must_be_empty_and_expect_the_same_number);
     RUN(a_silent_address_blocks_it_if_a_node_could_be_there);
+    RUN(a_silent_node_is_skipped_only_if_it_was_empty_is_not_listed_and_sorts_later);
+    RUN(a_node_without_the_flag_is_ignored_only_if_it_is_empty_and_not_listed);
+    RUN(a_node_with_data_founds_whatever_its_name);
+    RUN(another_node_does_not_count_for_a_numbered_name);
     return test_summary();
 }
