@@ -7,6 +7,7 @@
 #include "engine/script/call_methods.h"
 #include "engine/script/diagnostics.h"
 #include "injected.h"
+#include "model/call_wait.h"
 #include "tail.h"
 
 #include <lauxlib.h>
@@ -354,6 +355,12 @@ static void failed(lua_State *L, struct pl_call *call, int rc)
         transaction->failed(transaction->state, call->op, rc, pl_call_site_of(L));
 }
 
+static int wait_for_change(lua_State *L)
+{
+    return pl_db_wait(L, pl_perilune_transaction(check_open(L, 1)->db)) ? luaL_error(L, PL_WAIT_INTERRUPTED)
+                                                                        : 0;
+}
+
 static const struct pl_call_engine call_engine = { .begin = begin_call,
                                                    .run = run_call,
                                                    .end = end_call,
@@ -522,6 +529,8 @@ void pl_database_register(lua_State *L)
     luaL_setfuncs(L, pl_page_methods, 0);
     luaL_setfuncs(L, pl_batch_methods, 0);
     luaL_setfuncs(L, pl_transaction_methods, 0);
+    lua_pushcfunction(L, wait_for_change);
+    lua_setfield(L, -2, "wait");
     lua_pushcfunction(L, pl_call_eval);
     lua_setfield(L, -2, "eval");
     luaL_setfuncs(L, pl_table_methods, 0);

@@ -407,11 +407,16 @@ function database:transact(items, options) end
 ---Call a procedure. A repeated token returns the first result, and writes nothing.
 ---@param name string
 ---@param args? perilune.item
----@param options? { token?: string }
+---@param options? { token?: string, wait_ms?: integer }  `wait_ms`: for how long `db:wait` may wait
 ---@return any result  true if the procedure returned nothing; nil if it failed
 ---@return string? message
 ---@return string? code
 function database:call(name, args, options) end
+
+---In a procedure: discard this run, and run again when something that it has read changes, or at `time`.
+---It returns instead if the caller does not wait any longer, or if `time` has passed.
+---@param time? number|perilune.decimal|false  in seconds since 1970, like `perilune.now()`
+function database:wait(time) end
 
 ---Run Lua code as a procedure, in which `db` and `args` are local variables. Modules do not have this method.
 ---@param source string

@@ -22,6 +22,8 @@ export interface ProjectOptions extends Options {
 export interface CallOptions {
   /** The `Idempotency-Key`: a repeat of a successful call writes nothing, and gets the first result. */
   token?: string;
+  /** For how long the procedure's `db:wait` may wait. It is rounded up to whole seconds. */
+  waitMs?: number;
 }
 
 export interface SettleOptions {

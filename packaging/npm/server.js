@@ -34,13 +34,14 @@ function environment() {
  * It ends when the socket has closed. By then, what the server logged before its answer has been read too.
  * @param {string} url
  * @param {object} input
- * @param {{ mayWait?: boolean, token?: string }} [options] `mayWait`: the server may hold its answer back on purpose
+ * @param {{ mayWait?: boolean, token?: string, waitMs?: number }} [options] `mayWait`: the server may hold its answer back on purpose
  * @returns {Promise<{ status?: number, body: string }>}
  */
-function post(url, input, { mayWait, token } = {}) {
+function post(url, input, { mayWait, token, waitMs } = {}) {
   return new Promise((resolve, reject) => {
     const json = JSON.stringify(input); // if this throws, no socket must be open
-    const headers = { "Content-Type": "application/json", ...(token !== undefined && { "Idempotency-Key": token }) };
+    const headers = { "Content-Type": "application/json", ...(token !== undefined && { "Idempotency-Key": token }),
+      ...(waitMs !== undefined && { Prefer: `wait=${Math.ceil(waitMs / 1000)}` }) };
     const options = { method: "POST", agent: false, timeout: TIMEOUT_MS + (mayWait ? WAIT_MS_MAX : 0), headers };
     const sent = request(url, options, (response) => {
       let body = "";
@@ -66,10 +67,10 @@ function resultOf({ status, body }) {
  * A misspelt or misplaced token would be ignored, and the repeat of a call would write again.
  * @param {import("./index.d.ts").CallOptions} [options]
  */
-function tokenOf(options = {}) {
-  if (typeof options !== "object" || options === null || Object.keys(options).some((name) => name !== "token"))
+function callOptionsOf(options = {}) {
+  if (typeof options !== "object" || options === null || Object.keys(options).some((name) => name !== "token" && name !== "waitMs"))
     throw new TypeError('the third argument of call() must be an object such as { token: "order-17" }');
-  return options.token;
+  return options;
 }
 
 /**
@@ -136,7 +137,7 @@ class ServerProcess {
       config: { endpoint, region: "us-east-1", credentials: { accessKeyId: "local", secretAccessKey: "local" } },
       log: () => this.log,
       call: async (name, args = {}, options) =>
-        resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args, { mayWait: true, token: tokenOf(options) })),
+        resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args, { mayWait: true, ...callOptionsOf(options) })),
       failNext: async (failure) => void resultOf(await post(`${endpoint}/fail`, failure)),
       settle: async (options) => void resultOf(await post(`${endpoint}/settle`, settleOptionsOf(options), { mayWait: true })),
       reset: async () => {

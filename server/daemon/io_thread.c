@@ -5,6 +5,7 @@
 #include "daemon/http/http_shared.h"
 #include "daemon/keyring.h"
 #include "daemon/line/connection.h"
+#include "daemon/line/waiting_call.h"
 #include "daemon/region/region_driver.h"
 #include "daemon/rpc/long_poll.h"
 #include "daemon/rpc/port.h"
@@ -112,6 +113,7 @@ static struct pl_loop *new_loop(const struct pl_loop_options *options)
     loop = &thread->loop;
     loop->meta = &thread->meta;
     loop->options = *options;
+    pl_list_init(&loop->waiting_calls);
     loop->budget.limit_bytes = options->budget_bytes;
     loop->rpc_handlers = &pl_rpc_handlers;
     if (options->keyring != NULL)
@@ -452,6 +454,8 @@ static void end_turn(struct pl_loop *loop)
 
     if (!work)
         return;
+    if (loop->has_departures)
+        pl_waiting_calls_withdraw(loop);
     if (loop->attachment == NULL) {
         if (loop->backend_state != NULL)
             end_turn_of_backend(loop);

@@ -77,6 +77,8 @@ static bool may_leave(struct pl_request *request)
     sync_once(c);
     if (pl_operation_kind(request->op.name) == PL_OPERATION_READ)
         return true;
+    if (request->op.name == PL_OP_CALL)
+        pl_call_set_wait_ms(&request->op, 0); /* it would hold up the writes after it */
     *(state_of(c)->writes == NULL ? &state_of(c)->writes : state_of(c)->writes_end) = request;
     state_of(c)->writes_end = &request->next;
     return state_of(c)->writes == request;
@@ -87,7 +89,7 @@ static void line_done(struct pl_request *request)
     struct pl_rpc_server *c = request->owner;
     struct pl_request *next = request == state_of(c)->writes ? request->next : NULL;
 
-    pl_rpc_server_release(c, request->line.text.len);
+    pl_request_end_hold(request, request->line.text.len);
     answer_line(c, request, pl_rpc_server_begin_reply(c));
     if (next == NULL)
         return;
@@ -123,7 +125,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
         answer_line(c, request, begun);
     } else {
         pl_frame_cancel(pl_rpc_server_out(c), begun);
-        pl_rpc_server_hold(c, line->text.len);
+        pl_request_hold(request, line->text.len);
     }
 }
 

@@ -100,7 +100,7 @@ static void done(struct pl_operation *op)
     struct pl_request *request = op->owner;
     size_t begun;
 
-    pl_rpc_server_release(request->owner, request->frame_bytes);
+    pl_request_end_hold(request, request->frame_bytes);
     begun = pl_rpc_server_begin_reply(request->owner);
     if (op->plan.has_waited)
         pl_router_read_after_wait(pl_rpc_server_port(request->owner)->router, op);
@@ -113,7 +113,7 @@ static void resume(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
 
-    pl_rpc_server_release(request->owner, request->frame_bytes);
+    pl_request_end_hold(request, request->frame_bytes);
     run(request);
 }
 
@@ -134,7 +134,7 @@ static void run(struct pl_request *request)
         answer(request, begun);
     } else {
         pl_frame_cancel(request->rows, begun);
-        pl_rpc_server_hold(request->owner, request->frame_bytes);
+        pl_request_hold(request, request->frame_bytes);
     }
 }
 

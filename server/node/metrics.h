@@ -95,6 +95,8 @@ struct pl_host;
     X(conflicts, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures that conflicted with other writes.")        \
     X(direct_runs, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures on the thread that evaluates writes.")    \
     X(abandoned_runs, COUNTER, PROCEDURE, ALWAYS, "Direct runs that had to start again on a worker.")        \
+    X(waiting, GAUGE, PROCEDURE, ALWAYS, "Calls that are parked by db:wait.")                                \
+    X(wakeups, COUNTER, PROCEDURE, ALWAYS, "Times that a parked call was woken to run again.")               \
     X(failures, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures that failed.")                              \
     X(runs, COUNTER, JOB, ALWAYS, "Finished runs of the job.")                                               \
     X(failures, COUNTER, JOB, ALWAYS, "Failed runs of the job.")                                             \

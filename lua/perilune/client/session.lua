@@ -21,6 +21,8 @@ local transport = require "perilune.client.transport"
 ---@field detail? fun(row: string): any  makes the fourth result from a row before ERR
 ---@field receive? fun(connection: perilune.connection): perilune.reply?, perilune.failure?  for TAIL
 ---@field wait_ms? integer  is added to the time-out
+---@field sends_wait? boolean    each attempt gets a WAIT with what is left of `wait_ms`
+---@field wait_until_ms? number  set by the session
 ---@field outcome? perilune.results  of the latest attempt; set by the session
 ---@field is_in_doubt? boolean       an attempt may have been applied; set by the session
 
@@ -35,6 +37,7 @@ Session.__index = Session
 -- A server does not read while its replies are not read. So no more is sent at once than the kernel's buffers take.
 local WINDOW_BYTES, WINDOW_REQUESTS = 32 * 1024, 1000
 local PAUSE_MS_STEP, PAUSE_MS_MAX = 20, 250
+local REPEAT_MS_MAX = 540000 -- a long wait must not be repeated once the server has forgotten its token
 local IN_DOUBT = "the write may or may not have happened"
 
 -- The codes after which a connection is out of step with the server.
@@ -81,12 +84,20 @@ local function receive(connection, request)
   return outcome, flaw and connection:malformed(flaw.message)
 end
 
+---@param request perilune.request
+---@return string
+local function wait_clause(request)
+  if not request.sends_wait then return "" end
+  local left_ms = math.ceil(request.wait_until_ms - transport.now_ms())
+  return (" WAIT %d"):format(math.max(0, math.min(left_ms, request.wait_ms)))
+end
+
 ---Sends the requests together, and gives each its outcome.
 ---@param connection perilune.connection
 ---@param requests perilune.request[]
 local function exchange(connection, requests)
   local lines = {}
-  for i, request in ipairs(requests) do lines[i] = request.line .. "\n" end
+  for i, request in ipairs(requests) do lines[i] = request.line .. wait_clause(request) .. "\n" end
   local problem = connection:send(table.concat(lines))
   for _, request in ipairs(requests) do
     if not problem then request.outcome, problem = receive(connection, request) end
@@ -189,11 +200,23 @@ local function give_up(requests, problem)
   end
 end
 
+---The requests of a pipeline wait one after the other.
+---@param requests perilune.request[]
+---@return number until_ms
+local function plan_waits(requests)
+  local until_ms = transport.now_ms()
+  for _, request in ipairs(requests) do
+    until_ms = until_ms + (request.wait_ms or 0)
+    if request.sends_wait then request.wait_until_ms = until_ms end
+  end
+  return until_ms
+end
+
 ---@param requests perilune.request[] no more than a window, unless their replies are known to be small
 ---@param ticket? perilune.routes.ticket for the first attempt
 ---@return boolean are_settled
 function Session:deliver(requests, ticket)
-  local deadline_ms, pause_ms = transport.now_ms() + self.timeout_ms + (requests[1].wait_ms or 0), 0
+  local deadline_ms, pause_ms = plan_waits(requests) + self.timeout_ms, 0
   while true do
     local connection = ticket and ticket.address and self.scout:open(ticket.address, deadline_ms)
     local problem
@@ -210,6 +233,7 @@ function Session:deliver(requests, ticket)
     end
     self.connector:abandon(connection)
     if self.scout then self.scout:avoid(connection.address) end
+    if rest[1].sends_wait then deadline_ms = math.min(deadline_ms, transport.now_ms() + REPEAT_MS_MAX) end
     if not is_repeatable or transport.now_ms() + pause_ms + PAUSE_MS_STEP >= deadline_ms then
       give_up(rest)
       return false

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/remote_operation.h"
 
+#include "model/call_wait.h"
 #include "model/wire.h"
 
 int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
@@ -10,6 +11,7 @@ int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role
     pl_buf_clear(bytes);
     pl_wire_write_request(op, bytes);
     forward->kind = pl_forward_kind_of(op);
+    forward->may_wait = pl_call_wait_ms(op) > 0 && forward->client != NULL;
     forward->is_eventual = !pl_rpc_client_needs_leader(op);
     forward->request =
         (struct pl_rpc_request){ .protocol = PL_RPC_OPERATION,

@@ -4,6 +4,7 @@
 #include "daemon/http/local_endpoint.h"
 #include "daemon/line/line_call.h"
 #include "daemon/loop/audit.h"
+#include "model/call_wait.h"
 #include "model/json/foreign.h"
 #include "model/json/json.h"
 #include "model/transaction.h"
@@ -198,6 +199,13 @@ static int append_arguments(struct pl_buf *line, struct pl_bytes body, struct pl
     return 0;
 }
 
+static struct pl_bytes unquoted(struct pl_bytes text)
+{
+    return text.len >= 2 && text.data[0] == '"' && text.data[text.len - 1] == '"'
+               ? pl_bytes(text.data + 1, text.len - 2)
+               : text;
+}
+
 /* Some clients put the key in quotes, as a structured field. */
 static int append_token(struct pl_buf *line, const struct pl_http_head *head, struct pl_reason *why)
 {
@@ -205,13 +213,56 @@ static int append_token(struct pl_buf *line, const struct pl_http_head *head, st
 
     if (token.data == NULL)
         return 0;
-    if (token.len >= 2 && token.data[0] == '"' && token.data[token.len - 1] == '"')
-        token = pl_bytes(token.data + 1, token.len - 2);
+    token = unquoted(token);
     if (!pl_bytes_is_utf8(token) || pl_transaction_check_token(token, NULL) != 0)
         return pl_reason_set(why, PL_EINVALID, "Idempotency-Key must have 1 to %d characters",
                              PL_TRANSACTION_TOKEN_MAX);
     pl_buf_append_bytes(line, pl_str(" TOKEN "));
     pl_json_write_string(line, token);
+    return 0;
+}
+
+/* Take the text before the first `separator` that is outside quotes. */
+static struct pl_bytes take_part(struct pl_bytes *rest, char separator)
+{
+    struct pl_bytes part = pl_bytes(rest->data, 0);
+
+    for (bool is_quoted = false; part.len < rest->len && (is_quoted || part.data[part.len] != separator);
+         part.len++)
+        is_quoted ^= part.data[part.len] == '"';
+    *rest = part.len < rest->len ? pl_bytes(part.data + part.len + 1, rest->len - part.len - 1) : pl_str("");
+    return pl_bytes_trim(part);
+}
+
+/* Other preferences, and all parameters, are ignored (RFC 7240). NULL data: there is none. */
+static struct pl_bytes find_preference(const struct pl_http_head *head, const char *name)
+{
+    for (const struct pl_http_field *field = head->fields; field < head->fields + head->field_count;
+         field++) {
+        if (!pl_http_word_equal(pl_http_text(head, field->name), pl_str("prefer")))
+            continue;
+        for (struct pl_bytes rest = pl_http_text(head, field->value); rest.len > 0;) {
+            struct pl_bytes preference = take_part(&rest, ','), value = take_part(&preference, ';');
+
+            if (pl_http_word_equal(take_part(&value, '='), pl_str(name)))
+                return unquoted(pl_bytes_trim(value));
+        }
+    }
+    return (struct pl_bytes){ 0 };
+}
+
+static int append_wait(struct pl_buf *line, const struct pl_http_head *head, struct pl_reason *why)
+{
+    struct pl_bytes seconds = find_preference(head, "wait");
+    uint32_t wait_ms;
+
+    if (seconds.data == NULL)
+        return 0;
+    if (pl_call_wait_parse(seconds, 1000, &wait_ms) != 0)
+        return pl_reason_set(why, PL_EINVALID, "Prefer: wait must be a whole number of seconds from 0 to %d",
+                             PL_WAIT_MS_MAX / 1000);
+    if (wait_ms > 0)
+        pl_buf_append_format(line, " WAIT %u", wait_ms);
     return 0;
 }
 
@@ -225,6 +276,8 @@ static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf
         rc = append_arguments(line, body, &x->call.dynamo.arena, why);
     if (rc == 0)
         rc = append_token(line, &x->head, why);
+    if (rc == 0)
+        rc = append_wait(line, &x->head, why);
     return rc != 0 ? rc : pl_buf_status(line);
 }
 

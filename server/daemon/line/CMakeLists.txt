@@ -11,6 +11,7 @@ add_library(pl_daemon_line STATIC
   status.c
   sync.c
   tail.c
+  waiting_call.c
   watch.c
   watch_reply.c)
 target_link_libraries(pl_daemon_line PUBLIC pl_daemon_archive pl_daemon_backup pl_daemon_region)

@@ -210,8 +210,9 @@ static bool may_return_item(const struct pl_request *request)
     struct pl_bytes line = request->line.text;
     const char *end = line.len < 4 ? "" : line.data + line.len - 4;
 
-    return op->name == PL_OP_GET || op->name == PL_OP_CALL || op->asked.returns != PL_RETURN_NONE ||
-           strncasecmp(end, "_OLD", 4) == 0 || strncasecmp(end, "_NEW", 4) == 0;
+    return op->name == PL_OP_GET || (op->name == PL_OP_CALL && pl_call_wait_ms(op) == 0) ||
+           op->asked.returns != PL_RETURN_NONE || strncasecmp(end, "_OLD", 4) == 0 ||
+           strncasecmp(end, "_NEW", 4) == 0;
 }
 
 static size_t expected_item_bytes(const struct pl_connection *c)

@@ -4,6 +4,7 @@
 #include "daemon/forward/forward.h"
 #include "daemon/line/connection.h"
 #include "daemon/line/handlers.h"
+#include "daemon/line/waiting_call.h"
 #include "protocol/line/line_authorize.h"
 
 #include <stdlib.h>
@@ -377,6 +378,12 @@ static bool run(struct pl_request *request)
     if (request->op.name == PL_OP_SEARCH && request->loop->role != NULL &&
         write_as_call(request, "CALL /SEARCH") != 0)
         return pl_request_end(request, PL_ENOMEM);
+    if (pl_call_wait_ms(&request->op) > 0) {
+        if (!request->is_attempt && !request->is_from_node)
+            return pl_waiting_call_run(request);
+        if (request->may_redirect)
+            pl_call_allow_redirect(&request->op);
+    }
     if (request->loop->options.backend != NULL)
         return request->loop->options.backend->lines->run(request);
     if (request->line.verb->kind == PL_VERB_OPERATION)
@@ -481,6 +488,7 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     request->is_rpc = false;
     forward->is_eventual = false;
     forward->kind = kind_of(request);
+    forward->may_wait = request->is_attempt;
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
     if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH))
         forward->request.head = pl_buf_view(&request->text);

@@ -4,6 +4,8 @@
 
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"
+#include "daemon/rpc/rpc_server.h"
+#include "model/call_wait.h"
 #include "protocol/line/line.h"
 
 /**
@@ -13,8 +15,9 @@
 struct pl_request {
     struct pl_operation op;
     struct pl_loop *loop;
-    struct pl_forward forward; /* set when it is forwarded */
-    struct pl_buf reply;       /* the leader's, or one that was written ahead of its turn */
+    struct pl_forward forward;          /* set when it is forwarded */
+    struct pl_buf reply;                /* the leader's, or one that was written ahead of its turn */
+    struct pl_rpc_waiting_call waiting; /* see pl_request_hold() */
 
     /* What follows is zeroes in an empty request. The owner sets these: */
     struct pl_line line;               /* views into the input, into op.arena, or into `text` */
@@ -25,6 +28,8 @@ struct pl_request {
     const struct pl_loop_guest *guest; /* whose tables it uses; NULL: those of the loop's node */
     const unsigned *eval; /* replaces the loop's setting, which is for the line port; may be NULL */
     bool is_from_node;    /* which has checked what its client may do */
+    bool is_attempt;      /* of a waiting call (waiting_call.h) */
+    bool may_redirect;    /* see pl_call_allow_redirect() */
     bool is_broadcast;    /* another node has sent it to all (broadcast.h) */
     bool deferrable;      /* a GET may wait for the end of the turn */
     bool may_park;        /* it may wait for the disk elsewhere (node/router/parking.h) */
@@ -70,6 +75,8 @@ struct pl_request {
 struct pl_line_backend {
     /** As pl_request_run(). It may set `written`, with the reply in `reply`. */
     bool (*run)(struct pl_request *request);
+    /** End a running call with WAIT soon, but not within this function. */
+    void (*withdraw)(struct pl_request *request);
 };
 
 /** An empty request, or NULL: no memory. */
@@ -117,6 +124,26 @@ void pl_request_count_on(struct pl_request *request);
 void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out);
 
 /* --- in a cluster --- */
+
+/** As pl_rpc_server_hold(), for a request whose `owner` is that server. */
+static inline void pl_request_hold(struct pl_request *request, size_t bytes)
+{
+    pl_rpc_server_hold(request->owner, bytes);
+    if (pl_call_wait_ms(&request->op) == 0)
+        return;
+    request->waiting = (struct pl_rpc_waiting_call){ .call = &request->op,
+                                                     .number = request->number,
+                                                     .held_bytes = (uint32_t)bytes };
+    pl_rpc_server_add_waiting(request->owner, &request->waiting);
+}
+
+static inline void pl_request_end_hold(struct pl_request *request, size_t bytes)
+{
+    pl_rpc_server_release(request->owner, bytes);
+    if (request->waiting.call != NULL)
+        pl_rpc_server_remove_waiting(request->owner, &request->waiting);
+    request->waiting.call = NULL;
+}
 
 /** May the leader answer such a request in this node's place? */
 bool pl_request_may_travel(const struct pl_request *request);

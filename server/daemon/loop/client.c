@@ -3,6 +3,7 @@
 
 #include "protocol/net/tls.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -132,6 +133,20 @@ static void notify(struct pl_client *c)
 {
     if (c->kind->notified != NULL)
         c->kind->notified(c);
+}
+
+static void note_departure(struct pl_client *c)
+{
+    c->has_left = true;
+    c->loop->has_departures |= c->waiting_calls > 0;
+}
+
+/* A blocked client is not read, so its link does not notice the end. */
+static bool has_hung_up(const struct pl_client *c)
+{
+    struct pollfd socket = { .events = POLLRDHUP };
+
+    return uv_fileno((const uv_handle_t *)&c->link.tcp, &socket.fd) == 0 && poll(&socket, 1, 0) > 0;
 }
 
 void pl_client_log_closing(struct pl_client *c, const char *text)
@@ -301,6 +316,7 @@ static void closed(struct pl_link *link)
     if (c->moving_fd > 0 && end_move(c))
         return;
     c->gone = true;
+    note_departure(c);
     if (c->held_bytes > 0)
         c->kind->drop_held(c);
     count_memory(c);
@@ -560,6 +576,7 @@ static void limit_handshake(struct pl_client *c, uint64_t silent_ms)
 /* An incomplete request is dropped: its rest will not be read. */
 void pl_client_drain(struct pl_client *c)
 {
+    note_departure(c);
     c->ending = true;
     if (c->lingers_since_ms == 0)
         pl_link_read_stop(&c->link);
@@ -588,6 +605,8 @@ void pl_client_tick(struct pl_client *c, uint64_t now)
 
     if (c->link.closing)
         return;
+    if (c->waiting_calls > 0 && !c->link.reading && has_hung_up(c))
+        note_departure(c);
     if (c->lingers_since_ms != 0) {
         if (now > c->lingers_since_ms + LINGER_MS)
             pl_client_cut(c);

@@ -41,6 +41,8 @@ struct pl_client {
     uint64_t heard_ms;   /* when bytes were last read or written, or a request ended */
     size_t unsent_bytes; /* at the last tick: when it has become less, the client reads */
     uint64_t lingers_since_ms;
+    uint32_t waiting_calls; /* among its requests in flight */
+    bool has_left;          /* it has closed its end, or the server is stopping. Its calls wait no longer */
 
     /* The kind sets these three. They are counted, with `input` and the link's output, after each consume() and flush. */
     size_t gathered_bytes; /* of an unfinished request that it keeps outside `input` */

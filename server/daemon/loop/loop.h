@@ -3,6 +3,7 @@
 #define PL_DAEMON_LOOP_LOOP_H
 
 #include "base/clock.h"
+#include "base/list.h"
 #include "base/logger.h"
 #include "base/settings.h"
 #include "daemon/loop/auth_delay.h"
@@ -158,7 +159,10 @@ struct pl_loop {
     uint32_t spare_count;
     struct pl_buf words; /* scratch for replies that are composed */
     struct pl_budget budget;
-    struct pl_client *consuming; /* whose input is being handled; NULL: nobody's */
+    struct pl_list waiting_calls;         /* daemon/line/waiting_call.h */
+    struct pl_budget_share waiting_share; /* of all those together */
+    bool has_departures;                  /* the client of one may have left in this turn */
+    struct pl_client *consuming;          /* whose input is being handled; NULL: nobody's */
     struct pl_auth_delay auth_delay;
     struct pl_key_set *keys; /* a reference to those of the keyring that are in use; NULL without one */
     struct pl_http_shared *http_shared; /* what connections of HTTP share; NULL without options.http */

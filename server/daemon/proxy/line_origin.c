@@ -22,7 +22,16 @@ struct lane {
     uint64_t refusing_since_ms; /* 0: its last reply was no refusal */
 };
 
+struct pl_private_lane {
+    struct lane lane;
+    struct pl_private_lane *next_idle;
+};
+
+enum { IDLE_LANES_MAX = 64 };
+
 struct pl_proxy_lines {
+    struct pl_private_lane *idle;
+    uint32_t idle_count;
     struct pl_buf scratch;
     uint32_t waiting;
     size_t waiting_bytes;
@@ -198,18 +207,9 @@ static void leave_if_cut_off(struct lane *lane, int rc)
     }
 }
 
-static void answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes lines)
+static void deliver(struct pl_origin_request *request, int rc, const struct pl_reason *why,
+                    struct pl_origin_reply reply)
 {
-    struct pl_origin_request *request = state;
-    struct pl_proxy_lines *own = request->thread->lines;
-    struct pl_origin_reply reply = rc == 0 ? read_reply(lines) : (struct pl_origin_reply){ 0 };
-
-    own->waiting--;
-    own->lanes[request->lane].request_count--;
-    own->waiting_bytes -= request->size_bytes;
-    if (request->in_order != NULL && --request->in_order->at_origin.count == 0)
-        own->lanes[request->lane].client_count--;
-    leave_if_cut_off(&own->lanes[request->lane], reply.rc);
     request->thread->loop->touched = true;
     if (rc == PL_EUNSURE)
         fail(request, rc, pl_error_sentence(rc), pl_reason_text(why, rc));
@@ -223,6 +223,97 @@ static void answered(void *state, int rc, const struct pl_reason *why, struct pl
         request->done(request, &reply);
 }
 
+static void answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes lines)
+{
+    struct pl_origin_request *request = state;
+    struct pl_proxy_lines *own = request->thread->lines;
+    struct pl_origin_reply reply = rc == 0 ? read_reply(lines) : (struct pl_origin_reply){ 0 };
+
+    own->waiting--;
+    own->lanes[request->lane].request_count--;
+    own->waiting_bytes -= request->size_bytes;
+    if (request->in_order != NULL && --request->in_order->at_origin.count == 0)
+        own->lanes[request->lane].client_count--;
+    leave_if_cut_off(&own->lanes[request->lane], reply.rc);
+    deliver(request, rc, why, reply);
+}
+
+/* --- calls that may wait --- */
+
+static void private_lane_closed(struct pl_proxy_dialer *dialer)
+{
+    lane_closed(dialer);
+    free(pl_container_of(dialer, struct pl_private_lane, lane.dialer));
+}
+
+/* NULL: no memory. */
+static struct pl_private_lane *take_private_lane(struct pl_proxy_thread *thread)
+{
+    struct pl_private_lane *own = thread->lines->idle;
+
+    if (own != NULL) {
+        thread->lines->idle = own->next_idle;
+        thread->lines->idle_count--;
+        return own;
+    }
+    own = calloc(1, sizeof *own);
+    if (own == NULL || open_lane(thread, &own->lane, 0) != 0) {
+        free(own);
+        return NULL;
+    }
+    own->lane.dialer.closed = private_lane_closed;
+    return own;
+}
+
+/* After a failure the origin may still have the call, and only closing the connection ends that. */
+static void return_private_lane(struct pl_private_lane *own, int rc)
+{
+    struct pl_proxy_lines *lines = own->lane.thread->lines;
+
+    if (rc != 0 || own->lane.client == NULL || lines->idle_count == IDLE_LANES_MAX) {
+        close_lane(&own->lane);
+        return;
+    }
+    own->next_idle = lines->idle;
+    lines->idle = own;
+    lines->idle_count++;
+}
+
+static void answered_after_wait(void *state, int rc, const struct pl_reason *why, struct pl_bytes lines)
+{
+    struct pl_origin_request *request = state;
+    struct pl_origin_reply reply = rc == 0 ? read_reply(lines) : (struct pl_origin_reply){ 0 };
+
+    leave_if_cut_off(&request->private_lane->lane, reply.rc);
+    return_private_lane(request->private_lane, rc);
+    request->private_lane = NULL;
+    deliver(request, rc, why, reply);
+}
+
+static int send_privately(struct pl_origin_request *request, const struct pl_buf *line)
+{
+    struct pl_proxy_thread *thread = request->thread;
+    uint32_t timeout_ms = request->wait_ms + (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
+    int rc = thread->is_closing ? PL_ECLOSED : pl_buf_status(line);
+
+    if (rc != 0)
+        return rc;
+    request->private_lane = take_private_lane(thread);
+    if (request->private_lane == NULL)
+        return PL_ENOMEM;
+    rc = pl_line_client_send_as(request->private_lane->lane.client, pl_buf_view(line), PL_LINE_CLIENT_WRITE,
+                                timeout_ms, answered_after_wait, request);
+    if (rc != 0)
+        return_private_lane(request->private_lane, rc);
+    return rc;
+}
+
+void pl_proxy_lines_withdraw(struct pl_origin_request *request)
+{
+    if (request->private_lane != NULL)
+        close_lane(&request->private_lane->lane);
+}
+
 /* --- requests --- */
 
 static bool has_room(const struct pl_proxy_thread *thread)
@@ -233,7 +324,7 @@ static bool has_room(const struct pl_proxy_thread *thread)
            thread->lines->waiting_bytes < WAITING_BYTES_MAX / shares;
 }
 
-int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *line)
+static int send_in_lane(struct pl_origin_request *request, const struct pl_buf *line)
 {
     struct pl_proxy_thread *thread = request->thread;
     struct pl_connection *c = request->in_order;
@@ -268,8 +359,15 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
     return 0;
 }
 
+int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *line)
+{
+    return request->wait_ms > 0 ? send_privately(request, line) : send_in_lane(request, line);
+}
+
 void pl_proxy_lines_close(struct pl_proxy_thread *thread)
 {
+    while (thread->lines != NULL && thread->lines->idle != NULL)
+        close_lane(&take_private_lane(thread)->lane);
     for (uint32_t i = 0; thread->lines != NULL && i < thread->lines->lane_count; i++)
         close_lane(&thread->lines->lanes[i]);
 }

@@ -12,6 +12,8 @@
  * A write is never sent twice.
  *
  * A request with a leader takes a lane to that address, also with a tag, if one is there or can be spared.
+ *
+ * A call that may wait has a connection to itself, so that it delays nothing, and the origin notices when its client leaves.
  */
 
 /** A failure of the connection has the form of an ERR too. The views are good during the call. */
@@ -29,15 +31,20 @@ struct pl_origin_request {
     bool is_write;
     bool travels_with_writes; /* a read that is not repeated, since it could see its client's later writes */
     uint32_t leader;          /* see leaders.h */
+    uint32_t wait_ms;         /* see model/call_wait.h */
     void (*done)(struct pl_origin_request *request, const struct pl_origin_reply *reply);
 
     /* Private. */
     size_t size_bytes;
     uint32_t lane;
+    struct pl_private_lane *private_lane; /* while a call that may wait is under way */
 };
 
 /** `line` has no tag, and is copied. After 0, `done` is called exactly once, later. PL_EOVERLOAD, PL_ENOMEM, PL_ECLOSED. */
 int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *line);
+
+/** Give up a call that may wait. Its `done` is still called, later. */
+void pl_proxy_lines_withdraw(struct pl_origin_request *request);
 
 /** Empty memory in which to compose a line. Good until the next call. */
 struct pl_buf *pl_proxy_lines_scratch(struct pl_proxy_thread *thread);

@@ -199,11 +199,13 @@ bool pl_line_request_pass(struct pl_request *request)
                   .is_write = is_write(request),
                   .travels_with_writes = needs_lane(request) && request->op.name != PL_OP_GET,
                   .leader = pl_proxy_leader_of(thread_of(request), &request->op),
+                  .wait_ms = pl_call_wait_ms(&request->op),
                   .done = passed },
         .after_write = { .run = write_is_visible },
         .request = request,
     };
     request->op.reply = (struct pl_reply){ 0 };
+    request->op.origin = &passage->sent;
     pl_buf_clear(&request->reply); /* a batch may have written rows */
     rc = pl_proxy_lines_send(&passage->sent, pl_line_request_text(request));
     if (rc == 0 && verb_of(request) != PL_VERB_HELLO)
@@ -316,4 +318,9 @@ static bool run(struct pl_request *request)
     }
 }
 
-const struct pl_line_backend pl_proxy_line_backend = { .run = run };
+static void withdraw(struct pl_request *request)
+{
+    pl_proxy_lines_withdraw(request->op.origin);
+}
+
+const struct pl_line_backend pl_proxy_line_backend = { .run = run, .withdraw = withdraw };

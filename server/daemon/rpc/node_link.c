@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/rpc/node_link.h"
 
-#include "daemon/loop/loop.h"
+#include "daemon/loop/client.h"
 #include "daemon/rpc/port.h"
 #include "daemon/rpc/rpc_server.h"
 
@@ -170,16 +170,21 @@ static void dial(struct pl_node_link *link)
     }
 }
 
-static void ask_to_open(struct pl_node_link *link)
+static int write_open(struct pl_node_link *link, uint32_t number)
 {
     struct pl_rpc_open open = { .term = link->leader.term,
                                 .origin = link->port->node != 0 ? PL_RPC_NO_ORIGIN : link->loop->origin,
                                 .group = link->port->group };
     size_t begun = pl_frame_begin(&link->frames);
 
-    link->due_ms = now_ms(link) + OPEN_PAUSE_MS;
     pl_rpc_write_open(&link->frames, &open);
-    (void)pl_frame_finish(&link->frames, begun, PL_FRAME_OPEN, 0); /* it is asked again */
+    return pl_frame_finish(&link->frames, begun, PL_FRAME_OPEN, number);
+}
+
+static void ask_to_open(struct pl_node_link *link)
+{
+    link->due_ms = now_ms(link) + OPEN_PAUSE_MS;
+    (void)write_open(link, 0); /* it is asked again */
 }
 
 /* --- following the lead --- */
@@ -282,12 +287,29 @@ static int write_request(struct pl_node_link *link, const struct pl_forward *for
     return pl_frame_finish(&link->frames, begun, PL_FRAME_REQUEST, link->free_slot);
 }
 
+/* The frame for that is an OPEN with the request's number, which an older release takes for a probe. */
+static void withdraw_if_left(struct pl_node_link *link, uint32_t number)
+{
+    struct pl_forward *forward = link->slots[number - 1].forward;
+
+    if (forward != NULL && forward->may_wait && !forward->is_withdrawn &&
+        pl_container_of(forward->client, const struct pl_client, link)->has_left)
+        forward->is_withdrawn = write_open(link, number) == 0;
+}
+
+void pl_node_link_withdraw(struct pl_node_link *link)
+{
+    for (uint32_t number = 1; is_connected(link) && number <= link->slot_count; number++)
+        withdraw_if_left(link, number);
+}
+
 void pl_node_link_send(struct pl_node_link *link, struct pl_forward *forward)
 {
     static const struct pl_reason too_long = {
         "a request of more than 40 MiB cannot be forwarded: send it to the node that leads"
     };
     int rc = reserve_slot(link);
+    uint32_t number = link->free_slot;
 
     if (rc == 0)
         rc = write_request(link, forward);
@@ -297,6 +319,8 @@ void pl_node_link_send(struct pl_node_link *link, struct pl_forward *forward)
     }
     fill_slot(link, forward);
     pl_forward_sent(forward);
+    forward->is_withdrawn = false;
+    withdraw_if_left(link, number);
 }
 
 void pl_node_link_flush(struct pl_node_link *link)

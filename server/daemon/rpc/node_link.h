@@ -59,4 +59,7 @@ void pl_node_link_flush(struct pl_node_link *link);
 /** Open requests are lost. Its memory is given back when the state is PL_NODE_LINK_NONE again. */
 void pl_node_link_close(struct pl_node_link *link);
 
+/** Ask the leader to interrupt the waiting calls whose clients have left. They are answered as usual. */
+void pl_node_link_withdraw(struct pl_node_link *link);
+
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/rpc/retry_queue.h"
+#include "model/call_wait.h"
 
 const struct pl_reason pl_forward_overtaken = {
     "the leader changed, and this request was not done. It was not repeated, because a later write of this "
@@ -10,6 +11,8 @@ enum pl_forward_kind pl_forward_kind_of(const struct pl_operation *op)
 {
     if (pl_operation_kind(op->name) == PL_OPERATION_READ)
         return PL_FORWARD_READ;
+    if (pl_call_wait_ms(op) > 0)
+        return PL_FORWARD_WRITE; /* its sender repeats it, with the time that is left */
     return (op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL) && op->asked.token.data != NULL
                ? PL_FORWARD_IDEMPOTENT
                : PL_FORWARD_WRITE;

@@ -47,8 +47,11 @@ struct pl_forward {
     bool abandoned;               /* the same for a request without a client; it may be set at any time */
     bool is_eventual;             /* a read that any replica may answer */
     bool is_routed;               /* by scatter.h: its reply does not wait until this node has applied it */
-    bool raises_watermark;        /* its reply does so even if it has written nothing */
-    struct pl_buf *reply;         /* gets the reply's bytes, in place of what it held */
+    bool
+        may_wait; /* a call with WAIT that is alone in its queue. `client` is the link of a struct pl_client */
+    bool is_withdrawn;     /* the leader has been told that this client has left */
+    bool raises_watermark; /* its reply does so even if it has written nothing */
+    struct pl_buf *reply;  /* gets the reply's bytes, in place of what it held */
     /** 0: `reply` and `status` are the leader's. `why` may be NULL. The forward is the owner's again. */
     void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why);
 

@@ -160,9 +160,14 @@ static void enlist(struct pl_rpc_client *rpc_client, struct pl_retry_queue *queu
     rpc_client->queues_end = &queue->next;
 }
 
+static bool counts_as_away(const struct pl_forward *forward)
+{
+    return forward->is_routed || forward->may_wait;
+}
+
 void pl_rpc_client_take_back(struct pl_rpc_client *rpc_client, struct pl_forward *forward)
 {
-    if (!forward->is_routed)
+    if (!counts_as_away(forward))
         return;
     rpc_client->away--;
     enlist(rpc_client, forward->queue);
@@ -317,7 +322,7 @@ void pl_rpc_client_end_turn(struct pl_rpc_client *rpc_client)
     for (; queue != NULL; queue = next) {
         next = queue->next;
         send_queue(rpc_client, queue);
-        if (queue->first->is_routed && queue->first->state == PL_FORWARD_SENT)
+        if (counts_as_away(queue->first) && queue->first->state == PL_FORWARD_SENT)
             rpc_client->away++;
         else if (finish_queue(rpc_client, queue))
             enlist(rpc_client, queue);

@@ -3,6 +3,7 @@
 
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"
+#include "node/procedure/call.h"
 
 #include <stdlib.h>
 
@@ -24,6 +25,9 @@ struct pl_rpc_server {
     struct pl_buf frames;    /* of this turn */
     uint32_t in_flight;
     size_t in_flight_bytes;
+    uint32_t waiting_count; /* these two are part of the two above */
+    size_t waiting_bytes;
+    struct pl_list waiting; /* calls that are not withdrawn yet */
     struct pl_budget_share share;
     struct pl_rpc_session *sessions;
     uint32_t session_count;
@@ -67,6 +71,7 @@ void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_sock
     c->port = loop->meta;
     c->port->users++;
     c->node = node;
+    pl_list_init(&c->waiting);
     c->next = loop->rpc_servers;
     loop->rpc_servers = c;
     (void)pl_peer_link_adopt(&c->link, &options, socket);
@@ -267,6 +272,37 @@ static void look_at_sessions(struct pl_rpc_server *c, bool must_end)
     }
 }
 
+/* --- calls that wait --- */
+
+void pl_rpc_server_add_waiting(struct pl_rpc_server *c, struct pl_rpc_waiting_call *waiting)
+{
+    pl_list_append(&c->waiting, &waiting->link);
+    c->waiting_count++;
+    c->waiting_bytes += waiting->held_bytes;
+}
+
+void pl_rpc_server_remove_waiting(struct pl_rpc_server *c, struct pl_rpc_waiting_call *waiting)
+{
+    pl_list_remove(&waiting->link);
+    c->waiting_count--;
+    c->waiting_bytes -= waiting->held_bytes;
+}
+
+/* The number 0 means all. */
+static void withdraw(struct pl_rpc_server *c, uint32_t number)
+{
+    PL_LIST_EACH (at, &c->waiting) {
+        struct pl_rpc_waiting_call *waiting = pl_container_of(at, struct pl_rpc_waiting_call, link);
+
+        if (number != 0 && number != waiting->number)
+            continue;
+        pl_procedure_withdraw(waiting->call);
+        pl_list_remove(at);
+        if (number != 0)
+            return;
+    }
+}
+
 /* --- reading --- */
 
 /* What still lies in the link that this one replaces was given up there. It must not run after what comes now. */
@@ -313,7 +349,8 @@ bool pl_rpc_server_has_room(const struct pl_rpc_server *c)
 {
     size_t bytes_max = pl_budget_is_tight(&c->loop->budget) ? TIGHT_IN_FLIGHT_BYTES_MAX : IN_FLIGHT_BYTES_MAX;
 
-    return c->in_flight < IN_FLIGHT_MAX && c->in_flight_bytes < bytes_max &&
+    return c->in_flight - c->waiting_count < IN_FLIGHT_MAX &&
+           c->in_flight_bytes - c->waiting_bytes < bytes_max &&
            c->frames.len + pl_peer_link_unsent(&c->link) < c->loop->options.unsent_bytes_max;
 }
 
@@ -324,6 +361,10 @@ static void received(struct pl_peer_link *link, const struct pl_frame *frame)
     int rc;
 
     c->loop->touched = true;
+    if (frame->kind == PL_FRAME_OPEN && frame->request != 0 && c->open.term != 0) {
+        withdraw(c, frame->request);
+        return;
+    }
     /* The other node asks whether its requests are worth waiting for. */
     if (frame->kind == PL_FRAME_OPEN && c->open.term != 0)
         say(c, PL_FRAME_ALIVE, pl_str(pl_role_is_following(c->port->role) ? "wait" : ""));
@@ -384,6 +425,8 @@ bool pl_rpc_servers_flush(struct pl_loop *loop)
             (c->link.link.closing || c->loop->stopping ||
              (c->open.term != PL_RPC_ANY_TERM && c->open.term != pl_role_lead_term(c->port->role))))
             look_at_sessions(c, true);
+        if (c->link.link.closing || is_stopping(c))
+            withdraw(c, 0);
         if (c->gone && c->in_flight == 0 && c->sessions == NULL) {
             *at = c->next;
             free_connection(c);

@@ -2,6 +2,7 @@
 #ifndef PL_DAEMON_RPC_RPC_SERVER_H
 #define PL_DAEMON_RPC_RPC_SERVER_H
 
+#include "base/list.h"
 #include "protocol/peer/peer_link.h"
 #include "protocol/peer/rpc_frames.h"
 
@@ -77,6 +78,17 @@ bool pl_rpc_server_has_room(const struct pl_rpc_server *server);
 /** Count a request that is answered later. It keeps the server from being freed. */
 void pl_rpc_server_hold(struct pl_rpc_server *server, size_t bytes);
 void pl_rpc_server_release(struct pl_rpc_server *server, size_t bytes);
+
+/** A held request that may wait for long (model/call_wait.h). It does not keep the link from reading others. */
+struct pl_rpc_waiting_call {
+    struct pl_operation *call; /* NULL: it was not added */
+    uint32_t number, held_bytes;
+    struct pl_list link;
+};
+
+/** Until it is removed, the call is withdrawn if its sender asks for that, the link ends, or the loop stops. */
+void pl_rpc_server_add_waiting(struct pl_rpc_server *server, struct pl_rpc_waiting_call *waiting);
+void pl_rpc_server_remove_waiting(struct pl_rpc_server *server, struct pl_rpc_waiting_call *waiting);
 
 /** What an RPC leaves at the server for long: a poll that waits, or an open backup. It keeps the server from being freed too. */
 struct pl_rpc_session {

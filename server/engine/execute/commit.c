@@ -22,6 +22,7 @@ void pl_commit_discard(struct pl_operation *call)
                                   .failure = PL_ECONFLICT,
                                   .message = "",
                                   .direct = commit->direct,
+                                  .wait = commit->wait,
                                   .is_discarded = true,
                                   .history = commit->history };
 }

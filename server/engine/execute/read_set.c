@@ -273,6 +273,37 @@ static int digest_range(struct entry entry, uint64_t seed, const struct pl_write
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+/* `out` gets the bytes that an entry has after its kind. */
+static int digest_read(const struct pl_read *read, uint64_t seed, const struct pl_write_view *view,
+                       uint8_t out[16])
+{
+    struct entry entry = { .first = read->place.key, .second = read->place.full };
+    struct pl_digest now = { 0 };
+    int rc = read->is_range ? digest_range(entry, seed, view, &now) : digest_item(entry, seed, view, &now);
+
+    pl_put_le64(out, now.high);
+    pl_put_le64(out + 8, now.low);
+    return rc;
+}
+
+int pl_read_check(const struct pl_read *read, uint64_t seed, const struct pl_write_view *view)
+{
+    uint8_t digest[16];
+    int rc = digest_read(read, seed, view, digest);
+
+    return rc == 0 && memcmp(digest, read->whole.data + 1, sizeof digest) != 0 ? PL_ECONFLICT : rc;
+}
+
+int pl_read_renew(const struct pl_read *read, uint64_t seed, const struct pl_write_view *view,
+                  struct pl_buf *out)
+{
+    size_t offset = out->len;
+
+    pl_buf_append_bytes(out, read->whole);
+    return pl_buf_status(out) != 0 ? PL_ENOMEM
+                                   : digest_read(read, seed, view, (uint8_t *)out->data + offset + 1);
+}
+
 /* Sorted, and without overlaps. */
 struct ranges {
     struct entry *all;

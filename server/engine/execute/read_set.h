@@ -75,4 +75,11 @@ bool pl_read_set_merge(struct pl_read_set *set, const struct pl_reply_reads *rea
 /** Compare a set's entries with the shard's own view. PL_ECONFLICT if they differ, PL_ENOMEM, or an error of the store. */
 int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl_write_view *view);
 
+/** The same for one entry, except that a range ignores the writes in flight. */
+int pl_read_check(const struct pl_read *read, uint64_t seed, const struct pl_write_view *view);
+
+/** Append the entry to `out`, with the digest for which pl_read_check() now succeeds. PL_ENOMEM, or an error of the store. */
+int pl_read_renew(const struct pl_read *read, uint64_t seed, const struct pl_write_view *view,
+                  struct pl_buf *out);
+
 #endif

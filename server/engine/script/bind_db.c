@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/bind_db.h"
 
+#include "engine/script/bind_number.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/sandbox.h"
+#include "model/call_wait.h"
 
 #include <lauxlib.h>
+#include <math.h>
 #include <stddef.h>
 #include <stdlib.h>
 
@@ -103,6 +106,12 @@ static int keep_row(struct pl_operation *op, struct pl_item item)
     return pl_buf_status(&request->rows);
 }
 
+int pl_db_refuse_waiting_call(struct pl_operation *call)
+{
+    return pl_operation_refuse(call, PL_EINVALID,
+                               "wait_ms is only for clients: a module's function cannot wait for a call");
+}
+
 static int run(lua_State *L, struct pl_call *call)
 {
     struct pl_db_request *request = call->owner;
@@ -111,6 +120,8 @@ static int run(lua_State *L, struct pl_call *call)
 
     if (callbacks == NULL)
         return pl_operation_refuse(&request->op, PL_ECLOSED, "db used after its function returned");
+    if (pl_call_wait_ms(&request->op) > 0)
+        return pl_db_refuse_waiting_call(&request->op);
     request->op.row = keep_row;
     rc = callbacks->run(callbacks->state, &request->op, pl_call_site_of(L));
     if (callbacks->aborted != NULL && *callbacks->aborted)
@@ -185,6 +196,40 @@ void pl_db_guard_methods(lua_State *L)
     lua_setmetatable(L, -2);
 }
 
+/* Rounded up, so that perilune.now() has reached the time when the procedure runs again. */
+static int64_t check_time_ms(lua_State *L, int arg)
+{
+    static const lua_Number latest_ms = 1e15;
+    lua_Number ms;
+
+    luaL_argexpected(L, lua_type(L, arg) == LUA_TNUMBER || pl_number_is(L, arg), arg,
+                     "a time in seconds since 1970");
+    if (lua_type(L, arg) != LUA_TNUMBER) {
+        luaL_tolstring(L, arg, NULL);
+        lua_replace(L, arg);
+    }
+    ms = lua_tonumber(L, arg) * 1000;
+    luaL_argcheck(L, !isnan(ms), arg, "the time is not a number");
+    return ms < 1 ? 1 : (int64_t)ceil(ms < latest_ms ? ms : latest_ms);
+}
+
+bool pl_db_wait(lua_State *L, const struct pl_db_callbacks *callbacks)
+{
+    pl_diagnostics_take_arguments(L, 2);
+    if (callbacks == NULL || callbacks->wait == NULL)
+        return luaL_error(L, "db:wait is only allowed in a procedure");
+    return callbacks->wait(callbacks->state, lua_toboolean(L, 2) ? check_time_ms(L, 2) : 0);
+}
+
+static int wait_for_change(lua_State *L)
+{
+    if (pl_db_wait(L, check_db(L, 1)->callbacks)) {
+        pl_sandbox_abort(L);
+        pl_sandbox_check(L);
+    }
+    return 0;
+}
+
 void pl_bind_db_open(lua_State *L)
 {
     pl_call_engine_set(L, &engine);
@@ -194,6 +239,8 @@ void pl_bind_db_open(lua_State *L)
     luaL_setfuncs(L, pl_page_methods, 0);
     luaL_setfuncs(L, pl_batch_methods, 0);
     luaL_setfuncs(L, pl_transaction_methods, 0);
+    lua_pushcfunction(L, wait_for_change);
+    lua_setfield(L, -2, "wait");
     pl_db_guard_methods(L);
     lua_setfield(L, -2, "__index");
     lua_pushboolean(L, 0);

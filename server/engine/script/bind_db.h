@@ -25,6 +25,8 @@ struct pl_db_callbacks {
     void (*refused)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
     /** Any request has failed, perhaps before `run`. May be NULL. */
     void (*failed)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
+    /** db:wait(), with its time or 0. True: the function must end. NULL unless it is a procedure. */
+    bool (*wait)(void *state, int64_t until_ms);
     void *state;
     const bool *aborted; /* may be NULL. If true after `run`, the function ends, whatever pcall does */
     const uint32_t
@@ -48,6 +50,12 @@ void pl_bind_db_open(lua_State *L);
 
 /** Let the table of `db`'s methods, on top of the stack, notice a function that takes `db` for another argument. May raise. */
 void pl_db_guard_methods(lua_State *L);
+
+/** The method db:wait([time]). True: the caller must end the function. `callbacks` may be NULL. Raises outside a procedure. */
+bool pl_db_wait(lua_State *L, const struct pl_db_callbacks *callbacks);
+
+/** Refuse a call with `wait_ms` that a function makes, because it would hold that function's thread. */
+int pl_db_refuse_waiting_call(struct pl_operation *call);
 
 /** Push a `db`, good until `loan->call` changes. */
 void pl_db_push(lua_State *L, struct pl_loan *loan, struct pl_db *db);

@@ -4,6 +4,7 @@
 #include "engine/script/bind_item.h"
 #include "engine/script/call.h"
 #include "engine/script/diagnostics.h"
+#include "model/call_wait.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -376,6 +377,9 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         if (!lua_istable(L, -1))
             luaL_error(L, "capacity: expected a table to add to, got a %s", luaL_typename(L, -1));
         op->asked.report = PL_CAPACITY_INDEXES;
+        break;
+    case PL_LUA_WAIT_MS:
+        pl_call_set_wait_ms(op, take_count(L, "wait_ms", 0, PL_WAIT_MS_MAX));
         break;
     case PL_LUA_TOKEN:
         return take_expression(L, "token", call, &op->asked.token);

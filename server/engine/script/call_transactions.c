@@ -291,7 +291,7 @@ static int call_or_eval(lua_State *L, bool is_eval)
     rc = is_eval ? pl_call_text(L, 2, call, "source", &call->op->asked.lua_source)
                  : pl_call_text(L, 2, call, "procedure's name", &call->op->asked.procedure);
     if (rc == 0)
-        rc = pl_options_read(L, 4, PL_LUA_BIT(TOKEN), call);
+        rc = pl_options_read(L, 4, PL_LUA_BIT(TOKEN) | (is_eval ? 0 : PL_LUA_BIT(WAIT_MS)), call);
     if (rc == 0 && !lua_isnil(L, 3))
         rc = pl_call_item(L, 3, call, call->op, &call->op->asked.item);
     if (rc == 0)

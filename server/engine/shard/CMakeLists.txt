@@ -29,6 +29,7 @@ add_library(pl_engine_shard STATIC
   meter.c
   migrations.c
   modules.c
+  parked_calls.c
   pipeline.c
   progress.c
   rebalance.c
@@ -42,6 +43,7 @@ add_library(pl_engine_shard STATIC
   state_receiver.c
   state_source.c
   transaction.c
-  turn.c)
+  turn.c
+  watches.c)
 target_link_libraries(pl_engine_shard PUBLIC pl_engine_verify pl_engine_maintenance pl_engine_move
   pl_engine_two_phase pl_engine_archive pl_engine_vector)

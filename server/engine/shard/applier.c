@@ -10,6 +10,7 @@
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
+#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/state_receiver.h"
 #include "engine/shard/turn.h"
@@ -172,6 +173,8 @@ static int apply_changes(struct pl_shard *shard, const struct pl_batch *batch)
         shard->applier->applied.changes += batch->change_count;
     if (rc == 0)
         report_to_caches(shard, batch);
+    if (rc == 0 && shard->parked != NULL)
+        pl_shard_notify_parked(shard, batch);
     return rc;
 }
 

@@ -84,6 +84,8 @@ struct pl_shard {
     struct pl_catalog_sync *catalog_sync;   /* catalog_sync.h */
     struct pl_cross_group *cross_group;     /* cross_group.h; NULL on a single server */
     struct pl_rpc_queue rpcs;               /* for other groups */
+    struct pl_parked_calls *parked;         /* parked_calls.h */
+    bool has_stopped_parking;
 };
 
 uint64_t pl_shard_now_ns(const struct pl_shard *shard);

@@ -12,6 +12,7 @@
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/modules.h"
+#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 #include "engine/shard/run_gate.h"
@@ -158,5 +159,6 @@ void pl_shard_stop_background_work(struct pl_shard *shard)
     pl_shard_stop_compaction(shard);
     pl_shard_end_schema_waits(shard, true);
     pl_shard_stop_cross_group(shard);
+    pl_shard_stop_parking(shard);
     pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */
 }

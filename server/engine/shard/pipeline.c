@@ -12,6 +12,7 @@
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
+#include "engine/shard/parked_calls.h"
 #include "storage/disk/disk_memory.h"
 
 #include <stdlib.h>
@@ -121,7 +122,8 @@ void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op)
         op->holds--;
         return;
     }
-    pl_operation_queue_push(&pipeline->finished, op);
+    if (op->name != PL_OP_CALL || !pl_shard_keep_call(shard, op))
+        pl_operation_queue_push(&pipeline->finished, op);
 }
 
 /* Is there anything that a write just evaluated may have read, and that is not yet applied? */

@@ -12,6 +12,7 @@
 #include "engine/shard/health.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/modules.h"
+#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 #include "engine/shard/replay.h"
@@ -382,6 +383,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     free_parts(shard);
     pl_counters_free(shard->counters);
     pl_left_out_free(shard->left_out);
+    pl_parked_calls_free(shard->parked);
     pl_invalidations_free(shard->invalidations);
     pl_vector_blocks_free(shard->vector_blocks);
     pl_sequences_deinit(&shard->sequences);

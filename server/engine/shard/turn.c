@@ -15,6 +15,7 @@
 #include "engine/shard/maintain.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
+#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 
@@ -170,6 +171,8 @@ bool pl_shard_turn(struct pl_shard *shard)
         if (shard->gap_watch.questions != NULL)
             pl_shard_step_gap_questions(shard);
     }
+    if (shard->parked != NULL)
+        pl_shard_step_parked(shard);
     release_direct_calls(shard);
     queue->looked_ahead = 0;
     while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
@@ -182,7 +185,8 @@ bool pl_shard_turn(struct pl_shard *shard)
     pl_shard_seal(shard);
     if (pl_shard_is_idle(shard))
         pl_shard_drop_view(shard);
-    return more || takes_up(shard) || pl_direct_queue_is_ready(&shard->direct);
+    return more || takes_up(shard) || pl_direct_queue_is_ready(&shard->direct) ||
+           (shard->parked != NULL && pl_shard_parked_due_in_ms(shard) == 0);
 }
 
 void pl_shard_tick(struct pl_shard *shard)

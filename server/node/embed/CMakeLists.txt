@@ -1,4 +1,5 @@
 add_library(pl_node_embed STATIC
+  blocking_call.c
   given_clock.c
   perilune.c)
 target_link_libraries(pl_node_embed PUBLIC pl_node_backup)

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "base/trusted_clock.h"
 #include "engine/script/program.h"
+#include "node/embed/blocking_call.h"
 #include "node/embed/given_clock.h"
 #include "node/embedded.h"
 #include "node/scripts.h"
@@ -213,6 +214,7 @@ void pl_perilune_set_time(struct pl_perilune *db, int64_t wall_ms)
 static void free_call(struct pl_perilune_call *call)
 {
     pl_operation_deinit(&call->op);
+    pl_arena_deinit(&call->request_arena);
     pl_buf_deinit(&call->rows);
     free(call);
 }
@@ -417,7 +419,7 @@ static int forget_definition(struct pl_perilune *db, struct pl_operation *drop)
     return change_program(db, NULL, drop->asked.table_name, pl_operation_why(drop));
 }
 
-int pl_perilune_run(struct pl_perilune_call *call)
+static int run_once(struct pl_perilune_call *call)
 {
     struct pl_operation *op = &call->op;
     struct pl_perilune *db = call->db;
@@ -451,6 +453,25 @@ int pl_perilune_run(struct pl_perilune_call *call)
     if (writes)
         pl_perilune_run_triggers(db);
     return rc;
+}
+
+static void do_timed_work(struct pl_perilune *db)
+{
+    keep_sync_interval(db);
+    delete_expired(db);
+    pl_perilune_run_triggers(db);
+}
+
+int pl_perilune_run(struct pl_perilune_call *call)
+{
+    struct pl_perilune *db = call->db;
+
+    if (pl_call_wait_ms(&call->op) == 0 || db == NULL)
+        return run_once(call);
+    if (pl_perilune_transaction(db) != NULL)
+        return pl_db_refuse_waiting_call(&call->op);
+    return pl_blocking_call_run(&(struct pl_blocking_call){ call, db->attachment, db->clock,
+                                                            db->has_given_clock, run_once, do_timed_work });
 }
 
 static void child_finished(struct pl_operation *child)

@@ -56,6 +56,7 @@ struct pl_perilune_call {
     struct pl_operation op;
     struct pl_buf rows;            /* what QUERY, SCAN and BATCH_GET found: see model/rows.h */
     struct pl_perilune *db;        /* NULL: closed */
+    struct pl_arena request_arena; /* of a CALL that waits */
     struct pl_perilune_call *next; /* of the database's list */
     struct pl_call_site site;      /* in a function transaction: set it before the call is run */
     bool running;                  /* the shard has it and has not given it back */

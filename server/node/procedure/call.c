@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/call.h"
 
+#include "base/deadline.h"
 #include "base/feature.h"
 
 #include <xxhash.h>
@@ -33,6 +34,28 @@ int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count)
     if (op->asked.lua_source.len > PL_EVAL_SOURCE_BYTES_MAX)
         return pl_operation_refuse(op, PL_EINVALID, "the source of an EVAL cannot exceed 1 MB");
     return op->asked.token.data != NULL ? prepare_token(op, partition_count) : 0;
+}
+
+int pl_procedure_allow_wait(struct pl_operation *op, struct pl_clock clock, struct pl_wait_counts *counts)
+{
+    struct pl_wait *wait = pl_arena_alloc(&op->arena, sizeof *wait);
+
+    if (wait == NULL)
+        return PL_ENOMEM;
+    *wait = (struct pl_wait){ .call = op,
+                              .counts = counts,
+                              .clock = clock,
+                              .deadline_ns =
+                                  pl_clock_monotonic_ns(&clock) + (uint64_t)pl_call_wait_ms(op) * PL_MS_NS,
+                              .reloads = atomic_load(&counts->reloads) };
+    pl_procedure_call_of(op)->wait = op->plan.commit->wait = wait;
+    return 0;
+}
+
+static void begin_run(struct pl_wait *wait)
+{
+    wait->is_wanted = wait->is_woken = wait->must_poll = false;
+    wait->began_ms = pl_clock_wall_ms(&wait->clock);
 }
 
 static int call_named(const struct pl_operation *op, struct pl_script *script,
@@ -80,6 +103,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .cascade_depth = op->asked.cascade_depth,
                                          .conflicts = pl_procedure_call_of(op)->conflicts,
                                          .history = &op->plan.commit->history,
+                                         .wait = op->plan.commit->wait,
                                          .strict = true,
                                          .fails_on_error = true };
     struct pl_routine_call arguments = {
@@ -90,9 +114,12 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     int rc;
 
     why.text[0] = '\0';
+    db.wait = pl_runner_wait;
+    if (options.wait != NULL)
+        begin_run(options.wait);
     rc = pl_runner_outcome(runner, call_function(op, script, eval, &db, arguments, &why), &why);
     /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
-    if (runner->failure != 0 && rc != PL_EREJECTED && !pl_operation_is_eval(op))
+    if (runner->failure != 0 && rc != PL_EREJECTED && rc != PL_EINPROGRESS && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);
     if (rc == 0 && op->asked.token.data != NULL)
         op->features |= PL_FEATURE_PROCEDURES;
@@ -107,6 +134,11 @@ bool pl_procedure_retry(struct pl_operation *op)
     bool is_restart = call->commit.is_discarded;
 
     pl_commit_discard(op);
+    if (call->wait != NULL && call->wait->is_woken) {
+        call->conflicts = call->restarts = 0;
+        call->wait->is_woken = false;
+        return true;
+    }
     if (call->needs_worker || (is_restart && call->restarts++ < PL_PROCEDURE_RESTARTS_MAX) ||
         ++call->conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;

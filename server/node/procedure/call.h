@@ -2,6 +2,7 @@
 #ifndef PL_NODE_PROCEDURE_CALL_H
 #define PL_NODE_PROCEDURE_CALL_H
 
+#include "engine/execute/wait.h"
 #include "engine/script/eval.h"
 #include "engine/script/script.h"
 #include "node/procedure/runner.h"
@@ -19,6 +20,7 @@
 struct pl_procedure_call {
     struct pl_commit commit;
     struct pl_value result;
+    struct pl_wait *wait; /* as in `commit`, which other threads rewrite */
     uint32_t conflicts;
     uint32_t abandoned_runs;
     uint32_t restarts;    /* see pl_procedure_retry() */
@@ -33,6 +35,16 @@ int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count);
 static inline struct pl_procedure_call *pl_procedure_call_of(const struct pl_operation *op)
 {
     return pl_container_of(op->plan.commit, struct pl_procedure_call, commit);
+}
+
+/** Let a prepared call wait for as long as it asks. PL_ENOMEM. */
+int pl_procedure_allow_wait(struct pl_operation *op, struct pl_clock clock, struct pl_wait_counts *counts);
+
+/** Have a call interrupted soon if it waits, or once it does. Only the thread that has given it to a router may call this. */
+static inline void pl_procedure_withdraw(struct pl_operation *op)
+{
+    if (op->plan.commit != NULL && pl_procedure_call_of(op)->wait != NULL)
+        atomic_store(&pl_procedure_call_of(op)->wait->is_withdrawn, true);
 }
 
 /**

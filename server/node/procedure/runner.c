@@ -3,6 +3,7 @@
 
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
+#include "engine/execute/wait.h"
 #include "engine/records/place.h"
 #include "model/expr/sum.h"
 #include "model/vector/hits.h"
@@ -453,6 +454,8 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
 
     if (rc != 0)
         return rc;
+    if (runner->options.wait != NULL && (walk->asked.unvalidated || !can_be_validated(runner, walk)))
+        runner->options.wait->must_poll = true;
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
     if (write_count > 0 && runner->options.scans_own_writes) {
@@ -591,6 +594,21 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     return pl_operation_fail(request, runner->failure, &runner->why);
 }
 
+bool pl_runner_wait(void *state, int64_t until_ms)
+{
+    struct pl_runner *runner = state;
+    struct pl_wait *wait = runner->options.wait;
+
+    if (wait == NULL || runner->failure != 0 || (until_ms != 0 && until_ms <= wait->began_ms) ||
+        pl_clock_monotonic_ns(&wait->clock) >= wait->deadline_ns)
+        return false;
+    wait->is_wanted = runner->aborted = true;
+    wait->until_ms = until_ms;
+    wait->used_bytes += sizeof runner->why + runner->reads.entries.len + runner->buffer.size_bytes;
+    runner->failure = pl_reason_set(&runner->why, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
+    return true;
+}
+
 /* ---- the beginning and the end ---------------------------------------------------------------------- */
 
 struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options)
@@ -716,6 +734,7 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
                             .seed = runner->reads.seed,
                             .claim = end_claim(runner),
                             .direct = commit->direct,
+                            .wait = commit->wait,
                             .history = history_of(runner),
                             .failure = rc,
                             .message =

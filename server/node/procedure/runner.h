@@ -34,6 +34,7 @@ struct pl_runner_options {
     uint8_t cascade_depth;
     uint32_t conflicts;                /* of the runs before this one */
     struct pl_commit_history *history; /* which the caller keeps from one run to the next. May be NULL */
+    struct pl_wait *wait;              /* of a call that may wait (engine/execute/wait.h). Otherwise NULL */
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
     bool fails_on_error;    /* the function may handle only a failed condition or a refusal by before_write */
     bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
@@ -79,6 +80,9 @@ void pl_runner_deinit(struct pl_runner *runner);
 
 /** Begin a run, and return the callbacks for the function's `db`. May wait for the run lock. */
 struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options);
+
+/** The callback for db:wait(), which only a procedure gets. `state` is the runner. */
+bool pl_runner_wait(void *state, int64_t until_ms);
 
 /** The result of the run, given the function's own result in `rc` and `why`. */
 int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why);

@@ -5,6 +5,7 @@
 #include "base/sleeper.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/leadership.h"
+#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "node/replica/lag.h"
 #include "node/replica/utilization.h"
@@ -395,7 +396,9 @@ struct inbox {
 static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
 {
     bool is_paced = pl_shard_is_paced(driver->shard);
-    struct timespec until = pl_deadline_in((is_paced ? PACED_TICK_MS : sleep_ms(driver)) * PL_MS_NS);
+    uint64_t own_ms = is_paced ? PACED_TICK_MS : sleep_ms(driver);
+    uint64_t parked_ms = pl_shard_parked_due_in_ms(driver->shard);
+    struct timespec until = pl_deadline_in((parked_ms < own_ms ? parked_ms : own_ms) * PL_MS_NS);
     bool timed_out = false;
 
     pthread_mutex_lock(&driver->lock);

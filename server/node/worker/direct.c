@@ -77,7 +77,7 @@ static bool wants_shard(struct pl_direct *direct, const struct pl_operation *op)
     if (call->needs_worker || pl_operation_is_eval(op))
         return false;
     if (call->conflicts == 0)
-        return prefers_shard(direct, op);
+        return prefers_shard(direct, op) || call->wait != NULL; /* the shard can then wake it by itself */
     pl_profile_note(profile_of(direct, op), PL_RUN_GAINS);
     return call->abandoned_runs < ABANDONED_RUNS_MAX;
 }

@@ -90,6 +90,7 @@ int pl_procedures_load(struct pl_procedures *procedures, const struct pl_script 
 void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scripts *scripts)
 {
     pl_workers_switch(&procedures->pool, scripts);
+    atomic_fetch_add(&procedures->counts->waits.reloads, 1);
     if (procedures->direct != NULL)
         pl_direct_forget(procedures->direct);
 }
@@ -265,6 +266,16 @@ static bool runs_directly(struct pl_procedures *procedures, struct pl_operation 
            pl_direct_choose(procedures->direct, op);
 }
 
+/* Without threads nothing could wake a parked call, so the embedding program waits by itself. */
+static int allow_wait(struct pl_procedures *procedures, struct pl_operation *op)
+{
+    int rc = pl_procedure_allow_wait(op, procedures->pool.options.clock, &procedures->counts->waits);
+
+    if (!procedures->pool.options.threads)
+        pl_procedure_withdraw(op);
+    return rc;
+}
+
 /* The caller submits new calls together with its other writes. It may not do so again soon after a reply. */
 bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *op)
 {
@@ -274,11 +285,13 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
     if (is_new) {
         atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
+        if (rc == 0 && pl_call_wait_ms(op) > 0)
+            rc = allow_wait(procedures, op);
     } else if (rc == PL_ECONFLICT) {
         uint32_t before = pl_procedure_call_of(op)->conflicts;
 
         rc = pl_procedure_retry(op) ? 0 : PL_ECONFLICT;
-        atomic_fetch_add(&procedures->counts->conflicts, pl_procedure_call_of(op)->conflicts - before);
+        atomic_fetch_add(&procedures->counts->conflicts, pl_procedure_call_of(op)->conflicts > before);
     } else {
         log_failure(procedures, op);
     }
@@ -308,5 +321,7 @@ int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
     pl_json_add_number(at, "failures", atomic_load(&counts->failures));
     pl_json_add_number(at, "direct_runs", atomic_load(&counts->direct_runs));
     pl_json_add_number(at, "abandoned_runs", atomic_load(&counts->abandoned_runs));
+    pl_json_add_number(at, "waiting", atomic_load(&counts->waits.parked));
+    pl_json_add_number(at, "wakeups", atomic_load(&counts->waits.wakeups));
     return pl_json_status(at);
 }

@@ -2,6 +2,7 @@
 #ifndef PL_NODE_WORKER_PROCEDURES_H
 #define PL_NODE_WORKER_PROCEDURES_H
 
+#include "engine/execute/wait.h"
 #include "node/worker/worker.h"
 
 /**
@@ -15,6 +16,7 @@ struct cJSON;
 /** Since the start. All hosts of a node share them. */
 struct pl_procedure_counts {
     atomic_uint_fast64_t calls, conflicts, failures, direct_runs, abandoned_runs;
+    struct pl_wait_counts waits;
 };
 
 int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/line/line_parser.h"
 
+#include "model/call_wait.h"
 #include "model/transaction.h"
 
 #include <stdio.h>
@@ -357,14 +358,45 @@ int pl_line_take_transaction(struct pl_line_parser *p)
     return rc != 0 ? rc : choose_name(p);
 }
 
+static bool is_at_wait(const struct pl_line_parser *p)
+{
+    return !pl_operation_is_eval(p->op) && pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("WAIT"));
+}
+
+/* The line's `word` gets the digits, which a node replaces by the time that is left. */
+static int take_wait(struct pl_line_parser *p)
+{
+    struct pl_bytes digits;
+    uint32_t wait_ms = 0;
+    int rc;
+
+    p->at = pl_line_skip_space(p->at, p->end);
+    if (!is_at_wait(p) || p->line->word.len > 0)
+        return 0;
+    p->at = pl_line_skip_space(p->at + strlen("WAIT"), p->end);
+    digits = pl_line_word_at(p->at, p->end);
+    rc = pl_call_wait_parse(digits, 1, &wait_ms);
+    if (rc == PL_ESYNTAX)
+        return pl_line_expected(p, "a number of milliseconds after WAIT");
+    if (rc != 0)
+        return pl_reason_set(p->why, PL_EINVALID, "a call can wait for at most %d ms", PL_WAIT_MS_MAX);
+    pl_call_set_wait_ms(p->op, wait_ms);
+    p->line->word = digits;
+    p->at = pl_line_skip_space(p->at + digits.len, p->end);
+    return 0;
+}
+
 static int take_arguments(struct pl_line_parser *p)
 {
     int rc = 0;
 
-    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")))
+    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) && !is_at_wait(p))
         rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
-    p->at = pl_line_skip_space(p->at, p->end);
-    return rc != 0 ? rc : take_token(p);
+    if (rc == 0)
+        rc = take_wait(p);
+    if (rc == 0)
+        rc = take_token(p);
+    return rc != 0 ? rc : take_wait(p);
 }
 
 int pl_line_take_eval(struct pl_line_parser *p)

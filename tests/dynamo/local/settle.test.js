@@ -29,6 +29,7 @@ const scripts = folderWith({
   "plain.lua": plain(""),
   "items.lua": `return { procedures = {
     put = function(db, args) for i = args.from or 1, args.to or 1 do db:put(args.table, { p = "k" .. i, n = 0, g = "x" }) end end,
+    arrival = function(db) return db:get("Paused", { p = "k1" }) or db:wait() end,
     chat = function() for i = 1, 90 do print("line " .. i) end end,
     get = function(db, args) return db:get(args.table, { p = "k1" }) end } }`,
 });
@@ -110,6 +111,13 @@ describe("settle()", () => {
   it("passes on the token of call()", async () => {
     await call("put", { table: "Paused" }, { token: "once" });
     await assert.rejects(call("put", { table: "Ping" }, { token: "once" }), { code: "IdempotentParameterMismatchException" });
+  });
+
+  it("lets call() wait, and settles meanwhile", async () => {
+    const arrival = call("arrival", {}, { waitMs: 600_000 });
+    await settle();
+    await call("put", { table: "Paused" });
+    assert.equal((await arrival).p, "k1");
   });
 
   it("names what is unfinished at its deadline", async () => {

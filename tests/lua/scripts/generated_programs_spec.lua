@@ -7,9 +7,9 @@ local SEED = tonumber(os.getenv "PL_SEED") or os.time()
 local COUNT = tonumber(os.getenv "PL_ROUNDS") or os.getenv "PL_QUICK" and 12 or 30
 
 local WAYS = {
-  { name = "embedded", kind = "embedded", interruptions = { "failure" } },
-  { name = "on a worker", kind = "server", interruptions = { "failure" }, on_worker = true },
-  { name = "directly", kind = "server", interruptions = { "scan", "failure", "work" }, is_direct = true },
+  { name = "embedded", kind = "embedded", interruptions = { "failure", "wait" } },
+  { name = "on a worker", kind = "server", interruptions = { "failure", "wait" }, on_worker = true },
+  { name = "directly", kind = "server", interruptions = { "scan", "failure", "wait", "work" }, is_direct = true },
   { name = "on several groups #long", kind = "ring", interruptions = { "scan", "failure" } },
 }
 
@@ -31,7 +31,8 @@ local function check_program(db, way, id, interruptions)
   for row in db:query("Out", { P = id }, { consistent = true }) do model:put("Out", row) end
   local function call(how, at)
     if way.is_direct then assert(db:call(name, { warm = true })) end
-    local result, why, code = db:call(name, { epoch = epoch, how = how, at = at, on_worker = way.on_worker })
+    local result, why, code = db:call(name, { epoch = epoch, how = how, at = at, on_worker = way.on_worker },
+      { wait_ms = how == "wait" and 3 or nil })
     local expected = how == "failure" and "ResourceNotFoundException" or programs.run(files, id, model)
     assert.are.equal(expected, result or code, ("in epoch %d: %s\n%s"):format(epoch, why or "", files[name .. ".lua"]))
   end
@@ -39,7 +40,8 @@ local function check_program(db, way, id, interruptions)
   for _, how in ipairs(interruptions) do
     local steps = select(2, programs.run(files, id, programs.model()))
     -- After a few runs with too much work, the server stops trying direct runs.
-    for at = how == "work" and math.random(steps) or 1, steps, how == "work" and steps or 1 do
+    local stride = how == "work" and steps or how == "wait" and 3 or 1
+    for at = math.random(stride), steps, stride do
       epoch = epoch + 1
       call(how, at)
       call()

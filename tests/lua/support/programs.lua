@@ -23,6 +23,7 @@ $LOCALS
 local INTERRUPTIONS = {
   scan = function(db) db:count("Few", nil, { unvalidated = true }) end, -- these two end only a direct run
   work = function() for _ = 1, 80000 do end end,
+  wait = function(db) db:wait() end,
   failure = function(db) pcall(db.get, db, "Missing", { N = 1 }) end,
 }
 return { procedures = { p$ID = function(db, args)

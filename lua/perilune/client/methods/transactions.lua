@@ -21,7 +21,8 @@ local ACTIONS = {
   check = options.accepting(GUARDS .. "check key"),
   get = options.accepting "names project get key",
 }
-local transact_options, call_options = options.accepting "capacity token", options.accepting "token"
+local transact_options, eval_options = options.accepting "capacity token", options.accepting "token"
+local call_options = options.accepting "token wait_ms"
 
 ---@return string verb a key of ACTIONS
 local function verb_of(action, place)
@@ -135,12 +136,14 @@ end
 
 function transactions.call(name, args, given)
   given = call_options(given)
-  return call_request("CALL " .. syntax.name(name, "procedure's name"), args, given, call_results)
+  local request = call_request("CALL " .. syntax.name(name, "procedure's name"), args, given, call_results)
+  request.wait_ms, request.sends_wait = given.wait_ms, (given.wait_ms or 0) > 0
+  return request
 end
 
 function transactions.eval(source, args, given)
   if type(source) ~= "string" then failure.misuse("expected the source as a string, got %s", type(source)) end
-  return call_request("EVAL " .. encode.text(source, "source"), args, call_options(given), function(answer)
+  return call_request("EVAL " .. encode.text(source, "source"), args, eval_options(given), function(answer)
     for _, row in ipairs(answer.rows) do -- what it has printed
       local warning = tostring(decode.object(decode.json(row)).printed):match "^warning: (EVAL:.*)"
       if warning then failure.warn(warning) end

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_DAEMON_LINE_WAITING_CALL_H
+#define PL_DAEMON_LINE_WAITING_CALL_H
+
+#include "daemon/line/request.h"
+
+/**
+ * A client's CALL with WAIT, at the node or cache that the client has asked. It makes *attempts*: requests of its own, which are
+ * routed like any call, and are parked where they run. After an interruption (model/call_wait.h) the next attempt gets the time that
+ * is left. With a token, so does the one after an unknown outcome.
+ */
+
+/** As pl_request_run(), for a parsed request whose `link` is that of a struct pl_client. */
+bool pl_waiting_call_run(struct pl_request *request);
+
+/** Interrupt the calls whose clients have left. They end in later turns. */
+void pl_waiting_calls_withdraw(struct pl_loop *loop);
+
+#endif

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_EXECUTE_WAIT_H
+#define PL_ENGINE_EXECUTE_WAIT_H
+
+#include "base/clock.h"
+#include "base/list.h"
+#include "model/call_wait.h"
+
+#include <stdatomic.h>
+
+/** Of a node, which outlives its calls. */
+struct pl_wait_counts {
+    atomic_uint_fast64_t parked, wakeups, reloads;
+};
+
+/**
+ * The state of a call that may wait (model/call_wait.h), from run to run. db:wait() fails the run with PL_EINPROGRESS, so the shard
+ * checks its token and validates its reads as for any failure. Then the shard parks it (engine/shard/parked_calls.h).
+ */
+struct pl_wait {
+    struct pl_operation *call;
+    struct pl_wait_counts *counts;
+    struct pl_clock clock;
+    uint64_t deadline_ns;
+    uint64_t reloads;  /* of `counts`, before the first run */
+    size_t used_bytes; /* about what its runs have left in the call's arena */
+    atomic_bool
+        is_withdrawn; /* it is interrupted, instead of being parked or woken. Any thread may set this */
+
+    /* Of the last run. */
+    int64_t began_ms; /* by the wall clock */
+    int64_t until_ms; /* the argument of db:wait(); 0: none */
+    bool is_wanted;   /* db:wait() has ended it */
+    bool must_poll;   /* it has read something whose changes this shard does not notice */
+
+    /* The shard's. */
+    bool is_woken; /* it has not run since, so its PL_ECONFLICT is no conflict */
+    bool was_woken;
+    struct pl_list link;
+    uint64_t parked_ns;
+    struct pl_digest cohort;       /* in which it was last parked */
+    uint64_t watch_hash, watch_id; /* that has woken it, and awaits its outcome. An id of 0: none */
+};
+
+#endif

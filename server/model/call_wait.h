@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_MODEL_CALL_WAIT_H
+#define PL_MODEL_CALL_WAIT_H
+
+#include "model/operation.h"
+
+/**
+ * A CALL whose procedure may use db:wait(). Its options travel in fields of `asked.walk`, which an older release ignores in a CALL.
+ *
+ * A call that wants to wait, but cannot stay where it is, is *interrupted*: it fails with PL_EINPROGRESS and the message below, and
+ * has done nothing. The node that the client has asked then starts it again, so no client sees that error.
+ */
+enum { PL_WAIT_MS_MAX = 600 * 1000 };
+
+#define PL_WAIT_INTERRUPTED "the procedure waits"
+
+/** Read a client's decimal number of units. PL_ESYNTAX: it is none. PL_EINVALID: it is too long a wait. */
+static inline int pl_call_wait_parse(struct pl_bytes digits, uint32_t unit_ms, uint32_t *out_ms)
+{
+    uint32_t ms = 0;
+
+    for (size_t i = 0; i < digits.len; i++) {
+        if (digits.data[i] < '0' || digits.data[i] > '9')
+            return PL_ESYNTAX;
+        ms = 10 * ms + (uint32_t)(digits.data[i] - '0') * unit_ms;
+        if (ms > PL_WAIT_MS_MAX)
+            return PL_EINVALID;
+    }
+    *out_ms = ms;
+    return digits.len > 0 ? 0 : PL_ESYNTAX;
+}
+
+/** For how long the operation may wait. 0 for all but such a call. */
+static inline uint32_t pl_call_wait_ms(const struct pl_operation *op)
+{
+    return op->name == PL_OP_CALL ? op->asked.walk.limit : 0;
+}
+
+static inline void pl_call_set_wait_ms(struct pl_operation *call, uint32_t wait_ms)
+{
+    call->asked.walk.limit = wait_ms;
+}
+
+/** Ask for an interruption if the call has reached a group that lacks its key, so that the sender can choose a better one. */
+static inline void pl_call_allow_redirect(struct pl_operation *call)
+{
+    call->asked.walk.has_segment = true;
+}
+
+static inline bool pl_call_allows_redirect(const struct pl_operation *call)
+{
+    return call->asked.walk.has_segment;
+}
+
+#endif
