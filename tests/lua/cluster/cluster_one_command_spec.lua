@@ -16,7 +16,7 @@ describe("nodes of a platform #long", function()
       taken[free] = true
       return free
     end
-    for i = 1, 5 do ports["n" .. i] = { line = address(), peer = address(), admin = address() } end
+    for i = 1, 6 do ports["n" .. i] = { line = address(), peer = address(), admin = address() } end
   end)
   after_each(cluster.close)
 
@@ -65,6 +65,18 @@ describe("nodes of a platform #long", function()
     assert.are.equal(0, single:stop())
   end
 
+  local function deploy(names, result)
+    sh(("for n in %s; do mkdir -p $n.d && echo 'return { procedures = { get = function() return %s end } }' >new \z
+      && mv new $n.d/app.lua; done"):format(names, result))
+  end
+
+  local function wait_for_result(result)
+    cluster.wait_until("the procedure returns " .. result, function()
+      local said = nodes.n4:shell("-c", "CALL get {}")
+      return said == result .. "\n", said
+    end)
+  end
+
   it("say what they wait for, and are ready by their own replicas", function()
     launch "n1 n2"
     wait_for_page("n1", "/readyz?own-replicas", "waits for " .. ports.n3.peer)
@@ -97,7 +109,8 @@ describe("nodes of a platform #long", function()
     it(("leave %s together, and rejoin it"):format(kind), function()
       flags = ring .. " --rejoin"
       start "n1 n2 n3"
-      start "n4 n5"
+      cluster.stop "n3" -- a node that has only just joined would never rejoin
+      start "n3 n4 n5"
       cluster.must 'CREATE Things {"partition_key":"P:S"}'
       cluster.must 'PUT Things {"P":"kept"}'
       cluster.says(remove("n4", "n6"), "no node n6, so none was removed")
@@ -171,16 +184,6 @@ describe("nodes of a platform #long", function()
   end)
 
   it("reload watched modules when all have the same files, and keep them after a mistake", function()
-    local function deploy(names, result)
-      sh(("for n in %s; do mkdir -p $n.d && echo 'return { procedures = { get = function() return %s end } }' >new \z
-        && mv new $n.d/app.lua; done"):format(names, result))
-    end
-    local function wait_for_result(result)
-      cluster.wait_until("the procedure returns " .. result, function()
-        local said = nodes.n4:shell("-c", "CALL get {}")
-        return said == result .. "\n", said
-      end)
-    end
     flags = "--ring --watch --scripts NAME.d --script-settings settings"
     sh "echo 'number = 3' >settings"
     deploy("n1 n2 n3 n4", 1)
@@ -203,6 +206,43 @@ describe("nodes of a platform #long", function()
     wait_for_page("n4", "/metrics", "\nperilune_modules_differ 0")
     sh "echo 'number = 4' >settings"
     wait_for_result(4)
+  end)
+
+  it("deploy to two groups, shrink from six nodes to three, and grow again", function()
+    local all = "n1 n2 n3 n4 n5 n6"
+    local function wait_for_groups()
+      sh(("%s ring wait --nodes 6 --timeout 240 --connect %s"):format(server.program, ports.n1.line))
+    end
+    flags = "--ring --partitions 4 --rejoin --watch --scripts NAME.d"
+    deploy(all, 1)
+    start(all)
+    wait_for_groups()
+    cluster.must 'CREATE Things {"partition_key":"P:S"}'
+    for i = 1, 20 do cluster.must(('PUT Things {"P":"%d"}'):format(i)) end
+    deploy(all, 2)
+    wait_for_result(2)
+    wait_for_page(all, "/metrics", "\nperilune_modules_differ 0")
+    sh(("timeout 400 %s node remove n4 n5 n6 --connect %s"):format(server.program, ports.n1.line))
+    for i = 4, 6 do assert.are.equal(78, cluster.wait_for_end("n" .. i)) end
+    start "n4 n5 n6"
+    wait_for_groups()
+    cluster.wait_for_items("n6", 20)
+  end)
+
+  it("rejoin a cluster whose other nodes do not watch, and leave its modules alone", function()
+    flags = "--ring --scripts NAME.d"
+    deploy("n1 n2 n3", 1)
+    deploy("n4", 2)
+    launch("n1 n2 n3", os.getenv "PL_PREVIOUS_RING")
+    wait_until_ready "n1 n2 n3"
+    flags = flags .. " --watch --rejoin"
+    start "n4"
+    must_remove("n4", "--if-present")
+    assert.are.equal(78, cluster.wait_for_end "n4")
+    start "n4"
+    cluster.wait_for("n4", "rebuilt this replica")
+    sh "sleep 3"
+    wait_for_result(1)
   end)
 
   it("say when they create a database unasked, and when they write alone", function()
