@@ -396,6 +396,20 @@ static int exclude(const struct pl_datadir *dir, enum pl_exclusion *out, struct 
     return rc;
 }
 
+static int check_cut(const struct pl_disk *disk, const char *journal, struct pl_reason *why)
+{
+    struct pl_checkpoint_facts newest;
+    int rc = pl_salvage_would_tear(disk, journal, &newest, why);
+
+    if (rc != 1)
+        return rc;
+    return pl_reason_set(why, PL_ECORRUPT,
+                         "%s was not cut: the server stopped during a checkpoint, so a cut could leave parts "
+                         "of transactions in the store. "
+                         "Restore a backup, or save what is readable with perilune backup --salvage",
+                         journal);
+}
+
 int pl_check_cut_journal(const char *data_path, uint64_t *end, struct pl_reason *why)
 {
     enum pl_exclusion exclusion = PL_NOT_EXCLUDED;
@@ -407,6 +421,8 @@ int pl_check_cut_journal(const char *data_path, uint64_t *end, struct pl_reason 
     if (rc != 0)
         return rc;
     rc = list_shards(dir, &list, why);
+    for (uint32_t i = 0; i < list.count && rc == 0; i++)
+        rc = check_cut(&disk, pl_datadir_journal_path(dir, list.numbers[i]), why);
     for (uint32_t i = 0; i < list.count && rc == 0; i++) {
         const char *journal = pl_datadir_journal_path(dir, list.numbers[i]);
         struct pl_journal_extent extent;

@@ -47,6 +47,12 @@ file(GLOB archives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/formats/[234]/*.t
 list(FILTER archives EXCLUDE REGEX "/backup[^/]*$")
 pl_test(crash/migration_to_runs migration_powerloss_test $<TARGET_FILE:recorder> 30 ${archives})
 
+add_executable(stages_powerloss_test stages_powerloss_test.c)
+target_include_directories(stages_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
+target_link_libraries(stages_powerloss_test PRIVATE pl_engine_shard powerloss_replay)
+add_dependencies(stages_powerloss_test recorder)
+pl_test(crash/stages stages_powerloss_test $<TARGET_FILE:recorder> 400)
+
 # The engine without one of its safeguards (see ../mutants.md).
 function(pl_engine_mutants story)
   cmake_parse_arguments(mutants "" "" ENV ${ARGN})

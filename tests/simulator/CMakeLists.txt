@@ -119,6 +119,10 @@ pl_test(simulator/regions region_simulator)
 pl_test(simulator/region_clocks region_simulator --clocks)
 pl_test(simulator/region_unseen_tombstone region_simulator --clocks 1 1798587429037483)
 
+pl_test(simulator/stages_of_shards shard_simulator 20 1 ENV PL_STAGES=1)
+pl_test(simulator/stages_of_ring ring_simulator 8 1 ENV PL_STAGES=1)
+pl_test(simulator/stages_of_archive ring_simulator --archive 4 1 ENV PL_STAGES=1)
+
 pl_test_with_runs(simulator/shards 4096 shard_simulator 40 1)
 pl_test_with_runs(simulator/ring 4096 ring_simulator 20 1)
 pl_test_with_runs(simulator/regions 4096 region_simulator 100 1)

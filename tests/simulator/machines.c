@@ -208,6 +208,7 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
         .recovery = { .journal = { .random = random,
                                    .first_segment_bytes = 16 << 10,
                                    .segment_bytes = machines->segment_bytes },
+                      .dirty_bytes_max = getenv("PL_STAGES") != NULL ? 8 << 10 : 0,
                       .store = { .map_bytes_max = 64 << 20, .disk_reserve_bytes = 1 } },
         .settings = machines->settings,
         .checkpoint_interval_ms = machines->checkpoint_ms != 0 ? machines->checkpoint_ms : CHECKPOINT_MS,

@@ -265,6 +265,8 @@ static bool has_more_to_apply(const struct pl_shard *shard)
 {
     if (pl_shard_lacks_records(shard) || pl_group_applicable(shard->group) <= shard->applier->applied.entry)
         return false;
+    if (shard->applier->applied.entry < shard->stored.flush_index)
+        return true; /* the start must not end while the store shows parts of transactions */
     return pl_shard_leads(shard) || shard->applier->half_applied || !pl_shard_is_dirty(shard) ||
            (pl_shard_unflushed_bytes(shard) < unflushed_bytes_max(shard) && pl_shard_memory_has_room(shard));
 }

@@ -18,9 +18,11 @@ enum {
     COPY_MS = 500,
     REPLAYED_BYTES = 1 << 20,
     BUSY_INTERVALS = 60, /* between the checkpoints of a large store whose writes never pause */
-    RUN_INTERVALS = 12,  /* the same with runs, where deletes free nothing before they are flushed */
+    RUN_INTERVALS =
+        12, /* the same for a small store, or with runs, where deletes free nothing before a flush */
     PAUSE_INTERVALS = 2, /* without writes, before compaction does what can wait */
     COMPACTION_RETRY_MS = 1000,
+    CHEAP_FLUSH_BYTES = 4 << 20, /* of pages, which are not worth waiting for */
 };
 
 struct pl_checkpointer {
@@ -46,6 +48,14 @@ struct pl_checkpointer {
     bool has_compacted;  /* the step has changed the store; set by the worker */
     uint64_t starved_ns; /* when a step last lacked space or memory; 0: never */
     bool is_stopping;
+    bool has_yielded; /* the waiting hooks have let a step of compaction go first */
+
+    /* A large flush records a checkpoint after each stage: see storage/store/README.md. */
+    bool may_stage;
+    struct pl_flush_stages stages;
+    uint8_t mark[PL_FLUSH_MARK_BYTES];
+    bool is_flushed; /* the stage was the last one; set by the worker */
+    bool continues;  /* the flush goes on after the checkpoint of its last finished stage */
 
     uint64_t previous_position; /* of the checkpoint before this one */
     bool may_interrupt;         /* the flush has just lacked space, and has left the store as it was */
@@ -108,7 +118,13 @@ uint64_t pl_shard_unflushed_bytes(const struct pl_shard *shard)
 bool pl_shard_is_flushing(const struct pl_shard *shard)
 {
     return shard->checkpointer->phase == CHECKPOINT_BEGUN ||
-           shard->checkpointer->phase == CHECKPOINT_WAITING || shard->checkpointer->interrupts_flush;
+           shard->checkpointer->phase == CHECKPOINT_WAITING || shard->checkpointer->interrupts_flush ||
+           shard->checkpointer->continues;
+}
+
+bool pl_shard_has_next_stage(const struct pl_shard *shard)
+{
+    return shard->checkpointer->phase == CHECKPOINT_BEGUN && shard->checkpointer->continues;
 }
 
 /* ---- hooks -------------------------------------------------------------------------------------------- */
@@ -172,6 +188,16 @@ void pl_shard_on_checkpoint(struct pl_shard *shard, struct pl_shard_checkpoint_h
 
 /* ---- the phases --------------------------------------------------------------------------------------- */
 
+/* A start completes an unfinished flush from the journal, which lacks the pages of a state transfer. A new store has no position yet. */
+static void plan_stages(struct pl_shard *shard)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    checkpointer->may_stage =
+        shard->member ? pl_shard_log_continues_store(shard) : checkpointer->position != 0;
+    checkpointer->stages = pl_heads_flush_stages(pl_shard_applied(shard)->entry, checkpointer->mark);
+}
+
 /* Write the counters and the partitions' heads too, so that the store is complete as of the checkpoint. */
 static int freeze(struct pl_shard *shard)
 {
@@ -185,6 +211,7 @@ static int freeze(struct pl_shard *shard)
         rc = pl_state_freeze(shard->state);
     if (rc != 0)
         return rc;
+    plan_stages(shard);
     pl_counters_mark_stored(shard->counters);
     pl_shard_freeze_copy(shard);
     pl_shard_drop_view(shard);
@@ -209,17 +236,35 @@ static bool has_replayed_much(const struct pl_shard *shard, uint64_t behind)
            shard->checkpointer->position == shard->files.replay_from && behind >= REPLAYED_BYTES;
 }
 
-/* A large store waits for a pause of the writes, so that more of them share each page. */
+/* LMDB reuses no page that was freed after its oldest reader began, so each flush beside a slow export makes the file grow. */
+static bool has_old_reader(const struct pl_shard *shard)
+{
+    struct pl_store_lag lag;
+
+    pl_store_lag(shard->files.store, &lag);
+    return lag.oldest_txn_id < lag.pinned_txn_id;
+}
+
+/* Unless a flush is cheap, it waits for a pause of the writes, so that more of them share each page. On a full disk, deletes need it soon. */
 static bool is_time(const struct pl_shard *shard, uint64_t now_ns)
 {
     const struct pl_checkpointer *checkpointer = shard->checkpointer;
     uint64_t interval_ms = shard->options.checkpoint_interval_ms;
+    const struct pl_memory_limits *limits = &shard->memory_limits;
+    uint64_t leaf_bytes = pl_state_active_count(shard->state) * pl_store_page_bytes(shard->files.store);
+    bool may_wait = shard->room.live_bytes > CHEAP_FLUSH_BYTES &&
+                    shard->options.checkpoint_journal_bytes == 0 && pl_shard_check_space(shard) == 0;
 
-    if (!shard->memory_limits.is_store_large)
-        return pl_deadline_passed(now_ns, checkpointer->begun_ns, interval_ms);
+    if (!pl_deadline_passed(now_ns, checkpointer->begun_ns, interval_ms))
+        return false;
+    if (may_wait && !limits->has_runs && checkpointer->phase == CHECKPOINT_NONE && has_old_reader(shard))
+        return false;
+    if (!limits->is_store_large && (!may_wait || leaf_bytes <= CHEAP_FLUSH_BYTES))
+        return true;
     return pl_deadline_passed(now_ns, checkpointer->changed_ns, interval_ms) ||
            pl_deadline_passed(now_ns, checkpointer->begun_ns,
-                              (shard->memory_limits.has_runs ? RUN_INTERVALS : BUSY_INTERVALS) * interval_ms);
+                              (limits->has_runs || !limits->is_store_large ? RUN_INTERVALS : BUSY_INTERVALS) *
+                                  interval_ms);
 }
 
 static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
@@ -300,6 +345,17 @@ static void offer_runs(struct pl_shard *shard, uint64_t now_ns)
         pl_shard_mark_dirty(shard);
 }
 
+/* Hooks that follow each other without a gap would leave compaction no turn. */
+static bool yield_to_compaction(struct pl_shard *shard, uint64_t now_ns)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    if (!checkpointer->has_yielded && !pl_shard_is_dirty(shard) && !shard->memory_limits.has_runs)
+        begin_compaction(shard, now_ns);
+    checkpointer->has_yielded = checkpointer->phase != CHECKPOINT_NONE;
+    return checkpointer->has_yielded;
+}
+
 void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
@@ -322,6 +378,8 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
         begin_compaction(shard, now_ns);
         return;
     }
+    if (yield_to_compaction(shard, now_ns))
+        return;
     checkpointer->begun_ns = now_ns;
     rc = freeze(shard);
     if (rc != 0) {
@@ -336,6 +394,7 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
     checkpointer->changes = pl_shard_applied(shard)->changes;
     checkpointer->compacts = false;
     checkpointer->begins_runs = !checkpointer->is_stopping && pl_shard_should_begin_runs(shard);
+    checkpointer->may_stage = checkpointer->may_stage && !checkpointer->begins_runs;
     pl_shard_pace_worker(shard);
 }
 
@@ -390,8 +449,9 @@ bool pl_shard_wants_checkpoint(const struct pl_shard *shard)
 static int sync_store(struct pl_shard *shard, struct pl_reason *why)
 {
     const struct pl_checkpointer *checkpointer = shard->checkpointer;
-    uint64_t position =
-        checkpointer->interrupts_flush ? checkpointer->previous_position : checkpointer->position;
+    bool is_within_flush =
+        checkpointer->compacts ? checkpointer->interrupts_flush : !checkpointer->is_flushed;
+    uint64_t position = is_within_flush ? checkpointer->previous_position : checkpointer->position;
     int rc = pl_checkpoint_begin(shard->files.checkpoint, position, why);
 
     /* After a failed sync nobody knows what the disk has. */
@@ -407,6 +467,17 @@ static int run_compaction(struct pl_shard *shard, struct pl_reason *why)
     return rc == 0 && checkpointer->has_compacted ? sync_store(shard, why) : rc;
 }
 
+static int flush_stage(struct pl_shard *shard)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+    int rc = pl_state_flush_stage(shard->state, checkpointer->may_stage ? &checkpointer->stages : NULL,
+                                  &checkpointer->is_flushed);
+
+    if (rc == 0)
+        pl_checkpoint_set_partial(shard->files.checkpoint, !checkpointer->is_flushed);
+    return rc;
+}
+
 int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why)
 {
     int rc;
@@ -416,11 +487,11 @@ int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why)
     rc = shard->checkpointer->begins_runs ? pl_shard_begin_runs(shard, why) : 0;
     if (rc != 0)
         return rc;
-    rc = pl_state_flush(shard->state);
+    rc = flush_stage(shard);
     if (rc != 0)
         return pl_reason_set(why, rc, "what is in memory could not be put into the store");
     rc = sync_store(shard, why);
-    if (rc != 0)
+    if (rc != 0 || !shard->checkpointer->is_flushed)
         return rc;
     /* The next checkpoint will probably be as large as this one. */
     pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_frozen_bytes(shard->state));
@@ -438,7 +509,10 @@ static void wait_for_room(struct pl_shard *shard, int rc)
 /* After a step of compaction, a flush that it has interrupted waits again. */
 static void end_phases(struct pl_checkpointer *checkpointer)
 {
-    checkpointer->phase = checkpointer->interrupts_flush ? CHECKPOINT_WAITING : CHECKPOINT_NONE;
+    if (checkpointer->continues)
+        checkpointer->phase = CHECKPOINT_BEGUN;
+    else
+        checkpointer->phase = checkpointer->interrupts_flush ? CHECKPOINT_WAITING : CHECKPOINT_NONE;
     checkpointer->compacts = checkpointer->interrupts_flush = false;
 }
 
@@ -513,6 +587,7 @@ void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_rea
         end_compaction(shard, starved);
         return;
     }
+    shard->checkpointer->continues = rc == 0 && !shard->checkpointer->is_flushed;
     pl_shard_set_starved(shard, starved ? rc : 0);
     if (starved) {
         wait_for_room(shard, rc);
@@ -520,6 +595,11 @@ void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_rea
     }
     if (rc != 0) {
         give_up(shard, rc, why);
+        return;
+    }
+    if (shard->checkpointer->continues) {
+        pl_shard_drop_view(shard); /* it holds the pages that the stage has replaced */
+        record_checkpoint(shard);
         return;
     }
     pl_shard_drop_view(shard);
@@ -543,6 +623,8 @@ void pl_shard_finish_checkpoint(struct pl_shard *shard)
                     pl_shard_keep_for_archive(shard, pl_group_keep_from(shard->group, keep_from)));
     pl_group_trimmed(shard->group);
     end_phases(checkpointer);
+    if (checkpointer->continues)
+        return;
     if (compacts) {
         /* Waiting for a tick between two steps would leave the worker idle for much of the time. */
         if (checkpointer->phase == CHECKPOINT_NONE && !checkpoint_is_due(shard, pl_shard_now_ns(shard)))
@@ -551,6 +633,13 @@ void pl_shard_finish_checkpoint(struct pl_shard *shard)
     }
     pl_shard_end_copy(shard);
     shard->stats.checkpoints++;
+}
+
+static int checkpoint_at(struct pl_shard *shard, uint64_t position, struct pl_reason *why)
+{
+    int rc = pl_group_repeat_vote(shard->group, why);
+
+    return rc != 0 ? rc : pl_recovery_checkpoint_at(&shard->files, position, why);
 }
 
 int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
@@ -563,15 +652,11 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
         return pl_shard_failed(shard, NULL);
     atomic_store(&pl_store_pacer(shard->files.store)->is_on, false);
     rc = freeze(shard);
-    if (rc == 0)
-        rc = pl_state_flush(shard->state);
+    while (rc == 0 && (rc = flush_stage(shard)) == 0 && !shard->checkpointer->is_flushed)
+        rc = checkpoint_at(shard, shard->checkpointer->position, why);
     if (rc != 0)
         return rc;
     pl_state_drop_frozen(shard->state);
-    rc = pl_group_repeat_vote(shard->group, why);
-    return rc != 0 ? rc
-                   : pl_recovery_checkpoint_at(&shard->files,
-                                               shard->member ? pl_shard_applied(shard)->position
-                                                             : pl_journal_end(shard->files.journal),
-                                               why);
+    return checkpoint_at(
+        shard, shard->member ? pl_shard_applied(shard)->position : pl_journal_end(shard->files.journal), why);
 }

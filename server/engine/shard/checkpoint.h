@@ -41,6 +41,9 @@ bool pl_shard_is_checkpointing(const struct pl_shard *shard);
 
 /** True while a checkpoint has frozen writes that are not all in the store, or a step of compaction keeps one from beginning. */
 bool pl_shard_is_flushing(const struct pl_shard *shard);
+
+/** True if a stage of a flush has ended, and the next one is ready or running. */
+bool pl_shard_has_next_stage(const struct pl_shard *shard);
 bool pl_shard_is_compacting(const struct pl_shard *shard);
 
 /** Tell the worker how fast it may write. Call it after each turn. */

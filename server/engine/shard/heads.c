@@ -3,7 +3,7 @@
 
 #include "model/key.h"
 
-enum { KEY_BYTES = 2 + 1 + 4, HEAD_BYTES = 24, COUNT_BYTES = 16, COPY_BYTES = 9 };
+enum { KEY_BYTES = 2 + 1 + 4, HEAD_BYTES = 24, COUNT_BYTES = 16, COPY_BYTES = 9, FLUSH_MARK = 'f' };
 
 int pl_head_replay(struct pl_head *head, const struct pl_journal_record *record, struct pl_reason *why)
 {
@@ -119,6 +119,10 @@ static int load_copy(const struct pl_heads *heads, struct pl_txn *txn)
         return rc == PL_ENOTFOUND ? 0 : rc;
     if (value.len < COPY_BYTES || !heads->group->known)
         return PL_ECORRUPT;
+    if (value.len == COPY_BYTES + 1 && value.data[0] == 1 && value.data[COPY_BYTES] == FLUSH_MARK) {
+        heads->group->flush_index = pl_get_le64(value.data + 1);
+        return 0;
+    }
     copy->under_way = copy->has_heads = true;
     copy->has_pages = value.data[0] != 0;
     copy->whole_at = pl_get_le64(value.data + 1);
@@ -191,7 +195,7 @@ static int write_copy(const struct pl_heads *heads, struct pl_state *state)
     uint8_t key[4], value[COPY_BYTES + PL_STORE_KEY_MAX] = { copy->has_pages };
 
     if (!copy->under_way)
-        return copy->whole_at == 0 ? 0 : pl_state_set(state, copy_key(key), pl_bytes(NULL, 0), true);
+        return heads->group->known ? pl_state_set(state, copy_key(key), pl_bytes(NULL, 0), true) : 0;
     pl_put_le64(value + 1, copy->whole_at);
     if (copy->after.len > 0)
         memcpy(value + COPY_BYTES, copy->after.data, copy->after.len);
@@ -223,6 +227,21 @@ int pl_heads_write(const struct pl_heads *heads, struct pl_state *state)
     for (uint32_t p = 0; p < heads->partition_count && rc == 0; p++)
         rc = write_head(heads, state, (uint16_t)p);
     return rc != 0 ? rc : pl_counters_each_changed(heads->counters, write_count, state);
+}
+
+/* A replay adds to the counters, and a member loads its catalog before it applies its log. So all kinds before the items come last. */
+struct pl_flush_stages pl_heads_flush_stages(uint64_t index, uint8_t room[PL_FLUSH_MARK_BYTES])
+{
+    struct pl_flush_stages stages = { .last_kinds = (UINT64_C(1) << PL_KIND_ITEM) - 1 };
+
+    if (index == 0)
+        return stages;
+    room[0] = 1;
+    pl_put_le64(room + 1, index);
+    room[COPY_BYTES] = FLUSH_MARK;
+    stages.mark_value = pl_bytes(room, COPY_BYTES + 1);
+    stages.mark_key = copy_key(room + COPY_BYTES + 1);
+    return stages;
 }
 
 /* ---- for a copy ------------------------------------------------------------------------------------- */

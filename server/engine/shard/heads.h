@@ -23,6 +23,9 @@ struct pl_head {
  *     partition u16 ▸ HEAD ▸ id u32        items i64 ▸ bytes i64 of that table or index
  *     partition u16 ▸ GROUP                index u64 ▸ term u64 ▸ members (storage/raft/entry.h): so much of the log
  *     partition u16 ▸ GROUP ▸ 1 u8         has all pages u8 ▸ whole at u64 ▸ last key: only while it is copied
+ *
+ * Between the stages of a flush, the last record is the *flush mark*: a copy that has all pages, and whose last key is one byte, which no
+ * real key is. Releases without stages take it for a copy, and so serve nothing before they have applied the flush's entries.
  */
 struct pl_heads {
     uint32_t partition_count;
@@ -47,6 +50,11 @@ int pl_heads_load(const struct pl_heads *heads, struct pl_txn *txn, struct pl_re
 
 /** Write what has changed; counts that are 0 are removed. Call pl_counters_mark_stored() when all of it was written. */
 int pl_heads_write(const struct pl_heads *heads, struct pl_state *state);
+
+enum { PL_FLUSH_MARK_BYTES = 14 };
+
+/** The rules for a flush of the entries up to `index`, which is 0 on a single server. The result has views of `room`. */
+struct pl_flush_stages pl_heads_flush_stages(uint64_t index, uint8_t room[PL_FLUSH_MARK_BYTES]);
 
 /** For a copy of the state (storage/raft/state_transfer.h): append them as records, without what concerns only this node. */
 int pl_heads_pack(const struct pl_heads *heads, struct pl_buf *out);

@@ -13,7 +13,7 @@
  *
  *     share   │ frozen: up to 5/8                    │ active: a quarter at once ┊ the rest as the flush advances │
  *
- * The disk limits those writes too. A flush into LMDB frees no page before it is complete, so if it ran out of space, not even a DROP
+ * The disk limits those writes too. A flush into LMDB frees no page before a checkpoint, so if it ran out of space, not even a DROP
  * would help. Checkpoints therefore become smaller as the disk fills.
  */
 struct pl_memory_limits {

@@ -4,6 +4,7 @@
 #include "engine/records/change.h"
 #include "engine/shard/backup_salvage.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/state_receiver.h"
 
 enum { REPLAY_BYTES = 64 << 10 };
 
@@ -151,6 +152,8 @@ int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
         rc = load_heads(&replay, shard->files.store);
     if (rc == 0)
         rc = check_joining(shard, why);
+    if (rc == 0 && shard->stored.known)
+        pl_shard_freeze_copy(shard);
     if (rc == 0)
         rc = pl_group_start(shard->group, shard->files.journal, pl_shard_now_ns(shard), &shard->stored, why);
     if (rc == 0)

@@ -116,6 +116,11 @@ void pl_shard_freeze_copy(struct pl_shard *shard)
     receiver->needs_checkpoint = false;
 }
 
+bool pl_shard_log_continues_store(const struct pl_shard *shard)
+{
+    return shard->receiver->is_complete_in_checkpoint;
+}
+
 /* Only now could this node go on alone after a crash: it counts. */
 void pl_shard_end_copy(struct pl_shard *shard)
 {

@@ -44,8 +44,11 @@ void pl_shard_heed_copy(struct pl_shard *shard);
 /** True if the state has become complete, and no checkpoint says so yet. */
 bool pl_shard_transfer_needs_checkpoint(const struct pl_shard *shard);
 
-/** Call the first when a checkpoint freezes the state, and the second when that checkpoint is durable. */
+/** Call the first when a checkpoint freezes the state or a start has loaded one, and the second when that checkpoint is durable. */
 void pl_shard_freeze_copy(struct pl_shard *shard);
 void pl_shard_end_copy(struct pl_shard *shard);
+
+/** True if the last checkpoint is a member's, and no state transfer has been under way since it began. */
+bool pl_shard_log_continues_store(const struct pl_shard *shard);
 
 #endif

@@ -37,6 +37,8 @@ struct pl_group_head {
     bool known; /* false: the state is a one-node database's */
     uint64_t index, term;
     struct pl_members members;
+    uint64_t
+        flush_index; /* of an unfinished flush: the state has parts of the entries up to this one; 0: none */
 };
 
 int pl_group_new(const struct pl_group_options *options, struct pl_group **out);

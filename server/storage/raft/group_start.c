@@ -263,20 +263,26 @@ static bool find_term(const struct pl_group *group, uint64_t index, uint64_t *te
     return true;
 }
 
+/* The newest entry that the state shows, wholly or in part. It was applied here, so it is committed. */
+static uint64_t newest_shown(const struct pl_group_head *applied)
+{
+    return applied->flush_index > applied->index ? applied->flush_index : applied->index;
+}
+
 /* Is the state one of this log's? */
 static int check_applied(const struct pl_group *group, const struct pl_group_head *applied,
                          struct pl_reason *why)
 {
     uint64_t term;
 
-    if (group->reading.next == 0)
+    if (group->reading.next == 0 && newest_shown(applied) == applied->index)
         return 0;
-    if (applied->index >= group->reading.next)
+    if (newest_shown(applied) >= group->reading.next)
         return pl_reason_set(why, PL_ECORRUPT,
                              "this node has answered for entry %" PRIu64
                              " of its cluster's log, and its journal ends before entry %" PRIu64
                              ". " PL_GROUP_WHAT_TO_DO,
-                             applied->index, group->reading.next);
+                             newest_shown(applied), group->reading.next);
     if (applied->index + 1 < group->entries.first || applied->index < group->reading.partial)
         return pl_reason_set(why, PL_ECORRUPT,
                              "the store holds the cluster's log up to entry %" PRIu64
@@ -344,7 +350,7 @@ static int resume(struct pl_group *group, uint64_t now_ns, const struct pl_group
         .base_index = base.index,
         .base_term = base.term,
         .base_members = base.members,
-        .commit = reading->commit > applied->index ? reading->commit : applied->index,
+        .commit = reading->commit > newest_shown(applied) ? reading->commit : newest_shown(applied),
     };
     uint64_t newest = group->entries.count == 0 ? base.term : newest_term(group);
     int rc;

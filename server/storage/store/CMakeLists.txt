@@ -7,6 +7,7 @@ add_library(pl_storage_store STATIC
   flush.c
   guard.c
   leaf_filler.c
+  leaf_packer.c
   leaf_search.c
   memtable.c
   merge.c

@@ -12,7 +12,7 @@ _Static_assert((int)PL_CHECKPOINT_META_BYTES == (int)PL_PAGE_META_BYTES, "one me
 /*
  * The record's payload:
  *
- *     0 magic u32   4 version u16   6 zero u16   8 shard u32   12 page size u32
+ *     0 magic u32   4 version u16   6 is partial u16   8 shard u32   12 page size u32
  *     16 transaction u64   24 last page u64   32 replay from u64   40 id   56 meta page 0   208 meta page 1
  */
 #define PAYLOAD_MAGIC   UINT32_C(0x4B434C50) /* "PLCK" */
@@ -144,6 +144,11 @@ int pl_checkpoint_begin(struct pl_checkpoint *checkpoint, uint64_t replay_from, 
     return 0;
 }
 
+void pl_checkpoint_set_partial(struct pl_checkpoint *checkpoint, bool is_partial)
+{
+    checkpoint->next.is_partial = is_partial;
+}
+
 int pl_checkpoint_run(struct pl_checkpoint *checkpoint, struct pl_reason *why)
 {
     PL_ASSERT(checkpoint->busy);
@@ -156,6 +161,7 @@ void pl_checkpoint_write(const struct pl_checkpoint_facts *facts, struct pl_buf 
 
     pl_put_le32(bytes, PAYLOAD_MAGIC);
     pl_put_le16(bytes + 4, PAYLOAD_VERSION);
+    pl_put_le16(bytes + 6, facts->is_partial);
     pl_put_le32(bytes + 8, facts->shard);
     pl_put_le32(bytes + 12, facts->page_bytes);
     pl_put_le64(bytes + 16, facts->txn_id);
@@ -246,6 +252,7 @@ int pl_checkpoint_read(struct pl_bytes payload, struct pl_checkpoint_facts *out,
                              (unsigned)pl_get_le16(bytes + 4));
     if (payload.len != PAYLOAD_BYTES)
         return pl_reason_set(why, PL_ECORRUPT, "a checkpoint record has %zu bytes", payload.len);
+    facts.is_partial = pl_get_le16(bytes + 6) != 0;
     facts.shard = pl_get_le32(bytes + 8);
     facts.page_bytes = pl_get_le32(bytes + 12);
     facts.txn_id = pl_get_le64(bytes + 16);

@@ -45,6 +45,9 @@ void pl_checkpoint_close(struct pl_checkpoint *checkpoint);
  */
 int pl_checkpoint_begin(struct pl_checkpoint *checkpoint, uint64_t replay_from, struct pl_reason *why);
 
+/** Before begin: set `is_partial` (see below) for the checkpoints from now on. */
+void pl_checkpoint_set_partial(struct pl_checkpoint *checkpoint, bool is_partial);
+
 /** Worker: write the state to disk and wait until it is there. */
 int pl_checkpoint_run(struct pl_checkpoint *checkpoint, struct pl_reason *why);
 
@@ -77,6 +80,8 @@ struct pl_checkpoint_facts {
     uint64_t txn_id;
     uint64_t last_page; /* the file has at least (last_page + 1) * page_bytes */
     uint64_t replay_from;
+    bool
+        is_partial; /* the store has some keys of later records, so it is consistent only after their replay */
     uint8_t meta[2][PL_CHECKPOINT_META_BYTES];
 };
 

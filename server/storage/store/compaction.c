@@ -4,19 +4,20 @@
 #include "storage/store/merge.h"
 #include "storage/store/store_internal.h"
 
-/* While writes go on, up to two thirds of a tree are free pages that the next flushes will use. */
+/* While writes go on, the next flushes will use many of the free pages. Long values cannot use scattered ones, so a pause keeps few. */
 static bool are_holes_due(struct pl_store *store, const struct pl_compaction_conditions *conditions)
 {
     const struct pl_store_room *room = &conditions->room;
     const struct pl_run_list *list = store->runs->current;
     bool is_shrinking = conditions->is_paused || room->low || (list != NULL && list->tree_has_items);
-    /* Pieces cannot use the tree's free pages, so a migration may need them long before they are a quarter. */
+    /* Pieces cannot use the tree's free pages, so a migration may need them long before they are an eighth. */
     bool is_needed =
         list != NULL && room->unused_bytes > 0 &&
         (room->low || store->runs->lacked_space || room->unused_bytes > room->disk_free_bytes / 4);
 
-    return (is_needed || (room->unused_bytes >= store->runs->piece_bytes_min / 2 &&
-                          room->unused_bytes > room->tree_disk_bytes / 4 * (is_shrinking ? 1 : 3))) &&
+    return (is_needed || (store->punch_from != 0 && is_shrinking && room->unused_bytes > 0) ||
+            (room->unused_bytes >= store->runs->piece_bytes_min / 2 &&
+             room->unused_bytes > room->tree_disk_bytes / 8 * (is_shrinking ? 1 : 6))) &&
            pl_store_has_new_free_pages(store);
 }
 

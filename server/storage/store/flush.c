@@ -2,17 +2,22 @@
 #include "storage/store/flush.h"
 
 #include "storage/store/leaf_filler.h"
+#include "storage/store/leaf_packer.h"
 #include "storage/store/merge.h"
 #include "storage/store/run_writer.h"
 #include "storage/store/store_internal.h"
 #include "storage/store/write_behind.h"
 
-enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4 };
+enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4, STAGES_PER_TREE = 16 };
 
 struct flush {
     struct pl_store *store;
     const struct pl_memtable *table;
     uint64_t dirty_bytes_max;
+    const struct pl_flush_stages *stages;
+    struct pl_flush_progress *progress;
+    struct pl_leaf_packer packer;
+    uint64_t replaced_bytes, dirty_bytes; /* of the tree's pages, in this call */
     atomic_size_t *done_count;
     struct pl_write_behind behind;
     bool is_tight;                       /* the store has runs, and the flush may lack space */
@@ -50,6 +55,13 @@ static void fetch_pages(const struct flush *flush, struct round *round, size_t c
     round->fetched_count = n;
 }
 
+static int pack_leaves(struct flush *flush, const struct round *round)
+{
+    int rc = pl_leaf_filler_restore(&flush->filler, round->txn);
+
+    return rc != 0 ? rc : pl_leaf_packer_pack(&flush->packer, round->txn);
+}
+
 /* The tree's pages are read ahead if a sample shows that they are not cached. */
 static int put_into_tree(struct flush *flush, struct round *round, const struct pl_memtable_entry *entry)
 {
@@ -61,6 +73,10 @@ static int put_into_tree(struct flush *flush, struct round *round, const struct 
             return rc;
         fetch_pages(flush, round, COLD_SAMPLE);
     }
+    rc = pl_leaf_packer_is_due(&flush->packer, round->txn, entry->key) ? pack_leaves(flush, round) : 0;
+    if (rc != 0)
+        return rc;
+    pl_leaf_packer_add(&flush->packer, round->txn, entry->key);
     if (round->is_cold && round->fetched_count == 0)
         fetch_pages(flush, round, PL_STORE_FETCH_MAX);
     round->fetched_count -= round->fetched_count > 0;
@@ -104,6 +120,16 @@ static void skip_kind(struct flush *flush)
         pl_store_is_own_key(key) ? NULL : pl_memtable_seek(flush->table, pl_store_next_kind(key, room));
 }
 
+static bool is_in_pass(const struct flush *flush, struct pl_bytes key)
+{
+    uint8_t kind = key.len > PL_STORE_KIND_AT ? (uint8_t)key.data[PL_STORE_KIND_AT] : 0;
+
+    if (flush->progress->phase == PL_FLUSH_AT_ONCE)
+        return is_for_run(flush, key) == flush->writes_run;
+    return (kind < 64 && (flush->stages->last_kinds >> kind & 1) != 0) ==
+           (flush->progress->phase == PL_FLUSH_LAST_KINDS);
+}
+
 /* Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are prefetched. */
 static int fill_round(struct flush *flush, struct round *round)
 {
@@ -113,7 +139,7 @@ static int fill_round(struct flush *flush, struct round *round)
     while (
         flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
         (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < flush->dirty_bytes_max)) {
-        if (is_for_run(flush, pl_memtable_key(flush->node)) != flush->writes_run) {
+        if (!is_in_pass(flush, pl_memtable_key(flush->node))) {
             skip_kind(flush);
             ahead = look_ahead(flush->node);
             continue;
@@ -124,7 +150,7 @@ static int fill_round(struct flush *flush, struct round *round)
         flush->count++;
     }
     if (rc == 0)
-        rc = pl_leaf_filler_restore(&flush->filler, round->txn);
+        rc = pack_leaves(flush, round);
     if (rc != 0)
         pl_txn_abort(round->txn);
     return rc;
@@ -154,26 +180,98 @@ static int commit_round(struct flush *flush, const struct round *round)
     return round->txn == NULL ? 0 : pl_txn_commit(round->txn);
 }
 
+static int write_round(struct flush *flush)
+{
+    const struct pl_write_totals *totals = &flush->store->write_check.totals;
+    struct round round = { 0 };
+    int rc = fill_round(flush, &round);
+
+    if (rc == 0 && round.txn != NULL) {
+        flush->replaced_bytes += (uint64_t)(totals->leaves * flush->store->page_bytes + totals->value_bytes);
+        flush->dirty_bytes += pl_txn_dirty_bytes(round.txn);
+    }
+    if (rc == 0)
+        rc = commit_round(flush, &round);
+    if (rc != 0)
+        return rc;
+    atomic_store_explicit(flush->done_count, flush->count, memory_order_relaxed);
+    flush->store->is_partly_flushed = flush->node != NULL || flush->progress->phase == PL_FLUSH_STAGES;
+    if (flush->node != NULL) {
+        pl_write_behind_add(&flush->behind);
+        pl_pacer_spend(&flush->store->pacer, round.tree_bytes);
+    }
+    return 0;
+}
+
 static int write_tree(struct flush *flush)
 {
-    flush->writes_run = false;
-    for (flush->node = pl_memtable_first(flush->table); flush->node != NULL;) {
-        struct round round = { 0 };
-        int rc = fill_round(flush, &round);
+    int rc = 0;
 
-        if (rc == 0)
-            rc = commit_round(flush, &round);
+    flush->writes_run = false;
+    for (flush->node = pl_memtable_first(flush->table); flush->node != NULL && rc == 0;)
+        rc = write_round(flush);
+    return rc;
+}
+
+/* ---- stages ---- */
+
+static uint64_t stage_bytes(const struct flush *flush)
+{
+    return flush->dirty_bytes_max / 4 + pl_store_tree_bytes(flush->store) / STAGES_PER_TREE;
+}
+
+/* Each key may lie in another leaf. */
+static bool needs_stages(const struct flush *flush)
+{
+    uint64_t bytes =
+        pl_memtable_count(flush->table) * flush->store->page_bytes + pl_memtable_size_bytes(flush->table);
+
+    return flush->stages != NULL && flush->run.runs == NULL && bytes > stage_bytes(flush) &&
+           pl_store_tree_bytes(flush->store) > stage_bytes(flush);
+}
+
+static int put_mark(const struct flush *flush)
+{
+    struct pl_txn *txn;
+    int rc = pl_txn_begin(flush->store, &txn);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_txn_put(txn, flush->stages->mark_key, flush->stages->mark_value);
+    if (rc == 0)
+        return pl_txn_commit(txn);
+    pl_txn_abort(txn);
+    return rc;
+}
+
+/* After a failure, the next call goes on from the last commit. So once the last kinds have begun, no stage ends before the flush does. */
+static int write_stage(struct flush *flush)
+{
+    struct pl_flush_progress *progress = flush->progress;
+    uint64_t bytes = stage_bytes(flush);
+
+    /* LMDB does not reuse what the pinned commit itself has freed, so a stage should have several. */
+    if (flush->dirty_bytes_max > bytes)
+        flush->dirty_bytes_max = bytes;
+    flush->count = atomic_load_explicit(flush->done_count, memory_order_relaxed);
+    for (flush->node = progress->next; flush->node != NULL; progress->next = flush->node) {
+        int rc;
+
+        if (progress->phase == PL_FLUSH_STAGES && flush->replaced_bytes >= bytes &&
+            flush->dirty_bytes >= bytes)
+            return flush->stages->mark_key.len == 0 ? 0 : put_mark(flush);
+        rc = write_round(flush);
         if (rc != 0)
             return rc;
-        atomic_store_explicit(flush->done_count, flush->count, memory_order_relaxed);
-        flush->store->is_partly_flushed = flush->node != NULL;
-        if (flush->node != NULL) {
-            pl_write_behind_add(&flush->behind);
-            pl_pacer_spend(&flush->store->pacer, round.tree_bytes);
+        if (flush->node == NULL && progress->phase == PL_FLUSH_STAGES) {
+            progress->phase = PL_FLUSH_LAST_KINDS;
+            flush->node = pl_memtable_first(flush->table);
         }
     }
     return 0;
 }
+
+/* ---- the whole flush ---- */
 
 /*
  * Merges free nothing without a checkpoint, and half a flush allows none. So the run comes first, and on a tight disk the tree gets only
@@ -182,8 +280,15 @@ static int write_tree(struct flush *flush)
 static int write_all(void *arg)
 {
     struct flush *flush = arg;
-    int rc = flush->run.runs == NULL ? 0 : write_run(flush);
+    int rc;
 
+    if (flush->progress->phase == PL_FLUSH_UNDECIDED)
+        *flush->progress = needs_stages(flush) ? (struct pl_flush_progress){ PL_FLUSH_STAGES,
+                                                                             pl_memtable_first(flush->table) }
+                                               : (struct pl_flush_progress){ PL_FLUSH_AT_ONCE, NULL };
+    if (flush->progress->phase != PL_FLUSH_AT_ONCE)
+        return write_stage(flush);
+    rc = flush->run.runs == NULL ? 0 : write_run(flush);
     return rc != 0 ? rc : write_tree(flush);
 }
 
@@ -195,12 +300,10 @@ static bool may_lack_space(struct pl_store *store, const struct pl_memtable *tab
            room.disk_free_bytes < TIGHT_FACTOR * pl_memtable_size_bytes(table);
 }
 
-static int flush_all(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
-                     atomic_size_t *done_count)
+static int flush_all(struct flush flush)
 {
-    struct flush flush = {
-        .store = store, .table = table, .dirty_bytes_max = dirty_bytes_max, .done_count = done_count
-    };
+    struct pl_store *store = flush.store;
+    const struct pl_memtable *table = flush.table;
     int rc;
 
     if (store->runs != NULL && store->runs->current != NULL) {
@@ -212,6 +315,7 @@ static int flush_all(struct pl_store *store, const struct pl_memtable *table, ui
     rc = pl_store_guard_write(store, write_all, &flush);
     if (rc == 0 && flush.run.runs != NULL)
         pl_run_gaps_note_flush(&store->runs->gaps, store->runs->current, table);
+    pl_leaf_packer_deinit(&flush.packer);
     pl_leaf_filler_deinit(&flush.filler);
     if (flush.run.runs != NULL)
         pl_run_writer_deinit(&flush.run);
@@ -228,20 +332,27 @@ static bool needs_headroom_released(struct pl_store *store)
 }
 
 int pl_flush(struct pl_store *store, const struct pl_memtable *table, uint64_t dirty_bytes_max,
+             const struct pl_flush_stages *stages, struct pl_flush_progress *progress,
              atomic_size_t *done_count)
 {
+    struct flush flush = { .store = store,
+                           .table = table,
+                           .dirty_bytes_max = dirty_bytes_max,
+                           .stages = stages,
+                           .progress = progress,
+                           .done_count = done_count };
     int rc = pl_store_usable(store);
 
     if (rc == 0)
         rc = pl_store_add_discards(store, table);
     if (rc == 0)
-        rc = flush_all(store, table, dirty_bytes_max, done_count);
+        rc = flush_all(flush);
     if (rc != PL_EFULL || !needs_headroom_released(store))
         return rc;
     if (pl_store_runs(store).is_used && pl_store_has_new_free_pages(store))
         pl_store_punch_holes(store);
     pl_store_spend_headroom(store);
-    return flush_all(store, table, dirty_bytes_max, done_count);
+    return flush_all(flush);
 }
 
 uint64_t pl_flush_refused_span(const struct pl_store *store)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/feature.h"
+#include "storage/disk/disk_memory.h"
 #include "storage/store/page.h"
 #include "storage/store/rescue.h"
 #include "storage/store/salvage.h"
@@ -499,8 +500,75 @@ static int revive(struct recovery *r, pl_recovery_replay_fn body, void *arg)
     if (rc != 0)
         return rc;
     r->done.replay_from = r->facts.replay_from;
+    pl_checkpoint_set_partial(r->done.checkpoint, r->facts.is_partial);
     return replay(r, body, arg);
 }
+
+/* ---- the rescue of a journal that cannot be cut ---- */
+
+struct pl_scratch_disk {
+    struct pl_disk_memory *memory;
+    struct pl_disk writable, read_only;
+};
+
+/* A shard needs a journal, even if it only reads. */
+static int open_empty_journal(struct recovery *r)
+{
+    struct pl_scratch_disk *scratch = r->done.scratch = calloc(1, sizeof *scratch);
+    struct pl_journal_options options = r->options.journal;
+    struct pl_journal *created = NULL;
+    int rc = scratch == NULL ? PL_ENOMEM : pl_disk_memory_new(&scratch->memory, r->why);
+    const char *path;
+
+    if (rc != 0)
+        return rc;
+    path = pl_disk_memory_path(scratch->memory);
+    scratch->writable = pl_disk_memory_functions(scratch->memory);
+    scratch->read_only = pl_disk_read_only(&scratch->writable);
+    options.disk = &scratch->writable;
+    rc = pl_journal_create(path, &options, &created, r->why);
+    pl_journal_close(created);
+    options.disk = &scratch->read_only;
+    return rc != 0 ? rc : pl_journal_open(path, &options, NULL, NULL, &r->done.journal, r->why);
+}
+
+struct sound_replay {
+    struct recovery *recovery;
+    pl_recovery_replay_fn body;
+    void *arg;
+};
+
+static int replay_sound_record(void *arg, const struct pl_journal_record *record)
+{
+    const struct sound_replay *sound = arg;
+
+    return record->kind == PL_JOURNAL_CHANGE && record->position >= sound->recovery->facts.replay_from
+               ? sound->body(sound->arg, sound->recovery->done.store, record)
+               : 0;
+}
+
+/* Takes the partial checkpoint, and the journal up to its damage. */
+static int rescue_unfinished_flush(struct recovery *r, pl_recovery_replay_fn body, void *arg)
+{
+    struct pl_journal_extent extent;
+    int rc = check_ownership(r);
+
+    if (rc == 0)
+        rc = open_empty_journal(r);
+    if (rc == 0)
+        rc = open_rescued_copy(r);
+    if (rc == 0)
+        rc = pl_rescue_lose_journal(r->options.rescue, r->journal_path);
+    if (rc == 0)
+        rc = pl_rescue_mark_partial(r->options.rescue, r->done.store);
+    if (rc != 0)
+        return rc;
+    rc = pl_journal_verify(r->disk, r->journal_path, replay_sound_record,
+                           &(struct sound_replay){ r, body, arg }, &extent, r->why);
+    return rc == PL_ECORRUPT ? 0 : rc;
+}
+
+/* ---- the interface ---- */
 
 static int conclude_copy(struct recovery *r, int rc)
 {
@@ -561,6 +629,9 @@ int pl_recovery_open(const struct pl_disk *disk, const struct pl_datadir *dir, u
         rc = open_journal(&r);
     if (rc == 0)
         rc = r.has_facts ? revive(&r, body, arg) : create(&r);
+    else if (rc == PL_ECORRUPT && options->rescue != NULL &&
+             pl_salvage_would_tear(disk, r.journal_path, &r.facts, NULL) == 1)
+        rc = rescue_unfinished_flush(&r, body, arg);
     if (pl_datadir_is_copy(dir) && options->rescue == NULL)
         rc = conclude_copy(&r, rc);
     if (rc == 0)
@@ -581,5 +652,8 @@ void pl_recovery_close(struct pl_recovered *recovered)
     pl_journal_close(recovered->journal);
     if (recovered->store != NULL)
         pl_store_close(recovered->store);
+    if (recovered->scratch != NULL)
+        pl_disk_memory_free(recovered->scratch->memory);
+    free(recovered->scratch);
     *recovered = (struct pl_recovered){ 0 };
 }

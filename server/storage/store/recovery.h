@@ -52,7 +52,8 @@ struct pl_recovered {
     struct pl_store *store;
     struct pl_journal *journal;
     struct pl_checkpoint *checkpoint;
-    uint64_t replay_from; /* where the checkpoint said to begin */
+    struct pl_scratch_disk *scratch; /* has the empty journal of a rescue whose own is damaged; else NULL */
+    uint64_t replay_from;            /* where the checkpoint said to begin */
     uint64_t replayed_records;
     bool created; /* the shard is new */
 };

@@ -25,6 +25,17 @@ static int add_loss(struct pl_rescue *rescue, struct pl_rescue_loss loss)
     return pl_buf_status(&rescue->losses);
 }
 
+int pl_rescue_lose_journal(struct pl_rescue *rescue, const char *path)
+{
+    pl_reason_set(&rescue->cause, PL_ECORRUPT, "the journal %s is damaged", path);
+    pl_buf_append_format(
+        &rescue->report,
+        "%s is damaged, and a checkpoint was unfinished. The writes before the damage are saved. "
+        "Later writes may be missing, and later transactions may be incomplete\n",
+        path);
+    return add_loss(rescue, (struct pl_rescue_loss){ UINT64_MAX, pl_str(""), pl_str(PL_RUN_LIST_KEY) });
+}
+
 bool pl_rescue_take_loss(struct pl_fields *losses, struct pl_rescue_loss *out)
 {
     if (!pl_fields_remain(losses))

@@ -41,6 +41,9 @@ bool pl_rescue_loss_touches(const struct pl_rescue_loss *loss, struct pl_bytes p
 /** The same for any of the losses. */
 bool pl_rescue_may_lack(const struct pl_rescue *rescue, struct pl_bytes prefix);
 
+/** The journal at `path` cannot complete a partial checkpoint, so any record may be missing or old. PL_ENOMEM. */
+int pl_rescue_lose_journal(struct pl_rescue *rescue, const char *path);
+
 /** The replicas of a cluster share one rescue. Remember that this open copy is one with losses. PL_ENOMEM. */
 int pl_rescue_mark_partial(struct pl_rescue *rescue, const struct pl_store *copy);
 bool pl_rescue_is_partial(const struct pl_rescue *rescue, const struct pl_store *copy);

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/salvage.h"
 
-#include "storage/store/checkpoint.h"
-
 #include <stdlib.h>
 
 #define KEPT_NAME "kept-checkpoint"
@@ -60,6 +58,25 @@ static int keep_if_damaged(const struct pl_disk *disk, const char *folder, struc
 static int note_checkpoint(void *facts, const struct pl_journal_record *record)
 {
     return record->kind == PL_JOURNAL_CHECKPOINT ? pl_checkpoint_read(record->payload, facts, NULL) : 0;
+}
+
+int pl_salvage_would_tear(const struct pl_disk *disk, const char *folder, struct pl_checkpoint_facts *newest,
+                          struct pl_reason *why)
+{
+    struct pl_checkpoint_facts sound = { 0 };
+    struct pl_journal_extent extent;
+    struct pl_buf payload = { 0 };
+    int rc = pl_journal_verify(disk, folder, note_checkpoint, &sound, &extent, why);
+
+    if (rc != PL_ECORRUPT)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    rc = pl_journal_find_last(disk, folder, PL_JOURNAL_CHECKPOINT, &payload, why);
+    if (rc == 0)
+        rc = pl_checkpoint_read(pl_buf_view(&payload), newest, why);
+    pl_buf_deinit(&payload);
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    return newest->is_partial && sound.txn_id < newest->txn_id;
 }
 
 static int put_back(const struct pl_disk *disk, const char *folder, struct pl_checkpoint_facts *kept,

@@ -2,7 +2,14 @@
 #ifndef PL_STORAGE_STORE_SALVAGE_H
 #define PL_STORAGE_STORE_SALVAGE_H
 
-#include "storage/disk/disk.h"
+#include "storage/store/checkpoint.h"
+
+/**
+ * Ask before pl_salvage(). Returns 1 if the journal is damaged before its newest checkpoint, and that is a partial one, whose facts are
+ * then in `newest`. A cut could take away the records that complete its transactions. Otherwise 0, or the failure to read the journal.
+ */
+int pl_salvage_would_tear(const struct pl_disk *disk, const char *folder, struct pl_checkpoint_facts *newest,
+                          struct pl_reason *why);
 
 /**
  * As pl_journal_cut(), but the newest CHECKPOINT record survives, because the pages and pieces of earlier ones may be gone. So writes from

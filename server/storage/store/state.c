@@ -22,9 +22,10 @@ struct pl_state {
     size_t reserved_bytes;       /* that the active table had when the other was frozen */
     atomic_size_t flushed_count; /* of the frozen table's keys */
     bool is_flushed;             /* all of them: a second flush would add a second run */
-    _Atomic uint64_t freezes;    /* how many there have been */
-    _Atomic uint64_t published;  /* readers see the tables as of this version */
-    uint64_t version;            /* what is set now belongs to this version: the published one, or the next */
+    struct pl_flush_progress progress;
+    _Atomic uint64_t freezes;   /* how many there have been */
+    _Atomic uint64_t published; /* readers see the tables as of this version */
+    uint64_t version;           /* what is set now belongs to this version: the published one, or the next */
     struct pl_deleted_ranges deleted;
     _Atomic uint64_t flush_bytes; /* see pl_state_set_flush_bytes() */
 };
@@ -151,6 +152,7 @@ int pl_state_freeze(struct pl_state *state)
     pl_memtable_set_version(fresh, state->version);
     state->reserved_bytes = pl_memtable_size_bytes(fresh);
     state->is_flushed = false;
+    state->progress = (struct pl_flush_progress){ 0 };
     pl_deleted_ranges_reset(&state->deleted, fresh, state->active);
     atomic_store_explicit(&state->flushed_count, 0, memory_order_relaxed);
     pthread_mutex_lock(&state->lock);
@@ -180,11 +182,19 @@ void pl_state_release_some(struct pl_state *state)
 
 int pl_state_flush(struct pl_state *state)
 {
+    bool is_complete;
+
+    return pl_state_flush_stage(state, NULL, &is_complete);
+}
+
+int pl_state_flush_stage(struct pl_state *state, const struct pl_flush_stages *stages, bool *is_complete)
+{
     int rc = state->frozen == NULL || state->is_flushed
                  ? 0
-                 : pl_flush(state->store, state->frozen, state->dirty_bytes_max, &state->flushed_count);
+                 : pl_flush(state->store, state->frozen, state->dirty_bytes_max, stages, &state->progress,
+                            &state->flushed_count);
 
-    state->is_flushed = rc == 0;
+    *is_complete = state->is_flushed = rc == 0 && state->progress.next == NULL;
     /* A table that was dropped since the freeze may have the space that this flush needs, or its damage. The journal has its marker. */
     if (rc == PL_EFULL || rc == PL_ECORRUPT)
         (void)pl_store_add_discards(state->store, state->active);

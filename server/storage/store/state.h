@@ -70,6 +70,17 @@ int pl_state_freeze(struct pl_state *state);
  */
 int pl_state_flush(struct pl_state *state);
 
+struct pl_flush_stages {
+    uint64_t last_kinds;                  /* a bit for each kind of key that only the last stage may write */
+    struct pl_bytes mark_key, mark_value; /* put at the end of every other stage, unless the key is empty */
+};
+
+/**
+ * The same, but it returns after about a sixteenth of the tree was replaced, so that a checkpoint can free those pages. Call it until
+ * it sets `is_complete`. A small flush, or one into runs, has only one stage. So has any if `stages` is NULL in all its calls.
+ */
+int pl_state_flush_stage(struct pl_state *state, const struct pl_flush_stages *stages, bool *is_complete);
+
 /** True if the store has some of what is frozen. Call it while the worker rests. */
 bool pl_state_has_begun_flush(const struct pl_state *state);
 

@@ -25,6 +25,8 @@
 #define GROW_PATIENCE_NS UINT64_C(50000000)
 #define READERS_DEFAULT  512
 
+enum { RECORD_OVERHEAD_BYTES = 20 };         /* a node's header, slot and checksum */
+enum { MAP_GROWTH_MAX = 64 };                /* times the default: half of a process's address space */
 enum { DELETE_KINDS_DIRTY_BYTES = 4 << 20 }; /* an estimate: emptied pages are not written */
 
 /*
@@ -282,6 +284,18 @@ static bool is_library_known(const struct pl_logger *logger)
     return false;
 }
 
+/* The map can only grow at a moment without readers, so it begins much larger than the file. */
+static uint64_t first_map_bytes(const char *path)
+{
+    uint64_t bytes = MAP_BYTES_DEFAULT;
+    struct stat file;
+
+    if (stat(path, &file) == 0)
+        while (bytes / 4 < (uint64_t)file.st_size && bytes < MAP_GROWTH_MAX * MAP_BYTES_DEFAULT)
+            bytes *= 2;
+    return bytes;
+}
+
 static struct pl_store *new_store(const char *path, const struct pl_store_options *options)
 {
     struct pl_store *store = calloc(1, sizeof *store);
@@ -297,8 +311,9 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     store->read_only = options->read_only;
     store->knows_layout = is_library_known(options->logger);
     store->punched_txn_id = options->punches_holes && store->knows_layout ? 0 : UINT64_MAX;
-    store->map_bytes_max = options->map_bytes_max != 0 ? options->map_bytes_max : MAP_BYTES_DEFAULT;
-    store->map_bytes = options->map_bytes != 0 ? options->map_bytes : store->map_bytes_max;
+    store->map_bytes_max =
+        options->map_bytes_max != 0 ? options->map_bytes_max : MAP_GROWTH_MAX * MAP_BYTES_DEFAULT;
+    store->map_bytes = options->map_bytes != 0 ? options->map_bytes : first_map_bytes(path);
     store->disk_reserve_bytes = options->disk_reserve_bytes;
     if (store->map_bytes > store->map_bytes_max)
         store->map_bytes = store->map_bytes_max;
@@ -548,6 +563,7 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out)
         return pl_store_error_from_mdb(rc);
     store->writing->mdb = mdb;
     store->writing->dirty_bytes = 0;
+    store->writing->counted_leaves = 0;
     store->writing->failed = 0;
     pl_write_check_begin(store->writing);
     *out = store->writing;
@@ -623,12 +639,17 @@ int pl_txn_write_failed(struct pl_txn *txn, int rc)
     return rc;
 }
 
-/* A leaf, its share of branches and of the free list, and a long value's own pages. */
-static void count_dirty(struct pl_txn *txn, size_t value_len)
+/* Each leaf counts once, with its share of branches and of the free list. A record counts twice, because splits leave pages half empty. */
+static void count_dirty(struct pl_txn *txn, size_t record_len)
 {
+    const struct pl_write_check *check = &txn->store->write_check;
     uint64_t page = txn->store->page_bytes;
 
-    txn->dirty_bytes += 2 * page + (value_len > page / 4 ? (value_len + page) / page * page : 0);
+    if (!check->is_on || check->totals.leaves != txn->counted_leaves)
+        txn->dirty_bytes += 2 * page;
+    txn->counted_leaves = check->totals.leaves;
+    txn->dirty_bytes +=
+        record_len > page / 4 ? (record_len + page) / page * page : 2 * (record_len + RECORD_OVERHEAD_BYTES);
 }
 
 /*
@@ -657,7 +678,7 @@ static int put(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)
     pl_put_le64(v.mv_data, sum);
     if (value.len != 0)
         memcpy((char *)v.mv_data + PL_STORE_CHECKSUM_BYTES, value.data, value.len);
-    count_dirty(txn, value.len);
+    count_dirty(txn, key.len + value.len);
     return 0;
 }
 

@@ -13,6 +13,7 @@
 
 enum {
     FREE_LIST_DBI = 0,
+    HURRIED_HOLES = 256, /* that a step punches even while somebody waits, or it might never get to any */
     HOLE_COST_BYTES = 16 << 10 /* for the pacer, because each changes the file's metadata */
 };
 
@@ -171,15 +172,17 @@ static int punch_pages(struct pl_store *store, const struct pages *pages)
     mdb_filehandle_t fd;
     int rc = mdb_env_get_fd(store->env, &fd);
 
-    for (uint64_t page = 0; page < pages->count && rc == 0;) {
-        uint64_t first = page;
+    for (uint64_t page = store->punch_from, holes = 0; page < pages->count && rc == 0;) {
+        uint64_t first = store->punch_from = page;
 
         while (has_page(pages, page) && (page - first) * store->page_bytes < PL_PACER_FREE_BYTES)
             page++;
         if (page == first)
             page++;
         else
-            rc = pl_pacer_is_hurried(&store->pacer) ? EINTR : punch(store, fd, first, page);
+            rc = ++holes > HURRIED_HOLES && pl_pacer_is_hurried(&store->pacer)
+                     ? EINTR
+                     : punch(store, fd, first, page);
     }
     return rc;
 }
@@ -190,11 +193,15 @@ void pl_store_punch_holes(struct pl_store *store)
     struct pages pages = { .txn_id = txn_id, .count = pl_store_used_bytes(store) / store->page_bytes };
     int rc = 0;
 
+    if (store->punch_from == 0)
+        store->punching_txn_id = txn_id;
     pages.bits = calloc(pages.count / 64 + 1, sizeof *pages.bits);
     if (pages.bits != NULL && pl_store_each_free(store, add_if_unseen, &pages))
         rc = punch_pages(store, &pages);
     free(pages.bits);
     pl_store_keep_headroom(store, 0); /* deletes can no longer count on the free pages */
-    if (rc != EINTR)
-        store->punched_txn_id = rc == EOPNOTSUPP || rc == ENOSYS ? UINT64_MAX : txn_id;
+    if (rc == EINTR)
+        return;
+    store->punch_from = 0;
+    store->punched_txn_id = rc == EOPNOTSUPP || rc == ENOSYS ? UINT64_MAX : store->punching_txn_id;
 }

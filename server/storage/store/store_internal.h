@@ -36,6 +36,8 @@ struct pl_store {
     _Atomic uint64_t headroom_end; /* the offset up to which pl_store_keep_headroom() has allocated */
     uint64_t
         punched_txn_id; /* what the commits up to this one have freed is punched; UINT64_MAX: no holes are made */
+    uint64_t punching_txn_id,
+        punch_from; /* of an interrupted pass: its first commit, and its next page; 0: none */
     struct pl_pacer pacer;
     struct pl_runs *runs; /* NULL: pl_store_open_runs() was not called */
     atomic_bool has_runs;
@@ -44,7 +46,7 @@ struct pl_store {
     struct pl_discards discards;
     uint64_t
         purge_from; /* the span at which the tree may next have discarded records; PL_SPAN_NONE: it has none */
-    bool is_partly_flushed; /* a flush has failed after one of its commits */
+    bool is_partly_flushed; /* a flush has made some of its commits */
     bool is_unwritable;     /* a write has met damage, and nothing was discarded since */
     uint64_t refused_span;  /* see pl_flush_refused_span() */
     struct pl_write_check write_check;
@@ -88,7 +90,8 @@ struct pl_txn {
     struct pl_store *store;
     MDB_txn *mdb;
     uint64_t dirty_bytes;
-    int failed; /* the first failure of a write: commit returns it */
+    int64_t counted_leaves; /* of the write check's total, which are in `dirty_bytes` */
+    int failed;             /* the first failure of a write: commit returns it */
     bool writable;
     MDB_cursor *putting; /* a writer's, where it has put something last; NULL: nowhere */
 
@@ -156,7 +159,7 @@ void pl_store_spend_headroom(struct pl_store *store);
 
 /* store_holes.c, on the writing thread. True if more pages may have become free since holes were last punched. */
 bool pl_store_has_new_free_pages(struct pl_store *store);
-/* It ends early when the pacer is hurried. What cannot be punched stays as it is. */
+/* It ends early when the pacer is hurried, and the next call goes on from there. What cannot be punched stays as it is. */
 void pl_store_punch_holes(struct pl_store *store);
 
 /* Call `visit` for each entry of LMDB's free list. False: it has returned false, or the list cannot be read. */

@@ -195,12 +195,29 @@ static int check_neighbours(void *arg)
     return 0;
 }
 
+static void count_leaf(const struct pl_store_tree *tree, struct pl_write_check *check)
+{
+    const uint8_t *parent = tree->depth < 2 ? NULL : check->path.pages[tree->depth - 2];
+    uint32_t slot = parent == NULL ? 0 : check->path.slots[tree->depth - 2];
+
+    check->totals.leaves++;
+    check->totals.leaf_bytes += used_bytes_of(tree, check->leaf);
+    if (check->written_parent != NULL)
+        check->totals.skipped_leaves +=
+            (int64_t)slot - check->written_slot - 1 +
+            (parent == check->written_parent ? 0 : count_of(check->written_parent));
+    check->written_parent = parent;
+    check->written_slot = slot;
+}
+
 /* The write replaces a node of `old_bytes`. */
 static void estimate_fill(const struct write *write, int64_t old_bytes)
 {
     struct pl_write_check *check = write->check;
 
+    check->totals.leaf_bytes += write->node_bytes - old_bytes;
     if (check->written_leaf != check->leaf) {
+        count_leaf(write->tree, check);
         check->written_leaf = check->leaf;
         check->neighbours = PL_NEIGHBOURS_UNKNOWN;
         check->used_bytes = mark_changed(check, &check->path) ? used_bytes_of(write->tree, check->leaf) : 0;
@@ -230,6 +247,8 @@ static int check_write(void *arg)
         if (!can_free_value(write->tree, node_of(check->leaf, count - 1)))
             return PL_ECORRUPT;
         old_bytes = even(pl_page_node_bytes(node_of(check->leaf, count - 1), true)) + SLOT_BYTES;
+        if (pl_page_node_flags(node_of(check->leaf, count - 1)) == PL_PAGE_NODE_BIG)
+            check->totals.value_bytes += pl_page_node_value_len(node_of(check->leaf, count - 1));
     }
     estimate_fill(write, old_bytes);
     if (check->used_bytes >= write->tree->page_bytes / 4 || (is_put && write->node_bytes >= old_bytes))
@@ -262,6 +281,42 @@ static int check_step(void *arg)
     return pass_leaves(write->tree, &path, 1, 1) ? 0 : PL_ECORRUPT;
 }
 
+struct range {
+    struct write write; /* of the first key */
+    struct pl_bytes last;
+    int64_t leaves_max;
+};
+
+static bool can_free_values(const struct pl_store_tree *tree, const uint8_t *leaf)
+{
+    for (uint32_t i = 0; i < count_of(leaf); i++)
+        if (!can_free_value(tree, node_of(leaf, i)))
+            return false;
+    return true;
+}
+
+/* Earlier writes may have emptied the neighbours, but then they have checked those beyond. */
+static int check_range(void *arg)
+{
+    struct range *range = arg;
+    const struct pl_store_tree *tree = range->write.tree;
+    struct pl_write_check *check = range->write.check;
+
+    if (!find_leaf(tree, check, range->write.key) || check_neighbours(&range->write) != 0)
+        return PL_ECORRUPT;
+    check->leaf = NULL;
+    check->used_bytes = 0;
+    for (int64_t i = 0; i < range->leaves_max; i++) {
+        if (!can_free_values(tree, check->path.pages[tree->depth - 1]))
+            return PL_ECORRUPT;
+        if (check->path.high.len == 0 || pl_bytes_compare(range->last, check->path.high) < 0)
+            return check_neighbours(&range->write);
+        if (!pass_leaves(tree, &check->path, 1, 1))
+            return PL_ECORRUPT;
+    }
+    return PL_ELIMIT;
+}
+
 static int run(int (*body)(void *arg), struct pl_txn *txn, struct pl_bytes key, int64_t node_bytes)
 {
     struct write write = { &txn->tree, &txn->store->write_check, key, node_bytes };
@@ -285,12 +340,25 @@ void pl_write_check_begin(struct pl_txn *txn)
 }
 
 /* A value gets pages of its own unless two such nodes fit into a leaf. */
+int64_t pl_write_check_node_bytes(const struct pl_store *store, size_t key_len, size_t stored_len)
+{
+    size_t head_bytes = SLOT_BYTES + PL_PAGE_NODE_HEADER_BYTES + key_len;
+    bool is_long = head_bytes + stored_len > (store->page_bytes - PL_PAGE_HEADER_BYTES) / 2;
+
+    return even(head_bytes + (is_long ? PAGE_NUMBER_BYTES : stored_len));
+}
+
 int pl_write_check_put(struct pl_txn *txn, struct pl_bytes key, size_t stored_len)
 {
-    size_t head_bytes = SLOT_BYTES + PL_PAGE_NODE_HEADER_BYTES + key.len;
-    bool is_long = head_bytes + stored_len > (txn->store->page_bytes - PL_PAGE_HEADER_BYTES) / 2;
+    return run(check_write, txn, key, pl_write_check_node_bytes(txn->store, key.len, stored_len));
+}
 
-    return run(check_write, txn, key, even(head_bytes + (is_long ? PAGE_NUMBER_BYTES : stored_len)));
+bool pl_write_check_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last, int64_t leaves_max)
+{
+    struct pl_write_check *check = &txn->store->write_check;
+    struct range range = { { &txn->tree, check, first, 0 }, last, leaves_max };
+
+    return check->is_on && !check->has_shrunk_near_damage && pl_guard_run(check_range, &range) == 0;
 }
 
 int pl_write_check_delete(struct pl_txn *txn, struct pl_bytes key)

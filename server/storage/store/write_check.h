@@ -20,6 +20,14 @@ struct pl_tree_path {
     struct pl_bytes low, high; /* the leaf is for the keys from `low` up to `high`; empty: no limit */
 };
 
+/** What the writes of a transaction have done to the commit that it began from. These are estimates, unless the keys ascend. */
+struct pl_write_totals {
+    int64_t leaves;         /* that were changed */
+    int64_t leaf_bytes;     /* of their records by now */
+    int64_t skipped_leaves; /* between those, at least */
+    int64_t value_bytes;    /* of the long values that were replaced or deleted */
+};
+
 /** The state for one write transaction. */
 struct pl_write_check {
     bool is_on; /* false: the tree is empty, or only LMDB can read it */
@@ -32,6 +40,10 @@ struct pl_write_check {
     const uint8_t *written_leaf;
     int64_t used_bytes; /* of the leaf by now; 0: unknown */
     enum { PL_NEIGHBOURS_UNKNOWN, PL_NEIGHBOURS_SOUND, PL_NEIGHBOURS_DAMAGED } neighbours;
+
+    const uint8_t *written_parent; /* the branch above that leaf; NULL: none */
+    uint32_t written_slot;         /* the leaf's place in it */
+    struct pl_write_totals totals;
 
     bool has_written;
     struct pl_bytes changed_low; /* leaves whose `low` is above this are unchanged */
@@ -48,6 +60,13 @@ int pl_write_check_put(struct pl_txn *txn, struct pl_bytes key, size_t stored_le
 int pl_write_check_delete(struct pl_txn *txn, struct pl_bytes key);
 /** For a cursor's step from `key` to the next one. */
 int pl_write_check_step(struct pl_txn *txn, struct pl_bytes key);
+
+/** True if all records from `first` to `last` may be read, deleted and put again. False also if they span more than `leaves_max`. */
+bool pl_write_check_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last,
+                          int64_t leaves_max);
+
+/** The bytes that a record takes in its leaf. */
+int64_t pl_write_check_node_bytes(const struct pl_store *store, size_t key_len, size_t stored_len);
 
 /** Under a guard: true if a page of the map has its own number and these flags, and its nodes fill it as its header says. */
 struct pl_store_tree;

@@ -1,0 +1,74 @@
+--- Directories that were killed between two stages of a flush, as `stages_powerloss_test sample` leaves them. Their
+-- stores have a part of the second round of writes, and their journals all of it.
+local archive = require "archive"
+local eventually = require "eventually"
+local lfs = require "lfs"
+local workbench = require "workbench"
+
+describe("a directory with an unfinished flush #direct", function()
+  local bench
+
+  before_each(function() bench = workbench.open() end)
+  after_each(function() bench:close() end)
+
+  local function unpack(name)
+    bench:run(("mkdir killed && tar -C killed --strip-components=1 -xzf %s/tests/formats/unfinished_flush/%s.tar.gz")
+      :format(lfs.currentdir(), name))
+  end
+
+  local function count(text, pattern) return (select(2, text:gsub(pattern, ""))) end
+
+  local function expect_backup(pattern)
+    bench:run "perilune restore saved restored"
+    bench:serve "restored"
+    eventually("the index is filled", function() return not bench:ask "DESCRIBE Things":find "backfilling" end)
+    assert.are.equal(200, count(bench:items "Things", pattern))
+    assert.are.equal(200, count(bench:items "Things/ByRound", pattern))
+    assert.matches('"ok":true', bench:ask "CHECK")
+  end
+
+  local function damage_journal(text)
+    local path = bench:run(("grep -la '%s' killed/journal/0/* | head -1"):format(text)):match "%S+"
+    bench:write(path, (bench:read(path):gsub(text, text:upper(), 1)))
+  end
+
+  for _, name in ipairs { "server", "member" } do
+    it("gives a complete backup of a stopped " .. name, function()
+      unpack(name)
+      bench:run "perilune backup --data killed saved && perilune check killed"
+      expect_backup "round 2"
+    end)
+  end
+
+  it("gives a complete backup and a complete base of an archive after a start #long", function()
+    unpack "server"
+    bench:serve "killed"
+    local archived = archive.open(bench.folder)
+    finally(function() archived:close() end)
+    local archiver = archived:start(bench.server.address)
+    bench:run "perilune backup $AT saved"
+    archived:wait_for_time(0)
+    archived:stop(archiver)
+    assert.are.equal(200, count(archived:restored "Things", "round 2"))
+    expect_backup "round 2"
+  end)
+
+  it("cannot have its journal cut within that flush, but can be salvaged", function()
+    unpack "server"
+    damage_journal "round 2"
+    bench:run "cp -r killed/journal before"
+    bench:fails("perilune check --cut-journal killed", "perilune backup --salvage")
+    bench:expect(3, "perilune backup --salvage --data killed saved", "later transactions may be incomplete")
+    bench:run "diff -r killed/journal before"
+    expect_backup "round [12]"
+  end)
+
+  it("can have its journal cut again after a clean stop", function()
+    unpack "server"
+    bench:serve "killed"
+    bench:stop()
+    damage_journal "round 2"
+    bench:run "perilune check --cut-journal killed && perilune backup --data killed saved"
+    expect_backup "round 2"
+  end)
+end)
