@@ -2,6 +2,8 @@
 FROM docker.io/library/debian:trixie-slim AS build
 COPY . /src
 WORKDIR /src
+# A warning that is new in this Debian's compiler must not stop the build.
+ENV PL_WERROR=OFF
 RUN ./dev package && cp build/package/*.deb /perilune.deb
 
 # The package brings the libraries that the program needs, and no tools. Health checks use curl.
@@ -13,6 +15,8 @@ RUN groupadd --system --gid 999 perilune && \
 RUN --mount=type=bind,from=build,source=/perilune.deb,target=/tmp/perilune.deb \
     apt-get update && apt-get install -y --no-install-recommends /tmp/perilune.deb libcurl4t64 ca-certificates curl && \
     rm -rf /var/lib/apt/lists/*
+# The configuration has no secret here, and a platform may choose any user.
+RUN chmod a+r /etc/perilune/*.conf
 COPY --from=build /src/packaging/container/ /usr/local/lib/perilune/
 USER 999:999
 VOLUME /var/lib/perilune
