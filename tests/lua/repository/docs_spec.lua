@@ -24,6 +24,8 @@ local NOT_RUN = {
   ["ASAN_OPTIONS=detect_leaks=0 gdb build/sanitize/tests/unit/model/key_test"] = "a debugger waits for a person",
 }
 
+local RUN_ELSEWHERE = { cluster = "cluster_docs_spec.lua", kubernetes = "the campaign of that name" }
+
 local checkout = lfs.currentdir()
 
 local pages = { "README.md" }
@@ -351,7 +353,7 @@ for _, path in ipairs(pages) do
       if reason then
         left_out[first_line(block)] = true
         pending(name .. ": not run, because " .. reason)
-      elseif kind_of(block) ~= "output" and kind_of(block) ~= "cluster" then -- cluster_docs_spec.lua runs those
+      elseif kind_of(block) ~= "output" and not RUN_ELSEWHERE[block.language] then
         it(name, function()
           assert(run[kind_of(block)], "nobody knows how to run " .. kind_of(block))(at, block)
         end)

@@ -1,0 +1,127 @@
+{{- define "perilune.name" -}}
+{{- .Values.fullnameOverride | default (contains "perilune" .Release.Name | ternary .Release.Name (print .Release.Name "-perilune")) -}}
+{{- end }}
+
+{{- define "perilune.service" -}}
+{{ include "perilune.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "perilune.mode" -}}
+{{ eq (int .Values.nodes) 1 | ternary "single" "ring" }}
+{{- end }}
+
+{{/* Takes the root and a component. The result belongs between braces. */}}
+{{- define "perilune.labels" -}}
+app.kubernetes.io/name: perilune, app.kubernetes.io/instance: {{ include "perilune.name" (first .) | quote }}, app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{- define "perilune.modulesChecksum" -}}
+{{ toJson .Values.modules | sha256sum }}
+{{- end }}
+
+{{/* The data of a ConfigMap. The chart's own module tells a hook which modules the database runs. */}}
+{{- define "perilune.modules" -}}
+helm_checksum.lua: 'return { procedures = { helm_checksum = function() return "{{ include "perilune.modulesChecksum" . }}" end } }'
+{{- range $path, $source := .Values.modules }}
+{{- if $source }}
+{{ print (replace "/" "." $path) ".lua" | quote }}: {{ toJson $source }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Takes settings, and gives variables. Helm would print a large number as 6.7108864e+07. */}}
+{{- define "perilune.settings" -}}
+{{- range $flag, $value := . }}
+{{- if not (kindIs "invalid" $value) }}
+- { name: PERILUNE_{{ upper $flag | replace "-" "_" }}, value: {{ kindIs "float64" $value | ternary (int64 $value) $value | quote }} }
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* What all pods share. It ends with the list of volumes, to which the caller can add. Takes the root and whether the pod is a hook. */}}
+{{- define "perilune.pod" -}}
+{{- $isHook := last . }}
+{{- with first . }}
+{{- $name := include "perilune.name" . }}
+{{- $owner := $isHook | ternary (print $name "-hook") $name -}}
+serviceAccountName: {{ $owner }}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get (first $).Values $field }}
+{{ $field }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+volumes:
+  - { name: tmp, emptyDir: {} }
+  - { name: chart, configMap: { name: {{ $owner }}-scripts, defaultMode: 0555 } }
+  - name: keys
+    secret:
+      secretName: {{ .Values.keysSecret | default (print $name "-keys") | quote }}
+      items: [{ key: keys, path: keys }]
+      defaultMode: 0440
+      optional: {{ and $isHook (not .Values.keysSecret) }}
+  {{- with .Values.tls.secret }}
+  - name: tls
+    secret:
+      secretName: {{ quote . }}
+      items: [{ key: tls.crt, path: tls.crt }, { key: tls.key, path: tls.key }, { key: ca.crt, path: ca.crt }]
+      defaultMode: 0440
+  {{- end }}
+  {{- range $i, $secret := .Values.secrets }}
+  - { name: secret-{{ $i }}, secret: { secretName: {{ quote $secret }}, defaultMode: 0440 } }
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "perilune.apiVolume" -}}
+- { name: api, projected: { sources: [{ serviceAccountToken: { path: token } }, { configMap: { name: kube-root-ca.crt } }] } }
+{{- end }}
+
+{{/* What all containers share. It ends with the list of mounts. None has a subPath, whose file would never be updated. */}}
+{{- define "perilune.container" -}}
+image: {{ quote .Values.image }}
+imagePullPolicy: {{ .Values.imagePullPolicy }}
+securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+terminationMessagePolicy: FallbackToLogsOnError
+volumeMounts:
+  - { name: tmp, mountPath: /tmp }
+  - { name: chart, mountPath: /chart }
+  - { name: keys, mountPath: /keys }
+  {{- if .Values.tls.secret }}
+  - { name: tls, mountPath: /tls }
+  {{- end }}
+  {{- range $i, $secret := .Values.secrets }}
+  - { name: secret-{{ $i }}, mountPath: /secrets/{{ $secret }} }
+  {{- end }}
+{{- end }}
+
+{{- define "perilune.accessEnv" -}}
+- { name: PERILUNE_KEYS_FILE, value: /keys/keys }
+{{- if .Values.tls.secret }}
+- { name: PERILUNE_TLS_CERT, value: /tls/tls.crt }
+- { name: PERILUNE_TLS_KEY, value: /tls/tls.key }
+{{- end }}
+{{- end }}
+
+{{- define "perilune.scriptEnv" -}}
+- { name: NAME, value: {{ include "perilune.name" . | quote }} }
+- { name: NAMESPACE, value: {{ quote .Release.Namespace }} }
+- { name: DOMAIN, value: {{ include "perilune.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }} }
+- { name: MODE, value: {{ include "perilune.mode" . }} }
+- { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+- { name: PERILUNE_DATA, value: /var/lib/perilune/data }
+{{- end }}
+
+{{/* For a container behind a Service. It keeps serving for a few seconds, until no new connection is sent to it. It ends with the list of variables. */}}
+{{- define "perilune.server" -}}
+ports: [{ name: line, containerPort: 7890 }, { name: http, containerPort: 8000 }, { name: admin, containerPort: 9890 }]
+readinessProbe: { httpGet: { path: "/readyz?own-replicas", port: admin }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 5 }
+livenessProbe: { httpGet: { path: /livez, port: admin }, timeoutSeconds: 10, failureThreshold: 6 }
+lifecycle: { preStop: { sleep: { seconds: 5 } } }
+env:
+  - { name: PERILUNE_ADMIN, value: "0.0.0.0:9890" }
+  - { name: PERILUNE_WATCH_SECRETS, value: "yes" }
+  {{- include "perilune.accessEnv" . | nindent 2 }}
+{{- end }}

@@ -1,0 +1,58 @@
+{{/* The nodes' pod template. It has neither their number, nor the modules or keys, so changing those restarts nothing. */}}
+{{- define "perilune.node" -}}
+{{- $name := include "perilune.name" . }}
+{{- $labels := include "perilune.labels" (list . "node") -}}
+metadata:
+  labels: { {{ $labels }}, perilune/mode: {{ include "perilune.mode" . }}, perilune/serving: "true" }
+  annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" "perilune") (.Values.podAnnotations | default dict) | toJson }}
+spec:
+  terminationGracePeriodSeconds: 120
+  {{- with .Values.affinity }}
+  affinity: {{ toJson . }}
+  {{- end }}
+  topologySpreadConstraints:
+    {{- range list .Values.zones.label "kubernetes.io/hostname" | compact | uniq }}
+    - { topologyKey: {{ quote . }}, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { {{ $labels }} } } }
+    {{- end }}
+  {{- include "perilune.pod" (list . false) | nindent 2 }}
+    {{- include "perilune.apiVolume" . | nindent 4 }}
+    - { name: modules, configMap: { name: {{ $name }}-modules } }
+    - { name: cluster, secret: { secretName: {{ .Values.clusterSecret | default (print $name "-cluster") | quote }}, defaultMode: 0440 } }
+    {{- if .Values.restore.enabled }}
+    - { name: archive, secret: { secretName: {{ quote .Values.archive.keySecret }}, defaultMode: 0440 } }
+    {{- end }}
+  initContainers:
+    - name: prepare
+      command: [/chart/prepare]
+      resources: {{ toJson .Values.resources }}
+      {{- include "perilune.container" . | nindent 6 }}
+        - { name: api, mountPath: /api }
+      env:
+        {{- include "perilune.scriptEnv" . | nindent 8 }}
+        - { name: MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+        - { name: ZONE_LABEL, value: {{ .Values.zones.label | default "" | quote }} }
+        - { name: ZONE_NAMES, value: {{ join " " .Values.zones.names | quote }} }
+    {{- if .Values.restore.enabled }}
+    - name: restore
+      command: {{ concat (list "/chart/restore") (.Values.archive.storageFlags | default list) | toJson }}
+      resources: {{ toJson .Values.resources }}
+      {{- include "perilune.container" . | nindent 6 }}
+        - { name: api, mountPath: /api }
+        - { name: archive, mountPath: /archive }
+        - { name: data, mountPath: /var/lib/perilune }
+      envFrom: [{ secretRef: { name: {{ quote .Values.archive.storageSecret }} } }, { configMapRef: { name: {{ $name }}-restore } }]
+      env:
+        {{- include "perilune.scriptEnv" . | nindent 8 }}
+    {{- end }}
+  containers:
+    - name: perilune
+      command: [/chart/serve]
+      resources: {{ toJson .Values.resources }}
+      {{- include "perilune.container" . | nindent 6 }}
+        - { name: modules, mountPath: /modules }
+        - { name: cluster, mountPath: /cluster }
+        - { name: data, mountPath: /var/lib/perilune }
+      {{- include "perilune.server" . | nindent 6 }}
+        {{- include "perilune.scriptEnv" . | nindent 8 }}
+        {{- include "perilune.settings" .Values.settings | indent 8 }}
+{{- end }}
