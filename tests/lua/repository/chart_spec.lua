@@ -1,0 +1,99 @@
+--- The Helm chart, without Kubernetes. The campaign `kubernetes` installs it.
+local lfs = require "lfs"
+local markdown = require "markdown"
+local server = require "server"
+
+local HELM, PROMTOOL = "build/helm/bin/helm", "build/debian-prometheus/usr/bin/promtool" -- where ./dev puts them
+local EVERYTHING = "--set tls.secret=t,cache.replicas=2,monitoring.enabled=true,archive.enabled=true," ..
+  "restore.enabled=true,archive.url=s3://b/p,archive.keySecret=k,archive.storageSecret=s,secrets[0]=x,zones.names[0]=a"
+
+describe("the Helm chart #long", function()
+  if not lfs.attributes(HELM) then return pending "./dev needs micromamba to install Helm" end
+  local folder
+
+  setup(function()
+    folder = server.new_folder()
+    assert.are.equal(0, select(2, server.execute(("%s package packaging/helm -d %s"):format(HELM, folder))))
+  end)
+  teardown(function() server.execute("rm -r " .. folder) end)
+
+  local function helm(command, flags)
+    return server.execute(("KUBECONFIG=%s/none %s %s %s/*.tgz --kube-version 1.34.0 --set image=i:1 %s")
+      :format(folder, HELM, command, folder, flags))
+  end
+
+  local function render(flags)
+    local said, code = helm("template db", flags)
+    assert.are.equal(0, code, said)
+    return said
+  end
+
+  local function pod_template(flags)
+    return assert(render("-s templates/nodes.yaml " .. flags):match "\n  template:.-volumeClaimTemplates")
+  end
+
+  local function write(name, text)
+    assert(assert(io.open(folder .. "/" .. name, "w")):write(text)):close()
+    return folder .. "/" .. name
+  end
+
+  it("has the program's version", function()
+    local version = require("perilune").version
+    assert.are.same({ version, version },
+      { markdown.read("packaging/helm/Chart.yaml"):match "\nversion: (%S+)\nappVersion: (%S+)" })
+  end)
+
+  it("passes Helm's lint", function()
+    for _, flags in ipairs { "", "--set nodes=1", "--set keys=null,settings=null,modules=null", EVERYTHING } do
+      local said, code = helm("lint --strict", flags)
+      assert.are.equal(0, code, said)
+      render(flags)
+    end
+  end)
+
+  it("restarts pods for a setting, but not for nodes, modules, keys or a cache", function()
+    local usual = pod_template ""
+    assert.are.equal(usual, pod_template "--set nodes=9,modules.lib/a=b,keys.more=read=T,cache.replicas=1")
+    assert.are_not.equal(usual, pod_template "--set settings.slow-ms=1")
+  end)
+
+  it("writes settings as the server reads them", function()
+    local pod = pod_template("-f " .. write("values", "settings: { copy-bytes-per-second: 67108865, hold: yes }"))
+    local variables = ""
+    for name, value in pod:gmatch '(PERILUNE_[%u_]+), value: (".-")' do
+      variables = ("%s%s=%s "):format(variables, name, value)
+    end
+    local said = server.execute(variables .. server.program .. " serve --print-config")
+    assert.matches("copy%-bytes%-per%-second += 67108865", said)
+    assert.matches("\nhold += true", said)
+  end)
+
+  it("generates only the Secrets that the values do not name", function()
+    assert.are.equal(2, select(2, render(""):gsub("kind: Secret\n[^\n]*resource%-policy: keep", "")))
+    assert.not_matches("kind: Secret", render "--set keysSecret=a,clusterSecret=b")
+  end)
+
+  it("has all alerts, each for the series of its own release", function()
+    local rules = render("-n shop -s templates/monitoring.yaml " .. EVERYTHING):match "\n(  groups:.-\n)%f[%S\0]"
+    local _, count = markdown.read("packaging/monitoring/alerts.yml"):gsub("%- alert:", "")
+    assert.matches("SUCCESS: " .. count .. " rules", (server.execute(PROMTOOL .. " check rules " .. write("r", rules))))
+    assert.matches('absent(up{job="shop/db-perilune"})', rules, 1, true)
+    for expression in rules:gmatch "expr:(.-)labels:" do assert.matches('job=~?"shop/db%-perilune', expression) end
+  end)
+
+  for value, complaint in pairs {
+    ["image="] = "image", ["nodes=0"] = "nodes", ["nodes=2"] = "nodes", ["nodes=three"] = "nodes",
+    ["nodes=129"] = "nodes", ["replicas=3"] = "replicas", ["storage.size=10GB"] = "size",
+    ["tls.enabled=true"] = "enabled", ["zones.names[0]=a b"] = "names", ["modules.orders.lua=x"] = "orders",
+    ["modules./a=x"] = "/a", ["keys.app=everything"] = "app", ["keys.admin=read=T"] = "admin",
+    ["settings.join=db:7891"] = "decides join", ["settings.slow_ms=1"] = "slow_ms", ["cache.replicas=-1"] = "replicas",
+    ["archive.enabled=true"] = "archive.url", ["archive.url=/tmp/a"] = "url", ["restore.enabled=true"] = "archive.url",
+    ["restore.at=yesterday"] = "restore", ["fullnameOverride=" .. ("a"):rep(49)] = "48 characters",
+  } do
+    it("refuses " .. value, function()
+      local said, code = helm("template db", "--set " .. server.quote(value))
+      assert.are.equal(1, code)
+      assert.matches(complaint, said, 1, true)
+    end)
+  end
+end)
