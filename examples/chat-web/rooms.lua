@@ -5,7 +5,7 @@ local PAGE_SIZE = 100
 
 ---@param db perilune.database
 ---@param room string
----@return integer
+---@return any number 0 for an empty room
 local function last_number(db, room)
   local last = assert(db:query_page("Rooms", { Room = room }, { descending = true, limit = 1 })).items[1]
   return last and last.Number or 0

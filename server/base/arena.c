@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/arena.h"
 
+#include "base/small_arena.h"
+
 #include <stdalign.h>
 #include <stdlib.h>
 
@@ -97,4 +99,12 @@ void pl_arena_deinit(struct pl_arena *arena)
     pl_arena_reset(arena);
     free(arena->chunks);
     *arena = (struct pl_arena){ 0 };
+}
+
+void pl_arena_begin_small(struct pl_arena *arena, size_t size_bytes)
+{
+    pl_arena_deinit(arena);
+    arena->chunks = malloc(sizeof *arena->chunks + size_bytes);
+    if (arena->chunks != NULL)
+        *arena->chunks = (struct pl_arena_chunk){ .size_bytes = size_bytes };
 }

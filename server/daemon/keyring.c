@@ -3,6 +3,7 @@
 
 #include "daemon/http/http_shared.h"
 #include "daemon/line/connection.h"
+#include "daemon/line/waiting_call.h"
 
 #include <sys/stat.h>
 
@@ -65,5 +66,6 @@ void pl_keyring_adopt(struct pl_loop *loop)
         loop->http_shared->sigv4.cached_key = NULL;
     for (struct pl_client *client = loop->clients; client != NULL; client = client->links.next)
         pl_auth_renew(client);
+    pl_waiting_calls_check_keys(loop);
     pl_key_set_unref(old);
 }

@@ -11,6 +11,7 @@
 #include "protocol/line/line_reply.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 #define ROOT "/call/"
 #define JSON "application/json"
@@ -283,7 +284,7 @@ static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf
 
 /* --- the call --- */
 
-/* It lives in the exchange's arena, which ends with the answer. */
+/* It is not in the exchange's arena, because a call that waits would keep a whole chunk for it. */
 struct running_call {
     struct pl_line_call call;
     struct pl_exchange *exchange;
@@ -308,6 +309,7 @@ static void called(struct pl_line_call *call)
 
     call->reply = (struct pl_buf){ 0 };
     pl_line_call_deinit(call);
+    free(pl_container_of(call, struct running_call, call));
     if (x->call.fault.kind == PL_FAULT_ERROR_AFTER_WRITE)
         pl_procedure_endpoint_fail(x, PL_EIO, &pl_fault_reason);
     else if (pl_buf_status(&reply) != 0)
@@ -319,7 +321,7 @@ static void called(struct pl_line_call *call)
 
 static void run(struct pl_exchange *x, struct pl_bytes line)
 {
-    struct running_call *running = pl_arena_zalloc(&x->call.dynamo.arena, 1, sizeof *running);
+    struct running_call *running = calloc(1, sizeof *running);
 
     if (running == NULL) {
         pl_procedure_endpoint_fail(x, PL_ENOMEM, NULL);

@@ -2,8 +2,11 @@
 #include "daemon/line/waiting_call.h"
 
 #include "base/deadline.h"
+#include "base/small_arena.h"
+#include "daemon/line/auth.h"
 #include "daemon/loop/client.h"
 #include "node/procedure/call.h"
+#include "protocol/access/permission.h"
 #include "protocol/line/line_reply.h"
 
 #include <stdlib.h>
@@ -11,6 +14,7 @@
 enum {
     CALL_BYTES = 8192, /* about what one takes, besides the copies of its line */
     LINE_COPIES = 4,
+    ARENA_BYTES = 1920,  /* what a parked attempt with a few reads needs, besides its line */
     BUDGET_PERCENT = 40, /* from 50 on, they would slow down the other clients (budget.h) */
     REDIRECTS_MAX =
         2, /* a new pattern of keys is learned from so many replies (daemon/forward/key_predictor.h) */
@@ -22,6 +26,7 @@ struct waiting_call {
     struct pl_client *client;
     struct pl_request *request, *attempt;
     uint64_t deadline_ns;
+    struct pl_bytes procedure;     /* in the request's `text` */
     size_t digits_at, digit_count; /* of the time in the request's `text` */
     uint32_t attempts, unsure_attempts;
     bool has_token, is_withdrawn;
@@ -169,6 +174,7 @@ static bool begin_attempt(struct waiting_call *call)
     struct pl_request *request = call->request, *attempt = call->attempt;
 
     write_time_left(call);
+    pl_arena_begin_small(&attempt->op.arena, ARENA_BYTES + request->line.text.len);
     attempt->line = request->line;
     attempt->link = request->link;
     attempt->rows = &request->reply;
@@ -184,6 +190,10 @@ static bool begin_attempt(struct waiting_call *call)
 /* True: the request has its reply. */
 static bool run(struct waiting_call *call)
 {
+    const struct pl_auth *auth = call->request->authenticated;
+
+    if (auth != NULL && auth->key == NULL)
+        return pl_request_end(call->request, call->unsure_attempts > 0 ? PL_EUNSURE : PL_ENEEDAUTH);
     do {
         call->attempt = pl_request_take(call->request->loop);
         if (call->attempt == NULL)
@@ -212,6 +222,8 @@ static struct waiting_call *new_call(struct pl_request *request)
                                    .digits_at = (size_t)(request->line.word.data - request->line.text.data),
                                    .digit_count = request->line.word.len,
                                    .has_token = request->op.asked.token.data != NULL };
+    call->procedure = request->op.asked.procedure;
+    call->procedure.data = request->text.data + (call->procedure.data - request->line.text.data);
     (void)pl_line_read(pl_buf_view(&request->text), &request->line, NULL);
     pl_operation_deinit(&request->op);
     pl_operation_init(&request->op, PL_OP_CALL);
@@ -263,4 +275,27 @@ void pl_waiting_calls_withdraw(struct pl_loop *loop)
     }
     for (struct pl_port *port = loop->meta; loop->role != NULL && port != NULL; port = port->next)
         pl_node_link_withdraw(&port->rpc_client.link);
+}
+
+static bool is_still_allowed(const struct waiting_call *call, const struct pl_access_key *old)
+{
+    const struct pl_access_key *key =
+        pl_access_key_find(&call->client->loop->options.settings.access_keys, old->id);
+
+    return key != NULL && pl_bytes_equal(key->secret, old->secret) &&
+           pl_key_may(key, PL_PERMISSION_CALL, call->procedure);
+}
+
+void pl_waiting_calls_check_keys(struct pl_loop *loop)
+{
+    PL_LIST_EACH (at, &loop->waiting_calls) {
+        struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
+        const struct pl_auth *auth = call->request->authenticated;
+
+        if (auth == NULL || auth->key == NULL || !pl_client_is_open(call->client) ||
+            is_still_allowed(call, auth->key))
+            continue;
+        pl_client_log_closing(call->client, "its access key may no longer make a call that was waiting");
+        pl_client_cut(call->client);
+    }
 }

@@ -16,4 +16,7 @@ bool pl_waiting_call_run(struct pl_request *request);
 /** Interrupt the calls whose clients have left. They end in later turns. */
 void pl_waiting_calls_withdraw(struct pl_loop *loop);
 
+/** The loop has new access keys. Close the connections whose waiting calls they do not allow. */
+void pl_waiting_calls_check_keys(struct pl_loop *loop);
+
 #endif

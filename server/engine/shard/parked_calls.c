@@ -5,6 +5,7 @@
 #include "engine/execute/commit.h"
 #include "engine/execute/wait.h"
 #include "engine/records/change.h"
+#include "engine/shard/catalog_state.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
@@ -21,7 +22,9 @@ enum {
     POLL_MS = 1000,
     SWEEP_MS = 100,
     SWEEP_PAUSE_NS = 5000, /* for each call, so that sweeps take about a hundredth of the thread */
-    WAVE_MS = 50,          /* a woken call may be slow, or fail without coming back here */
+    IDLE_PAUSE_NS = 20000, /* the same while no time runs out */
+    TIMER_MS_MAX = 60000,
+    WAVE_MS = 50, /* a woken call may be slow, or fail without coming back here */
     WAVE_MAX = 1024,
     WAVE_GROWTH = 2,
 };
@@ -211,11 +214,11 @@ static void sweep_by(struct pl_parked_calls *parked, uint64_t due_ns)
         parked->sweep_ns = due_ns;
 }
 
-/* The wall clock may jump, so only a time before the next sweep is converted. */
+/* The wall clock may jump, so each sweep converts the time again. */
 static void check_timer(struct pl_parked_calls *parked, struct pl_read_watch *timer, uint64_t now_ns,
                         int64_t wall_ms)
 {
-    if (timer == NULL || timer->until_ms > wall_ms + SWEEP_MS)
+    if (timer == NULL || timer->until_ms > wall_ms + TIMER_MS_MAX)
         return;
     if (timer->until_ms <= wall_ms)
         pl_watches_mark(&parked->watches, timer);
@@ -246,7 +249,7 @@ static void sweep(struct pl_shard *shard, uint64_t now_ns)
     int64_t wall_ms = pl_clock_wall_ms(&shard->options.clock);
 
     parked->swept_ns = now_ns;
-    parked->sweep_ns = now_ns + SWEEP_MS * PL_MS_NS + parked->count * SWEEP_PAUSE_NS;
+    parked->sweep_ns = now_ns + SWEEP_MS * PL_MS_NS + parked->count * IDLE_PAUSE_NS;
     PL_LIST_EACH (at, &parked->watches.cohorts) {
         struct pl_cohort *cohort = pl_container_of(at, struct pl_cohort, link);
 
@@ -269,6 +272,14 @@ static bool owns(struct pl_shard *shard, const struct pl_read *read)
            pl_shard_own_epochs(shard)[pl_get_be16(read->place.key.data)] != 0;
 }
 
+/* No write would ever wake a call whose table was dropped between its run and now. */
+static bool is_of_dropped_table(struct pl_shard *shard, struct pl_bytes key)
+{
+    return key.data[PL_KEY_KIND_BYTES - 1] == PL_KIND_ITEM &&
+           pl_tables_find_id(pl_shard_catalog(shard)->tables, pl_get_be32(key.data + PL_KEY_KIND_BYTES)) ==
+               NULL;
+}
+
 /* Validate the reads of this group, and copy them with the shard's own seed, so that equal reads have equal bytes. */
 static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_buf *out)
 {
@@ -284,6 +295,8 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
             rc = out->len == 0 && pl_call_allows_redirect(wait->call) ? PL_EMOVED : 0;
             continue;
         }
+        if (is_of_dropped_table(shard, read.place.key))
+            return PL_EMOVED;
         rc = pl_read_check(&read, commit->seed, &shard->evaluator.view);
         if (rc == 0)
             rc = pl_read_renew(&read, shard->seed, &shard->evaluator.view, out);

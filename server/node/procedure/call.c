@@ -54,6 +54,8 @@ int pl_procedure_allow_wait(struct pl_operation *op, struct pl_clock clock, stru
 
 static void begin_run(struct pl_wait *wait)
 {
+    if (wait->is_woken)
+        pl_procedure_call_of(wait->call)->conflicts = 0;
     wait->is_wanted = wait->is_woken = wait->must_poll = false;
     wait->began_ms = pl_clock_wall_ms(&wait->clock);
 }

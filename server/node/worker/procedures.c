@@ -276,6 +276,17 @@ static int allow_wait(struct pl_procedures *procedures, struct pl_operation *op)
     return rc;
 }
 
+/* A refused call would be sent again as it is, and so would begin its whole wait again. */
+static int interrupt_if_refused(struct pl_operation *op, int rc)
+{
+    const struct pl_wait *wait = op->plan.commit == NULL ? NULL : op->plan.commit->wait;
+
+    if ((rc != PL_EMOVED && rc != PL_ENOTLEADER) || wait == NULL || !wait->was_woken)
+        return rc;
+    op->reply = (struct pl_reply){ 0 };
+    return pl_operation_refuse(op, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
+}
+
 /* The caller submits new calls together with its other writes. It may not do so again soon after a reply. */
 bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *op)
 {
@@ -304,7 +315,7 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
     if (rc == 0)
         rc = enqueue(procedures, op);
     if (rc != 0)
-        op->reply.rc = rc;
+        op->reply.rc = interrupt_if_refused(op, rc);
     return rc != 0;
 }
 

@@ -243,6 +243,25 @@ describe("a server with waiting calls #direct", function()
     function front.stop() return select(3, front.pipe:close()) end
   end)
 
+  it("ends those that new access keys do not allow", function()
+    local keys = scratch.scripts { keys = "root long-enough-secret admin=*\napp long-enough-secret call=*\n" }
+    open "server"
+    local folder = deployment.folder
+    local guarded = assert(server.start(folder .. "/log2", "--data", folder .. "/data2",
+      "--scripts", deployment.scripts, "--keys-file", keys .. "/keys"))
+    local root = assert(perilune.connect { guarded.address, user = "root", secret = "long-enough-secret" })
+    local shell <close> = io.popen(("PERILUNE_ACCESS_KEYS=app:long-enough-secret %s shell --user app --connect %s %s")
+      :format(server.program, guarded.address, "-c 'CALL sleep WAIT 100000' 2>&1"))
+    local function waiting() return ((root:stats() or {}).procedures or {}).waiting end
+    eventually("it waits", function() return waiting() == 1 end)
+    scratch.write_scripts(keys, { keys = "root long-enough-secret admin=*\napp long-enough-secret call=peek\n" })
+    server.execute("kill -HUP " .. guarded.pid)
+    assert.not_matches('"old"', shell:read "a")
+    eventually("it is dropped", function() return waiting() == 0 end)
+    root:close()
+    assert.are.equal(0, guarded:stop())
+  end)
+
   it("refuses wrong waits, and too many", function()
     open("server", "--client-memory-mb", "16", "--io-threads", "1")
     local client = connect()
