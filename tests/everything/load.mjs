@@ -8,6 +8,7 @@ import { Leases } from "./features/leases.mjs";
 import { Registers } from "./features/registers.mjs";
 import { Searches } from "./features/searches.mjs";
 import { Stream } from "./features/stream.mjs";
+import { Waits } from "./features/waits.mjs";
 
 const PACE_MS = 1000; // the mean pause of each client
 
@@ -26,6 +27,7 @@ export class Load {
       leases: new Leases(world),
       searches: new Searches(world, items),
       stream: new Stream(world),
+      waits: new Waits(world),
       commands: new Commands(world, { Items: items, Shared: us, Accounts: bank }, [us, eu]),
       archive: new Archive(world, { Items: items, Shared: us, Accounts: bank }),
     };

@@ -76,6 +76,7 @@ function listPlants({ world, operator, load }) {
     ["triggers", "a skipped record", falsifyingRows(/^SCAN Tallies/, ofFirst((row) => ({ ...row, Writes: row.Writes - 1 }))), () => items.audit()],
     ["transactions", "a part of a transaction", falsifyingRows(/^TRANSACT/, ([first, ...rest]) => [{ ...first, Balance: first.Balance + 1 }, ...rest]),
       inOrder(() => bank.read())],
+    ["waits", "an empty answer before the time", falsifying(/^CALL take/, () => OK), () => load.features.waits.handOver()],
     ["expiry", "an item that expires early", falsifyingRows(/^SCAN Leases/, () => []), () => leases.audit()],
     ["expiry", "an item that never expires", falsifyingRows(/^SCAN Leases/, (rows) => [...rows, { P: "brief" }]), () => leases.audit()],
     ["regions", "regions that differ", falsifying(/^SCAN Shared /, (reply, at) => at === world.eu ? { ...reply, rows: [] } : reply), () => leases.audit()],
