@@ -67,7 +67,7 @@ struct pl_lock_key pl_lock_key_of(const struct pl_place *place, enum pl_lock_mod
     return (struct pl_lock_key){ pl_get_be64(place->key.data + HASH_AT), item_hash | 1, mode };
 }
 
-/* The locks of one partition key are compared in pairs. So the rest of a large read set locks whole partition keys, and each about once. */
+/* Each lock takes memory and room in a record. So the rest of a large read set locks whole partition keys, and each about once. */
 static void put_partition_keys(struct pl_bytes entries, enum pl_lock_mode mode, struct pl_buf *keys)
 {
     enum { REMEMBERED = 1024 };

@@ -4,7 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-enum { BUCKETS = 4096 };
+enum { BUCKETS = 4096, ITEM_BUCKETS = 16384 };
 
 /* The entries of the log that are not grants. */
 enum { READ_ENDED, READ_BEGUN };
@@ -12,6 +12,8 @@ enum { READ_ENDED, READ_BEGUN };
 struct pl_lock_table {
     size_t request_count;
     struct pl_lock *buckets[BUCKETS];
+    /* Read locks have buckets of their own, so that readers never look at each other. */
+    struct pl_lock *item_buckets[2 * ITEM_BUCKETS];
 
     /* For readers on other threads. */
     atomic_bool is_incomplete;
@@ -53,6 +55,49 @@ static bool overlap(const struct pl_lock_key *a, const struct pl_lock_key *b)
            (a->item_hash == b->item_hash || a->item_hash == 0 || b->item_hash == 0);
 }
 
+static size_t item_bucket_of(uint64_t pk_hash, uint64_t item_hash, bool is_read)
+{
+    return (pk_hash + (item_hash >> 1)) % ITEM_BUCKETS * 2 + is_read;
+}
+
+/* A walk over the locks that overlap a key. */
+struct overlaps {
+    struct pl_lock_key key;
+    const struct pl_lock *lists[4];
+    size_t list_count;
+};
+
+static struct overlaps find_overlaps(const struct pl_lock_table *table, struct pl_lock_key key,
+                                     bool with_reads)
+{
+    struct overlaps walk = { .key = key };
+
+    if (key.item_hash == 0)
+        walk.lists[walk.list_count++] = table->buckets[key.pk_hash % BUCKETS];
+    for (int is_read = 0; key.item_hash != 0 && is_read <= with_reads; is_read++) {
+        size_t of_item = item_bucket_of(key.pk_hash, key.item_hash, is_read);
+        size_t of_range = item_bucket_of(key.pk_hash, 0, is_read);
+
+        walk.lists[walk.list_count++] = table->item_buckets[of_item];
+        if (of_range != of_item)
+            walk.lists[walk.list_count++] = table->item_buckets[of_range];
+    }
+    return walk;
+}
+
+/* NULL at the end. */
+static const struct pl_lock *next_overlap(struct overlaps *walk)
+{
+    for (; walk->list_count > 0; walk->list_count--)
+        for (const struct pl_lock **list = &walk->lists[walk->list_count - 1], *lock;
+             (lock = *list) != NULL;) {
+            *list = walk->key.item_hash == 0 ? lock->next : lock->next_of_item;
+            if (overlap(&walk->key, &lock->key))
+                return lock;
+        }
+    return NULL;
+}
+
 static bool is_own_reservation(const struct pl_lock *wanted, const struct pl_lock *other)
 {
     const struct pl_priority *own = &wanted->request->priority, *its = &other->request->priority;
@@ -61,10 +106,12 @@ static bool is_own_reservation(const struct pl_lock *wanted, const struct pl_loc
            own->serial == its->serial;
 }
 
-static bool is_reserved(const struct pl_lock *wanted, const struct pl_lock *bucket)
+static bool is_reserved(const struct pl_lock *wanted, const struct pl_lock_table *table)
 {
-    for (const struct pl_lock *other = bucket; other != NULL; other = other->next)
-        if (overlap(&wanted->key, &other->key) && is_own_reservation(wanted, other))
+    struct overlaps walk = find_overlaps(table, wanted->key, false);
+
+    for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;)
+        if (is_own_reservation(wanted, other))
             return true;
     return false;
 }
@@ -83,18 +130,18 @@ static bool modes_conflict(enum pl_lock_mode wanted, enum pl_lock_mode other, bo
     return writes(wanted) || writes(other);
 }
 
-static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock *bucket)
+static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock_table *table)
 {
     const struct pl_lock_request *request = wanted->request;
     bool passes_waiters = request->is_plain_read || ((!request->holds_nothing || request->has_reservation) &&
-                                                     is_reserved(wanted, bucket));
+                                                     is_reserved(wanted, table));
+    struct overlaps walk = find_overlaps(table, wanted->key, writes(wanted->key.mode));
     enum pl_lock_verdict verdict = PL_LOCK_FREE;
 
-    for (const struct pl_lock *other = bucket; other != NULL; other = other->next) {
+    for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;) {
         bool is_older = pl_priority_is_older(other->request->priority, request->priority);
 
-        if (!overlap(&wanted->key, &other->key) ||
-            !modes_conflict(wanted->key.mode, other->key.mode, is_older) ||
+        if (!modes_conflict(wanted->key.mode, other->key.mode, is_older) ||
             (other->request->is_held ? is_own_reservation(wanted, other) : !is_older || passes_waiters))
             continue;
         if (other->request->is_reading) { /* it waits for nobody, so there is no need to die */
@@ -117,7 +164,7 @@ enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
     enum pl_lock_verdict worst = PL_LOCK_FREE;
 
     for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
-        enum pl_lock_verdict verdict = check_lock(lock, table->buckets[lock->key.pk_hash % BUCKETS]);
+        enum pl_lock_verdict verdict = check_lock(lock, table);
 
         worst = verdict > worst ? verdict : worst;
     }
@@ -126,11 +173,10 @@ enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
 
 static bool is_held(const struct pl_lock_table *table, const struct pl_place *place, enum pl_lock_mode least)
 {
-    struct pl_lock_key key = pl_lock_key_of(place, PL_LOCK_WRITE);
+    struct overlaps walk = find_overlaps(table, pl_lock_key_of(place, PL_LOCK_WRITE), least == PL_LOCK_READ);
 
-    for (const struct pl_lock *other = table->buckets[key.pk_hash % BUCKETS]; other != NULL;
-         other = other->next)
-        if (other->request->is_held && other->key.mode >= least && overlap(&key, &other->key))
+    for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;)
+        if (other->request->is_held && other->key.mode >= least)
             return true;
     return false;
 }
@@ -147,12 +193,11 @@ bool pl_lock_table_is_written(const struct pl_lock_table *table, const struct pl
 
 uint32_t pl_lock_table_count_sharers(const struct pl_lock_table *table, const struct pl_place *place)
 {
-    struct pl_lock_key key = pl_lock_key_of(place, PL_LOCK_ADD);
+    struct overlaps walk = find_overlaps(table, pl_lock_key_of(place, PL_LOCK_ADD), false);
     uint32_t count = 0;
 
-    for (const struct pl_lock *other = table->buckets[key.pk_hash % BUCKETS]; other != NULL;
-         other = other->next)
-        count += other->request->is_held && other->key.mode == PL_LOCK_ADD && overlap(&key, &other->key);
+    for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;)
+        count += other->request->is_held && other->key.mode == PL_LOCK_ADD;
     return count;
 }
 
@@ -173,15 +218,29 @@ static uint32_t append_to_log(struct pl_lock_table *table, uint64_t entry)
     return position;
 }
 
+static void link_lock(struct pl_lock_table *table, struct pl_lock *lock)
+{
+    bool is_read = lock->key.mode == PL_LOCK_READ;
+
+    lock->item_at = &table->item_buckets[item_bucket_of(lock->key.pk_hash, lock->key.item_hash, is_read)];
+    lock->next_of_item = *lock->item_at;
+    if (lock->next_of_item != NULL)
+        lock->next_of_item->item_at = &lock->next_of_item;
+    *lock->item_at = lock;
+    if (is_read)
+        return;
+    lock->at = &table->buckets[lock->key.pk_hash % BUCKETS];
+    lock->next = *lock->at;
+    if (lock->next != NULL)
+        lock->next->at = &lock->next;
+    *lock->at = lock;
+}
+
 /* A grant is logged last, so a reader that has noted a position after it also finds the lock. */
 void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request)
 {
     for (struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
-        lock->at = &table->buckets[lock->key.pk_hash % BUCKETS];
-        lock->next = *lock->at;
-        if (lock->next != NULL)
-            lock->next->at = &lock->next;
-        *lock->at = lock;
+        link_lock(table, lock);
         if (request->is_held && writes(lock->key.mode))
             atomic_fetch_add(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
         if (request->is_held && lock->key.mode == PL_LOCK_ADD)
@@ -193,6 +252,11 @@ void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *requ
 void pl_lock_table_remove(struct pl_lock_table *table, struct pl_lock_request *request)
 {
     for (struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        *lock->item_at = lock->next_of_item;
+        if (lock->next_of_item != NULL)
+            lock->next_of_item->item_at = lock->item_at;
+        if (lock->key.mode == PL_LOCK_READ)
+            continue;
         *lock->at = lock->next;
         if (lock->next != NULL)
             lock->next->at = lock->at;

@@ -20,12 +20,15 @@
  * A reservation keeps younger writers away from what a function is about to read again. It only prevents starvation. Its
  * owner's own locks pass it, and also pass those who wait for it.
  *
+ * A lock on a whole partition key has the mode READ or RESERVE.
+ *
  * Everything belongs to the shard's thread, except the functions that say otherwise.
  */
 struct pl_lock_table;
 
 struct pl_lock {
-    struct pl_lock *next, **at;
+    struct pl_lock *next, **at;              /* in its bucket by partition key. A read lock is in none */
+    struct pl_lock *next_of_item, **item_at; /* in its bucket by item */
     struct pl_lock_request *request;
     struct pl_lock_key key;
 };

@@ -188,8 +188,34 @@ static void a_query_of_a_function_locks_its_whole_partition_key(void)
     CHECK(has_key && key.pk_hash == pl_key_hash(query.plan.pk) && key.item_hash == WHOLE_KEY);
 }
 
+/* With so many items, some share their bucket with each other and with the whole partition key. */
+static void each_of_many_read_locks_stops_only_its_own_writer(void)
+{
+    enum { ITEMS = 40000 };
+    struct pl_lock_request *reader, *writer;
+    struct pl_buf keys = { 0 };
+
+    begin();
+    for (uint64_t i = 0; i < ITEMS; i += 3)
+        pl_lock_key_put(&keys, (struct pl_lock_key){ KEY, 2 * i + 1, PL_LOCK_READ });
+    reader = requests[request_count++] =
+        pl_lock_request_new(pl_buf_view(&keys), (struct pl_priority){ OLD, 0 });
+    pl_buf_deinit(&keys);
+    reader->is_held = true;
+    pl_lock_table_add(table, reader);
+    writer = request(PL_LOCK_WRITE, ITEM, YOUNG);
+    for (uint64_t i = 0; i < ITEMS; i++) {
+        writer->locks[0].key.item_hash = 2 * i + 1;
+        CHECK(pl_lock_table_check(table, writer) == (i % 3 == 0 ? PL_LOCK_DIE : PL_LOCK_FREE));
+    }
+    CHECK(ask(PL_LOCK_RESERVE, WHOLE_KEY, YOUNG) == PL_LOCK_FREE);
+    pl_lock_table_remove(table, reader);
+    CHECK(ask(PL_LOCK_WRITE, 1, YOUNG) == PL_LOCK_FREE);
+}
+
 int main(void)
 {
+    RUN(each_of_many_read_locks_stops_only_its_own_writer);
     RUN(the_older_waits_and_the_younger_dies);
     RUN(a_request_that_holds_nothing_waits_for_anybody);
     RUN(readers_share_an_item_until_an_older_writer_waits);
