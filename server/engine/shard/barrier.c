@@ -26,6 +26,7 @@ int pl_shard_block(struct pl_shard *shard, struct pl_shard_barrier *barrier)
                                           .next = shard->barriers,
                                           .term = pl_shard_lead_term(shard),
                                           .since_ns = pl_shard_now_ns(shard),
+                                          .progress_ns = pl_shard_now_ns(shard),
                                           .is_waiting = true };
     shard->barriers = barrier;
     return 0;
@@ -72,13 +73,30 @@ static bool is_round_over(struct pl_shard *shard, struct pl_shard_barrier *barri
            pl_shard_catalog_is_applied(shard) && !pl_shard_is_stuck(shard);
 }
 
+/* Locks count because they show the progress of other groups, for which this one may be waiting. */
+static void note_progress(struct pl_shard *shard, struct pl_shard_barrier *barrier)
+{
+    struct pl_cross_group_stats stats = pl_shard_cross_group_stats(shard);
+    uint64_t work_left = (uint64_t)stats.unresolved + stats.locks + stats.outbox.queues + barrier->is_waiting;
+
+    if (work_left < barrier->work_left)
+        barrier->progress_ns = pl_shard_now_ns(shard);
+    barrier->work_left = work_left;
+}
+
+static bool is_overdue(const struct pl_shard_barrier *barrier, uint64_t now_ns)
+{
+    return pl_deadline_passed(now_ns, barrier->since_ns,
+                              barrier->is_long ? PL_BARRIER_MS_MAX : PL_BARRIER_MS) ||
+           pl_deadline_passed(now_ns, barrier->progress_ns, PL_BARRIER_LONG_MS);
+}
+
 bool pl_shard_keep_barriers(struct pl_shard *shard)
 {
     for (struct pl_shard_barrier **at = &shard->barriers, *barrier; (barrier = *at) != NULL;) {
         barrier->failure = check_unchanged(shard, barrier);
-        if (barrier->failure == 0 &&
-            pl_deadline_passed(pl_shard_now_ns(shard), barrier->since_ns,
-                               barrier->is_long ? PL_BARRIER_LONG_MS : PL_BARRIER_MS))
+        note_progress(shard, barrier);
+        if (barrier->failure == 0 && is_overdue(barrier, pl_shard_now_ns(shard)))
             barrier->failure = PL_ECLOSED;
         if (barrier->failure != 0)
             *at = barrier->next;

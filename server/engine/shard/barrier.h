@@ -15,7 +15,8 @@
  *
  * While it is blocked, the shard evaluates no write, prepares and commits no transaction, runs no maintenance, and neither
  * hands off nor gains a partition. Reads, resolves and the delivery of index entries go on. The block ends by itself after
- * 500 ms (3 s if `is_long`), with the leadership, or if the catalog changes after the first `ready`.
+ * 500 ms, with the leadership, or if the catalog changes after the first `ready`. A long block lasts until it has made no progress
+ * for 3 s, because slow disks need seconds for each round.
  *
  * All functions belong to the shard's thread.
  */
@@ -23,6 +24,7 @@ enum {
     PL_BARRIER_MS = 500,
     PL_BARRIER_LONG_MS =
         3000, /* under load the rounds take about nine round trips, and the lease allows 270 ms for each */
+    PL_BARRIER_MS_MAX = 15000,
 };
 
 struct pl_shard_barrier {
@@ -35,10 +37,11 @@ struct pl_shard_barrier {
     /* Private. */
     struct pl_shard_barrier *next;
     uint64_t term, since_ns, batch, catalog_version;
-    bool is_waiting; /* `ready` is due */
-    bool is_quiet;   /* what the round waits for is done, by `batch` at the latest */
-    bool is_blocked; /* the first round is over */
-    int failure;     /* why the block has ended by itself */
+    uint64_t progress_ns, work_left; /* see note_progress() */
+    bool is_waiting;                 /* `ready` is due */
+    bool is_quiet;                   /* what the round waits for is done, by `batch` at the latest */
+    bool is_blocked;                 /* the first round is over */
+    int failure;                     /* why the block has ended by itself */
 };
 
 /** Set `ready` first. After 0, the shard keeps `barrier` until pl_shard_unblock(). PL_ENOTLEADER. */

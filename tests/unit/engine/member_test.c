@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/shard/barrier.h"
+
 #include "member_rig.h"
 
 #include "engine/script/pack.h"
@@ -985,8 +987,42 @@ static void what_a_start_has_replayed_gets_a_checkpoint_at_once(void)
     end(&r);
 }
 
+static void ignore_round(struct pl_shard *shard, struct pl_shard_barrier *barrier, int rc)
+{
+    (void)shard;
+    (void)barrier;
+    (void)rc;
+}
+
+/* Returns the result of a long block whose rounds are so far apart. */
+static int block_in_rounds(struct rig *r, int rounds, int round_ms)
+{
+    struct pl_shard_barrier barrier = { .ready = ignore_round, .is_long = true };
+
+    CHECK(pl_shard_block(r->shard, &barrier) == 0);
+    for (int round = 0; round < rounds && (round == 0 || pl_shard_catch_up(&barrier) == 0); round++)
+        for (int ms = 0; ms < round_ms; ms += 50) {
+            pass_ms(r, 50);
+            run_until_idle(r);
+        }
+    return pl_shard_unblock(r->shard, &barrier);
+}
+
+static void a_long_barrier_lasts_while_it_makes_progress(void)
+{
+    struct rig r;
+
+    begin_member(&r);
+    wait_for_lead(&r);
+    CHECK(block_in_rounds(&r, 2, PL_BARRIER_LONG_MS - 500) == 0);
+    CHECK(block_in_rounds(&r, 1, PL_BARRIER_LONG_MS + 500) == PL_ECLOSED);
+    CHECK(block_in_rounds(&r, PL_BARRIER_MS_MAX / 1000 + 1, 1000) == PL_ECLOSED);
+    end(&r);
+}
+
 int main(void)
 {
+    RUN(a_long_barrier_lasts_while_it_makes_progress);
     RUN(writes_wait_until_the_only_member_leads);
     RUN(what_was_acknowledged_outlives_a_kill_and_a_clean_end);
     RUN(the_next_leader_goes_on_with_a_backfill_where_it_stopped);
