@@ -81,6 +81,7 @@ pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command
 pl_schedule(lua/server/platform_spec GROUPS long sanitized SECONDS 15)
 pl_schedule(dynamo/cluster/waiting_workers WEIGHT 8 SECONDS 90)
 pl_schedule(lua/server/wait_spec SECONDS 20 IN_MEMORY)
+pl_schedule(lua/ring/ring_tokens_spec GROUPS long sanitized)
 pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility/ GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
 pl_schedule(compatibility/server GROUPS ci)

@@ -46,8 +46,9 @@
     X(ARCHIVE, 21, "archive")           /* stamps in each batch of the log, and the archive's progress */    \
     X(VECTORS, 22, "vectors")           /* vector indexes */                                                 \
     X(INDEX_SKIPS, 23, "index-skips")   /* items whose optional nulls or overlong words an index skips */    \
-    X(ATTACH, 26, "attach")             /* the table field attach */                                         \
-    X(LAMBDA, 27, "lambda")             /* the trigger fields lambda, partial and concurrency */
+    X(RING_TRANSACTIONS, 24, "ring-transactions") /* token pointers; prepares that store no locks */         \
+    X(ATTACH, 26, "attach")                       /* the table field attach */                               \
+    X(LAMBDA, 27, "lambda")                       /* the trigger fields lambda, partial and concurrency */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

@@ -249,7 +249,8 @@ static const struct command commands[] = {
       "perilune node list [--json] | lead NAME | remove NAME... | wait [--connect HOST:PORT,...] [--user ID]",
       "list the nodes of a cluster, choose the leader, remove a node, or wait until one may stop", node },
     { "ring",
-      "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on] "
+      "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on | "
+      "upgrade] "
       "[flags]",
       "show where a cluster keeps its data, or change how its ring spreads it", ring },
     { "region",

@@ -47,7 +47,8 @@
     X(REGION_WRITE, WRITE)                                                                                   \
     X(REGION_ALTER, SCHEMA)                                                                                  \
     X(BACKUPS, READ) /* these two: see recovery.h */                                                         \
-    X(RECOVER, SCHEMA)
+    X(RECOVER, SCHEMA)                                                                                       \
+    X(LOCATE_TOKEN, WRITE) /* by the server itself: see token_home.h */
 
 enum pl_operation_name {
 #define PL_OPERATION_NAME(name, kind) PL_OP_##name,
@@ -255,6 +256,7 @@ struct pl_asked {
                 struct pl_bytes statements;
                 struct pl_bytes procedure; /* CALL, which may have a token too: the name */
             };
+            struct pl_token_home *token_home; /* see token_home.h. May be NULL, except in a LOCATE_TOKEN */
         };
         /* A write in the buffer of a function transaction. */
         struct pl_call_site site;
@@ -359,7 +361,10 @@ struct pl_reply {
     /* Of an EVAL, also one that has failed, `text` has the lines that it has printed. Of a SEARCH it has the hits (vector/hits.h). */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */
     const struct pl_value *result; /* CALL; NULL: the procedure returned nothing */
-    uint64_t position;             /* RECORDS: of the last record given, or the one that was asked for */
+    union {
+        uint64_t position; /* RECORDS: of the last record given, or the one that was asked for */
+        uint64_t stamp_ms; /* LOCATE_TOKEN: for struct pl_token_home */
+    };
     struct pl_keyspace_size
         *keyspace_sizes; /* DESCRIBE: of the operation's table and then of its indexes, in their order */
     uint32_t keyspace_count;
@@ -367,6 +372,7 @@ struct pl_reply {
     const struct pl_reply_reads *reads; /* see `asked.read_seed` */
     bool crosses_groups;                /* other groups than the one that replies may have been written to */
     bool has_collection; /* a write to a table with local indexes: what shares the item's partition key */
+    uint16_t token_home; /* 1 + the home of the token; 0: it was not looked up, or there are no pointers */
     uint64_t collection_bytes;
 };
 

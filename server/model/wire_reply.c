@@ -245,7 +245,8 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.has_collection), .max = 1 },
     { MEMBER(reply.collection_bytes), .max = UINT64_MAX },
     { MEMBER(reply.unprocessed), .max = UINT32_MAX, .operations = OP(BATCH_GET) | OP(BATCH_WRITE) },
-    { MEMBER(reply.position), .max = UINT64_MAX, .operations = OP(RECORDS) },
+    { MEMBER(reply.position), .max = UINT64_MAX,
+      .operations = OP(RECORDS) | OP(LOCATE_TOKEN) }, /* or `stamp_ms` */
     { MEMBER(reply.epoch), .max = UINT32_MAX },
     { MEMBER(reply.read_bytes), .max = UINT32_MAX, .operations = OP(SCAN) },
     { MEMBERS(reply.keyspace_sizes, reply.keyspace_count), .put = put_sizes, .take = take_sizes,
@@ -255,7 +256,8 @@ static const struct pl_wire_field result_fields[] = {
       .operations = OP(DESCRIBE) | OP(CALL) | OP(SEARCH) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
-    { MEMBER(reply.is_verbatim), .max = 1 }, /* only with PL_FEATURE_LIBRARY_2 */
+    { MEMBER(reply.is_verbatim), .max = 1 },         /* only with PL_FEATURE_LIBRARY_2 */
+    { MEMBER(reply.token_home), .max = UINT16_MAX }, /* only with PL_FEATURE_RING_TRANSACTIONS */
 };
 static const struct pl_wire_layout result_layout = { result_fields,
                                                      sizeof result_fields / sizeof result_fields[0] };

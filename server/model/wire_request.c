@@ -2,6 +2,7 @@
 #include "model/wire.h"
 
 #include "model/expr/wire.h"
+#include "model/token_home.h"
 #include "model/transaction.h"
 
 #define OP PL_WIRE_OPERATION
@@ -151,6 +152,25 @@ static void take_projection(struct pl_wire_reader *r, void *field)
     *(struct pl_projection **)field = pl_wire_take_projection(r);
 }
 
+static void put_token_home(struct pl_buf *out, const void *field)
+{
+    const struct pl_token_home *home = *(struct pl_token_home *const *)field;
+
+    pl_wire_put_number(out, home->partition);
+    pl_wire_put_number(out, home->stamp_ms);
+}
+
+static void take_token_home(struct pl_wire_reader *r, void *field)
+{
+    struct pl_token_home *home = pl_wire_alloc(r, 1, sizeof *home);
+
+    if (home == NULL)
+        return;
+    home->partition = (uint16_t)pl_wire_take_number(r, UINT16_MAX);
+    home->stamp_ms = pl_wire_take_number(r, UINT64_C(1) << 53);
+    *(struct pl_token_home **)field = home;
+}
+
 /* ---- the fields ------------------------------------------------------------------------------------- */
 
 #define MEMBERS(first, last) PL_WIRE_MEMBERS(struct pl_operation, first, last)
@@ -210,7 +230,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(plan.walk.high), PL_WIRE_BYTES },
 
     /* These share their memory in a union. */
-    { MEMBER(asked.token), PL_WIRE_TEXT, .operations = WITH_TOKEN },
+    { MEMBER(asked.token), PL_WIRE_TEXT, .operations = WITH_TOKEN | OP(LOCATE_TOKEN) },
     { MEMBER(asked.statements), PL_WIRE_BYTES, .operations = WITH_TOKEN }, /* or `procedure` */
     { MEMBER(asked.records.id), .max = UINT32_MAX, .operations = OP(RECORDS) },
     { MEMBER(asked.records.partition), .max = UINT16_MAX, .operations = OP(RECORDS) },
@@ -228,6 +248,8 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.read_seed), .max = UINT64_MAX, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(asked.region.body), PL_WIRE_BYTES, .operations = PL_WIRE_REGIONS },
     { MEMBER(asked.region.partition), .max = UINT16_MAX, .operations = PL_WIRE_REGIONS },
+    { MEMBER(asked.token_home), .put = put_token_home, .take = take_token_home,
+      .operations = OP(TRANSACT_WRITE) | OP(CALL) | OP(LOCATE_TOKEN) },
 };
 static const struct pl_wire_layout layout = { fields, sizeof fields / sizeof fields[0] };
 
@@ -263,6 +285,7 @@ static const struct kind {
     { PL_OP_REGION_WRITE },
     { PL_OP_REGION_ALTER },
     { PL_OP_SEARCH },
+    { PL_OP_LOCATE_TOKEN },
 };
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
 

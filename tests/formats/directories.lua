@@ -259,6 +259,28 @@ local function look_at_additions(say, keys)
   say "SCAN Things CONSISTENT"
 end
 
+local function use_tokens(say, key)
+  for i = 1, 6 do
+    say(('TRANSACT TOKEN "t%d" [{"update":"Things","key":{"P":"%s","K":1},"set":"ADD N 1"}]'):format(i, key))
+  end
+end
+
+-- Most of these tokens are stored with the item, and have a pointer in another group.
+local function point_tokens(stage)
+  found_ring(stage)
+  tell(stage, 'CREATE Things {"partition_key":"P:S","sort_key":"K:N"}')
+  local keys = keys_by_group(stage)
+  use_tokens(function(line) tell(stage, line) end, keys[1][1])
+  return keys
+end
+
+local function repeat_tokens(say, keys)
+  say.await("COUNT Things CONSISTENT", '"count":1')
+  use_tokens(say, keys[1][1])
+  use_tokens(say, keys[2][1])
+  say "SCAN Things CONSISTENT"
+end
+
 -- ---- values, keys and definitions -----------------------------------------------------------------------
 
 local LONG = ("x"):rep(999)
@@ -1239,6 +1261,32 @@ return {
   },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   { name = "shared_locks", format = 4, make = interrupt_additions, ask = look_at_additions },
+  {
+    name = "token_pointers", format = 4,
+    make = function(stage)
+      local keys = point_tokens(stage)
+      stage:kill()
+      return keys
+    end,
+    ask = function(say, keys)
+      say.at(BEGIN_MS + 9 * MINUTE_MS, "--voters", "1", "--groups", "4")
+      repeat_tokens(say, keys)
+    end,
+  },
+  {
+    name = "backup_pointers", format = 4,
+    make = function(stage)
+      local keys = point_tokens(stage)
+      stage:ask "backup"
+      return keys
+    end,
+    ask = function(say, keys)
+      say "restore"
+      say "check"
+      say.at(BEGIN_MS + 9 * MINUTE_MS)
+      repeat_tokens(say, keys)
+    end,
+  },
   {
     name = "backup", format = 4, scripts = "features",
     make = function(stage)

@@ -4,6 +4,7 @@
 
 #include "machines.h"
 
+#include "daemon/forward/token_route.h"
 #include "daemon/membership/roll_call.h"
 #include "engine/execute/commit.h"
 #include "engine/move/move.h"
@@ -84,6 +85,8 @@ enum ring_note {
     X(RECORDS, "stream records")                                                                             \
     X(TRIMMED_STREAMS, "streams that were trimmed past their reader")                                        \
     X(TOKENS, "transactions with a token")                                                                   \
+    X(HOME_COMMITS, "requests that succeeded where a pointer had led them")                                  \
+    X(MET_POINTERS, "requests that met a pointer without having asked for it")                               \
     X(PREPARES, "lock records")                                                                              \
     X(SHARED_PREPARES, "of them with amounts to add")                                                        \
     X(MOVED_AMOUNTS, "such records that were copied in a move")                                              \
@@ -281,9 +284,12 @@ struct ring_call {
     bool uses_index, waits_for_locks;
     bool is_repeated; /* after a success */
     struct pl_commit_history history;
+    struct pl_token_route token;
 
     /* On the way back. */
     int rc;
+    uint16_t token_home;
+    uint64_t stamp_ms;
     int16_t versions[RING_ACCOUNTS];
 };
 

@@ -194,6 +194,10 @@ bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, c
         op->features = PL_FEATURE_SHARED_LOCKS;
     if (request->has_token)
         op->asked.token = pl_arena_copy(&op->arena, token_of(token, number));
+    if (memory->call.token.step != PL_TOKEN_TO_HASH)
+        op->asked.token_home = &memory->call.token.home;
+    if (op->name == PL_OP_LOCATE_TOKEN)
+        return true;
     if (op->name == PL_OP_UPDATE)
         ask_to_write(ring, op, memory->call.account, number);
     else if (op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE)
@@ -215,6 +219,8 @@ void ring_call_take_item(struct ring_call *call, struct pl_item item)
 void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operation *op)
 {
     memory->call.rc = op->reply.rc;
+    memory->call.token_home = op->reply.token_home;
+    memory->call.stamp_ms = op->reply.stamp_ms;
     if (op->reply.epoch != 0)
         memory->call.epoch = op->reply.epoch;
     if (op->name == PL_OP_CALL || op->name == PL_OP_UPDATE_PROGRESS) {

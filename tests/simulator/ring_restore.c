@@ -12,7 +12,7 @@
  * A restore must have each request completely or not at all, and everything that a request has read before it. It has all that was
  * applied before its time and nothing that was begun after it, as far as the clocks agree.
  */
-enum { RESTORES = 12, SLACK_MS = RING_SKEW_MS_MAX + 2 * RING_SAMPLE_MS };
+enum { RESTORES = 15, SLACK_MS = RING_SKEW_MS_MAX + 2 * RING_SAMPLE_MS };
 
 struct restored {
     int64_t at_ms; /* since the beginning of the run */
@@ -20,7 +20,24 @@ struct restored {
     int16_t versions[RING_REGISTERS];
     int16_t entries[RING_ACCOUNTS]; /* the sum of their versions in the index that is never dropped */
     int64_t counted[RING_KEYSPACES_MAX], found[RING_KEYSPACES_MAX]; /* items, by keyspace */
+    uint16_t homes[RING_REQUESTS_MAX],
+        pointers[RING_REQUESTS_MAX]; /* of the tellers' tokens: 1 + a partition */
 };
+
+static void take_token(struct restored *restored, struct pl_bytes key, struct pl_bytes value)
+{
+    char token[24];
+    unsigned number;
+
+    snprintf(token, sizeof token, "%.*s", (int)(key.len - PL_KEY_PREFIX_BYTES),
+             key.data + PL_KEY_PREFIX_BYTES);
+    if (sscanf(token, "teller-%u", &number) != 1)
+        return;
+    if (value.data[0] == 2)
+        restored->pointers[number] = 1 + pl_get_le16(value.data + 9);
+    else
+        restored->homes[number] = 1 + pl_get_be16(key.data);
+}
 
 static void take_record(struct ring *ring, struct restored *restored, struct pl_bytes key,
                         struct pl_bytes value)
@@ -31,6 +48,8 @@ static void take_record(struct ring *ring, struct restored *restored, struct pl_
     struct pl_progress progress;
     struct pl_item item;
 
+    if (kind == PL_KIND_TOKEN)
+        take_token(restored, key, value);
     if (kind == PL_KIND_HEAD && id != 0)
         restored->counted[id % RING_KEYSPACES_MAX] += (int64_t)pl_get_le64(value.data);
     if (kind == PL_KIND_TRIGGER && pl_progress_read(value, &progress) == 0)
@@ -121,6 +140,12 @@ static void check_request(struct ring *ring, const struct restored *restored, ui
     if (found != 0 && found != wanted)
         RING_FAIL(ring, "the restore to %lld ms has %d of the %d writes of request %u",
                   (long long)restored->at_ms, found, wanted, number);
+    if (found != 0 && request->has_token &&
+        restored->homes[number] != (restored->pointers[number] != 0
+                                        ? restored->pointers[number]
+                                        : 1 + ring_call_coordinator(ring, number)))
+        RING_FAIL(ring, "after the restore to %lld ms, a repetition of request %u would not find its token",
+                  (long long)restored->at_ms, number);
     if (found != 0 && is_too_new)
         RING_FAIL(ring, "the restore to %lld ms has request %u, which began later",
                   (long long)restored->at_ms, number);
@@ -184,11 +209,12 @@ static int64_t find_step_ms(struct ring *ring, const struct ring_window *window,
 
 static int64_t choose_time(struct ring *ring, const struct ring_window *window, int turn)
 {
+    static const enum pl_key_kind kinds[] = { PL_KIND_COMMIT, PL_KIND_OWNER, PL_KIND_TOKEN };
     int64_t at_ms;
 
     if (turn < 2)
         return turn == 0 ? window->from_ms : window->through_ms;
-    at_ms = find_step_ms(ring, window, turn % 2 == 0 ? PL_KIND_COMMIT : PL_KIND_OWNER);
+    at_ms = find_step_ms(ring, window, kinds[turn % 3]);
     return at_ms != 0 ? at_ms
                       : window->from_ms +
                             (int64_t)ring_chance(ring, (uint64_t)(window->through_ms - window->from_ms) + 1);

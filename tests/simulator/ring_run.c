@@ -50,6 +50,7 @@ struct run {
     bool has_one_group;        /* for good */
     bool has_outage;           /* is still to come, and outlasts the waits between groups */
     uint64_t resume_ms;        /* of a ring that is paused */
+    uint64_t upgrade_ms; /* when the operator enables PL_FEATURE_RING_TRANSACTIONS; 0: never, or it is done */
 };
 
 static bool failed(const struct run *run)
@@ -173,6 +174,9 @@ static void give_orders(struct run *run)
     struct ring *ring = &run->ring;
     struct pl_planner_order order = { PL_PLANNER_MOVE };
 
+    if (run->upgrade_ms != 0 && ring->machines.now_ms >= run->upgrade_ms && ring->newest.version != 0 &&
+        ring_order(ring, (struct pl_planner_order){ PL_PLANNER_UPGRADE }))
+        run->upgrade_ms = 0;
     if (strikes(run, ORDER_MOVE)) {
         order.partition = (uint16_t)chance(run, RING_PARTITIONS);
         order.group = any_group(run);
@@ -555,6 +559,7 @@ static void draw_settings(struct run *run)
     ring->schema.pause_ms = chance(run, 5) == 0 ? 0 : 100 + (uint32_t)chance(run, 1500);
     ring->barrier.pause_ms = chance(run, 2) == 0 ? 0 : 50 + (uint32_t)chance(run, 600);
     run->zones = (uint32_t)chance(run, 5);
+    run->upgrade_ms = chance(run, 3) != 0 ? 1 : 1 + chance(run, 2 * RUN_MS);
 }
 
 /* With the default, fewer than six nodes get several groups only if they are large machines. */

@@ -289,7 +289,8 @@ void ring_server_call(struct ring_node *node, uint16_t from, const struct ring_c
                       struct pl_bytes read_set)
 {
     struct ring_port *port = ring_port_of(node, call->envelope.group);
-    struct ring_served *served = new_served(port, call->name);
+    struct ring_served *served =
+        new_served(port, call->token.step == PL_TOKEN_ASKING ? PL_OP_LOCATE_TOKEN : call->name);
 
     served->from = from;
     served->teller.call = *call;

@@ -30,6 +30,11 @@ static bool is_read(const struct ring_call *call)
     return call->name == PL_OP_GET || call->name == PL_OP_QUERY;
 }
 
+static bool ends_request(struct ring *ring, const struct ring_call *call)
+{
+    return is_read(call) ? request_of(ring, call)->kind >= RING_GET : call->token.step != PL_TOKEN_ASKING;
+}
+
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
 /* Accounts are opened as time passes, so that queries meet phantoms. */
@@ -96,6 +101,7 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
     struct ring_call *call = &teller->call;
 
     teller->sends = 0;
+    call->token = (struct pl_token_route){ 0 };
     if (teller->next_read == teller->read_count) {
         call->name = names[request_of(ring, call)->kind];
         call->partition = ring_call_coordinator(ring, call->request);
@@ -203,6 +209,27 @@ void ring_tellers_note_reply(struct ring *ring, const struct ring_call *call)
         abandon_reservation(ring);
 }
 
+/* Each sender may propose another home, or none. Often it is the partition of an item. */
+static void aim_token(struct ring *ring, struct ring_call *call, bool is_spread)
+{
+    uint16_t hashed = ring_call_coordinator(ring, call->request), proposal = hashed;
+    uint64_t way = is_spread ? ring_chance(ring, 4) : 0;
+
+    if (way > 0)
+        proposal = (uint16_t)ring_chance(ring, RING_PARTITIONS);
+    for (int a = 0; a < RING_ACCOUNTS && way > 1; a++)
+        if (request_of(ring, call)->writes[a] > 0)
+            proposal = ring->branch_partitions[a / RING_BRANCH_ACCOUNTS];
+    call->partition = pl_token_route_aim(&call->token, hashed, proposal, ring->machines.now_ms);
+}
+
+/* The next sender knows nothing of the token's home. */
+static void repeat_later(struct ring *ring, struct ring_teller *teller)
+{
+    teller->call.token = (struct pl_token_route){ 0 };
+    send_later(ring, teller);
+}
+
 static void send_call(struct ring *ring, struct ring_teller *teller)
 {
     struct ring_call *call = &teller->call;
@@ -211,6 +238,8 @@ static void send_call(struct ring *ring, struct ring_teller *teller)
     struct pl_buf note = { 0 };
     struct pl_leader leader;
 
+    if (request_of(ring, call)->has_token && !is_read(call))
+        aim_token(ring, call, atomic_load(&routing->is_spread));
     if (atomic_load(&routing->is_spread))
         route = pl_routing_table_route(routing, call->partition, teller->sends);
     leader = pl_role_leader(&ring_port_of(teller->home, route.group)->role);
@@ -229,7 +258,7 @@ static void send_call(struct ring *ring, struct ring_teller *teller)
     call->epoch = route.epoch;
     call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->has_succeeded;
     call->sent_ms = ring->machines.now_ms;
-    request_of(ring, call)->open_sends += !is_read(call) || request_of(ring, call)->kind >= RING_GET;
+    request_of(ring, call)->open_sends += ends_request(ring, call);
     teller->due_ms =
         call->sent_ms + (call->sent_ms >= ring->calm_ms ? 2 * PL_CROSS_GROUP_WAIT_MS : PATIENCE_MS);
     /* An impatient client sends a token again while its first attempt runs. */
@@ -250,7 +279,7 @@ static void doubt(struct ring *ring, struct ring_teller *teller)
     const struct ring_request *request = request_of(ring, &teller->call);
 
     if (request->has_token || request->kind == RING_STEP)
-        send_later(ring, teller);
+        repeat_later(ring, teller);
     else
         rest(ring, teller);
 }
@@ -297,6 +326,8 @@ static void note_outcome(struct ring *ring, const struct ring_call *call)
     ring->events[RING_CANCELLED] += call->rc == PL_ECANCELLED;
     ring->events[RING_EXPIRED_WAITS] += call->rc == PL_ECLOSED;
     ring->events[RING_RESERVATIONS] += call->rc == PL_ECONFLICT && call->history.reservation.term != 0;
+    ring->events[RING_HOME_COMMITS] += call->rc == 0 && call->token.step == PL_TOKEN_TO_HOME;
+    ring->events[RING_MET_POINTERS] += call->rc == PL_EMOVED && call->token_home != 0;
     ring->events[RING_REPEATED_TOKENS] += call->rc == 0 && request->has_succeeded;
     if (call->rc != 0 || request->has_succeeded)
         return;
@@ -322,7 +353,7 @@ static void go_on_reading(struct ring *ring, struct ring_teller *teller, const s
 static void succeed(struct ring *ring, struct ring_teller *teller)
 {
     if (request_of(ring, &teller->call)->has_token && ring_chance(ring, 4) == 0)
-        send_later(ring, teller);
+        repeat_later(ring, teller);
     else
         rest(ring, teller);
 }
@@ -339,10 +370,23 @@ static void meet_conflict(struct ring *ring, struct ring_teller *teller, const s
     send_later(ring, teller);
 }
 
+static bool follow_pointer(struct ring *ring, struct ring_teller *teller, const struct ring_call *call)
+{
+    struct pl_reply reply = { .rc = call->rc, .token_home = call->token_home, .stamp_ms = call->stamp_ms };
+
+    if (!request_of(ring, call)->has_token ||
+        !pl_token_route_follow(&teller->call.token, ring_call_coordinator(ring, call->request), &reply))
+        return false;
+    teller->sends--;
+    teller->call.envelope.request = 0;
+    teller->due_ms = 0;
+    return true;
+}
+
 void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, struct pl_bytes read_set)
 {
     struct ring_teller *teller = &ring->tellers[call->envelope.client];
-    bool is_last = !is_read(call) || request_of(ring, call)->kind >= RING_GET;
+    bool is_last = ends_request(ring, call);
 
     if (!is_expected(ring, call))
         RING_FAIL(ring, "request %u (kind %d) gets %s", call->request, request_of(ring, call)->kind,
@@ -352,6 +396,8 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
     if (is_last && call->rc == 0)
         teller->acknowledged = call->request; /* even if the teller has stopped waiting for it */
     if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request)
+        return;
+    if (follow_pointer(ring, teller, call))
         return;
     if (call->rc == 0 && !is_last)
         go_on_reading(ring, teller, call, read_set);

@@ -277,6 +277,9 @@ static const struct action actions[] = {
     { "groups", "GROUPS", 1, "N|auto", set_groups, "OK: perilune ring wait shows the progress." },
     { "pause", "PAUSE", 0, NULL, order, "OK: no partition moves by itself until perilune ring resume." },
     { "resume", "RESUME", 0, NULL, order, "OK" },
+    { "upgrade", "UPGRADE", 0, NULL, turn_on,
+      "OK: the feature ring-transactions is enabled. Releases without it cannot open these directories any "
+      "more." },
     { "on", "ON", 0, NULL, turn_on,
       "OK: the ring is on, and data spreads from the fourth node on. Older releases cannot open these "
       "directories any more." },

@@ -9,5 +9,6 @@ add_library(pl_daemon_forward STATIC
   ring_search.c
   ring_walk.c
   scatter.c
-  stamped.c)
+  stamped.c
+  token_route.c)
 target_link_libraries(pl_daemon_forward PUBLIC pl_daemon_rpc)

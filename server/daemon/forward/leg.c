@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/leg.h"
 
+#include "base/machine.h"
 #include "daemon/forward/call_key.h"
 #include "daemon/forward/key_predictor.h"
 #include "daemon/forward/remote_operation.h"
@@ -8,12 +9,13 @@
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/read.h"
+#include "model/call_wait.h"
 #include "model/wire.h"
 #include "node/stats.h"
 
 #include <limits.h>
 
-enum { PAUSE_MS = 2, PAUSE_MS_MAX = 40 };
+enum { PAUSE_MS = 2, PAUSE_MS_MAX = 40, TOKEN_STEPS_MAX = 8 };
 
 static uint32_t partition_count(const struct pl_loop *loop)
 {
@@ -160,13 +162,18 @@ static uint16_t predict_partition(const struct pl_leg *leg)
                : choose_partition(leg);
 }
 
+static uint16_t hashed_partition(const struct pl_leg *leg)
+{
+    return pl_token_hash_partition(leg->op->asked.token, partition_count(leg->loop));
+}
+
 /* A token is stored in a new kind of record, and aim() must know that before the procedure has run. */
 static uint16_t locate_call(const struct pl_leg *leg)
 {
     if (may_run_anywhere(leg->op))
         return predict_partition(leg);
     leg->op->features |= PL_FEATURE_PROCEDURES;
-    return pl_key_partition(pl_key_hash(leg->op->asked.token), partition_count(leg->loop));
+    return hashed_partition(leg);
 }
 
 /* What is not valid goes to partition 0. The meta group then words the error, and it knows all tables. */
@@ -233,6 +240,49 @@ static void expect_requests(struct pl_loop *loop, uint16_t group)
         port->rpc_client.is_expected = true;
 }
 
+/* False: it is not known, or the items are in several groups. */
+static bool find_data(const struct pl_leg *leg, uint16_t *partition)
+{
+    uint64_t hash;
+
+    if (leg->op->name == PL_OP_CALL) {
+        if (leg->loop->key_predictor == NULL ||
+            !pl_key_predictor_predict(leg->loop->key_predictor, leg->op, &hash))
+            return false;
+        *partition = pl_key_partition(hash, partition_count(leg->loop));
+        return true;
+    }
+    *partition = leg->partitions[0];
+    for (uint32_t i = 1; i < leg->op->child_count; i++)
+        if (route_of(leg, leg->partitions[i]).group != route_of(leg, *partition).group)
+            return false;
+    return true;
+}
+
+/* A pointer is never taken back, and a prediction may be wrong. So a group that cannot write is not proposed. */
+static uint16_t propose_home(const struct pl_leg *leg, uint16_t hashed)
+{
+    uint16_t partition, group;
+
+    if (!atomic_load(&leg->loop->routing->has_token_pointers) || !find_data(leg, &partition))
+        return hashed;
+    group = route_of(leg, partition).group;
+    if (!has_leader(leg->loop, group) || atomic_load(&pl_port_of(leg->loop, group)->role->is_unfit))
+        return hashed;
+    return group != route_of(leg, hashed).group ? partition : hashed;
+}
+
+/* An invalid transaction is sent only for its error. */
+static void aim_token(struct pl_leg *leg, struct pl_span *span)
+{
+    if (leg->op->name == PL_OP_CALL || leg->partitions != NULL)
+        span->first = span->last =
+            pl_token_route_aim(&leg->token, hashed_partition(leg), propose_home(leg, hashed_partition(leg)),
+                               pl_machine_uptime_ms());
+    else
+        leg->token = (struct pl_token_route){ 0 };
+}
+
 /* Only the meta group can enable a feature, which it does before it looks at the partition. */
 static int aim(struct pl_leg *leg)
 {
@@ -242,6 +292,8 @@ static int aim(struct pl_leg *leg)
 
     if (rc != 0 || leg->is_valid_batch)
         return rc;
+    if (pl_operation_has_token(leg->op))
+        aim_token(leg, &span);
     route = route_of(leg, span.first);
     leg->partition = span.first;
     if (route.is_moving)
@@ -268,6 +320,22 @@ static bool lacks_watermark(struct pl_leg *leg, const struct pl_port *port)
     return leg->crossings != 0;
 }
 
+static int encode(struct pl_leg *leg, const struct pl_role *role)
+{
+    struct pl_operation sent;
+
+    if (leg->token.step == PL_TOKEN_TO_HASH)
+        return pl_remote_operation_prepare(&leg->forward, role, leg->op, leg->tables, &leg->request);
+    if (leg->token.step == PL_TOKEN_ASKING) {
+        sent = (struct pl_operation){ .name = PL_OP_LOCATE_TOKEN, .asked.token = leg->op->asked.token };
+    } else {
+        sent = *leg->op;
+        leg->forward.expires_ms = leg->token.expires_ms;
+    }
+    sent.asked.token_home = &leg->token.home;
+    return pl_remote_operation_prepare(&leg->forward, role, &sent, leg->tables, &leg->request);
+}
+
 static int write_request(struct pl_leg *leg, const struct pl_port *port)
 {
     bool needs_lease = leg->op->asked.needs_lease;
@@ -278,9 +346,9 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     };
     leg->forward.raises_watermark = lacks_watermark(leg, port);
     leg->op->asked.needs_lease = leg->forward.raises_watermark || needs_lease;
-    rc = pl_remote_operation_prepare(&leg->forward, port->role, leg->op, leg->tables, &leg->request);
+    rc = encode(leg, port->role);
     leg->op->asked.needs_lease = needs_lease;
-    if (may_run_anywhere(leg->op))
+    if (leg->op->name == PL_OP_CALL)
         leg->forward.request.head = pl_str(PL_CALL_KEY_REQUEST);
     if (pl_forward_is_stamped(&leg->forward) && rc == 0)
         rc = pl_stamped_write_request(&leg->forward, &leg->op->arena);
@@ -398,7 +466,7 @@ static void learn_key(struct pl_leg *leg, struct pl_bytes key)
     struct pl_loop *loop = leg->loop;
     uint16_t partition = pl_key_partition(pl_key_hash(key), partition_count(loop));
 
-    if (pl_routing_table_route(loop->routing, partition, 0).group != leg->group)
+    if (may_run_anywhere(leg->op) && pl_routing_table_route(loop->routing, partition, 0).group != leg->group)
         pl_node_count_misrouted_call(loop->options.node);
     if (loop->key_predictor == NULL)
         loop->key_predictor = pl_key_predictor_new();
@@ -456,6 +524,47 @@ static struct pl_bytes take_trailer(struct pl_forward *forward)
     return pl_call_key_take(forward);
 }
 
+/* Whether or not the pointer was stored, the request itself has done nothing yet. */
+static void take_token_home(struct pl_leg *leg)
+{
+    struct pl_operation locate;
+    int rc;
+
+    pl_operation_init(&locate, PL_OP_LOCATE_TOKEN);
+    pl_remote_operation_complete(&leg->forward, leg->loop, NULL, &locate);
+    rc = locate.reply.rc;
+    if (rc == 0 && (locate.reply.token_home == 0 || locate.reply.token_home > partition_count(leg->loop)))
+        rc = PL_EIO;
+    if (rc == 0) {
+        pl_routing_table_learn(leg->loop->routing, (uint16_t)leg->partition, leg->group, locate.reply.epoch);
+        leg->op->reply =
+            (struct pl_reply){ .token_home = locate.reply.token_home, .stamp_ms = locate.reply.stamp_ms };
+    } else {
+        pl_operation_fail(leg->op, rc == PL_EUNSURE ? PL_EMOVED : rc, locate.reply.why);
+    }
+    pl_operation_deinit(&locate);
+}
+
+/* A call that is sent back after a long wait must not wait as long again. */
+static void take_token_step(struct pl_leg *leg)
+{
+    struct pl_operation *op = leg->op;
+    uint64_t spent_ms = uv_now(&leg->loop->uv) - leg->begun_ms;
+    uint32_t wait_ms = pl_call_wait_ms(op);
+
+    if (wait_ms > 0)
+        pl_call_set_wait_ms(op, wait_ms > spent_ms ? wait_ms - (uint32_t)spent_ms : 1);
+    op->reply = (struct pl_reply){ 0 };
+    pl_rpc_client_hurry(&leg->loop->meta->rpc_client);
+    if (++leg->token_steps > TOKEN_STEPS_MAX)
+        op->reply.rc = pl_operation_refuse(
+            op, PL_ECLOSED,
+            "a call with a token must commit within %d s of reaching its group, and nothing was done",
+            PL_TOKEN_COMMIT_MS / 1000);
+    if (op->reply.rc != 0 || !pl_leg_send(leg))
+        leg->done(leg);
+}
+
 static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why)
 {
     struct pl_leg *leg = pl_container_of(forward, struct pl_leg, forward);
@@ -468,8 +577,16 @@ static void returned(struct pl_forward *forward, int rc, const struct pl_reason 
     op->reply = (struct pl_reply){ 0 };
     if (rc != 0 || is_stale)
         pl_operation_fail(op, is_stale ? PL_EMOVED : rc, why);
+    else if (leg->token.step == PL_TOKEN_ASKING)
+        take_token_home(leg);
     else
         pl_remote_operation_complete(forward, leg->loop, leg->needs_plan ? leg->tables : NULL, op);
+    if (op->reply.token_home != 0 && !atomic_load(&leg->loop->routing->has_token_pointers))
+        atomic_store(&leg->loop->routing->has_token_pointers, true);
+    if (pl_operation_has_token(op) && pl_token_route_follow(&leg->token, hashed_partition(leg), &op->reply)) {
+        take_token_step(leg);
+        return;
+    }
     if (op->reply.rc == 0 || op->reply.rc == PL_EUNSURE)
         learn(leg);
     if (may_repeat(leg)) {

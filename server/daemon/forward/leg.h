@@ -2,6 +2,7 @@
 #ifndef PL_DAEMON_FORWARD_LEG_H
 #define PL_DAEMON_FORWARD_LEG_H
 
+#include "daemon/forward/token_route.h"
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"
 
@@ -36,7 +37,9 @@ struct pl_leg {
     struct pl_role *role; /* in `group` */
     uint64_t crossings;   /* that its reply makes the watermark cover; 0: none */
     uint32_t refusals;
+    uint32_t token_steps;
     uint64_t begun_ms;
+    struct pl_token_route token;
 };
 
 /** False: `op` has failed at once, or `is_valid_batch`. It may be sent again afterwards, or after `done`. */

@@ -60,13 +60,25 @@ static bool serves_zone(const struct pl_roster *roster, const struct pl_roster_n
            is_in_zone(roster, node);
 }
 
+/* A replica that does not vote goes on naming a leader that is gone. */
+static bool has_unfit_leader(const struct pl_roster *roster, const struct pl_ring_group *group)
+{
+    const struct pl_board_group *heard = pl_board_find(&roster->board, group->id);
+    const struct pl_ring_replica *leader = heard == NULL ? NULL : pl_ring_replica_on(group, heard->leader);
+    const struct pl_board_replica *known = leader == NULL ? NULL : pl_board_find_replica(heard, leader->id);
+    const struct pl_roster_node *node = leader == NULL ? NULL : pl_roster_find(roster, leader->node);
+
+    return known == NULL || node == NULL || !known->health.is_fit ||
+           (node != roster->each && !pl_health_is_heard(roster, node));
+}
+
 /*
  * A deposed leader may not know it yet, so the highest term counts. Without a replica, a node keeps a leader whose status is
  * late: the voters judge whether it is gone, and giving it up would leave the outcome of all writes under way unknown.
  */
 struct pl_role_news pl_ring_view_routes(const struct pl_roster *roster)
 {
-    struct pl_role_news news = { 0 };
+    struct pl_role_news news = { .is_unfit = has_unfit_leader(roster, roster->ring.groups) };
 
     for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
         bool is_heard = pl_health_is_heard(roster, node);
@@ -104,7 +116,7 @@ struct pl_role_news pl_ring_view_routes_to(const struct pl_roster *roster, const
 {
     const struct pl_board_group *heard = pl_board_find(&roster->board, group->id);
     const struct pl_roster_node *leader = pl_roster_find(roster, heard->leader);
-    struct pl_role_news news = { 0 };
+    struct pl_role_news news = { .is_unfit = has_unfit_leader(roster, group) };
     uint32_t connected = 0;
 
     if (leader != NULL && leader->connected && !heard->has_resigned)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/rpc/retry_queue.h"
+
 #include "model/call_wait.h"
+#include "model/token_home.h"
 
 const struct pl_reason pl_forward_overtaken = {
     "the leader changed, and this request was not done. It was not repeated, because a later write of this "
@@ -9,13 +11,11 @@ const struct pl_reason pl_forward_overtaken = {
 
 enum pl_forward_kind pl_forward_kind_of(const struct pl_operation *op)
 {
-    if (pl_operation_kind(op->name) == PL_OPERATION_READ)
+    if (pl_operation_kind(op->name) == PL_OPERATION_READ || op->name == PL_OP_LOCATE_TOKEN)
         return PL_FORWARD_READ;
     if (pl_call_wait_ms(op) > 0)
         return PL_FORWARD_WRITE; /* its sender repeats it, with the time that is left */
-    return (op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL) && op->asked.token.data != NULL
-               ? PL_FORWARD_IDEMPOTENT
-               : PL_FORWARD_WRITE;
+    return pl_operation_has_token(op) ? PL_FORWARD_IDEMPOTENT : PL_FORWARD_WRITE;
 }
 
 /* --- one request --- */

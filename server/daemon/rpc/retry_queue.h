@@ -52,6 +52,8 @@ struct pl_forward {
     bool is_withdrawn;     /* the leader has been told that this client has left */
     bool raises_watermark; /* its reply does so even if it has written nothing */
     struct pl_buf *reply;  /* gets the reply's bytes, in place of what it held */
+    /* By the boot clock; 0: never. From then on it fails with PL_EMOVED instead of being sent. */
+    uint64_t expires_ms;
     /** 0: `reply` and `status` are the leader's. `why` may be NULL. The forward is the owner's again. */
     void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why);
 

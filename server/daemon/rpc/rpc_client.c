@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/rpc/rpc_client.h"
 
+#include "base/machine.h"
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"
 
@@ -221,6 +222,8 @@ static void send_queue(struct pl_rpc_client *rpc_client, struct pl_retry_queue *
         end_wait(rpc_client, forward);
         if (is_abandoned(forward))
             pl_forward_fail(forward, PL_ECLOSED, NULL);
+        else if (forward->expires_ms != 0 && pl_machine_uptime_ms() >= forward->expires_ms)
+            pl_forward_fail(forward, PL_EMOVED, NULL);
         else
             pl_node_link_send(link_for(rpc_client, forward), forward);
     }

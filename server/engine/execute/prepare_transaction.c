@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/prepare_transaction.h"
 
+#include "base/clock.h"
 #include "engine/execute/prepare_internal.h"
+#include "model/token_home.h"
 #include "model/transaction.h"
 
 /* ---- the request ------------------------------------------------------------------------------------ */
@@ -85,9 +87,21 @@ int pl_prepare_cancelled(struct pl_operation *op)
  */
 static void choose_coordinator(struct pl_operation *op, uint32_t partition_count)
 {
-    op->plan.partition = op->asked.token.data != NULL
-                             ? pl_key_partition(pl_key_hash(op->asked.token), partition_count)
-                             : op->children[0].plan.partition;
+    op->plan.partition = op->asked.token.data != NULL ? pl_token_partition(op, partition_count)
+                                                      : op->children[0].plan.partition;
+}
+
+int pl_prepare_token_home(struct pl_operation *op, uint32_t partition_count, const struct pl_clock *clock)
+{
+    struct pl_token_home *home = op->asked.token_home;
+
+    if (home == NULL || home->partition >= partition_count || op->asked.token.data == NULL)
+        return op->reply.rc =
+                   pl_operation_refuse(op, PL_EINVALID, "another node has named an invalid home for a token");
+    home->arrived_ns = pl_clock_monotonic_ns(clock);
+    if (op->name == PL_OP_LOCATE_TOKEN)
+        op->plan.partition = pl_token_hash_partition(op->asked.token, partition_count);
+    return op->reply.rc = pl_transaction_check_token(op->asked.token, pl_operation_why(op));
 }
 
 int pl_prepare_transaction(struct pl_operation *op, const struct pl_tables *tables, uint32_t partition_count)

@@ -21,4 +21,9 @@ int pl_prepare_transaction(struct pl_operation *op, const struct pl_tables *tabl
 /** Cancel the transaction: PL_ECANCELLED, with DynamoDB's sentence about the children's replies. */
 int pl_prepare_cancelled(struct pl_operation *op);
 
+struct pl_clock;
+
+/** Prepare a LOCATE_TOKEN, or note the arrival of a request at its token's home. PL_EINVALID, which is also the reply. */
+int pl_prepare_token_home(struct pl_operation *op, uint32_t partition_count, const struct pl_clock *clock);
+
 #endif

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/records/token.h"
 
+#include "base/fields.h"
 #include "engine/records/change.h"
 #include "model/transaction.h"
 
 enum {
     FORMAT = 1,
+    POINTER_FORMAT = 2,
     HEAD_BYTES = 2 + 1 + 4 + 8, /* partition, kind, id, and the hash or the time */
     KEY_BYTES_MAX = HEAD_BYTES + PL_TRANSACTION_TOKEN_BYTES_MAX,
     VALUE_BYTES = 1 + 8 + 16,
+    POINTER_BYTES = 1 + 8 + 2,
 };
 
 struct key {
@@ -34,10 +37,20 @@ static void make_key(struct key *key, enum pl_key_kind kind, uint16_t partition,
     key->len = HEAD_BYTES + token.len;
 }
 
+static bool is_younger(struct pl_trusted_clock *trust, uint64_t time_ms, uint64_t now_ms, int64_t life_ms)
+{
+    return now_ms < time_ms || pl_trusted_clock_age_ms(trust, (int64_t)time_ms, (int64_t)now_ms) < life_ms;
+}
+
 bool pl_token_is_alive(struct pl_trusted_clock *trust, uint64_t time_ms, uint64_t now_ms)
 {
-    return now_ms < time_ms ||
-           pl_trusted_clock_age_ms(trust, (int64_t)time_ms, (int64_t)now_ms) < PL_TOKEN_LIFE_MS;
+    return is_younger(trust, time_ms, now_ms, PL_TOKEN_LIFE_MS);
+}
+
+bool pl_token_record_is_alive(struct pl_trusted_clock *trust, const struct pl_token *record, uint64_t now_ms)
+{
+    return is_younger(trust, record->time_ms, now_ms,
+                      record->is_pointer ? PL_TOKEN_POINTER_LIFE_MS : PL_TOKEN_LIFE_MS);
 }
 
 static int decode(struct pl_bytes value, struct pl_token *out)
@@ -45,6 +58,12 @@ static int decode(struct pl_bytes value, struct pl_token *out)
     struct pl_bytes rest;
     struct pl_value result;
 
+    if (value.len == POINTER_BYTES && value.data[0] == POINTER_FORMAT) {
+        out->is_pointer = true;
+        out->time_ms = pl_get_le64(value.data + 1);
+        out->home = pl_get_le16(value.data + 9);
+        return 0;
+    }
     if (value.len < VALUE_BYTES || value.data[0] != FORMAT)
         return PL_ECORRUPT;
     out->result = rest = pl_bytes(value.data + VALUE_BYTES, value.len - VALUE_BYTES);
@@ -75,7 +94,6 @@ void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_tok
                   const struct pl_digest *digest, uint64_t now_ms, struct pl_buf *change)
 {
     static const char age_value[] = { FORMAT };
-    char value[VALUE_BYTES];
     size_t begun;
     struct key key;
 
@@ -83,14 +101,17 @@ void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_tok
         make_key(&key, PL_KIND_TOKEN_AGE, partition, known->time_ms, token);
         pl_change_delete(change, view_of(&key));
     }
-    value[0] = FORMAT;
-    pl_put_le64(value + 1, now_ms);
-    pl_put_le64(value + 9, digest->high);
-    pl_put_le64(value + 17, digest->low);
     make_key(&key, PL_KIND_TOKEN, partition, pl_key_hash(token), token);
     begun = pl_change_begin_put(change, view_of(&key));
-    pl_buf_append(change, value, sizeof value);
-    pl_buf_append_bytes(change, known->result);
+    pl_fields_put(change, known->is_pointer ? POINTER_FORMAT : FORMAT, 1);
+    pl_fields_put(change, now_ms, 8);
+    if (known->is_pointer) {
+        pl_fields_put(change, known->home, 2);
+    } else {
+        pl_fields_put(change, digest->high, 8);
+        pl_fields_put(change, digest->low, 8);
+        pl_buf_append_bytes(change, known->result);
+    }
     pl_change_end_put(change, begun);
     make_key(&key, PL_KIND_TOKEN_AGE, partition, now_ms, token);
     pl_change_put(change, view_of(&key), pl_bytes(age_value, sizeof age_value));
@@ -132,6 +153,21 @@ static int forget(const struct pl_write_view *view, uint16_t partition, uint64_t
     return 0;
 }
 
+/* A pointer lives longer, so it delays the removal of the tokens after it by up to the difference. */
+static bool must_stay(const struct pl_write_view *view, uint16_t partition, struct pl_trusted_clock *trust,
+                      uint64_t time_ms, struct pl_bytes token, uint64_t now_ms)
+{
+    struct pl_token record;
+    int rc;
+
+    if (pl_token_is_alive(trust, time_ms, now_ms))
+        return true;
+    rc = pl_token_find(view, token, partition, &record);
+    if (rc != 0)
+        return rc != PL_ECORRUPT;
+    return record.time_ms == time_ms && pl_token_record_is_alive(trust, &record, now_ms);
+}
+
 int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, struct pl_trusted_clock *trust,
                    uint64_t now_ms, struct pl_buf *change, uint64_t *oldest_ms)
 {
@@ -145,7 +181,7 @@ int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, struct 
     for (int i = 0; rc == 0 && take_age(key, partition, &time_ms, &token); i++) {
         if (time_ms < *oldest_ms)
             *oldest_ms = time_ms;
-        if (i == PL_TOKEN_STEP_RECORDS || pl_token_is_alive(trust, time_ms, now_ms))
+        if (i == PL_TOKEN_STEP_RECORDS || must_stay(view, partition, trust, time_ms, token, now_ms))
             break;
         rc = forget(view, partition, time_ms, token, change);
         if (rc == 0)
@@ -191,13 +227,16 @@ static bool is_sound(struct pl_bytes key, struct pl_bytes value, struct pl_bytes
                      uint32_t partition_count)
 {
     uint64_t hash = pl_key_hash(token);
-    struct pl_token unused;
+    struct pl_token record = { 0 };
 
-    if (pl_get_be32(key.data + 3) != 0 || pl_get_be16(key.data) != pl_key_partition(hash, partition_count))
+    if (pl_get_be32(key.data + 3) != 0 || pl_get_be16(key.data) >= partition_count)
         return false;
     if ((uint8_t)key.data[2] == PL_KIND_TOKEN_AGE)
         return value.len == 1 && value.data[0] == FORMAT;
-    return pl_get_be64(key.data + 7) == hash && decode(value, &unused) == 0;
+    if (pl_get_be64(key.data + 7) != hash || decode(value, &record) != 0)
+        return false;
+    return !record.is_pointer || (pl_get_be16(key.data) == pl_key_partition(hash, partition_count) &&
+                                  record.home < partition_count && record.home != pl_get_be16(key.data));
 }
 
 /* The other record of the pair: for a token's record its age, for an age the token's record with the same time. */

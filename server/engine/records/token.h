@@ -15,13 +15,22 @@
  *
  * The token of a procedure call has the result after the digest, as an encoded value (PL_FEATURE_PROCEDURES).
  *
+ * With PL_FEATURE_RING_TRANSACTIONS, the partition of the token's hash may have a pointer instead (model/token_home.h). It has the
+ * same two keys, and its TOKEN record has the value 02 ▸ time u64 ▸ home u16.
+ *
  * Times are milliseconds of the wall clock, because they must survive a restart. When the clock is set back,
  * a token lives longer, never shorter.
  */
-enum { PL_TOKEN_LIFE_MS = 10 * 60 * 1000, PL_TOKEN_STEP_RECORDS = 256 };
+enum {
+    PL_TOKEN_LIFE_MS = 10 * 60 * 1000,
+    PL_TOKEN_POINTER_LIFE_MS = 15 * 60 * 1000,
+    PL_TOKEN_STEP_RECORDS = 256
+};
 
 struct pl_token {
-    bool known; /* there is a record, perhaps an old one */
+    bool known;      /* there is a record, perhaps an old one */
+    bool is_pointer; /* then it has `home` instead of a digest and a result */
+    uint16_t home;
     uint64_t time_ms;
     struct pl_digest digest;
     struct pl_bytes result; /* a view; empty: none */
@@ -31,7 +40,7 @@ struct pl_token {
 int pl_token_find(const struct pl_write_view *view, struct pl_bytes token, uint16_t partition,
                   struct pl_token *out);
 
-/** Append the records of a token that is used now, with `known->result`. They replace its old ones. */
+/** Append the records of a token that is used now, with `known->result`, or those of a pointer. They replace its old ones. */
 void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_token *known,
                   const struct pl_digest *digest, uint64_t now_ms, struct pl_buf *change);
 
@@ -52,6 +61,9 @@ int pl_token_forget(const struct pl_write_view *view, uint16_t partition, struct
 
 /** Is a token of that time still remembered? `trust` may be NULL. */
 bool pl_token_is_alive(struct pl_trusted_clock *trust, uint64_t time_ms, uint64_t now_ms);
+
+/** The same for a known record, which may be a pointer. */
+bool pl_token_record_is_alive(struct pl_trusted_clock *trust, const struct pl_token *record, uint64_t now_ms);
 
 /** True for the key of a token's record, of either kind. */
 bool pl_token_is_in(struct pl_bytes key);

@@ -42,6 +42,7 @@ add_library(pl_engine_shard STATIC
   stamps.c
   state_receiver.c
   state_source.c
+  tokens.c
   transaction.c
   turn.c
   watches.c)

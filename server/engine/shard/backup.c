@@ -8,6 +8,7 @@
 #include "engine/script/pack.h"
 #include "engine/shard/backup_overlay.h"
 #include "engine/shard/backup_salvage.h"
+#include "engine/shard/features.h"
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
@@ -190,11 +191,30 @@ static void add_end_of_archive(struct pl_backup *backup)
         pl_state_transfer_add_record(&backup->extra, key, value);
 }
 
+/* Any token may be a pointer or have one, which an older release would not follow. */
+static uint32_t features_of_tokens(const struct pl_backup *backup, const struct pl_shard *shard)
+{
+    struct pl_keyspace space = { PL_KIND_TOKEN, 0, shard->partition_count };
+    uint32_t feature = pl_shard_features(shard) & PL_FEATURE_RING_TRANSACTIONS;
+
+    for (uint32_t p = 0; feature != 0 && p < shard->partition_count; p++) {
+        struct pl_bytes key, value;
+        struct pl_key first;
+        int rc;
+
+        pl_key_partition_start(&first, &space, (uint16_t)p, 0);
+        rc = pl_snapshot_seek_in(backup->snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
+        if (rc == 0 ? pl_key_in_partition(key, &space, (uint16_t)p) : rc != PL_ENOTFOUND)
+            return feature;
+    }
+    return 0;
+}
+
 static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const struct pl_catalog *catalog,
                       struct pl_buf *manifest, struct pl_reason *why)
 {
     struct pl_bytes modules = pl_shard_packed_modules(shard);
-    uint32_t features = catalog->features | features_of_modules(modules);
+    uint32_t features = catalog->features | features_of_modules(modules) | features_of_tokens(backup, shard);
     int rc = 0;
 
     for (uint32_t i = 0; i < catalog->tables->count && rc == 0; i++)
@@ -226,7 +246,8 @@ static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct
 static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const struct pl_backup_plan *plan,
                         struct pl_catalog *catalog, struct pl_reason *why)
 {
-    const uint32_t unneeded = PL_FEATURE_DISCARDS | PL_FEATURE_SHARED_LOCKS; /* no backup has their records */
+    /* No backup has records of the first two. For the third, see features_of_tokens(). */
+    const uint32_t unneeded = PL_FEATURE_DISCARDS | PL_FEATURE_SHARED_LOCKS | PL_FEATURE_RING_TRANSACTIONS;
     struct pl_buf change = { 0 };
     int rc = plan->catalog.len > 0 ? pl_catalog_sync(plan->catalog, backup->snapshot, catalog, &change, why)
                                    : pl_catalog_load(catalog, backup->snapshot, why);

@@ -19,6 +19,7 @@
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/tokens.h"
 
 /* Members accept each other's wall clocks within this distance. */
 enum { CLOCK_TOLERANCE_MS = 10000 };
@@ -190,6 +191,8 @@ static int evaluate(struct pl_shard *shard, struct pl_operation *op)
         return pl_shard_update_progress(shard, op);
     if (op->name == PL_OP_UPDATE_JOB)
         return pl_shard_update_job(shard, op);
+    if (op->name == PL_OP_LOCATE_TOKEN)
+        return pl_shard_locate_token(shard, op);
     if (op->name == PL_OP_REGION_WRITE)
         return pl_shard_write_region(shard, op);
     return op->name == PL_OP_DRY_RUN ? pl_shard_dry_run(shard, op) : pl_shard_transact(shard, op);
@@ -227,7 +230,7 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
         pl_shard_finish(shard, op);
         return;
     }
-    if (op->name != PL_OP_TRANSACT_GET && !op->plan.has_waited)
+    if (op->name != PL_OP_TRANSACT_GET && op->name != PL_OP_LOCATE_TOKEN && !op->plan.has_waited)
         shard->stats.writes++;
     if (rc == 0 && shard->crosses_groups)
         pl_shard_await_entries(shard, op);

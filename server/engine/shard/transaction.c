@@ -2,19 +2,12 @@
 #include "engine/shard/dispatch.h"
 
 #include "engine/execute/commit.h"
-#include "engine/records/token.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
-
-static uint64_t wall_ms(const struct pl_shard *shard)
-{
-    int64_t now = pl_clock_wall_ms(&shard->options.clock);
-
-    return now > 0 ? (uint64_t)now : 0;
-}
+#include "engine/shard/tokens.h"
 
 static int refresh_tables(struct pl_shard *shard, struct pl_operation *op)
 {
@@ -33,15 +26,13 @@ static void count_refusals(struct pl_shard *shard, const struct pl_operation *op
 }
 
 /* The token's records are added to the same change, so both are written or neither. */
-static int commit(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
+static int commit(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found)
 {
     struct pl_buf *change = &shard->transact.change;
-    int rc;
+    int rc = op->asked.token.data != NULL ? pl_shard_put_token(shard, op, found, change) : 0;
 
-    token->result = op->reply.result != NULL ? op->reply.result->whole : pl_str("");
-    if (op->asked.token.data != NULL)
-        pl_token_set(op->asked.token, op->plan.partition, token, &op->plan.digest, wall_ms(shard), change);
-    rc = pl_buf_status(change);
+    if (rc == 0)
+        rc = pl_buf_status(change);
     if (rc == 0 && change->len > 0)
         rc = pl_shard_append(shard, op->plan.partition, pl_buf_view(change),
                              pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK, pl_operation_why(op));
@@ -66,23 +57,18 @@ static int repeat(struct pl_shard *shard, struct pl_operation *op, const struct 
     return 0;
 }
 
-static bool is_remembered(struct pl_shard *shard, const struct pl_token *token)
-{
-    return token->known && (pl_shard_doubts_clock(shard) ||
-                            pl_token_is_alive(shard->options.trust, token->time_ms, wall_ms(shard)));
-}
-
 /* 1: the token is known, and the reply is complete. */
-static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
+static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found)
 {
+    const struct pl_token *token = &found->token;
     int rc = 0;
 
-    *token = (struct pl_token){ 0 };
+    *found = (struct pl_token_lookup){ 0 };
     if (op->asked.token.data != NULL)
-        rc = pl_token_find(&shard->evaluator.view, op->asked.token, op->plan.partition, token);
+        rc = pl_shard_find_token(shard, op, found);
     if (rc != 0)
         return rc;
-    if (!is_remembered(shard, token))
+    if (!found->is_remembered)
         return pl_shard_check_room(shard, op);
     if (token->digest.high != op->plan.digest.high || token->digest.low != op->plan.digest.low)
         return PL_EMISMATCH;
@@ -92,7 +78,7 @@ static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_toke
 
 static int write_all(struct pl_shard *shard, struct pl_operation *op)
 {
-    struct pl_token token;
+    struct pl_token_lookup token;
     int rc = check(shard, op, &token);
 
     if (rc == 1 && shard->crosses_groups)
@@ -126,18 +112,18 @@ static bool is_function(const struct pl_operation *op)
     return op->plan.commit != NULL || op->name == PL_OP_UPDATE_PROGRESS;
 }
 
-static int check_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
+static int check_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found)
 {
     int rc = is_function(op) ? 0 : refresh_tables(shard, op);
 
     if (rc == 0 && op->name != PL_OP_TRANSACT_GET)
-        rc = op->name == PL_OP_UPDATE_PROGRESS ? pl_shard_check_progress(shard, op) : check(shard, op, token);
+        rc = op->name == PL_OP_UPDATE_PROGRESS ? pl_shard_check_progress(shard, op) : check(shard, op, found);
     return rc == 0 && is_function(op) ? pl_shard_refresh_writes(shard, op) : rc;
 }
 
 int pl_shard_check_attempt(struct pl_shard *shard, struct pl_operation *op)
 {
-    struct pl_token token;
+    struct pl_token_lookup token;
 
     return check_attempt(shard, op, &token);
 }
@@ -145,7 +131,7 @@ int pl_shard_check_attempt(struct pl_shard *shard, struct pl_operation *op)
 int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record)
 {
     const struct pl_commit *function = op->plan.commit;
-    struct pl_token token = { 0 };
+    struct pl_token_lookup token = { 0 };
     int rc = check_attempt(shard, op, &token);
 
     if (rc != 0)

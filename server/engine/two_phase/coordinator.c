@@ -6,6 +6,7 @@
 #include "engine/records/ownership.h"
 #include "engine/records/progress.h"
 #include "engine/two_phase/attempt.h"
+#include "model/token_home.h"
 
 #include <stdlib.h>
 
@@ -584,10 +585,7 @@ struct pl_priority pl_coordinator_next_priority(struct pl_coordinator *c, const 
 
 static uint64_t token_hash_of(const struct pl_operation *op)
 {
-    bool has_token =
-        (op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL) && op->asked.token.data != NULL;
-
-    return has_token ? pl_key_hash(op->asked.token) | UINT64_C(1) << 63 : 0;
+    return pl_operation_has_token(op) ? pl_key_hash(op->asked.token) | UINT64_C(1) << 63 : 0;
 }
 
 bool pl_coordinator_has_token(const struct pl_coordinator *c, const struct pl_operation *op)

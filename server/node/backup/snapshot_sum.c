@@ -34,6 +34,16 @@ static int add_number(cJSON *sum, const cJSON *part, const char *name)
     return 0;
 }
 
+static int move_member(cJSON *to, cJSON *from, const char *name)
+{
+    cJSON *moved = cJSON_DetachItemFromObjectCaseSensitive(from, name);
+
+    if (cJSON_AddItemToObject(to, name, moved))
+        return 0;
+    cJSON_Delete(moved);
+    return PL_ENOMEM;
+}
+
 /* ---- manifests ---------------------------------------------------------------------------------------- */
 
 /* Equal catalogs list their tables in the same order. */
@@ -51,9 +61,35 @@ static int add_tables(const cJSON *sum, const cJSON *part)
     return rc;
 }
 
+static bool lists(const cJSON *array, const cJSON *word)
+{
+    for (const cJSON *at = array->child; at != NULL; at = at->next)
+        if (cJSON_Compare(at, word, true))
+            return true;
+    return false;
+}
+
+/* The records of one group can need a feature that those of the others do not. */
+static int add_features(cJSON *sum, cJSON *part)
+{
+    cJSON *to = pl_json_get(sum, "features"), *from = pl_json_get(part, "features");
+
+    if (from == NULL)
+        return 0;
+    if (to == NULL) {
+        cJSON_DeleteItemFromObjectCaseSensitive(sum, "format");
+        return move_member(sum, part, "format") != 0 ? PL_ENOMEM : move_member(sum, part, "features");
+    }
+    for (const cJSON *word = from->child; word != NULL; word = word->next)
+        if (!lists(to, word) && !cJSON_AddItemToArray(to, cJSON_Duplicate(word, false)))
+            return PL_ENOMEM;
+    return 0;
+}
+
 int pl_snapshot_sum_manifest(struct pl_buf *sum, struct pl_bytes manifest)
 {
     cJSON *json, *part;
+    int rc;
 
     if (sum->len == 0) {
         pl_buf_append_bytes(sum, manifest);
@@ -61,20 +97,11 @@ int pl_snapshot_sum_manifest(struct pl_buf *sum, struct pl_bytes manifest)
     }
     json = parse(pl_buf_view(sum));
     part = parse(manifest);
-    return conclude(add_tables(pl_json_get(json, "tables"), pl_json_get(part, "tables")), json, part, sum);
+    rc = add_tables(pl_json_get(json, "tables"), pl_json_get(part, "tables"));
+    return conclude(rc != 0 ? rc : add_features(json, part), json, part, sum);
 }
 
 /* ---- reports ------------------------------------------------------------------------------------------ */
-
-static int move_member(cJSON *to, cJSON *from, const char *name)
-{
-    cJSON *moved = cJSON_DetachItemFromObjectCaseSensitive(from, name);
-
-    if (cJSON_AddItemToObject(to, name, moved))
-        return 0;
-    cJSON_Delete(moved);
-    return PL_ENOMEM;
-}
 
 static int add_faults(cJSON *sum, uint16_t group, const cJSON *part)
 {

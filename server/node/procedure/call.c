@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "base/feature.h"
+#include "model/token_home.h"
 
 #include <xxhash.h>
 
@@ -18,7 +19,7 @@ static int prepare_token(struct pl_operation *op, uint32_t partition_count)
         seed = XXH3_64bits_withSeed(source.data, source.len, seed);
     hash = XXH3_128bits_withSeed(args.data, args.len, seed);
     op->plan.digest = (struct pl_digest){ .high = hash.high64, .low = hash.low64 };
-    op->plan.partition = pl_key_partition(pl_key_hash(op->asked.token), partition_count);
+    op->plan.partition = pl_token_partition(op, partition_count);
     return pl_transaction_check_token(op->asked.token, pl_operation_why(op));
 }
 

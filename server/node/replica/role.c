@@ -54,6 +54,7 @@ bool pl_role_is_isolated(const struct pl_role *role)
 void pl_role_hear(struct pl_role *role, const struct pl_role_news *news)
 {
     atomic_store(&role->is_ring, true);
+    atomic_store(&role->is_unfit, news->is_unfit);
     atomic_store(&role->nearby, news->nearby_entry << NODE_BITS | news->nearby);
     if (!update(&role->heard_leader, news->leader.term << NODE_BITS | news->leader.node))
         return;

@@ -21,6 +21,7 @@ struct pl_role {
     atomic_bool whole, lags, corrupt, isolated, disk_hangs;
     /* Only in a ring. */
     atomic_bool is_ring, retired;
+    atomic_bool is_unfit;              /* see struct pl_role_news */
     atomic_uint_fast64_t crossings;    /* those of the routing table that the watermark covers */
     atomic_bool is_dissolved;          /* the group has left the ring */
     atomic_uint_fast64_t heard_leader; /* like `leader` */
@@ -49,6 +50,7 @@ struct pl_role_news {
     struct pl_leader leader; /* a node that says that it leads */
     uint16_t nearby;         /* a node in this zone whose replica serves eventual reads; 0: none */
     uint64_t nearby_entry;   /* that it has applied */
+    bool is_unfit;           /* the leader is not heard, or reports a full or damaged disk */
 };
 void pl_role_hear(struct pl_role *role, const struct pl_role_news *news);
 

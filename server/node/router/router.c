@@ -8,6 +8,7 @@
 #include "engine/execute/read.h"
 #include "engine/execute/region_read.h"
 #include "engine/records/ownership.h"
+#include "model/token_home.h"
 #include "node/router/describe.h"
 #include "node/router/gather.h"
 #include "node/router/parking.h"
@@ -661,6 +662,9 @@ static bool search(struct pl_router *router, struct pl_operation *op)
 
 static int prepare(struct pl_router *router, struct pl_operation *op)
 {
+    if ((op->name == PL_OP_LOCATE_TOKEN || (pl_operation_has_token(op) && op->asked.token_home != NULL)) &&
+        pl_prepare_token_home(op, router->options.partition_count, &router->options.clock) != 0)
+        return op->reply.rc;
     switch (op->name) {
     case PL_OP_GET:
     case PL_OP_QUERY:
@@ -725,6 +729,7 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     case PL_OP_UPDATE_PROGRESS: /* a worker has prepared it, and knows the partition */
     case PL_OP_TRANSACT_GET:    /* the shard handles all children at the same moment */
     case PL_OP_TRANSACT_WRITE:
+    case PL_OP_LOCATE_TOKEN:
     case PL_OP_REGION_WRITE:
     case PL_OP_PUT:
     case PL_OP_UPDATE:

@@ -206,7 +206,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_RING] = {
         .word = "RING", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_RING }, .flags = PL_VERB_CHANGES,
-        .grammar = "RING [LEADERS | WHERE table {key} | MOVE partition group | PAUSE | RESUME | GROUPS n|AUTO | ON]",
+        .grammar = "RING [LEADERS | WHERE table {key} | MOVE partition group | PAUSE | RESUME | GROUPS n|AUTO | ON | UPGRADE]",
         .summary = "show which nodes store the partitions or one key, or change how the ring spreads them",
         .example = "RING",
     },

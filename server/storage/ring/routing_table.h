@@ -13,7 +13,8 @@
  */
 struct pl_routing_table {
     atomic_bool is_ring;
-    atomic_bool is_spread; /* the ring has more than one group */
+    atomic_bool is_spread;          /* the ring has more than one group */
+    atomic_bool has_token_pointers; /* a reply has shown that the ring has PL_FEATURE_RING_TRANSACTIONS */
     atomic_ullong
         crossings; /* counts this node's writes that may have reached other groups than the one that replied */
     atomic_ushort nodes[UINT16_MAX + 1];          /* by replica id; 0: not known */

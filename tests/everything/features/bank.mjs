@@ -34,6 +34,14 @@ export class Bank {
     const actions = changes.map(([P, change]) => ({ update: "Accounts", key: { P }, set: `ADD Balance ${change}` }));
     await insist(() => this.#ask(amount % 2 ? `TRANSACT ${token} ${JSON.stringify(actions)}` : `CALL transfer ${JSON.stringify({ from, to, amount })} ${token}`));
     for (const [name, change] of changes) this.#balances.set(name, this.#balances.get(name) + change);
+    if (amount % 5 === 0) await this.#reuse(token, to, from);
+  }
+
+  /** Other arguments propose another home for the token. @param {string} token @param {string} from @param {string} to */
+  async #reuse(token, from, to) {
+    const line = `CALL transfer ${JSON.stringify({ from, to, amount: 0 })} ${token}`;
+    const reply = await attempt(this.world.clients.ask(this.world.anyNode(), line, { expected: /^IdempotentParameterMismatchException/ }));
+    expect("tokens", reply instanceof Error, `${token} was accepted with other arguments`);
   }
 
   async #count() {

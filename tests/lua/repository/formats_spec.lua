@@ -6,7 +6,7 @@ local stage = require "stage"
 local transcript = require "transcript"
 
 local HOME = "tests/formats/"
-local LONG = { cluster = true, ring = true, shared_locks = true }
+local LONG = { cluster = true, ring = true, shared_locks = true, token_pointers = true }
 
 local folder, on
 

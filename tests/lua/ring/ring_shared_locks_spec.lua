@@ -226,7 +226,11 @@ describe("shared locks in a ring", function()
   it("wait for the upgrade of the last node, without any error #long #direct", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then pending "it needs PL_PREVIOUS_RING" end
-    found({ ["accounts.lua"] = BANK }, 2, 2, { n2 = previous })
+    found({ ["accounts.lua"] = BANK }, 2, 2, { n1 = previous, n2 = previous })
+    cluster.stop "n1"
+    ring.programs.n1 = nil
+    ring.start "n1"
+    ring.wait_for_balance("n1", 2)
     if release.is_before(previous, "0.2.0") then
       cluster.wait_until("the calls have contended", function()
         pay_all()

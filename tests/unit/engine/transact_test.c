@@ -4,9 +4,12 @@
 #include "engine/records/stream.h"
 #include "engine/records/token.h"
 #include "engine/shard/dispatch.h"
+#include "engine/shard/features.h"
+#include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
 #include "engine/verify/verify.h"
+#include "model/token_home.h"
 #include "model/transaction.h"
 #include "protocol/line/line.h"
 
@@ -777,6 +780,170 @@ static void a_token_used_anew_is_not_forgotten(void)
     end(&r);
 }
 
+/* ---- pointers ----------------------------------------------------------------------------------------- */
+
+static uint64_t pointer_stamp_ms; /* from the last proposal */
+
+/* Here a partition is named by its distance from that of the hash of the token of `add`. */
+static uint16_t partition_at(const struct pl_operation *op, int distance)
+{
+    return (uint16_t)((pl_token_hash_partition(op->asked.token, PARTITIONS) + distance) % PARTITIONS);
+}
+
+static void finish_now(struct rig *r, struct pl_operation *op)
+{
+    pl_shard_submit(r->shard, op);
+    run_until_idle(r);
+    CHECK(pl_shard_take(r->shard) == op);
+}
+
+/* Returns the home. */
+static int propose(struct rig *r, int distance)
+{
+    struct pl_operation request, op;
+    struct pl_token_home home = { 0 };
+
+    CHECK(ready(r, &request, add) == 0);
+    home.partition = partition_at(&request, distance);
+    pl_operation_init(&op, PL_OP_LOCATE_TOKEN);
+    op.asked.token = request.asked.token;
+    op.asked.token_home = &home;
+    op.plan.partition = partition_at(&op, 0);
+    finish_now(r, &op);
+    CHECK(op.reply.rc == 0);
+    pointer_stamp_ms = op.reply.stamp_ms;
+    distance = (op.reply.token_home - 1 + PARTITIONS - op.plan.partition) % PARTITIONS;
+    pl_operation_deinit(&op);
+    pl_operation_deinit(&request);
+    return distance;
+}
+
+/* The request reaches the home at distance 1, and takes so long until its commit. */
+static int run_at_home(struct rig *r, const char *words, int64_t ms)
+{
+    struct pl_token_home home = { .stamp_ms = pointer_stamp_ms, .arrived_ns = r->now_ns };
+    struct pl_operation op;
+    int rc;
+
+    pass_ms(r, ms);
+    CHECK(ready(r, &op, words) == 0);
+    op.plan.partition = home.partition = partition_at(&op, 1);
+    op.asked.token_home = &home;
+    finish_now(r, &op);
+    rc = op.reply.rc;
+    CHECK(rc != PL_EMOVED || op.reply.token_home != 0);
+    pl_operation_deinit(&op);
+    return rc;
+}
+
+static void start_with_pointer(struct rig *r)
+{
+    start(r);
+    CHECK(propose(r, 1) == 0 && token_records(r) == 0);
+    CHECK(pl_shard_request_features(r->shard, PL_FEATURE_RING_TRANSACTIONS));
+    CHECK(propose(r, 1) == 1);
+}
+
+static void all_requests_with_a_token_meet_at_its_first_home(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    close_rig(&r, false);
+    open_rig(&r);
+    CHECK(propose(&r, 2) == 1 && propose(&r, 0) == 1);
+    CHECK(run_at_home(&r, add, 0) == 0 && run(&r, add) == 0);
+    CHECK(run_at_home(&r, add_two, 0) == PL_EMISMATCH && run(&r, add_two) == PL_EMISMATCH);
+    CHECK(number_of(&r, "p", "1") == 1 && token_records(&r) == 4);
+    check_agreement(&r, 1);
+    end(&r);
+}
+
+static void a_pointer_outlives_its_token_and_is_then_forgotten(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    pass_ms(&r, PL_TOKEN_SEND_MS);
+    CHECK(run_at_home(&r, add, PL_TOKEN_COMMIT_MS - 1) == 0);
+    pass_ms(&r, PL_TOKEN_LIFE_MS - 1);
+    CHECK(run(&r, add) == 0 && number_of(&r, "p", "1") == 1);
+    pass_ms(&r, PL_TOKEN_POINTER_LIFE_MS - PL_TOKEN_LIFE_MS);
+    CHECK(token_records(&r) == 0);
+    CHECK(run(&r, add) == 0 && propose(&r, 2) == 0);
+    end(&r);
+}
+
+static void each_use_renews_a_pointer(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    pass_ms(&r, PL_TOKEN_POINTER_LIFE_MS - 1);
+    CHECK(propose(&r, 2) == 1);
+    r.wall_ms -= PL_TOKEN_LIFE_MS;
+    CHECK(propose(&r, 2) == 1);
+    pass_ms(&r, PL_TOKEN_LIFE_MS + PL_TOKEN_POINTER_LIFE_MS - 1);
+    CHECK(run(&r, add) == 0);
+    pass_ms(&r, PL_TOKEN_LIFE_MS - 1);
+    CHECK(propose(&r, 2) == 1 && run_at_home(&r, add, 0) == 0 && number_of(&r, "p", "1") == 1);
+    check_agreement(&r, 1);
+    end(&r);
+}
+
+static void a_slow_request_is_sent_back_unless_its_token_is_known(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    CHECK(run_at_home(&r, add_two, PL_TOKEN_COMMIT_MS + 1) == PL_EMOVED);
+    CHECK(run_at_home(&r, add, 0) == 0 && run_at_home(&r, add, PL_TOKEN_COMMIT_MS + 1) == 0);
+    CHECK(number_of(&r, "p", "1") == 1);
+    end(&r);
+}
+
+static void a_pointer_stays_while_the_clock_is_in_doubt(void)
+{
+    struct pl_trusted_clock trust;
+    struct rig r;
+
+    start_with_pointer(&r);
+    pl_trusted_clock_init(&trust, &(struct pl_trusted_clock_options){
+                                      .source = r.options.clock, .has_witness[PL_WITNESS_NODES] = true });
+    pl_trusted_clock_compare(&trust, PL_WITNESS_NODES, PL_COMPARISON_DIFFERS, 0);
+    close_rig(&r, true);
+    r.options.trust = &trust;
+    open_rig(&r);
+    pass_ms(&r, 2 * PL_TOKEN_POINTER_LIFE_MS);
+    CHECK(propose(&r, 2) == 1);
+    end(&r);
+    pl_trusted_clock_deinit(&trust);
+}
+
+static void a_full_disk_renews_pointers_and_gets_no_new_ones(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    pl_shard_set_starved(r.shard, PL_EFULL);
+    CHECK(run_at_home(&r, add, 0) == PL_EFULL && propose(&r, 2) == 1);
+    r.wall_ms += PL_TOKEN_POINTER_LIFE_MS;
+    CHECK(propose(&r, 2) == 0);
+    end(&r);
+}
+
+static void a_commit_is_not_archived_before_its_pointer(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    CHECK(pl_shard_start_stamps(r.shard, &r.why) == 0);
+    CHECK(propose(&r, 1) == 1 && pointer_stamp_ms == (uint64_t)r.wall_ms);
+    pointer_stamp_ms += 500; /* as from a group whose clock is ahead */
+    CHECK(run_at_home(&r, add, 0) == 0 && r.shard->stamper.last.at_ms >= r.wall_ms + 500);
+    end(&r);
+}
+
 int main(void)
 {
     RUN(a_transaction_is_one_change);
@@ -800,5 +967,12 @@ int main(void)
     RUN(old_tokens_are_forgotten);
     RUN(a_damaged_token_keeps_no_other);
     RUN(a_token_used_anew_is_not_forgotten);
+    RUN(all_requests_with_a_token_meet_at_its_first_home);
+    RUN(a_pointer_outlives_its_token_and_is_then_forgotten);
+    RUN(each_use_renews_a_pointer);
+    RUN(a_commit_is_not_archived_before_its_pointer);
+    RUN(a_full_disk_renews_pointers_and_gets_no_new_ones);
+    RUN(a_slow_request_is_sent_back_unless_its_token_is_known);
+    RUN(a_pointer_stays_while_the_clock_is_in_doubt);
     return test_summary();
 }
