@@ -427,14 +427,22 @@ void pl_shard_end_backfill_step(struct pl_shard *shard)
 
 /* ---- opening and closing ------------------------------------------------------------------------------ */
 
+/* If the token is known, the index entries of its first request may still be queued. */
+static int note_repetition(struct pl_shard *shard, int rc)
+{
+    if (rc == 1)
+        pl_shard_touch_queues(shard);
+    return rc;
+}
+
 static int check(void *state, struct pl_operation *op)
 {
-    return pl_shard_check_attempt(state, op);
+    return note_repetition(state, pl_shard_check_attempt(state, op));
 }
 
 static int commit(void *state, struct pl_operation *op, struct pl_bytes record)
 {
-    return pl_shard_commit_attempt(state, op, record);
+    return note_repetition(state, pl_shard_commit_attempt(state, op, record));
 }
 
 static int refuse(void *state, struct pl_operation *op, int rc, bool out_of_time)
@@ -447,6 +455,11 @@ static void answer(void *state, struct pl_operation *op, int rc)
     struct pl_shard *shard = state;
 
     op->reply.rc = rc;
+    /* A reply that is held waits for the resolves, and those wait for the entries. */
+    if (rc == 0 && op->holds == 0 && op->name != PL_OP_TRANSACT_GET) {
+        pl_shard_await_entries(shard, op);
+        op->reply.crosses_groups = true;
+    }
     shard->stats.transactions += op->name != PL_OP_UPDATE_PROGRESS;
     shard->stats.writes += op->name != PL_OP_TRANSACT_GET;
     pl_shard_finish_when_durable(shard, op);
@@ -467,9 +480,10 @@ struct pl_cross_group *pl_cross_group_new(struct pl_shard *shard)
     x->inbox_end = &x->inbox;
     x->locks = pl_lock_table_new();
     x->outbox = pl_outbox_new(&shard->rpcs, shard->partition_count);
-    x->coordinator = pl_coordinator_new(&shard->rpcs, &callbacks);
     x->participant = pl_participant_new(&(struct pl_participant_options){ x->locks, &shard->rpcs, x->outbox,
                                                                           &shard->transact, resume, shard });
+    if (x->participant != NULL)
+        x->coordinator = pl_coordinator_new(&shard->rpcs, pl_participant_holds(x->participant), &callbacks);
     if (x->locks == NULL || x->outbox == NULL || x->coordinator == NULL || x->participant == NULL) {
         pl_cross_group_free(x);
         return NULL;

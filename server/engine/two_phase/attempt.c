@@ -2,6 +2,7 @@
 #include "engine/two_phase/attempt.h"
 
 #include "engine/catalog/catalog.h"
+#include "model/token_home.h"
 #include "model/wire.h"
 
 #include <stdlib.h>
@@ -55,6 +56,42 @@ static void add_share(struct pl_attempt *attempt, const struct pl_rpc_queue *rpc
         (struct pl_attempt_share){ .partition = partition, .part = part };
 }
 
+bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored)
+{
+    for (const struct pl_operation *child = op->children; child < op->children + op->child_count; child++)
+        if (child->name != PL_OP_GET && child->name != PL_OP_CONDITION_CHECK &&
+            !(only_stored && pl_attempt_share_is_in_memory(pl_attempt_share(attempt, child->plan.partition))))
+            return true;
+    return false;
+}
+
+static bool stores_nothing(const struct pl_attempt *attempt, const struct pl_operation *op)
+{
+    return op->name != PL_OP_UPDATE_PROGRESS && !pl_operation_has_token(op) &&
+           !pl_attempt_writes(attempt, op, false);
+}
+
+/*
+ * A transaction that stores nothing takes place at the moment at which one other group looks at its items, if the own ones are
+ * locked by then. Two other groups would look at different moments. A commit would come after that moment.
+ */
+static void plan_validation(struct pl_attempt *attempt, uint16_t own_group, const struct pl_operation *op)
+{
+    uint32_t own = 0, others = 0;
+
+    for (uint32_t i = 0; i < attempt->part_count; i++)
+        others += attempt->parts[i].group != own_group;
+    if (others != 1 || attempt->first != 0 || attempt->reserves || !stores_nothing(attempt, op))
+        return;
+    for (uint32_t i = 0; i < attempt->share_count; i++) {
+        struct pl_attempt_part *part = &attempt->parts[attempt->shares[i].part];
+
+        part->only_validates = part->group != own_group;
+        own = part->only_validates ? own : 1U + attempt->shares[i].partition;
+    }
+    attempt->first = own;
+}
+
 int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
                     const struct pl_leader_turn *turn, struct pl_operation *op)
 {
@@ -79,6 +116,8 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
         if ((turn->writer.catalog->features & PL_FEATURE_LIBRARY_2) == 0)
             op->children[i].asked.actor = pl_actor_stored(op->children[i].asked.actor);
     }
+    if ((turn->writer.catalog->features & PL_FEATURE_RING_TRANSACTIONS) != 0)
+        plan_validation(attempt, rpcs->group, op);
     op->reply.why = NULL;
     attempt->repeats = 0;
     attempt->catalog_version = turn->writer.catalog->tables->catalog_version;
@@ -137,6 +176,7 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, stru
         .coordinator = attempt->coordinator,
         .catalog_version = attempt->catalog_version,
         .holds_nothing = !attempt->has_reservation && (attempt->part_count == 1 || attempt->first != 0),
+        .only_validates = attempt->parts[part].only_validates,
     };
     int rc;
 
@@ -243,14 +283,38 @@ bool pl_attempt_is_answered(const struct pl_attempt *attempt)
     return true;
 }
 
-void pl_attempt_abort(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs)
+bool pl_attempt_copy_own_intents(const struct pl_attempt *attempt, const struct pl_holds *holds,
+                                 const struct pl_leader_turn *turn, struct pl_buf *intents)
+{
+    for (uint32_t i = 0; i < attempt->share_count; i++) {
+        const struct pl_attempt_share *share = &attempt->shares[i];
+
+        if (!pl_attempt_share_is_in_memory(share))
+            continue;
+        if (attempt->catalog_version != turn->writer.catalog->tables->catalog_version)
+            return false;
+        if (!pl_holds_copy_intents(holds, attempt->id, share->partition, share->prepare, intents))
+            return false;
+    }
+    return true;
+}
+
+void pl_attempt_release(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, uint64_t batch)
 {
     struct pl_resolution abort = { .attempt = attempt->id };
 
-    for (uint32_t i = 0; i < attempt->part_count; i++)
-        if (attempt->parts[i].state != PL_PART_UNSENT)
-            pl_resolution_send(rpcs, attempt->parts[i].group, PL_MESSAGE_RESOLVE, &abort, 0);
+    for (uint32_t i = 0; i < attempt->part_count; i++) {
+        const struct pl_attempt_part *part = &attempt->parts[i];
+
+        if (part->state == PL_PART_SENT || (part->state == PL_PART_ANSWERED && !part->only_validates))
+            pl_resolution_send(rpcs, part->group, PL_MESSAGE_RESOLVE, &abort, batch);
+    }
     pl_attempt_deinit(attempt);
+}
+
+void pl_attempt_abort(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs)
+{
+    pl_attempt_release(attempt, rpcs, 0);
 }
 
 /* ---- the COMMIT record -------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #define PL_ENGINE_TWO_PHASE_ATTEMPT_H
 
 #include "engine/execute/leader_turn.h"
+#include "engine/two_phase/holds.h"
 #include "engine/two_phase/messages.h"
 
 /**
@@ -18,6 +19,7 @@ struct pl_attempt_share {
 struct pl_attempt_part {
     uint16_t group;
     enum { PL_PART_UNSENT, PL_PART_SENT, PL_PART_ANSWERED } state;
+    bool only_validates; /* see struct pl_prepare_message */
 };
 
 /** Zeroes, with the first three fields set, are one without shares. */
@@ -31,7 +33,7 @@ struct pl_attempt {
     struct pl_attempt_share *shares;
     struct pl_attempt_part *parts;
     uint32_t share_count, part_count;
-    uint32_t first; /* 1 + the partition at which the last attempt died; 0: none */
+    uint32_t first; /* 1 + the partition whose group is asked before the others; 0: none */
 
     uint32_t repeats; /* of its prepares or resolves */
 
@@ -67,7 +69,24 @@ void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared
 
 bool pl_attempt_is_answered(const struct pl_attempt *attempt);
 
-/** Tell the groups that were asked. If that is lost, they inquire. */
+/** Does it write? With `only_stored`, items that are locked in memory do not count. */
+bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored);
+
+static inline bool pl_attempt_share_is_in_memory(const struct pl_attempt_share *share)
+{
+    return share->prepare.retry == PL_PREPARE_IN_MEMORY;
+}
+
+/**
+ * Append the intents of the shares that are locked in memory. False: the attempt must be repeated, because a move has ended those
+ * locks or the catalog has changed. Backups of tables, new indexes and regions wait only for the locks that are stored.
+ */
+bool pl_attempt_copy_own_intents(const struct pl_attempt *attempt, const struct pl_holds *holds,
+                                 const struct pl_leader_turn *turn, struct pl_buf *intents);
+
+/** Tell the groups that were asked, once `batch` is applied. If that is lost, they inquire. */
+void pl_attempt_release(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, uint64_t batch);
+/** The same, at once. */
 void pl_attempt_abort(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs);
 
 /** NULL: it has none in that partition. */

@@ -2,6 +2,7 @@
 #include "engine/two_phase/coordinator.h"
 
 #include "base/deadline.h"
+#include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
 #include "engine/records/ownership.h"
 #include "engine/records/progress.h"
@@ -44,17 +45,18 @@ struct transaction {
 
 struct pl_coordinator {
     struct pl_rpc_queue *rpcs;
+    struct pl_holds *holds;
     struct pl_coordinator_callbacks callbacks;
     struct pl_coordinator_stats stats;
     uint32_t count;
     uint64_t counter;
-    uint64_t due_ns; /* of the next sweep */
-    struct pl_buf change;
+    uint64_t due_ns;                   /* of the next sweep */
+    struct pl_buf change, own_intents; /* scratch */
     struct transaction *buckets[BUCKETS];
     uint32_t tokens[TOKEN_SLOTS]; /* how many transactions have a token with that hash */
 };
 
-struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs,
+struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs, struct pl_holds *holds,
                                           const struct pl_coordinator_callbacks *callbacks)
 {
     struct pl_coordinator *c = calloc(1, sizeof *c);
@@ -62,6 +64,7 @@ struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs,
     if (c == NULL)
         return NULL;
     c->rpcs = rpcs;
+    c->holds = holds;
     c->callbacks = *callbacks;
     return c;
 }
@@ -84,6 +87,7 @@ void pl_coordinator_free(struct pl_coordinator *c)
         while (c->buckets[i] != NULL)
             free_first(c, &c->buckets[i]);
     pl_buf_deinit(&c->change);
+    pl_buf_deinit(&c->own_intents);
     free(c);
 }
 
@@ -401,31 +405,62 @@ static void watch_orphan(struct pl_coordinator *c, const struct pl_leader_turn *
 
 /* ---- deciding ----------------------------------------------------------------------------------------- */
 
-static bool has_writes(const struct pl_operation *op)
+/* Begin `c->change` with the effects of `c->own_intents`. 1: they have outgrown one change, so the next attempt stores its locks. */
+static int resolve_own(struct pl_coordinator *c, const struct pl_leader_turn *turn,
+                       const struct transaction *t)
 {
-    for (uint32_t i = 0; i < op->child_count; i++)
-        if (op->children[i].name != PL_OP_GET && op->children[i].name != PL_OP_CONDITION_CHECK)
-            return true;
-    return false;
+    const struct pl_writer *writer = &turn->writer;
+    struct pl_bytes intents = pl_buf_view(&c->own_intents);
+    uint64_t commit_ms = t->attempt.time_ms;
+    int rc = pl_buf_status(&c->own_intents);
+
+    pl_buf_clear(&c->change);
+    pl_outbox_begin(c->holds->outbox);
+    if (rc != 0 || intents.len == 0)
+        return rc;
+    rc = pl_transact_resolve(c->holds->transact, writer->evaluator, &intents, commit_ms,
+                             writer->catalog->tables, writer->script);
+    pl_buf_append_bytes(&c->change, pl_buf_view(&c->holds->transact->change));
+    return rc != 0 ? rc : intents.len > 0;
+}
+
+/* These are written. A RESOLVE is only of use for its answer, which waits for their index entries. */
+static void skip_own_resolves(const struct pl_coordinator *c, struct pl_attempt *attempt)
+{
+    if (pl_outbox_is_touched(c->holds->outbox))
+        return;
+    for (uint32_t i = 0; i < attempt->share_count; i++)
+        attempt->shares[i].is_resolved = pl_attempt_share_is_in_memory(&attempt->shares[i]);
 }
 
 static void commit(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
 {
     uint64_t now_ms = (uint64_t)pl_clock_wall_ms(turn->writer.clock);
     struct pl_operation *op = t->op;
+    bool needs_record = pl_attempt_writes(&t->attempt, op, true);
     int rc;
 
     t->attempt.time_ms = now_ms > t->attempt.time_ms ? now_ms : t->attempt.time_ms;
-    pl_buf_clear(&c->change);
-    if (has_writes(op))
+    rc = resolve_own(c, turn, t);
+    if (rc == 1) {
+        pause_before_retry(c, t, turn->now_ns);
+        return;
+    }
+    if (needs_record)
         pl_attempt_put_record(&t->attempt, t->token_hash, &c->change);
-    rc = pl_buf_status(&c->change);
+    if (rc == 0)
+        rc = pl_buf_status(&c->change);
     if (rc == 0)
         rc = c->callbacks.commit(c->callbacks.state, op, pl_buf_view(&c->change));
-    if (rc != 0 || !has_writes(op)) {
+    pl_holds_release_unstored(c->holds, turn, t->attempt.id);
+    /* What was read must stay locked until the own writes are certain. */
+    if (rc == 0 && !needs_record && c->own_intents.len > 0)
+        pl_attempt_release(&t->attempt, c->rpcs, turn->newest_batch(turn));
+    if (rc != 0 || !needs_record) {
         conclude(c, t, rc);
         return;
     }
+    skip_own_resolves(c, &t->attempt);
     end_reservation(c, t);
     set_state(c, t, RESOLVING);
     t->since_ns = turn->now_ns;
@@ -439,6 +474,7 @@ static void decide(struct pl_coordinator *c, const struct pl_leader_turn *turn, 
 {
     struct pl_attempt *attempt = &t->attempt;
 
+    pl_buf_clear(&c->own_intents);
     if (attempt->reserves) {
         t->op->plan.commit->history.reservation = attempt->id;
         t->op->reply.rc = PL_ECONFLICT;
@@ -446,6 +482,8 @@ static void decide(struct pl_coordinator *c, const struct pl_leader_turn *turn, 
         release(c, t);
         set_state(c, t, RESERVED);
         wake_at(c, t, turn->now_ns + RESERVE_MS * PL_MS_NS);
+    } else if (!pl_attempt_copy_own_intents(attempt, c->holds, turn, &c->own_intents)) {
+        pause_before_retry(c, t, turn->now_ns);
     } else if (attempt->failure != 0) {
         conclude(c, t,
                  c->callbacks.refuse(c->callbacks.state, t->op, attempt->failure, attempt->out_of_time));

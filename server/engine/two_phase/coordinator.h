@@ -13,11 +13,15 @@
  *       ▴                               │
  *       └───────── abort ◂──────────────┘ an older request is in the way, or a partition has moved
  *
- * The own group is a participant like any other (participant.h). An abort writes nothing here: a lock that belongs to no
+ * The own group is a participant too (participant.h). With PL_FEATURE_RING_TRANSACTIONS it keeps its locks in memory, and its
+ * writes are in the change that commits. If other groups are only read, there is then no COMMIT record.
+ *
+ * An abort writes nothing here: a lock that belongs to no
  * running attempt and to no COMMIT record is aborted. A transaction without writes needs no COMMIT record. A new leader or owner
  * resolves the records that it finds. All functions belong to the shard's thread.
  */
 struct pl_coordinator;
+struct pl_holds;
 
 /** How long a reply waits for the resolves. A participant's answer may itself wait PL_CROSS_GROUP_WAIT_MS for index entries. */
 enum { PL_RESOLVE_WAIT_MS = PL_CROSS_GROUP_WAIT_MS + 2000 };
@@ -26,7 +30,7 @@ enum { PL_RESOLVE_WAIT_MS = PL_CROSS_GROUP_WAIT_MS + 2000 };
 struct pl_coordinator_callbacks {
     /** Before each attempt. 0: go on. 1: the reply is complete, because the token is known. Otherwise the failure. */
     int (*check)(void *state, struct pl_operation *op);
-    /** Check again, with the same results, and append `record` with the token or checkpoint. It may be empty. */
+    /** Check again, with the same results, and append the effects in `record` with the token or checkpoint. There may be none. */
     int (*commit)(void *state, struct pl_operation *op, struct pl_bytes record);
     /** A participant has refused with `rc`, and the children have their replies. Returns the operation's failure. */
     int (*refuse)(void *state, struct pl_operation *op, int rc, bool out_of_time);
@@ -37,8 +41,8 @@ struct pl_coordinator_callbacks {
     void *state;
 };
 
-/** `rpcs` outlives it. NULL: no memory. */
-struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs,
+/** `rpcs` and `holds`, which are those of the group's participant, must last while it is used. NULL: no memory. */
+struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs, struct pl_holds *holds,
                                           const struct pl_coordinator_callbacks *callbacks);
 /** Operations are not answered. NULL is allowed. */
 void pl_coordinator_free(struct pl_coordinator *c);

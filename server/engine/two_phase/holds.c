@@ -14,10 +14,12 @@ struct pl_hold {
     struct pl_lock_request *request;
     struct pl_lock_id attempt, prepare;
     uint16_t partition, coordinator;
-    bool is_stored; /* false: a reservation */
+    bool is_stored; /* false: see pl_holds_reserve() */
     uint32_t inquiries;
-    uint64_t since_ns; /* of the prepare, or of the last inquiry */
-    uint64_t batch;    /* that has released it */
+    uint64_t since_ns;  /* of the prepare, or of the last inquiry */
+    uint64_t batch;     /* that has released it */
+    size_t intents_len; /* 0 if it is stored */
+    char intents[];
 };
 
 static size_t bucket_of(struct pl_lock_id attempt)
@@ -46,7 +48,9 @@ static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct
     if (pl_lock_record_read(key, value, &record) != 0 || record.coordinator >= turn->writer.partition_count)
         return PL_ECORRUPT;
     request = pl_lock_request_new(record.keys, record.priority);
-    hold = request == NULL ? NULL : malloc(sizeof *hold);
+    if (is_stored)
+        record.intents.len = 0;
+    hold = request == NULL ? NULL : malloc(sizeof *hold + record.intents.len);
     if (hold == NULL) {
         free(request);
         return PL_ENOMEM;
@@ -58,7 +62,9 @@ static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct
                               .partition = record.partition,
                               .coordinator = record.coordinator,
                               .is_stored = is_stored,
-                              .since_ns = turn->now_ns };
+                              .since_ns = turn->now_ns,
+                              .intents_len = record.intents.len };
+    memcpy(hold->intents, record.intents.data, record.intents.len);
     holds->buckets[bucket_of(record.attempt)] = hold;
     holds->count++;
     holds->has_changed = request->is_held = true;
@@ -140,6 +146,31 @@ int pl_holds_reserve(struct pl_holds *holds, const struct pl_leader_turn *turn, 
     while (rc == 0 && pl_change_take(&change, &effect) == 1)
         rc = add(holds, turn, effect.key, effect.value, false);
     return rc;
+}
+
+bool pl_holds_copy_intents(const struct pl_holds *holds, struct pl_lock_id attempt, uint16_t partition,
+                           struct pl_lock_id prepare, struct pl_buf *intents)
+{
+    const struct pl_hold *hold = holds->buckets[bucket_of(attempt)];
+
+    while (hold != NULL && (hold->partition != partition || !pl_lock_id_equal(hold->prepare, prepare)))
+        hold = hold->next;
+    if (hold == NULL)
+        return false;
+    pl_buf_append(intents, hold->intents, hold->intents_len);
+    return true;
+}
+
+void pl_holds_release_unstored(struct pl_holds *holds, const struct pl_leader_turn *turn,
+                               struct pl_lock_id attempt)
+{
+    uint64_t batch = turn->newest_batch(turn);
+
+    for (struct pl_hold **at = &holds->buckets[bucket_of(attempt)]; *at != NULL;)
+        if (!(*at)->is_stored && pl_lock_id_equal((*at)->attempt, attempt))
+            release(holds, at, batch);
+        else
+            at = &(*at)->next;
 }
 
 void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch)

@@ -9,7 +9,7 @@
 
 /**
  * A participant's LOCK records in memory, from the prepare to the resolve. A *hold* is one record with its locks. Locks never
- * expire: the participant asks the coordinator about those that are old, or that others wait for. Only participant.c uses this.
+ * expire: the participant asks the coordinator about those that are old, or that others wait for. Only this folder uses this.
  */
 enum { PL_HOLD_BUCKETS = 1024 };
 
@@ -36,10 +36,18 @@ int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uin
 int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes change, bool grows);
 
 /**
- * Add the LOCK records of a reservation, but do not store them. It only prevents starvation, so it may end with the leadership
+ * Add the LOCK records of a reservation or of the coordinator's own items, but do not store them. They end with the leadership
  * or with a move. After PL_ENOMEM some are added, and are released by the abort like all others.
  */
 int pl_holds_reserve(struct pl_holds *holds, const struct pl_leader_turn *turn, struct pl_bytes change);
+
+/** Append the intents of a hold that is not stored. False: it is gone. */
+bool pl_holds_copy_intents(const struct pl_holds *holds, struct pl_lock_id attempt, uint16_t partition,
+                           struct pl_lock_id prepare, struct pl_buf *intents);
+
+/** Release those of the attempt that are not stored. Readers go on when the newest change is applied. */
+void pl_holds_release_unstored(struct pl_holds *holds, const struct pl_leader_turn *turn,
+                               struct pl_lock_id attempt);
 
 /** Forget a partition's. Readers go on when `batch` is applied. */
 void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch);

@@ -6,6 +6,8 @@
 
 /* ---- PREPARE ------------------------------------------------------------------------------------------ */
 
+enum { HOLDS_NOTHING = 1, ONLY_VALIDATES = 2 };
+
 void pl_prepare_message_copy_child(struct pl_operation *to, const struct pl_operation *child)
 {
     const struct pl_asked *asked = &child->asked;
@@ -45,7 +47,9 @@ void pl_prepare_message_write(const struct pl_prepare_message *prepare, struct p
     pl_fields_put(out, prepare->coordinator, 2);
     pl_fields_put(out, prepare->catalog_version, 8);
     pl_fields_put(out, prepare->purpose, 1);
-    pl_fields_put(out, prepare->holds_nothing, 1);
+    pl_fields_put(
+        out, (prepare->holds_nothing ? HOLDS_NOTHING : 0) | (prepare->only_validates ? ONLY_VALIDATES : 0),
+        1);
     pl_fields_put(out, prepare->commit.seed, 8);
     pl_fields_put_sized(out, prepare->commit.reads);
     begun = pl_fields_begin_sized(out);
@@ -116,6 +120,7 @@ int pl_prepare_message_read(struct pl_bytes body, const struct pl_tables *tables
                             struct pl_prepare_message *out)
 {
     struct pl_fields in = { .rest = body };
+    uint64_t flags;
 
     out->attempt = pl_lock_id_take(&in);
     out->part = pl_fields_take_u16(&in);
@@ -123,7 +128,9 @@ int pl_prepare_message_read(struct pl_bytes body, const struct pl_tables *tables
     out->coordinator = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
     out->catalog_version = pl_fields_take_u64(&in);
     out->purpose = (enum pl_prepare_purpose)pl_fields_take(&in, 1, PL_PREPARE_RESERVATION);
-    out->holds_nothing = pl_fields_take_bool(&in);
+    flags = pl_fields_take(&in, 1, HOLDS_NOTHING | ONLY_VALIDATES);
+    out->holds_nothing = (flags & HOLDS_NOTHING) != 0;
+    out->only_validates = (flags & ONLY_VALIDATES) != 0;
     out->commit.seed = pl_fields_take_u64(&in);
     if (in.failed)
         return PL_ESYNTAX;

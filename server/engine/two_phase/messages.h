@@ -9,13 +9,14 @@
 /**
  * What coordinators and participants say to each other (storage/ring/rpc.h). Ids and priorities have the form of engine/execute/lock.h.
  *
- *     PREPARE    attempt ▸ part u16 ▸ priority ▸ coordinator u16 ▸ catalog version u64 ▸ purpose u8 ▸ holds nothing u8 ▸ seed u64 ▸
+ *     PREPARE    attempt ▸ part u16 ▸ priority ▸ coordinator u16 ▸ catalog version u64 ▸ purpose u8 ▸ flags u8 ▸ seed u64 ▸
  *                read set ▸ request (model/wire.h) ▸ for each child: is final u8 ▸ pk ▸ tail
  *     PREPARED   attempt ▸ part u16 ▸ result u8 ▸ partition u16 ▸ prepare id ▸ out of time u8 ▸ time u64 ▸ reply (model/wire.h)
  *     RESOLVE    attempt ▸ partition u16 ▸ prepare id ▸ commits u8 ▸ if it does: time u64, which older releases omit and ignore
  *     RESOLVED   attempt ▸ partition u16 ▸ is owner u8
  *     INQUIRE    attempt ▸ partition u16 ▸ prepare id ▸ coordinator u16
  *
+ * The flags are 1 for `holds_nothing` and 2 for `only_validates`.
  * Read set, request, pk and tail follow their length u32. Writers append. Readers fail on what is malformed.
  */
 enum pl_prepare_purpose {
@@ -32,6 +33,8 @@ struct pl_prepare_message {
     uint64_t catalog_version;
     enum pl_prepare_purpose purpose;
     bool holds_nothing;
+    bool
+        only_validates; /* wait for write locks and evaluate, but take no locks. It needs PL_FEATURE_RING_TRANSACTIONS */
     struct pl_commit commit; /* only the read set and its seed */
     struct pl_operation op;  /* a TRANSACT_GET or TRANSACT_WRITE of the participant's children */
 };
@@ -56,6 +59,9 @@ enum pl_prepare_result {
     PL_PREPARED_MOVED,   /* the group does not own `partition` */
     PL_PREPARED_RETRY,   /* the catalogs differ, or the first answer was lost */
 };
+
+/** The `retry` of a prepare id whose locks are only in the memory of the coordinator's own leader. Other prepares have 0. */
+enum { PL_PREPARE_IN_MEMORY = 1 };
 
 struct pl_prepared {
     struct pl_lock_id attempt;

@@ -17,6 +17,7 @@ enum {
     READ_MS_MAX = 250, /* for which a router's read keeps ADDs away, once its batch is applied */
     CONTENTION_MS = 1000,
     CONTENTION_PREPARES = 16, /* in that time, whose ADDs have met a lock. Then shared locks are enabled */
+    IN_MEMORY_BYTES_MAX = 1 << 20, /* of intents and effects, so that the commit has room for them */
     LOCK_BYTES_MAX =
         16 << 20, /* of one prepare's records: a resolve may have to write them again, with effects */
 };
@@ -82,6 +83,11 @@ struct pl_participant_stats pl_participant_stats(const struct pl_participant *pa
         .is_idle = holds->count == 0 && holds->released == NULL && participant->waiters == NULL &&
                    participant->readers == NULL,
     };
+}
+
+struct pl_holds *pl_participant_holds(struct pl_participant *participant)
+{
+    return &participant->holds;
 }
 
 /* ---- shared locks ------------------------------------------------------------------------------------- */
@@ -265,6 +271,11 @@ static void answer(struct pl_participant *participant, const struct pl_leader_tu
     pl_prepared_write(&prepared, &rpcs->message);
     if (was_evaluated)
         pl_wire_write_reply(&waiter->prepare->op, &rpcs->message);
+    if (prepared.prepare.retry == PL_PREPARE_IN_MEMORY) {
+        pl_rpc_queue_send(rpcs, waiter->from, PL_MESSAGE_PREPARED,
+                          0); /* the commit follows in the same log */
+        return;
+    }
     /* RETRY must not overtake the answer to an earlier copy of the same prepare. */
     pl_rpc_queue_send(rpcs, waiter->from, PL_MESSAGE_PREPARED,
                       was_evaluated || prepared.result == PL_PREPARED_RETRY ? turn->newest_batch(turn) : 0);
@@ -331,6 +342,19 @@ static bool is_first_of_partition(const struct pl_leader_turn *turn, const struc
     return first == lock;
 }
 
+/* Such an attempt ends with this leadership, so its locks need not outlast that. Call this after the evaluation. */
+static bool may_lock_in_memory(const struct pl_participant *participant, const struct pl_leader_turn *turn,
+                               const struct pl_prepare_message *prepare)
+{
+    size_t effects_len = participant->intents.len > 0 ? participant->options.transact->change.len : 0;
+
+    return prepare->attempt.group == participant->options.rpcs->group &&
+           prepare->attempt.term == turn->term &&
+           (turn->writer.catalog->features & PL_FEATURE_RING_TRANSACTIONS) != 0 &&
+           prepare->purpose != PL_PREPARE_RESERVATION &&
+           participant->intents.len + effects_len <= IN_MEMORY_BYTES_MAX;
+}
+
 /* One change has a record for each partition, so all are locked or none. */
 static int store_locks(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
                        struct pl_lock_id id)
@@ -344,6 +368,8 @@ static int store_locks(struct pl_participant *participant, struct pl_leader_turn
                                      .priority = prepare->priority,
                                      .intents = pl_buf_view(&participant->intents) };
 
+    if (prepare->only_validates)
+        return 0;
     pl_buf_clear(keys);
     pl_buf_clear(change);
     for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
@@ -356,7 +382,7 @@ static int store_locks(struct pl_participant *participant, struct pl_leader_turn
     }
     if (pl_buf_status(keys) != 0 || pl_buf_status(change) != 0)
         return PL_ENOMEM;
-    if (prepare->purpose == PL_PREPARE_RESERVATION)
+    if (prepare->purpose == PL_PREPARE_RESERVATION || id.retry == PL_PREPARE_IN_MEMORY)
         return pl_holds_reserve(&participant->holds, turn, pl_buf_view(change));
     if (change->len > LOCK_BYTES_MAX)
         return pl_operation_refuse(
@@ -396,6 +422,8 @@ static void run_prepare(struct pl_participant *participant, struct pl_leader_tur
     int rc = evaluate(participant, turn, waiter->prepare);
 
     prepared.out_of_time = rc == PL_ECANCELLED && participant->options.transact->out_of_time;
+    if ((rc == 0 || rc == PL_ECANCELLED) && may_lock_in_memory(participant, turn, waiter->prepare))
+        prepared.prepare.retry = PL_PREPARE_IN_MEMORY;
     if (rc == PL_ECANCELLED) {
         /* The reasons of all groups must be of one moment, so its items stay locked until the abort. */
         pl_buf_clear(&participant->intents);

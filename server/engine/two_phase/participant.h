@@ -33,6 +33,9 @@ struct pl_participant *pl_participant_new(const struct pl_participant_options *o
 /** Operations that wait are not resumed. NULL is allowed. */
 void pl_participant_free(struct pl_participant *participant);
 
+/** For the coordinator of the same group. They live as long as the participant. */
+struct pl_holds *pl_participant_holds(struct pl_participant *participant);
+
 /** The group owns this partition from now on, and all its records are applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_participant_load(struct pl_participant *participant, const struct pl_leader_turn *turn,
                         uint16_t partition);

@@ -11,7 +11,7 @@ export class Bank {
   #transfers = 0;
   #additions = 0;
   #steps = 0;
-  clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read()), () => this.#count()];
+  clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read()), () => this.#count(), () => attempt(this.#readByCall())];
 
   /** @param {import("../world.mjs").World} world */
   constructor(world) {
@@ -62,6 +62,12 @@ export class Bank {
     const { rows } = await this.#ask(`TRANSACT ${JSON.stringify(ACCOUNTS.map((P) => ({ get: "Accounts", key: { P } })))}`);
     this.expectCopy("transactions", "a transaction's read", rows);
     return rows;
+  }
+
+  /** With a note, the call writes in one group and only reads the others. */
+  async #readByCall() {
+    const { value } = await this.#ask(`CALL read ${JSON.stringify({ names: ACCOUNTS, note: pick([undefined, "note0", "note1"]) })}`);
+    this.expectCopy("transactions", "a procedure's read", value);
   }
 
   /** A copy of the table must show one moment. @param {string} check @param {string} source @param {any[]} items */

@@ -6,5 +6,11 @@ return {
       db:put("Accounts", { P = args.from, Balance = from.Balance - args.amount })
       db:put("Accounts", { P = args.to, Balance = to.Balance + args.amount })
     end,
+    read = function(db, args)
+      local items = {}
+      for i, name in ipairs(args.names) do items[i] = db:get("Accounts", { P = name }) end
+      if args.note then db:put("Counters", { P = args.note, Seen = items }) end
+      return items
+    end,
   },
 }

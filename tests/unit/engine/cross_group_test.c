@@ -611,6 +611,180 @@ static void a_restore_waits_only_for_the_locks_from_before_its_cut(void)
     CHECK(pl_restore_step(&walk, &target, &participant.turn.writer) == 0 && pl_walk_is_over(&walk));
 }
 
+/* ---- the coordinator's own items ---------------------------------------------------------------------- */
+
+/* Deliver what may leave to the group that it is for. Returns whether the other group got anything. */
+static bool route(struct rig *from)
+{
+    enum { HEAD_BYTES = 3 };
+    bool has_left = false;
+
+    rig_pass_ms(from, 0);
+    for (struct pl_group_rpc *rpc = pl_rpc_queue_take(&from->rpcs, from->turn.applied_batch), *next;
+         rpc != NULL; rpc = next) {
+        next = rpc->next;
+        has_left = has_left || rpc->group != from->rpcs.group;
+        rig_hear_from(rpc->group == 0 ? &coordinator : &participant, from->rpcs.group,
+                      pl_bytes(rpc->bytes.data + HEAD_BYTES, rpc->bytes.len - HEAD_BYTES));
+        pl_group_rpc_free(rpc);
+    }
+    return has_left;
+}
+
+static void route_all(void)
+{
+    for (int i = 0; i < 10; i++) {
+        route(&coordinator);
+        route(&participant);
+    }
+}
+
+static struct pl_routing_table routing;
+
+static void begin_with_feature(void)
+{
+    begin();
+    atomic_store(&routing.owners[0], 1 << 16);
+    atomic_store(&routing.owners[1], 1 << 16 | 1);
+    coordinator.rpcs.routing = participant.rpcs.routing = &routing;
+    coordinator.catalog.features = participant.catalog.features = PL_FEATURE_RING_TRANSACTIONS;
+}
+
+/* Each is an update of that group's item, or NULL for a check that the item does not exist. */
+static void begin_pair(const char *own, const char *other)
+{
+    pl_operation_init(&transaction, PL_OP_TRANSACT_WRITE);
+    transaction.children = pl_arena_alloc(&transaction.arena, 2 * sizeof *transaction.children);
+    CHECK(transaction.children != NULL);
+    for (; transaction.child_count < 2; transaction.child_count++) {
+        struct pl_operation *child = &transaction.children[transaction.child_count];
+        const char *update = transaction.child_count == 0 ? own : other;
+
+        pl_operation_init(child, update != NULL ? PL_OP_UPDATE : PL_OP_CONDITION_CHECK);
+        rig_ask(child, transaction.child_count == 0 ? THERE : HERE, update);
+        if (update == NULL)
+            child->asked.condition_text = pl_str("attribute_not_exists(P)");
+    }
+    CHECK(pl_prepare_transaction(&transaction, coordinator.catalog.tables, RIG_PARTITIONS) == 0);
+    CHECK(pl_coordinator_begin(coordinator.coordinator, &coordinator.turn, &transaction) == 0);
+}
+
+/* Only the other group's answer is missing afterwards. */
+static void lock_pair(const char *own, const char *other)
+{
+    begin_pair(own, other);
+    route(&coordinator);
+    route(&coordinator);
+}
+
+static bool has_succeeded(void)
+{
+    return coordinator.replies == 1 && transaction.reply.rc == 0;
+}
+
+static bool stops_own_readers(void)
+{
+    return pl_lock_table_may_block(coordinator.locks, pl_key_hash(transaction.children[0].plan.pk));
+}
+
+static void own_items_are_written_with_the_commit_record_at_its_time(void)
+{
+    struct pl_history_walk walk;
+
+    begin_with_feature();
+    begin_history();
+    coordinator.evaluator.sequences = &sequences;
+    items_of(&coordinator)->history =
+        (struct pl_table_history){ HISTORY_ID, ++items_of(&coordinator)->version };
+    pl_history_clock_raise(&participant.evaluator.history, 7000);
+    lock_pair("ADD V 1", "ADD V 1");
+    CHECK(coordinator.batch == 0 && stops_own_readers() && count(&participant, 1, PL_KIND_LOCK) == 1);
+    route_all();
+    CHECK(has_succeeded() && coordinator.batch == 1 && count(&coordinator, 0, PL_KIND_COMMIT) == 1);
+    walk = (struct pl_history_walk){ coordinator.evaluator.view.snapshot, HISTORY_ID, 0 };
+    CHECK(pl_history_first(&walk) == 0 && walk.record.committed.at_ms == 7000 &&
+          newest_record().committed.at_ms == 7000);
+}
+
+static void all_locks_last_until_a_commit_without_a_record_is_applied(void)
+{
+    begin_with_feature();
+    lock_pair("ADD V 1", NULL);
+    coordinator.is_stalled = true;
+    rig_pass_ms(&participant, 1100);
+    route_all();
+    CHECK(count(&coordinator, 0, PL_KIND_ITEM) == 1 && count(&coordinator, 0, PL_KIND_COMMIT) == 0);
+    CHECK(stops_own_readers() && count(&participant, 1, PL_KIND_LOCK) == 1);
+    coordinator.is_stalled = false;
+    route_all();
+    CHECK(has_succeeded() && !stops_own_readers() && locks() == 0);
+}
+
+static void a_move_or_a_new_catalog_ends_an_attempt_with_own_locks(void)
+{
+    for (int has_moved = 0; has_moved < 2; has_moved++) {
+        begin_with_feature();
+        lock_pair("ADD V 1", "ADD V 1");
+        if (has_moved)
+            pl_participant_drop(coordinator.participant, &coordinator.turn, 0);
+        else
+            participant.catalog.tables->catalog_version = ++coordinator.catalog.tables->catalog_version;
+        route(&participant);
+        CHECK(coordinator.batch == 0);
+        route_all();
+        CHECK(has_succeeded() && has_item() && count(&coordinator, 0, PL_KIND_ITEM) == 1);
+    }
+}
+
+static void a_reply_waits_for_the_index_entries_of_own_items(void)
+{
+    begin_with_feature();
+    lock_pair(SET_G(HERE), "ADD V 1");
+    route(&participant);
+    coordinator.catalog.tables->catalog_version++; /* so the other group takes no entries */
+    route_all();
+    CHECK(has_item() && coordinator.replies == 0);
+    participant.catalog.tables->catalog_version++;
+    rig_pass_ms(&coordinator, 1000);
+    route_all();
+    CHECK(has_succeeded() && count(&participant, 1, PL_KIND_GLOBAL_INDEX) == 1);
+}
+
+static void a_reader_validates_in_one_other_group_after_it_has_its_own_locks(void)
+{
+    begin_with_feature();
+    begin_pair(NULL, NULL);
+    CHECK(!route(&coordinator) &&
+          pl_lock_table_holds(coordinator.locks, &transaction.children[0].plan.place));
+    route_all();
+    CHECK(has_succeeded() && participant.batch == 0);
+    CHECK(pl_lock_table_is_empty(coordinator.locks) && pl_lock_table_is_empty(participant.locks));
+}
+
+static void a_reader_of_two_other_groups_takes_locks(void)
+{
+    begin_with_feature();
+    coordinator.epochs[0] = 0;
+    atomic_store(&routing.owners[0], 1 << 16 | 2);
+    begin_pair(NULL, NULL);
+    route(&coordinator);
+    CHECK(locks() == 1);
+}
+
+static void a_validation_with_own_locks_dies_at_an_older_writer(void)
+{
+    struct pl_operation older;
+
+    begin_with_feature();
+    rig_begin(&coordinator, &older, HERE, "ADD V 1");
+    route(&coordinator);
+    carry(&participant, NULL);
+    begin_pair(NULL, NULL);
+    route_all();
+    CHECK(coordinator.replies == 0 && pl_lock_table_is_empty(coordinator.locks));
+    pl_operation_deinit(&older);
+}
+
 int main(void)
 {
     RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
@@ -645,6 +819,13 @@ int main(void)
     RUN(a_commit_is_not_older_than_the_writes_that_it_has_seen);
     RUN(a_transaction_from_before_the_history_has_no_record);
     RUN(a_restore_waits_only_for_the_locks_from_before_its_cut);
+    RUN(own_items_are_written_with_the_commit_record_at_its_time);
+    RUN(all_locks_last_until_a_commit_without_a_record_is_applied);
+    RUN(a_move_or_a_new_catalog_ends_an_attempt_with_own_locks);
+    RUN(a_reply_waits_for_the_index_entries_of_own_items);
+    RUN(a_reader_validates_in_one_other_group_after_it_has_its_own_locks);
+    RUN(a_reader_of_two_other_groups_takes_locks);
+    RUN(a_validation_with_own_locks_dies_at_an_older_writer);
     end();
     pl_sequences_deinit(&sequences);
     pl_buf_deinit(&messages);

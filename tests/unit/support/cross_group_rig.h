@@ -171,9 +171,9 @@ static inline void rig_open(struct rig *rig, uint16_t group)
     rig->epochs[group] = 1;
     rig->locks = pl_lock_table_new();
     rig->outbox = pl_outbox_new(&rig->rpcs, RIG_PARTITIONS);
-    rig->coordinator = pl_coordinator_new(&rig->rpcs, &callbacks);
     rig->participant = pl_participant_new(&(struct pl_participant_options){
         rig->locks, &rig->rpcs, rig->outbox, &rig->transact, rig_answer, rig });
+    rig->coordinator = pl_coordinator_new(&rig->rpcs, pl_participant_holds(rig->participant), &callbacks);
     rig->routes = (struct pl_outbox_routes){ rig->epochs, pl_outbox_queued_bytes(rig->outbox) };
     rig->evaluator = (struct pl_evaluator){
         .view.inflight = rig->inflight,
@@ -245,10 +245,8 @@ static inline void rig_take(struct rig *rig, struct pl_buf *messages)
     }
 }
 
-static inline void rig_hear(struct rig *rig, struct pl_bytes messages)
+static inline void rig_hear_from(struct rig *rig, uint16_t from, struct pl_bytes messages)
 {
-    uint16_t from = rig->rpcs.group == 0;
-
     for (struct pl_fields in = { .rest = messages }; pl_fields_remain(&in);) {
         enum pl_group_message_kind kind = (enum pl_group_message_kind)pl_fields_take(&in, 1, UINT8_MAX);
         struct pl_bytes body = pl_fields_take_sized(&in);
@@ -262,6 +260,11 @@ static inline void rig_hear(struct rig *rig, struct pl_bytes messages)
         else if (kind == PL_MESSAGE_PREPARED || kind == PL_MESSAGE_RESOLVED || kind == PL_MESSAGE_INQUIRE)
             pl_coordinator_hear(rig->coordinator, &rig->turn, from, kind, body);
     }
+}
+
+static inline void rig_hear(struct rig *rig, struct pl_bytes messages)
+{
+    rig_hear_from(rig, rig->rpcs.group == 0, messages);
 }
 
 /* ---- operations --------------------------------------------------------------------------------------- */
