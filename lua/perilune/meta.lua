@@ -136,6 +136,10 @@ function perilune.lower(text) end
 ---@param text string
 ---@return string[]
 function perilune.words(text) end
+---The distinct words of a text for a search, without case and accents: at most 1,000, of up to 60 bytes.
+---@param text string
+---@return string[]
+function perilune.terms(text) end
 
 ---Where the write comes from. Only while before_write runs.
 ---@return "client"|"procedure"|"trigger"|"migration"
@@ -466,6 +470,8 @@ function database:tail(table, options) end
 ---@field partition_key? string|string[]   "Name:S"; absent: a local index, unless it has a vector
 ---@field sort_key? string|string[]
 ---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): (perilune.item|perilune.item[])?
+---@field from? string[]                   the attributes that a project function sees beside the keys
+---@field unique? boolean                  of a local index: no two items of a partition key share its sort key
 ---@field version? integer                 with a project function: the index is rebuilt only when this changes
 ---@field throughput? { read: integer, write: integer }
 ---@field vector? string                   makes it a vector index of this attribute

@@ -48,7 +48,9 @@
     X(INDEX_SKIPS, 23, "index-skips")   /* items whose optional nulls or overlong words an index skips */    \
     X(RING_TRANSACTIONS, 24, "ring-transactions") /* token pointers; prepares that store no locks */         \
     X(ATTACH, 26, "attach")                       /* the table field attach */                               \
-    X(LAMBDA, 27, "lambda")                       /* the trigger fields lambda, partial and concurrency */
+    X(LAMBDA, 27, "lambda")                       /* the trigger fields lambda, partial and concurrency */   \
+    X(LIBRARY_3, 29, "library-3")                 /* a cluster's modules that use wait or terms */           \
+    X(DEFINITIONS_2, 30, "definitions-2") /* the index fields unique and from; the trigger field ordered */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

@@ -159,6 +159,8 @@
            "file with the values that perilune.setting() returns", 1)                                        \
     ENGINE(script_hosts, TEXT, "script-hosts", "", 0, 0, "HOST[:PORT],...",                                  \
            "hosts to which webhooks and jobs may send requests", 1)                                          \
+    ENGINE(script_proxy, TEXT, "script-proxy", "", 0, 0, "URL",                                              \
+           "proxy for all requests of webhooks and jobs", 1)                                                 \
     ENGINE(script_ca, TEXT, "script-ca", "", 0, 0, "FILE",                                                   \
            "certificate authority that webhooks and jobs trust", 1)                                          \
     ENGINE(trigger_threads, NUMBER, "trigger-threads", "0", 0, 16, "N",                                      \

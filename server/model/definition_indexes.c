@@ -163,15 +163,15 @@ int pl_definition_take_throughput(const struct pl_definition_reader *l,
 
 /* --- indexes --- */
 
-static int take_projected_names(const struct pl_definition_reader *l, const struct pl_definition_place *at,
-                                const cJSON *json, struct pl_index *index)
+static int take_names(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                      const cJSON *json, struct pl_bytes **names, uint32_t *name_count)
 {
     uint32_t count = 0;
     int rc;
 
     if (json->child == NULL)
         return pl_definition_wrong(l, at, "expected at least one name, found an empty list");
-    rc = pl_definition_take_room(l, json, sizeof *index->names, &index->names);
+    rc = pl_definition_take_room(l, json, sizeof **names, names);
     if (rc != 0)
         return rc;
     for (const cJSON *child = json->child; child != NULL; child = child->next) {
@@ -180,14 +180,13 @@ static int take_projected_names(const struct pl_definition_reader *l, const stru
         if (!cJSON_IsString(child))
             return pl_definition_expected(l, &here, "the name of an attribute", child);
         rc = pl_definition_take_text(l, &here, child->valuestring, PL_KEY_ATTRIBUTE_NAME_MAX,
-                                     &index->names[count]);
+                                     &(*names)[count]);
         if (rc != 0)
             return rc;
         count++;
     }
-    index->projection = PL_PROJECT_NAMES;
-    index->name_count = count;
-    return pl_definition_sort(l, at, index->names, count, sizeof *index->names);
+    *name_count = count;
+    return pl_definition_sort(l, at, *names, count, sizeof **names);
 }
 
 static int take_projection(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
@@ -204,8 +203,10 @@ static int take_projection(const struct pl_definition_reader *l, const struct pl
         index->projection = PL_PROJECT_KEYS_ONLY;
         return 0;
     }
-    if (cJSON_IsArray(json))
-        return take_projected_names(l, &at, json, index);
+    if (cJSON_IsArray(json)) {
+        index->projection = PL_PROJECT_NAMES;
+        return take_names(l, &at, json, &index->names, &index->name_count);
+    }
     if (pl_definition_is_function(json)) {
         index->projection = PL_PROJECT_FUNCTION;
         return pl_definition_check_function(l, &at, json);
@@ -223,6 +224,37 @@ static int take_version(const struct pl_definition_reader *l, const struct pl_de
     if (rc == 0 && version != 0 && index->projection != PL_PROJECT_FUNCTION)
         return pl_definition_wrong(l, &at, "only an index whose `project` is a function has a version");
     index->version = (uint32_t)version;
+    return rc;
+}
+
+static int take_inputs(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                       const cJSON *object, struct pl_index *index)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "from" };
+    const cJSON *json = pl_json_get(object, "from");
+
+    if (json == NULL)
+        return 0;
+    if (index->projection != PL_PROJECT_FUNCTION)
+        return pl_definition_wrong(l, &at, "this is only for an index whose `project` is a function");
+    if (!cJSON_IsArray(json))
+        return pl_definition_expected(l, &at, "a list of the attributes that `project` reads", json);
+    if (cJSON_GetArraySize(json) > PL_NON_KEY_ATTRIBUTES_MAX)
+        return pl_definition_wrong(l, &at, "expected at most %d names", PL_NON_KEY_ATTRIBUTES_MAX);
+    return take_names(l, &at, json, &index->inputs, &index->input_count);
+}
+
+static int take_unique(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                       const cJSON *object, struct pl_index *index)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "unique" };
+    const cJSON *json = pl_json_get(object, "unique");
+    int rc = pl_definition_take_bool(l, &at, json, &index->is_unique);
+
+    l->table->names_later_fields |= json != NULL;
+    if (rc == 0 && index->is_unique && index->global)
+        return pl_definition_wrong(l, &at,
+                                   "only a local index can be unique, which is one without partition_key");
     return rc;
 }
 
@@ -393,9 +425,8 @@ static int check_vector_attribute(const struct pl_definition_reader *l,
 static int take_index(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                       const cJSON *json, struct pl_index *index)
 {
-    static const char *const known[] = {
-        "partition_key", "sort_key", "project", "throughput", "version", NULL
-    };
+    static const char *const known[] = { "partition_key", "sort_key", "project", "throughput",
+                                         "version",       "unique",   "from",    NULL };
     static const char *const known_of_vectors[] = { "vector",  "dimensions", "distance", "partition_key",
                                                     "filters", "project",    NULL };
     /* An index that lacks only "vector" is told so, and not that its other fields are unknown. */
@@ -416,6 +447,10 @@ static int take_index(const struct pl_definition_reader *l, const struct pl_defi
                                                     : take_local_keys(l, at, json, index);
     if (rc == 0)
         rc = take_projection(l, at, json, index);
+    if (rc == 0)
+        rc = take_inputs(l, at, json, index);
+    if (rc == 0)
+        rc = take_unique(l, at, json, index);
     return rc != 0 ? rc : take_version(l, at, json, index);
 }
 

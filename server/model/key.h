@@ -66,6 +66,7 @@ enum pl_key_kind {
     PL_KIND_RESTORE = 35, /* how far a restore has come in the partition, under its fill id */
 
     PL_KIND_MIGRATION = 36, /* which items have passed a migration, under its id */
+    PL_KIND_UNIQUE = 40,    /* how many entries of a unique index have a value, under the index's id */
 };
 
 struct pl_key {

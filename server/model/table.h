@@ -71,6 +71,9 @@ struct pl_index {
     struct pl_bytes name;
     uint32_t id; /* of the keyspace; never reused */
     bool global;
+    bool is_unique; /* only a local one: see engine/execute/unique.h */
+    bool
+        has_duplicates; /* they have stopped its backfill or rebuild, until the table is altered or reloaded */
     const struct pl_vector_index
         *vector; /* NULL unless it is a vector index, which is neither global nor local */
     enum pl_index_state state;
@@ -78,6 +81,9 @@ struct pl_index {
     enum pl_projection_kind projection;
     struct pl_bytes *names; /* for PL_PROJECT_NAMES, sorted */
     uint32_t name_count;
+    struct pl_bytes
+        *inputs; /* `from`, sorted: what the function sees beside the keys. None: the whole item */
+    uint32_t input_count;
     struct pl_throughput throughput;  /* global only */
     struct pl_allowances *allowances; /* as a table's; NULL for a local one */
 
@@ -106,6 +112,8 @@ bool pl_index_skips_null(const struct pl_index *index, struct pl_item item);
 /** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
 static inline uint32_t pl_index_fill_id(const struct pl_index *index)
 {
+    if (index->has_duplicates)
+        return 0;
     return index->state == PL_INDEX_BACKFILLING ? index->id : index->is_rebuilding ? index->rebuild_id : 0;
 }
 
@@ -138,9 +146,10 @@ struct pl_trigger {
     int64_t max_age_s;        /* -1: as long as the stream keeps it */
     uint32_t parallel;        /* default 1, at most 10 */
     bool has_filter;
-    bool deliver; /* its function is `deliver`, a task that may use the network, instead of `run` */
-    bool paused;  /* it does not run, and keeps its position in the stream */
-    bool atomic;  /* `run` never falls back to autocommit mode */
+    bool deliver;      /* its function is `deliver`, a task that may use the network, instead of `run` */
+    bool paused;       /* it does not run, and keeps its position in the stream */
+    bool atomic;       /* `run` never falls back to autocommit mode */
+    bool is_unordered; /* a record that `deliver` fails on is retried apart from the others */
 
     /* For `lambda`, which is a kind of `deliver`. */
     bool is_lambda;
@@ -194,7 +203,9 @@ struct pl_table {
     struct pl_bytes *conditions; /* names of the conditions a client may name */
     uint32_t condition_count;
     bool has_before_write;
-    bool is_attached; /* `module` only adds functions: see engine/catalog/schema_attach.h */
+    bool
+        names_later_fields; /* its JSON has `unique` or `ordered`, which older releases refuse with any value */
+    bool is_attached;       /* `module` only adds functions: see engine/catalog/schema_attach.h */
     struct pl_declared_types attributes;
     struct pl_bytes module;   /* file name of the Lua module that defines it; empty: made by CREATE */
     struct pl_bytes dynamodb; /* JSON, as it was given: see pl_table_from_json(); empty: none */
@@ -226,6 +237,14 @@ struct pl_table {
 static inline bool pl_table_is_defined_by_module(const struct pl_table *table)
 {
     return table->module.len > 0 && !table->is_attached;
+}
+
+static inline bool pl_table_has_unique_index(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].is_unique)
+            return true;
+    return false;
 }
 
 /** The id of the table's newest migration, or 0 if all are finished. */
@@ -277,6 +296,8 @@ enum {
  * true in a description. It takes "partial" and "concurrency".
  *
  * Without `functions` a migration has no "run", and its name counts as finished.
+ *
+ * A local index takes "unique": true, one with a function "from": ["a","b"], and a trigger with "deliver" "ordered": false.
  *
  * An index without partition_key is local. Several key attributes are a list: "partition_key":
  * ["Country:S","City:S"] (global indexes only, up to 4 + 4).

@@ -45,10 +45,14 @@ static void add_throughput(cJSON *to, struct pl_throughput throughput)
     }
 }
 
+static void add_names(cJSON *list, const struct pl_bytes *names, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        pl_json_add_bytes(list, NULL, names[i]);
+}
+
 static void add_projection(cJSON *to, const struct pl_index *index)
 {
-    cJSON *list;
-
     switch (index->projection) {
     case PL_PROJECT_ALL:
         pl_json_add_text(to, "project", "all");
@@ -60,9 +64,7 @@ static void add_projection(cJSON *to, const struct pl_index *index)
         add_function(to, pl_str("project"));
         break;
     case PL_PROJECT_NAMES:
-        list = pl_json_add_array(to, "project");
-        for (uint32_t i = 0; i < index->name_count; i++)
-            pl_json_add_bytes(list, NULL, index->names[i]);
+        add_names(pl_json_add_array(to, "project"), index->names, index->name_count);
         break;
     }
 }
@@ -92,7 +94,10 @@ static void add_indexes(cJSON *to, const struct pl_table *table)
         if (!pl_index_is_local(index))
             add_key_attributes(json, "partition_key", index->keys.partition, index->keys.partition_count);
         add_key_attributes(json, "sort_key", index->keys.sort, index->keys.sort_count);
+        pl_json_add_if_true(json, "unique", index->is_unique);
         add_projection(json, index);
+        if (index->input_count > 0)
+            add_names(pl_json_add_array(json, "from"), index->inputs, index->input_count);
         if (index->version != 0)
             pl_json_add_number(json, "version", index->version);
         add_throughput(json, index->throughput);
@@ -132,6 +137,8 @@ static void add_trigger(cJSON *json, const struct pl_trigger *trigger)
     pl_json_add_number(json, "parallel", trigger->parallel);
     pl_json_add_if_true(json, "paused", trigger->paused);
     pl_json_add_if_true(json, "atomic", trigger->atomic);
+    if (trigger->is_unordered)
+        pl_json_add_bool(json, "ordered", false);
     if (trigger->has_filter)
         add_function(json, pl_str("filter"));
     pl_json_add_if_true(json, "lambda", trigger->is_lambda);

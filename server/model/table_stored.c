@@ -38,6 +38,9 @@
  *
  * PL_FEATURE_ATTACH adds 64 to the format. A trigger with the flag 128 (PL_FEATURE_LAMBDA) ends with: partial u8 ▸ concurrency u8.
  *
+ * With PL_FEATURE_DEFINITIONS_2, a unique index has the kind 3, and ends with has_duplicates u8. The names of an index with a
+ * function are its inputs. The highest bit of a trigger's `parallel` means is_unordered.
+ *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
 enum {
@@ -61,7 +64,8 @@ enum {
     ATOMIC = 64,
     LAMBDA = 128
 };
-enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX };
+enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX };
+#define UNORDERED (UINT32_C(1) << 31)
 
 static bool uses_regions(const struct pl_table *table)
 {
@@ -76,6 +80,17 @@ static bool uses_recovery(const struct pl_table *table)
 {
     return table->recovery_days != 0 || table->history.id != 0 || table->origin.source_id != 0 ||
            table->backup.kind != PL_BACKUP_NONE;
+}
+
+static bool uses_later_fields(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].is_unique || table->indexes[i].input_count > 0)
+            return true;
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        if (table->triggers[i].is_unordered)
+            return true;
+    return table->names_later_fields;
 }
 
 /* Without memory the answer is yes. */
@@ -100,6 +115,8 @@ uint32_t pl_table_features(const struct pl_table *table)
 
     if (table->attributes.count > 0)
         features |= PL_FEATURE_DECLARED_TYPES;
+    if (uses_later_fields(table))
+        features |= PL_FEATURE_DEFINITIONS_2;
     if (table->is_attached)
         features |= PL_FEATURE_ATTACH;
     if (uses_recovery(table))
@@ -210,14 +227,20 @@ static void put_index(struct pl_buf *out, const struct pl_index *index)
     put_u32(out, index->id);
     pl_buf_append_byte(out, index->vector != NULL ? VECTOR_INDEX
                             : index->global       ? GLOBAL_INDEX
+                            : index->is_unique    ? UNIQUE_INDEX
                                                   : LOCAL_INDEX);
     pl_buf_append_byte(out, (uint8_t)index->state);
     put_keys(out, &index->keys);
     pl_buf_append_byte(out, (uint8_t)index->projection);
-    put_texts(out, index->names, index->name_count);
+    if (index->projection == PL_PROJECT_FUNCTION)
+        put_texts(out, index->inputs, index->input_count);
+    else
+        put_texts(out, index->names, index->name_count);
     put_throughput(out, index->throughput);
     if (index->vector != NULL)
         put_vector(out, index->vector);
+    if (index->is_unique)
+        pl_buf_append_byte(out, index->has_duplicates);
 }
 
 static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
@@ -248,7 +271,7 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u32(out, trigger->batch_window_ms);
     put_u64(out, (uint64_t)trigger->retries);
     put_u64(out, (uint64_t)trigger->max_age_s);
-    put_u32(out, trigger->parallel);
+    put_u32(out, trigger->parallel | (trigger->is_unordered ? UNORDERED : 0));
     if (trigger->is_lambda) {
         pl_buf_append_byte(out, trigger->partial);
         pl_buf_append_byte(out, trigger->concurrency);
@@ -562,15 +585,21 @@ static void take_index(struct decoder *d, struct pl_index *index)
 
     index->name = take_name(d);
     index->id = take_u32(d);
-    kind = take_u8(d, VECTOR_INDEX);
+    kind = take_u8(d, UNIQUE_INDEX);
+    index->is_unique = kind == UNIQUE_INDEX;
     index->global = kind == GLOBAL_INDEX;
     index->state = take_u8(d, PL_INDEX_BACKFILLING);
     take_keys(d, kind == VECTOR_INDEX, &index->keys);
     index->projection = take_u8(d, kind == VECTOR_INDEX ? PL_PROJECT_NAMES : PL_PROJECT_FUNCTION);
-    index->names = take_texts(d, &index->name_count);
+    if (index->projection == PL_PROJECT_FUNCTION)
+        index->inputs = take_texts(d, &index->input_count);
+    else
+        index->names = take_texts(d, &index->name_count);
     index->throughput = take_throughput(d);
     if (kind == VECTOR_INDEX)
         index->vector = take_vector(d);
+    if (index->is_unique)
+        index->has_duplicates = take_u8(d, 1);
 }
 
 static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
@@ -593,6 +622,8 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->retries = (int64_t)take_u64(d);
     trigger->max_age_s = (int64_t)take_u64(d);
     trigger->parallel = take_u32(d);
+    trigger->is_unordered = (trigger->parallel & UNORDERED) != 0;
+    trigger->parallel &= ~UNORDERED;
     trigger->is_lambda = (flags & LAMBDA) != 0;
     if (!trigger->is_lambda)
         return;

@@ -82,7 +82,10 @@ static int check_table(struct pl_attachment *attachment, const struct pl_table *
     if (rc == 0 && table->origin.fill_id != 0)
         return pl_reason_set(why, PL_EINUSE, "the table %.*s is being restored", NAME(table->name));
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
-        if (pl_index_fill_id(&table->indexes[i]) != 0)
+        if (table->indexes[i].has_duplicates)
+            rc = pl_reason_set(why, PL_EREJECTED, "the unique index %.*s/%.*s has duplicates",
+                               NAME(table->name), NAME(table->indexes[i].name));
+        else if (pl_index_fill_id(&table->indexes[i]) != 0)
             rc = pl_reason_set(why, PL_EINUSE, "the index %.*s/%.*s is being built", NAME(table->name),
                                NAME(table->indexes[i].name));
     return rc;

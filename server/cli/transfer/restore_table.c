@@ -35,7 +35,7 @@ struct restore {
     uint64_t count, expired_count;
     uint64_t id, created_ms; /* of the new table; the time is by the server's clock */
     char *late_indexes;      /* the patch that adds the indexes after the items, or NULL */
-    bool has_refused_item, leaves_backfill;
+    bool has_refused_item, has_duplicates, leaves_backfill;
     char staging[PL_TABLE_NAME_MAX + 1]; /* the table's name while it is filled */
     struct pl_reason *why;
 };
@@ -220,7 +220,9 @@ static int is_backfilling(struct restore *restore, uint64_t *entry_count)
         uint64_t count;
 
         *entry_count += pl_manifest_count(index, "items", &count) ? count : 0;
-        if (strcmp(pl_json_get_text(index, "state", ""), "active") != 0)
+        if (strcmp(pl_json_get_text(index, "state", ""), "duplicates") == 0)
+            restore->has_duplicates = true;
+        else if (strcmp(pl_json_get_text(index, "state", ""), "active") != 0)
             rc = 1;
     }
     cJSON_Delete(description);
@@ -377,6 +379,9 @@ static void warn_of_expiry(const struct restore *restore)
 static void report_result(const struct restore *restore)
 {
     pl_progress_end(&restore->meter, restore->count, "to", restore->transfer->new_name);
+    if (restore->has_duplicates)
+        pl_progress_note("warning: a unique index has duplicates, and cannot be read: see STATS %s",
+                         restore->transfer->new_name);
     if (restore->leaves_backfill)
         pl_progress_note(
             "warning: the indexes cannot be read until a server has backfilled them: see DESCRIBE %s",

@@ -171,14 +171,18 @@ static bool same_keys(const struct pl_key_schema *a, const struct pl_key_schema 
            same_attributes(a->sort, b->sort, a->sort_count);
 }
 
-static bool same_projection(const struct pl_index *a, const struct pl_index *b)
+static bool same_names(const struct pl_bytes *a, const struct pl_bytes *b, uint32_t count)
 {
-    if (a->projection != b->projection || a->name_count != b->name_count)
-        return false;
-    for (uint32_t i = 0; i < a->name_count; i++)
-        if (!pl_bytes_equal(a->names[i], b->names[i]))
+    for (uint32_t i = 0; i < count; i++)
+        if (!pl_bytes_equal(a[i], b[i]))
             return false;
     return true;
+}
+
+static bool same_projection(const struct pl_index *a, const struct pl_index *b)
+{
+    return a->projection == b->projection && a->name_count == b->name_count &&
+           same_names(a->names, b->names, a->name_count);
 }
 
 /* A search takes the distance function and the projection from the definition, so the entries do not depend on them. */
@@ -194,11 +198,15 @@ static bool same_entries(const struct pl_index *old, const struct pl_index *new)
 {
     if (old->vector != NULL || new->vector != NULL)
         return same_vectors(old->vector, new->vector) && same_keys(&old->keys, &new->keys);
+    if (new->is_unique && !old->is_unique)
+        return false; /* its values were not counted */
     return old->global == new->global &&same_keys(&old->keys, &new->keys) && same_projection(old, new);
 }
 
 static bool same_function(const struct pl_index *old, const struct pl_index *new, bool same_code)
 {
+    if (old->input_count != new->input_count || !same_names(old->inputs, new->inputs, old->input_count))
+        return false;
     return new->projection != PL_PROJECT_FUNCTION ||
            (old->version == new->version && (same_code || new->version != 0));
 }
@@ -460,7 +468,8 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
 {
     bool is_alike = old != NULL && same_entries(old, index);
 
-    if (is_alike && same_function(old, index, same_code) &&
+    index->has_duplicates = false;
+    if (is_alike && !old->has_duplicates && same_function(old, index, same_code) &&
         (has_all_items || !takes_more_nulls(old, index))) {
         index->id = old->id;
         index->state = old->state;
@@ -615,6 +624,8 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
         return rc;
     copy->version++;
     for (uint32_t i = 0; i < copy->index_count; i++) {
+        if (copy->indexes[i].has_duplicates)
+            continue;
         if (copy->indexes[i].id == id)
             copy->indexes[i].state = PL_INDEX_ACTIVE;
         if (copy->indexes[i].rebuild_id == id)
@@ -629,6 +640,33 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
     rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, table->id), change);
     pl_table_unref(copy);
     return rc != 0 || origin.fill_id != id ? rc : pl_schema_end_restore(catalog, origin, change);
+}
+
+static int mark_duplicates(struct pl_catalog *catalog, const struct pl_table *table, uint32_t position,
+                           struct pl_buf *change)
+{
+    struct pl_table *copy;
+    int rc = pl_table_copy(table, &copy);
+
+    if (rc != 0)
+        return rc;
+    copy->version++;
+    copy->indexes[position].has_duplicates = true;
+    rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, table->id), change);
+    pl_table_unref(copy);
+    return rc;
+}
+
+int pl_schema_stop_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_buf *change)
+{
+    for (uint32_t t = 0; t < catalog->tables->count && fill_id != 0; t++) {
+        const struct pl_table *table = catalog->tables->tables[t];
+
+        for (uint32_t i = 0; i < table->index_count; i++)
+            if (table->indexes[i].is_unique && pl_index_fill_id(&table->indexes[i]) == fill_id)
+                return mark_duplicates(catalog, table, i, change);
+    }
+    return PL_ENOTFOUND;
 }
 
 static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, bool refills,

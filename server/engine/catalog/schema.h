@@ -66,4 +66,7 @@ int pl_schema_copy_global(struct pl_table *table, const struct pl_global *global
 /** Read CREATE's definition, which may have no functions: those come from modules. */
 int pl_schema_parse(struct pl_bytes text, struct pl_table **out, struct pl_reason *why);
 
+/** The backfill or rebuild of a unique index has found duplicates. PL_ENOTFOUND: no such work is under way. */
+int pl_schema_stop_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_buf *change);
+
 #endif

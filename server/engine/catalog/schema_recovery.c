@@ -56,7 +56,7 @@ static int copy_for_backup(const struct pl_table *table, struct pl_table **out)
         struct pl_index index = copy->indexes[i];
 
         index.id = index.rebuild_id = 0;
-        index.is_rebuilding = false;
+        index.is_rebuilding = index.has_duplicates = false;
         index.state = PL_INDEX_ACTIVE;
         if (index.projection != PL_PROJECT_FUNCTION)
             copy->indexes[kept++] = index;
@@ -687,6 +687,10 @@ static int restore(const struct recovery *r)
         rc = define_with_migrations(r, source, &target);
     if (rc == 0)
         rc = cut(r, source, target);
+    /* The items may be from before a unique index was complete, so a backfill must look for duplicates. */
+    for (uint32_t i = 0; rc == 0 && i < target->index_count; i++)
+        if (target->indexes[i].is_unique)
+            target->indexes[i].state = PL_INDEX_BACKFILLING;
     if (rc == 0)
         rc = pl_schema_create(r->catalog, target, 0, r->now_ms, r->change, pl_operation_why(r->op));
     pl_table_unref(target);

@@ -400,9 +400,57 @@ static int compute(const struct pl_index_work *work, const struct pl_index *inde
     return rc;
 }
 
+/* ---- the function's inputs -------------------------------------------------------------------------- */
+
+static bool is_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes name)
+{
+    for (uint32_t i = 0; i < index->input_count; i++)
+        if (pl_bytes_equal(index->inputs[i], name))
+            return true;
+    return pl_key_schema_has(&table->keys, name) || pl_key_schema_has(&index->keys, name);
+}
+
+static bool take_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes *in,
+                       struct attribute *out)
+{
+    while (take_attribute(in, out))
+        if (is_input(table, index, out->name))
+            return true;
+    return false;
+}
+
+bool pl_computed_inputs_are_same(const struct pl_table *table, const struct pl_index *index, struct pl_item a,
+                                 struct pl_item b)
+{
+    struct attribute in_a, in_b;
+
+    if (index->input_count == 0)
+        return false;
+    while (take_input(table, index, &a.bytes, &in_a))
+        if (!take_input(table, index, &b.bytes, &in_b) || !pl_bytes_equal(in_a.whole, in_b.whole))
+            return false;
+    return !take_input(table, index, &b.bytes, &in_b);
+}
+
+/* `*item` becomes a view of `bytes`. */
+static int keep_inputs(const struct pl_table *table, const struct pl_index *index, struct pl_buf *bytes,
+                       struct pl_item *item)
+{
+    struct attribute input;
+    uint32_t size_bytes = 0;
+
+    while (take_input(table, index, &item->bytes, &input)) {
+        pl_buf_append_bytes(bytes, input.whole);
+        size_bytes += (uint32_t)input.name.len + pl_value_size_bytes(input.value);
+    }
+    *item = (struct pl_item){ pl_buf_view(bytes), size_bytes };
+    return pl_buf_status(bytes);
+}
+
 /* A function that handles nulls keeps its results, because it gets the item without them only after a failure. */
-int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
-                           const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
+static int compute_with_nulls(const struct pl_index_work *work, const struct pl_index *index,
+                              const struct pl_item *item, struct pl_computed_entries *out,
+                              struct pl_reason *why)
 {
     size_t results_len = work->results != NULL ? work->results->len : 0;
     struct pl_item without_nulls = *item;
@@ -421,4 +469,18 @@ int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_ind
     }
     pl_buf_deinit(&bytes);
     return dropped < 0 ? dropped : rc;
+}
+
+int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
+                           const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
+{
+    struct pl_item inputs = *item;
+    struct pl_buf bytes = { 0 };
+    int rc = index->input_count == 0 ? 0 : keep_inputs(work->table, index, &bytes, &inputs);
+
+    *out = (struct pl_computed_entries){ 0 };
+    if (rc == 0)
+        rc = compute_with_nulls(work, index, &inputs, out, why);
+    pl_buf_deinit(&bytes);
+    return rc;
 }

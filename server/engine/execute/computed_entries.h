@@ -42,6 +42,10 @@ int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_ind
                            const struct pl_item *item, struct pl_computed_entries *out,
                            struct pl_reason *why);
 
+/** True if the index has `from`, and two versions of an item agree in all that its function sees. */
+bool pl_computed_inputs_are_same(const struct pl_table *table, const struct pl_index *index, struct pl_item a,
+                                 struct pl_item b);
+
 /** Fill in the key of an entry from its item. PL_ENOTFOUND: that lacks a part. PL_ESCRIPT: a part is invalid. PL_ENOMEM. */
 int pl_computed_entry_encode(const struct pl_index_work *work, const struct pl_index *index,
                              struct pl_computed_entry *entry, struct pl_reason *why);

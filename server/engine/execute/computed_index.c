@@ -283,13 +283,33 @@ static int compute(struct update *u, const struct pl_item *item, struct pl_reaso
     return 0;
 }
 
+/* The entry of a local index stays as it is, but still counts toward its item's limit. */
+static int measure_entry(struct update *u, struct pl_item item, struct pl_index_local_bytes *local)
+{
+    struct pl_place place;
+    int rc = pl_computed_index_recall(u->work, u->index, item, &u->old);
+
+    if (rc != 0 || u->old.count == 0)
+        return rc;
+    rc = pl_computed_entry_place(u->work, u->index, &u->old, u->old.all, &place);
+    if (rc == 0)
+        rc = read_entry(u, &place, u->old.all);
+    local->before += u->old.all->item.size_bytes;
+    local->after += u->old.all->item.size_bytes;
+    return rc;
+}
+
 int pl_computed_index_update(const struct pl_index_work *work, const struct pl_index *index,
                              const struct pl_item *before, const struct pl_item *after,
                              struct pl_index_local_bytes *local, struct pl_reason *why)
 {
     struct update u = { .work = work, .index = index };
-    int rc = after != NULL ? compute(&u, after, why) : 0;
+    int rc;
 
+    if (before != NULL && after != NULL && !work->is_fill &&
+        pl_computed_inputs_are_same(work->table, index, *before, *after))
+        return index->global ? 0 : measure_entry(&u, *before, local);
+    rc = after != NULL ? compute(&u, after, why) : 0;
     if (rc == 0 && before != NULL)
         rc = pl_computed_index_recall(work, index, *before, &u.old);
     if (rc == 0)

@@ -8,6 +8,7 @@
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_plan.h"
 #include "engine/execute/shared_lock.h"
+#include "engine/execute/unique.h"
 #include "engine/execute/write_warnings.h"
 #include "engine/records/change.h"
 #include "engine/records/collection.h"
@@ -323,6 +324,17 @@ static int check_size_with_entries(struct write *w, struct pl_index_local_bytes 
     return after > PL_ITEM_SIZE_MAX && after > before ? refuse_size(w) : 0;
 }
 
+static int check_unique(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+
+    if (e->defers_unique || !pl_table_has_unique_index(w->table))
+        return 0;
+    if (pl_buf_status(&e->change) != 0)
+        return PL_ENOMEM;
+    return pl_unique_check(w->table, pl_buf_view(&e->change), &e->view, NULL, &e->why);
+}
+
 /* ---- the effects ------------------------------------------------------------------------------------ */
 
 static bool changes_nothing(const struct write *w)
@@ -546,6 +558,8 @@ static int write_effects(struct write *w)
                              &w->evaluator->why);
         if (rc == 0 && !is_decided(w))
             rc = check_size_with_entries(w, local);
+        if (rc == 0 && !is_decided(w))
+            rc = check_unique(w);
         if (rc == 0 && !is_decided(w))
             rc = admit_to_indexes(w);
         if (rc == 0)

@@ -34,6 +34,7 @@ struct pl_evaluator {
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
     struct pl_feature_gate *gate;          /* may be NULL */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
+    bool defers_unique;                    /* a transaction checks unique indexes after its last write */
     struct pl_history_clock history;       /* gives writes their times */
     struct pl_trusted_clock *trust;        /* of which `clock` is the view; NULL: all regions are believed */
     struct pl_fence *fence;                /* the node's; may be NULL */

@@ -5,6 +5,7 @@
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
+#include "engine/execute/unique.h"
 #include "engine/records/change.h"
 
 /* ---- what an entry holds ---------------------------------------------------------------------------- */
@@ -219,6 +220,12 @@ int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index
 
     if (queued < 0)
         return queued;
+    if (index->is_unique && !queued && (before == NULL || after == NULL)) {
+        int rc = pl_unique_count(work->view, index, place, after != NULL, work->change);
+
+        if (rc != 0)
+            return rc;
+    }
     if (queued)
         pl_outbox_put_entry(work->queued, place, after);
     else

@@ -3,6 +3,7 @@
 
 #include "engine/execute/commit.h"
 #include "engine/execute/region_plan.h"
+#include "engine/execute/unique.h"
 #include "engine/records/change.h"
 
 enum { HASH_AT = 7, ID_AT = 7 };
@@ -99,7 +100,7 @@ static void put_reads(struct pl_bytes entries, enum pl_lock_mode mode, struct pl
         put_partition_keys(entries, mode, keys);
 }
 
-void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode, struct pl_buf *keys)
+static void put_items(const struct pl_operation *op, enum pl_lock_mode read_mode, struct pl_buf *keys)
 {
     switch (op->name) {
     case PL_OP_PUT:
@@ -121,10 +122,36 @@ void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode,
         break;
     default:
         for (uint32_t i = 0; i < op->child_count; i++)
-            pl_lock_keys_of(&op->children[i], read_mode, keys);
+            put_items(&op->children[i], read_mode, keys);
         if (op->plan.commit != NULL)
             put_reads(op->plan.commit->reads, read_mode, keys);
     }
+}
+
+/* `last` is the key that was put before, because writes in a row often have the same. */
+static void put_unique(const struct pl_operation *op, struct pl_lock_key *last, struct pl_buf *keys)
+{
+    struct pl_place values;
+    struct pl_lock_key key;
+
+    if ((op->name != PL_OP_PUT && op->name != PL_OP_UPDATE && op->name != PL_OP_DELETE) ||
+        op->plan.table == NULL || !pl_table_has_unique_index(op->plan.table))
+        return;
+    values = pl_unique_lock_place(&op->plan.place);
+    key = pl_lock_key_of(&values, PL_LOCK_WRITE);
+    if (key.pk_hash != last->pk_hash || key.item_hash != last->item_hash)
+        pl_lock_key_put(keys, key);
+    *last = key;
+}
+
+void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode, struct pl_buf *keys)
+{
+    struct pl_lock_key last = { 0 };
+
+    put_items(op, read_mode, keys);
+    put_unique(op, &last, keys);
+    for (uint32_t i = 0; i < op->child_count; i++)
+        put_unique(&op->children[i], &last, keys);
 }
 
 /* ---- intents ------------------------------------------------------------------------------------------ */

@@ -73,7 +73,7 @@ bool pl_lock_key_take(struct pl_fields *in, struct pl_lock_key *out);
 
 struct pl_lock_key pl_lock_key_of(const struct pl_place *place, enum pl_lock_mode mode);
 
-/** Append the keys of a prepared operation: of its item, its query or its children, and of its read set in `read_mode`. */
+/** Append the keys of a prepared operation: of its item, its query or its children, of its read set in `read_mode`, and of unique.h. */
 void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode, struct pl_buf *keys);
 
 /* ---- intents ---- */

@@ -320,3 +320,21 @@ bool pl_lock_table_is_reading(const struct pl_lock_table *table, uint32_t positi
 {
     return atomic_load(&table->log[position % PL_LOCK_LOG_LENGTH]) == READ_BEGUN;
 }
+
+bool pl_lock_table_find_writer(const struct pl_lock_table *table, struct pl_priority *limit)
+{
+    const struct pl_priority *youngest = NULL;
+
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (const struct pl_lock *lock = table->buckets[i]; lock != NULL; lock = lock->next) {
+            const struct pl_priority *priority = &lock->request->priority;
+
+            if (lock->request->is_held && writes(lock->key.mode) &&
+                !pl_priority_is_older(*limit, *priority) &&
+                (youngest == NULL || pl_priority_is_older(*youngest, *priority)))
+                youngest = priority;
+        }
+    if (youngest != NULL)
+        *limit = *youngest;
+    return youngest != NULL;
+}

@@ -103,4 +103,7 @@ uint32_t pl_lock_table_begin_read(struct pl_lock_table *table, struct pl_lock_re
 void pl_lock_table_end_read(const struct pl_lock_table *table, uint32_t position);
 bool pl_lock_table_is_reading(const struct pl_lock_table *table, uint32_t position);
 
+/** Set `*limit` to the priority of the youngest holder of a write lock that is not younger than `*limit`. False: there is none. */
+bool pl_lock_table_find_writer(const struct pl_lock_table *table, struct pl_priority *limit);
+
 #endif

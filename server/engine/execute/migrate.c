@@ -8,6 +8,7 @@
 #include "engine/execute/migration_record.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
+#include "engine/execute/unique.h"
 #include "engine/records/change.h"
 #include "model/json/json.h"
 #include "model/record.h"
@@ -212,6 +213,9 @@ static int run_functions(struct run *run, uint32_t first)
         return reject(run, pl_reply_sentence(&put->reply));
     if (rc != 0)
         return rc;
+    if (pl_unique_is_locked(run->writer->locks, run->place) &&
+        pl_unique_is_in(pl_buf_view(&run->writer->evaluator->change)))
+        return PL_ECONFLICT;
     note_change(run);
     return note_result(run, put->reply.item);
 }

@@ -22,7 +22,7 @@
  *
  *     PL_EREJECTED   a function or a check of the write has failed for this item, which stays pending
  *     PL_ESCRIPT     the table's module is not loaded
- *     PL_ECONFLICT   a transaction from before the migration has locked the item
+ *     PL_ECONFLICT   a transaction from before the migration has locked the item, or any has locked the unique values that it needs
  *     PL_EFULL, PL_ETHROUGHPUT (the queue of a global index is full), PL_ENOMEM, PL_EIO, PL_ECORRUPT
  */
 

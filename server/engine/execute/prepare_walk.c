@@ -24,9 +24,10 @@ static int find_index(struct pl_operation *op)
                                          ? "Query operation not supported on this index type."
                                          : "Scan operation not supported on this index type");
     if (op->plan.index->state == PL_INDEX_BACKFILLING)
-        return pl_operation_refuse(op, PL_EINVALID, BACKFILLING "%s secondary index: %.*s",
-                                   op->plan.index->global ? "global" : "local",
-                                   NAME(op->asked.walk.index_name));
+        return pl_operation_refuse(
+            op, PL_EINVALID, BACKFILLING "%s secondary index: %.*s%s",
+            op->plan.index->global ? "global" : "local", NAME(op->asked.walk.index_name),
+            op->plan.index->has_duplicates ? ". It has stopped at duplicates, which STATS lists" : "");
     if (op->asked.consistent && op->plan.index->global)
         return pl_prepare_refuse(op, "Consistent reads are not supported on global secondary indexes");
     return 0;

@@ -5,6 +5,7 @@
 #include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare_transaction.h"
+#include "engine/execute/unique.h"
 #include "engine/records/change.h"
 #include "model/transaction.h"
 #include "storage/journal/journal.h"
@@ -13,6 +14,7 @@ void pl_transact_deinit(struct pl_transact *transact)
 {
     pl_inflight_free(transact->staged);
     pl_arena_deinit(&transact->arena);
+    pl_buf_deinit(&transact->unique_writes);
     pl_buf_deinit(&transact->change);
 }
 
@@ -29,6 +31,7 @@ static int clear(struct pl_transact *transact)
     transact->scripts_ns = 0;
     transact->out_of_time = false;
     pl_arena_reset(&transact->arena);
+    pl_buf_clear(&transact->unique_writes);
     /* Memory that a large transaction needed is not kept for small ones. */
     if (transact->change.capacity > KEPT_BYTES_MAX)
         pl_buf_deinit(&transact->change);
@@ -129,15 +132,51 @@ static struct pl_table_script *functions_of(struct pl_script *script, const stru
     return script != NULL && table->module.len > 0 ? pl_script_table(script, table->name) : NULL;
 }
 
+struct unique_write {
+    struct pl_operation *child;
+    size_t offset, len; /* of its effects in the transaction's change */
+};
+
 static int judge_child(struct pl_transact *transact, struct pl_evaluator *evaluator,
                        struct pl_operation *child, struct pl_script *script, uint32_t times)
 {
     int rc = evaluate_in_time(transact, evaluator, child, functions_of(script, child->plan.table));
 
     child->reply.capacity.table_halves *= times;
-    if (rc == 0 && evaluator->change.len > 0)
-        rc = stage(transact, pl_buf_view(&evaluator->change));
-    return rc;
+    if (rc != 0 || evaluator->change.len == 0)
+        return rc;
+    if (pl_table_has_unique_index(child->plan.table)) {
+        struct unique_write write = { child, transact->change.len, evaluator->change.len };
+
+        pl_buf_append(&transact->unique_writes, &write, sizeof write);
+    }
+    return stage(transact, pl_buf_view(&evaluator->change));
+}
+
+/* Call this when all children are staged. */
+static int check_unique(const struct pl_transact *transact, struct pl_evaluator *evaluator,
+                        struct pl_operation *op)
+{
+    const struct pl_buf *writes = &transact->unique_writes;
+    struct unique_write write;
+    bool cancelled = false;
+
+    for (size_t at = 0; at < writes->len; at += sizeof write) {
+        int rc;
+
+        memcpy(&write, writes->data + at, sizeof write);
+        rc = pl_unique_check(write.child->plan.table,
+                             pl_bytes(transact->change.data + write.offset, write.len), evaluator->view.under,
+                             &evaluator->view, &evaluator->why);
+        if (rc == 0)
+            continue;
+        if (rc != PL_EREJECTED)
+            return rc;
+        pl_operation_fail(write.child, rc, &evaluator->why);
+        write.child->reply.has_item = false;
+        cancelled = true;
+    }
+    return cancelled ? pl_prepare_cancelled(op) : pl_buf_status(writes);
 }
 
 /* The list of reasons has only the first ValidationError, and no other reason beside it. */
@@ -216,7 +255,11 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
         return rc;
     evaluator->view = staged_view(transact, &view);
     share_time(evaluator, 0);
+    evaluator->defers_unique = true;
     rc = judge_children(transact, evaluator, op, script);
+    if (rc == 0)
+        rc = check_unique(transact, evaluator, op);
+    evaluator->defers_unique = false;
     evaluator->history.is_shared = false;
     evaluator->view = view;
     if (rc == PL_ECANCELLED && evaluator->intents == NULL)
@@ -487,6 +530,7 @@ int pl_transact_dry_run(struct pl_transact *transact, struct pl_evaluator *evalu
     int rc = clear(transact);
 
     evaluator->view = staged_view(transact, &view);
+    evaluator->defers_unique = true;
     if (rc == 0 && dry_run->stored != NULL)
         rc = stage_stored(transact, evaluator, dry_run);
     if (rc == 0)
@@ -504,6 +548,7 @@ int pl_transact_dry_run(struct pl_transact *transact, struct pl_evaluator *evalu
                                 : dry_run_write(transact, evaluator, dry_run, script);
     if (request->reply.rc != 0 && request->reply.rc != PL_ECONDITION)
         request->reply.has_item = false;
+    evaluator->defers_unique = false;
     evaluator->view = view;
     op->plan.commit->exceeds_limit = transact->out_of_time || request->reply.rc == PL_ELIMIT;
     return rc;

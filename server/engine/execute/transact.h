@@ -18,12 +18,13 @@
  * evaluated by pl_evaluate(), so the rules of single writes hold here too.
  */
 struct pl_transact {
-    struct pl_inflight *staged; /* made when first needed */
-    struct pl_arena arena;      /* of what is staged */
-    struct pl_buf change;       /* the result; empty: nothing changes */
-    uint32_t scripts_ms_max;    /* after so much Lua no further child may run any; 0: no limit */
-    uint64_t scripts_ns;        /* of the transaction that is judged */
-    bool out_of_time;           /* a child was refused because of `scripts_ms_max` */
+    struct pl_inflight *staged;  /* made when first needed */
+    struct pl_arena arena;       /* of what is staged */
+    struct pl_buf unique_writes; /* the children whose unique values are still to be checked */
+    struct pl_buf change;        /* the result; empty: nothing changes */
+    uint32_t scripts_ms_max;     /* after so much Lua no further child may run any; 0: no limit */
+    uint64_t scripts_ns;         /* of the transaction that is judged */
+    bool out_of_time;            /* a child was refused because of `scripts_ms_max` */
 };
 
 void pl_transact_deinit(struct pl_transact *transact);

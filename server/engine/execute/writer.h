@@ -48,6 +48,8 @@ struct pl_writer {
      * catalog only asks the meta group, so call it again later.
      */
     bool (*enable_features)(struct pl_writer *writer, uint32_t features);
+    /** pl_schema_stop_fill(), which replaces the catalog's tables. A group that copies the catalog only asks for it, as above. */
+    int (*stop_fill)(struct pl_writer *writer, uint32_t fill_id);
     void *state;
 };
 

@@ -2,6 +2,7 @@ add_library(pl_engine_maintenance STATIC
   backfill.c
   bookmark.c
   cleanup.c
+  duplicates.c
   expiry.c
   expiry_cursors.c
   finished.c

@@ -25,6 +25,7 @@ enum {
 void pl_backfill_deinit(struct pl_backfill *job)
 {
     pl_walk_deinit(&job->walk);
+    pl_walk_deinit(&job->duplicates.walk);
     pl_collection_count_deinit(&job->counting);
     *job = (struct pl_backfill){ 0 };
 }
@@ -456,6 +457,16 @@ static int activate(const struct pl_backfill *job, struct pl_writer *writer)
     return rc != 0 ? rc : 1;
 }
 
+static int search_duplicates(struct pl_backfill *job, struct pl_writer *writer)
+{
+    const struct pl_table *table = pl_tables_find_stored(writer->catalog->tables, job->walk.space.id);
+    const struct pl_index *index = index_by_fill_id(table, job->fill_id);
+
+    if (index == NULL || !index->is_unique)
+        return 1;
+    return pl_duplicate_search_step(&job->duplicates, writer, table, index, job->options.left_out);
+}
+
 int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
 {
     int rc = fill(job, writer);
@@ -466,5 +477,7 @@ int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
         job->failed = job->failed_before;
         pl_left_out_shorten(job->options.left_out, job->index_id, job->failed);
     }
+    if (rc == 1)
+        rc = search_duplicates(job, writer);
     return rc == 1 && !writer->shares_catalog ? activate(job, writer) : rc;
 }

@@ -4,6 +4,7 @@
 
 #include "base/logger.h"
 #include "engine/execute/writer.h"
+#include "engine/maintenance/duplicates.h"
 #include "engine/maintenance/finished.h"
 #include "engine/maintenance/walk.h"
 #include "engine/records/collection.h"
@@ -33,11 +34,12 @@ struct pl_backfill {
     uint32_t fill_id; /* pl_index_fill_id(), or the id of the expiries, versions or restore */
     bool has_warned;  /* of an entry that the index does not get */
     bool is_restore;
-    uint32_t index_id;                   /* 0: no index is filled, or no step has run */
-    struct pl_walk walk;                 /* over the table's items */
-    struct pl_collection_count counting; /* the collection that must be counted before the walk continues */
-    uint64_t failed;                     /* items that the index could not take */
-    uint64_t failed_before;              /* those of them in earlier partitions */
+    uint32_t index_id;                     /* 0: no index is filled, or no step has run */
+    struct pl_walk walk;                   /* over the table's items */
+    struct pl_collection_count counting;   /* the collection that must be counted before the walk continues */
+    uint64_t failed;                       /* items that the index could not take */
+    uint64_t failed_before;                /* those of them in earlier partitions */
+    struct pl_duplicate_search duplicates; /* of a unique index, after `walk` */
 };
 
 /**
@@ -52,7 +54,7 @@ void pl_backfill_deinit(struct pl_backfill *job);
 /**
  * Handle a few hundred items at most. The view must be renewed. Returns 0 if there are more, and 1 when the backfill
  * is over, or this group's part of it. After an error the step may be repeated. PL_ETHROUGHPUT: the index has no capacity left for now.
- * PL_ESCRIPT: its function is no longer loaded.
+ * PL_ESCRIPT: its function is no longer loaded. It may also return PL_DUPLICATES_AWAIT_BATCH.
  */
 int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer);
 

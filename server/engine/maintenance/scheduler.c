@@ -170,8 +170,10 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
                                                     : pl_cleanup_step(&m->cleanup, writer);
     if (writer->last_batch != 0)
         m->background_batch = writer->last_batch;
-    else if (rc == 1)
+    else if (rc > 0)
         m->background_batch = conditions->newest_batch;
+    if (rc == PL_DUPLICATES_AWAIT_BATCH)
+        rc = 0;
     if (rc == 1 && writer->shares_catalog)
         rc = note_finished(m);
     /* An index whose module was removed waits for it, but must not hold up the others. */

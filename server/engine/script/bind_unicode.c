@@ -10,10 +10,12 @@
 enum {
     SLICE_BYTES = 256,
     SLICE_BYTES_MAX = 512,            /* utf8proc takes quadratic time to order a run of combining marks */
-    POINTS_MAX = 4 * SLICE_BYTES_MAX, /* a character decomposes into at most 3 code points for each 2 bytes */
+    POINTS_MAX = 7 * SLICE_BYTES_MAX, /* a character decomposes into at most 6 code points for each byte */
     COST_PER_BYTE = 64,               /* for the time limit, compared with copying */
     CAPITAL_SIGMA = 0x3A3,
     FINAL_SIGMA = 0x3C2,
+    TERMS_MAX = 1000,
+    TERM_BYTES_MAX = 60,
 };
 
 /* ---- characters ------------------------------------------------------------------------------------- */
@@ -98,7 +100,8 @@ static void add_lowered(luaL_Buffer *out, struct slice *slice)
     luaL_addlstring(out, (const char *)points, (size_t)utf8proc_reencode(points, count, composed));
 }
 
-int pl_unicode_lower(lua_State *L)
+/* Push the first argument as `add` converts it. */
+static void push_converted(lua_State *L, void (*add)(luaL_Buffer *out, struct slice *slice))
 {
     struct slice slice = { .follows_letter = false };
     struct pl_bytes rest;
@@ -111,9 +114,14 @@ int pl_unicode_lower(lua_State *L)
     while (rest.len > 0) {
         cut_slice(&rest, &slice);
         pl_sandbox_charge(L, slice.text.len * COST_PER_BYTE);
-        add_lowered(&out, &slice);
+        add(&out, &slice);
     }
     luaL_pushresult(&out);
+}
+
+int pl_unicode_lower(lua_State *L)
+{
+    push_converted(L, add_lowered);
     return 1;
 }
 
@@ -124,26 +132,131 @@ static bool continues_word(int32_t first, int32_t c)
     return (is_letter_or_digit(c) && !stands_alone(first) && !stands_alone(c)) || is_attached(c);
 }
 
+static bool take_word(lua_State *L, struct pl_bytes *text, bool (*continues)(int32_t first, int32_t c),
+                      struct pl_bytes *out)
+{
+    for (size_t start = 0, end, len; start < text->len; start = end) {
+        int32_t first, c;
+
+        end = start + decode(*text, start, &first);
+        if (!is_letter_or_digit(first))
+            continue;
+        while ((len = decode(*text, end, &c)) > 0 && continues(first, c))
+            end += len;
+        pl_sandbox_charge(L, (end - start) * COST_PER_BYTE);
+        *out = pl_bytes(text->data + start, end - start);
+        *text = pl_bytes(text->data + end, text->len - end);
+        return true;
+    }
+    return false;
+}
+
 int pl_unicode_words(lua_State *L)
 {
-    struct pl_bytes text;
+    struct pl_bytes text, word;
     lua_Integer count = 0;
 
     pl_unicode_lower(L);
     text.data = lua_tolstring(L, -1, &text.len);
     lua_newtable(L);
-    for (size_t start = 0, end, len; start < text.len; start = end) {
-        int32_t first, c;
-
-        end = start + decode(text, start, &first);
-        if (!is_letter_or_digit(first))
-            continue;
-        while ((len = decode(text, end, &c)) > 0 && continues_word(first, c))
-            end += len;
-        pl_sandbox_charge(L, (end - start) * COST_PER_BYTE);
-        lua_pushlstring(L, text.data + start, end - start);
+    while (take_word(L, &text, continues_word, &word)) {
+        lua_pushlstring(L, word.data, word.len);
         lua_rawseti(L, -2, ++count);
     }
+    pl_table_mark_list(L, -1);
+    return 1;
+}
+
+/* ---- terms ------------------------------------------------------------------------------------------ */
+
+enum { LATIN = 0, GREEK = 0x370, HANGUL = 0x1100, KATAKANA = 0x30A0 };
+
+/* utf8proc does not know scripts, so the first code point of a script's main block stands for it. ASCII digits count as Latin. */
+static int32_t script_of(int32_t c)
+{
+    static const int32_t starts[] = { LATIN,  GREEK,  0x400,  0x530,  0x590,    0x600,  0x900,    0x980,
+                                      0xA00,  0xA80,  0xB00,  0xB80,  0xC00,    0xC80,  0xD00,    0xD80,
+                                      0xE00,  0xE80,  0xF00,  0x1000, 0x10A0,   HANGUL, 0x1200,   0x13A0,
+                                      0x1400, 0x1780, 0x1800, 0x3000, KATAKANA, 0x3100, INT32_MAX };
+    const int32_t *start = starts;
+
+    if ((c >= 0x1D00 && c <= 0x1EFF) || (c >= 0x2C60 && c <= 0x2C7F) || (c >= 0xA720 && c <= 0xA7FF))
+        return LATIN;
+    if (c >= 0xAC00 && c <= 0xD7FF)
+        return HANGUL;
+    if (c >= 0x31F0 && c <= 0x31FF)
+        return KATAKANA;
+    while (start[1] <= c)
+        start++;
+    return *start;
+}
+
+/* Unicode does not decompose these letters, but people type them without their strokes too. */
+static int32_t plain_letter(int32_t c)
+{
+    static const int32_t pairs[][2] = { { U'ø', 'o' }, { U'đ', 'd' }, { U'ħ', 'h' },
+                                        { U'ı', 'i' }, { U'ł', 'l' }, { U'ŧ', 't' } };
+
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs && c >= pairs[i][0]; i++)
+        if (c == pairs[i][0])
+            return pairs[i][1];
+    return c;
+}
+
+/* Here `follows_letter` means a Latin or Greek one. In other scripts, marks are vowels or make other letters. */
+static void add_folded(luaL_Buffer *out, struct slice *slice)
+{
+    const utf8proc_option_t composed = UTF8PROC_STABLE | UTF8PROC_COMPOSE;
+    int32_t points[POINTS_MAX + 1];
+    utf8proc_ssize_t kept = 0;
+    utf8proc_ssize_t count =
+        utf8proc_decompose((const uint8_t *)slice->text.data, (utf8proc_ssize_t)slice->text.len, points,
+                           POINTS_MAX, composed | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE);
+
+    PL_ASSERT(count >= 0 && count <= POINTS_MAX);
+    for (utf8proc_ssize_t i = 0; i < count; i++) {
+        if (!has_category(points[i], UTF8PROC_CATEGORY_MN, UTF8PROC_CATEGORY_ME))
+            slice->follows_letter = script_of(points[i]) <= GREEK;
+        else if (slice->follows_letter)
+            continue;
+        points[kept++] = plain_letter(points[i]);
+    }
+    luaL_addlstring(out, (const char *)points, (size_t)utf8proc_reencode(points, kept, composed));
+}
+
+/* The modifier letters, such as the apostrophe of Ukrainian, are used in several scripts. */
+static bool continues_term(int32_t first, int32_t c)
+{
+    return continues_word(first, c) &&
+           (script_of(c) == script_of(first) || is_attached(c) || (c >= 0x2B0 && c <= 0x2FF));
+}
+
+/* The stack ends with the set of the terms so far, and their list. */
+static void add_term(lua_State *L, struct pl_bytes term, lua_Integer *count)
+{
+    lua_pushlstring(L, term.data, term.len);
+    lua_pushvalue(L, -1);
+    if (lua_rawget(L, -4) == LUA_TNIL) {
+        lua_pushvalue(L, -2);
+        lua_pushboolean(L, true);
+        lua_rawset(L, -6);
+        lua_pushvalue(L, -2);
+        lua_rawseti(L, -4, ++*count);
+    }
+    lua_pop(L, 2);
+}
+
+int pl_unicode_terms(lua_State *L)
+{
+    struct pl_bytes text, term;
+    lua_Integer count = 0;
+
+    push_converted(L, add_folded);
+    text.data = lua_tolstring(L, -1, &text.len);
+    lua_newtable(L);
+    lua_newtable(L);
+    while (count < TERMS_MAX && take_word(L, &text, continues_term, &term))
+        add_term(L, pl_bytes_shortened(term, TERM_BYTES_MAX), &count);
     pl_table_mark_list(L, -1);
     return 1;
 }

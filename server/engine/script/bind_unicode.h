@@ -10,4 +10,7 @@ int pl_unicode_lower(lua_State *L);
 /** perilune.words(text): the list of the words of perilune.lower(text). */
 int pl_unicode_words(lua_State *L);
 
+/** perilune.terms(text): its distinct words without case and accents. Stored indexes depend on the results, so they must not change. */
+int pl_unicode_terms(lua_State *L);
+
 #endif

@@ -132,7 +132,8 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
 {
     uint32_t features = library_features(text);
     struct pl_imports imports = { .needs_feature = (features & PL_FEATURE_LIBRARY) != 0,
-                                  .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0 };
+                                  .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0,
+                                  .uses_library_3 = (features & PL_FEATURE_LIBRARY_3) != 0 };
     struct window w = { .text = text };
     struct pl_bytes name;
 

@@ -371,6 +371,8 @@ uint32_t pl_script_features(const struct pl_script *script)
             features |= PL_FEATURE_STANDARD_LUA;
         if (file->imports.uses_library_2)
             features |= PL_FEATURE_LIBRARY_2;
+        if (file->imports.uses_library_3)
+            features |= PL_FEATURE_LIBRARY_3;
     }
     return features;
 }

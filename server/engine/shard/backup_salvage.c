@@ -319,7 +319,9 @@ static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *t
         const struct pl_index *index = &table->indexes[i];
 
         if (is_affected(shard, index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id) ||
-            is_affected(shard, PL_KIND_INDEX_PLACE, index->id) || is_affected(shard, PL_KIND_HEAD, index->id))
+            is_affected(shard, PL_KIND_INDEX_PLACE, index->id) ||
+            (index->is_unique && is_affected(shard, PL_KIND_UNIQUE, index->id)) ||
+            is_affected(shard, PL_KIND_HEAD, index->id))
             return true;
     }
     /* The catalog may have lost the record of a rebuild that was under way. */
@@ -353,7 +355,7 @@ static int rebuild(const struct pl_backup_salvage *salvage, const struct pl_tabl
         index->id = pl_catalog_draw_id(salvage->catalog, salvage->change);
         index->state = PL_INDEX_BACKFILLING;
         index->rebuild_id = 0;
-        index->is_rebuilding = false;
+        index->is_rebuilding = index->has_duplicates = false;
     }
     table->expiry_filling = table->expiry_id != 0;
     table->version++;

@@ -38,9 +38,10 @@ int pl_shard_explain_commit(struct pl_operation *op, int rc, bool out_of_time)
 {
     const struct pl_operation *refused = pl_commit_find_refused(op, rc);
 
-    /* A final write has passed alone. It can still fail together with others, such as in a full collection. */
+    /* A final write has passed alone. It can still fail together with others, such as in a full collection. A duplicate is no such limit. */
     if (op->plan.commit != NULL)
-        op->plan.commit->exceeds_limit = rc == PL_ELIMIT || out_of_time || refused->plan.is_final;
+        op->plan.commit->exceeds_limit =
+            rc == PL_ELIMIT || out_of_time || (refused->plan.is_final && refused->reply.rc != PL_EREJECTED);
     if (rc != PL_ECANCELLED)
         return rc;
     return pl_commit_explain(refused, refused->asked.site, refused->reply.rc, pl_operation_why(op));

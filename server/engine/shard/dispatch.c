@@ -9,6 +9,7 @@
 #include "engine/execute/lock_table.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/migration_record.h"
+#include "engine/execute/unique.h"
 #include "engine/maintenance/scheduler.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
@@ -55,6 +56,11 @@ int pl_shard_refresh_table(struct pl_shard *shard, struct pl_operation *op)
 
     if (table == NULL)
         return PL_ENOTABLE;
+    /* With its older version of the table, the operation has not waited for this lock. */
+    if (table != op->plan.table && pl_table_has_unique_index(table) &&
+        !pl_table_has_unique_index(op->plan.table) &&
+        pl_unique_is_locked(pl_shard_locks(shard), &op->plan.place))
+        return PL_EOVERLOAD;
     /*
      * The reply names the table's indexes, and the table may be altered before the reply is read. So the
      * operation holds the version that evaluated it.

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/maintain.h"
 
+#include "engine/catalog/schema.h"
 #include "engine/maintenance/tokens.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
@@ -47,6 +48,31 @@ static bool enable_features(struct pl_writer *writer, uint32_t features)
     return pl_shard_request_features(writer->state, features);
 }
 
+static int stop_fill(struct pl_writer *writer, uint32_t fill_id)
+{
+    struct pl_shard *shard = writer->state;
+    struct pl_buf bytes = { 0 };
+    struct pl_catalog next;
+    int rc;
+
+    if (!shard->is_meta) {
+        pl_group_rpc_write_head(&bytes, PL_GROUP_RPC_DUPLICATES, (uint16_t)shard->options.number);
+        pl_fields_put(&bytes, fill_id, 4);
+        pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &bytes);
+        return 0;
+    }
+    rc = pl_catalog_copy(writer->catalog, &next);
+    return rc != 0 ? rc : change_catalog(writer, pl_schema_stop_fill(&next, fill_id, &bytes), &next, &bytes);
+}
+
+void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes body)
+{
+    struct pl_writer writer = pl_shard_writer(shard);
+
+    if (shard->is_meta && !shard->holds_writes && body.len == 4)
+        (void)stop_fill(&writer, pl_get_le32(body.data));
+}
+
 struct pl_writer pl_shard_writer(struct pl_shard *shard)
 {
     return (struct pl_writer){ .view = &shard->evaluator.view,
@@ -68,6 +94,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .append = append,
                                .change_catalog = change_catalog,
                                .enable_features = enable_features,
+                               .stop_fill = stop_fill,
                                .state = shard };
 }
 

@@ -22,4 +22,7 @@ int pl_shard_forget_tokens(struct pl_shard *shard);
 /** Without threads, between two turns: how long until merging the store's runs needs a tick. UINT64_MAX: not before another write. */
 uint64_t pl_shard_compaction_wait_ms(const struct pl_shard *shard);
 
+/** The meta group's leader has received PL_GROUP_RPC_DUPLICATES, whose body is a fill id u32. The sender repeats it until it has had its effect. */
+void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes body);
+
 #endif

@@ -300,6 +300,16 @@ static void log_doubts(struct pl_shard *shard, struct pl_script *script, const s
     }
 }
 
+/* A reload starts the backfill of such an index again, even if no module has changed. */
+static bool has_stopped_index(const struct pl_tables *tables)
+{
+    for (uint32_t t = 0; t < tables->count; t++)
+        for (uint32_t i = 0; i < tables->tables[t]->index_count; i++)
+            if (tables->tables[t]->indexes[i].has_duplicates)
+                return true;
+    return false;
+}
+
 static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_reason *why)
 {
@@ -308,7 +318,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     bool shrinks;
     int rc;
 
-    if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash)
+    if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash &&
+        !has_stopped_index(pl_shard_catalog(shard)->tables))
         return 0;
     rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)

@@ -1,5 +1,6 @@
 add_library(pl_engine_verify STATIC
   verify.c
+  verify_unique.c
   verify_groups.c
   verify_history.c
   verify_stream.c

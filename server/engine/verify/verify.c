@@ -431,6 +431,8 @@ static int verify_index(struct walk *walk)
     enum pl_key_kind kind = walk->index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX;
     int rc = walk_keyspace(walk, kind, walk->index->id);
 
+    if (rc == 0 && walk->index->is_unique)
+        rc = pl_verify_unique(walk->verify, walk->work->view, walk->table, walk->index);
     if (rc != 0)
         return rc;
     compare_counts(walk);

@@ -51,6 +51,10 @@ int pl_verify_streams(struct pl_verify *verify);
 int pl_verify_versions(struct pl_verify *verify, const struct pl_write_view *view,
                        const struct pl_table *table);
 
+/** A unique index: the count of each value is right, and is 1 once the index is complete. */
+int pl_verify_unique(struct pl_verify *verify, const struct pl_write_view *view, const struct pl_table *table,
+                     const struct pl_index *index);
+
 /** A table with a history: its records are readable, in order, in their items' partitions, and counted. */
 int pl_verify_history(struct pl_verify *verify, const struct pl_table *table);
 

@@ -24,14 +24,15 @@ static void add_index(cJSON *to, const struct pl_description *d, uint32_t i)
 
     pl_json_add_number(at, "id", index->id);
     add_counts(at, d->sizes[1 + i]);
-    if (pl_index_fill_id(index) == 0) {
+    if (pl_index_fill_id(index) == 0 && !index->has_duplicates) {
         pl_json_add_text(at, "state", "active");
         return;
     }
     /* A rebuild has this state too, because programs wait for its end before they rely on the new entries. */
-    pl_json_add_text(at, "state", "backfilling");
+    pl_json_add_text(at, "state", index->has_duplicates ? "duplicates" : "backfilling");
     pl_json_add_if_true(at, "readable", index->state == PL_INDEX_ACTIVE);
-    add_progress(at, d, pl_index_fill_id(index));
+    if (!index->has_duplicates)
+        add_progress(at, d, pl_index_fill_id(index));
 }
 
 static void add_ttl_state(cJSON *to, const struct pl_description *d)

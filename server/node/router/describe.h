@@ -32,7 +32,7 @@ static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
  *       "migration_state": { "cents": { "state": "running" | "stopped" | "finished", "items_done": 7 } },
  *       "ttl_state": { "state": "on" | "filling" } }
  *
- * An index that is rebuilt in place is "backfilling" with "readable": true.
+ * An index that is rebuilt in place is "backfilling" with "readable": true. A unique one that was stopped has the state "duplicates".
  * Incomplete sizes add "counts_incomplete": true. For model/recovery.h there are, where they apply:
  *
  *       "recovery": { "earliest_ms": ..., "latest_ms": ... },

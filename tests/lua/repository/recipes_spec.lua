@@ -188,6 +188,42 @@ describe("docs/recipes.md", function()
     assert.are.same({ [2020] = CLIENTS * 2020 }, sums(scan "Events", "Year", "Year"))
   end)
 
+  it("fires a timer that is due, and none that is cancelled", function()
+    rows 'CALL remind {"ticket":"cancelled","seconds":3600}'
+    rows 'DEL Reminders {"Ticket":"cancelled"}'
+    rows 'CALL remind {"ticket":"due","seconds":0}'
+    for _ in polling() do
+      if rows("COUNT Reminders")[1].count == 0 then break end
+    end
+    running:wait_for_triggers "Reminders"
+    local fired = scan "Overdue"
+    assert.are.same({ 1, "due" }, { #fired, fired[1].Ticket })
+  end)
+
+  it("finds the articles that have all words", function()
+    together(function(ask, client)
+      for no = client, 64, CLIENTS do accepted(ask('PUT Articles {"No":%d,"Text":"É%d b%d"}', no, no % 3, no % 5)) end
+    end)
+    together(function(ask)
+      assert.are.equal("OK [30,45,60]", ask 'CALL find {"text":"B0 e0","after":15}')
+      assert.are.equal("OK []", ask 'CALL find {"text":"b0 b1"}')
+    end)
+  end)
+
+  it("deletes a tenant, and does not create its count again #uncached", function()
+    rows 'BATCH WRITE {"Tenants":{"put":[{"Tenant":"a"},{"Tenant":"b"}]}}'
+    together(function(ask, client)
+      for i = 1, 16 do
+        accepted(ask('PUT Tickets {"Tenant":"%s","No":%d}', i == 1 and "b" or "a", client * 100 + i))
+      end
+    end)
+    rows 'CALL close_tenant {"tenant":"a"}'
+    rows "JOB sweep"
+    running:wait_for_triggers "Tickets"
+    assert.are.same({ { Tenant = "b", Tickets = CLIENTS } }, scan "Tenants")
+    assert.are.same({ CLIENTS, 0 }, { #scan "Tickets", rows("COUNT Closing")[1].count })
+  end)
+
   -- A cache refuses RELOAD.
   it("counts each existing sale once while clients add, change and delete sales #uncached", function()
     local put = 'PUT Sales {"Id":%d,"Shop":"s%d","Cents":%d}'

@@ -4,6 +4,7 @@
 
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/expiry.h"
+#include "engine/execute/unique.h"
 #include "engine/records/change.h"
 #include "engine/records/progress.h"
 #include "engine/records/token.h"
@@ -203,6 +204,35 @@ static void what_writes_leave_is_well(void)
     put(&f, item_of(&f, long_text(p, "1"), "a", long_text(b, "1")));
     put(&f, item_of(&f, long_text(p, "2"), "a", long_text(b, "1")));
     CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
+    end(&f);
+}
+
+static void a_duplicate_and_a_wrong_count_in_a_unique_index_are_found(void)
+{
+    struct pl_index_entry entry;
+    struct pl_item item;
+    struct fixture f;
+
+    start(&f);
+    pl_table_unref(f.table);
+    CHECK(pl_table_from_text(pl_str("{\"table\":\"Things\",\"partition_key\":\"P:S\",\"sort_key\":\"A:S\","
+                                    "\"indexes\":{\"ByB\":{\"sort_key\":\"B:S\",\"unique\":true}}}"),
+                             false, &f.table, NULL) == 0);
+    f.table->id = 1;
+    f.table->indexes[0].id = 2;
+    f.work.table = f.table;
+    item = item_of(&f, "1", "a", "b");
+    CHECK(pl_index_entry_of(&f.work, f.table->indexes, &item, &entry, NULL) == 0);
+    CHECK(pl_unique_count(&f.view, f.table->indexes, &entry.place, true, &f.change) == 0);
+    apply(&f);
+    CHECK(faults(&f) == 1 && says(&f, "a unique value is counted, but no item has it"));
+    put(&f, item);
+    CHECK(faults(&f) == 1 && says(&f, "a unique value is not counted correctly"));
+    CHECK(pl_unique_count(&f.view, f.table->indexes, &entry.place, false, &f.change) == 0);
+    apply(&f);
+    CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
+    put(&f, item_of(&f, "1", "other", "b"));
+    CHECK(faults(&f) == 1 && says(&f, "Things/ByB: several items have the same value"));
     end(&f);
 }
 
@@ -535,6 +565,7 @@ static void a_malformed_letter_and_a_malformed_place_are_found(void)
 int main(void)
 {
     RUN(what_writes_leave_is_well);
+    RUN(a_duplicate_and_a_wrong_count_in_a_unique_index_are_found);
     RUN(a_wrong_place_is_found);
     RUN(a_forgotten_place_is_found);
     RUN(an_orphaned_entry_is_found);

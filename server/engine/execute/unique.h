@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_EXECUTE_UNIQUE_H
+#define PL_ENGINE_EXECUTE_UNIQUE_H
+
+#include "engine/records/write_view.h"
+#include "model/table.h"
+
+struct pl_lock_table;
+
+/**
+ * A unique index counts its entries for each value. The entries themselves cannot show whether a value is taken, because their keys
+ * end with the item's key, and writes in flight can be found only by their whole keys.
+ *
+ *     key     the first PL_KEY_PREFIX_BYTES of the entries, with the kind UNIQUE ▸ pk ▸ the value; a long one ends with a digest
+ *     value   entries u64 (little-endian); the record is deleted at 0
+ *
+ * Counting never refuses, so the order of writes does not matter: a transaction may swap two values, and a restore or a backfill may
+ * pass through duplicates. A write or transaction is checked once all its effects are known. A backfill is checked at its end
+ * (engine/maintenance/duplicates.h).
+ */
+
+/** The key of the count for the entry at `entry`. PL_ECORRUPT. */
+int pl_unique_key(const struct pl_index *index, const struct pl_place *entry, struct pl_key *out);
+
+/** 0 if there is no record. PL_ECORRUPT, PL_EIO. */
+int pl_unique_get(const struct pl_write_view *view, struct pl_bytes key, uint64_t *out);
+
+/** Append the effect for an entry that is added, or else removed. PL_ECORRUPT, PL_EIO. */
+int pl_unique_count(const struct pl_write_view *view, const struct pl_index *index,
+                    const struct pl_place *entry, bool is_added, struct pl_buf *change);
+
+/**
+ * PL_EREJECTED if the `change` of one write to `table` adds a duplicate. `before` is the state without the write. In a transaction it
+ * is the state without all its writes, and `after` the state with them. Otherwise `after` is NULL.
+ */
+int pl_unique_check(const struct pl_table *table, struct pl_bytes change, const struct pl_write_view *before,
+                    const struct pl_write_view *after, struct pl_reason *why);
+
+/** True if `change` stores a count. */
+bool pl_unique_is_in(struct pl_bytes change);
+
+/**
+ * What a write of `item` locks beside the item: all values under its partition key in its table. Locks are taken before the write
+ * is evaluated, when its own values are not known yet.
+ */
+static inline struct pl_place pl_unique_lock_place(const struct pl_place *item)
+{
+    return (struct pl_place){ .key = pl_bytes(item->key.data, PL_KEY_PREFIX_BYTES) };
+}
+
+/** True if a transaction holds that lock. `locks` may be NULL. */
+bool pl_unique_is_locked(const struct pl_lock_table *locks, const struct pl_place *item);
+
+#endif

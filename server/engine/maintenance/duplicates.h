@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_MAINTENANCE_DUPLICATES_H
+#define PL_ENGINE_MAINTENANCE_DUPLICATES_H
+
+#include "engine/execute/writer.h"
+#include "engine/maintenance/walk.h"
+#include "engine/records/left_out.h"
+
+/**
+ * The end of a unique index's backfill or rebuild: a walk over its entries, which lists those that share a value.
+ *
+ * Once all items have their entries, no new write can add a duplicate. A transaction across groups that is already prepared still can.
+ * If it is older than the index, it has not even locked its values, so another may be prepared with the same ones until it is
+ * resolved. Therefore the walk first waits twice for the transactions that hold locks.
+ */
+struct pl_duplicate_search {
+    uint32_t waits_done;
+    bool is_waiting;
+    struct pl_priority awaited; /* the youngest transaction of the present wait */
+    struct pl_walk walk;
+    uint64_t found; /* entries */
+    uint64_t next_report_ns;
+};
+
+/** A step's result: the next one must wait until all changes so far are applied. */
+enum { PL_DUPLICATES_AWAIT_BATCH = 2 };
+
+/**
+ * `search` begins as zeroes; free its `walk` in the end. Returns as pl_backfill_step(), and 1 only if there are no duplicates.
+ * Otherwise it asks for the end of the backfill (`stop_fill` of the writer), which may free `table`.
+ */
+int pl_duplicate_search_step(struct pl_duplicate_search *search, struct pl_writer *writer,
+                             const struct pl_table *table, const struct pl_index *index,
+                             struct pl_left_out *list);
+
+#endif
