@@ -169,6 +169,7 @@ function perilune.json.decode(text) end
 ---@field sync? string                "always" (default), "interval:MS" or "never"
 ---@field partitions? integer         of a new data directory; a power of two, 64 by default
 ---@field script_hosts? string        hosts that http.request may reach, separated by commas
+---@field script_proxy? string        URL of a proxy for all requests of tasks
 ---@field script_ca? string           PEM file of a private certificate authority
 ---@field trigger_time_ms? integer    time limit of one run of a trigger or procedure; 5000 by default
 ---@field task_time_ms? integer       time limit of one delivery or job; 300000 by default
@@ -520,6 +521,7 @@ function database:tail(table, options) end
 ---@field region? string              the only region in which it runs
 ---@field run? fun(records: table[], db: table)
 ---@field deliver? fun(record: table, db: table, http: perilune.http): any, string? instead of run
+---@field ordered? boolean            with deliver: if false, later records do not wait for one that has failed
 ---@field lambda? string              instead of run: the URL that invokes a Lambda handler
 ---@field partial? boolean            with lambda: the handler may return batchItemFailures
 ---@field concurrency? integer        with lambda: the most calls at once. 1 by default

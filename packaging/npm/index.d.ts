@@ -56,6 +56,8 @@ export interface Server {
   call<Result = any>(name: string, args?: object, options?: CallOptions): Promise<Result>;
   /** Wait until triggers, indexes and migrations have caught up. Rejects with the error of a trigger that waits for a retry. */
   settle(options?: SettleOptions): Promise<void>;
+  /** Move the clock forward, and wait for the expiry, jobs and triggers that are due. Resolves to the time in seconds since 1970. */
+  advance(seconds: number): Promise<number>;
   /** Make the next matching calls fail. */
   failNext(failure: Failure): Promise<void>;
   /** The server's log since the last reset, up to its last million characters. Call `settle()` first. */
@@ -77,6 +79,9 @@ export const call: Server["call"];
 
 /** Wait until that server's triggers, indexes and migrations have caught up. */
 export const settle: Server["settle"];
+
+/** Move that server's clock forward, until the next reset. */
+export const advance: Server["advance"];
 
 /** Make the next matching calls of that server fail. */
 export const failNext: Server["failNext"];

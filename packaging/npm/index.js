@@ -18,6 +18,9 @@ const call = async (name, args, options) => newest().call(name, args, options);
 /** @type {import("./index.d.ts").settle} */
 const settle = async (options = {}) => newest().settle(options); // without the default, Jest would take it for a hook with a callback
 
+/** @type {import("./index.d.ts").advance} */
+const advance = async (seconds) => newest().advance(seconds);
+
 /** @type {import("./index.d.ts").failNext} */
 const failNext = async (failure) => newest().failNext(failure);
 
@@ -30,4 +33,4 @@ const reset = async () => newest().reset();
 /** @type {import("./index.d.ts").stop} */
 const stop = async () => running.at(-1)?.stop();
 
-module.exports = { start, call, settle, failNext, log, reset, stop };
+module.exports = { start, call, settle, advance, failNext, log, reset, stop };

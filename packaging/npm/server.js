@@ -140,6 +140,7 @@ class ServerProcess {
         resultOf(await post(`${endpoint}/call/${encodeURIComponent(name)}`, args, { mayWait: true, ...callOptionsOf(options) })),
       failNext: async (failure) => void resultOf(await post(`${endpoint}/fail`, failure)),
       settle: async (options) => void resultOf(await post(`${endpoint}/settle`, settleOptionsOf(options), { mayWait: true })),
+      advance: async (seconds) => resultOf(await post(`${endpoint}/advance`, { seconds }, { mayWait: true })).now,
       reset: async () => {
         const { status, body } = await post(`${endpoint}/reset`, {});
         if (status !== 200) throw new Error(`the reset failed: ${body}`);

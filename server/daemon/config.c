@@ -687,7 +687,8 @@ static const struct {
                  " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
     { "Connections", " io-threads max-connections max-line-bytes max-in-flight client-memory-mb idle-timeout "
                      "stall-timeout drain-timeout " },
-    { "Lua", " script-time-ms script-memory-mb script-settings script-hosts script-ca trigger-threads "
+    { "Lua", " script-time-ms script-memory-mb script-settings script-hosts script-proxy script-ca "
+             "trigger-threads "
              "trigger-time-ms task-threads task-time-ms " },
     { "DynamoDB API and DAX",
       " dax advertise-dax account table-delay-ms provisioned-throughput item-collection-bytes " },

@@ -146,6 +146,23 @@ static int take_lambda(const struct pl_definition_reader *l, const struct pl_def
                    : pl_definition_take_bool(l, &partial, pl_json_get(json, "partial"), &trigger->partial);
 }
 
+static int take_ordered(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                        const cJSON *json, struct pl_trigger *trigger)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "ordered" };
+    bool is_ordered = true;
+    int rc;
+
+    if (json == NULL)
+        return 0;
+    rc = pl_definition_take_bool(l, &at, json, &is_ordered);
+    if (rc == 0 && !is_ordered && (!trigger->deliver || trigger->is_lambda))
+        return pl_definition_wrong(l, &at, "only a trigger with deliver can be unordered");
+    l->table->names_later_fields = true;
+    trigger->is_unordered = !is_ordered;
+    return rc;
+}
+
 /* Whose writes it gets, and where it runs. */
 static int take_regions(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
@@ -176,11 +193,11 @@ static int take_regions(const struct pl_definition_reader *l, const struct pl_de
 static int take_trigger(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
 {
-    static const char *const known[] = { "on",          "batch",   "batch_window_ms", "retries",
-                                         "max_age_s",   "max_age", "parallel",        "filter",
-                                         "run",         "deliver", "paused",          "atomic",
-                                         "from",        "region",  "lambda",          "partial",
-                                         "concurrency", NULL };
+    static const char *const known[] = {
+        "on",     "batch",   "batch_window_ms", "retries", "max_age_s", "max_age", "parallel",
+        "filter", "run",     "deliver",         "paused",  "atomic",    "from",    "region",
+        "lambda", "partial", "concurrency",     "ordered", NULL
+    };
     struct pl_definition_place paused = { .outer = at, .name = "paused" },
                                filter = { .outer = at, .name = "filter" };
     int rc;
@@ -203,6 +220,8 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
     if (rc == 0)
         rc = pl_json_get(json, "lambda") != NULL ? take_lambda(l, at, json, trigger)
                                                  : take_function(l, at, json, trigger);
+    if (rc == 0)
+        rc = take_ordered(l, at, pl_json_get(json, "ordered"), trigger);
     if (rc == 0 && pl_json_get(json, "filter") != NULL) {
         trigger->has_filter = true;
         rc = pl_definition_check_function(l, &filter, pl_json_get(json, "filter"));

@@ -9,6 +9,7 @@ add_subdirectory(archive)
 add_subdirectory(embed)
 
 add_library(pl_node STATIC
+  advance.c
   clock_file.c
   cluster_api.c
   command.c

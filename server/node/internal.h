@@ -26,6 +26,7 @@ struct pl_group_role {
  *
  *     node.c              opening and closing
  *     node_clock.c        the trusted clock, and pending gaps
+ *     advance.c           moves the clock of a database for tests
  *     node_instance.c     what tells the database from a copy of it
  *     host.c              a replica with its workers
  *     placement.c         opens and retires replicas as the ring metadata says
@@ -45,6 +46,7 @@ struct pl_node {
     struct pl_node_options options;
     struct pl_node_cluster cluster; /* when it is a member's */
     struct pl_trusted_clock trust;  /* `options.clock` is its view */
+    _Atomic int64_t advanced_ms;    /* a movable clock adds this to that view */
     struct pl_pending_gaps pending_gaps;
     struct pl_clock_file clock_file; /* as it is in the data directory */
     struct pl_last_run last_run;

@@ -109,6 +109,7 @@ struct pl_node_options {
     struct pl_program *program; /* of an embedding program (engine/script/program.h); may be NULL. Kept */
     const struct pl_http_sender *http; /* for tasks; NULL: the network. Kept */
     struct pl_clock clock;
+    bool has_movable_clock;   /* see advance.h */
     uint64_t clock_settle_ms; /* see base/trusted_clock.h; 0: `clock` is believed */
     struct pl_random random;
     const struct pl_disk *disk; /* NULL: the machine's own. Copied */

@@ -9,6 +9,22 @@ static bool is_compared(const struct pl_node *node)
     return node->cluster.clock.wall_ms != NULL;
 }
 
+static uint64_t movable_monotonic_ns(void *state)
+{
+    struct pl_clock view = pl_trusted_clock_view(pl_node_trust(state));
+
+    return pl_clock_monotonic_ns(&view);
+}
+
+/* The offset is added last, so the trusted clock sees no step. */
+static int64_t movable_wall_ms(void *state)
+{
+    struct pl_node *node = state;
+    struct pl_clock view = pl_trusted_clock_view(&node->trust);
+
+    return pl_clock_wall_ms(&view) + atomic_load(&node->advanced_ms);
+}
+
 void pl_node_init_clock(struct pl_node *node)
 {
     struct pl_trusted_clock_options options = {
@@ -23,6 +39,8 @@ void pl_node_init_clock(struct pl_node *node)
 
     pl_trusted_clock_init(&node->trust, &options);
     node->options.clock = pl_trusted_clock_view(&node->trust);
+    if (node->options.has_movable_clock)
+        node->options.clock = (struct pl_clock){ movable_monotonic_ns, movable_wall_ms, node };
     pl_pending_gaps_init(&node->pending_gaps);
 }
 

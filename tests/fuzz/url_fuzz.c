@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pl_reason why = { 0 };
     struct pl_url_host host;
 
-    PL_ASSERT(pl_url_check_hosts(hosts, &why) == 0 || why.text[0] != '\0');
+    PL_ASSERT(pl_url_check_hosts(hosts, false, &why) == 0 || why.text[0] != '\0');
     if (pl_url_parse(pl_str(url), &host, NULL) == 0) {
         compare_with_libcurl(url, &host);
         if (pl_url_is_allowed(&host, hosts) && strchr(hosts, '*') == NULL) {

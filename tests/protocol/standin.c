@@ -3,6 +3,7 @@
 
 #include "daemon/local/local.h"
 #include "model/json/json.h"
+#include "node/advance.h"
 #include "node/archive/call.h"
 #include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
@@ -696,6 +697,18 @@ struct pl_faults *pl_local_faults(struct pl_local *local)
 {
     (void)local;
     abort();
+}
+
+int pl_node_advance(struct pl_node *node, struct pl_advance *advance, struct pl_reason *why)
+{
+    (void)node, (void)advance, (void)why;
+    return PL_EINVALID;
+}
+
+int64_t pl_node_advanced_ms(const struct pl_node *node)
+{
+    (void)node;
+    return 0;
 }
 
 int pl_node_check_settled(struct pl_attachment *attachment, struct pl_reason *why)

@@ -5,6 +5,7 @@
 #include "daemon/local/local.h"
 #include "daemon/loop/audit.h"
 #include "daemon/region/region_driver.h"
+#include "node/advance.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/failure.h"
 
@@ -16,14 +17,16 @@ static struct pl_router *router_of(const struct pl_api_call *call)
 static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
 {
     const struct pl_loop_guest *guest = call->guest;
+    const struct pl_node *node = guest == NULL ? call->loop->options.node : guest->node;
 
     return (struct pl_dynamo_context){
         .tables = guest == NULL ? pl_loop_tables(call->loop) : pl_router_tables(router_of(call)),
         .region = call->asked.region,
         .account = call->asked.account,
         .endpoint = endpoint,
-        .now_ms = pl_clock_wall_ms(&call->clock),
-        .partition_count = pl_node_partition_count(guest == NULL ? call->loop->options.node : guest->node),
+        .now_ms = pl_clock_wall_ms(&call->clock) +
+                  (call->loop->options.local != NULL ? pl_node_advanced_ms(node) : 0),
+        .partition_count = pl_node_partition_count(node),
         .leniency = call->loop->options.leniency,
         .table_delay_ms = call->asked.table_delay_ms,
     };

@@ -8,6 +8,7 @@
 #include "daemon/local/local.h"
 #include "daemon/loop/audit.h"
 #include "daemon/loop/client.h"
+#include "node/advance.h"
 #include "node/settle.h"
 
 #include <stdlib.h>
@@ -197,6 +198,11 @@ static struct pl_attachment *attachment_of(const struct pl_exchange *x)
     return x->call.guest == NULL ? loop_of(x)->attachment : x->call.guest->attachment;
 }
 
+static struct pl_node *node_of(const struct pl_exchange *x)
+{
+    return x->call.guest == NULL ? loop_of(x)->options.node : x->call.guest->node;
+}
+
 /* ---- answers that wait ------------------------------------------------------------------------------ */
 
 enum { POLL_MS_MAX = 20 };
@@ -205,9 +211,10 @@ struct wait {
     uv_timer_t timer;
     struct pl_exchange *exchange;
     /** True: it has answered, as it must if `is_over`. */
-    bool (*try_answer)(const struct wait *wait, bool is_over);
+    bool (*try_answer)(struct wait *wait, bool is_over);
     uint64_t deadline_ns, poll_ms;
     bool waits_for_retries;
+    struct pl_advance advance;
 };
 
 static void free_wait(uv_handle_t *timer)
@@ -243,7 +250,7 @@ static int start_wait(struct wait wanted, uint32_t time_ms)
     return 0;
 }
 
-static bool answer_after_delay(const struct wait *wait, bool is_over)
+static bool answer_after_delay(struct wait *wait, bool is_over)
 {
     if (is_over)
         wait->exchange->answered(wait->exchange);
@@ -257,7 +264,7 @@ void pl_local_endpoint_delay(struct pl_exchange *x)
         x->answered(x);
 }
 
-static bool answer_if_settled(const struct wait *wait, bool is_over)
+static bool answer_if_settled(struct wait *wait, bool is_over)
 {
     struct pl_reason why = { .text = "" };
     int rc = pl_node_check_settled(attachment_of(wait->exchange), &why);
@@ -268,6 +275,27 @@ static bool answer_if_settled(const struct wait *wait, bool is_over)
         answer(wait->exchange, 200, pl_str("{}"));
     else
         fail(wait->exchange, rc, &why);
+    return true;
+}
+
+static bool answer_if_advanced(struct wait *wait, bool is_over)
+{
+    struct pl_exchange *x = wait->exchange;
+    struct pl_buf *body = &x->call.dynamo.body;
+    struct pl_reason why = { .text = "" };
+    int rc = pl_node_advance(node_of(x), &wait->advance, &why);
+
+    if (rc == PL_EINUSE && !is_over)
+        return false;
+    if (rc == 0) {
+        pl_buf_clear(body);
+        pl_buf_append_format(body, "{\"now\":%.3f}", (double)wait->advance.due_ms / 1000);
+        rc = pl_buf_status(body);
+    }
+    if (rc == 0)
+        answer(x, 200, pl_buf_view(body));
+    else
+        fail(x, rc, &why);
     return true;
 }
 
@@ -304,6 +332,20 @@ static int settle(struct pl_exchange *x, struct pl_bytes body, struct pl_reason 
                       options.timeout_ms);
 }
 
+static int advance(struct pl_exchange *x, struct pl_bytes body, struct pl_reason *why)
+{
+    struct pl_advance_options options = { 0 };
+    int rc = pl_controls_read_advance(body, &options, why);
+
+    if (rc == 0)
+        rc = keep_head(x);
+    if (rc != 0 || !pl_local_endpoint_route(x, body))
+        return rc;
+    return start_wait(
+        (struct wait){ .exchange = x, .try_answer = answer_if_advanced, .advance.time_ms = options.time_ms },
+        options.timeout_ms);
+}
+
 static int add_fault(struct pl_exchange *x, struct pl_bytes body, struct pl_reason *why)
 {
     struct pl_local *local = loop_of(x)->options.local;
@@ -317,9 +359,7 @@ static int add_fault(struct pl_exchange *x, struct pl_bytes body, struct pl_reas
         return 0;
     rc = pl_controls_read_fault(body, pl_router_tables(pl_attachment_router(attachment_of(x))), &rule, why);
     if (rc == 0)
-        rc =
-            pl_faults_add(pl_local_faults(local),
-                          x->call.guest == NULL ? loop_of(x)->options.node : x->call.guest->node, &rule, why);
+        rc = pl_faults_add(pl_local_faults(local), node_of(x), &rule, why);
     if (rc == 0)
         answer(x, 200, pl_str("{}"));
     return rc;
@@ -328,7 +368,7 @@ static int add_fault(struct pl_exchange *x, struct pl_bytes body, struct pl_reas
 static const struct route {
     const char *path;
     int (*serve)(struct pl_exchange *x, struct pl_bytes body, struct pl_reason *why);
-} routes[] = { { "/reset", reset }, { "/settle", settle }, { "/fail", add_fault } };
+} routes[] = { { "/reset", reset }, { "/settle", settle }, { "/advance", advance }, { "/fail", add_fault } };
 
 static int authorize(struct pl_exchange *x, const char *action, struct pl_reason *why)
 {

@@ -10,6 +10,7 @@ enum {
     BODY_BYTES_MAX = 4096,
     TIMES_MAX = 1000000000,
     ITEMS_MAX = 100,
+    ADVANCE_S_MAX = 4 * 365 * 24 * 3600, /* an item whose time is five years ago would not expire */
     WAIT_MS_MAX = 600000,
     SETTLE_MS_DEFAULT = 30000
 };
@@ -160,6 +161,24 @@ int pl_controls_read_settle(struct pl_bytes body, struct pl_settle_options *out,
         rc = pl_reason_set(why, PL_EINVALID, "retries: expected true or false");
     if (rc == 0)
         rc = read_count(json, "timeout_ms", WAIT_MS_MAX, &out->timeout_ms, why);
+    cJSON_Delete(json);
+    return rc;
+}
+
+/* ---- POST /advance ---------------------------------------------------------------------------------- */
+
+int pl_controls_read_advance(struct pl_bytes body, struct pl_advance_options *out, struct pl_reason *why)
+{
+    cJSON *json = NULL;
+    int rc = parse(body, "seconds, timeout_ms", &json, why);
+    double seconds = pl_json_get_number(json, "seconds", -1);
+
+    if (rc == 0 && (seconds < 0 || seconds > ADVANCE_S_MAX))
+        rc = pl_reason_set(why, PL_EINVALID, "seconds: expected a number from 0 to %d", ADVANCE_S_MAX);
+    if (rc == 0) {
+        *out = (struct pl_advance_options){ (int64_t)(seconds * 1000), SETTLE_MS_DEFAULT };
+        rc = read_count(json, "timeout_ms", WAIT_MS_MAX, &out->timeout_ms, why);
+    }
     cJSON_Delete(json);
     return rc;
 }

@@ -5,7 +5,7 @@
 #include "daemon/local/faults.h"
 
 /**
- * Reads the JSON bodies of POST /fail and POST /settle, which docs/local.md describes. PL_EINVALID names the wrong field, and
+ * Reads the JSON bodies of POST /fail, /settle and /advance, which docs/local.md describes. PL_EINVALID names the wrong field, and
  * leaves `out` undefined.
  */
 
@@ -19,5 +19,12 @@ struct pl_settle_options {
 };
 
 int pl_controls_read_settle(struct pl_bytes body, struct pl_settle_options *out, struct pl_reason *why);
+
+struct pl_advance_options {
+    int64_t time_ms;
+    uint32_t timeout_ms;
+};
+
+int pl_controls_read_advance(struct pl_bytes body, struct pl_advance_options *out, struct pl_reason *why);
 
 #endif

@@ -20,6 +20,7 @@ static int open_in_memory(struct pl_local_database *database, struct pl_node_opt
     pl_disk_memory_keep_reserve();
     disk = pl_disk_memory_functions(database->memory);
     options.disk = &disk;
+    options.has_movable_clock = true;
     options.settings.path = pl_disk_memory_path(database->memory);
     options.journal_segment_bytes = MEMORY_SEGMENT_BYTES;
     rc = pl_node_open(&options, &database->node, why);

@@ -3,6 +3,7 @@
 
 #include "base/folder.h"
 #include "daemon/local/database.h"
+#include "node/advance.h"
 #include "node/settle.h"
 #include "node/tokens.h"
 #include "protocol/dynamo/leniency.h"
@@ -75,6 +76,8 @@ static int reset(struct pl_local *local, struct pl_local_session *session, struc
     pl_node_forget_script_failures(node);
     if (rc == 0)
         rc = pl_node_forget_tokens(node);
+    if (rc == 0)
+        rc = pl_node_rewind(node);
     if (rc == 0)
         rc = reload(local, session, why);
     return rc != 0 ? rc : apply_seed(local, session, why);

@@ -26,6 +26,7 @@ add_library(pl_engine_execute STATIC
   read_set.c
   region_plan.c
   region_read.c
+  retry.c
   search_hit.c
   shared_lock.c
   transact.c

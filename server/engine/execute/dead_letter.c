@@ -20,10 +20,9 @@ static struct pl_bytes make_key(uint8_t key[PL_DEAD_LETTER_KEY_BYTES], uint16_t 
     return pl_bytes(key, PL_DEAD_LETTER_KEY_BYTES);
 }
 
-void pl_dead_letter_put(struct pl_buf *change, uint32_t trigger_id, const struct pl_dead_letter *letter,
-                        struct pl_buf *scratch)
+void pl_dead_letter_encode(const struct pl_dead_letter *letter, struct pl_buf *out)
 {
-    uint8_t key[PL_DEAD_LETTER_KEY_BYTES], head[HEAD_BYTES] = { FORMAT };
+    uint8_t head[HEAD_BYTES] = { FORMAT };
     size_t error_len =
         letter->error.len < PL_DEAD_LETTER_ERROR_MAX ? letter->error.len : PL_DEAD_LETTER_ERROR_MAX;
 
@@ -33,10 +32,18 @@ void pl_dead_letter_put(struct pl_buf *change, uint32_t trigger_id, const struct
     pl_put_le32(head + 1, letter->attempts);
     pl_put_le64(head + 5, (uint64_t)letter->failed_ms);
     pl_put_le16(head + 13, (uint16_t)error_len);
+    pl_buf_append(out, head, sizeof head);
+    pl_buf_append(out, letter->error.data, error_len);
+    pl_buf_append_bytes(out, letter->record);
+}
+
+void pl_dead_letter_put(struct pl_buf *change, uint32_t trigger_id, const struct pl_dead_letter *letter,
+                        struct pl_buf *scratch)
+{
+    uint8_t key[PL_DEAD_LETTER_KEY_BYTES];
+
     pl_buf_clear(scratch);
-    pl_buf_append(scratch, head, sizeof head);
-    pl_buf_append(scratch, letter->error.data, error_len);
-    pl_buf_append_bytes(scratch, letter->record);
+    pl_dead_letter_encode(letter, scratch);
     pl_change_put(change, make_key(key, letter->partition, trigger_id, letter->sequence),
                   pl_buf_view(scratch));
 }

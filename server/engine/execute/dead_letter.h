@@ -31,6 +31,9 @@ enum {
     PL_DEAD_LETTERS_PAGE_DEFAULT = 100
 };
 
+/** Append the value alone. */
+void pl_dead_letter_encode(const struct pl_dead_letter *letter, struct pl_buf *out);
+
 /** Append the effect that stores the dead letter. A lack of memory shows in both buffers. */
 void pl_dead_letter_put(struct pl_buf *change, uint32_t trigger_id, const struct pl_dead_letter *letter,
                         struct pl_buf *scratch);

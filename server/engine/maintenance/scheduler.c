@@ -269,6 +269,19 @@ void pl_maintenance_hasten(struct pl_maintenance *m)
         m->timed[i].due_ns = 0;
 }
 
+bool pl_maintenance_expire_until(struct pl_maintenance *m, int64_t wall_ms, uint64_t applied_batch)
+{
+    if (m->reaper.expiry_id == 0 && !m->reaper.more && m->reaper.now_ms >= wall_ms)
+        return m->timed_batch <= applied_batch;
+    pl_maintenance_hasten(m);
+    return false;
+}
+
+void pl_maintenance_forget_expiry_round(struct pl_maintenance *m)
+{
+    m->reaper.now_ms = 0;
+}
+
 static void note_load(struct pl_maintenance *m, bool has_clients, uint64_t now_ns)
 {
     if (has_clients) {

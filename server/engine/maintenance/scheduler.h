@@ -62,6 +62,11 @@ bool pl_maintenance_step(struct pl_maintenance *m, struct pl_writer *writer,
 /** Make all timed work due at the next step, however recently clients have written. */
 void pl_maintenance_hasten(struct pl_maintenance *m);
 
+/** True if a round of expiry has begun at `wall_ms` or later, has left nothing, and is applied. Otherwise timed work is hastened. */
+bool pl_maintenance_expire_until(struct pl_maintenance *m, int64_t wall_ms, uint64_t applied_batch);
+/** The clock was put back, so the last round must not count for that. */
+void pl_maintenance_forget_expiry_round(struct pl_maintenance *m);
+
 /** Call this regularly: it makes failed background work due again. */
 void pl_maintenance_tick(struct pl_maintenance *m, uint64_t now_ns);
 

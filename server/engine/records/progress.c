@@ -114,6 +114,15 @@ static int check_letters(struct pl_bytes effects, const struct pl_write_view *vi
     return rc == PL_ENOTFOUND ? PL_EINUSE : rc;
 }
 
+static struct pl_bytes first_effect(struct pl_bytes effects)
+{
+    struct pl_bytes rest = effects;
+    struct pl_effect unused;
+
+    (void)pl_change_take(&rest, &unused);
+    return pl_bytes(effects.data, effects.len - rest.len);
+}
+
 int pl_progress_update_check(const struct pl_progress_update *progress_update, uint16_t partition,
                              const struct pl_tables *tables, const struct pl_write_view *view)
 {
@@ -124,6 +133,8 @@ int pl_progress_update_check(const struct pl_progress_update *progress_update, u
 
     if (!is_there(progress_update, tables))
         return PL_ENOTFOUND;
+    if (progress_update->needs_retry)
+        return check_letters(first_effect(progress_update->effects), view);
     if (!progress_update->moves)
         return progress_update->needs_letters ? check_letters(progress_update->effects, view) : 0;
     rc = pl_write_view_get(

@@ -73,6 +73,9 @@ struct pl_progress_update {
     struct pl_progress to;
     struct pl_bytes effects; /* of a change (change.h): dead letters, other slots */
     bool needs_letters;      /* the effects replace or delete dead letters, which must still be there */
+    bool
+        needs_retry; /* the first effect deletes a retry (engine/execute/retry.h), which must still be there */
+    bool only_deletes; /* so the effects need no disk space */
 };
 
 /** Is the update allowed, as of the newest change? 0, PL_ENOTFOUND, PL_EINUSE, or a failure of the store. */

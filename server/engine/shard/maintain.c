@@ -3,6 +3,7 @@
 
 #include "engine/catalog/schema.h"
 #include "engine/maintenance/tokens.h"
+#include "engine/records/change.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
@@ -170,6 +171,52 @@ int pl_shard_forget_tokens(struct pl_shard *shard)
     int rc = pl_shard_check_running(shard);
 
     return rc != 0 ? rc : pl_token_forget_all(&writer);
+}
+
+bool pl_shard_expire_until(struct pl_shard *shard, int64_t wall_ms)
+{
+    return pl_maintenance_expire_until(shard->maintenance, wall_ms, pl_shard_applied_batch(shard));
+}
+
+void pl_shard_accept_clock_step(struct pl_shard *shard, int64_t step_ms)
+{
+    shard->gap_watch.ticked_ms += step_ms;
+    shard->gap_watch.looked_ms += step_ms;
+}
+
+static int forget_jobs(struct pl_writer *writer, uint16_t partition)
+{
+    uint8_t first[PL_KEY_KIND_BYTES] = { 0, 0, PL_KIND_JOB };
+    struct pl_bytes prefix = pl_bytes(first, sizeof first), key, value;
+    struct pl_buf change = { 0 };
+    int rc;
+
+    pl_put_be16(first, partition);
+    rc = pl_snapshot_seek_in(writer->view->snapshot, prefix, PL_KEY_KIND_BYTES, &key, &value);
+    while (rc == 0 && pl_bytes_has_prefix(key, prefix)) {
+        pl_change_delete(&change, key);
+        rc = pl_snapshot_next(writer->view->snapshot, &key, &value);
+    }
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = pl_buf_status(&change);
+    if (rc == 0 && change.len > 0)
+        rc = append(writer, partition, pl_buf_view(&change), PL_JOURNAL_SHRINK);
+    pl_buf_deinit(&change);
+    return rc;
+}
+
+int pl_shard_forget_times(struct pl_shard *shard)
+{
+    struct pl_writer writer = pl_shard_writer(shard);
+    int rc = pl_shard_check_running(shard);
+
+    shard->evaluator.history = (struct pl_history_clock){ 0 };
+    pl_maintenance_forget_expiry_round(shard->maintenance);
+    if (rc == 0)
+        rc = pl_shard_renew_view(shard);
+    for (uint32_t p = 0; p < shard->partition_count && rc == 0; p++)
+        rc = forget_jobs(&writer, (uint16_t)p);
+    return rc;
 }
 
 bool pl_shard_has_background_work(const struct pl_shard *shard)

@@ -25,4 +25,13 @@ uint64_t pl_shard_compaction_wait_ms(const struct pl_shard *shard);
 /** The meta group's leader has received PL_GROUP_RPC_DUPLICATES, whose body is a fill id u32. The sender repeats it until it has had its effect. */
 void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes body);
 
+/** See pl_maintenance_expire_until(). */
+bool pl_shard_expire_until(struct pl_shard *shard, int64_t wall_ms);
+
+/** The wall clock was moved on purpose, so histories get no gap for this step. */
+void pl_shard_accept_clock_step(struct pl_shard *shard, int64_t step_ms);
+
+/** The clock of a database without tables was put back on purpose: forget when jobs have run, and the times of histories. */
+int pl_shard_forget_times(struct pl_shard *shard);
+
 #endif

@@ -12,7 +12,9 @@
 
 static bool grows(const struct pl_operation *op)
 {
-    return op->child_count > 0 || op->asked.progress_update->effects.len > 0;
+    const struct pl_progress_update *update = op->asked.progress_update;
+
+    return op->child_count > 0 || (update->effects.len > 0 && !update->only_deletes);
 }
 
 /* A step without writes replaces a record of the same size, so it needs no more room than a delete. */

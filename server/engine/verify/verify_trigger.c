@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/execute/dead_letter.h"
+#include "engine/execute/retry.h"
 #include "engine/records/job_record.h"
 #include "engine/records/progress.h"
 #include "engine/verify/verify.h"
@@ -36,6 +36,15 @@ static bool is_letter(struct walk *walk, struct pl_bytes key, struct pl_bytes va
     return true;
 }
 
+static bool is_retry(const struct walk *walk, struct pl_bytes key, struct pl_bytes value)
+{
+    struct pl_stream_record record;
+    struct pl_retry retry;
+
+    return pl_retry_read(key, value, &retry) == 0 &&
+           pl_dead_letter_record(&retry.letter, walk->table->stream_id, &record) == 0;
+}
+
 static int walk_partition(struct walk *walk, uint16_t partition)
 {
     uint8_t first[PL_PROGRESS_KEY_BYTES];
@@ -46,7 +55,7 @@ static int walk_partition(struct walk *walk, uint16_t partition)
                             PL_KEY_KIND_BYTES, &key, &value);
 
     while (rc == 0 && key.len > prefix && memcmp(key.data, first, prefix) == 0) {
-        if (!is_progress(key, value) && !is_letter(walk, key, value))
+        if (!is_progress(key, value) && !is_letter(walk, key, value) && !is_retry(walk, key, value))
             pl_verify_fault(walk->verify, "%.*s/%.*s: partition %u: a record of the trigger is malformed",
                             NAME(walk->table->name), NAME(walk->trigger->name), partition);
         rc = pl_snapshot_next(walk->verify->snapshot, &key, &value);

@@ -94,6 +94,8 @@ static int keep_settings(struct pl_perilune *db, struct pl_engine_settings *sett
                              &settings->script_ca };
     int rc = keep_text(db, "", &settings->script_hosts);
 
+    if (rc == 0)
+        rc = keep_text(db, "", &settings->script_proxy);
     for (size_t i = 0; rc == 0 && i < sizeof paths / sizeof paths[0]; i++)
         rc = keep_path(db, paths[i], why);
     if (settings->sync.mode == PL_SYNC_INTERVAL)

@@ -10,5 +10,6 @@ add_library(pl_node_stream STATIC
   trigger_deliver.c
   trigger_lambda.c
   trigger_read.c
+  trigger_retry.c
   trigger_run.c)
 target_link_libraries(pl_node_stream PUBLIC pl_node_task)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/lag.h"
 
+#include "engine/execute/retry.h"
+
 static int count_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
                         const struct pl_slot_positions *positions, struct pl_buf *scratch, struct pl_lag *lag)
 {
@@ -30,6 +32,18 @@ static int estimate_rest(const struct pl_stream_walk *walk, uint64_t first, uint
     return rc;
 }
 
+/* They do not count for the age, because one receiver that is down does not mean that the trigger is behind. */
+static int count_retries(struct pl_snapshot *snapshot, uint32_t trigger_id, uint16_t partition,
+                         struct pl_lag *lag)
+{
+    struct pl_retry retry = { .letter.partition = partition };
+    int rc = 0;
+
+    while (lag->records < lag->records_max && (rc = pl_retry_next(snapshot, trigger_id, &retry)) == 0)
+        lag->records++;
+    return rc;
+}
+
 int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *source, uint16_t partition,
                const struct pl_slot_positions *positions, struct pl_lag *lag)
 {
@@ -49,5 +63,7 @@ int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *sou
     pl_buf_deinit(&scratch);
     if (rc == 0)
         rc = estimate_rest(&walk, first, record.sequence, lag->records - before, lag);
+    if (rc == PL_ENOTFOUND)
+        rc = count_retries(snapshot, source->trigger.id, partition, lag);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }

@@ -79,7 +79,7 @@ int pl_lane_hold(struct pl_lane *lane, const struct pl_stream_record *record, st
     if (record->origin.region.len > 0)
         at->record.origin.region.data += moved;
     if (lane->count == lane->first)
-        lane->held_since_ns = now_ns;
+        lane->window_end_ns = now_ns + lane->rules->batch_window_ms * NS_PER_MS;
     lane->count++;
     lane->held_bytes += value.len;
     return 0;
@@ -241,7 +241,7 @@ static void end_before_hopeless(struct pl_lane *lane, int64_t wall_ms)
 
 static bool waits_for_more(struct pl_lane *lane, uint64_t now_ns)
 {
-    uint64_t until = lane->held_since_ns + lane->rules->batch_window_ms * NS_PER_MS;
+    uint64_t until = lane->window_end_ns;
 
     if (lane->end_count > 0 || lane->attempts > 0 || !pl_lane_has_room(lane) || now_ns >= until)
         return false;
@@ -321,14 +321,18 @@ void pl_lane_passed(struct pl_lane *lane, uint32_t end)
 }
 
 /* A random time between half of the pause and all of it, so that lanes that failed together do not retry together. */
-static void pause_for(struct pl_lane *lane, uint64_t now_ns, uint64_t chance)
+uint64_t pl_lane_pause_ns(uint32_t pauses, uint64_t chance)
 {
     uint64_t ms = PL_LANE_PAUSE_MAX_MS;
 
-    if (lane->pauses < 16 && (PL_LANE_PAUSE_FIRST_MS << lane->pauses) < PL_LANE_PAUSE_MAX_MS)
-        ms = (uint64_t)PL_LANE_PAUSE_FIRST_MS << lane->pauses;
-    lane->pauses++;
-    lane->due_ns = now_ns + ms * NS_PER_MS / 2 + chance % (ms * NS_PER_MS / 2 + 1);
+    if (pauses < 16 && (PL_LANE_PAUSE_FIRST_MS << pauses) < PL_LANE_PAUSE_MAX_MS)
+        ms = (uint64_t)PL_LANE_PAUSE_FIRST_MS << pauses;
+    return ms * NS_PER_MS / 2 + chance % (ms * NS_PER_MS / 2 + 1);
+}
+
+static void pause_for(struct pl_lane *lane, uint64_t now_ns, uint64_t chance)
+{
+    lane->due_ns = now_ns + pl_lane_pause_ns(lane->pauses++, chance);
 }
 
 void pl_lane_troubled(struct pl_lane *lane, uint64_t now_ns, uint64_t chance)
@@ -342,18 +346,25 @@ void pl_lane_wait(struct pl_lane *lane, uint64_t now_ns)
     lane->due_ns = now_ns + PL_LANE_PAUSE_FIRST_MS * NS_PER_MS;
 }
 
+bool pl_lane_is_exhausted(const struct pl_lane *lane, const struct pl_stream_record *record,
+                          uint32_t attempts, int64_t since_ms, int64_t wall_ms, int64_t retention_ms)
+{
+    int64_t retries = lane->rules->retries;
+
+    return (retries >= 0 && attempts > retries) || is_too_old(lane, record, wall_ms) ||
+           pl_trusted_clock_age_ms(lane->trust, since_ms, wall_ms) >= retention_ms;
+}
+
 static void fail_alone(struct pl_lane *lane, const struct pl_reason *why, uint64_t now_ns, int64_t wall_ms,
                        int64_t retention_ms, uint64_t chance)
 {
     const struct pl_stream_record *record = &lane->records[lane->first].record;
-    int64_t retries = lane->rules->retries;
 
     lane->attempts++;
     if (lane->failing_since_ms == 0)
         lane->failing_since_ms = wall_ms;
     pl_reason_set(keep_error(lane), 0, "%s", why->text);
-    if ((retries >= 0 && lane->attempts > retries) || is_too_old(lane, record, wall_ms) ||
-        pl_trusted_clock_age_ms(lane->trust, lane->failing_since_ms, wall_ms) >= retention_ms ||
+    if (pl_lane_is_exhausted(lane, record, lane->attempts, lane->failing_since_ms, wall_ms, retention_ms) ||
         (record->origin.is_from_rejoin && strcmp(why->text, PL_STREAM_REJOIN_ERROR) == 0))
         lane->lost = 1;
     else

@@ -54,7 +54,7 @@ struct pl_lane {
     struct pl_lane_record *records;
     uint32_t first, count, room;
     size_t held_bytes;
-    uint64_t held_since_ns; /* when the first of them came */
+    uint64_t window_end_ns; /* until then the first of them waits for more */
 
     uint32_t ends[PL_LANE_ENDS_MAX]; /* of the windows that a failed one was cut into, innermost last */
     uint32_t end_count;
@@ -132,6 +132,11 @@ void pl_lane_give_back(struct pl_lane *lane);
 void pl_lane_wait(struct pl_lane *lane, uint64_t now_ns);
 /** The memory that its records take. */
 size_t pl_lane_held_bytes(const struct pl_lane *lane);
+/** The pause that follows `pauses` earlier ones in a row. */
+uint64_t pl_lane_pause_ns(uint32_t pauses, uint64_t chance);
+/** True if a record that has failed `attempts` times, the first time at `since_ms`, must not run again. */
+bool pl_lane_is_exhausted(const struct pl_lane *lane, const struct pl_stream_record *record,
+                          uint32_t attempts, int64_t since_ms, int64_t wall_ms, int64_t retention_ms);
 /** The function is not the cause (no room, no memory, throttled): do the same again after a pause. */
 void pl_lane_troubled(struct pl_lane *lane, uint64_t now_ns, uint64_t chance);
 

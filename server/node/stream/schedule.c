@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { RELOAD_PAUSE_MS = 200, DELIVER_HELD_BYTES_MAX = 32 << 20 };
+enum { RELOAD_PAUSE_MS = 200, AT_ONCE_NS = 1, DELIVER_HELD_BYTES_MAX = 32 << 20 };
 
 /* A lane, and the result of its last step. */
 struct slot {
@@ -19,6 +19,12 @@ struct slot {
     bool paused;
 };
 
+struct retry_lane {
+    struct pl_trigger_lane lane;
+    bool busy;
+    uint64_t due_ns; /* 0: no retry is known */
+};
+
 /* A partition, as one trigger sees it. */
 struct place {
     struct slot *slots;            /* `parallel` of them; NULL until something was applied there */
@@ -29,6 +35,7 @@ struct place {
     uint32_t parallel;             /* the trigger's, or that of its earlier definition */
     bool is_level; /* the old slots have ended at `level`, and the next loading replaces them */
     uint64_t level;
+    struct retry_lane retries;
 };
 
 struct pl_schedule_entry {
@@ -39,6 +46,7 @@ struct pl_schedule_entry {
         budget;              /* of a `deliver` trigger: a slow receiver must not use up the shared one */
     uint32_t turn_partition; /* where the next search begins */
     uint32_t taken;          /* tasks that are not given back yet */
+    uint32_t retries_taken;  /* those of them that are lanes for retries */
     uint32_t held;           /* how many tasks and other users hold it */
     bool retired;            /* the table's definition has another trigger instead, or none */
     bool was_named;          /* by the set of tables that is being learned */
@@ -140,7 +148,7 @@ static bool is_same(const struct pl_trigger_source *source, const struct pl_tabl
            a->retries == b->retries && a->max_age_s == b->max_age_s && a->parallel == b->parallel &&
            a->deliver == b->deliver && a->paused == b->paused && a->atomic == b->atomic &&
            a->on_conflict == b->on_conflict && a->from_all == b->from_all && a->is_lambda == b->is_lambda &&
-           a->concurrency == b->concurrency;
+           a->concurrency == b->concurrency && a->is_unordered == b->is_unordered;
 }
 
 static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)
@@ -345,13 +353,36 @@ static bool take_lane(struct place *place, uint64_t trims, uint64_t now_ns, stru
     return false;
 }
 
+static bool take_retries(const struct pl_schedule *schedule, uint64_t now_ns, struct pl_schedule_task *out,
+                         uint64_t *due_ns)
+{
+    struct pl_schedule_entry *entry = out->entry;
+    struct place *place = &entry->places[out->partition];
+    struct retry_lane *retries = &place->retries;
+
+    if (retries->due_ns == 0 || retries->busy ||
+        (entry->retries_taken > 0 && entry->retries_taken >= schedule->options.deliveries_max / 2))
+        return false;
+    if (now_ns < retries->due_ns) {
+        note_due(due_ns, retries->due_ns);
+        return false;
+    }
+    retries->busy = retries->lane.is_for_retries = true;
+    retries->due_ns = 0;
+    retries->lane.partition = out->partition;
+    retries->lane.epoch = place->epoch;
+    entry->retries_taken++;
+    out->lane = &retries->lane;
+    return true;
+}
+
 /* End the lanes of an earlier epoch. False: a task still has one. */
 static bool renew_place(struct pl_schedule_entry *entry, struct place *place, uint32_t epoch)
 {
     for (uint32_t i = 0; place->slots != NULL && i < place->parallel; i++)
         if (place->slots[i].busy)
             return false;
-    if (place->fresh != NULL)
+    if (place->fresh != NULL || place->retries.busy)
         return false;
     free_place(entry->source.budget, place);
     *place = (struct place){ .epoch = epoch };
@@ -375,7 +406,10 @@ static void level_slots(struct pl_schedule_entry *entry, struct place *place, ui
     }
     if (is_level) {
         free_place(entry->source.budget, place);
-        *place = (struct place){ .epoch = place->epoch, .is_level = true, .level = foremost };
+        place->slots = NULL;
+        place->turn_slot = 0;
+        place->is_level = true;
+        place->level = foremost;
     } else if (!has_paused) {
         *applied = foremost;
     }
@@ -400,6 +434,7 @@ static bool take_at(struct pl_schedule *schedule, struct pl_schedule_entry *entr
         level_slots(entry, place, &out->applied);
     taken = place->slots == NULL ? take_loading(entry, partition, out->applied, now_ns, out, due_ns)
                                  : take_lane(place, trims, now_ns, out, due_ns);
+    taken = taken || take_retries(schedule, now_ns, out, due_ns);
     entry->held += taken;
     entry->taken += taken;
     return taken;
@@ -512,13 +547,29 @@ static void end_loading(struct place *place, int rc, uint64_t now_ns)
     place->fresh = NULL;
 }
 
+/* A slot may have stored an earlier retry while the step ran. */
+static void end_retries(struct retry_lane *retries, enum pl_lane_step step)
+{
+    retries->busy = false;
+    if (retries->due_ns == 0 && step != PL_LANE_IDLE)
+        retries->due_ns = step == PL_LANE_WAIT ? retries->lane.lane.due_ns : AT_ONCE_NS;
+}
+
 bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
                            enum pl_lane_step step, uint64_t now_ns)
 {
     bool is_retired = task->entry->retired;
+    struct place *place = &task->entry->places[task->partition];
+    struct pl_trigger_lane *lane = task->lanes != NULL ? task->lanes : task->lane;
 
+    if (lane->has_found_retry)
+        place->retries.due_ns = AT_ONCE_NS;
+    lane->has_found_retry = false;
     if (task->lanes != NULL) {
-        end_loading(&task->entry->places[task->partition], rc, now_ns);
+        end_loading(place, rc, now_ns);
+    } else if (lane->is_for_retries) {
+        end_retries(&place->retries, step);
+        task->entry->retries_taken--;
     } else {
         struct slot *slot = pl_container_of(task->lane, struct slot, lane);
 
@@ -561,6 +612,48 @@ void pl_schedule_save(struct pl_schedule *schedule, struct pl_trigger_context *c
             return;
 }
 
+/* ---- a clock that tests move ------------------------------------------------------------------------ */
+
+static void bring_forward(uint64_t *when_ns, uint64_t time_ns)
+{
+    if (*when_ns != 0)
+        *when_ns = *when_ns > time_ns ? *when_ns - time_ns : AT_ONCE_NS;
+}
+
+static void skip_time(struct place *place, uint64_t time_ns)
+{
+    bring_forward(&place->retries.due_ns, time_ns);
+    for (uint32_t i = 0; place->slots != NULL && i < place->parallel; i++) {
+        if (place->slots[i].busy)
+            continue;
+        bring_forward(&place->slots[i].lane.lane.due_ns, time_ns);
+        bring_forward(&place->slots[i].lane.lane.window_end_ns, time_ns);
+    }
+}
+
+void pl_schedule_skip_time(struct pl_schedule *schedule, uint64_t time_ns)
+{
+    for (struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next) {
+        entry->quiet_until_ns = 0;
+        for (uint32_t p = 0; p < schedule->options.partition_count; p++)
+            skip_time(&entry->places[p], time_ns);
+    }
+}
+
+/* A lane that rests may have records. */
+bool pl_schedule_is_idle(const struct pl_schedule *schedule, uint64_t now_ns)
+{
+    for (const struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next) {
+        uint32_t news = pl_sequences_news(schedule->options.sequences, entry->source.table->stream_id);
+        bool is_quiet =
+            now_ns + schedule->options.rest_ns < entry->quiet_until_ns && news == entry->quiet_news;
+
+        if (entry->taken > 0 || !(is_quiet || entry->retired || entry->source.trigger.paused))
+            return false;
+    }
+    return true;
+}
+
 /* ---- reports ---------------------------------------------------------------------------------------- */
 
 struct pl_schedule_entry *pl_schedule_hold(struct pl_schedule *schedule, uint32_t trigger_id,
@@ -582,7 +675,7 @@ void pl_schedule_release(struct pl_schedule *schedule, struct pl_schedule_entry 
 
 static uint64_t count_paused(const struct place *place)
 {
-    uint64_t paused = 0;
+    uint64_t paused = place->retries.busy || place->retries.due_ns != 0;
 
     for (uint32_t i = 0; place->slots != NULL && i < place->parallel; i++)
         paused += place->slots[i].paused;

@@ -15,6 +15,9 @@
  *
  * Lanes take turns, so a lane that always has more to do delays the others by one step at most.
  *
+ * Each partition has one more lane for the retries of an unordered trigger. Those lanes take at most half of the trigger's workers, so
+ * that retries which time out do not hold up new records.
+ *
  * After a change of `parallel`, a partition keeps its old slots until they all stand at one position, because new slots could
  * not tell which records are done. Meanwhile no lane reads beyond the foremost one, unless a lane waits for a retry.
  */
@@ -71,6 +74,11 @@ bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedul
  * `deadline_ns` and at the first failure, which leaves the checkpoints as a crash would.
  */
 void pl_schedule_save(struct pl_schedule *schedule, struct pl_trigger_context *context, uint64_t deadline_ns);
+
+/** Shorten the pauses and batch windows of the lanes that are not taken, as if this time had passed. */
+void pl_schedule_skip_time(struct pl_schedule *schedule, uint64_t time_ns);
+/** True if no task is taken, and the last searches have shown that none is due. */
+bool pl_schedule_is_idle(const struct pl_schedule *schedule, uint64_t now_ns);
 
 /** Hold a trigger, by its id, so that it does not end. NULL: there is none. */
 struct pl_schedule_entry *pl_schedule_hold(struct pl_schedule *schedule, uint32_t trigger_id,

@@ -189,12 +189,15 @@ static int mark_checkpoint(struct pl_trigger_run *run, struct pl_reason *why)
 /* ---- loading ---------------------------------------------------------------------------------------- */
 
 static int read_progress(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                         uint16_t partition, struct pl_progress *slots)
+                         struct pl_trigger_lane *at, struct pl_progress *slots)
 {
+    struct pl_retry retry = { .letter.partition = at->partition };
     int rc = pl_snapshot_renew(context->snapshot);
 
     for (uint8_t i = 0; rc == 0 && i < PL_PROGRESS_SLOTS_MAX; i++)
-        rc = pl_progress_get(context->snapshot, partition, source->trigger.id, i, &slots[i]);
+        rc = pl_progress_get(context->snapshot, at->partition, source->trigger.id, i, &slots[i]);
+    if (rc == 0 && pl_retry_next(context->snapshot, source->trigger.id, &retry) != PL_ENOTFOUND)
+        at->has_found_retry = true;
     pl_snapshot_reset(context->snapshot);
     return rc;
 }
@@ -262,9 +265,10 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
 {
     uint8_t parallel = (uint8_t)source->trigger.parallel;
     struct pl_progress slots[PL_PROGRESS_SLOTS_MAX];
-    int rc = read_progress(context, source, partition, slots);
+    int rc;
 
     lanes[0].partition = partition;
+    rc = read_progress(context, source, lanes, slots);
     if (rc == 0 && lanes[0].replaces_slots && !is_any_beyond(slots, lanes[0].passed))
         rc = replace_slots(context, source, &lanes[0], slots);
     else if (rc == 0 && (parallel = stored_parallel(slots, parallel)) > PL_PROGRESS_SLOTS_MAX)
@@ -285,7 +289,7 @@ static int load_again(struct pl_trigger_context *context, const struct pl_trigge
                       struct pl_trigger_lane *at)
 {
     struct pl_progress slots[PL_PROGRESS_SLOTS_MAX];
-    int rc = read_progress(context, source, at->partition, slots);
+    int rc = read_progress(context, source, at, slots);
 
     if (rc != 0)
         return rc;
@@ -523,6 +527,31 @@ static void run_records(struct pl_trigger_context *context, const struct pl_trig
         continue;
 }
 
+/* Pass the record that has failed, and store it for a retry in the same change. If that fails, the lane retries it itself. */
+static void set_aside(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                      struct pl_trigger_lane *at)
+{
+    struct pl_lane *lane = &at->lane;
+    struct pl_dead_letter letter = { .partition = at->partition,
+                                     .sequence = lane->records[lane->first].record.sequence,
+                                     .attempts = lane->attempts,
+                                     .failed_ms = lane->failing_since_ms != 0 ? lane->failing_since_ms
+                                                                              : wall_ms(context),
+                                     .error = pl_str(pl_lane_error(lane)),
+                                     .record = lane->records[lane->first].value };
+    uint64_t to = pl_lane_sequence(lane, lane->first + 1);
+    int rc;
+
+    pl_buf_clear(&context->effects);
+    pl_trigger_put_retry(context, source, &letter);
+    rc = pl_buf_status(&context->effects) != 0 ? PL_ENOMEM : move_lane(context, source, at, to, NULL);
+    at->has_found_retry = true;
+    if (rc == 0)
+        pl_lane_done(lane, lane->first + 1, to);
+    else if (rc == PL_EINUSE || rc == PL_EUNSURE)
+        at->loaded = false;
+}
+
 /* The checkpoint follows every delivery, so a crash repeats only the last record, and the order is kept. */
 static void deliver_record(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                            struct pl_trigger_lane *at)
@@ -535,6 +564,8 @@ static void deliver_record(struct pl_trigger_context *context, const struct pl_t
         rc = finish_records(context, source, at, at->lane.first + 1, delivered, &why);
     if (rc != 0)
         fail(context, source, at, rc, true, &why);
+    if (source->trigger.is_unordered && at->loaded && at->lane.attempts > 0 && at->lane.lost == 0)
+        set_aside(context, source, at);
 }
 
 static void invoke_lambda(struct pl_trigger_context *context, const struct pl_trigger_source *source,
@@ -706,10 +737,26 @@ static enum pl_lane_step take_step(struct pl_trigger_context *context, const str
     return step;
 }
 
+static enum pl_lane_step take_retry(struct pl_trigger_context *context,
+                                    const struct pl_trigger_source *source, struct pl_trigger_lane *at)
+{
+    struct pl_reason why = { .text = "" };
+    enum pl_lane_step step = PL_LANE_RUN;
+    int rc = pl_trigger_retry(context, source, at, &step, &why);
+
+    if (rc == 0 || rc == PL_EINUSE) {
+        at->lane.pauses = 0;
+        return step;
+    }
+    wait_out(context, source, at, rc, &why);
+    return PL_LANE_WAIT;
+}
+
 enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                                   struct pl_trigger_lane *at, uint64_t applied)
 {
-    enum pl_lane_step step = take_step(context, source, at, applied);
+    enum pl_lane_step step =
+        at->is_for_retries ? take_retry(context, source, at) : take_step(context, source, at, applied);
 
     charge(source, at);
     return step;

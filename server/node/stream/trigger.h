@@ -106,11 +106,13 @@ struct pl_trigger_lane {
     struct pl_lane lane;
     uint16_t partition;
     uint8_t slot;
-    uint8_t parallel;    /* the slots of the partition, which may be those of an earlier definition */
-    bool replaces_slots; /* for pl_trigger_load() */
-    uint32_t epoch;      /* in which the group owns the partition. In any other, the lane does nothing */
-    bool loaded;         /* it knows its checkpoint */
-    uint64_t passed;     /* how far the lane of the trigger's previous definition had come, saved or not */
+    uint8_t parallel;     /* the slots of the partition, which may be those of an earlier definition */
+    bool is_for_retries;  /* it is no slot, but runs the partition's retries (engine/execute/retry.h) */
+    bool has_found_retry; /* it has stored or seen one; the schedule resets this */
+    bool replaces_slots;  /* for pl_trigger_load() */
+    uint32_t epoch;       /* in which the group owns the partition. In any other, the lane does nothing */
+    bool loaded;          /* it knows its checkpoint */
+    uint64_t passed;      /* how far the lane of the trigger's previous definition had come, saved or not */
     uint32_t
         window_max; /* records in a run: halved by a conflict or limit, doubled by a success. 0: no limit */
     uint32_t conflicts; /* in a row */

@@ -2,6 +2,7 @@
 #ifndef PL_NODE_STREAM_TRIGGER_INTERNAL_H
 #define PL_NODE_STREAM_TRIGGER_INTERNAL_H
 
+#include "engine/execute/retry.h"
 #include "node/stream/trigger.h"
 
 /**
@@ -12,6 +13,7 @@
  *     trigger_run.c    one run of the Lua function, and the fallback to autocommit mode
  *     trigger_deliver.c  one call of a `deliver` function
  *     trigger_lambda.c   one call of a `lambda` handler
+ *     trigger_retry.c    the step of a lane for retries
  */
 
 /** One run of the function, and its requests. */
@@ -59,6 +61,14 @@ int pl_trigger_show_record(const struct pl_trigger_source *source, const struct 
 /** Call the trigger's `deliver`. After 0, `*delivered` is false if the filter rejected the record. */
 int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                        const struct pl_stream_record *record, bool *delivered, struct pl_reason *why);
+
+/** Run the partition's first retry, if it is due. After 0, `*step` is as pl_trigger_step() returns it. A failure is not the function's. */
+int pl_trigger_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                     struct pl_trigger_lane *at, enum pl_lane_step *step, struct pl_reason *why);
+
+/** Append the effect that stores a retry of `letter`, which is due after the pause for its attempts, to `context->effects`. */
+void pl_trigger_put_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          const struct pl_dead_letter *letter);
 
 /** The outcome of pl_trigger_invoke(), also after a failure. */
 struct pl_trigger_invocation {

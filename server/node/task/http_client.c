@@ -67,11 +67,16 @@ static int load(struct pl_reason *why)
 
 /* ---- the client ------------------------------------------------------------------------------------- */
 
-int pl_http_client_check_settings(const char *hosts, const char *ca_file, struct pl_reason *why)
+int pl_http_client_check_settings(const char *hosts, const char *proxy, const char *ca_file,
+                                  struct pl_reason *why)
 {
     if (ca_file != NULL && access(ca_file, R_OK) != 0)
         return pl_reason_set(why, PL_ECONFIG, "--script-ca: cannot read %s: %s", ca_file, strerror(errno));
-    return pl_url_check_hosts(hosts, why);
+    if (proxy != NULL && pl_url_parse(pl_str(proxy), &(struct pl_url_host){ 0 }, NULL) != 0)
+        return pl_reason_set(
+            why, PL_ECONFIG,
+            "--script-proxy: expected http://HOST:PORT or https://HOST:PORT, without a user name");
+    return pl_url_check_hosts(hosts, proxy != NULL, why);
 }
 
 void pl_http_client_reset(struct pl_http_client *client)

@@ -55,8 +55,9 @@ struct pl_http_client_request {
     uint32_t stall_timeout_s; /* for connecting, and for a transfer that stands still; 0: none */
 };
 
-/** Check the two settings when the server starts. Either may be NULL. PL_ECONFIG. */
-int pl_http_client_check_settings(const char *hosts, const char *ca_file, struct pl_reason *why);
+/** Check the settings when the server starts. Each may be NULL. PL_ECONFIG. */
+int pl_http_client_check_settings(const char *hosts, const char *proxy, const char *ca_file,
+                                  struct pl_reason *why);
 
 void pl_http_client_deinit(struct pl_http_client *client);
 

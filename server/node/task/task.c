@@ -99,6 +99,7 @@ void pl_task_init(struct pl_task *task, const struct pl_task_options *options)
         .options = *options,
         .client = { .hosts = options->settings->script_hosts,
                     .ca_file = options->settings->script_ca,
+                    .proxy = options->settings->script_proxy,
                     .sender = options->http,
                     .is_cancelled = is_cancelled,
                     .state = task },

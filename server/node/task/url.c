@@ -102,19 +102,25 @@ static bool parse_pattern(struct pl_bytes text, struct pattern *out)
            out->subdomains == pl_bytes_has_prefix(out->host.name, pl_str("."));
 }
 
-int pl_url_check_hosts(const char *hosts, struct pl_reason *why)
+static bool is_any_host(struct pl_bytes element)
+{
+    return pl_bytes_equal(element, pl_str("*"));
+}
+
+int pl_url_check_hosts(const char *hosts, bool has_proxy, struct pl_reason *why)
 {
     while (hosts != NULL) {
         struct pl_bytes element = take_element(&hosts);
         struct pattern pattern;
 
-        if (element.len == 0 || parse_pattern(element, &pattern))
+        if (element.len == 0 || parse_pattern(element, &pattern) || (has_proxy && is_any_host(element)))
             continue;
         if (pl_config_looks_secret(element))
             element = pl_str("***");
         return pl_reason_set(why, PL_ECONFIG,
-                             "--script-hosts: expected HOST, HOST:PORT or *.DOMAIN, found \"%.*s\"",
-                             (int)pl_bytes_shortened(element, QUOTED_MAX).len, element.data);
+                             "--script-hosts: expected HOST, HOST:PORT or *.DOMAIN, found \"%.*s\"%s",
+                             (int)pl_bytes_shortened(element, QUOTED_MAX).len, element.data,
+                             is_any_host(element) ? ", which needs --script-proxy" : "");
     }
     return 0;
 }
@@ -131,9 +137,10 @@ static bool matches(const struct pattern *pattern, const struct pl_url_host *hos
 bool pl_url_is_allowed(const struct pl_url_host *host, const char *hosts)
 {
     while (hosts != NULL) {
+        struct pl_bytes element = take_element(&hosts);
         struct pattern pattern;
 
-        if (parse_pattern(take_element(&hosts), &pattern) && matches(&pattern, host))
+        if (is_any_host(element) || (parse_pattern(element, &pattern) && matches(&pattern, host)))
             return true;
     }
     return false;

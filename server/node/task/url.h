@@ -10,6 +10,7 @@
  *     api.example.org          that host, on any port
  *     10.0.0.7:8080, [::1]:80  that port only
  *     *.example.org            every subdomain, but not example.org itself
+ *     *                        every host; only with a proxy, which then decides
  *
  * Hosts are compared as text, ignoring case. The parser accepts much less than RFC 3986 does (no user name, no
  * escapes in the host), so that libcurl cannot find a different host in a URL than the one that was checked.
@@ -25,7 +26,7 @@ enum { PL_URL_BYTES_MAX = 8192 };
 int pl_url_parse(struct pl_bytes url, struct pl_url_host *out, struct pl_reason *why);
 
 /** Check the syntax of a list of hosts. NULL is the empty list. PL_ECONFIG. */
-int pl_url_check_hosts(const char *hosts, struct pl_reason *why);
+int pl_url_check_hosts(const char *hosts, bool has_proxy, struct pl_reason *why);
 
 bool pl_url_is_allowed(const struct pl_url_host *host, const char *hosts);
 

@@ -203,6 +203,25 @@ uint64_t pl_jobs_dispatch(struct pl_jobs *jobs, uint64_t term, int64_t now_ms)
     return 0;
 }
 
+void pl_jobs_replan(struct pl_jobs *jobs)
+{
+    pthread_mutex_lock(&jobs->lock);
+    for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
+        entry->planned = false;
+    pthread_mutex_unlock(&jobs->lock);
+}
+
+bool pl_jobs_have_run(struct pl_jobs *jobs, int64_t wall_ms)
+{
+    bool have_run = true;
+
+    pthread_mutex_lock(&jobs->lock);
+    for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
+        have_run = have_run && !entry->busy && entry->planned && entry->next_ms > wall_ms;
+    pthread_mutex_unlock(&jobs->lock);
+    return have_run;
+}
+
 int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term)
 {
     struct pl_bytes name = op->asked.job;

@@ -43,4 +43,10 @@ int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term
 /** Add "jobs" to the node's STATS, if there are any. PL_ENOMEM. */
 int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, struct cJSON *json);
 
+/** Let each job read its record again. */
+void pl_jobs_replan(struct pl_jobs *jobs);
+
+/** True if no job is running, and none is due at `wall_ms`. */
+bool pl_jobs_have_run(struct pl_jobs *jobs, int64_t wall_ms);
+
 #endif

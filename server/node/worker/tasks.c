@@ -271,6 +271,17 @@ void pl_tasks_request(struct pl_tasks *tasks, struct pl_operation *op)
     pl_attachment_return(op, op);
 }
 
+void pl_tasks_replan_jobs(struct pl_tasks *tasks)
+{
+    pl_jobs_replan(&tasks->jobs);
+}
+
+bool pl_tasks_have_run_jobs(struct pl_tasks *tasks, int64_t wall_ms)
+{
+    wake_dispatcher(tasks);
+    return pl_jobs_have_run(&tasks->jobs, wall_ms);
+}
+
 int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json)
 {
     return tasks == NULL ? 0 : pl_jobs_stats(&tasks->jobs, lead_term(tasks), json);
@@ -331,8 +342,8 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
                  struct pl_tasks **out, struct pl_reason *why)
 {
     struct pl_tasks *tasks;
-    int rc =
-        pl_http_client_check_settings(options->settings->script_hosts, options->settings->script_ca, why);
+    int rc = pl_http_client_check_settings(options->settings->script_hosts, options->settings->script_proxy,
+                                           options->settings->script_ca, why);
 
     if (rc != 0)
         return rc;

@@ -732,6 +732,21 @@ void pl_triggers_stop(struct pl_triggers *triggers)
     triggers->snapshot = NULL;
 }
 
+bool pl_triggers_skip_time(struct pl_triggers *triggers, uint64_t time_ns)
+{
+    bool is_idle;
+
+    pthread_mutex_lock(&triggers->lock);
+    if (time_ns > 0)
+        pl_schedule_skip_time(triggers->schedule, time_ns);
+    is_idle = learn(triggers) &&
+              pl_schedule_is_idle(triggers->schedule, pl_clock_monotonic_ns(&triggers->pool.options.clock));
+    pthread_mutex_unlock(&triggers->lock);
+    if (!is_idle)
+        wake_all(triggers);
+    return is_idle;
+}
+
 /* ---- figures ---------------------------------------------------------------------------------------- */
 
 static int find_positions(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
@@ -757,6 +772,12 @@ static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
         if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
             continue;
         rc = find_positions(triggers, snapshot, source, (uint16_t)p, &positions);
+        if (rc == 0 &&
+            source->trigger
+                .is_unordered) { /* the snapshot must have the retries of all records that are passed */
+            pl_snapshot_reset(snapshot);
+            rc = pl_snapshot_renew(snapshot);
+        }
         if (lag->records_max < lag->records + LAG_SAMPLE_RECORDS)
             lag->records_max = lag->records + LAG_SAMPLE_RECORDS;
         if (rc == 0)

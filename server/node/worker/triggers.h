@@ -81,4 +81,7 @@ void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_sched
 void pl_triggers_serve_dead_letters(struct pl_triggers *triggers, struct pl_trigger_context *context,
                                     struct pl_operation *op);
 
+/** pl_schedule_skip_time(), where `time_ns` may be 0. True if no trigger has anything to do now. Any thread. */
+bool pl_triggers_skip_time(struct pl_triggers *triggers, uint64_t time_ns);
+
 #endif

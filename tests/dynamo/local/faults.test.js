@@ -177,7 +177,7 @@ it("has the access rules of the reset", async (t) => {
   const folder = makeCountersFolder();
   const [guarded, onDisk] = [await startLocal("-inMemory", "-sharedDb", ...folder.flags), await startLocal("-sharedDb", "-dbPath", folderWith({}))];
   t.after(() => Promise.all([guarded.stop(), onDisk.stop()]).finally(folder.remove));
-  for (const [path, input] of [["/fail", { kind: "error" }], ["/settle", {}]]) {
+  for (const [path, input] of [["/fail", { kind: "error" }], ["/settle", {}], ["/advance", { seconds: 1 }]]) {
     for (const [id, expected] of [[undefined, "400 MissingAuthenticationTokenException"], ["writer", "400 AccessDeniedException"], ["root", "200 OK"]])
       assert.equal(outcome(await postJson(guarded, path, input, { id })), expected);
     assert.equal((await postJson(onDisk, path, input, { headers: { origin: "https://foreign.example" } })).status, 403);

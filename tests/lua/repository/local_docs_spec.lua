@@ -5,7 +5,7 @@ local server = require "server"
 
 -- Calls the fixtures as pytest would for two tests. The tests do not depend on pytest itself.
 local TWO_TESTS = [[
-import sys, types
+import sys, time, types
 sys.modules["pytest"] = types.SimpleNamespace(fixture=lambda f=None, scope=None: f or (lambda f: f))
 import conftest
 for endpoint in conftest.endpoint():
@@ -13,6 +13,7 @@ for endpoint in conftest.endpoint():
         users = conftest.dynamodb(endpoint).Table("Users")
         users.put_item(Item={"id": f"test{test}"})
         print(*sorted(item["id"] for item in users.scan()["Items"]))
+        assert 3000 < conftest.advance(endpoint, None)(3600) - time.time() < 4000
 ]]
 
 -- The same for Jest's hooks.

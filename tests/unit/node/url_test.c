@@ -7,7 +7,7 @@ static bool allows(const char *hosts, const char *url)
 {
     struct pl_url_host host;
 
-    CHECK(pl_url_check_hosts(hosts, NULL) == 0);
+    CHECK(pl_url_check_hosts(hosts, false, NULL) == 0);
     CHECK(pl_url_parse(pl_str(url), &host, NULL) == 0);
     return pl_url_is_allowed(&host, hosts);
 }
@@ -58,7 +58,7 @@ static void a_bad_list_of_hosts_is_refused(void)
                                          "a.test/x", "a b", "a,::1" };
 
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
-        CHECK(pl_url_check_hosts(lists[i], NULL) == PL_ECONFIG);
+        CHECK(pl_url_check_hosts(lists[i], false, NULL) == PL_ECONFIG);
 }
 
 int main(void)
