@@ -4,9 +4,11 @@ import { insist } from "./checks.mjs";
 import { Archive } from "./features/archive.mjs";
 import { Bank } from "./features/bank.mjs";
 import { Commands } from "./features/commands.mjs";
+import { Hooks } from "./features/hooks.mjs";
 import { Leases } from "./features/leases.mjs";
 import { Registers } from "./features/registers.mjs";
 import { Searches } from "./features/searches.mjs";
+import { Seats } from "./features/seats.mjs";
 import { Stream } from "./features/stream.mjs";
 import { Waits } from "./features/waits.mjs";
 
@@ -25,6 +27,8 @@ export class Load {
     this.features = {
       items, us, eu, bank,
       leases: new Leases(world),
+      seats: new Seats(world),
+      hooks: new Hooks(world),
       searches: new Searches(world, items),
       stream: new Stream(world),
       waits: new Waits(world),

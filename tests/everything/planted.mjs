@@ -24,7 +24,7 @@ const skippingNearest = (what, pass) => falsifyingRows(/^SEARCH/, (rows) => rows
  * @returns {[check: string, error: string, between: Between, provoke: () => Promise<unknown>][]}
  */
 function listPlants({ world, operator, load }) {
-  const { items, us, bank, leases, searches, stream, commands } = load.features, [item] = items.all, [shared] = us.all;
+  const { items, us, bank, leases, seats, hooks, searches, stream, commands } = load.features, [item] = items.all, [shared] = us.all;
   const write = (at = world.anyNode()) => insist(() => items.write(item, at));
   const inOrder = (...steps) => async () => {
     for (const step of steps) await insist(step);
@@ -77,6 +77,8 @@ function listPlants({ world, operator, load }) {
     ["transactions", "a part of a transaction", falsifyingRows(/^TRANSACT/, ([first, ...rest]) => [{ ...first, Balance: first.Balance + 1 }, ...rest]),
       inOrder(() => bank.read())],
     ["waits", "an empty answer before the time", falsifying(/^CALL take/, () => OK), () => load.features.waits.handOver()],
+    ["unique", "a duplicate", falsifyingRows(/^QUERY Seats/, () => [{ Seat: 1 }, { Seat: 1 }]), () => seats.audit()],
+    ["webhooks", "a lost record", answering(/^PUT Hooks/, () => OK), inOrder(() => hooks.send(), () => hooks.audit())],
     ["expiry", "an item that expires early", falsifyingRows(/^SCAN Leases/, () => []), () => leases.audit()],
     ["expiry", "an item that never expires", falsifyingRows(/^SCAN Leases/, (rows) => [...rows, { P: "brief" }]), () => leases.audit()],
     ["regions", "regions that differ", falsifying(/^SCAN Shared /, (reply, at) => at === world.eu ? { ...reply, rows: [] } : reply), () => leases.audit()],
@@ -106,7 +108,7 @@ function listPlants({ world, operator, load }) {
 
 const WITHOUT_CONTROL = ["tokens", "stream", "node remove"];
 /** These checks find their error by a deadline. */
-const WAITING = /entry|entries|neighbour|^triggers|never expires|^regions.*differ|^node wait/;
+const WAITING = /entry|entries|neighbour|^triggers|^webhooks|never expires|^regions.*differ|^node wait/;
 
 /** @param {Parameters<typeof listPlants>[0]} stage @returns {Promise<number>} how many errors were found */
 export async function runPlanted(stage) {

@@ -1231,6 +1231,33 @@ return {
     end,
   },
   {
+    name = "unique", format = 4, scripts = "unique", -- also `from`, a stopped backfill, and retries
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, ([[
+        PUT Users {"Org":"o","Id":1,"Mail":"%s","Name":"Łódź"}
+        CREATE Twins {"partition_key":"P:S","sort_key":"K:N"}
+        BATCH WRITE {"Twins":{"put":[{"P":"p","K":1,"V":1},{"P":"p","K":2,"V":1}]}}
+        ALTER Twins {"indexes":{"ByV":{"sort_key":"V:N","unique":true}}}
+        CHECK
+        PUT Users {"Org":"o","Id":2,"Mail":"b"}
+      ]]):format(("a"):rep(300)))
+      await(stage, "DESCRIBE Twins", '"duplicates"')
+      await(stage, "STATS Users", '"lag_records":2,"lag_ms":0')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS)
+      say 'CREATE Sent {"partition_key":"Id:N"}'
+      say.at(BEGIN_MS + 2 * MINUTE_MS)
+      say.await("COUNT Sent", '"count":2')
+      for _, mail in ipairs { ("a"):rep(300), "b", "c" } do
+        say(('PUT Users {"Org":"o","Id":3,"Mail":"%s","Name":"ŁÓDŹ"}'):format(mail))
+      end
+      all(say, "SCAN Users/ByTerm\nDESCRIBE Users\nDESCRIBE Twins")
+    end,
+  },
+  {
     name = "null_left_out", format = 4, scripts = "index_lists", -- by a release without index-skips
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

@@ -38,8 +38,17 @@ local NEW_MODULES = {
   ["raw-migrations"] = [[return { table = "Migrated", partition_key = "P:S",
     migrations = { { name = "keep", raw = true, run = function() end } } }]],
 }
-local LACKED_MODULES = HAS_FEATURES and NEW_MODULES or MODULES
-local it_with_lacked_modules = release.is_before(PREVIOUS, "0.2.0") and it or function() end
+
+-- And for those of 0.3.0.
+local NEWEST_MODULES = {
+  ["definitions-2"] = [[return { table = "Seats", partition_key = "P:S", sort_key = "K:N",
+    indexes = { ByNo = { sort_key = "No:N", unique = false } } }]],
+  ["library-3"] = [[return { procedures = { terms = function() return perilune.terms "A" end } }]],
+}
+local LACKED_MODULES = not release.is_before(PREVIOUS, "0.2.0") and NEWEST_MODULES or HAS_FEATURES and NEW_MODULES or
+  MODULES
+local it_with_lacked_modules = server.execute(server.quote(PREVIOUS) .. " version"):find " 0%.[12]%." and it or
+  function() end
 
 -- With a rate of 1, a rebuild stops after about 150 items.
 local function write_marks(folder, mark, rate)
@@ -152,7 +161,7 @@ describe("a cluster of the previous release #long", function()
 
   local function write_module(feature)
     local file <close> = assert(io.open(("%s/scripts/%s.lua"):format(folder, feature), "w"))
-    file:write(MODULES[feature] or NEW_MODULES[feature])
+    file:write(MODULES[feature] or NEW_MODULES[feature] or NEWEST_MODULES[feature])
   end
 
   local function wait_for_feature(name, feature)
