@@ -122,6 +122,25 @@ static uint32_t library_features(struct pl_bytes text)
     return features | (has_decimal && has_method ? PL_FEATURE_LIBRARY : 0);
 }
 
+/* An older module may have a method "wait" of its own, and a procedure may have another name for `db`. */
+static bool uses_wait(struct pl_bytes text)
+{
+    bool has_procedures = false, has_call = false, has_definition = false;
+    struct window w = { .text = text };
+
+    while (slide(&w)) {
+        has_procedures |= is(w.token, "procedures");
+        has_definition |= is(w.token, "function") && is(w.after[2], "wait") && !is(w.after[0], "(");
+        if (!is(w.token, "wait"))
+            continue;
+        if (is(w.before[1], "db") && (is(w.before[0], ":") || is(w.before[0], ".")))
+            return true;
+        has_call |= is(w.before[0], ":");
+        has_definition |= is(w.after[0], "=") && is(w.after[1], "function");
+    }
+    return has_procedures && has_call && !has_definition;
+}
+
 bool pl_imports_is_standard(struct pl_bytes name)
 {
     return is(name, "string") || is(name, "table") || is(name, "math") || is(name, "os") || is(name, "utf8");
@@ -130,7 +149,7 @@ bool pl_imports_is_standard(struct pl_bytes name)
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state)
 {
-    uint32_t features = library_features(text);
+    uint32_t features = library_features(text) | (uses_wait(text) ? PL_FEATURE_LIBRARY_3 : 0);
     struct pl_imports imports = { .needs_feature = (features & PL_FEATURE_LIBRARY) != 0,
                                   .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0,
                                   .uses_library_3 = (features & PL_FEATURE_LIBRARY_3) != 0 };

@@ -72,8 +72,23 @@ static void the_code_hash_covers_only_what_may_be_required(void)
     CHECK(code_hash("return {}", "1", "1") == code_hash("return {}", "2", "2"));
 }
 
+static bool waits(const char *text)
+{
+    return pl_imports_scan(pl_str(text), NULL, NULL).uses_library_3;
+}
+
+static void only_the_wait_of_db_needs_its_feature(void)
+{
+    CHECK(waits("return function(db) db:wait() end"));
+    CHECK(waits("pcall(db.wait, db)"));
+    CHECK(waits("return { procedures = { p = function(tx) tx:wait() end } }"));
+    CHECK(!waits("limiter:wait() return args.wait -- db:wait()"));
+    CHECK(!waits("function Own:wait() end return { procedures = { p = function() Own:wait() end } }"));
+}
+
 int main(void)
 {
+    RUN(only_the_wait_of_db_needs_its_feature);
     RUN(modules_for_older_releases_need_no_feature);
     RUN(require_and_the_library_need_the_feature);
     RUN(later_members_need_their_own_feature);
