@@ -3,17 +3,19 @@
 // With --baseline, a single node is also compared with another build of the server.
 //
 //   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N]
-//                            [--baseline PROGRAM] [PART]...
+//                            [--checkpoints N] [--baseline PROGRAM] [PART]...
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
 import { coldReads } from "./sustained/cold.mjs";
 import { Database, ms, whole } from "./sustained/database.mjs";
 import { afterDrop, behindDeletes, queries } from "./sustained/runs.mjs";
+import { steadyLatency, topRate } from "./sustained/targets.mjs";
 import { besideBaseline, besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
 
 /** @type {Record<string, (database: Database) => Promise<void>>} */
 const PARTS = {
+  rate: topRate, latency: steadyLatency,
   redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, queries, deletes: behindDeletes, mixes, drop: afterDrop,
 };
 
@@ -23,24 +25,26 @@ const { values, positionals: [directory, ...wanted] } = parseArgs({
   allowPositionals: true,
   options: {
     quick: { type: "boolean" }, items: { type: "string" }, nodes: { type: "string" }, store: { type: "string" }, seconds: { type: "string" },
-    pairs: { type: "string" }, baseline: { type: "string" },
+    pairs: { type: "string" }, checkpoints: { type: "string" }, baseline: { type: "string" },
   },
 });
 if (!directory || !STORES.includes(values.store ?? "lmdb") || wanted.some((name) => !Object.hasOwn(PARTS, name))) {
   throw new Error("usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] " +
-    `[--baseline PROGRAM] [${Object.keys(PARTS).join("|")}]...`);
+    `[--checkpoints N] [--baseline PROGRAM] [${Object.keys(PARTS).join("|")}]...`);
 }
 const seconds = Number(values.seconds ?? (values.quick ? 1 : 40));
 const pairs = Number(values.pairs ?? (values.quick ? 1 : 3));
+const checkpoints = Number(values.checkpoints ?? (values.quick ? 0 : 3));
 
 /**
- * All parts run on one node with the middle size. Redis would not fit into memory beside the largest table.
+ * All parts run on one node with the middle size, except `latency`, which takes over an hour.
+ * Redis would not fit into memory beside the largest table.
  * @param {number} items
  * @param {number} nodes
  */
 function partsFor(items, nodes) {
   if (wanted.length > 0) return wanted;
-  return nodes === 1 && (values.quick || items === 5e6) ? Object.keys(PARTS) : ["puts", "mixes"];
+  return nodes === 1 && (values.quick || items === 5e6) ? Object.keys(PARTS).filter((name) => name !== "latency") : ["puts", "mixes"];
 }
 
 /** @param {Database} database */
@@ -63,7 +67,7 @@ async function remove(database) {
  * @param {string} store
  */
 async function measure(items, nodes, store) {
-  const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs }, store === "runs");
+  const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs, checkpoints }, store === "runs");
   const loaded = await fill(database);
   const used = (await database.ask("STATS")).sorted_runs > 0 ? "sorted runs" : "LMDB";
   console.log(`${whole(items)} items of ${VALUE_BYTES} bytes on ${nodes === 1 ? "one node" : "three nodes"}, ${CONNECTIONS} connections. ` +

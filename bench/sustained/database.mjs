@@ -10,6 +10,7 @@ import { startServer } from "../server.mjs";
  * @property {number} nodes 1 or 3
  * @property {number} seconds of a run of puts. Other runs are shorter or longer in proportion
  * @property {number} pairs
+ * @property {number} [checkpoints] that each run for a target must include
  */
 
 const OPTIONS = ["--scripts", "bench/tables", "--sync", "always"];
