@@ -126,6 +126,22 @@ static void work_alone(void)
     close_rig(r, true);
 }
 
+/* The flush from before the transfer may go on. The mark of a later one would replace the record of the transfer's progress. */
+static void transfer_without_stages(void)
+{
+    struct rig *r = &pair.newcomer;
+    bool has_ended_old_flush = false;
+
+    for (int i = 0; i < TURNS_MAX && !has_caught_up(&pair); i++) {
+        turn_pair(&pair);
+        run_until_idle(r);
+        if (!is_whole(&pair) && !pl_shard_is_checkpointing(r->shard))
+            has_ended_old_flush = true;
+        CHECK(!has_ended_old_flush || !pl_shard_has_next_stage(r->shard));
+    }
+    CHECK(has_ended_old_flush);
+}
+
 /* In a transfer, the follower has fallen behind the leader's log, so the pages replace the items of its store. */
 static void work_in_pair(void)
 {
@@ -153,6 +169,7 @@ static void work_in_pair(void)
             pair.cut = true;
             carry_messages(&pair, leader, follower);
             pair.cut = false;
+            transfer_without_stages();
         }
         catch_up(&pair, TURNS_MAX);
         CHECK(round == 1 || (pair.answers > answers) == falls_behind);
@@ -277,6 +294,16 @@ static void lose_power(const char *name)
     CHECK(partial_count > 0);
 }
 
+static void a_member_knows_that_all_entries_of_its_flush_are_committed(void)
+{
+    role = "member";
+    directory = scratch();
+    leave_sample();
+    CHECK(open_member(&pair.newcomer, 1) == 0);
+    expect_first_writes(&pair.newcomer, 2);
+    stop_node(&pair.newcomer, false);
+}
+
 static void a_server_completes_its_flush(void)
 {
     lose_power("server");
@@ -306,8 +333,9 @@ int main(int argc, char **argv)
         return 2;
     recorder = argv[1];
     image_count = strtoull(argv[2], NULL, 10);
+    RUN(a_member_knows_that_all_entries_of_its_flush_are_committed);
+    RUN(a_state_transfer_shows_nothing_before_it_is_complete);
     RUN(a_server_completes_its_flush);
     RUN(a_follower_completes_its_flush_without_a_leader);
-    RUN(a_state_transfer_shows_nothing_before_it_is_complete);
     return test_summary();
 }
