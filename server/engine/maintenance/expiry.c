@@ -8,6 +8,8 @@
 #include "engine/execute/prepare.h"
 #include "model/record.h"
 
+#include <stdlib.h>
+
 /*
  * Deletes what has expired. A round visits every partition of every table, and handles a slice of the due
  * entries there (engine/execute/expiry.h). When a slice was not enough somewhere, the next round follows at once. So a
@@ -31,6 +33,9 @@ enum {
     STEP_BYTES = 256 << 10, /* of changes */
     STEP_WALKS = 256,
     SLICE_ENTRIES = 64, /* of one place in a round */
+    EARNED_BY_A_PUT = 2, /* deletes, so that a backlog shrinks while the puts go on */
+    EARNED_MAX = 8192,
+    EARNED_BYTES = 4 << 20, /* of the changes of a step with such deletes */
 };
 
 /* A step under way. */
@@ -42,13 +47,14 @@ struct step {
     uint64_t deadline_ns;
     bool moved; /* every step makes progress, even when it is late: the next would be late too */
     uint32_t entries_left, walks_left;
+    uint32_t unearned; /* the last of `entries_left`, which the deadline limits */
     size_t bytes_left;
     struct pl_operation op;
 
     /* Where it is. */
     const struct pl_table *table;
     struct pl_keyspace space;
-    struct pl_expiry_cursor *cursors; /* those of all partitions of the table */
+    struct pl_expiry_table_cursors *cursors;
     struct pl_expiry_cursor *cursor;
 };
 
@@ -143,7 +149,7 @@ static int expire_record(struct step *step, struct pl_bytes key, struct pl_bytes
 static bool is_spent(const struct step *step)
 {
     return step->entries_left == 0 || step->bytes_left == 0 || step->walks_left == 0 ||
-           (step->moved && pl_clock_monotonic_ns(step->writer->clock) >= step->deadline_ns);
+           (step->moved && step->entries_left <= step->unearned && pl_clock_monotonic_ns(step->writer->clock) >= step->deadline_ns);
 }
 
 /* Begin the walk, or continue it. */
@@ -257,23 +263,34 @@ static bool is_paused(const struct pl_table *table, const struct pl_writer *writ
              !pl_trusted_clock_allows(writer->trust, PL_GUARDED_GLOBAL_EXPIRY)));
 }
 
+/* Advance to the table's next partition that is ours and may have due entries. False: there is none. */
+static bool find_partition(struct step *step)
+{
+    struct pl_reaper *reaper = step->reaper;
+
+    for (; reaper->partition < step->writer->partition_count; reaper->partition++) {
+        step->cursor = &step->cursors->at[reaper->partition];
+        if (pl_expiry_cursor_due_s(step->cursor) <= step->now_s && pl_writer_owns(step->writer, reaper->partition))
+            return true;
+    }
+    return false;
+}
+
 /* 1 when more is due here, or a failure: then this place is visited again. */
 static int visit(struct step *step)
 {
     struct pl_reaper *reaper = step->reaper;
-    int rc = 0;
+    int rc;
 
-    if (!pl_writer_owns(step->writer, reaper->partition) || is_paused(step->table, step->writer)) {
-        reaper->partition++;
+    if (step->cursors->at == NULL)
+        step->cursors->at = calloc(step->writer->partition_count, sizeof *step->cursors->at);
+    if (step->cursors->at == NULL)
+        return PL_ENOMEM;
+    if (!find_partition(step) || is_paused(step->table, step->writer)) {
+        reaper->partition = (uint16_t)step->writer->partition_count;
         return 1;
     }
-    if (step->cursors == NULL)
-        step->cursors = pl_expiry_cursors_of(&reaper->cursors, reaper->expiry_id);
-    if (step->cursors == NULL)
-        return PL_ENOMEM;
-    step->cursor = &step->cursors[reaper->partition];
-    if (step->cursor->walking || step->cursor->next <= step->now_s)
-        rc = walk(step);
+    rc = walk(step);
     /* Damage here does not delay other places. */
     if (rc == PL_ECORRUPT)
         reaper->failure = rc;
@@ -287,26 +304,10 @@ static int visit(struct step *step)
 
 /* ---- a round ---------------------------------------------------------------------------------------- */
 
-/* The table with the smallest expiry id from `id` on. NULL: there is none. */
-static const struct pl_table *find_table(const struct pl_tables *tables, uint32_t id)
-{
-    const struct pl_table *found = NULL;
-
-    for (uint32_t i = 0; i < tables->count; i++) {
-        const struct pl_table *table = tables->tables[i];
-
-        if (table->expiry_id != 0 && table->expiry_id >= id &&
-            (found == NULL || table->expiry_id < found->expiry_id))
-            found = table;
-    }
-    return found;
-}
-
 static void begin_round(struct step *step)
 {
     struct pl_reaper *reaper = step->reaper;
 
-    pl_expiry_cursors_tidy(&reaper->cursors, step->writer->catalog->tables);
     if (step->now_ms < reaper->now_ms)
         pl_expiry_cursors_reset(&reaper->cursors);
     reaper->now_ms = step->now_ms;
@@ -315,7 +316,6 @@ static void begin_round(struct step *step)
     reaper->failure = 0;
     reaper->expiry_id = 1;
     reaper->partition = 0;
-    step->table = NULL; /* the table's cursors may be freed */
 }
 
 /* Choose the next place to visit. False when this round has none left. */
@@ -323,18 +323,14 @@ static bool choose(struct step *step)
 {
     struct pl_reaper *reaper = step->reaper;
 
-    if (reaper->expiry_id == 0)
-        begin_round(step);
     if (reaper->partition >= step->writer->partition_count) {
         reaper->expiry_id++;
         reaper->partition = 0;
     }
-    if (step->table != NULL && step->table->expiry_id == reaper->expiry_id)
-        return true;
-    step->cursors = NULL;
-    step->table = find_table(step->writer->catalog->tables, reaper->expiry_id);
-    if (step->table == NULL)
+    step->cursors = pl_expiry_cursors_find_due(&reaper->cursors, reaper->expiry_id, step->now_s);
+    if (step->cursors == NULL)
         return false;
+    step->table = step->cursors->table;
     if (step->table->expiry_id != reaper->expiry_id)
         reaper->partition = 0;
     reaper->expiry_id = step->table->expiry_id;
@@ -352,10 +348,20 @@ static int end_round(struct step *step)
     return reaper->failure != 0 ? reaper->failure : reaper->more;
 }
 
+static int advance(struct step *step)
+{
+    if (step->reaper->expiry_id == 0)
+        begin_round(step);
+    if (pl_expiry_cursors_follow(&step->reaper->cursors, step->writer->catalog->tables) != 0)
+        return PL_ENOMEM;
+    return choose(step) ? visit(step) : end_round(step);
+}
+
 static struct step begin_step(struct pl_reaper *reaper, struct pl_writer *writer, bool is_busy)
 {
     int64_t now_ms = pl_clock_wall_ms(writer->clock);
     int64_t now_s = now_ms < 0 ? 0 : now_ms / 1000;
+    uint32_t unearned = is_busy ? BUSY_ENTRIES : STEP_ENTRIES;
 
     return (struct step){ .reaper = reaper,
                           .writer = writer,
@@ -363,9 +369,10 @@ static struct step begin_step(struct pl_reaper *reaper, struct pl_writer *writer
                           .now_s = (uint64_t)now_s,
                           .oldest_s = now_s > PL_EXPIRY_AGE_MAX_S ? (uint64_t)now_s - PL_EXPIRY_AGE_MAX_S : 0,
                           .deadline_ns = pl_clock_monotonic_ns(writer->clock) + (is_busy ? BUSY_NS : STEP_NS),
-                          .entries_left = is_busy ? BUSY_ENTRIES : STEP_ENTRIES,
+                          .entries_left = unearned + (is_busy ? reaper->earned : 0),
+.unearned = unearned,
                           .walks_left = STEP_WALKS,
-                          .bytes_left = STEP_BYTES };
+                          .bytes_left = is_busy && reaper->earned > 0 ? EARNED_BYTES : STEP_BYTES };
 }
 
 int pl_reaper_step(struct pl_reaper *reaper, struct pl_writer *writer, bool is_busy)
@@ -375,9 +382,18 @@ int pl_reaper_step(struct pl_reaper *reaper, struct pl_writer *writer, bool is_b
 
     pl_operation_init(&step.op, PL_OP_DELETE);
     while (rc == 1 && !is_spent(&step)) {
-        rc = choose(&step) ? visit(&step) : end_round(&step);
+        rc = advance(&step);
         step.moved = true;
     }
     pl_operation_deinit(&step.op);
+    reaper->earned = 0;
+    reaper->is_behind = rc == 1;
     return rc;
+}
+
+void pl_reaper_note_put(struct pl_reaper *reaper, struct pl_bytes key)
+{
+    pl_expiry_cursors_note(&reaper->cursors, key);
+    if (reaper->is_behind && reaper->earned < EARNED_MAX)
+        reaper->earned += EARNED_BY_A_PUT;
 }

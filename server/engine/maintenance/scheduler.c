@@ -433,7 +433,9 @@ struct pl_collection_count *pl_maintenance_counting(struct pl_maintenance *m)
 
 void pl_maintenance_note_expiry(struct pl_maintenance *m, struct pl_bytes key)
 {
-    pl_expiry_cursors_note(&m->reaper.cursors, key);
+    pl_reaper_note_put(&m->reaper, key);
+    if (m->reaper.earned > 0)
+        m->timed[EXPIRY].due_ns = 0;
 }
 
 bool pl_maintenance_name_backlog(const struct pl_maintenance *m, const struct pl_tables *tables,
