@@ -94,6 +94,11 @@ void pl_arena_reset(struct pl_arena *arena)
     arena->used_bytes = 0;
 }
 
+size_t pl_arena_kept_bytes(const struct pl_arena *arena)
+{
+    return arena->chunks == NULL ? 0 : arena->chunks->size_bytes;
+}
+
 void pl_arena_deinit(struct pl_arena *arena)
 {
     pl_arena_reset(arena);

@@ -26,6 +26,9 @@ struct pl_bytes pl_arena_copy(struct pl_arena *arena, struct pl_bytes bytes);
 /** Forget everything; keep at most one chunk of ordinary size. */
 void pl_arena_reset(struct pl_arena *arena);
 
+/** The size of the chunk that a reset has kept. */
+size_t pl_arena_kept_bytes(const struct pl_arena *arena);
+
 void pl_arena_deinit(struct pl_arena *arena);
 
 #endif

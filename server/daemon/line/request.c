@@ -13,11 +13,21 @@ enum {
     SPARES_MAX = 1024,
     SPREAD_SPARES_MAX = 4096, /* with several groups, a loop also serves the requests of other nodes */
     KEPT_BYTES_MAX = 64 * 1024,
+    SMALL_BYTES_MAX = 8 * 1024,
+    LARGE_SPARES_BYTES_MAX = 4 << 20, /* of all spares that are not small, because no budget counts them */
     KEPT_REPLY_BYTES_MAX = 4096,
     FORGOTTEN_AT = offsetof(struct pl_request, line)
 };
 
 /* --- memory --- */
+
+/* What an empty request keeps, or 0 if that is little. */
+static size_t large_bytes_of(const struct pl_request *request)
+{
+    size_t bytes = request->op.bytes.capacity + pl_arena_kept_bytes(&request->op.arena);
+
+    return bytes > SMALL_BYTES_MAX ? bytes : 0;
+}
 
 struct pl_request *pl_request_take(struct pl_loop *loop)
 {
@@ -26,6 +36,7 @@ struct pl_request *pl_request_take(struct pl_loop *loop)
     if (request != NULL) {
         loop->spare = request->next;
         loop->spare_count--;
+        loop->large_spare_bytes -= request->large_bytes;
         request->next = NULL;
         return request;
     }
@@ -57,6 +68,12 @@ void pl_request_release(struct pl_request *request)
         return;
     }
     pl_operation_reset(&request->op, PL_OP_GET);
+    request->large_bytes = large_bytes_of(request);
+    if (loop->large_spare_bytes + request->large_bytes > LARGE_SPARES_BYTES_MAX) {
+        request_free(request);
+        return;
+    }
+    loop->large_spare_bytes += request->large_bytes;
     pl_buf_deinit(&request->text);
     pl_buf_deinit(&request->answer);
     memset((char *)request + FORGOTTEN_AT, 0, sizeof *request - FORGOTTEN_AT);
@@ -74,6 +91,7 @@ void pl_request_free_spares(struct pl_loop *loop)
         request_free(request);
     }
     loop->spare_count = 0;
+    loop->large_spare_bytes = 0;
 }
 
 /* --- the line --- */

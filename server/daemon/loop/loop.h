@@ -157,6 +157,7 @@ struct pl_loop {
     struct pl_long_poll *polls;             /* that wait */
     struct pl_request *spare;               /* empty requests, kept for reuse */
     uint32_t spare_count;
+    size_t large_spare_bytes;
     struct pl_buf words; /* scratch for replies that are composed */
     struct pl_budget budget;
     struct pl_list waiting_calls;         /* daemon/line/waiting_call.h */
