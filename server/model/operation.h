@@ -436,6 +436,7 @@ struct pl_operation {
     /** With this, the operation may be parked (node/router/parking.h). It must call pl_router_run() again, and handle its result. */
     void (*resume)(struct pl_operation *op);
     struct pl_operation_sequence *sequence; /* may be NULL */
+    const atomic_bool *is_abandoned; /* once this is true, a SEARCH ends with PL_ECLOSED; may be NULL */
 
     /* While it travels. */
     uint32_t holds; /* besides its batch, how many things its reply waits for (engine/shard/pipeline.h) */

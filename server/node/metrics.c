@@ -127,6 +127,7 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
             (double)(pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1e6,
         [PL_METRIC_NODE_clock_in_doubt] = pl_node_explain_clock(node, problem) == PL_PAUSES_EXPIRY,
         [PL_METRIC_NODE_partitions] = node->partition_count,
+        [PL_METRIC_NODE_search_bytes] = (double)pl_search_pool_held_bytes(&node->search_pool),
         [PL_METRIC_NODE_memory_budget_bytes] = (double)node->options.settings.memory_bytes,
     } };
 

@@ -219,6 +219,11 @@ void pl_node_end_triggers(struct pl_node *node)
         pl_host_stop_workers(hosts[left]);
 }
 
+void pl_node_limit_searches(struct pl_node *node, size_t bytes)
+{
+    pl_search_pool_limit(&node->search_pool, bytes);
+}
+
 void pl_node_refuse_waiting_searches(struct pl_node *node)
 {
     pl_search_pool_refuse_waiting(&node->search_pool);

@@ -197,6 +197,7 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
         } else if (form == PL_RUN_HERE) {
             /* A forwarded write is not parked: see pl_rpc_server_sequence(). */
             op->resume = call->deferrable || pl_operation_kind(op->name) == PL_OPERATION_READ ? resume : NULL;
+            op->is_abandoned = call->client == NULL ? NULL : &call->client->closing;
             if (!pl_router_run(router_of(call), op))
                 return;
         } else if (form == PL_SEND_OPERATION) {

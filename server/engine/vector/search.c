@@ -378,6 +378,15 @@ int pl_search_new(const struct pl_search_source *source, struct pl_operation *op
     return 0;
 }
 
+size_t pl_search_bytes(const struct pl_search *search)
+{
+    size_t bytes = sizeof *search + search->candidates.capacity + search->bytes.capacity;
+
+    for (uint32_t i = 0; i < search->hit_count; i++)
+        bytes += search->hits[i].key.len + search->hits[i].item.bytes.len;
+    return bytes;
+}
+
 void pl_search_free(struct pl_search *search)
 {
     if (search == NULL)

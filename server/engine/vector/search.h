@@ -31,6 +31,9 @@ int pl_search_new(const struct pl_search_source *source, struct pl_operation *op
 /** NULL is allowed. */
 void pl_search_free(struct pl_search *search);
 
+/** About how much memory it holds between two slices. Most of that is the items of its hits. */
+size_t pl_search_bytes(const struct pl_search *search);
+
 /**
  * Work for about `time_ns`, but do at least one step. Any thread may do the next slice. Returns 1 if there is more to do, and 0 when
  * the reply has its hits (model/vector/hits.h). PL_ENOTLEADER: a partition has moved meanwhile,

@@ -14,6 +14,7 @@ struct pl_search_job {
     struct pl_operation *op;
     struct pl_search_source source;
     struct pl_search *search; /* NULL before its first slice */
+    size_t held_bytes; /* after its last slice */
     uint32_t generation;      /* of the blocks, when the router admitted it */
     struct pl_replica_set *set;
     struct pl_replica *replica; /* a reference from the set; NULL if the replica outlives the attachment */
@@ -37,8 +38,10 @@ static struct pl_search_job *pop(struct pl_search_queue *queue)
 /* True: the reply is complete. */
 static bool run_slice(struct pl_search_job *job)
 {
-    int rc = job->search != NULL ? 0 : pl_search_new(&job->source, job->op, &job->search);
+    int rc = job->op->is_abandoned != NULL && atomic_load(job->op->is_abandoned) ? PL_ECLOSED : 0;
 
+    if (rc == 0 && job->search == NULL)
+        rc = pl_search_new(&job->source, job->op, &job->search);
     if (rc == 0)
         rc = pl_search_run(job->search, SLICE_NS);
     if (rc > 0)
@@ -53,22 +56,48 @@ static bool run_slice(struct pl_search_job *job)
 
 /* ---- the threads ------------------------------------------------------------------------------------ */
 
+static bool is_over_limit(const struct pl_search_pool *pool)
+{
+    return pool->limit_bytes != 0 && pool->held_bytes > pool->limit_bytes;
+}
+
+static void move_largest_first(struct pl_search_queue *queue)
+{
+    const struct pl_search_job *largest = queue->first;
+
+    for (const struct pl_search_job *job = largest; job != NULL; job = job->next)
+        if (job->held_bytes > largest->held_bytes)
+            largest = job;
+    while (queue->first != largest)
+        push(queue, pop(queue));
+}
+
 /* Waits for a job. NULL: it is time to stop. */
 static struct pl_search_job *take_job(struct pl_search_pool *pool)
 {
     struct pl_search_job *job;
 
     pthread_mutex_lock(&pool->lock);
-    while (pool->ready.first == NULL && !pool->stops)
+    while ((pool->ready.first == NULL || (is_over_limit(pool) && pool->busy_count > 0)) && !pool->stops)
         pthread_cond_wait(&pool->wake, &pool->lock);
+    if (is_over_limit(pool))
+        move_largest_first(&pool->ready);
     job = pool->ready.first == NULL ? NULL : pop(&pool->ready);
+    pool->busy_count += job != NULL;
     pthread_mutex_unlock(&pool->lock);
     return job;
 }
 
 static void end_slice(struct pl_search_pool *pool, struct pl_search_job *job, bool is_complete)
 {
+    size_t held_bytes = is_complete ? 0 : pl_search_bytes(job->search);
+
     pthread_mutex_lock(&pool->lock);
+    if (is_over_limit(pool) && held_bytes < job->held_bytes)
+        pthread_cond_broadcast(&pool->wake);
+    pool->held_bytes = pool->held_bytes - job->held_bytes + held_bytes;
+    job->held_bytes = held_bytes;
+    pool->busy_count--;
     pool->count -= is_complete;
     if (!is_complete)
         push(&pool->ready, job);
@@ -118,6 +147,23 @@ void pl_search_pool_init(struct pl_search_pool *pool)
                                                                                    : PL_SEARCH_THREADS_MAX };
     pthread_mutex_init(&pool->lock, NULL);
     pthread_cond_init(&pool->wake, NULL);
+}
+
+void pl_search_pool_limit(struct pl_search_pool *pool, size_t bytes)
+{
+    pthread_mutex_lock(&pool->lock);
+    pool->limit_bytes = bytes;
+    pthread_mutex_unlock(&pool->lock);
+}
+
+size_t pl_search_pool_held_bytes(struct pl_search_pool *pool)
+{
+    size_t bytes;
+
+    pthread_mutex_lock(&pool->lock);
+    bytes = pool->held_bytes;
+    pthread_mutex_unlock(&pool->lock);
+    return bytes;
 }
 
 /* The job has not begun. */

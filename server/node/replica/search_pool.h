@@ -8,7 +8,7 @@
 /**
  * The threads that run a node's vector searches, so that no I/O thread or shard waits for one. They start on demand, up to half
  * the cores. A few searches take turns in slices of 2 ms, so a short one does not wait for the end of a long one. Others wait in a
- * queue, and need no memory until they begin.
+ * queue, and need no memory until they begin. While the searches hold too much memory, only the largest goes on.
  */
 enum { PL_SEARCH_THREADS_MAX = 16, PL_SEARCHES_RUNNING_MAX = 16, PL_SEARCHES_WAITING_MAX = 256 };
 
@@ -25,9 +25,14 @@ struct pl_search_pool {
     pthread_t threads[PL_SEARCH_THREADS_MAX];
     uint32_t thread_count, threads_max;
     bool refuses_waiting, stops;
+    uint32_t busy_count; /* of the threads that are in a slice */
+    size_t held_bytes, limit_bytes;
 };
 
 void pl_search_pool_init(struct pl_search_pool *pool);
+/** Set the memory that the searches may hold together. One of them may exceed it. At first there is no limit. */
+void pl_search_pool_limit(struct pl_search_pool *pool, size_t bytes);
+size_t pl_search_pool_held_bytes(struct pl_search_pool *pool);
 /** The searches in the queue fail with PL_ECLOSED, and so do later ones that would wait. Those that take turns go on. */
 void pl_search_pool_refuse_waiting(struct pl_search_pool *pool);
 /** Ends the threads. No search may be under way. */

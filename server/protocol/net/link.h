@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 
+#include <stdatomic.h>
 #include <uv.h>
 
 /**
@@ -51,7 +52,8 @@ struct pl_link {
     struct pl_buf sending;   /* what a flush could not send: the kernel uses it while `writing` */
     struct pl_tls *tls;      /* NULL: plain text */
     struct pl_buf encrypted; /* what `tls` has written and the kernel has not been offered */
-    bool reading, writing, ended, closing;
+    bool reading, writing, ended;
+    atomic_bool closing; /* any thread may read it */
     struct pl_link_scratch *scratch;
     const struct pl_link_events *events;
 };
