@@ -177,6 +177,7 @@ function perilune.json.decode(text) end
 ---@field script_memory_bytes? integer
 ---@field memory_bytes? integer       for writes between checkpoints; at most 128 MiB if unset
 ---@field vector_memory_bytes? integer  for cached parts of vector indexes; an eighth of the memory if unset
+---@field compress? "off"|"on"         whether checkpoints compress what they store; "off" if unset
 ---@field runs? "keep"|"auto"|"on"|"off" whether a large store moves from LMDB to sorted runs; "keep" if unset
 ---@field runs_after_bytes? integer   asks for runs from this size on; at least 256 MiB if unset
 ---@field item_collection_bytes? integer  of one partition key in a table with local indexes; 10 GiB

@@ -47,9 +47,10 @@
     X(VECTORS, 22, "vectors")           /* vector indexes */                                                 \
     X(INDEX_SKIPS, 23, "index-skips")   /* items whose optional nulls or overlong words an index skips */    \
     X(RING_TRANSACTIONS, 24, "ring-transactions") /* token pointers; prepares that store no locks */         \
-    X(ATTACH, 26, "attach")                       /* the table field attach */                               \
-    X(LAMBDA, 27, "lambda")                       /* the trigger fields lambda, partial and concurrency */   \
-    X(LIBRARY_3, 29, "library-3")                 /* a cluster's modules that use wait or terms */           \
+    X(COMPRESSION, 25, "compression") /* compressed values in a store. Backups and other nodes lack it */    \
+    X(ATTACH, 26, "attach")           /* the table field attach */                                           \
+    X(LAMBDA, 27, "lambda")           /* the trigger fields lambda, partial and concurrency */               \
+    X(LIBRARY_3, 29, "library-3")     /* a cluster's modules that use wait or terms */                       \
     X(DEFINITIONS_2, 30, "definitions-2") /* the index fields unique and from; the trigger field ordered */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),

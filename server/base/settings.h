@@ -125,6 +125,8 @@
            "pause expiry, trimming, triggers and jobs, to inspect a restored database")                      \
     ENGINE(vector_memory_bytes, MEGABYTES, "vector-memory-mb", "0", 0, 1048576, "MB",                        \
            "memory for cached parts of vector indexes; 0 takes an eighth of what is available", INT64_MAX)   \
+    ENGINE(compress, CHOICE, "compress", "off", 0, 0, "off|on",                                              \
+           "whether checkpoints compress what they store, which saves disk space and slows reads", 1)        \
     ENGINE(runs, CHOICE, "runs", "keep", 0, 0, "keep|auto|on|off",                                           \
            "whether a large store moves from LMDB to sorted runs; keep stays with what is in use", 1)        \
     ENGINE(runs_after_bytes, NUMBER, "runs-after-bytes", "0", 0, UINT64_C(1) << 50, "N",                     \

@@ -3,6 +3,7 @@
 
 #include "node/internal.h"
 #include "node/node_clock.h"
+#include "storage/store/compression.h"
 
 #include <math.h>
 
@@ -118,6 +119,19 @@ static void read_ring(struct pl_node *node, uint32_t replica_count, double *valu
     }
 }
 
+static double compression_ratio(struct pl_host *const *hosts, uint32_t count)
+{
+    double plain_bytes = 0, stored_bytes = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_compression_totals totals = pl_compression_totals(hosts[i]->replica->store);
+
+        plain_bytes += (double)totals.plain_bytes;
+        stored_bytes += (double)totals.stored_bytes;
+    }
+    return stored_bytes == 0 ? 1 : round(100 * plain_bytes / stored_bytes) / 100;
+}
+
 struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host *const *hosts,
                                            uint32_t replica_count)
 {
@@ -128,6 +142,7 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
         [PL_METRIC_NODE_clock_in_doubt] = pl_node_explain_clock(node, problem) == PL_PAUSES_EXPIRY,
         [PL_METRIC_NODE_partitions] = node->partition_count,
         [PL_METRIC_NODE_search_bytes] = (double)pl_search_pool_held_bytes(&node->search_pool),
+        [PL_METRIC_NODE_compression_ratio] = compression_ratio(hosts, replica_count),
         [PL_METRIC_NODE_memory_budget_bytes] = (double)node->options.settings.memory_bytes,
     } };
 

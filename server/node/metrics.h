@@ -31,7 +31,7 @@ struct pl_host;
     X(archive_kept_bytes, GAUGE, SUM, SERVER, "Journal that the archive does not have yet.")                 \
     X(unflushed_bytes, GAUGE, SUM, ALWAYS, "Memory of writes that no checkpoint has saved yet.")             \
     X(memory_budget_bytes, GAUGE, NODE, ALWAYS, "Limit of that memory, for all replicas together.")          \
-    X(search_bytes, GAUGE, NODE, SERVER, "Client memory that running vector searches hold.") \
+    X(search_bytes, GAUGE, NODE, SERVER, "Client memory that running vector searches hold.")                 \
     X(cold_requests, COUNTER, SUM, ALWAYS, "Requests that waited for items outside the page cache.")         \
     X(queued, GAUGE, SUM, ALWAYS, "Writes that wait to be evaluated.")                                       \
     X(inflight_keys, GAUGE, SUM, ALWAYS, "Keys with a write that is not durable yet.")                       \
@@ -45,6 +45,8 @@ struct pl_host;
     X(chore, CHORE, LARGEST, ALWAYS, "1 for the current background task.")                                   \
     X(full, FLAG, LARGEST, ALWAYS, "1 while puts are rejected for lack of space.")                           \
     X(store_bytes, GAUGE, SUM, ALWAYS, "Disk space of the store.")                                           \
+    X(compression_ratio, GAUGE, NODE, ALWAYS,                                                                \
+      "Factor by which checkpoints have shrunk values since the start.")                                     \
     X(sorted_runs, GAUGE, LARGEST, ALWAYS, "Sorted runs of the store.")                                      \
     X(unmerged_bytes, GAUGE, SUM, ALWAYS, "Data that waits to be merged into the oldest run.")               \
     X(run_bytes_written, COUNTER, SUM, ALWAYS, "Data that checkpoints and merges have written into runs.")   \

@@ -18,7 +18,7 @@ struct pl_request {
     struct pl_forward forward;          /* set when it is forwarded */
     struct pl_buf reply;                /* the leader's, or one that was written ahead of its turn */
     struct pl_rpc_waiting_call waiting; /* see pl_request_hold() */
-    size_t large_bytes; /* of a spare: its part of the loop's `large_spare_bytes` */
+    size_t large_bytes;                 /* of a spare: its part of the loop's `large_spare_bytes` */
 
     /* What follows is zeroes in an empty request. The owner sets these: */
     struct pl_line line;               /* views into the input, into op.arena, or into `text` */

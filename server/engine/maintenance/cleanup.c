@@ -144,6 +144,7 @@ static int sweep(struct pl_walk *walk, struct pl_writer *writer)
          rc == 0 && pl_walk_is_in_partition(walk, key) && i < STEP_RECORDS && -size_bytes < STEP_ITEM_BYTES;
          i++) {
         sweep_record(&change, walk->space.kind, key, record, &items, &size_bytes);
+        pl_snapshot_release_step(writer->view->snapshot);
         walk->done++;
         rc = pl_walk_advance(walk, key);
         if (rc == 0)

@@ -32,7 +32,7 @@ enum {
     BUSY_NS = 200 * 1000,
     STEP_BYTES = 256 << 10, /* of changes */
     STEP_WALKS = 256,
-    SLICE_ENTRIES = 64, /* of one place in a round */
+    SLICE_ENTRIES = 64,  /* of one place in a round */
     EARNED_BY_A_PUT = 2, /* deletes, so that a backlog shrinks while the puts go on */
     EARNED_MAX = 8192,
     EARNED_BYTES = 4 << 20, /* of the changes of a step with such deletes */
@@ -149,7 +149,8 @@ static int expire_record(struct step *step, struct pl_bytes key, struct pl_bytes
 static bool is_spent(const struct step *step)
 {
     return step->entries_left == 0 || step->bytes_left == 0 || step->walks_left == 0 ||
-           (step->moved && step->entries_left <= step->unearned && pl_clock_monotonic_ns(step->writer->clock) >= step->deadline_ns);
+           (step->moved && step->entries_left <= step->unearned &&
+            pl_clock_monotonic_ns(step->writer->clock) >= step->deadline_ns);
 }
 
 /* Begin the walk, or continue it. */
@@ -206,6 +207,7 @@ static int walk_slice(struct step *step)
         if (step->cursor->position.len > 0 && (step->entries_left <= stop_at || is_spent(step)))
             return 1;
         rc = expire_record(step, key, record);
+        pl_snapshot_release_step(step->writer->view->snapshot);
         if (rc == 0)
             rc = remember(step, key);
         if (rc == 0)
@@ -270,7 +272,8 @@ static bool find_partition(struct step *step)
 
     for (; reaper->partition < step->writer->partition_count; reaper->partition++) {
         step->cursor = &step->cursors->at[reaper->partition];
-        if (pl_expiry_cursor_due_s(step->cursor) <= step->now_s && pl_writer_owns(step->writer, reaper->partition))
+        if (pl_expiry_cursor_due_s(step->cursor) <= step->now_s &&
+            pl_writer_owns(step->writer, reaper->partition))
             return true;
     }
     return false;
@@ -370,7 +373,7 @@ static struct step begin_step(struct pl_reaper *reaper, struct pl_writer *writer
                           .oldest_s = now_s > PL_EXPIRY_AGE_MAX_S ? (uint64_t)now_s - PL_EXPIRY_AGE_MAX_S : 0,
                           .deadline_ns = pl_clock_monotonic_ns(writer->clock) + (is_busy ? BUSY_NS : STEP_NS),
                           .entries_left = unearned + (is_busy ? reaper->earned : 0),
-.unearned = unearned,
+                          .unearned = unearned,
                           .walks_left = STEP_WALKS,
                           .bytes_left = is_busy && reaper->earned > 0 ? EARNED_BYTES : STEP_BYTES };
 }

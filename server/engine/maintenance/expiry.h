@@ -10,8 +10,8 @@ struct pl_reaper {
     struct pl_expiry_cursors cursors; /* the owner frees them */
     uint64_t expired;                 /* items deleted so far */
     uint64_t last_lag_ms;             /* `lag_ms` of the last complete round */
-    bool is_behind; /* the last step has left items that may be due */
-    uint32_t earned; /* extra deletes for the next step, by the puts since that one */
+    bool is_behind;                   /* the last step has left items that may be due */
+    uint32_t earned;                  /* extra deletes for the next step, by the puts since that one */
 
     /* The current round. */
     uint32_t expiry_id; /* of the table being visited; 0: between two rounds */

@@ -55,7 +55,8 @@ static int compare_ids(const void *left, const void *right)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-static struct pl_expiry_table_cursors take_over(struct pl_expiry_cursors *cursors, const struct pl_table *table)
+static struct pl_expiry_table_cursors take_over(struct pl_expiry_cursors *cursors,
+                                                const struct pl_table *table)
 {
     struct pl_expiry_table_cursors taken = { .id = table->expiry_id, .table = table };
     struct pl_expiry_table_cursors *old = find(cursors, table->expiry_id);

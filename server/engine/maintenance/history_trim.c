@@ -84,6 +84,7 @@ static int trim_partition(struct pl_writer *writer, const struct pl_table_histor
         pl_change_delete(&change, walk.key);
         count++;
         size_bytes += (int64_t)walk.value.len;
+        pl_snapshot_release_step(walk.snapshot);
         rc = pl_history_next(&walk);
     }
     if (rc == PL_ENOTFOUND)

@@ -233,6 +233,7 @@ static int undo(struct step *s)
         rc = undo_record(s, &walk.record);
         if (rc != 0)
             return rc;
+        pl_snapshot_release_step(walk.snapshot);
         rc = keeps_walk(s) ? pl_history_prev(&walk) : pl_history_seek_before(&walk, s->undone);
     }
     s->phase = COMPLETE;

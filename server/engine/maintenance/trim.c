@@ -57,6 +57,7 @@ static int collect(struct trimming *t, uint32_t most)
 
     while (rc == 0 && is_old(t, &record) && t->count < most) {
         t->sequences[t->count++] = record.sequence;
+        pl_snapshot_release_step(t->walk->snapshot);
         rc = pl_stream_next(t->walk, &record);
     }
     return rc == PL_ENOTFOUND ? 0 : rc;
@@ -100,6 +101,7 @@ static int hide(struct trimming *t, uint32_t most)
     while (rc == 0 && is_old(t, &record) && t->hidden < most) {
         t->mark = record.sequence;
         t->hidden++;
+        pl_snapshot_release_step(t->walk->snapshot);
         rc = pl_stream_next(t->walk, &record);
     }
     return rc == PL_ENOTFOUND ? 0 : rc;

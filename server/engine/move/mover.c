@@ -145,6 +145,7 @@ static int add_deletes(struct pl_snapshot *snapshot, uint16_t partition, struct 
             pl_change_delete(change, key);
         memcpy(last->bytes, key.data, key.len);
         last->len = (uint16_t)key.len;
+        pl_snapshot_release_step(snapshot);
         rc = pl_snapshot_next(snapshot, &key, &value);
     }
     return rc == PL_ENOTFOUND ? 0 : rc;

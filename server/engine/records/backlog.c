@@ -67,11 +67,12 @@ int pl_backlog_find_first(const struct pl_stream_walk *walk, const struct pl_tab
         return rc;
     for (rc = pl_stream_seek(walk, pl_slot_positions_least(&done) + 1, out); rc == 0 && out->sequence <= last;
          rc = pl_stream_next(walk, out)) {
-        if (!pl_backlog_wants(table->global, trigger, out))
-            continue;
-        rc = pl_backlog_slot(table, done.parallel, out, &scratch, &slot);
-        if (rc != 0 || out->sequence > done.sequences[slot])
-            break;
+        if (pl_backlog_wants(table->global, trigger, out)) {
+            rc = pl_backlog_slot(table, done.parallel, out, &scratch, &slot);
+            if (rc != 0 || out->sequence > done.sequences[slot])
+                break;
+        }
+        pl_snapshot_release_step(walk->snapshot);
     }
     pl_buf_deinit(&scratch);
     return rc == 0 && out->sequence > last ? PL_ENOTFOUND : rc;

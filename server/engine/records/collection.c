@@ -140,6 +140,7 @@ static int walk_applied(struct range *range)
         range->upto = key;
         if (pl_write_view_overlaid(view, key, &newest) != PL_INFLIGHT_TOMBSTONE)
             rc = add_record(range, newest);
+        pl_snapshot_release_step(view->snapshot);
         if (rc == 0)
             rc = pl_snapshot_next(view->snapshot, &key, &record);
     }

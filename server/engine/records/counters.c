@@ -73,8 +73,7 @@ static int insert_at(struct list *list, size_t at, uint16_t partition, uint32_t 
         list->entries = entries;
         list->capacity = capacity;
     }
-    memmove(list->entries + at + 1, list->entries + at,
-            (list->count - at) * sizeof(struct entry));
+    memmove(list->entries + at + 1, list->entries + at, (list->count - at) * sizeof(struct entry));
     list->entries[at] = (struct entry){ .count = { .partition = partition, .id = id } };
     list->count++;
     return 0;
@@ -110,8 +109,7 @@ struct pl_count pl_counters_sum(struct pl_counters *counters, uint32_t id, uint1
 
     pthread_mutex_lock(&counters->lock);
     for (size_t i = lower_bound(list, id, first);
-         i < list->count && list->entries[i].count.id == id &&
-         list->entries[i].count.partition <= last;
+         i < list->count && list->entries[i].count.id == id && list->entries[i].count.partition <= last;
          i++) {
         total.items += list->entries[i].count.items;
         total.size_bytes += list->entries[i].count.size_bytes;

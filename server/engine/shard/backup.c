@@ -369,6 +369,7 @@ static int enter_next_partition(struct pl_backup *backup)
 {
     struct pl_key first;
 
+    pl_snapshot_release_values(backup->snapshot);
     if (++backup->partition == backup->items.partition_count)
         return PL_ENOTFOUND;
     pl_key_partition_start(&first, &backup->items, backup->partition, 0);
@@ -382,6 +383,7 @@ static int skip_foreign(struct pl_backup *backup)
     uint8_t next[3] = { 0, 0, is_past_jobs ? 0 : PL_KIND_JOB };
 
     pl_put_be16(next, (uint16_t)(pl_get_be16(backup->key.data) + is_past_jobs));
+    pl_snapshot_release_values(backup->snapshot);
     return pl_snapshot_skip_to(backup->snapshot, pl_bytes(next, sizeof next), &backup->key, &backup->value);
 }
 
@@ -406,6 +408,7 @@ static int approach(struct pl_backup *backup)
     if (!is_left_out(key) && !is_overlaid(backup, key) &&
         (key.len <= 2 || key.data[2] != PL_KIND_JOB || owns(backup, 0)))
         return 1;
+    pl_snapshot_release_values(backup->snapshot);
     return pl_snapshot_next(backup->snapshot, &backup->key, &backup->value);
 }
 
@@ -423,6 +426,7 @@ static void add_walked(struct pl_backup *backup, struct pl_buf *block)
             if (!has_room(block) || (backup->is_part && pl_get_be16(backup->key.data) != backup->position))
                 return;
             pl_state_transfer_add_record(block, backup->key, backup->value);
+            pl_snapshot_release_values(backup->snapshot);
             rc = pl_snapshot_next(backup->snapshot, &backup->key, &backup->value);
         }
         backup->walk_rc = rc;

@@ -108,6 +108,7 @@ static int adopt_all(const struct pl_backup_salvage *salvage, struct ids *ids, s
             continue;
         }
         rc = adopt(salvage, ids, span, item_ids);
+        pl_snapshot_release_step(salvage->snapshot);
         if (rc == 0)
             rc = pl_snapshot_skip_to(salvage->snapshot, pl_span_start(span + 1, room), &key, &value);
     }
@@ -128,6 +129,7 @@ int pl_backup_adopt_orphans(const struct pl_backup_salvage *salvage, struct pl_b
     if (rc != 0)
         return rc;
     (void)pl_catalog_draw_id(catalog, salvage->change); /* this writes the next id */
-    catalog->features |= pl_shard_features(salvage->shard) & ~(uint32_t)PL_FEATURE_RUNS;
+    catalog->features |=
+        pl_shard_features(salvage->shard) & ~(uint32_t)(PL_FEATURE_RUNS | PL_FEATURE_COMPRESSION);
     return pl_catalog_write_features(catalog, salvage->change);
 }

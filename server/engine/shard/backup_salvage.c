@@ -111,6 +111,7 @@ static int recount(const struct pl_backup_salvage *salvage, uint16_t partition, 
     rc = pl_snapshot_seek_in(salvage->snapshot, prefix, prefix.len, &key, &value);
     while (rc == 0 && pl_bytes_has_prefix(key, prefix)) {
         rc = count_record(kind, key, value, &found);
+        pl_snapshot_release_step(salvage->snapshot);
         if (rc == 0)
             rc = pl_snapshot_next(salvage->snapshot, &key, &value);
     }

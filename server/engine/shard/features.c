@@ -4,6 +4,7 @@
 #include "base/feature.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
+#include "storage/store/compression.h"
 
 uint32_t pl_shard_features(const struct pl_shard *shard)
 {
@@ -110,13 +111,32 @@ void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)
         (void)pl_shard_request_features(shard, features);
 }
 
-/* A full disk must not stop a follower. The next catalog change or start tries again. */
-void pl_shard_record_features(struct pl_shard *shard)
+/* A full disk must not stop a follower or a start. The next catalog change or start tries again. */
+static void try_to_record(struct pl_shard *shard, uint32_t features)
 {
     struct pl_reason why = { 0 };
-    int rc = pl_shard_write_features(shard, pl_shard_catalog(shard)->features, &why);
+    int rc = pl_shard_write_features(shard, features, &why);
 
     if (rc != 0)
         pl_log(shard->options.logger, PL_LOG_WARN, "could not record a feature", "%s",
                pl_reason_text(&why, rc));
+}
+
+void pl_shard_record_features(struct pl_shard *shard)
+{
+    try_to_record(shard, pl_shard_catalog(shard)->features);
+}
+
+int pl_shard_open_compression(struct pl_shard *shard)
+{
+    struct pl_compression_options options = {
+        .compresses = shard->options.settings.compress && !shard->options.recovery.store.read_only,
+        .partition_count = shard->partition_count,
+    };
+
+    if (options.compresses)
+        try_to_record(shard, PL_FEATURE_COMPRESSION);
+    if ((pl_datadir_features(shard->options.dir) & PL_FEATURE_COMPRESSION) == 0)
+        return 0;
+    return pl_compression_open(shard->files.store, &options);
 }

@@ -44,4 +44,7 @@ void pl_shard_record_features(struct pl_shard *shard);
 /** Add features to the directory's file `format`, and log the new ones. It waits for the disk. Any thread. */
 int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why);
 
+/** At a start, before the state is made: enable compression if the settings ask for it, or the store may have used it. PL_ENOMEM. */
+int pl_shard_open_compression(struct pl_shard *shard);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "engine/records/change.h"
 #include "engine/shard/backup_salvage.h"
+#include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
 
@@ -156,6 +157,8 @@ int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
         pl_shard_freeze_copy(shard);
     if (rc == 0)
         rc = pl_group_start(shard->group, shard->files.journal, pl_shard_now_ns(shard), &shard->stored, why);
+    if (rc == 0)
+        rc = pl_shard_open_compression(shard);
     if (rc == 0)
         rc = pl_state_new(shard->files.store, shard->options.recovery.dirty_bytes_max, shard->seed,
                           &shard->state);

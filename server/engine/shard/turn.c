@@ -180,9 +180,11 @@ bool pl_shard_turn(struct pl_shard *shard)
             look_ahead(shard);
         queue->looked_ahead--;
         take_up(shard, pop(shard));
+        pl_snapshot_release_values(shard->evaluator.view.snapshot);
     }
     more = pl_shard_maintain(shard, pl_shard_queue_length(shard) > 0);
     pl_shard_seal(shard);
+    pl_snapshot_release_values(shard->evaluator.view.snapshot);
     if (pl_shard_is_idle(shard))
         pl_shard_drop_view(shard);
     return more || takes_up(shard) || pl_direct_queue_is_ready(&shard->direct) ||

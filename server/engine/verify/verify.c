@@ -382,10 +382,12 @@ static int walk_partition(struct walk *walk, uint32_t p)
     struct pl_key start;
     int rc;
 
+    pl_snapshot_release_values(walk->verify->snapshot);
     pl_key_partition_start(&start, &walk->space, (uint16_t)p, 0);
     rc = pl_snapshot_seek(walk->verify->snapshot, pl_key_view(&start), &key, &record);
     while (rc == 0 && pl_key_in_partition(key, &walk->space, (uint16_t)p)) {
         rc = check_record(walk, key, record);
+        pl_snapshot_release_values(walk->verify->snapshot);
         /* Checking a collection walks its items, and a snapshot has only one walk at a time. */
         if (rc == 0 && walk->space.kind == PL_KIND_COLLECTION)
             rc = pl_snapshot_seek(walk->verify->snapshot, key, &key, &record);
@@ -538,6 +540,8 @@ static void verify_pieces(struct pl_verify *verify)
 
     if (pl_snapshot_verify_names(verify->snapshot, &why) != 0)
         pl_verify_fault(verify, "%s", why.text);
+    if (pl_snapshot_verify_dictionaries(verify->snapshot) != 0)
+        pl_verify_fault(verify, "a copy of a compression dictionary is damaged");
     if (pl_snapshot_verify_pieces(verify->snapshot, &why) != 0)
         pl_verify_fault(verify, "%s", why.text);
 }

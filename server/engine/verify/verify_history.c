@@ -54,6 +54,7 @@ static int check_partition(struct check *c, uint16_t partition)
         last = record->stored;
         c->found.items++;
         c->found.size_bytes += (int64_t)walk.value.len;
+        pl_snapshot_release_values(walk.snapshot);
     }
     if (rc == PL_ECORRUPT)
         pl_verify_fault(c->verify, "%.*s: partition %u: its history cannot be read", NAME(c->table),

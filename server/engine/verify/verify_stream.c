@@ -88,6 +88,7 @@ static int check_partition(struct part *part)
         rc = pl_stream_seek(&part->walk, 1, &record);
     while (rc == 0) {
         rc = check_record(part, &record);
+        pl_snapshot_release_values(part->verify->snapshot);
         if (rc == 0)
             rc = pl_stream_next(&part->walk, &record);
     }

@@ -55,6 +55,7 @@ static int check_list(struct part *part)
 
     while (rc == 0) {
         rc = check_entry(part, &entry);
+        pl_snapshot_release_values(part->verify->snapshot);
         if (rc == 0)
             rc = pl_changed_next(&list, &entry);
     }

@@ -85,6 +85,8 @@ static int scrub_step(struct pl_host *host, struct scrub *scrub)
         rc = pl_snapshot_renew(snapshot);
     if (rc == 0 && scrub->position.len == 0)
         rc = pl_snapshot_verify_names(snapshot, NULL);
+    if (rc == 0 && scrub->position.len == 0)
+        rc = pl_snapshot_verify_dictionaries(snapshot);
     if (rc == 0)
         rc = read_records(snapshot, scrub);
     pl_snapshot_close(snapshot);

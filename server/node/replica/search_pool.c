@@ -14,7 +14,7 @@ struct pl_search_job {
     struct pl_operation *op;
     struct pl_search_source source;
     struct pl_search *search; /* NULL before its first slice */
-    size_t held_bytes; /* after its last slice */
+    size_t held_bytes;        /* after its last slice */
     uint32_t generation;      /* of the blocks, when the router admitted it */
     struct pl_replica_set *set;
     struct pl_replica *replica; /* a reference from the set; NULL if the replica outlives the attachment */

@@ -108,6 +108,7 @@ const struct pl_tables *pl_router_tables(struct pl_router *router)
  */
 static int take_snapshot(struct pl_router *router)
 {
+    pl_snapshot_release_values(router->read_context.snapshot);
     if (pl_snapshot_is_current(router->read_context.snapshot))
         return 0;
     router->has_ownership = false;

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-enum { READ_RECORDS = 256, WALK_RECORDS = 64 };
+enum { READ_RECORDS = 256, WALK_RECORDS = 64, WALK_BYTES = 256 << 10 };
 
 struct pl_feed {
     struct pl_feed_source source;
@@ -217,10 +217,12 @@ static int gather(const struct pl_stream_walk *walk, uint64_t seen, uint64_t app
                   struct pl_stream_record *records, size_t *count)
 {
     int rc = pl_stream_seek(walk, seen + 1, &records[0]);
+    size_t bytes = 0;
 
     *count = 0;
     while (rc == 0 && records[*count].sequence <= applied) {
-        if (++*count == WALK_RECORDS)
+        bytes += bytes_of(&records[*count]);
+        if (++*count == WALK_RECORDS || bytes >= WALK_BYTES)
             return 0;
         rc = pl_stream_next(walk, &records[*count]);
     }

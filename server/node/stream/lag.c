@@ -57,6 +57,7 @@ int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *sou
 
     while (rc == 0 && lag->records < lag->records_max) {
         rc = count_record(source, &record, positions, &scratch, lag);
+        pl_snapshot_release_step(snapshot);
         if (rc == 0)
             rc = pl_stream_next(&walk, &record);
     }

@@ -187,6 +187,7 @@ static int delete_before(struct merge *merge, const struct pl_bytes *end)
         }
         if (rc != 0)
             return rc;
+        pl_snapshot_release_step(merge->snapshot);
         merge->last = merge->key;
         merge->there = pl_snapshot_next(merge->snapshot, &merge->key, &merge->value);
     }
@@ -201,6 +202,7 @@ static int put_record(struct merge *merge, struct pl_bytes key, struct pl_bytes 
         rc = pl_state_set(merge->state, key, value, false);
     if (rc != 0)
         return rc;
+    pl_snapshot_release_step(merge->snapshot);
     merge->last = key;
     if (merge->there == 0 && pl_bytes_equal(merge->key, key))
         merge->there = pl_snapshot_next(merge->snapshot, &merge->key, &merge->value);

@@ -1,7 +1,10 @@
 add_library(pl_storage_store STATIC
   checkpoint.c
+  codec.c
   compaction.c
+  compression.c
   deleted_ranges.c
+  dictionaries.c
   discards.c
   filter.c
   flush.c
@@ -37,9 +40,10 @@ add_library(pl_storage_store STATIC
   store_reader.c
   store_room.c
   store_verifier.c
+  training.c
   write_behind.c
   write_check.c)
-target_link_libraries(pl_storage_store PUBLIC pl_storage_journal PkgConfig::LMDB)
+target_link_libraries(pl_storage_store PUBLIC pl_storage_journal PkgConfig::LMDB PkgConfig::LZ4 PkgConfig::ZSTD)
 if(PL_XXHASH_DISPATCHES)
   set_source_files_properties(piece.c store.c PROPERTIES COMPILE_DEFINITIONS PL_XXHASH_DISPATCHES)
 endif()

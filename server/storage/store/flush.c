@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/flush.h"
 
+#include "storage/store/compression.h"
 #include "storage/store/leaf_filler.h"
 #include "storage/store/leaf_packer.h"
 #include "storage/store/merge.h"
@@ -95,6 +96,7 @@ static int flush_node(struct flush *flush, struct round *round)
     struct pl_memtable_entry entry;
 
     pl_memtable_read(flush->node, &entry);
+    entry.value = pl_compress(flush->store, &entry);
     if (!flush->writes_run)
         return pl_discards_have(&flush->store->discards, pl_span_of(entry.key))
                    ? 0
@@ -280,9 +282,12 @@ static int write_stage(struct flush *flush)
 static int write_all(void *arg)
 {
     struct flush *flush = arg;
-    int rc;
+    bool is_first = flush->progress->phase == PL_FLUSH_UNDECIDED;
+    int rc = pl_compression_begin_flush(flush->store, is_first ? flush->table : NULL);
 
-    if (flush->progress->phase == PL_FLUSH_UNDECIDED)
+    if (rc != 0)
+        return rc;
+    if (is_first)
         *flush->progress = needs_stages(flush) ? (struct pl_flush_progress){ PL_FLUSH_STAGES,
                                                                              pl_memtable_first(flush->table) }
                                                : (struct pl_flush_progress){ PL_FLUSH_AT_ONCE, NULL };
@@ -313,6 +318,7 @@ static int flush_all(struct flush flush)
     }
     pl_write_behind_init(&flush.behind, store);
     rc = pl_store_guard_write(store, write_all, &flush);
+    pl_compression_end_flush(store);
     if (rc == 0 && flush.run.runs != NULL)
         pl_run_gaps_note_flush(&store->runs->gaps, store->runs->current, table);
     pl_leaf_packer_deinit(&flush.packer);

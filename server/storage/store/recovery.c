@@ -389,6 +389,8 @@ static struct pl_store_run_options run_options(const struct recovery *r, char id
     return (struct pl_store_run_options){ .disk = r->disk,
                                           .identity = pl_bytes(identity, IDENTITY_BYTES),
                                           .piece_bytes = r->options.piece_bytes,
+                                          .may_be_compressed =
+                                              (pl_datadir_features(r->dir) & PL_FEATURE_COMPRESSION) != 0,
                                           .may_have_pieces =
                                               (pl_datadir_features(r->dir) & PL_FEATURE_RUNS) != 0 };
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/rescue.h"
 
+#include "storage/store/codec.h"
 #include "storage/store/leaf_search.h"
 #include "storage/store/run_list.h"
 #include "storage/store/store_internal.h"
@@ -96,6 +97,7 @@ struct copy {
     const struct pl_piece *piece; /* that is being read; NULL: the tree */
     struct bound next;            /* all keys below it are done, in the tree or in this run */
     bool is_in_gap;               /* records from `next` on were unreadable */
+    bool may_lack_dictionaries;
 };
 
 static struct pl_bytes view_of(const struct bound *bound)
@@ -138,7 +140,7 @@ static struct pl_bytes passed_key(const struct copy *copy)
     return pl_bytes(copy->next.bytes, copy->next.len - 1);
 }
 
-static int pass_key(struct copy *copy)
+static int pass_key(struct copy *copy, struct pl_bytes *value)
 {
     struct pl_cursor *cursor;
     struct pl_bytes key;
@@ -146,7 +148,7 @@ static int pass_key(struct copy *copy)
 
     if (rc != 0)
         return rc;
-    rc = pl_cursor_seek(cursor, view_of(&copy->next), &key, NULL);
+    rc = pl_cursor_seek(cursor, view_of(&copy->next), &key, value);
     if (rc == 0)
         set_after(&copy->next, key);
     pl_cursor_close(cursor);
@@ -168,7 +170,7 @@ static int delete_older(struct copy *copy, struct pl_bytes to)
 {
     int rc = 0;
 
-    while (rc == 0 && (rc = pass_key(copy)) == 0 && pl_bytes_compare(passed_key(copy), to) < 0)
+    while (rc == 0 && (rc = pass_key(copy, NULL)) == 0 && pl_bytes_compare(passed_key(copy), to) < 0)
         if (pl_run_list_takes(copy->list, passed_key(copy)) && pl_guard_run(ask_filter, copy) != PL_ENOTFOUND)
             rc = write_record(copy, &(struct pl_run_record){ .key = passed_key(copy), .is_tombstone = true });
     return rc == PL_ENOTFOUND ? 0 : rc;
@@ -179,7 +181,8 @@ static int close_gap(struct copy *copy, struct pl_bytes to)
     bool is_loss = copy->is_in_gap && pl_bytes_compare(view_of(&copy->next), to) < 0;
 
     copy->is_in_gap = false;
-    if (!is_loss)
+    copy->may_lack_dictionaries |= is_loss && pl_store_is_own_key(to);
+    if (!is_loss || pl_store_is_own_key(view_of(&copy->next)))
         return 0;
     if (add_loss(copy->rescue, (struct pl_rescue_loss){ copy->piece == NULL ? UINT64_MAX : copy->list->kinds,
                                                         view_of(&copy->next), to }) != 0)
@@ -198,7 +201,8 @@ static int take_record(struct copy *copy, const struct pl_run_record *record)
     if (rc != 0 || is_merged)
         return rc;
     set_after(&copy->next, record->key);
-    return pl_store_is_own_key(record->key) ? 0 : write_record(copy, record);
+    return pl_store_is_own_key(record->key) ? pl_dictionary_rescue(copy->txn, record->key, record->value)
+                                            : write_record(copy, record);
 }
 
 static int take_from_tree(void *arg, struct pl_bytes key, struct pl_bytes value)
@@ -285,6 +289,44 @@ static int lose_runs(struct copy *copy, const char *path)
                                          pl_str(""), NULL);
 }
 
+/* ---- lost dictionaries ---- */
+
+static int lose_span(struct copy *copy, uint64_t span)
+{
+    char from[PL_SPAN_BYTES + 1], to[PL_SPAN_BYTES + 1];
+
+    return add_loss(copy->rescue,
+                    (struct pl_rescue_loss){ UINT64_MAX, pl_span_start(span, from),
+                                             pl_bytes(pl_span_start(span + 1, to).data, PL_SPAN_BYTES) });
+}
+
+/* Delete the values whose dictionary has lost both its copies. */
+static int delete_undecodable(struct copy *copy)
+{
+    struct pl_dictionary_id id, intact = { 0 };
+    uint64_t lost_span = PL_SPAN_NONE;
+    struct pl_bytes value;
+    int rc = 0;
+
+    copy->next.len = 0;
+    while (rc == 0 && (rc = pass_key(copy, &value)) == 0) {
+        if (!pl_codec_find_dictionary(passed_key(copy), value, &id) || memcmp(&id, &intact, sizeof id) == 0)
+            continue;
+        rc = pl_dictionary_read(copy->txn, id, &value);
+        if (rc != PL_ENOTFOUND) {
+            intact = id;
+            continue;
+        }
+        rc = pl_span_of(passed_key(copy)) == lost_span ? 0 : lose_span(copy, pl_span_of(passed_key(copy)));
+        lost_span = pl_span_of(passed_key(copy));
+        if (rc == 0)
+            rc = write_record(copy, &(struct pl_run_record){ .key = passed_key(copy), .is_tombstone = true });
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* ---- the whole ---- */
+
 int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_checkpoint_facts *facts,
                    const struct pl_store_run_options *options, struct pl_store *to, struct pl_reason *why)
 {
@@ -304,6 +346,8 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
         rc = copy_runs(&copy,
                        &(struct pl_piece_folder){ options->disk, path, pl_filter_hash(options->identity) });
     pl_run_list_free(copy.list, NULL);
+    if (rc == 0 && copy.may_lack_dictionaries && options->may_be_compressed)
+        rc = delete_undecodable(&copy);
     if (rc == 0)
         rc = pl_txn_put_identity(copy.txn, options->identity);
     if (rc == 0)

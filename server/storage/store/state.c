@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/state.h"
 
+#include "storage/store/codec.h"
+#include "storage/store/compression.h"
 #include "storage/store/deleted_ranges.h"
 #include "storage/store/flush.h"
 #include "storage/store/store_internal.h"
@@ -233,6 +235,9 @@ struct pl_snapshot {
     struct pl_bytes stored_key, stored_value;
     struct pl_bytes key; /* what was given last */
     uint64_t kept_span;  /* the last one that was found not to be discarded */
+
+    struct pl_decoder decoder; /* its `cache` is NULL in a store without compression */
+    size_t count_before_step;  /* of the decoder's values, before the walk gave its last one */
 };
 
 int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out)
@@ -244,6 +249,7 @@ int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out)
         return PL_ENOMEM;
     snapshot->state = state;
     snapshot->published = &state->published;
+    snapshot->decoder.cache = pl_compression_cache(state->store);
     rc = pl_reader_open(state->store, &snapshot->reader);
     if (rc != 0) {
         free(snapshot);
@@ -261,13 +267,27 @@ void pl_snapshot_close(struct pl_snapshot *snapshot)
     if (snapshot->cursor != NULL)
         pl_cursor_close(snapshot->cursor);
     pl_reader_close(snapshot->reader);
+    pl_decoder_deinit(&snapshot->decoder);
     free(snapshot);
+}
+
+void pl_snapshot_release_values(struct pl_snapshot *snapshot)
+{
+    if (snapshot->decoder.count > 0)
+        pl_decoder_release(&snapshot->decoder, 0);
+}
+
+void pl_snapshot_release_step(struct pl_snapshot *snapshot)
+{
+    if (snapshot->decoder.count > 0)
+        pl_decoder_release(&snapshot->decoder, snapshot->count_before_step);
 }
 
 void pl_snapshot_reset(struct pl_snapshot *snapshot)
 {
     if (snapshot->txn == NULL)
         return;
+    pl_snapshot_release_values(snapshot);
     pl_reader_reset(snapshot->reader);
     snapshot->txn = NULL;
     snapshot->published = &snapshot->state->published;
@@ -361,9 +381,29 @@ static inline int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint
     return pl_txn_get(snapshot->txn, key, out);
 }
 
+/* A merge can reveal an old record of a discarded keyspace whose dictionaries are gone. That is no damage, and its value is empty. */
+static int decode(struct pl_snapshot *s, struct pl_bytes key, struct pl_bytes stored, struct pl_bytes *out)
+{
+    char room[PL_DISCARD_MARKER_BYTES];
+    int rc = pl_decode(&s->decoder, s->txn, key, &stored);
+
+    if (rc == PL_ECORRUPT &&
+        get_at(s, pl_discard_marker(pl_span_of(key), room), published_version(s), &stored) == 0)
+        rc = 0;
+    if (rc == 0)
+        *out = stored;
+    return pl_store_note_read(s->state->store, rc);
+}
+
 int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out)
 {
-    return get_at(snapshot, key, published_version(snapshot), out);
+    struct pl_bytes stored;
+    int rc;
+
+    if (snapshot->decoder.cache == NULL)
+        return get_at(snapshot, key, published_version(snapshot), out);
+    rc = get_at(snapshot, key, published_version(snapshot), &stored);
+    return rc != 0 ? rc : decode(snapshot, key, stored, out);
 }
 
 /* Keys that are found in memory need no look into the store. */
@@ -421,7 +461,20 @@ int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *wh
     return pl_txn_verify_pieces(snapshot->txn, why);
 }
 
+int pl_snapshot_verify_dictionaries(struct pl_snapshot *snapshot)
+{
+    return snapshot->decoder.cache == NULL ? 0 : pl_dictionaries_verify(snapshot->txn);
+}
+
 /* ---- the walk --------------------------------------------------------------------------------------- */
+
+/* The key that ends a confined walk may have a large value, which nobody needs. */
+static int decode_step(struct pl_snapshot *s, struct pl_bytes *value)
+{
+    s->count_before_step = s->decoder.count;
+    return pl_bytes_has_prefix(s->key, pl_bytes(s->prefix, s->prefix_len)) ? decode(s, s->key, *value, value)
+                                                                           : 0;
+}
 
 static int note_stored(struct pl_snapshot *s, int rc)
 {
@@ -559,7 +612,7 @@ static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_b
         return PL_ENOTFOUND;
     s->key = *key = entry.key;
     *value = entry.value;
-    return 0;
+    return s->decoder.cache == NULL ? 0 : decode_step(s, value);
 }
 
 static void confine(struct pl_snapshot *s, struct pl_bytes key, size_t prefix_len)
@@ -654,7 +707,7 @@ static int next_stored(struct pl_snapshot *s, struct pl_bytes *key, struct pl_by
         return rc;
     s->key = *key = s->stored_key;
     *value = s->stored_value;
-    return 0;
+    return s->decoder.cache == NULL ? 0 : decode_step(s, value);
 }
 
 static int step_up(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)

@@ -111,8 +111,16 @@ bool pl_snapshot_is_renewed(const struct pl_snapshot *snapshot);
  */
 bool pl_snapshot_is_current(const struct pl_snapshot *snapshot);
 
-/** As pl_txn_get(); views are good until the snapshot is reset or renewed. */
+/** As pl_txn_get(), or PL_ENOMEM. Views are good until the snapshot is reset or renewed, or until they are released. */
 int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out);
+
+/*
+ * The snapshot owns the values that it has decompressed (compression.h). So code that reads without a limit of bytes must release
+ * them. Keys, the walk's position, and values of kinds that are never compressed (codec.h) stay valid.
+ */
+void pl_snapshot_release_values(struct pl_snapshot *snapshot);
+/** Release only the value that the walk has given last, and those that were read after it. */
+void pl_snapshot_release_step(struct pl_snapshot *snapshot);
 
 /** Prefetch the memory that pl_snapshot_get() needs for these keys: at most PL_STORE_PREFETCH_MAX. */
 void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *keys, size_t count);
@@ -123,6 +131,8 @@ bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_ran
 /* See pl_txn_verify_names() and pl_txn_verify_pieces(). */
 int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why);
 int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why);
+/** Read both copies of each dictionary of compressed values. PL_ECORRUPT. */
+int pl_snapshot_verify_dictionaries(struct pl_snapshot *snapshot);
 
 /*
  * One walk at a time, up or down. As pl_cursor_seek() and the other steps, but `key` and `value` must not be NULL. A walk upwards that
@@ -132,7 +142,7 @@ int pl_snapshot_seek(struct pl_snapshot *snapshot, struct pl_bytes at_least, str
                      struct pl_bytes *value);
 int pl_snapshot_seek_before(struct pl_snapshot *snapshot, struct pl_bytes below, struct pl_bytes *key,
                             struct pl_bytes *value);
-/** The same for a walk within one prefix, which is much cheaper in a store with runs: see pl_cursor_seek_in(). */
+/** The same for a walk within one prefix, which is much cheaper in a store with runs: see pl_cursor_seek_in(). The value of a key beyond it must not be used. */
 int pl_snapshot_seek_in(struct pl_snapshot *snapshot, struct pl_bytes at_least, size_t prefix_len,
                         struct pl_bytes *key, struct pl_bytes *value);
 int pl_snapshot_seek_before_in(struct pl_snapshot *snapshot, struct pl_bytes below, size_t prefix_len,

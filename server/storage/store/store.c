@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "base/owner.h"
 #include "storage/disk/xxh3.h"
+#include "storage/store/compression.h"
 #include "storage/store/runs.h"
 
 #include <errno.h>
@@ -265,6 +266,7 @@ static void free_store(struct pl_store *store)
     pthread_cond_destroy(&store->gate_moved);
     pthread_mutex_destroy(&store->gate);
     pl_discards_deinit(&store->discards);
+    pl_compression_close(store);
     free(store->writing);
     free(store->path);
     free(store);
@@ -703,11 +705,16 @@ int pl_txn_put_identity(struct pl_txn *txn, struct pl_bytes identity)
 
 int pl_txn_delete(struct pl_txn *txn, struct pl_bytes key)
 {
+    return pl_store_is_own_key(key) ? PL_ENOTFOUND : pl_txn_delete_own(txn, key);
+}
+
+int pl_txn_delete_own(struct pl_txn *txn, struct pl_bytes key)
+{
     MDB_val k = { .mv_size = key.len, .mv_data = (void *)(uintptr_t)key.data };
     int rc;
 
     PL_ASSERT(txn->writable);
-    if (key.len == 0 || key.len > PL_STORE_KEY_MAX || pl_store_is_own_key(key))
+    if (key.len == 0 || key.len > PL_STORE_KEY_MAX)
         return PL_ENOTFOUND;
     pl_txn_close_cursor(txn); /* what it stands on may go */
     rc = pl_write_check_delete(txn, key) != 0 ? MDB_CORRUPTED : mdb_del(txn->mdb, txn->store->dbi, &k, NULL);

@@ -231,6 +231,7 @@ struct pl_store_run_options {
     struct pl_bytes identity;   /* of the store, for the checksums of its pieces */
     uint64_t piece_bytes;       /* at least; 0: 32 MiB. A store has about 512 pieces at most */
     bool may_have_pieces;       /* even without runs, because a crash has undone their beginning */
+    bool may_be_compressed;     /* for rescue.h */
 };
 
 /**

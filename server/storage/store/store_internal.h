@@ -41,6 +41,7 @@ struct pl_store {
     struct pl_pacer pacer;
     struct pl_runs *runs; /* NULL: pl_store_open_runs() was not called */
     atomic_bool has_runs;
+    struct pl_compression *compression; /* NULL: no value is compressed */
 
     /* The writing thread's. */
     struct pl_discards discards;
@@ -118,6 +119,9 @@ struct pl_reader {
 bool pl_store_is_own_key(struct pl_bytes key);
 int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out);
 int pl_txn_put_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value);
+int pl_txn_delete_own(struct pl_txn *txn, struct pl_bytes key);
+/* As pl_txn_get_own(), but damage is noted, and a destroyed page leaves a reader's transaction usable. */
+int pl_txn_find_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out);
 
 /* Close `txn->putting`, before a write that may remove what it stands on. */
 void pl_txn_close_cursor(struct pl_txn *txn);

@@ -64,15 +64,10 @@ static bool get_from_runs(struct pl_txn *txn, struct pl_bytes key, struct pl_byt
     return true;
 }
 
-static int get_newest(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
+static inline int get_from_tree(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
     struct pl_bytes stored;
-    int rc;
 
-    if (key.len == 0 || key.len > PL_STORE_KEY_MAX || pl_store_is_own_key(key))
-        return PL_ENOTFOUND;
-    if (txn->runs != NULL && get_from_runs(txn, key, out, &rc))
-        return rc;
     switch (pl_txn_prefetched(txn, key, &stored)) {
     case PL_PREFETCHED_FOUND:
         return pl_store_verify(key, stored, out);
@@ -88,8 +83,13 @@ static int get_newest(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *
 static int look_up(void *arg)
 {
     const struct lookup *l = arg;
+    int rc;
 
-    return get_newest(l->txn, l->key, l->out);
+    if (l->key.len == 0 || l->key.len > PL_STORE_KEY_MAX || pl_store_is_own_key(l->key))
+        return PL_ENOTFOUND;
+    if (l->txn->runs != NULL && get_from_runs(l->txn, l->key, l->out, &rc))
+        return rc;
+    return get_from_tree(l->txn, l->key, l->out);
 }
 
 int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
@@ -100,6 +100,18 @@ int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 int pl_txn_get_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
 {
     return get(txn, key, out);
+}
+
+static int look_up_own(void *arg)
+{
+    const struct lookup *l = arg;
+
+    return get_from_tree(l->txn, l->key, l->out);
+}
+
+int pl_txn_find_own(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out)
+{
+    return pl_store_note_read(txn->store, pl_guard_run(look_up_own, &(struct lookup){ txn, key, out }));
 }
 
 int pl_txn_get_identity(struct pl_txn *txn, struct pl_bytes *out)
