@@ -107,7 +107,6 @@ static struct pl_leg *add_lane(struct ring_search *search, const struct pl_link 
         return NULL;
     pl_operation_init(&lane->op, PL_OP_SEARCH);
     lane->op.asked = search->op->asked;
-    lane->op.is_abandoned = client == NULL ? NULL : &client->closing;
     lane->leg = (struct pl_leg){ .loop = search->loop,
                                  .op = &lane->op,
                                  .client = client,

@@ -310,7 +310,7 @@ static bool run_operation(struct pl_request *request)
     op->asked.deferrable = request->deferrable;
     op->resume = request->may_park && request->kept ? resume : NULL;
     op->sequence = request->sequence;
-    op->is_abandoned = request->link == NULL ? NULL : &request->link->closing;
+    op->is_abandoned = &request->link->closing;
     return pl_router_run(pl_request_router(request), op) && !goes_on_counting(request);
 }
 

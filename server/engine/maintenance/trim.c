@@ -150,6 +150,7 @@ static int trim_partition(struct pl_trim *trim, struct pl_writer *writer, const 
     int rc = collect(&t, most);
     uint32_t old_count = t.count;
 
+    pl_snapshot_release_values(walk->snapshot);
     if (rc != 0 || old_count == 0)
         return rc;
     rc = spare_backlogs(trim, &t, find_table(writer->catalog->tables, walk->stream_id));

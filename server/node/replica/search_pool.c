@@ -61,12 +61,13 @@ static bool is_over_limit(const struct pl_search_pool *pool)
     return pool->limit_bytes != 0 && pool->held_bytes > pool->limit_bytes;
 }
 
+/* Among equal ones, that which has run last goes on. */
 static void move_largest_first(struct pl_search_queue *queue)
 {
     const struct pl_search_job *largest = queue->first;
 
     for (const struct pl_search_job *job = largest; job != NULL; job = job->next)
-        if (job->held_bytes > largest->held_bytes)
+        if (job->held_bytes > 0 && job->held_bytes >= largest->held_bytes)
             largest = job;
     while (queue->first != largest)
         push(queue, pop(queue));

@@ -102,6 +102,14 @@ const struct pl_tables *pl_router_tables(struct pl_router *router)
     return router->tables;
 }
 
+static int refresh_snapshot(struct pl_router *router)
+{
+    if (pl_snapshot_is_current(router->read_context.snapshot))
+        return 0;
+    router->has_ownership = false;
+    return pl_snapshot_renew(router->read_context.snapshot);
+}
+
 /*
  * Renew the snapshot before an operation. It must see all that was acknowledged on other threads since this
  * turn began. No operation keeps views from before, because its reply is written before the next one begins.
@@ -109,10 +117,7 @@ const struct pl_tables *pl_router_tables(struct pl_router *router)
 static int take_snapshot(struct pl_router *router)
 {
     pl_snapshot_release_values(router->read_context.snapshot);
-    if (pl_snapshot_is_current(router->read_context.snapshot))
-        return 0;
-    router->has_ownership = false;
-    return pl_snapshot_renew(router->read_context.snapshot);
+    return refresh_snapshot(router);
 }
 
 /* ---- ownership ---------------------------------------------------------------------------------------- */
@@ -244,7 +249,7 @@ static int check_locks(struct pl_router *router, struct pl_operation *op)
         return 0;
     if (pl_read_must_wait(router->replica.locks, op))
         return PL_ELOCKED;
-    return take_snapshot(router);
+    return refresh_snapshot(router);
 }
 
 /* Only PL_ENOTLEADER takes back the rows that were given. */
@@ -334,7 +339,7 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
     struct pl_keyspace_size *sizes =
         pl_arena_zalloc(&op->arena, pl_describe_count_sizes(table), sizeof *sizes);
     bool has_owner = is_in_ring(router);
-    int rc = sizes == NULL ? PL_ENOMEM : has_owner ? take_snapshot(router) : 0;
+    int rc = sizes == NULL ? PL_ENOMEM : has_owner ? refresh_snapshot(router) : 0;
     uint64_t epochs = 0;
 
     if (rc == 0 && has_owner)
@@ -373,7 +378,7 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
     op->plan.table = pl_table_ref(table);
     rc = measure(router, op, table);
     description.sizes = op->reply.keyspace_sizes;
-    if (pl_table_migration_id(table) != 0 && take_snapshot(router) == 0)
+    if (pl_table_migration_id(table) != 0 && refresh_snapshot(router) == 0)
         description.migration_error = pl_migration_find_error(
             router->read_context.snapshot, pl_table_migration_id(table), span.first, span.last);
     description.lacks_space = table->origin.fill_id != 0 && !pl_state_has_spare_room(router->replica.state);
@@ -595,7 +600,7 @@ int pl_router_ownership(struct pl_router *router, struct pl_ownership *out)
         return PL_ENOTLEADER;
     if (!is_in_ring(router))
         return 0;
-    rc = take_snapshot(router);
+    rc = refresh_snapshot(router);
     router->has_ownership = false;
     return rc != 0 ? rc : pl_ownership_read(router->read_context.snapshot, router->replica.group, out);
 }
@@ -747,7 +752,7 @@ static bool start(struct pl_router *router, struct pl_operation *op)
 static bool park_or_start(struct pl_router *router, struct pl_operation *op)
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
-    struct pl_snapshot *snapshot = take_snapshot(router) == 0 ? router->read_context.snapshot : NULL;
+    struct pl_snapshot *snapshot = refresh_snapshot(router) == 0 ? router->read_context.snapshot : NULL;
     int rc = pl_parking_add(&router->parking, snapshot, router->options.partition_count, op);
 
     if (rc != 0)
