@@ -53,6 +53,13 @@ target_link_libraries(stages_powerloss_test PRIVATE pl_engine_shard powerloss_re
 add_dependencies(stages_powerloss_test recorder)
 pl_test(crash/stages stages_powerloss_test $<TARGET_FILE:recorder> 400)
 
+add_executable(compression_powerloss_test compression_powerloss_test.c)
+target_include_directories(compression_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
+target_link_libraries(compression_powerloss_test PRIVATE pl_storage_store powerloss_replay)
+add_dependencies(compression_powerloss_test recorder)
+pl_test(crash/compression compression_powerloss_test $<TARGET_FILE:recorder> 300)
+pl_test(crash/stories_compressed engine_powerloss_test $<TARGET_FILE:recorder> birth 50 alone 50 together 30 ENV PERILUNE_COMPRESS=on)
+
 # The engine without one of its safeguards (see ../mutants.md).
 function(pl_engine_mutants story)
   cmake_parse_arguments(mutants "" "" ENV ${ARGN})

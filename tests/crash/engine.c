@@ -46,6 +46,7 @@ int engine_open(struct engine *engine, const struct story_telling *telling, bool
         .settings.scripts = telling->triggers ? PL_CRASH_TABLES : NULL,
         .settings.partitions = 4,
         .settings.runs_after_bytes = test_runs_after_bytes(),
+        .settings.compress = test_compresses(),
         .threads = threads,
         .checkpoint_journal_bytes = telling->checkpoint_bytes,
         .journal_segment_bytes = telling->segment_bytes,

@@ -77,7 +77,8 @@ export class World {
       return ["cache", ...common, "--origin", places.map(({ http }) => `https://${address(http)}`).join(),
         "--origin-line", places.map(({ line }) => address(line)).join(), "--origin-ca", `${folder}/ca.pem`, "--origin-user", USER];
     const serve = ["serve", ...common, "--data", this.data(machine), "--scripts", "tests/everything/tables", "--partitions", `${PARTITIONS}`,
-      "--region-user", "region", "--region-ca", `${folder}/ca.pem`, "--tombstone-round-ms", "5000", "--trigger-threads", "1", "--script-hosts", "127.0.0.1"];
+      "--region-user", "region", "--region-ca", `${folder}/ca.pem`, "--tombstone-round-ms", "5000", "--trigger-threads", "1",
+      "--script-hosts", "127.0.0.1", "--compress", this.nodes.indexOf(machine) % 2 === 0 ? "on" : "off"];
     if (machine === this.eu)
       return [...serve, "--region", "eu-west-1", "--regions", places.map((to) => `us-east-1=${address(to.line)}`).join()];
     return [...serve, "--regions", `eu-west-1=${address(this.eu.line)}`, "--ring", "--name", machine.name,

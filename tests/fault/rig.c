@@ -185,6 +185,7 @@ int rig_open(struct rig *rig)
                                        .settings.scripts = rig->scripts,
                                        .settings.partitions = rig->partitions,
                                        .settings.runs_after_bytes = test_runs_after_bytes(),
+                                       .settings.compress = test_compresses(),
                                        .settings.sync.mode = rig->sync,
                                        .threads = rig->threads,
                                        .cluster = rig->cluster,

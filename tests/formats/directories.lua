@@ -1340,6 +1340,25 @@ return {
     ask = go_on,
   },
   {
+    name = "compression", format = 4, -- LZ4 and zstd, with and without a dictionary, in items, a stream and a history
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--compress", "on")
+      tell(stage, THINGS .. 'CREATE Texts {"partition_key":"K:N","stream":"new_image","recovery_days":1}')
+      put_things(stage, 1, 20)
+      for _, range in ipairs { { 1, 4 }, { 3, 200 } } do
+        for k = range[1], range[2] do
+          tell(stage, ('PUT Texts {"K":%d,"Text":"%s"}'):format(k, ("word %d, "):format(k):rep(k % 2 * 200 + 20)))
+        end
+        tell(stage, "CHECK")
+      end
+      stage:kill()
+    end,
+    ask = function(say)
+      go_on(say)
+      for k = 1, 6 do say(('GET Texts {"K":%d}'):format(k)) end
+    end,
+  },
+  {
     name = "archive", format = 4, -- stamps, the archive's progress and modules, in the store and in the journal
     make = function(stage)
       stage:serve(BEGIN_MS)

@@ -230,6 +230,7 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
 
     options.settings.runs = PL_RUNS_ON;
     options.settings.runs_after_bytes = test_runs_after_bytes();
+    options.settings.compress = test_compresses();
     replica->id = holding->wanted;
     if (replica->group == PL_META_GROUP) {
         options.founders = machines->founders;

@@ -53,6 +53,7 @@ function scratch.open(options)
   options.sync = options.sync or "never"
   options.log = options.log or "off" -- what goes wrong here is meant to
   options.runs_after_bytes = options.runs_after_bytes or tonumber(os.getenv "PERILUNE_RUNS_AFTER_BYTES" or "")
+  options.compress = options.compress or os.getenv "PERILUNE_COMPRESS"
   local db = assert(perilune.open(options))
   opened[db] = true
   return db, options.path

@@ -254,6 +254,19 @@ static void beside_clients_it_goes_along_with_their_batches_only(void)
     end(&r);
 }
 
+static void it_keeps_pace_with_puts_that_never_pause(void)
+{
+    struct rig r;
+
+    start_at(&r, things);
+    put_things(&r, "old", 500, T0 - 1);
+    pass_quietly_ms(&r, 2000);
+    for (char prefix[] = "a"; prefix[0] < 'e'; prefix[0]++)
+        put_things(&r, prefix, 100, T0 - 1);
+    CHECK_MSG(items(&r) > 100 && items(&r) < 300, "%lld", (long long)items(&r));
+    end(&r);
+}
+
 /* All in one partition, and in its first second: the others must not wait until it is done. */
 static void many_in_one_place_keep_no_other_place_waiting(void)
 {
@@ -624,6 +637,7 @@ int main(void)
     RUN(the_stream_says_whose_doing_it_was);
     RUN(a_step_is_small_and_the_next_waits_until_it_is_applied);
     RUN(beside_clients_it_goes_along_with_their_batches_only);
+    RUN(it_keeps_pace_with_puts_that_never_pause);
     RUN(many_in_one_place_keep_no_other_place_waiting);
     RUN(who_stops_deletes_nothing_more);
     RUN(what_has_expired_goes_although_puts_find_no_room);

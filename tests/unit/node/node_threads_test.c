@@ -401,6 +401,10 @@ enum { SEARCHES_MAX = PL_SEARCHES_RUNNING_MAX + PL_SEARCHES_WAITING_MAX };
 /* While the test holds this, no search gets on. */
 static pthread_mutex_t search_gate = PTHREAD_MUTEX_INITIALIZER;
 
+static atomic_bool has_short_slices, is_abandoned;
+static atomic_int switch_count; /* from one search to another */
+static _Atomic uintptr_t last_search;
+
 int __real_pl_search_run(struct pl_search *search, uint64_t time_ns);
 int __wrap_pl_search_run(struct pl_search *search, uint64_t time_ns);
 
@@ -408,7 +412,8 @@ int __wrap_pl_search_run(struct pl_search *search, uint64_t time_ns)
 {
     pthread_mutex_lock(&search_gate);
     pthread_mutex_unlock(&search_gate);
-    return __real_pl_search_run(search, time_ns);
+    switch_count += atomic_exchange(&last_search, (uintptr_t)search) != (uintptr_t)search;
+    return __real_pl_search_run(search, has_short_slices ? 0 : time_ns);
 }
 
 struct searches {
@@ -434,6 +439,7 @@ static bool begin_search(struct searches *s, int number)
     op->asked.vector = &s->vector;
     op->owner = s;
     op->done = search_done;
+    op->is_abandoned = number >= PL_SEARCHES_RUNNING_MAX ? &is_abandoned : NULL;
     if (pl_router_run(pl_attachment_router(s->client.attachment), op))
         return false;
     s->pending++;
@@ -458,11 +464,10 @@ static void let_searches_end(struct searches *s, int count)
                         : s->ops[i].reply.rc == PL_ECLOSED);
 }
 
-static void a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones(void)
+static struct pl_node *open_places(struct searches *s)
 {
-    static struct searches s;
     struct pl_node *node = open_node(scratch_fresh("node"));
-    struct client *c = &s.client;
+    struct client *c = &s->client;
 
     attach(c, node);
     ask(c, PL_OP_CREATE, "");
@@ -473,7 +478,51 @@ static void a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones(
     CHECK(give_item(c, "{\"Id\":1,\"V\":[3,4]}") && run(c) == 0);
     ask(c, PL_OP_PUT, "Places");
     CHECK(give_item(c, "{\"V\":[1,1]}"));
-    CHECK(pl_item_find(c->op.asked.item, pl_str("V"), &s.vector));
+    CHECK(pl_item_find(c->op.asked.item, pl_str("V"), &s->vector));
+    return node;
+}
+
+static void close_places(struct searches *s, struct pl_node *node)
+{
+    for (int i = 0; i <= SEARCHES_MAX; i++)
+        pl_operation_deinit(&s->ops[i]);
+    detach(&s->client);
+    pl_node_close(node);
+}
+
+static void an_abandoned_search_ends_without_a_result(void)
+{
+    static struct searches s;
+    struct pl_node *node = open_places(&s);
+
+    hold_and_fill_queue(&s);
+    is_abandoned = true;
+    let_searches_end(&s, PL_SEARCHES_RUNNING_MAX);
+    is_abandoned = false;
+    close_places(&s, node);
+}
+
+/* Several threads may each begin one before the limit is reached. So a search can be interrupted, but not after each of its slices. */
+static void searches_over_their_memory_limit_run_one_at_a_time(void)
+{
+    static struct searches s;
+    struct pl_node *node = open_places(&s);
+
+    pl_node_limit_searches(node, 1);
+    has_short_slices = true;
+    switch_count = 0;
+    hold_and_fill_queue(&s);
+    let_searches_end(&s, SEARCHES_MAX);
+    has_short_slices = false;
+    CHECK_MSG(switch_count <= 4 * SEARCHES_MAX, "%d", switch_count);
+    close_places(&s, node);
+}
+
+static void a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones(void)
+{
+    static struct searches s;
+    struct pl_node *node = open_places(&s);
+    struct client *c = &s.client;
 
     hold_and_fill_queue(&s);
     CHECK(!begin_search(&s, SEARCHES_MAX) && s.ops[SEARCHES_MAX].reply.rc == PL_EOVERLOAD);
@@ -485,17 +534,15 @@ static void a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones(
         wait_for_news(c);
     CHECK(!begin_search(&s, SEARCHES_MAX) && s.ops[SEARCHES_MAX].reply.rc == PL_ECLOSED);
     let_searches_end(&s, PL_SEARCHES_RUNNING_MAX);
-
-    for (int i = 0; i <= SEARCHES_MAX; i++)
-        pl_operation_deinit(&s.ops[i]);
-    detach(c);
-    pl_node_close(node);
+    close_places(&s, node);
 }
 
 int main(void)
 {
     RUN(many_clients_lose_no_update_and_find_what_they_wrote);
     RUN(a_durable_write_waits_for_memory_by_the_clock);
+    RUN(an_abandoned_search_ends_without_a_result);
+    RUN(searches_over_their_memory_limit_run_one_at_a_time);
     RUN(a_full_queue_throttles_searches_and_a_stop_refuses_the_waiting_ones);
     return test_summary();
 }

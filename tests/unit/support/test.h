@@ -111,6 +111,14 @@ static inline uint64_t test_runs_after_bytes(void)
     return text != NULL ? strtoull(text, NULL, 0) : 0;
 }
 
+/** The setting `compress`, likewise. */
+static inline bool test_compresses(void)
+{
+    const char *text = getenv("PERILUNE_COMPRESS");
+
+    return text != NULL && strcmp(text, "on") == 0;
+}
+
 /** The seed of this run: PL_SEED when set, so that a failure can be repeated. */
 static inline uint64_t test_seed(void)
 {
