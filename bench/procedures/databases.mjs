@@ -18,7 +18,7 @@ import { launch, startServer } from "../server.mjs";
 const HERE = "bench/procedures";
 
 /** Runs a command, and returns what it prints. @param {(string | number)[]} command */
-async function output(command, input = "") {
+export async function output(command, input = "") {
   const running = run(`${command[0]}`, command.slice(1).map(String), { timeout: 300000 });
   running.child.stdin?.on("error", () => {}).end(input); // the exit status reports a failure
   return (await running).stdout;
@@ -129,8 +129,8 @@ const tableAsSql = ({ name, columns, types, keys, rows }) => [
 const POSTGRES_SETTINGS = ["fsync=on", "synchronous_commit=on", "shared_buffers=512MB", "max_connections=200", "enable_seqscan=off",
   "jit=off", "listen_addresses=127.0.0.1", "unix_socket_directories=", "log_min_messages=panic"];
 
-/** @type {Start} */
-export async function postgres(directory, { tables }) {
+/** An empty database. @param {string} directory */
+export async function startPostgres(directory) {
   const { home, root, asUser } = await placeForPostgres(directory);
   const [data, port] = [`${home}/data`, await freePort()];
   /** Packages that were already installed are not unpacked. @param {string} name */
@@ -148,6 +148,12 @@ export async function postgres(directory, { tables }) {
   const sql = (/** @type {string} */ text) =>
     output([...command("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", port, "-U", "bench"], text);
   await until("PostgreSQL is ready", () => sql("SELECT 1").catch(() => false), 60000);
+  return { pid, port, stop, sql };
+}
+
+/** @type {Start} */
+export async function postgres(directory, { tables }) {
+  const { pid, port, stop, sql } = await startPostgres(directory);
   await sql([...tables.map(tableAsSql), readFileSync(`${HERE}/postgres.sql`, "utf8")].join("\n"));
   return { protocol: "postgres", servers: [{ pid, port }], stop, total: (table, column) => sql(`SELECT sum(${column}) FROM ${table}`).then(Number) };
 }
