@@ -32,7 +32,10 @@ void pl_compression_close(struct pl_store *store);
 /** NULL without compression. */
 struct pl_dictionary_cache *pl_compression_cache(const struct pl_store *store);
 
-/** Before a flush's first transaction. It may commit one of its own. Only PL_EIO is a failure: other trouble just costs space. */
+/**
+ * Before a flush's first transaction. It may commit one of its own. `table` is NULL when a flush goes on after a pause. Only PL_EIO is a
+ * failure: other trouble just costs space.
+ */
 int pl_compression_begin_flush(struct pl_store *store, const struct pl_memtable *table);
 void pl_compression_end_flush(struct pl_store *store);
 

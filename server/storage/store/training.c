@@ -327,7 +327,7 @@ int pl_training_run(struct pl_store *store, const struct pl_compression_options 
                     const struct pl_memtable *table, struct pl_buf *list)
 {
     struct training t = { .options = options, .decoder.cache = pl_compression_cache(store) };
-    bool may_change = allows_changes(store), has_changes;
+    bool may_change = table != NULL && allows_changes(store), has_changes;
     struct pl_reader *reader = NULL;
     struct pl_bytes stored = { 0 };
     int rc = pl_reader_open(store, &reader);

@@ -15,7 +15,7 @@
 
 /**
  * Commit the changes, and put the list of dictionaries into `list`, which must be empty. The list may lack some, but has none that
- * is not committed. Only PL_EIO is a failure.
+ * is not committed. Without `table`, nothing is changed. Only PL_EIO is a failure.
  */
 int pl_training_run(struct pl_store *store, const struct pl_compression_options *options,
                     const struct pl_memtable *table, struct pl_buf *list);

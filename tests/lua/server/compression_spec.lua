@@ -15,7 +15,9 @@ local at, other, client
 
 local function text()
   local words = {}
-  for i = 1, math.random(math.random(20) == 1 and 900 or 90) do words[i] = ("%x"):format(math.random(99) * 987654321) end
+  for i = 1, math.random(math.random(20) == 1 and 900 or 90) do
+    words[i] = ("%x"):format(math.random(99) * 987654321)
+  end
   return table.concat(words, " ")
 end
 
