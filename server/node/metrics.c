@@ -3,7 +3,6 @@
 
 #include "node/internal.h"
 #include "node/node_clock.h"
-#include "storage/store/compression.h"
 
 #include <math.h>
 

@@ -18,13 +18,6 @@ struct pl_compression_options {
 /** Call it once, before the first flush or snapshot, on each store that may have compressed values. PL_ENOMEM. */
 int pl_compression_open(struct pl_store *store, const struct pl_compression_options *options);
 
-/** Of the values that flushes have tried to compress since the start. Any thread. */
-struct pl_compression_totals {
-    uint64_t plain_bytes, stored_bytes;
-};
-
-struct pl_compression_totals pl_compression_totals(const struct pl_store *store);
-
 /* ---- within the store. All of these allow a store without compression ---- */
 
 void pl_compression_close(struct pl_store *store);

@@ -267,6 +267,15 @@ int pl_txn_verify_names(struct pl_txn *txn, struct pl_reason *why);
 /** Read every byte of a reader's pieces, also those that no read of a key needs. PL_ECORRUPT. */
 int pl_txn_verify_pieces(struct pl_txn *txn, struct pl_reason *why);
 
+/* ---- compression (compression.h) ---- */
+
+/** Of the values that flushes have tried to compress since the start. Any thread. */
+struct pl_compression_totals {
+    uint64_t plain_bytes, stored_bytes;
+};
+
+struct pl_compression_totals pl_compression_totals(const struct pl_store *store);
+
 /* ---- room and growth ---- */
 
 struct pl_store_room {
