@@ -67,6 +67,7 @@ static int walk(struct check *c, enum pl_key_kind kind)
             c->counts++;
         else
             rc = visit_entries(c, key, record);
+        pl_snapshot_release_step(c->verify->snapshot);
         if (rc == 0)
             rc = pl_snapshot_next(c->verify->snapshot, &key, &record);
     }
