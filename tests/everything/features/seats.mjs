@@ -2,7 +2,7 @@
 import { attempt, expect, insist, pick } from "../checks.mjs";
 
 const ROOMS = ["room0", "room1", "room2"], GUESTS = [1, 2, 3, 4];
-const REFUSED = { expected: /^TransactionCanceledException .*TransactionConflict|the unique index BySeat/ };
+const REFUSED = { expected: /^TransactionCanceledException .*(TransactionConflict|WriteRejected)|the unique index BySeat/ };
 
 export class Seats {
   clients = [() => this.#compete()];

@@ -55,7 +55,9 @@ for _, node_count in ipairs { 1, 6 } do
       db:must "RELOAD"
     end
 
-    local function state(name) return db:must("DESCRIBE %s", name or "Users"):match '"BySeat":{"id".-"state":"(%a+)"' end
+    local function state(name)
+      return db:must("DESCRIBE %s", name or "Users"):match '"BySeat":{"id".-"state":"(%a+)"'
+    end
 
     local function final_state(name)
       cluster.wait_until("the backfill ends", function() return state(name) ~= "backfilling" end)
