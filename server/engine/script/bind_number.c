@@ -3,6 +3,7 @@
 
 #include "engine/script/decimal.h"
 #include "engine/script/decimal_format.h"
+#include "engine/script/sandbox.h"
 
 #include <lauxlib.h>
 #include <string.h>
@@ -52,6 +53,8 @@ void pl_number_push(lua_State *L, const struct pl_number *number)
         lua_pushinteger(L, integer);
         return;
     }
+    if (!pl_sandbox_spend(L, PL_WORK_OF_FLOAT))
+        pl_sandbox_check(L);
     real = pl_number_to_double(number, &exact);
     if (exact)
         lua_pushnumber(L, real);
@@ -92,6 +95,7 @@ int pl_number_read(lua_State *L, int index, struct pl_number *out, struct pl_rea
         return pl_reason_set(why, PL_EINVALID, "NaN is not a number that can be stored");
     if (real - real != 0)
         return pl_reason_set(why, PL_EINVALID, "an infinite number cannot be stored");
+    (void)pl_sandbox_spend(L, PL_WORK_OF_FLOAT);
     return pl_number_from_double(real, out, why);
 }
 

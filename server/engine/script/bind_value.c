@@ -15,6 +15,7 @@
 enum {
     ELEMENT_STEP_BYTES = 64, /* the charge for looking at one element of a set */
     NAME_SHOWN_MAX = 64,
+    STEPS_PER_CHARGE = 32, /* the charge for a request covers a smaller value */
     BUILD_BYTES_MAX = 1 << 20, /* well above an item's 400 KB: the write checks the exact limit */
 };
 
@@ -160,9 +161,14 @@ void pl_table_mark_set(lua_State *L, int index)
 }
 
 /* The recursion is as deep as items nest, which is limited when they are made. */
-static void make_room(lua_State *L)
+static void push_table_for(lua_State *L, enum pl_type type, struct pl_bytes payload)
 {
+    int count = (int)pl_value_count((struct pl_value){ .type = type, .payload = payload });
+
     luaL_checkstack(L, 8, "the item nests too deep");
+    if (!pl_sandbox_spend(L, (size_t)count * PL_WORK_OF_VALUE))
+        pl_sandbox_check(L);
+    lua_createtable(L, type == PL_TYPE_M ? 0 : count, type == PL_TYPE_M ? count : 0);
 }
 
 static void push_map_copy(lua_State *L, struct pl_bytes rest)
@@ -170,8 +176,7 @@ static void push_map_copy(lua_State *L, struct pl_bytes rest)
     struct pl_value value;
     struct pl_bytes name;
 
-    make_room(L);
-    lua_createtable(L, 0, (int)pl_value_count((struct pl_value){ .type = PL_TYPE_M, .payload = rest }));
+    push_table_for(L, PL_TYPE_M, rest);
     while (pl_attribute_take(&rest, &name, &value)) {
         lua_pushlstring(L, name.data, name.len);
         pl_value_push_copy(L, value);
@@ -184,8 +189,7 @@ static void push_list_copy(lua_State *L, struct pl_bytes rest)
     struct pl_value value;
     lua_Integer i = 0;
 
-    make_room(L);
-    lua_createtable(L, (int)pl_value_count((struct pl_value){ .type = PL_TYPE_L, .payload = rest }), 0);
+    push_table_for(L, PL_TYPE_L, rest);
     while (pl_value_take(&rest, &value)) {
         pl_value_push_copy(L, value);
         lua_rawseti(L, -2, ++i);
@@ -198,8 +202,7 @@ static void push_set_copy(lua_State *L, enum pl_type type, struct pl_bytes rest)
     struct pl_bytes element;
     lua_Integer i = 0;
 
-    make_room(L);
-    lua_createtable(L, (int)pl_value_count((struct pl_value){ .type = type, .payload = rest }), 0);
+    push_table_for(L, type, rest);
     while (pl_element_take(&rest, &element)) {
         pl_element_push(L, type, element);
         lua_rawseti(L, -2, ++i);
@@ -362,6 +365,7 @@ struct build {
     lua_State *L;
     struct pl_builder *b;
     size_t bytes_left;
+    uint32_t steps;
 };
 
 static void describe(const struct place *place, struct pl_buf *out)
@@ -421,6 +425,8 @@ static int spend(struct build *build, const struct place *place, size_t bytes)
     if (bytes >= build->bytes_left)
         return fail(build, place, PL_EINVALID, "the value is far larger than an item's 400 KB");
     build->bytes_left -= bytes + 1;
+    if (++build->steps % STEPS_PER_CHARGE == 0 && !pl_sandbox_spend(build->L, STEPS_PER_CHARGE * PL_WORK_OF_VALUE))
+        return fail(build, place, PL_EINVALID, "the function was aborted");
     return 0;
 }
 

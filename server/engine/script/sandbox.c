@@ -591,6 +591,16 @@ void pl_sandbox_charge(lua_State *L, size_t bytes)
     pl_sandbox_check(L);
 }
 
+bool pl_sandbox_spend(lua_State *L, size_t work)
+{
+    struct pl_sandbox *s = pl_sandbox_of(L);
+
+    if (s == NULL || s->budget == NULL || !s->running)
+        return true;
+    spend(s, work);
+    return s->ending == RUNNING;
+}
+
 void pl_sandbox_charge_slow(lua_State *L, size_t bytes)
 {
     struct pl_sandbox *s = pl_sandbox_of(L);

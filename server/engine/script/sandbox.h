@@ -106,7 +106,10 @@ struct pl_sandbox *pl_sandbox_of(lua_State *L);
  */
 void pl_sandbox_charge(lua_State *L, size_t bytes);
 
-/** The same around a step that may take much longer than `bytes` suggests. It always looks at the clock. */
+/** Count work only if the call has a budget. False: the call is being ended, so stop that work. Never raises. */
+bool pl_sandbox_spend(lua_State *L, size_t work);
+
+/** Like pl_sandbox_charge(), around a step that may take much longer than `bytes` suggests. It always looks at the clock. */
 void pl_sandbox_charge_slow(lua_State *L, size_t bytes);
 
 /**
