@@ -53,8 +53,13 @@ void pl_loader_close(struct pl_loader *loader)
 
 /* ---- the catalog's modules -------------------------------------------------------------------------- */
 
+/* The group's writes wait for this, so the workers' Lua states are left to the workers. */
 static void begin_stored(struct pl_loader *loader, struct pl_shard *shard)
 {
+    const struct pl_node_options *options = &loader->host->node->options;
+
+    loader->scripts.procedure_scripts.lazy_count = loader->scripts.trigger_scripts.lazy_count =
+        options->threads ? (uint32_t)options->settings.trigger_threads : 0;
     loader->hash = pl_shard_catalog_modules(shard);
     loader->why.text[0] = '\0';
     begin_loading(loader, pl_shard_read_modules(shard, &loader->scripts.packed));

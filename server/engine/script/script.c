@@ -16,6 +16,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* For files that have kept their limit once. Many threads may then load them at the same time. */
+enum { LATE_LOAD_TIME_MS = 30000 };
+
 /* A file, the table that it defines, and its functions in the present state. */
 struct pl_table_script {
     struct pl_script *script;
@@ -32,6 +35,7 @@ struct pl_script {
     struct pl_log_outlet outlet; /* of the state; closed while texts run that have run before */
     struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
     bool wants_baseline;         /* a call was interrupted. Until then, no state pays for a baseline */
+    bool is_lazy;                /* it has only the texts */
     struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
     uint32_t
@@ -208,38 +212,46 @@ static void add_parts(struct pl_script *script, const struct pl_program_parts *p
                                       .module = parts->all[i].module };
 }
 
-static int load(const struct pl_script_limits *limits, struct pl_clock clock, struct pl_script_log *log,
-                bool first, const struct pl_script_file *files, uint32_t file_count, struct pl_script **out,
-                struct pl_reason *why)
+/* A script whose files have not run yet. NULL: no memory. */
+static struct pl_script *new_script(const struct pl_script_limits *limits, struct pl_clock clock,
+                                    struct pl_script_log *log, const struct pl_script_file *files,
+                                    uint32_t file_count)
 {
     struct pl_program_parts parts =
         limits->program != NULL ? limits->program->parts : (struct pl_program_parts){ 0 };
     struct pl_script *script =
         calloc(1, sizeof *script + (file_count + parts.count) * sizeof script->tables[0]);
-    int rc = 0;
 
     if (script == NULL)
-        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        return NULL;
     script->limits = *limits;
     script->clock = clock;
     script->log = log;
-    script->outlet.log = first ? log : NULL;
-    rc = pl_lua_files_init(&script->files, files, file_count);
-    for (uint32_t i = 0; rc == 0 && i < file_count; i++)
+    if (pl_lua_files_init(&script->files, files, file_count) != 0) {
+        pl_script_free(script);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < file_count; i++)
         if (script->files.all[i].is_top_level)
             script->tables[script->file_count++] =
                 (struct pl_table_script){ .script = script, .file = &script->files.all[i] };
     add_parts(script, &parts);
-    rc = rc == 0 ? redact(script, make_state(script, why), why)
-                 : pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
+    return script;
+}
+
+/* Run the files of a new script, which may be NULL. A failure frees it. */
+static int load(struct pl_script *script, struct pl_script **out, struct pl_reason *why)
+{
+    int rc;
+
+    if (script == NULL) {
+        pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        return PL_ENOMEM;
+    }
+    rc = redact(script, make_state(script, why), why);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
             rc = name_module(&script->tables[i], why);
-    for (uint32_t i = 0; rc == 0 && first && i < script->file_count; i++)
-        if (script->tables[i].module.table != NULL) {
-            warn_of_typed_ttl(&script->tables[i]);
-            warn_of_declared_ttl(&script->tables[i]);
-        }
     if (rc != 0) {
         pl_script_free(script);
         return rc;
@@ -252,7 +264,18 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
                    const struct pl_script_file *files, uint32_t file_count, struct pl_script **out,
                    struct pl_reason *why)
 {
-    return load(limits, clock, log, true, files, file_count, out, why);
+    struct pl_script *script = new_script(limits, clock, log, files, file_count);
+    int rc;
+
+    if (script != NULL)
+        script->outlet.log = log;
+    rc = load(script, out, why);
+    for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
+        if (script->tables[i].module.table != NULL) {
+            warn_of_typed_ttl(&script->tables[i]);
+            warn_of_declared_ttl(&script->tables[i]);
+        }
+    return rc;
 }
 
 void pl_script_free(struct pl_script *script)
@@ -535,23 +558,56 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
     return rc;
 }
 
-int pl_script_clone(const struct pl_script *script, const struct pl_script_limits *limits,
-                    struct pl_clock clock, struct pl_script **out, struct pl_reason *why)
+static struct pl_script *copy(const struct pl_script *script, struct pl_script_limits limits,
+                              struct pl_clock clock)
 {
     const struct pl_lua_files *from = &script->files;
     struct pl_script_file *files = calloc(from->count + 1u, sizeof *files);
-    struct pl_script_limits own = *limits;
-    int rc;
+    struct pl_script *made;
 
     if (files == NULL)
-        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        return NULL;
     for (uint32_t i = 0; i < from->count; i++)
         files[i] = (struct pl_script_file){ .name = pl_str(from->all[i].name), .text = from->all[i].text };
-    own.settings = script->limits.settings;
-    own.program = script->limits.program;
-    rc = load(&own, clock, script->log, false, files, from->count, out, why);
+    limits.settings = script->limits.settings;
+    limits.program = script->limits.program;
+    made = new_script(&limits, clock, script->log, files, from->count);
     free(files);
-    return rc;
+    return made;
+}
+
+int pl_script_clone(const struct pl_script *script, const struct pl_script_limits *limits,
+                    struct pl_clock clock, struct pl_script **out, struct pl_reason *why)
+{
+    return load(copy(script, *limits, clock), out, why);
+}
+
+int pl_script_clone_lazily(const struct pl_script *script, const struct pl_script_limits *limits,
+                           struct pl_clock clock, struct pl_script **out)
+{
+    struct pl_script *made = copy(script, *limits, clock);
+
+    if (made == NULL)
+        return PL_ENOMEM;
+    made->is_lazy = true;
+    made->limits.load_time_ms = LATE_LOAD_TIME_MS;
+    *out = made;
+    return 0;
+}
+
+bool pl_script_finish_clone(struct pl_script **script)
+{
+    struct pl_script *lazy = *script;
+    struct pl_reason why = { 0 };
+
+    if (!lazy->is_lazy)
+        return true;
+    if (pl_script_clone(lazy, &lazy->limits, lazy->clock, script, &why) != 0) {
+        pl_script_log_once(lazy->log, "a thread cannot load the Lua modules", pl_str("Lua"), why.text);
+        return false;
+    }
+    pl_script_free(lazy);
+    return true;
 }
 
 size_t pl_script_used_bytes(const struct pl_script *script)

@@ -160,6 +160,13 @@ void pl_script_redact(const struct pl_script *script, struct pl_reason *why);
 int pl_script_clone(const struct pl_script *script, const struct pl_script_limits *limits,
                     struct pl_clock clock, struct pl_script **out, struct pl_reason *why);
 
+/** Like pl_script_clone(), but it only copies the texts. The clone defines nothing until it is finished. PL_ENOMEM. */
+int pl_script_clone_lazily(const struct pl_script *script, const struct pl_script_limits *limits,
+                           struct pl_clock clock, struct pl_script **out);
+
+/** If `*script` is a lazy clone, replace it by a loaded one. False: that has failed and is logged, and may be tried again. */
+bool pl_script_finish_clone(struct pl_script **script);
+
 /** Bytes the Lua state holds, for STATS. */
 size_t pl_script_used_bytes(const struct pl_script *script);
 

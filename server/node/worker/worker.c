@@ -60,7 +60,7 @@ void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts)
 {
     for (int i = 0; i < PL_WORKERS_MAX; i++)
         pl_script_free(scripts->all[i]);
-    *scripts = (struct pl_worker_scripts){ { NULL } };
+    *scripts = (struct pl_worker_scripts){ 0 };
 }
 
 int pl_workers_load(struct pl_workers *pool, const struct pl_script *script, struct pl_worker_scripts *out,
@@ -72,7 +72,8 @@ int pl_workers_load(struct pl_workers *pool, const struct pl_script *script, str
     int rc = 0;
 
     for (uint32_t i = 0; rc == 0 && i < pool->count; i++)
-        rc = pl_script_clone(script, &limits, clock, &out->all[i], why);
+        rc = i < out->lazy_count ? pl_script_clone_lazily(script, &limits, clock, &out->all[i])
+                                 : pl_script_clone(script, &limits, clock, &out->all[i], why);
     if (rc != 0)
         pl_worker_scripts_deinit(out);
     return rc;
@@ -92,10 +93,8 @@ void pl_workers_switch(struct pl_workers *pool, struct pl_worker_scripts *script
     }
 }
 
-struct pl_script *pl_worker_script(struct pl_worker *worker)
+static void take_next_script(struct pl_worker *worker)
 {
-    if (!atomic_load(&worker->has_next_script))
-        return worker->script;
     pl_script_free(worker->script);
     pthread_mutex_lock(&worker->lock);
     worker->script = worker->next_script;
@@ -103,6 +102,17 @@ struct pl_script *pl_worker_script(struct pl_worker *worker)
     atomic_store(&worker->has_next_script, false);
     pthread_mutex_unlock(&worker->lock);
     pl_worker_await_tables(worker);
+}
+
+/* Another reload may come while the worker loads. */
+struct pl_script *pl_worker_script(struct pl_worker *worker)
+{
+    do {
+        if (atomic_load(&worker->has_next_script))
+            take_next_script(worker);
+        if (worker->script == NULL || !pl_script_finish_clone(&worker->script))
+            return NULL;
+    } while (atomic_load(&worker->has_next_script));
     return worker->script;
 }
 

@@ -75,6 +75,7 @@ struct pl_clock pl_workers_script_clock(struct pl_workers *pool);
 /** One set of modules for each worker of a pool, or none at all. Begin with zeroes. */
 struct pl_worker_scripts {
     struct pl_script *all[PL_WORKERS_MAX];
+    uint32_t lazy_count; /* so many of the first workers load their set themselves, when they need it */
 };
 void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts);
 
@@ -84,7 +85,7 @@ int pl_workers_load(struct pl_workers *pool, const struct pl_script *script, str
 /** Take the scripts. Running functions finish with the old ones. Any thread. */
 void pl_workers_switch(struct pl_workers *pool, struct pl_worker_scripts *scripts);
 
-/** The worker's newest modules, or NULL if it has none. The result of the previous call may be freed. */
+/** The worker's newest modules, or NULL if it has none or cannot load them now. The result of the previous call may be freed. */
 struct pl_script *pl_worker_script(struct pl_worker *worker);
 
 /** Wait for the tables of the modules that the worker has just taken (reload_gate.h). pl_worker_script() does this by itself. */
