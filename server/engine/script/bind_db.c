@@ -124,7 +124,9 @@ static int run(lua_State *L, struct pl_call *call)
         return pl_db_refuse_waiting_call(&request->op);
     request->op.row = keep_row;
     rc = callbacks->run(callbacks->state, &request->op, pl_call_site_of(L));
-    if (callbacks->aborted != NULL && *callbacks->aborted)
+    if (callbacks->aborted != NULL && *callbacks->aborted && rc == PL_ECONFLICT)
+        pl_sandbox_restart(L);
+    else if (callbacks->aborted != NULL && *callbacks->aborted)
         pl_sandbox_abort(L);
     if (callbacks->paused_ms != NULL && *callbacks->paused_ms > 0)
         pl_sandbox_extend(L, *callbacks->paused_ms);
@@ -224,7 +226,7 @@ bool pl_db_wait(lua_State *L, const struct pl_db_callbacks *callbacks)
 static int wait_for_change(lua_State *L)
 {
     if (pl_db_wait(L, check_db(L, 1)->callbacks)) {
-        pl_sandbox_abort(L);
+        pl_sandbox_restart(L);
         pl_sandbox_check(L);
     }
     return 0;

@@ -61,7 +61,7 @@ struct pl_sandbox {
     int rollback_function; /* the reference of the function whose rollback is due; 0: none */
 
     enum ending ending;
-    bool running;
+    bool running, will_restart;
     uint32_t time_ms;
     uint64_t cpu_deadline_ns; /* on the thread's CPU clock; 0: that has not been read yet */
     uint64_t deadline_ns;
@@ -376,7 +376,7 @@ static int report_message(const struct pl_sandbox *s, struct pl_reason *why)
 
 static int handle_error(lua_State *L)
 {
-    if (!pl_refusal_read(L, 1, NULL))
+    if (!pl_refusal_read(L, 1, NULL) && !pl_sandbox_of(L)->will_restart)
         pl_diagnostics_describe_error(L, &pl_sandbox_of(L)->traceback);
     return 1;
 }
@@ -408,7 +408,7 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
     s->loan.call++;
     s->ending = RUNNING;
     s->where[0] = s->traceback.position[0] = s->traceback.calls[0] = '\0';
-    s->pressed = s->refused = s->capped = false;
+    s->pressed = s->refused = s->capped = s->will_restart = false;
     s->time_ms = time_ms;
     s->cpu_deadline_ns = 0;
     s->deadline_ns = pl_clock_monotonic_ns(&s->clock) +
@@ -647,6 +647,12 @@ void pl_sandbox_extend(lua_State *L, uint32_t time_ms)
 void pl_sandbox_abort(lua_State *L)
 {
     end(pl_sandbox_of(L), ABORTED);
+}
+
+void pl_sandbox_restart(lua_State *L)
+{
+    pl_sandbox_of(L)->will_restart = true;
+    pl_sandbox_abort(L);
 }
 
 bool pl_sandbox_has_ended(lua_State *L)

@@ -131,6 +131,9 @@ void pl_sandbox_extend(lua_State *L, uint32_t time_ms);
 /** End the running call of a sandbox with PL_ESCRIPT at its next instruction, even if it catches errors. */
 void pl_sandbox_abort(lua_State *L);
 
+/** Like pl_sandbox_abort(), for a call that has made no mistake and will run again. It gets no traceback. */
+void pl_sandbox_restart(lua_State *L);
+
 /** True while the running call is being ended by an error. */
 bool pl_sandbox_has_ended(lua_State *L);
 
