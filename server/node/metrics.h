@@ -100,6 +100,9 @@ struct pl_host;
     X(abandoned_runs, COUNTER, PROCEDURE, ALWAYS, "Direct runs that had to start again on a worker.")        \
     X(waiting, GAUGE, PROCEDURE, ALWAYS, "Calls that are parked by db:wait.")                                \
     X(wakeups, COUNTER, PROCEDURE, ALWAYS, "Times that a parked call was woken to run again.")               \
+    X(scouting_runs, COUNTER, PROCEDURE, ALWAYS, "Runs that only found what a call will read.")              \
+    X(fetched_reads, COUNTER, PROCEDURE, ALWAYS, "Reads of other groups that were fetched ahead.")           \
+    X(fetched_bytes, GAUGE, PROCEDURE, ALWAYS, "Memory of the reads that calls have fetched ahead.")         \
     X(failures, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures that failed.")                              \
     X(runs, COUNTER, JOB, ALWAYS, "Finished runs of the job.")                                               \
     X(failures, COUNTER, JOB, ALWAYS, "Failed runs of the job.")                                             \

@@ -1,6 +1,7 @@
 add_library(pl_engine_execute STATIC
   admission.c
   call_queue.c
+  cold.c
   commit.c
   computed_entries.c
   computed_index.c
@@ -17,6 +18,7 @@ add_library(pl_engine_execute STATIC
   lock_table.c
   migrate.c
   migration_record.c
+  peek.c
   prepare.c
   prepare_request.c
   prepare_search.c
@@ -27,6 +29,7 @@ add_library(pl_engine_execute STATIC
   region_plan.c
   region_read.c
   retry.c
+  remote_reads.c
   search_hit.c
   shared_lock.c
   transact.c

@@ -24,6 +24,7 @@ void pl_commit_discard(struct pl_operation *call)
                                   .direct = commit->direct,
                                   .wait = commit->wait,
                                   .is_discarded = true,
+                                  .remote = commit->remote,
                                   .history = commit->history };
 }
 

@@ -37,7 +37,11 @@ struct pl_commit {
     bool is_current;                 /* nothing was written since the run, so the read set is valid */
     bool is_discarded;               /* see pl_commit_discard() */
 
+    /* Of a COMMIT without writes: the shard renews and pins this snapshot. If it cannot, it sets this to NULL. */
+    struct pl_snapshot *pinned;
+
     /* With several groups. */
+    struct pl_remote_reads *remote; /* of a CALL, kept from run to run (remote_reads.h). May be NULL */
     bool awaits_indexes; /* answer only when the index entries that this group has queued are delivered */
     /* The caller counts the conflicts, and hands the rest from one run's commit to the next. Zeroes for the first run. */
     struct pl_commit_history {

@@ -47,24 +47,37 @@ static int look_up(struct pl_read_context *context, const struct pl_place *place
     return rc;
 }
 
+static inline int answer_get(struct pl_operation *op, const struct pl_item *item)
+{
+    int rc = 0;
+
+    op->reply.capacity.table_halves =
+        pl_capacity_read(item != NULL ? item->size_bytes : 0, op->asked.consistent);
+    if (item == NULL)
+        return 0;
+    if (op->plan.projection != NULL)
+        rc = pl_projection_apply(op->plan.projection, *item, &op->arena, &op->bytes, &op->reply.item);
+    else
+        op->reply.item = *item;
+    op->reply.has_item = rc == 0;
+    return rc;
+}
+
 static int read_one(struct pl_read_context *context, struct pl_operation *op)
 {
     struct pl_item item;
     int rc = look_up(context, &op->plan.place, op->plan.read_set, &item);
 
-    if (rc != 0 && rc != PL_ENOTFOUND)
-        return rc;
-    op->reply.capacity.table_halves = pl_capacity_read(rc == 0 ? item.size_bytes : 0, op->asked.consistent);
-    if (rc == PL_ENOTFOUND)
-        return 0;
-    if (op->plan.projection != NULL) {
-        rc = pl_projection_apply(op->plan.projection, item, &op->arena, &op->bytes, &item);
-        if (rc != 0)
-            return rc;
-    }
-    op->reply.has_item = true;
-    op->reply.item = item;
-    return 0;
+    return rc != 0 && rc != PL_ENOTFOUND ? rc : answer_get(op, rc == 0 ? &item : NULL);
+}
+
+int pl_read_fetched(struct pl_operation *get, struct pl_item item)
+{
+    const struct pl_item *found = item.bytes.data != NULL ? &item : NULL;
+
+    if (get->plan.read_set != NULL)
+        pl_read_set_add_item(get->plan.read_set, &get->plan.place, found);
+    return get->reply.rc = answer_get(get, found);
 }
 
 /* ---- filters on computed entries -------------------------------------------------------------------- */

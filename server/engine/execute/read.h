@@ -49,6 +49,9 @@ void pl_read_context_deinit(struct pl_read_context *context);
  */
 int pl_read(struct pl_read_context *context, struct pl_operation *op);
 
+/** Answer a prepared GET with the item that another group has sent, which has NULL bytes if it is absent. PL_ENOMEM. */
+int pl_read_fetched(struct pl_operation *get, struct pl_item item);
+
 /** A row of a table or index. `item` is the entry again, unless the read fetches items. */
 struct pl_read_row {
     struct pl_item entry, item;

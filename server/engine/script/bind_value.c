@@ -15,7 +15,7 @@
 enum {
     ELEMENT_STEP_BYTES = 64, /* the charge for looking at one element of a set */
     NAME_SHOWN_MAX = 64,
-    STEPS_PER_CHARGE = 32, /* the charge for a request covers a smaller value */
+    STEPS_PER_CHARGE = 32,     /* the charge for a request covers a smaller value */
     BUILD_BYTES_MAX = 1 << 20, /* well above an item's 400 KB: the write checks the exact limit */
 };
 
@@ -425,7 +425,8 @@ static int spend(struct build *build, const struct place *place, size_t bytes)
     if (bytes >= build->bytes_left)
         return fail(build, place, PL_EINVALID, "the value is far larger than an item's 400 KB");
     build->bytes_left -= bytes + 1;
-    if (++build->steps % STEPS_PER_CHARGE == 0 && !pl_sandbox_spend(build->L, STEPS_PER_CHARGE * PL_WORK_OF_VALUE))
+    if (++build->steps % STEPS_PER_CHARGE == 0 &&
+        !pl_sandbox_spend(build->L, STEPS_PER_CHARGE * PL_WORK_OF_VALUE))
         return fail(build, place, PL_EINVALID, "the function was aborted");
     return 0;
 }

@@ -86,6 +86,7 @@ int pl_eval(const struct pl_eval_options *options, struct pl_bytes source, struc
     rc = pl_sandbox_call(sandbox, pl_sandbox_limits(sandbox)->load_time_ms, compile, &eval, why);
     if (rc == 0) {
         pl_sandbox_loaded(sandbox);
+        pl_sandbox_set_budget(sandbox, call->budget);
         rc = pl_functions_routine(sandbox, NULL, &eval.routine, &eval.db, call, why);
     }
     if (rc == 0 && lines.len == 0)

@@ -26,7 +26,7 @@ enum {
     PL_WORK_OF_VALUE = 32, /* converting one to or from Lua */
     PL_WORK_OF_INSTRUCTION = 64,
     PL_WORK_OF_FLOAT = 256, /* converting one to or from decimal digits */
-    PL_WORK_OF_ROW = 2048, /* in addition to its bytes */
+    PL_WORK_OF_ROW = 2048,  /* in addition to its bytes */
     PL_WORK_OF_REQUEST = 8192,
 };
 

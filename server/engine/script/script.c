@@ -36,6 +36,7 @@ struct pl_script {
     struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
     bool wants_baseline;         /* a call was interrupted. Until then, no state pays for a baseline */
     bool is_lazy;                /* it has only the texts */
+    struct pl_script *scout;     /* see pl_script_scout() */
     struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
     uint32_t
@@ -284,6 +285,7 @@ void pl_script_free(struct pl_script *script)
         return;
     drop_state(script);
     pl_db_deinit(&script->db);
+    pl_script_free(script->scout);
     for (uint32_t i = 0; i < script->file_count; i++)
         if (script->tables[i].definition == NULL)
             pl_module_deinit(&script->tables[i].module);
@@ -608,6 +610,25 @@ bool pl_script_finish_clone(struct pl_script **script)
     }
     pl_script_free(lazy);
     return true;
+}
+
+struct pl_script *pl_script_scout(struct pl_script *script, bool may_load)
+{
+    struct pl_reason why = { 0 };
+
+    if (may_load && script->scout == NULL) {
+        struct pl_script *made = copy(script, script->limits, script->clock);
+
+        if (made == NULL)
+            return NULL;
+        made->log = NULL;
+        made->wants_baseline = true;
+        made->limits.load_time_ms = LATE_LOAD_TIME_MS;
+        (void)load(made, &script->scout, &why);
+    } else if (may_load) {
+        (void)pl_script_refresh(script->scout, &why);
+    }
+    return script->scout == NULL || pl_script_needs_refresh(script->scout) ? NULL : script->scout;
 }
 
 size_t pl_script_used_bytes(const struct pl_script *script)

@@ -167,6 +167,12 @@ int pl_script_clone_lazily(const struct pl_script *script, const struct pl_scrip
 /** If `*script` is a lazy clone, replace it by a loaded one. False: that has failed and is logged, and may be tried again. */
 bool pl_script_finish_clone(struct pl_script **script);
 
+/**
+ * A clone without a log, for scouting runs. It belongs to `script`. With `may_load` it is loaded or refreshed if that is due.
+ * NULL: it is not ready.
+ */
+struct pl_script *pl_script_scout(struct pl_script *script, bool may_load);
+
 /** Bytes the Lua state holds, for STATS. */
 size_t pl_script_used_bytes(const struct pl_script *script);
 

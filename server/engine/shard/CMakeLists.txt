@@ -20,6 +20,7 @@ add_library(pl_engine_shard STATIC
   direct_queue.c
   dispatch.c
   features.c
+  fetches.c
   heads.c
   health.c
   history_gaps.c

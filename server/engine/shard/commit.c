@@ -47,12 +47,23 @@ int pl_shard_explain_commit(struct pl_operation *op, int rc, bool out_of_time)
     return pl_commit_explain(refused, refused->asked.site, refused->reply.rc, pl_operation_why(op));
 }
 
+/* While transactions cross groups, the applied state may have a part of one. */
+static void pin_snapshot(const struct pl_shard *shard, struct pl_commit *commit)
+{
+    if (!shard->crosses_groups && pl_snapshot_renew(commit->pinned) == 0)
+        pl_snapshot_pin(commit->pinned);
+    else
+        commit->pinned = NULL;
+}
+
 int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_commit *commit = op->plan.commit;
     int rc = pl_shard_migrate_for(shard, op, op->children, op->child_count,
                                   commit == NULL ? pl_str("") : commit->reads);
 
+    if (commit != NULL && commit->pinned != NULL)
+        pin_snapshot(shard, commit);
     if (commit != NULL)
         pl_shard_claim(shard, commit->claim);
     if (rc == 0 && commit != NULL && !commit->is_current)

@@ -7,6 +7,7 @@
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/dispatch.h"
+#include "engine/shard/fetches.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
@@ -35,6 +36,7 @@ struct pl_cross_group {
     struct pl_participant *participant;
     struct pl_coordinator *coordinator;
     struct pl_outbox_routes routes;
+    struct pl_fetches fetches;
     struct letter *inbox, **inbox_end;
     size_t inbox_bytes;
     uint32_t unloaded; /* 1 + a partition that was gained, and whose records could not be loaded yet */
@@ -120,6 +122,10 @@ static void hear(struct pl_shard *shard, struct pl_leader_turn *turn, struct let
 
     if (kind == PL_MESSAGE_DELIVER)
         pl_outbox_receive(turn, &shard->rpcs, letter->from, body);
+    else if (kind == PL_MESSAGE_FETCH)
+        pl_fetches_serve(&x->fetches, turn, letter->from, body);
+    else if (kind == PL_MESSAGE_FETCHED)
+        pl_fetches_hear(&x->fetches, shard, letter->from, body);
     else if (kind == PL_MESSAGE_DELIVERED)
         pl_outbox_hear(x->outbox, turn, letter->from, body);
     else if (kind == PL_MESSAGE_PREPARE || kind == PL_MESSAGE_RESOLVE)
@@ -167,8 +173,9 @@ static void step_as_leader(struct pl_shard *shard, struct pl_leader_turn *turn)
 
 static bool is_idle(const struct pl_cross_group *x)
 {
-    return x->inbox == NULL && x->unloaded == 0 && pl_outbox_stats(x->outbox).queues == 0 &&
-           pl_participant_stats(x->participant).is_idle && pl_coordinator_stats(x->coordinator).is_idle;
+    return x->inbox == NULL && x->fetches.count == 0 && x->unloaded == 0 &&
+           pl_outbox_stats(x->outbox).queues == 0 && pl_participant_stats(x->participant).is_idle &&
+           pl_coordinator_stats(x->coordinator).is_idle;
 }
 
 /* With one group a connection's writes are pipelined, so none may overtake one that waits. */
@@ -201,6 +208,7 @@ void pl_shard_step_cross_group(struct pl_shard *shard)
         pl_coordinator_end_reservations(x->coordinator);
     pl_coordinator_step(x->coordinator, &turn);
     pl_outbox_step(x->outbox, &turn);
+    pl_fetches_step(&x->fetches, &turn);
     shard->holds_writes = shard->holds_writes || must_hold_writes(shard);
     if (turn.term == 0)
         pl_shard_drop_view(shard);
@@ -399,6 +407,12 @@ void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op)
     op->holds += pl_outbox_await(x->outbox, &held->waiter, pl_shard_now_ns(shard));
 }
 
+void pl_shard_fetch(struct pl_shard *shard, struct pl_operation *call)
+{
+    set_crossing(shard, true);
+    pl_fetches_begin(&shard->cross_group->fetches, shard, call);
+}
+
 void pl_shard_touch_queues(struct pl_shard *shard)
 {
     pl_outbox_touch(shard->cross_group->outbox, PL_OUTBOX_ALL);
@@ -501,6 +515,7 @@ void pl_cross_group_free(struct pl_cross_group *x)
     pl_participant_free(x->participant);
     pl_coordinator_free(x->coordinator);
     pl_outbox_free(x->outbox);
+    pl_peek_deinit(&x->fetches.peek);
     free(x->locks);
     free(x);
 }
@@ -533,7 +548,8 @@ struct pl_cross_group_stats pl_shard_cross_group_stats(const struct pl_shard *sh
         .attempts = coordinator.attempts,
         .retries = coordinator.retries,
         .unresolved = coordinator.unresolved,
-        .waiting = participant.waiters + coordinator.operations + pl_outbox_stats(x->outbox).waits,
+        .waiting = participant.waiters + coordinator.operations + pl_outbox_stats(x->outbox).waits +
+                   x->fetches.count,
         .is_idle = is_idle(x),
     };
 }

@@ -42,6 +42,9 @@ void pl_shard_step_cross_group(struct pl_shard *shard);
  */
 int pl_shard_admit(struct pl_shard *shard, struct pl_operation *op);
 
+/** See pl_fetches_begin(). */
+void pl_shard_fetch(struct pl_shard *shard, struct pl_operation *call);
+
 /** The operation has succeeded. Its reply also waits for the index entries that it has queued. */
 void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op);
 

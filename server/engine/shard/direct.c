@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/direct.h"
 
+#include "engine/execute/remote_reads.h"
 #include "engine/execute/shared_lock.h"
 #include "engine/shard/catalog_state.h"
+#include "engine/shard/cross_group.h"
 #include "engine/shard/dispatch.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
@@ -38,7 +40,7 @@ static void fail(struct pl_shard *shard, struct pl_operation *op, int rc)
     pl_shard_finish(shard, op);
 }
 
-/* False: it has failed, and is finished. */
+/* False: it has failed and is finished, or it waits for a fetch. */
 static bool run(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_direct_runner *runner = op->plan.commit->direct;
@@ -51,14 +53,22 @@ static bool run(struct pl_shard *shard, struct pl_operation *op)
     if (rc == 0)
         return true;
     shard->stats.conditions_failed = conditions_failed;
-    fail(shard, op, rc);
+    if (pl_remote_reads_are_due(op))
+        pl_shard_fetch(shard, op);
+    else
+        fail(shard, op, rc);
     return false;
 }
 
-static bool writes_elsewhere(struct pl_shard *shard, const struct pl_operation *op)
+static bool needs_other_group(struct pl_shard *shard, const struct pl_operation *op)
 {
     struct pl_direct_view view = view_of(shard);
+    struct pl_bytes reads = op->plan.commit->reads;
+    struct pl_read read;
 
+    while (op->plan.commit->remote != NULL && pl_read_set_take(&reads, &read))
+        if (!pl_direct_view_owns(&view, pl_get_be16(read.place.key.data)))
+            return true;
     for (uint32_t i = 0; i < op->child_count; i++)
         if (!pl_direct_view_owns(&view, op->children[i].plan.partition))
             return true;
@@ -72,7 +82,7 @@ static void commit(struct pl_shard *shard, struct pl_operation *op)
 
     /* Earlier conflicts would ask for a reservation, which a commit within this step does not need. */
     if (commit->history.conflicts > 0 && commit->history.reservation.term == 0 &&
-        !writes_elsewhere(shard, op))
+        !needs_other_group(shard, op))
         commit->history.conflicts = 0;
     rc = pl_shard_begin_evaluation(shard, op);
     commit->is_current = rc == 0;
@@ -132,7 +142,7 @@ static bool rerun(struct pl_shard *shard, struct pl_operation *op)
 
     if (!run(shard, op))
         return false;
-    rc = writes_elsewhere(shard, op) || (op->features & ~pl_shard_catalog(shard)->features) != 0
+    rc = needs_other_group(shard, op) || (op->features & ~pl_shard_catalog(shard)->features) != 0
              ? PL_ECONFLICT
              : check_holders(shard, op);
     op->plan.commit->is_current = rc == 0;

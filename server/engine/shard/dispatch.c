@@ -10,6 +10,7 @@
 #include "engine/execute/migrate.h"
 #include "engine/execute/migration_record.h"
 #include "engine/execute/unique.h"
+#include "engine/execute/remote_reads.h"
 #include "engine/maintenance/scheduler.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
@@ -262,6 +263,10 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
 
     if (pl_is_direct_call(op)) {
         pl_shard_run_direct(shard, op);
+        return;
+    }
+    if (pl_remote_reads_are_due(op)) {
+        pl_shard_fetch(shard, op);
         return;
     }
     rc = pl_shard_begin_evaluation(shard, op);

@@ -1,6 +1,7 @@
 add_library(pl_node_procedure STATIC
   call.c
   fetch.c
+  guesses.c
   migrated.c
   page.c
   page_hits.c

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "base/feature.h"
 #include "model/token_home.h"
+#include "engine/execute/remote_reads.h"
 
 #include <xxhash.h>
 
@@ -107,6 +108,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .conflicts = pl_procedure_call_of(op)->conflicts,
                                          .history = &op->plan.commit->history,
                                          .wait = op->plan.commit->wait,
+                                         .wants_snapshot = pl_procedure_call_of(op)->has_only_read,
                                          .strict = true,
                                          .fails_on_error = true };
     struct pl_routine_call arguments = {
@@ -136,6 +138,10 @@ bool pl_procedure_retry(struct pl_operation *op)
     struct pl_procedure_call *call = pl_procedure_call_of(op);
     bool is_restart = call->commit.is_discarded;
 
+    if (!is_restart) {
+        call->has_only_read = op->child_count == 0;
+        pl_remote_reads_clear(call->commit.remote);
+    }
     pl_commit_discard(op);
     if (call->wait != NULL && call->wait->is_woken) {
         call->conflicts = call->restarts = 0;

@@ -23,8 +23,10 @@ struct pl_procedure_call {
     struct pl_wait *wait; /* as in `commit`, which other threads rewrite */
     uint32_t conflicts;
     uint32_t abandoned_runs;
-    uint32_t restarts;    /* see pl_procedure_retry() */
-    bool needs_worker;    /* its PL_ECONFLICT is no conflict: the shard could not run it directly */
+    uint32_t restarts; /* see pl_procedure_retry() */
+    bool
+        needs_worker; /* its PL_ECONFLICT is no conflict: the shard could not run it directly, or has only fetched for it */
+    bool has_only_read;   /* in its last run that conflicted */
     bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */
 };

@@ -21,10 +21,13 @@ struct pl_executor {
     bool (*is_spread)(struct pl_executor *executor);
     /** Sleep. False if the function should give up instead, because the node is stopping or no longer leads. */
     bool (*pause)(struct pl_executor *executor, uint32_t time_ms);
+    /** Begin or end reading from one unchanging state, which has all acknowledged writes. True if that has begun. Only on a worker. */
+    bool (*pin)(struct pl_executor *executor, bool pins);
     uint64_t patience_ms;             /* for how long one request may be repeated (repeat.h) */
     struct pl_script_log *script_log; /* may be NULL */
     struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads, and in a direct run */
     struct pl_run_budget *budget;     /* of a direct run (engine/execute/direct.h). NULL on a worker */
+    struct pl_guesses *guesses;       /* not NULL: it learns from the items of gets */
     uint32_t partition_count;
     struct pl_random random;
     uint64_t migrated_keys

@@ -34,11 +34,11 @@ static int keep_item(struct pl_operation *op, const struct pl_operation *get, st
     return out->bytes.data == NULL ? PL_ENOMEM : 0;
 }
 
-int pl_fetch_stored(struct pl_executor *executor, struct pl_operation *op)
+int pl_fetch_stored(struct pl_executor *executor, struct pl_operation *op, bool is_charged)
 {
     struct pl_dry_run *dry_run = op->plan.commit->dry_run;
     uint32_t count;
-    const struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
+    struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
     struct pl_operation *gets = pl_arena_alloc(&op->arena, count * sizeof *gets);
     struct pl_item *items = pl_arena_zalloc(&op->arena, count, sizeof *items);
     int rc = 0;
@@ -47,6 +47,8 @@ int pl_fetch_stored(struct pl_executor *executor, struct pl_operation *op)
         return pl_operation_fail(op, PL_ENOMEM, NULL);
     for (uint32_t i = 0; i < count; i++) {
         gets[i].reply.rc = pl_fetch_init_get(&gets[i], parts[i].plan.table, parts[i].asked.item);
+        gets[i].asked.is_free = !is_charged;
+        gets[i].asked.consistent = is_charged && parts[i].asked.consistent;
         if (gets[i].reply.rc == 0)
             executor->submit(executor, &gets[i]);
     }
@@ -54,6 +56,10 @@ int pl_fetch_stored(struct pl_executor *executor, struct pl_operation *op)
     for (uint32_t i = 0; i < count; i++) {
         if (rc == 0)
             rc = keep_item(op, &gets[i], &items[i]);
+        if (is_charged) {
+            parts[i].reply.capacity.table_halves = gets[i].reply.capacity.table_halves;
+            pl_capacity_add(&dry_run->request->reply.capacity, &parts[i].reply.capacity);
+        }
         pl_operation_deinit(&gets[i]);
     }
     dry_run->stored = items;

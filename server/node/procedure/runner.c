@@ -8,6 +8,7 @@
 #include "model/expr/sum.h"
 #include "model/vector/hits.h"
 #include "node/procedure/fetch.h"
+#include "node/procedure/guesses.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/page.h"
 #include "node/procedure/repeat.h"
@@ -31,7 +32,8 @@ static bool is_spread(const struct pl_runner *runner)
 /* Only a worker of the only group can see more by asking the shard. */
 static bool has_conflicts_on_worker(const struct pl_runner *runner, uint32_t conflicts)
 {
-    return runner->options.conflicts >= conflicts && runner->executor->budget == NULL && !is_spread(runner);
+    return runner->options.conflicts >= conflicts && runner->executor->budget == NULL &&
+           runner->pinned_tables == NULL && !is_spread(runner);
 }
 
 /* Add the tables of `request` to the claim of an exclusive run. Other runs claim nothing. */
@@ -94,6 +96,12 @@ static int check_read_set(struct pl_runner *runner, struct pl_operation *request
 
 /* ---- dry runs --------------------------------------------------------------------------------------- */
 
+/* Then the dry run's own fetch is the only read of a BATCH_GET. */
+static bool fetches_items(const struct pl_runner *runner)
+{
+    return runner->pinned_tables != NULL || is_spread(runner);
+}
+
 /* A failure of the dry run itself, such as a refused earlier write, fails the run. */
 static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
 {
@@ -114,7 +122,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
     op.plan.commit = &commit;
     op.plan.partition = parts[0].plan.partition;
     runner->has_dry_run = true;
-    rc = is_spread(runner) ? pl_fetch_stored(runner->executor, &op) : 0;
+    rc = fetches_items(runner) ? pl_fetch_stored(runner->executor, &op, request->name == PL_OP_BATCH_GET) : 0;
     if (rc == 0)
         rc = pl_executor_run(runner->executor, &op);
     if (rc != 0)
@@ -293,13 +301,24 @@ static int run_get(struct pl_runner *runner, struct pl_operation *get)
     return check_read_set(runner, get);
 }
 
+static int prepare_batch(struct pl_executor *executor, struct pl_operation *batch)
+{
+    int rc = pl_migrate_items_of(executor, batch);
+
+    for (uint32_t i = 0; i < batch->child_count; i++)
+        batch->children[i].parent = batch;
+    return rc != 0 ? rc : pl_prepare_batch(batch, executor->tables(executor), executor->partition_count);
+}
+
 static int run_gets(struct pl_runner *runner, struct pl_operation *request)
 {
     pl_row_fn row = request->row;
     int rc;
 
     request->row = NULL;
-    rc = pl_migrate_and_run(runner->executor, request);
+    rc = request->name == PL_OP_BATCH_GET && fetches_items(runner)
+             ? prepare_batch(runner->executor, request)
+             : pl_migrate_and_run(runner->executor, request);
     if (rc == 0)
         rc = dry_run(runner, request, NULL);
     if (rc == 0 && request->reply.unprocessed > 0)
@@ -574,6 +593,17 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
     runner->is_noted = false;
 }
 
+static void note_guesses(struct pl_guesses *guesses, struct pl_operation *request, struct pl_call_site site)
+{
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(request, &count);
+
+    for (const struct pl_operation *part = parts; part < parts + count; part++)
+        if (part->name == PL_OP_GET)
+            pl_guesses_note(guesses, site, part->asked.table_name,
+                            part->reply.has_item ? part->reply.item : (struct pl_item){ 0 });
+}
+
 static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)
 {
     struct pl_runner *runner = state;
@@ -583,6 +613,8 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     runner->is_noted = false;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
     request->reply.rc = rc;
+    if (rc == 0 && runner->executor->guesses != NULL)
+        note_guesses(runner->executor->guesses, request, site);
     if (rc == 0)
         return 0;
     note_error(runner, request, rc, site);
@@ -611,6 +643,31 @@ bool pl_runner_wait(void *state, int64_t until_ms)
 
 /* ---- the beginning and the end ---------------------------------------------------------------------- */
 
+/* A migration writes the items that a function is about to read, and a snapshot would not show that. */
+static void pin_snapshot(struct pl_runner *runner)
+{
+    struct pl_executor *executor = runner->executor;
+    struct pl_tables *tables = pl_tables_ref((struct pl_tables *)executor->tables(executor));
+    bool migrates = false;
+
+    for (uint32_t i = 0; i < tables->count; i++)
+        migrates = migrates || pl_table_migration_id(tables->tables[i]) != 0;
+    if (!migrates && executor->pin(executor, true))
+        runner->pinned_tables = tables;
+    else
+        pl_tables_unref(tables);
+}
+
+/* Newer tables may have an index or a migration that the snapshot lacks. Unvalidated reads would not notice that. */
+static int conclude_snapshot(struct pl_runner *runner, int rc, struct pl_reason *why)
+{
+    if (is_spread(runner) || runner->executor->tables(runner->executor) != runner->pinned_tables)
+        return pl_reason_set(why, PL_ECONFLICT, "%s", pl_error_sentence(PL_ECONFLICT));
+    if (runner->buffer.count == 0)
+        pl_read_set_clear(&runner->reads);
+    return rc;
+}
+
 struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options)
 {
     struct pl_executor *executor = runner->executor;
@@ -622,7 +679,10 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
     runner->reads.seed = runner->reads.seed != 0 ? runner->reads.seed + 1 : pl_random_next(&executor->random);
-    if (executor->run_lock != NULL && options->flush == NULL && !is_spread(runner))
+    if (options->wants_snapshot && has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))
+        pin_snapshot(runner);
+    if (executor->run_lock != NULL && runner->pinned_tables == NULL && options->flush == NULL &&
+        !is_spread(runner))
         runner->lock_generation =
             pl_run_lock_acquire(executor->run_lock, options->conflicts >= EXCLUSIVE_AFTER_CONFLICTS);
     return (struct pl_db_callbacks){ .run = run_request,
@@ -647,7 +707,7 @@ int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
         pl_script_log_once(runner->executor->script_log, "a function commits after a refused write",
                            pl_str("Lua"), runner->overlooked.text);
     runner->paused_ms = 0;
-    return rc;
+    return runner->pinned_tables != NULL ? conclude_snapshot(runner, rc, why) : rc;
 }
 
 static void unlock(struct pl_runner *runner)
@@ -660,6 +720,11 @@ static void unlock(struct pl_runner *runner)
 void pl_runner_end(struct pl_runner *runner)
 {
     unlock(runner);
+    if (runner->pinned_tables != NULL) {
+        runner->executor->pin(runner->executor, false);
+        pl_tables_unref(runner->pinned_tables);
+        runner->pinned_tables = NULL;
+    }
     runner->options.history = NULL;
     runner->claimed_tables = runner->awaited_tables = 0;
     pl_write_buffer_clear(&runner->buffer);
@@ -734,6 +799,7 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
                             .seed = runner->reads.seed,
                             .claim = end_claim(runner),
                             .direct = commit->direct,
+                            .remote = commit->remote,
                             .wait = commit->wait,
                             .history = history_of(runner),
                             .failure = rc,

@@ -20,7 +20,8 @@
  *
  * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
  * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
- * A direct run needs neither, because all its reads see those writes.
+ * A call that has only read gets a snapshot instead, and needs no validation if it again writes nothing.
+ * A direct run needs none of this, because all its reads see those writes.
  * With several groups, reads go to their owners, a dry run first fetches its items (fetch.h), and a commit that
  * conflicts again reserves its read set for the next run.
  *
@@ -35,6 +36,7 @@ struct pl_runner_options {
     uint32_t conflicts;                /* of the runs before this one */
     struct pl_commit_history *history; /* which the caller keeps from one run to the next. May be NULL */
     struct pl_wait *wait;              /* of a call that may wait (engine/execute/wait.h). Otherwise NULL */
+    bool wants_snapshot;               /* the last run wrote nothing */
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
     bool fails_on_error;    /* the function may handle only a failed condition or a refusal by before_write */
     bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
@@ -62,13 +64,14 @@ struct pl_runner {
     bool has_added;     /* such a write adds or appends, and a second run would repeat that */
 
     /* Private. */
-    struct pl_arena arena;    /* of the buffered writes, unless the options have one */
-    uint64_t lock_generation; /* 0: the run lock is not held */
-    bool aborted;             /* the function must end at once */
-    uint64_t claimed_tables;  /* by this exclusive run (engine/execute/commit.h) */
-    uint64_t awaited_tables;  /* those of them whose earlier writes are all applied */
-    int failure;              /* makes the run fail, whatever the function does */
-    uint32_t paused_ms;       /* of the current request */
+    struct pl_arena arena;           /* of the buffered writes, unless the options have one */
+    uint64_t lock_generation;        /* 0: the run lock is not held */
+    struct pl_tables *pinned_tables; /* a reference, while the run reads from a snapshot. Otherwise NULL */
+    bool aborted;                    /* the function must end at once */
+    uint64_t claimed_tables;         /* by this exclusive run (engine/execute/commit.h) */
+    uint64_t awaited_tables;         /* those of them whose earlier writes are all applied */
+    int failure;                     /* makes the run fail, whatever the function does */
+    uint32_t paused_ms;              /* of the current request */
     bool is_noted; /* the last request has failed, and the callback `failed` is about to report it again */
     struct pl_read_ahead ahead;
     struct pl_reason why;         /* of `failure` */

@@ -7,6 +7,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/read.h"
 #include "engine/execute/region_read.h"
+#include "engine/execute/remote_reads.h"
 #include "engine/records/ownership.h"
 #include "model/token_home.h"
 #include "node/router/describe.h"
@@ -25,6 +26,7 @@ struct pl_router {
     struct pl_read_context read_context;
     struct pl_ownership ownership; /* as the snapshot had it at the last look, if `has_ownership` */
     bool has_ownership;
+    bool keeps_snapshot;
     struct pl_hot_keys *hot_keys;
     struct pl_operation_queue deferred; /* GETs, prepared */
     struct pl_parking parking;
@@ -83,10 +85,18 @@ void pl_router_free(struct pl_router *router)
 
 void pl_router_release_snapshot(struct pl_router *router)
 {
-    if (router->replica.state != NULL)
+    if (router->replica.state != NULL && !router->keeps_snapshot)
         pl_snapshot_reset(router->read_context.snapshot);
     router->has_ownership = false;
     pl_router_renew_tables(router);
+}
+
+struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps)
+{
+    router->keeps_snapshot = false;
+    pl_router_release_snapshot(router);
+    router->keeps_snapshot = keeps;
+    return router->read_context.snapshot;
 }
 
 void pl_router_renew_tables(struct pl_router *router)
@@ -104,7 +114,7 @@ const struct pl_tables *pl_router_tables(struct pl_router *router)
 
 static int refresh_snapshot(struct pl_router *router)
 {
-    if (pl_snapshot_is_current(router->read_context.snapshot))
+    if (pl_snapshot_is_current(router->read_context.snapshot) || router->keeps_snapshot)
         return 0;
     router->has_ownership = false;
     return pl_snapshot_renew(router->read_context.snapshot);
@@ -886,6 +896,8 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
     pl_router_release_snapshot(router);
     if (op->reply.rc != 0 && op->name == PL_OP_CALL && !call(router, op))
         return;
+    if (op->name == PL_OP_CALL && op->plan.commit != NULL)
+        pl_remote_reads_clear(op->plan.commit->remote);
     if (op->name == PL_OP_SEARCH)
         end_search(router, op);
     else if (!op->plan.has_waited)

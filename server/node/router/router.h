@@ -120,6 +120,9 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op);
  */
 void pl_router_release_snapshot(struct pl_router *router);
 
+/** Release the router's snapshot, and return it. With `keeps`, the caller renews it, and all reads use it as it is until the next call. */
+struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps);
+
 /** Let the next operation see the newest tables, although this turn has begun with others. */
 void pl_router_renew_tables(struct pl_router *router);
 

@@ -2,9 +2,11 @@ add_library(pl_node_worker STATIC
   direct.c
   direct_executor.c
   jobs.c
+  prefetch.c
   procedures.c
   relay.c
   reload_gate.c
+  scout.c
   task_pool.c
   tasks.c
   triggers.c

@@ -29,6 +29,8 @@ struct pl_direct {
     bool has_free_cores;
 
     _Atomic enum lua_user lua_user;
+    bool
+        wants_scout; /* the next repair must load the Lua state for scouting runs. It belongs to `lua_user` */
     atomic_uint call_count;
     atomic_bool spares_shard; /* it is saturated, and workers have cores of their own */
     struct pl_profile profiles[PROFILES];
@@ -139,6 +141,8 @@ static int run_script(struct pl_direct *direct, struct pl_operation *op, struct 
 {
     int rc = pl_procedure_run(op, script, NULL, &direct->runner, &direct->scratch);
 
+    if (!direct->executor.budget.is_abandoned)
+        pl_prefetch_end(&direct->executor.prefetch, direct->runner.reads.item_count);
     pl_runner_end(&direct->runner);
     if (direct->executor.budget.is_abandoned)
         return abandon(direct, op);
@@ -151,6 +155,29 @@ static int run_script(struct pl_direct *direct, struct pl_operation *op, struct 
     return 0;
 }
 
+/* 0: the real run can follow at once. A scouting run has as much budget as that. */
+static int scout(struct pl_direct *direct, struct pl_operation *op, struct pl_script *script,
+                 const struct pl_direct_view *view)
+{
+    struct pl_run_budget budget = direct->executor.budget;
+    struct pl_scout_source source = { .script = pl_script_scout(script, false),
+                                      .tables = view->tables,
+                                      .snapshot = view->data->snapshot,
+                                      .budget = &budget };
+    bool is_due;
+
+    direct->wants_scout = source.script == NULL;
+    if (direct->wants_scout)
+        return send_to_worker(op);
+    is_due = pl_prefetch_scout(&direct->executor.prefetch, &source);
+    pl_profile_note_rollback(profile_of(direct, op), budget.deferred_values);
+    if (budget.work_left >= 0)
+        return is_due ? PL_ECONFLICT : 0;
+    pl_remote_reads_clear(op->plan.commit->remote);
+    pl_profile_note(profile_of(direct, op), PL_RUN_IS_LONG);
+    return send_to_worker(op);
+}
+
 /* The calls before this one may have shown that it would not fit. */
 static int run(struct pl_direct_runner *base, struct pl_operation *op, const struct pl_direct_view *view)
 {
@@ -161,8 +188,12 @@ static int run(struct pl_direct_runner *base, struct pl_operation *op, const str
     if (script == NULL ||
         pl_direct_executor_begin(&direct->executor, &direct->owner->pool->options, view) != 0)
         return send_to_worker(op);
-    rc = run_script(direct, op, script);
-    if (pl_script_needs_refresh(script))
+    rc = pl_prefetch_begin(&direct->executor.prefetch, view->epochs != NULL ? op : NULL)
+             ? scout(direct, op, script, view)
+             : 0;
+    if (rc == 0)
+        rc = run_script(direct, op, script);
+    if (pl_script_needs_refresh(script) || direct->wants_scout)
         atomic_store(&direct->lua_user, NEXT_WORKER);
     return rc;
 }
@@ -178,6 +209,9 @@ void pl_direct_repair(struct pl_direct *direct)
         !atomic_compare_exchange_strong(&direct->lua_user, &user, WORKER))
         return;
     script = pl_worker_script(direct->owner);
+    if (script != NULL && direct->wants_scout)
+        (void)pl_script_scout(script, true);
+    direct->wants_scout = false;
     atomic_store(&direct->lua_user,
                  script == NULL || pl_script_refresh(script, &why) == 0 ? SHARD : NEXT_WORKER);
 }
@@ -185,7 +219,7 @@ void pl_direct_repair(struct pl_direct *direct)
 /* ---- the beginning and the end ------------------------------------------------------------------------ */
 
 struct pl_direct *pl_direct_new(struct pl_worker *owner, const atomic_bool *awaits_modules,
-                                struct pl_procedure_counts *counts)
+                                struct pl_procedure_counts *counts, struct pl_prefetch_scores *scores)
 {
     struct pl_direct *direct = calloc(1, sizeof *direct);
 
@@ -195,6 +229,9 @@ struct pl_direct *pl_direct_new(struct pl_worker *owner, const atomic_bool *awai
     direct->owner = owner;
     direct->awaits_modules = awaits_modules;
     direct->counts = counts;
+    direct->executor.prefetch.scout.options = &owner->pool->options;
+    direct->executor.prefetch.scores = scores;
+    direct->executor.prefetch.counts = counts;
     direct->has_free_cores = pl_machine_core_count() > BUSY_CORES;
     direct->runner.executor = &direct->executor.executor;
     return direct;

@@ -3,7 +3,7 @@
 #define PL_NODE_WORKER_DIRECT_H
 
 #include "node/procedure/call.h"
-#include "node/worker/procedures.h"
+#include "node/worker/prefetch.h"
 
 /**
  * Chooses which calls run directly (engine/execute/direct.h), and runs those when the shard asks for it. An abandoned call
@@ -14,9 +14,9 @@
  */
 struct pl_direct;
 
-/** `owner` is a member of the procedures' pool that has no thread, and holds the Lua state. All three outlive it. NULL: no memory. */
+/** `owner` is a member of the procedures' pool that has no thread, and holds the Lua state. All four outlive it. NULL: no memory. */
 struct pl_direct *pl_direct_new(struct pl_worker *owner, const atomic_bool *awaits_modules,
-                                struct pl_procedure_counts *counts);
+                                struct pl_procedure_counts *counts, struct pl_prefetch_scores *scores);
 /** The shard must have stopped. NULL is allowed. */
 void pl_direct_free(struct pl_direct *direct);
 

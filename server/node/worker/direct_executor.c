@@ -3,6 +3,7 @@
 
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
+#include "engine/records/place.h"
 #include "node/router/gather.h"
 
 enum {
@@ -19,23 +20,37 @@ static struct pl_direct_executor *direct_of(struct pl_executor *executor)
 
 /* ---- what can be read here ---------------------------------------------------------------------------- */
 
-static bool is_enforced(const struct pl_allowances *allowances)
+static bool is_own(const struct pl_direct_executor *direct, const struct pl_operation *part)
 {
-    return allowances != NULL && !atomic_load(&allowances->read.described);
+    return direct->view->epochs == NULL ||
+           pl_direct_view_owns(direct->view, pl_read_span(part, direct->executor.partition_count).first);
 }
 
-/* Other groups deliver the entries of a global index. Only the commit waits for locks, and only for those of the read set. */
-static bool has_own_data(const struct pl_direct_executor *direct, const struct pl_operation *part)
+static bool is_of_global_index(const struct pl_operation *part)
 {
-    const struct pl_direct_view *view = direct->view;
+    return part->plan.index != NULL && part->plan.index->global;
+}
 
-    if (view->epochs == NULL)
-        return true;
-    if (part->name != PL_OP_QUERY)
-        return pl_direct_view_owns(view, part->plan.partition);
-    return (part->plan.index == NULL || !part->plan.index->global) &&
-           pl_direct_view_owns(view, pl_read_span(part, direct->executor.partition_count).first) &&
-           (part->plan.read_set != NULL || !pl_lock_table_may_block(view->locks, pl_key_hash(part->plan.pk)));
+/* Only the commit waits for locks, and only for those of the read set. A global index has none. */
+static bool may_be_locked(const struct pl_direct_view *view, const struct pl_operation *part)
+{
+    return view->epochs != NULL && part->name == PL_OP_QUERY && !is_of_global_index(part) &&
+           part->plan.read_set == NULL && pl_lock_table_may_block(view->locks, pl_key_hash(part->plan.pk));
+}
+
+/* Whether an item of another group is fetched shows only when it is read. */
+static bool can_read_part(struct pl_direct_executor *direct, const struct pl_operation *request,
+                          struct pl_operation *part)
+{
+    if (!pl_remote_reads_allow(part->plan.table))
+        return false;
+    if (is_own(direct, part))
+        return !may_be_locked(direct->view, part) &&
+               !pl_parking_is_cold(&direct->parking, direct->context.snapshot,
+                                   direct->executor.partition_count, part);
+    if (is_of_global_index(part))
+        pl_prefetch_miss(&direct->prefetch, direct->view->tables, part);
+    return request->name != PL_OP_QUERY && request->name != PL_OP_TRANSACT_GET;
 }
 
 static bool can_read(struct pl_direct_executor *direct, struct pl_operation *request)
@@ -44,20 +59,35 @@ static bool can_read(struct pl_direct_executor *direct, struct pl_operation *req
     struct pl_operation *parts = pl_request_parts(request, &count);
 
     for (struct pl_operation *part = parts; part < parts + count; part++)
-        if (part->plan.table == NULL || pl_table_migration_id(part->plan.table) != 0 ||
-            is_enforced(part->plan.table->allowances) || !has_own_data(direct, part) ||
-            pl_parking_is_cold(&direct->parking, direct->context.snapshot, direct->executor.partition_count,
-                               part))
+        if (!can_read_part(direct, request, part))
             return false;
     return pl_run_budget_spend(&direct->budget, (uint64_t)request->child_count * PL_WORK_OF_REQUEST);
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
+static int take_fetched(struct pl_direct_executor *direct, const struct pl_operation *part,
+                        struct pl_item *out)
+{
+    const struct pl_item *item = pl_prefetch_find(&direct->prefetch, direct->view->tables, part);
+
+    if (item == NULL)
+        pl_prefetch_miss(&direct->prefetch, direct->view->tables, part);
+    if (item == NULL || !pl_run_budget_spend(&direct->budget, item->bytes.len))
+        return NEEDS_WORKER;
+    *out = *item;
+    return 0;
+}
+
 static int read_part(struct pl_direct_executor *direct, struct pl_operation *part)
 {
-    int rc = pl_read(&direct->context, part);
+    struct pl_item item;
+    int rc;
 
+    if (!is_own(direct, part))
+        return take_fetched(direct, part, &item) != 0 ? NEEDS_WORKER
+                                                      : pl_prefetch_answer_get(&direct->prefetch, part, item);
+    rc = pl_read(&direct->context, part);
     pl_hot_keys_note(direct->hot_keys, part);
     return rc;
 }
@@ -99,6 +129,8 @@ static int run_read(struct pl_direct_executor *direct, struct pl_operation *op)
 {
     int rc;
 
+    if (op->name == PL_OP_QUERY && pl_prefetch_answer_query(&direct->prefetch, direct->view->tables, op))
+        return op->reply.rc == 0 ? 0 : NEEDS_WORKER;
     if (prepare_read(direct, op) != 0 || !can_read(direct, op))
         return NEEDS_WORKER;
     if (op->name == PL_OP_TRANSACT_GET)
@@ -106,6 +138,32 @@ static int run_read(struct pl_direct_executor *direct, struct pl_operation *op)
     else
         rc = op->name == PL_OP_BATCH_GET ? read_batch(direct, op) : read_part(direct, op);
     return rc == 0 ? 0 : NEEDS_WORKER;
+}
+
+/* If a dry run has an item of another group, it must be given all its items. */
+static int gather_stored(struct pl_direct_executor *direct, struct pl_operation *op)
+{
+    struct pl_dry_run *dry_run = op->plan.commit->dry_run;
+    uint32_t count, own_count = 0;
+    const struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
+    struct pl_item *stored;
+
+    while (own_count < count && is_own(direct, &parts[own_count]))
+        own_count++;
+    if (own_count == count)
+        return 0;
+    dry_run->stored = stored = pl_arena_zalloc(&op->arena, count, sizeof *stored);
+    for (uint32_t i = 0; i < count && stored != NULL; i++) {
+        int rc = is_own(direct, &parts[i])
+                     ? pl_place_get(&parts[i].plan.place, direct->view->data, &stored[i])
+                     : take_fetched(direct, &parts[i], &stored[i]);
+
+        if (rc == PL_ENOTFOUND)
+            stored[i] = (struct pl_item){ 0 };
+        else if (rc != 0)
+            return rc;
+    }
+    return stored == NULL ? PL_ENOMEM : 0;
 }
 
 static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
@@ -117,7 +175,7 @@ static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
 
     if (dry_run == NULL) /* the preview of an index reads no items */
         return direct->view->evaluate(direct->view->shard, op);
-    if (!can_read(direct, dry_run->request))
+    if (!can_read(direct, dry_run->request) || gather_stored(direct, op) != 0)
         return NEEDS_WORKER;
     parts = pl_request_parts(dry_run->request, &count);
     for (uint32_t i = 0; i < count; i++)
@@ -152,7 +210,7 @@ static const struct pl_tables *tables(struct pl_executor *executor)
     return direct_of(executor)->view->tables;
 }
 
-/* Dry runs need not fetch their items, because those of other groups end the run. */
+/* Dry runs need not fetch their items, because run_dry() supplies them. */
 static bool is_spread(struct pl_executor *executor)
 {
     (void)executor;
@@ -197,5 +255,6 @@ void pl_direct_executor_deinit(struct pl_direct_executor *direct)
 {
     pl_read_context_deinit(&direct->context);
     pl_buf_deinit(&direct->overlay.records);
+    pl_prefetch_deinit(&direct->prefetch);
     pl_hot_keys_free(direct->hot_keys);
 }

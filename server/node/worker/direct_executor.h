@@ -4,14 +4,14 @@
 
 #include "engine/execute/direct.h"
 #include "node/router/parking.h"
-#include "node/worker/worker.h"
+#include "node/worker/prefetch.h"
 
 /**
  * The executor of direct runs (engine/execute/direct.h). It answers each request at once, from what the shard has lent. It
  * abandons the run at a request that would have to wait, or whose effects could not be taken back:
  *
  * - a scan, or any other request than a get, a query or a dry run
- * - data of another group, or pages that are not in the page cache
+ * - data of another group that is not fetched, or pages that are not in the page cache
  * - a table that is being migrated, or whose throughput is enforced
  * - more rows than the budget covers
  *
@@ -20,6 +20,7 @@
 struct pl_direct_executor {
     struct pl_executor executor;
     struct pl_run_budget budget;
+    struct pl_prefetch prefetch;
     bool needs_worker; /* the run was abandoned for one of its requests */
 
     /* Private. */

@@ -7,16 +7,19 @@
 #include "node/procedure/call.h"
 #include "node/procedure/migrated.h"
 #include "node/worker/direct.h"
+#include "node/worker/worker_relay.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { QUEUED_MAX = 65536, QUEUE_WAIT_MS = 30000 };
+enum { SCOUT_WORK_MAX = 256 << 20, SCOUT_TIME_MS = 2000 }; /* twice the requests that a call may make */
 
 struct worker {
     struct pl_procedures *procedures;
     struct pl_worker *base;
     struct pl_runner runner;
+    struct pl_prefetch prefetch;
     struct pl_buf scratch;
 };
 
@@ -26,6 +29,7 @@ struct pl_procedures {
     struct pl_eval_options eval;
     atomic_bool awaits_modules;
     uint32_t worker_count;
+    struct pl_prefetch_scores scores;
     struct pl_direct
         *direct; /* NULL without threads. Otherwise the pool has one more member, for its Lua state */
 
@@ -55,8 +59,8 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
     pthread_mutex_init(&procedures->lock, NULL);
     pthread_cond_init(&procedures->wake, NULL);
     if (options->threads &&
-        (procedures->direct =
-             pl_direct_new(&procedures->pool.all[count], &procedures->awaits_modules, counts)) == NULL) {
+        (procedures->direct = pl_direct_new(&procedures->pool.all[count], &procedures->awaits_modules, counts,
+                                            &procedures->scores)) == NULL) {
         pl_procedures_free(procedures);
         return PL_ENOMEM;
     }
@@ -71,6 +75,7 @@ void pl_procedures_free(struct pl_procedures *procedures)
     for (uint32_t i = 0; i < procedures->started; i++) {
         pl_runner_deinit(&procedures->workers[i].runner);
         pl_buf_deinit(&procedures->workers[i].scratch);
+        pl_prefetch_deinit(&procedures->workers[i].prefetch);
     }
     pl_direct_free(procedures->direct);
     pl_workers_deinit(&procedures->pool);
@@ -112,6 +117,51 @@ static int check_serving(const struct pl_procedures *procedures)
     return lease != NULL && pl_lease_term(lease) == 0 ? PL_ENOTLEADER : 0;
 }
 
+/* True: the shard must fetch for the call, and then returns it. */
+static bool scout(struct worker *worker, struct pl_operation *op, struct pl_script *script)
+{
+    struct pl_router *router = pl_attachment_router(worker->base->attachment);
+    struct pl_run_budget budget = { .work_left = SCOUT_WORK_MAX, .time_ms = SCOUT_TIME_MS };
+    struct pl_scout_source source = {
+        .script = script == NULL || pl_operation_is_eval(op) ? NULL : pl_script_scout(script, true),
+        .eval = &worker->procedures->eval,
+        .snapshot = pl_router_keep_snapshot(router, false),
+        .budget = &budget,
+    };
+    bool is_due = false;
+
+    source.tables = pl_router_tables(router);
+    if (pl_snapshot_renew(source.snapshot) == 0)
+        is_due = pl_prefetch_scout(&worker->prefetch, &source);
+    else
+        pl_prefetch_begin(&worker->prefetch, NULL);
+    pl_router_release_snapshot(router);
+    pl_procedure_call_of(op)->needs_worker = is_due;
+    return is_due;
+}
+
+/* A run is not interrupted again after a scouting run that has found nothing. */
+static int scout_or_run(struct worker *worker, struct pl_operation *op)
+{
+    struct pl_script *script = pl_worker_script(worker->base);
+    bool scouts = pl_prefetch_begin(&worker->prefetch, pl_worker_is_spread(worker->base) ? op : NULL);
+
+    if (script == NULL && worker->base->script != NULL)
+        return pl_operation_refuse(op, PL_EOVERLOAD, "a worker could not load the Lua modules: see the log");
+    for (; !scouts || !scout(worker, op, script); scouts = true) {
+        int rc = pl_procedure_run(op, script, &worker->procedures->eval, &worker->runner, &worker->scratch);
+
+        worker->base->executor.guesses = NULL;
+        if (!worker->prefetch.is_interrupted) {
+            pl_prefetch_end(&worker->prefetch, worker->runner.reads.item_count);
+            return rc;
+        }
+        pl_runner_end(&worker->runner);
+        pl_commit_discard(op);
+    }
+    return 0;
+}
+
 static void run(struct worker *worker, struct pl_operation *op)
 {
     const struct pl_workers_options *options = &worker->procedures->pool.options;
@@ -122,14 +172,14 @@ static void run(struct worker *worker, struct pl_operation *op)
         rc = pl_operation_refuse(op, PL_EOVERLOAD, "no worker was free to run the procedure for %d seconds",
                                  QUEUE_WAIT_MS / 1000);
     if (rc == 0)
-        rc = pl_procedure_run(op, pl_worker_script(worker->base), &worker->procedures->eval, &worker->runner,
-                              &worker->scratch);
+        rc = scout_or_run(worker, op);
     if (rc == 0 && worker->runner.has_dry_run && worker->procedures->direct != NULL)
         pl_direct_note_dry_run(worker->procedures->direct, op);
     if (rc == 0)
         rc = check_serving(worker->procedures); /* a stop looks like a time-out to the function */
-    if (rc == 0 && pl_migrate_has_outdated(&worker->base->executor, worker->base->script,
-                                           atomic_load(&worker->base->has_next_script), op))
+    if (rc == 0 && !pl_remote_reads_are_due(op) &&
+        pl_migrate_has_outdated(&worker->base->executor, worker->base->script,
+                                atomic_load(&worker->base->has_next_script), op))
         rc = PL_ECONFLICT;
     op->next = NULL;
     op->reply.rc = rc;
@@ -180,6 +230,10 @@ static int start_workers(struct pl_procedures *procedures)
         worker->procedures = procedures;
         worker->base = base;
         base->serves_clients = true;
+        base->prefetch = &worker->prefetch;
+        worker->prefetch.scout.options = &procedures->pool.options;
+        worker->prefetch.scores = &procedures->scores;
+        worker->prefetch.counts = procedures->counts;
         worker->runner.executor = &base->executor;
         if (rc == 0 && procedures->pool.options.threads)
             rc = pl_worker_start(base, "pl-procedure", work, worker);
@@ -334,5 +388,8 @@ int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
     pl_json_add_number(at, "abandoned_runs", atomic_load(&counts->abandoned_runs));
     pl_json_add_number(at, "waiting", atomic_load(&counts->waits.parked));
     pl_json_add_number(at, "wakeups", atomic_load(&counts->waits.wakeups));
+    pl_json_add_number(at, "scouting_runs", atomic_load(&counts->scouting_runs));
+    pl_json_add_number(at, "fetched_reads", atomic_load(&counts->fetched_reads));
+    pl_json_add_number(at, "fetched_bytes", atomic_load(&counts->fetched_bytes));
     return pl_json_status(at);
 }

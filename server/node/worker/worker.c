@@ -2,6 +2,7 @@
 #include "node/worker/worker.h"
 
 #include "base/deadline.h"
+#include "engine/execute/commit.h"
 #include "node/procedure/migrated.h"
 #include "node/worker/worker_relay.h"
 
@@ -230,6 +231,25 @@ static bool pause_function(struct pl_executor *executor, uint32_t time_ms)
            (lease == NULL || (term != 0 && pl_lease_term(lease) == term));
 }
 
+static bool pin(struct pl_executor *executor, bool pins)
+{
+    struct pl_router *router =
+        pl_attachment_router(pl_container_of(executor, struct pl_worker, executor)->attachment);
+    struct pl_commit commit = { .pinned = pl_router_keep_snapshot(router, pins) };
+    struct pl_operation op;
+
+    if (!pins)
+        return false;
+    pl_operation_init(&op, PL_OP_COMMIT);
+    op.plan.commit = &commit;
+    pins =
+        pl_executor_run(executor, &op) == 0 && commit.pinned != NULL && pl_snapshot_is_renewed(commit.pinned);
+    pl_operation_deinit(&op);
+    if (!pins)
+        pl_router_keep_snapshot(router, false);
+    return pins;
+}
+
 /* ---- starting and stopping -------------------------------------------------------------------------- */
 
 int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state)
@@ -246,6 +266,7 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                                              .tables = tables,
                                              .is_spread = is_spread,
                                              .pause = pause_function,
+                                             .pin = pin,
                                              .patience_ms = patience_ms,
                                              .script_log = options->script_log,
                                              .run_lock = options->threads ? options->run_lock : NULL,

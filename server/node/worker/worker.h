@@ -36,6 +36,7 @@ struct pl_worker {
     struct pl_workers *pool;
     struct pl_attachment *attachment; /* NULL until it is attached */
     atomic_bool has_next_script;      /* pl_worker_script() will return another script */
+    struct pl_prefetch *prefetch;     /* of a worker for procedures; otherwise NULL */
     uint64_t term;                    /* in which its work began. 0: the current one */
     bool
         serves_clients; /* then it need not wait for index entries, because each client has waited for its own */

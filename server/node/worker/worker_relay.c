@@ -4,6 +4,7 @@
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
 #include "model/wire.h"
+#include "node/worker/prefetch.h"
 #include "node/worker/relay.h"
 
 /* In the operation's arena. */
@@ -135,6 +136,57 @@ static bool read_here(struct pl_worker *worker, struct pl_operation *op, struct 
     return op->name == PL_OP_QUERY && query_here(worker, op, read_set);
 }
 
+/* ---- reads that were fetched ahead -------------------------------------------------------------------- */
+
+static bool may_prefetch(const struct pl_worker *worker, const struct pl_operation *op)
+{
+    return worker->prefetch != NULL && worker->prefetch->call != NULL && op->plan.table == NULL;
+}
+
+/* True: the run must end, and `op` has its reply. Reads that travel together count as one. */
+static bool note_miss(struct pl_worker *worker, struct pl_operation *op)
+{
+    if (worker->relayed == NULL)
+        pl_prefetch_miss(worker->prefetch, worker->executor.tables(&worker->executor), op);
+    worker->executor.guesses = &worker->prefetch->scout.guesses;
+    if (worker->prefetch->is_interrupted)
+        op->reply.rc = PL_ECONFLICT;
+    return worker->prefetch->is_interrupted;
+}
+
+/* False: `get` is as it was. */
+static bool get_fetched(struct pl_worker *worker, struct pl_operation *get, struct pl_read_set *read_set)
+{
+    const struct pl_tables *tables = worker->executor.tables(&worker->executor);
+    struct pl_plan plan = get->plan;
+
+    if (pl_prepare(get, tables, worker->executor.partition_count) == 0 &&
+        pl_scout_is_remote(&worker->prefetch->scout, get->plan.partition)) {
+        const struct pl_item *item = pl_prefetch_find(worker->prefetch, tables, get);
+
+        get->plan.read_set = read_set;
+        if (item != NULL)
+            (void)pl_prefetch_answer_get(worker->prefetch, get, *item);
+        if (item != NULL || note_miss(worker, get))
+            return true;
+    }
+    pl_table_unref(get->plan.table);
+    get->plan = plan;
+    get->reply = (struct pl_reply){ 0 };
+    return false;
+}
+
+/* True: `op` has its reply. */
+static bool read_fetched(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set,
+                         bool of_global_index)
+{
+    if (!may_prefetch(worker, op))
+        return false;
+    if (op->name == PL_OP_GET)
+        return get_fetched(worker, op, read_set);
+    return op->name == PL_OP_QUERY && of_global_index && note_miss(worker, op);
+}
+
 /* ---- sending ------------------------------------------------------------------------------------------ */
 
 /* A write needs the lease, because the next leader may already run the same function. */
@@ -227,12 +279,15 @@ bool pl_worker_relay_submit(struct pl_worker *worker, struct pl_operation *op)
     }
     if (op->name != PL_OP_DESCRIBE && !pl_wire_carries(op))
         return false;
+    if (op->name == PL_OP_QUERY && may_prefetch(worker, op) &&
+        pl_prefetch_answer_query(worker->prefetch, worker->executor.tables(&worker->executor), op))
+        return true;
     of_global_index = reads_global_index(&worker->executor, op);
     if (of_global_index && !worker->serves_clients && await_indexes(&worker->executor, op) != 0)
         return true;
     if (pl_operation_kind(op->name) == PL_OPERATION_READ)
         ask_for_newest(op, of_global_index);
-    if (!read_here(worker, op, read_set))
+    if (!read_here(worker, op, read_set) && !read_fetched(worker, op, read_set, of_global_index))
         post(worker, op, read_set);
     return true;
 }

@@ -38,6 +38,9 @@ enum pl_group_message_kind {
     PL_MESSAGE_RESOLVE,
     PL_MESSAGE_RESOLVED,
     PL_MESSAGE_INQUIRE,
+    /* engine/shard/fetches.h. Older releases drop both */
+    PL_MESSAGE_FETCH = 32,
+    PL_MESSAGE_FETCHED,
 };
 
 void pl_group_rpc_write_head(struct pl_buf *out, enum pl_group_rpc_kind kind, uint16_t from);

@@ -62,6 +62,13 @@ function procedures.audit(db, args)
   return cents
 end
 
+-- It needs no query, so it can run directly on fetched items.
+function procedures.total(db, args)
+  local cents = 0
+  for id = 0, args.last do cents = cents + db:get("Accounts", { Id = id }).Cents end
+  return cents
+end
+
 return { procedures = procedures }]]
 
 local AUDIT, TOTAL = ('CALL audit {"last":%d}'):format(ACCOUNTS), "OK " .. (ACCOUNTS + 1) * BALANCE
@@ -114,7 +121,7 @@ local function insist(at, line)
   end)
 end
 
---- Send many calls and an audit to each node, and cause a fault after the first reply. Repeat calls with tokens.
+--- Send many calls and some audits to each node, and cause a fault after the first reply. Repeat calls with tokens.
 ---@param mix string[] the procedures
 ---@param victim? string a node that gets no calls
 ---@param fault? function
@@ -128,17 +135,17 @@ local function round(mix, victim, fault)
       local id = new_call(mix[i % #mix + 1])
       client:send("#%d %s", id, calls[id].line)
       if i == 12 then client:send("#audit %s", AUDIT) end
+      if i % 8 == 0 then client:send("#audit %s", (AUDIT:gsub("audit", "total"))) end
     end
   end
   for c, client in ipairs(clients) do
-    local audit
-    for i = 1, 25 do
+    for i = 1, 28 do
       local tag, reply = client:reply():match "^#(%w+) (.*)"
-      if tag == "audit" then audit = reply else note_reply(calls[tonumber(tag)], reply) end
+      assert(tag ~= "audit" or reply == TOTAL or is_temporary(reply), reply)
+      if tag ~= "audit" then note_reply(calls[tonumber(tag)], reply) end
       if fault and c == 1 and i == 1 then fault() end
     end
     client:close()
-    assert(audit == TOTAL or is_temporary(audit), audit)
   end
   for id = first, #calls do
     local call = calls[id]
@@ -168,15 +175,17 @@ end
 --- Go on until the nodes have counted each way to a commit. Shared locks begin only after some contention.
 local function use_every_way()
   cluster.wait_until("every way to a commit was taken", function()
-    local direct, relayed, shared = 0, 0, 0
+    local direct, relayed, shared, fetched = 0, 0, 0, 0
     round { "pay_fee" }
     round(MIX)
     for _, name in ipairs(NAMES) do
       local stats = cluster.ask(name, "STATS")
       direct = direct + (stats.procedures and stats.procedures.direct_runs or 0)
+      fetched = fetched + (stats.procedures and stats.procedures.fetched_reads or 0)
       relayed, shared = relayed + stats.relayed_reads, shared + stats.shared_adds
     end
-    return direct > 0 and relayed > 0 and shared > 0, ("%d, %d and %d"):format(direct, relayed, shared)
+    return direct > 0 and fetched > 0 and relayed > fetched and shared > 0,
+      ("%d, %d, %d and %d"):format(direct, fetched, relayed, shared)
   end)
 end
 

@@ -123,6 +123,8 @@ describe("a direct run #threads #direct", function()
     ["a pattern"] = 'local _ = ("a"):rep(1200):find "a-b"',
     ["table.sort"] = "local t = {} for i = 1, 6000 do t[i] = i * 7919 % 6007 end table.sort(t)",
     ["many requests"] = 'for _ = 1, 600 do db:get("Gate", { id = "a" }) end',
+    ["converting many numbers"] = [[local t = {} for i = 1, 100 do t[i] = i + 0.5 end
+      local all = {} for i = 1, 200 do all[i] = t end db:put("Gate", { id = "a", all = all })]],
     ["a scan"] = 'pcall(db.count, db, "Gate", nil, { unvalidated = true })',
   } do
     it("is abandoned without a trace for " .. what, function()
@@ -139,6 +141,12 @@ describe("a direct run #threads #direct", function()
     for n = 1, 2500 do client:send('PUT Lines {"id":"b","n":%d}', n) end
     for _ = 1, 2500 do assert.are.equal("OK", (client:reply())) end
     is_abandoned "OK 2500"
+  end)
+
+  it("is abandoned for an item of many numbers", function()
+    start 'return #db:get("Gate", { id = "a" }).all'
+    assert.are.equal("OK", client:ask('PUT Gate {"id":"a","all":[%s0]}', ("0.5,"):rep(20000)))
+    is_abandoned "OK 20001"
   end)
 
   it("is abandoned for a search, also if the function catches errors", function()
@@ -214,6 +222,24 @@ describe("a direct run #threads #direct", function()
     assert.are.equal("OK", (caller:reply()))
     for _ = 1, 2 * runs do assert.are.equal("#a OK", (adder:reply())) end
     assert.matches('"v":' .. 1 + runs, client:ask 'GET Lines {"id":"a","n":1}')
+  end)
+
+  it("is not needed by a long reader, which gets a snapshot after two conflicts", function()
+    start [[db:count("Gate", nil, { unvalidated = true })
+      local first, last = db:get("Lines", { id = "a", n = 1 }).v, { id = "a", n = 3 }
+      for _ = 1, 2000000 do end
+      return { first + db:get("Lines", last).v, first + db:batch_get({ Lines = { last } }).Lines[1].v,
+        first + db:query("Lines", last)().v }]]
+    local MOVE = '#w TRANSACT [{"update":"Lines","key":{"id":"a","n":1},"set":"ADD v 1"},' ..
+      '{"update":"Lines","key":{"id":"a","n":3},"set":"ADD v -1"}]'
+    eventually("a call has had two conflicts", function()
+      local before, reply = metric "conflicts", client:ask("#r CALL p\n" .. MOVE)
+      while reply:find "^#w OK" do reply = client:ask(MOVE) end
+      client:reply()
+      assert.are.equal("#r OK [4,4,4]", reply)
+      assert.is_true(metric "conflicts" - before <= 2)
+      return metric "conflicts" - before == 2
+    end)
   end)
 
   it("lets readers succeed beside plain writes to their rows", function()

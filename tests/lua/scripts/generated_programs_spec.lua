@@ -11,6 +11,7 @@ local WAYS = {
   { name = "on a worker", kind = "server", interruptions = { "failure", "wait" }, on_worker = true },
   { name = "directly", kind = "server", interruptions = { "scan", "failure", "wait", "work" }, is_direct = true },
   { name = "on several groups #long", kind = "ring", interruptions = { "scan", "failure" } },
+  { name = "on the workers of several groups #long", kind = "ring", interruptions = { "failure" }, on_worker = true },
 }
 
 math.randomseed(SEED)
@@ -24,6 +25,14 @@ local function fill(deployment)
     deployment:fill("Rows", size, function(n) return programs.row(p, n) end)
   end
   deployment:fill("Few", programs.FEW, programs.model():scan())
+end
+
+local function count_fetched(deployment)
+  local count = 0
+  for _, node in pairs(deployment.nodes) do
+    count = count + (tonumber(node:shell("-c", "STATS"):match '"fetched_reads":%s*(%d+)') or 0)
+  end
+  return count
 end
 
 local function check_program(db, way, id, interruptions)
@@ -67,6 +76,7 @@ for _, way in ipairs(WAYS) do
 
     it("agrees with the model wherever it is interrupted", function()
       for id = 1, COUNT do check_program(deployment.db, way, id, way.interruptions) end
+      if way.kind == "ring" then assert.is_true(count_fetched(deployment) > 0) end
       if way.kind ~= "server" then return end
       local counts = assert(deployment.db:stats()).procedures
       assert.are.equal(way.is_direct or false, counts.direct_runs > 0 and counts.abandoned_runs > 0)

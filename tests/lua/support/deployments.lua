@@ -16,12 +16,13 @@ local TIME_MS = 120000 -- for a function, so that a slow machine fails no test
 ---@field db table
 ---@field folder? string has the servers' logs
 ---@field node? table the server that `db` is connected to
+---@field nodes? table those of a ring, by name
 local Deployment = {}
 Deployment.__index = Deployment
 
 ---@param ... string flags
 ---@return string folder
----@return table node
+---@return table nodes
 local function start_ring(...)
   local folder, nodes = ring.open("--voters", "3", "--partitions", "8", ...)
   ring.start_in_zones(3)
@@ -31,7 +32,7 @@ local function start_ring(...)
     local now = cluster.ask("n1", "RING")
     return now.balanced and #now.groups == 3, now.step
   end)
-  return folder, nodes.n1
+  return folder, nodes
 end
 
 ---@param kind string one of KINDS
@@ -48,7 +49,8 @@ function deployments.open(kind, modules, ...)
     self.folder = scratch.directory()
     self.node = assert(server.start(self.folder .. "/log", "--data", self.folder .. "/data", table.unpack(flags)))
   else
-    self.folder, self.node = start_ring(table.unpack(flags))
+    self.folder, self.nodes = start_ring(table.unpack(flags))
+    self.node = self.nodes.n1
   end
   self.db = assert(perilune.connect { self.node.address, timeout_ms = 5 * TIME_MS, silence_ms = TIME_MS })
   return self

@@ -66,6 +66,8 @@ local CACHES = {
 
 local STATEMENTS = {
   'step() mix(db:get("Rows", { P = $ANY, N = 1 }).V)',
+  'step() for n = 1, 28 do mix(db:get("Rows", { P = n % 7 + 1, N = 1 }).V) end', -- on a ring, these two are scouted
+  'for p = 5, 7 do step() mix(db:get("Rows", { P = p, N = sum % 100 + 1 }).V) end',
   'step() mix(db:count("Rows", { P = $ANY }))',
   'step() mix(#db:batch_get({ Rows = { { P = 2, N = $N }, { P = 3, N = $N }, { P = 5, N = $N } } }).Rows)',
   'step() db:update("Out", { P = $ID, N = $N }, { add = { V = sum } })',

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/remote_reads.h"
+
+#include "engine/records/place.h"
+#include "model/allowance.h"
+
+enum { FIRST_BUCKETS = 32, GROWTH = 8 };
+
+bool pl_remote_reads_allow(const struct pl_table *table)
+{
+    if (table == NULL || pl_table_migration_id(table) != 0)
+        return false;
+    return table->allowances == NULL || atomic_load(&table->allowances->read.described);
+}
+
+void pl_remote_reads_clear(struct pl_remote_reads *reads)
+{
+    if (reads == NULL)
+        return;
+    atomic_fetch_sub(reads->node_bytes, reads->size_bytes);
+    pl_arena_deinit(&reads->arena);
+    *reads = (struct pl_remote_reads){ .node_bytes = reads->node_bytes };
+}
+
+static void *allocate(struct pl_remote_reads *reads, size_t len)
+{
+    if (reads->size_bytes + len > PL_REMOTE_CALL_BYTES_MAX ||
+        atomic_load(reads->node_bytes) + len > PL_REMOTE_NODE_BYTES_MAX)
+        return NULL;
+    reads->size_bytes += len;
+    atomic_fetch_add(reads->node_bytes, len);
+    return pl_arena_alloc(&reads->arena, len);
+}
+
+static struct pl_bytes copy_to(char *to, struct pl_bytes bytes)
+{
+    if (bytes.len > 0)
+        memcpy(to, bytes.data, bytes.len);
+    return pl_bytes(to, bytes.len);
+}
+
+struct pl_bytes pl_remote_reads_keep(struct pl_remote_reads *reads, struct pl_bytes bytes)
+{
+    char *to = allocate(reads, bytes.len);
+
+    return to == NULL ? (struct pl_bytes){ 0 } : copy_to(to, bytes);
+}
+
+static struct pl_remote_read **bucket_of(const struct pl_remote_reads *reads, const struct pl_place *place)
+{
+    return &reads->buckets[pl_key_hash(place->full.len > 0 ? place->full : place->key) % reads->bucket_count];
+}
+
+const struct pl_remote_read *pl_remote_reads_find(const struct pl_remote_reads *reads,
+                                                  const struct pl_place *place, bool is_query)
+{
+    const struct pl_remote_read *read = reads->count == 0 ? NULL : *bucket_of(reads, place);
+
+    while (read != NULL && (read->is_query != is_query || !pl_place_equal(&read->place, place)))
+        read = read->next_in_bucket;
+    return read;
+}
+
+static void insert(struct pl_remote_reads *reads, struct pl_remote_read *read)
+{
+    struct pl_remote_read **bucket = bucket_of(reads, &read->place);
+
+    read->next_in_bucket = *bucket;
+    *bucket = read;
+}
+
+static bool grow(struct pl_remote_reads *reads)
+{
+    uint32_t old_count = reads->bucket_count, count = old_count == 0 ? FIRST_BUCKETS : old_count * GROWTH;
+    struct pl_remote_read **old = reads->buckets, **buckets = allocate(reads, count * sizeof(void *));
+
+    if (buckets == NULL)
+        return false;
+    reads->buckets = memset(buckets, 0, count * sizeof(void *));
+    reads->bucket_count = count;
+    for (uint32_t i = 0; i < old_count; i++)
+        for (struct pl_remote_read *read = old[i], *next; read != NULL; read = next) {
+            next = read->next_in_bucket;
+            insert(reads, read);
+        }
+    return true;
+}
+
+bool pl_remote_reads_add(struct pl_remote_reads *reads, const struct pl_place *place, bool is_query,
+                         uint16_t partition)
+{
+    struct pl_remote_read *read;
+    char *keys;
+
+    if (reads->count == PL_REMOTE_READS_MAX || (reads->count == 2 * reads->bucket_count && !grow(reads)))
+        return false;
+    read = allocate(reads, sizeof *read + place->key.len + place->full.len);
+    if (read == NULL)
+        return false;
+    keys = (char *)(read + 1);
+    *read = (struct pl_remote_read){ .place = { copy_to(keys, place->key),
+                                                copy_to(keys + place->key.len, place->full) },
+                                     .partition = partition,
+                                     .is_query = is_query };
+    insert(reads, read);
+    *(reads->wanted == NULL ? &reads->wanted : &reads->last->next) = read;
+    reads->last = read;
+    reads->count++;
+    return true;
+}

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/scout.h"
+
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
+#include "model/wire.h"
+#include "node/procedure/read_ahead.h"
+#include "node/procedure/write_buffer.h"
+
+enum { FIRST_PAGE_ITEMS = 128, ROLLBACK_VALUES_PER_ITEM = 256 };
+
+struct run {
+    struct pl_scout *scout;
+    const struct pl_tables *tables;
+    uint32_t partition_count;
+    struct pl_remote_reads *reads;
+    struct pl_buf request; /* of the current query */
+    uint64_t item_count;
+    bool may_wait, is_aborted;
+};
+
+void pl_scout_deinit(struct pl_scout *scout)
+{
+    pl_guesses_deinit(&scout->guesses);
+    pl_peek_deinit(&scout->peek);
+}
+
+bool pl_scout_is_remote(const struct pl_scout *scout, uint16_t partition)
+{
+    const struct pl_replica *replica = scout->options->attachments->replica;
+
+    return pl_routing_table_route(replica->routing, partition, 0).group != replica->group;
+}
+
+/* NULL: there is no answer yet. */
+static const struct pl_item *want(struct run *run, const struct pl_operation *part,
+                                  const struct pl_place *place, uint16_t partition)
+{
+    bool is_query = part->name == PL_OP_QUERY;
+    const struct pl_remote_read *read = pl_remote_reads_find(run->reads, place, is_query);
+
+    if (read == NULL && pl_remote_reads_allow(part->plan.table))
+        run->is_aborted |= !pl_remote_reads_add(run->reads, place, is_query, partition);
+    return read != NULL && read->is_answered ? &read->answer : NULL;
+}
+
+static struct pl_item read_item(struct run *run, struct pl_operation *part, struct pl_call_site site)
+{
+    struct pl_scout *scout = run->scout;
+    const struct pl_item *known = NULL;
+    struct pl_item item;
+
+    if (pl_scout_is_remote(scout, part->plan.partition))
+        known = want(run, part, &part->plan.place, part->plan.partition);
+    else if (pl_peek_item(&scout->peek, &part->plan.place, &item) == 0)
+        known = &item;
+    if (known != NULL) {
+        pl_guesses_note(&scout->guesses, site, part->plan.table->name, *known);
+        return *known;
+    }
+    item = pl_guesses_get(&scout->guesses, site, part->plan.table->name);
+    if (item.bytes.data != NULL)
+        item.bytes = pl_arena_copy(&part->arena, item.bytes);
+    return item;
+}
+
+static int prepare(const struct run *run, struct pl_operation *request)
+{
+    if (request->name == PL_OP_BATCH_GET || request->name == PL_OP_BATCH_WRITE)
+        return pl_prepare_batch(request, run->tables, run->partition_count);
+    if (request->name == PL_OP_TRANSACT_GET || request->name == PL_OP_TRANSACT_WRITE)
+        return pl_prepare_transaction(request, run->tables, run->partition_count);
+    return pl_prepare(request, run->tables, run->partition_count);
+}
+
+/* Every condition holds, and a write returns the stored item. */
+static int read_items(struct run *run, struct pl_operation *request, struct pl_call_site site)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(request, &count);
+    int rc = prepare(run, request);
+
+    run->item_count += count;
+    if (!pl_run_budget_spend(run->scout->peek.overlay.budget,
+                             (uint64_t)request->child_count * PL_WORK_OF_REQUEST))
+        return PL_EOVERLOAD;
+    for (struct pl_operation *part = parts; part < parts + count && rc == 0; part++) {
+        struct pl_item item = read_item(run, part, site);
+
+        if (part->name == PL_OP_GET || part->asked.returns != PL_RETURN_NONE)
+            rc = pl_read_fetched(part, item);
+        if (request->name == PL_OP_BATCH_GET && part->reply.has_item) {
+            part->parent = request;
+            rc = request->row(part, part->reply.item);
+        }
+    }
+    return rc;
+}
+
+/* A real run never uses the fetched rows of a table or local index. They only lead the next scouting run to further keys. */
+static int read_rows(struct run *run, struct pl_operation *query)
+{
+    const struct pl_item *answer;
+    uint16_t partition;
+
+    pl_buf_clear(&run->request);
+    pl_wire_write_request(query, &run->request);
+    if (pl_buf_status(&run->request) != 0 || prepare(run, query) != 0)
+        return PL_EINVALID;
+    partition = pl_read_span(query, run->partition_count).first;
+    if (query->asked.walk.select == PL_SELECT_COUNT &&
+        (query->plan.index == NULL || !query->plan.index->global))
+        return 0;
+    if (!pl_scout_is_remote(run->scout, partition)) {
+        pl_read_ahead_shorten(query, FIRST_PAGE_ITEMS);
+        return pl_peek_query(&run->scout->peek, query);
+    }
+    answer = want(run, query, &(struct pl_place){ .key = pl_buf_view(&run->request) }, partition);
+    return answer == NULL ? 0 : pl_wire_read_reply(answer->bytes, NULL, query, NULL);
+}
+
+static int dispatch(struct run *run, struct pl_operation *request, struct pl_call_site site)
+{
+    switch (request->name) {
+    case PL_OP_QUERY:
+        return read_rows(run, request);
+    case PL_OP_GET:
+    case PL_OP_BATCH_GET:
+    case PL_OP_TRANSACT_GET:
+        return read_items(run, request, site);
+    case PL_OP_PUT:
+    case PL_OP_UPDATE:
+    case PL_OP_DELETE:
+    case PL_OP_BATCH_WRITE:
+    case PL_OP_TRANSACT_WRITE:
+        return pl_write_is_blind(request) ? 0 : read_items(run, request, site);
+    case PL_OP_SCAN:
+        return 0;
+    default:
+        return PL_EINVALID;
+    }
+}
+
+static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)
+{
+    struct run *run = state;
+
+    request->reply.rc = dispatch(run, request, site);
+    run->item_count += request->reply.scanned;
+    run->is_aborted |= request->reply.rc != 0;
+    return request->reply.rc;
+}
+
+static void ignore_refusal(void *state, const struct pl_operation *request, int rc, struct pl_call_site site)
+{
+    (void)state, (void)request, (void)rc, (void)site;
+}
+
+static bool ends_at_wait(void *state, int64_t until_ms)
+{
+    (void)until_ms;
+    return ((struct run *)state)->may_wait;
+}
+
+static void call_function(struct run *run, const struct pl_operation *call,
+                          const struct pl_scout_source *source)
+{
+    struct pl_db_callbacks db = { .run = run_request,
+                                  .refused = ignore_refusal,
+                                  .wait = ends_at_wait,
+                                  .state = run,
+                                  .aborted = &run->is_aborted };
+    const struct pl_routine *routine =
+        source->script == NULL
+            ? NULL
+            : pl_script_find_routine(source->script, PL_ROUTINE_PROCEDURE, call->asked.procedure);
+    struct pl_arena arena = { 0 };
+    struct pl_buf result = { 0 };
+    struct pl_routine_call arguments = {
+        .args = call->asked.item, .arena = &arena, .buf = &result, .budget = source->budget
+    };
+    struct pl_reason why = { 0 };
+    struct pl_bytes printed;
+
+    source->budget->is_abandoned = true; /* for the rollback: a cached guess would mislead all later runs */
+    if (pl_operation_is_eval(call))
+        (void)pl_eval(source->eval, call->asked.lua_source, &arguments, &db, &printed, &why);
+    else if (routine != NULL)
+        (void)pl_script_call_routine(source->script, routine, &arguments, &db, &why);
+    pl_arena_deinit(&arena);
+    pl_buf_deinit(&result);
+}
+
+void pl_scout_run(struct pl_scout *scout, const struct pl_operation *call,
+                  const struct pl_scout_source *source)
+{
+    struct run run = { .scout = scout,
+                       .tables = source->tables,
+                       .partition_count = scout->options->attachments->partition_count,
+                       .reads = call->plan.commit->remote,
+                       .may_wait = call->plan.commit->wait != NULL };
+
+    if (pl_peek_begin(&scout->peek, source->snapshot, run.partition_count, scout->options->clock,
+                      source->budget) != 0)
+        return;
+    call_function(&run, call, source);
+    pl_buf_deinit(&run.request);
+    run.item_count += source->budget->deferred_values / ROLLBACK_VALUES_PER_ITEM;
+    if (run.item_count > run.reads->scouted_items)
+        run.reads->scouted_items = run.item_count;
+}
