@@ -14,6 +14,7 @@ import { startServer } from "./server.mjs";
  * @property {string} [program] the server, if it is not this build's
  * @property {string[]} [options] of `serve`
  * @property {Record<string, string>} [environment] besides this program's own
+ * @property {number} [join] the port at which it reaches n1, if that is not n1's own
  */
 
 export const PROGRAM = `${process.env.PL_BUILD ?? "build/release"}/perilune`;
@@ -108,9 +109,9 @@ export class Nodes {
   }
 
   /** @param {string} name @param {Start} [how] */
-  async start(name, { before = [], program = PROGRAM, options = [], environment } = {}) {
+  async start(name, { before = [], program = PROGRAM, options = [], environment, join } = {}) {
     const words = ["--data", `${this.directory}/${name}`, "--peer", `127.0.0.1:${await this.peerPort(name)}`, ...this.options, ...options];
-    if (name !== "n1") words.push("--join", `127.0.0.1:${await this.peerPort("n1")}`);
+    if (name !== "n1") words.push("--join", `127.0.0.1:${join ?? await this.peerPort("n1")}`);
     const node = await startServer([...before, program], words, environment);
     this.running.set(name, node);
     return node;
