@@ -28,8 +28,8 @@ add_library(pl_engine_execute STATIC
   read_set.c
   region_plan.c
   region_read.c
-  retry.c
   remote_reads.c
+  retry.c
   search_hit.c
   shared_lock.c
   transact.c

@@ -3,8 +3,8 @@
 
 #include "base/deadline.h"
 #include "base/feature.h"
-#include "model/token_home.h"
 #include "engine/execute/remote_reads.h"
+#include "model/token_home.h"
 
 #include <xxhash.h>
 

@@ -265,3 +265,11 @@ int pl_hot_keys_gather(struct pl_hot_keys_set *set, uint32_t id, struct pl_sketc
     pthread_mutex_unlock(&set->lock);
     return rc;
 }
+
+void pl_hot_keys_note_parts(struct pl_hot_keys *hot, const struct pl_operation *op)
+{
+    if (op->child_count == 0)
+        pl_hot_keys_note(hot, op);
+    for (uint32_t i = 0; i < op->child_count; i++)
+        pl_hot_keys_note(hot, &op->children[i]);
+}

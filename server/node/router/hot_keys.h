@@ -50,4 +50,7 @@ void pl_hot_keys_note(struct pl_hot_keys *hot, const struct pl_operation *op);
 int pl_hot_keys_gather(struct pl_hot_keys_set *set, uint32_t id, struct pl_sketch **requests,
                        struct pl_sketch **capacity);
 
+/** Note each child of the operation, or else the operation itself. */
+void pl_hot_keys_note_parts(struct pl_hot_keys *hot, const struct pl_operation *op);
+
 #endif

@@ -63,3 +63,10 @@ int pl_records_read(struct pl_snapshot *snapshot, const struct pl_sequences *seq
     }
     return read_page(&walk, op);
 }
+
+struct pl_table *pl_records_table(const struct pl_tables *tables, const struct pl_operation *op)
+{
+    const struct pl_closed_stream *closed = pl_tables_find_closed(tables, op->asked.records.id);
+
+    return closed != NULL ? closed->table : pl_tables_find(tables, op->asked.table_name);
+}

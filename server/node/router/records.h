@@ -4,6 +4,7 @@
 
 #include "engine/records/stream.h"
 #include "model/operation.h"
+#include "model/tables.h"
 
 /**
  * Runs RECORDS, which returns a page of one partition of a stream: at most `limit` records and about 1 MB.
@@ -13,5 +14,8 @@
  */
 int pl_records_read(struct pl_snapshot *snapshot, const struct pl_sequences *sequences,
                     struct pl_operation *op);
+
+/** The table that has the stream, or that had it when the stream was closed. */
+struct pl_table *pl_records_table(const struct pl_tables *tables, const struct pl_operation *op);
 
 #endif

@@ -463,17 +463,9 @@ void pl_router_flush(struct pl_router *router)
     }
 }
 
-/* The table that has the stream, or that had it when the stream was closed. */
-static struct pl_table *table_of_stream(const struct pl_tables *tables, const struct pl_operation *op)
-{
-    const struct pl_closed_stream *closed = pl_tables_find_closed(tables, op->asked.records.id);
-
-    return closed != NULL ? closed->table : pl_tables_find(tables, op->asked.table_name);
-}
-
 static int read_records(struct pl_router *router, struct pl_operation *op)
 {
-    struct pl_table *table = table_of_stream(pl_router_tables(router), op);
+    struct pl_table *table = pl_records_table(pl_router_tables(router), op);
     uint16_t partition = op->asked.records.partition;
     int rc;
 
@@ -875,15 +867,6 @@ static void describe_result(struct pl_router *router, struct pl_operation *op)
         op->reply.text = pl_bytes(NULL, 0); /* the table was altered all the same */
 }
 
-/* A transaction comes back with its children, a batch's child by itself. */
-static void note(struct pl_router *router, const struct pl_operation *op)
-{
-    if (op->child_count == 0)
-        pl_hot_keys_note(router->hot_keys, op);
-    for (uint32_t i = 0; i < op->child_count; i++)
-        pl_hot_keys_note(router->hot_keys, &op->children[i]);
-}
-
 void pl_router_returned(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_operation *batch = op->parent;
@@ -901,7 +884,7 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
     if (op->name == PL_OP_SEARCH)
         end_search(router, op);
     else if (!op->plan.has_waited)
-        note(router, op);
+        pl_hot_keys_note_parts(router->hot_keys, op);
     if (op->reply.rc == PL_ENOTLEADER)
         refuse_without_lead(router, op);
     if (batch == NULL) {

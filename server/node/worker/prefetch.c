@@ -60,9 +60,13 @@ static void penalize(atomic_int *score)
 
 /* ---- before the real run ------------------------------------------------------------------------------ */
 
-/* One EVAL says nothing about the next. */
+/*
+ * One EVAL says nothing about the next. A call that has conflicted begins with reads that wait for locks. So the calls for a hot item
+ * queue for the workers, where they may wait much longer than for a lock.
+ */
 bool pl_prefetch_begin(struct pl_prefetch *prefetch, struct pl_operation *call)
 {
+    const struct pl_remote_reads *reads;
     const atomic_int *score;
 
     prefetch->call = call != NULL && pl_procedure_call_of(call)->conflicts < CONFLICTS_MAX ? call : NULL;
@@ -71,8 +75,10 @@ bool pl_prefetch_begin(struct pl_prefetch *prefetch, struct pl_operation *call)
     score = next_score(prefetch);
     if (score == NULL || atomic_load(score) <= 0)
         return false;
-    return reads_of(prefetch) == NULL ? !pl_operation_is_eval(prefetch->call)
-                                      : !reads_of(prefetch)->is_complete;
+    reads = reads_of(prefetch);
+    if (reads != NULL && (reads->is_complete || reads->rounds > 0))
+        return !reads->is_complete;
+    return !pl_operation_is_eval(prefetch->call) && pl_procedure_call_of(prefetch->call)->conflicts == 0;
 }
 
 /* NULL: there is no memory, or the tables have changed since the first round. */
