@@ -145,6 +145,7 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
 {
     struct run *run = state;
 
+    pl_snapshot_release_values(run->scout->peek.context.snapshot);
     request->reply.rc = dispatch(run, request, site);
     run->item_count += request->reply.scanned;
     run->is_aborted |= request->reply.rc != 0;
