@@ -113,8 +113,8 @@ async function measureCpu(six) {
   await rings[1].checkAndClose();
 }
 
-if (!(RUNS >= 1 && RUN_MS > 0 && DELAY_MS > 0 && GROUPS >= 2 && GROUPS <= 5) || values.row?.some((name) => !(name in WORKLOADS)))
-  throw new Error(`expected positive numbers, 2 to 5 groups, and rows among ${Object.keys(WORKLOADS).join(", ")}`);
+if (!(RUNS >= 1 && RUN_MS > 0 && DELAY_MS > 0 && DELAY_MS <= 100 && GROUPS >= 2 && GROUPS <= 5) || values.row?.some((name) => !(name in WORKLOADS)))
+  throw new Error(`expected positive numbers, a delay of at most 100 ms (for the leases), 2 to 5 groups, and rows among ${Object.keys(WORKLOADS).join(", ")}`);
 const ring = await Ring.open(directory, 6, GROUPS);
 for (const [name, part] of Object.entries(PARTS)) {
   if (positionals.includes(name) || !positionals.some((word) => word in PARTS)) await part(ring);
