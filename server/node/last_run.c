@@ -14,7 +14,7 @@ enum {
 /* NULL after a failure. */
 static struct pl_file *open_file(const struct pl_disk *disk, const char *dir, int flags)
 {
-    char *path = pl_disk_join(dir, "data/last-run");
+    char *path = pl_disk_join(dir, "data/.last-run");
     struct pl_file *file = NULL;
 
     if (path != NULL)

@@ -6,12 +6,12 @@
 #include "storage/disk/disk.h"
 
 /**
- * DIR/data/last-run holds the time at which a server last ran, so that the next start can check its clock against that:
+ * DIR/data/.last-run holds the time at which a server last ran, so that the next start can check its clock against that:
  *
  *     trusted_ms u64 ▸ slow_since_ms u64 ▸ slow_until_ms u64        (little-endian)
  *
  * It can only delay deletions, so it is not synced, and failures are ignored. Older releases ignore it too. It is not directly in DIR,
- * because they refuse to rebuild a member that has an unknown file there.
+ * because they refuse to rebuild a member that has an unknown file there. It is hidden, because scripts take every file in DIR/data for a store's.
  */
 struct pl_last_run {
     int64_t trusted_ms; /* a time of the last hour in which the clock was trusted; 0: unknown */

@@ -50,8 +50,8 @@ describe("a server that remembers its last run #direct", function()
 
   it("starts if the time of its last run can be neither read nor written", function()
     db:stop()
-    assert(os.remove(folder .. "/data/data/last-run"))
-    server.execute(("mkdir %s/data/data/last-run"):format(folder))
+    assert(os.remove(folder .. "/data/data/.last-run"))
+    server.execute(("mkdir %s/data/data/.last-run"):format(folder))
     db = nil
     start(8)
     db:wait_for('GET Things {"Id":1}', "^OK$")
