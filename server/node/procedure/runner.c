@@ -679,7 +679,9 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
     runner->reads.seed = runner->reads.seed != 0 ? runner->reads.seed + 1 : pl_random_next(&executor->random);
-    if (options->wants_snapshot && has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))
+    /* A run that fails or waits may still be validated, so every other one is exclusive. */
+    if (options->wants_snapshot && options->conflicts % 2 == 0 &&
+        has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))
         pin_snapshot(runner);
     if (executor->run_lock != NULL && runner->pinned_tables == NULL && options->flush == NULL &&
         !is_spread(runner))

@@ -242,6 +242,22 @@ describe("a direct run #threads #direct", function()
     end)
   end)
 
+  it("gives way to a long call that fails after a write, which a snapshot does not help", function()
+    start [[db:count("Gate", nil, { unvalidated = true })
+      db:put("Gate", db:get("Lines", { id = "a", n = 1 }))
+      for _ = 1, 1000000 do end
+      error "boom"]]
+    eventually("a call has had three conflicts", function()
+      local began = os.time()
+      local before, reply = metric "conflicts", client:ask "#r CALL p\n#w CALL add"
+      while reply:find "^#w OK" do reply = client:ask "#w CALL add" end
+      client:reply()
+      -- A run loses its priority after 250 ms, so four slow ones may all conflict.
+      assert(reply:find "^#r ERR ScriptErrorException .*boom" or os.time() > began, reply)
+      return metric "conflicts" - before >= 3
+    end)
+  end)
+
   it("lets readers succeed beside plain writes to their rows", function()
     start 'local sum = 0 for line in db:query("Lines", { id = "a" }) do sum = sum + line.v end return sum'
     local MOVE = '#w TRANSACT [{"update":"Lines","key":{"id":"a","n":1},"set":"ADD v 1"},' ..
