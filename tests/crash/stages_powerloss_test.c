@@ -14,6 +14,7 @@
 #include "engine/shard/applier.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
+#include "storage/disk/datadir_flush.h"
 
 #include <sys/stat.h>
 
@@ -45,6 +46,18 @@ static bool is_partial(struct rig *r)
     (void)pl_journal_verify(&r->disk, scratch_path(r->path, "journal/0"), note_checkpoint, &facts, &extent,
                             NULL);
     return facts.is_partial;
+}
+
+static bool is_marked(const struct rig *r)
+{
+    FILE *file = fopen(scratch_path(r->path, "format"), "r");
+    char text[2048] = "";
+
+    if (file != NULL) {
+        CHECK(fread(text, 1, sizeof text - 1, file) > 0);
+        fclose(file);
+    }
+    return strstr(text, "\nformat 4\n") != NULL && strstr(text, "\nfeature unfinished-flush:") != NULL;
 }
 
 /* ---- the workloads ---- */
@@ -117,6 +130,7 @@ static void work_alone(void)
         note_round();
         flush_stages(r, round % 2 == 0 ? 2 : TURNS_MAX);
         CHECK(pl_shard_has_next_stage(r->shard) == (round % 2 == 0));
+        CHECK(is_marked(r) == (round % 2 == 0));
     }
     close_rig(r, false);
     open_rig(r);
@@ -247,6 +261,7 @@ static int check_image(void *partial_count, const struct powerloss_image *image)
     struct rig *r = &pair.newcomer;
 
     *(uint64_t *)partial_count += is_partial(r);
+    CHECK_MSG(is_marked(r) || !is_partial(r), "%s", image->name);
     r->options.checkpoint_journal_bytes = 1;
     for (int starts = 1; starts <= 2; starts++) {
         bool is_readable;
@@ -266,7 +281,7 @@ static int check_image(void *partial_count, const struct powerloss_image *image)
         }
         run_until_idle(r);
         stop_node(r, starts == 1);
-        CHECK_MSG(!is_readable || !is_partial(r), "%s", image->name);
+        CHECK_MSG(!is_readable || !(is_partial(r) || is_marked(r)), "%s", image->name);
     }
     return 0;
 }
@@ -304,6 +319,45 @@ static void a_member_knows_that_all_entries_of_its_flush_are_committed(void)
     stop_node(&pair.newcomer, false);
 }
 
+static void a_flush_has_no_stages_if_the_directory_cannot_be_marked(void)
+{
+    struct rig *r = &pair.newcomer;
+
+    role = "server";
+    directory = scratch();
+    scratch_remove(scratch_path(directory, "data"));
+    leave_sample();
+    open_rig(r);
+    flush_stages(r, TURNS_MAX);
+    CHECK(mkdir(scratch_path(r->path, "format.new"), 0700) == 0);
+    take_tables(r);
+    write_round(r, 3);
+    flush_stages(r, 1);
+    CHECK(!pl_shard_is_flushing(r->shard) && !pl_shard_is_dirty(r->shard) && !is_partial(r) && !is_marked(r));
+    close_rig(r, false);
+    open_rig(r);
+    expect_first_writes(r, 3);
+    stop_node(r, false);
+}
+
+static void the_mark_stays_until_the_last_unfinished_flush_is_gone(void)
+{
+    struct rig *r = &pair.newcomer;
+
+    role = "server";
+    directory = scratch();
+    scratch_remove(scratch_path(directory, "data"));
+    leave_sample();
+    open_rig(r);
+    CHECK(pl_datadir_set_flushing(r->shard->options.dir, 7, true, NULL) == 0);
+    close_rig(r, false);
+    open_rig(r);
+    flush_stages(r, TURNS_MAX);
+    CHECK(!is_partial(r) && is_marked(r));
+    CHECK(pl_datadir_remove_shard(r->shard->options.dir, 7, NULL) == 0 && !is_marked(r));
+    stop_node(r, false);
+}
+
 static void a_server_completes_its_flush(void)
 {
     lose_power("server");
@@ -337,5 +391,7 @@ int main(int argc, char **argv)
     RUN(a_state_transfer_shows_nothing_before_it_is_complete);
     RUN(a_server_completes_its_flush);
     RUN(a_follower_completes_its_flush_without_a_leader);
+    RUN(a_flush_has_no_stages_if_the_directory_cannot_be_marked);
+    RUN(the_mark_stays_until_the_last_unfinished_flush_is_gone);
     return test_summary();
 }

@@ -10,6 +10,7 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/run_gate.h"
 #include "engine/shard/state_receiver.h"
+#include "storage/disk/datadir_flush.h"
 #include "storage/store/compaction.h"
 
 #include <stdlib.h>
@@ -52,6 +53,7 @@ struct pl_checkpointer {
 
     /* A large flush records a checkpoint after each stage: see storage/store/README.md. */
     bool may_stage;
+    bool may_be_listed; /* in the directory, as having an unfinished flush; also set by the worker */
     struct pl_flush_stages stages;
     uint8_t mark[PL_FLUSH_MARK_BYTES];
     bool is_flushed; /* the stage was the last one; set by the worker */
@@ -83,7 +85,8 @@ void pl_shard_start_checkpoints(struct pl_shard *shard)
     shard->checkpointer->begun_ns = shard->checkpointer->changed_ns = pl_shard_now_ns(shard);
     /* The replayed records still need a checkpoint: otherwise each restart would have more to replay. */
     shard->checkpointer->position = shard->files.replay_from;
-    if (shard->files.replayed_records > 0)
+    shard->checkpointer->may_be_listed = pl_datadir_is_flushing(shard->options.dir, shard->options.number);
+    if (shard->files.replayed_records > 0 || shard->checkpointer->may_be_listed)
         pl_shard_mark_dirty(shard);
 }
 
@@ -467,12 +470,30 @@ static int run_compaction(struct pl_shard *shard, struct pl_reason *why)
     return rc == 0 && checkpointer->has_compacted ? sync_store(shard, why) : rc;
 }
 
+static bool mark_directory(struct pl_shard *shard)
+{
+    shard->checkpointer->may_be_listed = true;
+    return pl_datadir_set_flushing(shard->options.dir, shard->options.number, true, NULL) == 0;
+}
+
+/* Call it when a complete checkpoint is durable. After a failure, the next one or a clean stop tries again. */
+static void unmark_directory(struct pl_shard *shard)
+{
+    if (shard->checkpointer->may_be_listed &&
+        pl_datadir_set_flushing(shard->options.dir, shard->options.number, false, NULL) == 0)
+        shard->checkpointer->may_be_listed = false;
+}
+
+/* Older releases must not meet a partial checkpoint. So while the directory cannot be marked, the flush goes on without one. */
 static int flush_stage(struct pl_shard *shard)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
-    int rc = pl_state_flush_stage(shard->state, checkpointer->may_stage ? &checkpointer->stages : NULL,
-                                  &checkpointer->is_flushed);
+    int rc;
 
+    do {
+        rc = pl_state_flush_stage(shard->state, checkpointer->may_stage ? &checkpointer->stages : NULL,
+                                  &checkpointer->is_flushed);
+    } while (rc == 0 && !checkpointer->is_flushed && !mark_directory(shard));
     if (rc == 0)
         pl_checkpoint_set_partial(shard->files.checkpoint, !checkpointer->is_flushed);
     return rc;
@@ -631,6 +652,7 @@ void pl_shard_finish_checkpoint(struct pl_shard *shard)
             begin_compaction(shard, pl_shard_now_ns(shard));
         return;
     }
+    unmark_directory(shard);
     pl_shard_end_copy(shard);
     shard->stats.checkpoints++;
 }
@@ -646,6 +668,8 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
 {
     int rc;
 
+    if (shard->checkpointer->may_be_listed)
+        pl_shard_mark_dirty(shard);
     /* Without memory, applying may have ended within a batch; the journal has all of it. */
     if (pl_shard_check_running(shard) != 0 || shard->checkpointer->phase != CHECKPOINT_NONE ||
         pl_shard_has_no_heads(shard) || !pl_shard_is_dirty(shard))
@@ -657,6 +681,9 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
     if (rc != 0)
         return rc;
     pl_state_drop_frozen(shard->state);
-    return checkpoint_at(
+    rc = checkpoint_at(
         shard, shard->member ? pl_shard_applied(shard)->position : pl_journal_end(shard->files.journal), why);
+    if (rc == 0)
+        unmark_directory(shard);
+    return rc;
 }

@@ -5,6 +5,7 @@
 #include "base/feature.h"
 #include "base/owner.h"
 #include "storage/disk/backup_block.h"
+#include "storage/disk/datadir_flush.h"
 #include "storage/disk/id_mark.h"
 
 #include <ctype.h>
@@ -24,11 +25,21 @@
 #define SHARDS_DEFAULT       1
 #define PARTITIONS_DEFAULT   64
 
+enum { FLUSHES_MAX = 128 }; /* they must fit into the format file, beside all features */
+
+/* The shards that have an unfinished flush. */
+struct flushes {
+    uint32_t count;
+    uint16_t shards[FLUSHES_MAX];
+};
+
 struct pl_datadir {
     const struct pl_disk *disk;
     struct pl_datadir_facts facts;
     atomic_uint added_features; /* kept apart from `facts`, which other threads read */
     pthread_mutex_t format_lock;
+    struct flushes flushes;   /* under `format_lock` */
+    bool has_unsaved_flushes; /* the same: their last write has failed */
     struct pl_file *lock;
     bool is_copy;
     char *path;
@@ -64,12 +75,14 @@ struct shard_paths {
  *     name n1
  *     joined                                 when it did not found the cluster
  *     feature procedures                     in format 4: a line for each enabled feature
+ *     feature unfinished-flush:0:3           in format 4: see datadir_flush.h
  *     sum 0123456789abcdef                   XXH3-64 of all lines above
  *
  * A newer version may change everything below the second line, so that line is read and checked before the
  * rest.
  */
 #define FORMAT_TITLE "perilune data directory\n"
+#define FLUSHES_WORD "unfinished-flush"
 
 enum { ID_TEXT_BYTES = 2 * PL_DATADIR_ID_BYTES + 1 };
 
@@ -88,20 +101,26 @@ static uint32_t format_of(const struct pl_datadir_facts *facts)
     return facts->node != 0 ? PL_DATADIR_FORMAT_MEMBER : PL_DATADIR_FORMAT;
 }
 
-static size_t format_print(const struct pl_datadir_facts *facts, char *text, size_t size)
+static size_t format_print(const struct pl_datadir_facts *facts, const struct flushes *flushes, char *text,
+                           size_t size)
 {
     char id[ID_TEXT_BYTES];
     int len;
 
     len = snprintf(text, size,
                    FORMAT_TITLE "format %" PRIu32 "\nshards %" PRIu32 "\npartitions %" PRIu32 "\nid %s\n",
-                   format_of(facts), facts->shard_count, facts->partition_count, id_print(facts->id, id));
+                   flushes->count > 0 ? PL_DATADIR_FORMAT_FEATURES : format_of(facts), facts->shard_count,
+                   facts->partition_count, id_print(facts->id, id));
     if (facts->node != 0)
         len +=
             snprintf(text + len, size - (size_t)len, "cluster %s\nnode %" PRIu16 "\nname %s\n%s",
                      id_print(facts->cluster, id), facts->node, facts->name, facts->joined ? "joined\n" : "");
     for (uint32_t rest = facts->features; rest != 0; rest &= rest - 1)
         len += snprintf(text + len, size - (size_t)len, "feature %s\n", pl_feature_word(rest));
+    for (uint32_t i = 0; i < flushes->count; i++)
+        len += snprintf(text + len, size - (size_t)len, "%s:%" PRIu16 "%s",
+                        i == 0 ? "feature " FLUSHES_WORD : "", flushes->shards[i],
+                        i + 1 == flushes->count ? "\n" : "");
     len += snprintf(text + len, size - (size_t)len, "sum %016" PRIx64 "\n",
                     (uint64_t)XXH3_64bits(text, (size_t)len));
     return (size_t)len;
@@ -157,8 +176,16 @@ static int member_parse(const char *text, const char *path, struct pl_datadir_fa
     return 0;
 }
 
+/* A malformed list is noticed later, because it is printed differently. */
+static void flushes_parse(const char *text, struct flushes *flushes)
+{
+    for (char *end; *text == ':' && flushes->count < FLUSHES_MAX; text = end)
+        flushes->shards[flushes->count++] = (uint16_t)strtoul(text + 1, &end, 10);
+}
+
 /* An unknown feature may change the other lines too, so this is read before them. */
-static int features_parse(const char *text, const char *path, uint32_t *features, struct pl_reason *why)
+static int features_parse(const char *text, const char *path, uint32_t *features, struct flushes *flushes,
+                          struct pl_reason *why)
 {
     static const char prefix[] = "\nfeature ";
 
@@ -167,7 +194,9 @@ static int features_parse(const char *text, const char *path, uint32_t *features
 
         text += sizeof prefix - 1;
         word = pl_bytes(text, strcspn(text, "\n"));
-        if (pl_feature_find(word) == 0)
+        if (pl_bytes_has_prefix(word, pl_str(FLUSHES_WORD ":")))
+            flushes_parse(text + strlen(FLUSHES_WORD), flushes);
+        else if (pl_feature_find(word) == 0)
             return pl_reason_set(why, PL_EFORMAT,
                                  "%s lists the feature %.*s, which this version of Perilune does not have. "
                                  "Start the newer version, or restore a backup",
@@ -178,7 +207,7 @@ static int features_parse(const char *text, const char *path, uint32_t *features
 }
 
 static int format_parse(const char *text, const char *path, struct pl_datadir_facts *out,
-                        struct pl_reason *why)
+                        struct flushes *flushes, struct pl_reason *why)
 {
     struct pl_datadir_facts facts = { 0 };
     char id[ID_TEXT_BYTES] = "";
@@ -200,7 +229,8 @@ static int format_parse(const char *text, const char *path, struct pl_datadir_fa
                              "%s says format %" PRIu32
                              ", which only versions before the first release wrote: this one reads format %d",
                              path, facts.format, PL_DATADIR_FORMAT);
-    if (facts.format == PL_DATADIR_FORMAT_FEATURES && features_parse(text, path, &facts.features, why) != 0)
+    if (facts.format == PL_DATADIR_FORMAT_FEATURES &&
+        features_parse(text, path, &facts.features, flushes, why) != 0)
         return PL_EFORMAT;
     if (sscanf(text, "format %*u shards %9" SCNu32 " partitions %9" SCNu32 " id %32[0-9a-f]",
                &facts.shard_count, &facts.partition_count, id) != 3 ||
@@ -209,7 +239,7 @@ static int format_parse(const char *text, const char *path, struct pl_datadir_fa
     if ((facts.format == PL_DATADIR_FORMAT_MEMBER || strstr(text, "\ncluster ") != NULL) &&
         member_parse(text, path, &facts, why) != 0)
         return PL_ECORRUPT;
-    format_print(&facts, again, sizeof again);
+    format_print(&facts, flushes, again, sizeof again);
     if (strcmp(again + sizeof FORMAT_TITLE - 1, text) != 0)
         return pl_reason_set(why, PL_ECORRUPT, "%s is damaged: its checksum does not match", path);
     if (!counts_possible(facts.shard_count, facts.partition_count))
@@ -219,7 +249,7 @@ static int format_parse(const char *text, const char *path, struct pl_datadir_fa
 }
 
 static int format_read(const struct pl_disk *disk, const char *path, struct pl_datadir_facts *out,
-                       struct pl_reason *why)
+                       struct flushes *flushes, struct pl_reason *why)
 {
     char text[FORMAT_BYTES_MAX + 1] = "";
     struct pl_file *file;
@@ -234,14 +264,14 @@ static int format_read(const struct pl_disk *disk, const char *path, struct pl_d
     if (rc != 0)
         return rc;
     text[got] = '\0';
-    return format_parse(text, path, out, why);
+    return format_parse(text, path, out, flushes, why);
 }
 
 static int format_write(const struct pl_datadir *dir, const struct pl_datadir_facts *facts,
                         struct pl_reason *why)
 {
     char text[FORMAT_BYTES_MAX];
-    size_t len = format_print(facts, text, sizeof text);
+    size_t len = format_print(facts, &dir->flushes, text, sizeof text);
 
     return pl_disk_replace(dir->disk, dir->path, dir->fresh_format_path, dir->format_path,
                            pl_bytes(text, len), why);
@@ -267,6 +297,59 @@ int pl_datadir_add_features(struct pl_datadir *dir, uint32_t features, struct pl
         atomic_fetch_or(&dir->added_features, features);
     pthread_mutex_unlock(&dir->format_lock);
     return rc;
+}
+
+/* ---- unfinished flushes ---- */
+
+/* Returns `count` if the shard is not listed. */
+static uint32_t find_flush(const struct flushes *flushes, uint32_t shard)
+{
+    uint32_t at = 0;
+
+    while (at < flushes->count && flushes->shards[at] != shard)
+        at++;
+    return at;
+}
+
+static int set_flushing(struct pl_datadir *dir, uint32_t shard, bool is_flushing, struct pl_reason *why)
+{
+    struct pl_datadir_facts facts = dir->facts;
+    struct flushes *flushes = &dir->flushes;
+    uint32_t at = find_flush(flushes, shard);
+    int rc;
+
+    if (is_flushing && at == FLUSHES_MAX)
+        return PL_ELIMIT;
+    if (is_flushing && at == flushes->count)
+        flushes->shards[flushes->count++] = (uint16_t)shard;
+    else if (!is_flushing && at < flushes->count)
+        flushes->shards[at] = flushes->shards[--flushes->count];
+    else if (!dir->has_unsaved_flushes)
+        return 0;
+    facts.features = pl_datadir_features(dir);
+    rc = format_write(dir, &facts, why);
+    dir->has_unsaved_flushes = rc != 0;
+    return rc;
+}
+
+int pl_datadir_set_flushing(struct pl_datadir *dir, uint32_t shard, bool is_flushing, struct pl_reason *why)
+{
+    int rc;
+
+    pthread_mutex_lock(&dir->format_lock);
+    rc = set_flushing(dir, shard, is_flushing, why);
+    pthread_mutex_unlock(&dir->format_lock);
+    return rc;
+}
+
+bool pl_datadir_is_flushing(struct pl_datadir *dir, uint32_t shard)
+{
+    bool is_flushing;
+
+    pthread_mutex_lock(&dir->format_lock);
+    is_flushing = find_flush(&dir->flushes, shard) < dir->flushes.count;
+    pthread_mutex_unlock(&dir->format_lock);
+    return is_flushing;
 }
 
 /* ---- other nodes ---- */
@@ -392,6 +475,8 @@ int pl_datadir_remove_shard(struct pl_datadir *dir, uint32_t shard, struct pl_re
     if (rc == 0)
         rc =
             remove_files(dir->disk, dir->data_path, strrchr(pl_datadir_store_path(dir, shard), '/') + 1, why);
+    if (rc == 0 && pl_datadir_is_flushing(dir, shard))
+        rc = pl_datadir_set_flushing(dir, shard, false, why);
     /* An empty folder that stays does no harm. */
     if (rc == 0 && shard >= dir->facts.shard_count)
         (void)rmdir(pl_datadir_journal_path(dir, shard));
@@ -741,7 +826,7 @@ static int check_member(const struct pl_datadir *dir, const struct pl_datadir_op
 static int learn_format(struct pl_datadir *dir, const struct pl_datadir_options *options,
                         struct pl_reason *why)
 {
-    int rc = format_read(dir->disk, dir->format_path, &dir->facts, why);
+    int rc = format_read(dir->disk, dir->format_path, &dir->facts, &dir->flushes, why);
 
     if (rc == 0 && dir->facts.node != 0)
         return check_member(dir, options, why);
@@ -803,7 +888,8 @@ int pl_datadir_look(const struct pl_disk *disk, const char *path, struct pl_data
                     struct pl_reason *why)
 {
     char *format_path = pl_disk_join(path, "format");
-    int rc = format_path == NULL ? PL_ENOMEM : format_read(disk, format_path, out, why);
+    int rc =
+        format_path == NULL ? PL_ENOMEM : format_read(disk, format_path, out, &(struct flushes){ 0 }, why);
 
     free(format_path);
     return rc;
