@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/replay.h"
 
+#include "base/feature.h"
 #include "engine/records/change.h"
 #include "engine/shard/backup_salvage.h"
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
+#include "storage/store/rescue.h"
 
 enum { REPLAY_BYTES = 64 << 10 };
 
@@ -133,6 +135,24 @@ static int check_joining(const struct pl_shard *shard, struct pl_reason *why)
     return 0;
 }
 
+/*
+ * A salvage goes on without the end of an unfinished flush. That end may have changed the catalog or moved partitions, so this is
+ * refused if there are other voters, or may be other groups.
+ */
+static int accept_lost_journal(struct pl_shard *shard, struct pl_reason *why)
+{
+    struct pl_rescue *rescue = shard->options.recovery.rescue;
+    bool is_alone = shard->stored.members.voter_count <= 1 &&
+                    (pl_datadir_features(shard->options.dir) & PL_FEATURE_RING) == 0;
+    int rc =
+        pl_rescue_lose_journal(rescue, pl_datadir_journal_path(shard->options.dir, shard->options.number));
+
+    if (rc == 0)
+        rc = pl_rescue_mark_partial(rescue, shard->files.store);
+    shard->stored.flush_index = 0;
+    return rc != 0 || is_alone ? rc : pl_shard_check_losses(shard, why);
+}
+
 int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
 {
     struct replay replay = { .shard = shard, .why = why };
@@ -151,6 +171,8 @@ int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
         rc = pl_shard_check_losses(shard, why);
     if (rc == 0)
         rc = load_heads(&replay, shard->files.store);
+    if (rc == 0 && shard->files.scratch != NULL)
+        rc = accept_lost_journal(shard, why);
     if (rc == 0)
         rc = check_joining(shard, why);
     if (rc == 0 && shard->stored.known)

@@ -513,12 +513,48 @@ struct pl_scratch_disk {
     struct pl_disk writable, read_only;
 };
 
-/* A shard needs a journal, even if it only reads. */
-static int open_empty_journal(struct recovery *r)
+enum { COPY_BATCH_BYTES = 1 << 20 };
+
+static int write_gathered(struct pl_journal *journal, struct pl_reason *why)
+{
+    uint64_t end;
+    int rc;
+
+    if (!pl_journal_seal(journal, true, &end))
+        return 0;
+    rc = pl_journal_run_sync(journal, why);
+    pl_journal_end_sync(journal, rc);
+    return rc;
+}
+
+static int copy_record(void *arg, const struct pl_journal_record *record)
+{
+    const struct recovery *r = arg;
+    struct pl_journal *copy = r->done.journal;
+    int rc;
+
+    if (record->position < r->facts.replay_from || record->kind == PL_JOURNAL_END)
+        return 0;
+    rc = pl_journal_append(copy, record, PL_JOURNAL_SHRINK, NULL, r->why);
+    return rc != 0 || pl_journal_end(copy) - pl_journal_written(copy) < COPY_BATCH_BYTES
+               ? rc
+               : write_gathered(copy, r->why);
+}
+
+static int copy_sound_records(struct recovery *r)
+{
+    struct pl_journal_extent extent;
+    int rc = pl_journal_verify(r->disk, r->journal_path, copy_record, r, &extent, r->why);
+
+    r->facts.replay_from = pl_journal_start(r->done.journal);
+    return rc == 0 || rc == PL_ECORRUPT ? write_gathered(r->done.journal, r->why) : rc;
+}
+
+/* Opens a copy in memory of the records between the checkpoint's position and the damage. */
+static int open_sound_journal(struct recovery *r)
 {
     struct pl_scratch_disk *scratch = r->done.scratch = calloc(1, sizeof *scratch);
     struct pl_journal_options options = r->options.journal;
-    struct pl_journal *created = NULL;
     int rc = scratch == NULL ? PL_ENOMEM : pl_disk_memory_new(&scratch->memory, r->why);
     const char *path;
 
@@ -528,46 +564,26 @@ static int open_empty_journal(struct recovery *r)
     scratch->writable = pl_disk_memory_functions(scratch->memory);
     scratch->read_only = pl_disk_read_only(&scratch->writable);
     options.disk = &scratch->writable;
-    rc = pl_journal_create(path, &options, &created, r->why);
-    pl_journal_close(created);
+    rc = pl_journal_create(path, &options, &r->done.journal, r->why);
+    if (rc == 0)
+        rc = copy_sound_records(r);
+    pl_journal_close(r->done.journal);
+    r->done.journal = NULL;
     options.disk = &scratch->read_only;
-    return rc != 0 ? rc : pl_journal_open(path, &options, NULL, NULL, &r->done.journal, r->why);
+    return rc != 0 ? rc
+                   : pl_journal_open(path, &options, r->options.visit, r->options.visit_arg, &r->done.journal,
+                                     r->why);
 }
 
-struct sound_replay {
-    struct recovery *recovery;
-    pl_recovery_replay_fn body;
-    void *arg;
-};
-
-static int replay_sound_record(void *arg, const struct pl_journal_record *record)
+static int open_any_journal(struct recovery *r)
 {
-    const struct sound_replay *sound = arg;
+    struct pl_checkpoint_facts newest;
 
-    return record->kind == PL_JOURNAL_CHANGE && record->position >= sound->recovery->facts.replay_from
-               ? sound->body(sound->arg, sound->recovery->done.store, record)
-               : 0;
-}
-
-/* Takes the partial checkpoint, and the journal up to its damage. */
-static int rescue_unfinished_flush(struct recovery *r, pl_recovery_replay_fn body, void *arg)
-{
-    struct pl_journal_extent extent;
-    int rc = check_ownership(r);
-
-    if (rc == 0)
-        rc = open_empty_journal(r);
-    if (rc == 0)
-        rc = open_rescued_copy(r);
-    if (rc == 0)
-        rc = pl_rescue_lose_journal(r->options.rescue, r->journal_path);
-    if (rc == 0)
-        rc = pl_rescue_mark_partial(r->options.rescue, r->done.store);
-    if (rc != 0)
-        return rc;
-    rc = pl_journal_verify(r->disk, r->journal_path, replay_sound_record,
-                           &(struct sound_replay){ r, body, arg }, &extent, r->why);
-    return rc == PL_ECORRUPT ? 0 : rc;
+    if (r->options.rescue == NULL || pl_salvage_would_tear(r->disk, r->journal_path, &newest, NULL) != 1)
+        return open_journal(r);
+    r->facts = newest;
+    r->has_facts = true;
+    return open_sound_journal(r);
 }
 
 /* ---- the interface ---- */
@@ -628,12 +644,9 @@ int pl_recovery_open(const struct pl_disk *disk, const struct pl_datadir *dir, u
     if (rc == 0)
         rc = pl_salvage_finish(disk, r.journal_path, why);
     if (rc == 0)
-        rc = open_journal(&r);
+        rc = open_any_journal(&r);
     if (rc == 0)
         rc = r.has_facts ? revive(&r, body, arg) : create(&r);
-    else if (rc == PL_ECORRUPT && options->rescue != NULL &&
-             pl_salvage_would_tear(disk, r.journal_path, &r.facts, NULL) == 1)
-        rc = rescue_unfinished_flush(&r, body, arg);
     if (pl_datadir_is_copy(dir) && options->rescue == NULL)
         rc = conclude_copy(&r, rc);
     if (rc == 0)

@@ -53,14 +53,35 @@ describe("a directory with an unfinished flush #direct", function()
     expect_backup "round 2"
   end)
 
-  it("cannot have its journal cut within that flush, but can be salvaged", function()
-    unpack "server"
-    damage_journal "round 2"
-    bench:run "cp -r killed/journal before"
-    bench:fails("perilune check --cut-journal killed", "perilune backup --salvage")
-    bench:expect(3, "perilune backup --salvage --data killed saved", "later transactions may be incomplete")
-    bench:run "diff -r killed/journal before"
-    expect_backup "round [12]"
+  for _, name in ipairs { "server", "member" } do
+    it("cannot have its journal cut within that flush, but can be salvaged: " .. name, function()
+      unpack(name)
+      damage_journal "round 2"
+      bench:run "cp -r killed/journal before"
+      bench:fails("perilune check --cut-journal killed", "perilune backup --salvage")
+      bench:expect(3, "perilune backup --salvage --data killed saved", "later transactions may be incomplete")
+      bench:run "diff -r killed/journal before"
+      expect_backup "round [12]"
+    end)
+
+    it("keeps the writes from before the damage in a salvage: " .. name .. " #long", function()
+      unpack(name)
+      local path = bench:run("ls killed/journal/0/*.journal"):match "%S+"
+      bench:write(path, (bench:read(path):gsub("^(.*)round 2", "%1ROUND 2")))
+      bench:expect(3, "perilune backup --salvage --data killed saved", "later transactions may be incomplete")
+      expect_backup "round [12]"
+      for item = 0, 99 do assert.matches("round 2", bench:ask(('GET Things {"P":"%d"}'):format(item))) end
+    end)
+  end
+
+  it("loses its mark with a clean stop, and gives backups without it", function()
+    unpack "marked"
+    assert.matches("feature unfinished-flush:0", bench:read "killed/format", 1, true)
+    bench:run "cp -r killed copy && perilune backup --data copy saved && ! grep -r unfinished saved"
+    bench:serve "killed"
+    assert.are.equal(200, count(bench:items "Things", "round 2"))
+    bench:stop()
+    assert.matches("\nformat 2\n", bench:read "killed/format")
   end)
 
   it("can have its journal cut again after a clean stop", function()
