@@ -1,6 +1,7 @@
 add_library(pl_storage_disk STATIC
   backup_block.c
   datadir.c
+  datadir_format.c
   disk.c
   disk_memory.c
   disk_read_only.c

@@ -6,9 +6,9 @@
 #include "base/owner.h"
 #include "storage/disk/backup_block.h"
 #include "storage/disk/datadir_flush.h"
+#include "storage/disk/datadir_format.h"
 #include "storage/disk/id_mark.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
@@ -18,28 +18,18 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <xxhash.h>
 
-#define FORMAT_BYTES_MAX     2048
 #define SMALL_FILE_BYTES_MAX 65536
 #define SHARDS_DEFAULT       1
 #define PARTITIONS_DEFAULT   64
-
-enum { FLUSHES_MAX = 128 }; /* they must fit into the format file, beside all features */
-
-/* The shards that have an unfinished flush. */
-struct flushes {
-    uint32_t count;
-    uint16_t shards[FLUSHES_MAX];
-};
 
 struct pl_datadir {
     const struct pl_disk *disk;
     struct pl_datadir_facts facts;
     atomic_uint added_features; /* kept apart from `facts`, which other threads read */
     pthread_mutex_t format_lock;
-    struct flushes flushes;   /* under `format_lock` */
-    bool has_unsaved_flushes; /* the same: their last write has failed */
+    struct pl_datadir_flushes flushes; /* under `format_lock` */
+    bool has_unsaved_flushes;          /* the same: their last write has failed */
     struct pl_file *lock;
     bool is_copy;
     char *path;
@@ -62,196 +52,12 @@ struct shard_paths {
     char *journal, *store;
 };
 
-/*
- * ---- the format file ----
- *
- *     perilune data directory
- *     format 2
- *     shards 1
- *     partitions 64
- *     id 00112233445566778899aabbccddeeff
- *     cluster ffeeddccbbaa99887766554433221100   these four for a cluster's member only (format 3 or 4)
- *     node 1                                 which of its nodes
- *     name n1
- *     joined                                 when it did not found the cluster
- *     feature procedures                     in format 4: a line for each enabled feature
- *     feature unfinished-flush:0:3           in format 4: see datadir_flush.h
- *     sum 0123456789abcdef                   XXH3-64 of all lines above
- *
- * A newer version may change everything below the second line, so that line is read and checked before the
- * rest.
- */
-#define FORMAT_TITLE "perilune data directory\n"
-#define FLUSHES_WORD "unfinished-flush"
-
-enum { ID_TEXT_BYTES = 2 * PL_DATADIR_ID_BYTES + 1 };
-
-static const char *id_print(const uint8_t *id, char text[ID_TEXT_BYTES])
-{
-    for (int i = 0; i < PL_DATADIR_ID_BYTES; i++)
-        snprintf(text + 2 * i, 3, "%02x", id[i]);
-    return text;
-}
-
-/* The lowest format that can describe the directory, so that as many releases as possible can open it. */
-static uint32_t format_of(const struct pl_datadir_facts *facts)
-{
-    if (facts->features != 0)
-        return PL_DATADIR_FORMAT_FEATURES;
-    return facts->node != 0 ? PL_DATADIR_FORMAT_MEMBER : PL_DATADIR_FORMAT;
-}
-
-static size_t format_print(const struct pl_datadir_facts *facts, const struct flushes *flushes, char *text,
-                           size_t size)
-{
-    char id[ID_TEXT_BYTES];
-    int len;
-
-    len = snprintf(text, size,
-                   FORMAT_TITLE "format %" PRIu32 "\nshards %" PRIu32 "\npartitions %" PRIu32 "\nid %s\n",
-                   flushes->count > 0 ? PL_DATADIR_FORMAT_FEATURES : format_of(facts), facts->shard_count,
-                   facts->partition_count, id_print(facts->id, id));
-    if (facts->node != 0)
-        len +=
-            snprintf(text + len, size - (size_t)len, "cluster %s\nnode %" PRIu16 "\nname %s\n%s",
-                     id_print(facts->cluster, id), facts->node, facts->name, facts->joined ? "joined\n" : "");
-    for (uint32_t rest = facts->features; rest != 0; rest &= rest - 1)
-        len += snprintf(text + len, size - (size_t)len, "feature %s\n", pl_feature_word(rest));
-    for (uint32_t i = 0; i < flushes->count; i++)
-        len += snprintf(text + len, size - (size_t)len, "%s:%" PRIu16 "%s",
-                        i == 0 ? "feature " FLUSHES_WORD : "", flushes->shards[i],
-                        i + 1 == flushes->count ? "\n" : "");
-    len += snprintf(text + len, size - (size_t)len, "sum %016" PRIx64 "\n",
-                    (uint64_t)XXH3_64bits(text, (size_t)len));
-    return (size_t)len;
-}
-
-static bool id_parse(const char *hex, uint8_t *id)
-{
-    for (int i = 0; i < PL_DATADIR_ID_BYTES; i++) {
-        unsigned byte;
-
-        if (sscanf(hex + 2 * i, "%2x", &byte) != 1)
-            return false;
-        id[i] = (uint8_t)byte;
-    }
-    return true;
-}
-
-static bool is_power_of_two(uint32_t n)
-{
-    return n != 0 && (n & (n - 1)) == 0;
-}
-
-static bool counts_possible(uint32_t shards, uint32_t partitions)
-{
-    return shards >= 1 && shards <= PL_DATADIR_SHARDS_MAX && is_power_of_two(partitions) &&
-           partitions <= PL_DATADIR_PARTITIONS_MAX && shards <= partitions;
-}
-
-/* Names are shown in lists, and written on command lines. */
-static bool name_possible(struct pl_bytes name)
-{
-    for (size_t i = 0; i < name.len; i++)
-        if (!isalnum((unsigned char)name.data[i]) && memchr("._-", name.data[i], 3) == NULL)
-            return false;
-    return name.len > 0 && name.len < PL_DATADIR_NAME_MAX;
-}
-
-/* The lines that only a cluster's member has. */
-static int member_parse(const char *text, const char *path, struct pl_datadir_facts *facts,
-                        struct pl_reason *why)
-{
-    char cluster[ID_TEXT_BYTES] = "", next[8] = "";
-
-    if (sscanf(text,
-               "format %*u shards %*u partitions %*u id %*32[0-9a-f] cluster %32[0-9a-f] node %5" SCNu16
-               " name %63s %7s",
-               cluster, &facts->node, facts->name, next) < 3 ||
-        strlen(cluster) != sizeof cluster - 1 || !id_parse(cluster, facts->cluster) || facts->node == 0 ||
-        !name_possible(pl_str(facts->name)))
-        return pl_reason_set(why, PL_ECORRUPT,
-                             "%s is damaged: it does not say which node of which cluster this is", path);
-    facts->joined = strcmp(next, "joined") == 0;
-    return 0;
-}
-
-/* A malformed list is noticed later, because it is printed differently. */
-static void flushes_parse(const char *text, struct flushes *flushes)
-{
-    for (char *end; *text == ':' && flushes->count < FLUSHES_MAX; text = end)
-        flushes->shards[flushes->count++] = (uint16_t)strtoul(text + 1, &end, 10);
-}
-
-/* An unknown feature may change the other lines too, so this is read before them. */
-static int features_parse(const char *text, const char *path, uint32_t *features, struct flushes *flushes,
-                          struct pl_reason *why)
-{
-    static const char prefix[] = "\nfeature ";
-
-    while ((text = strstr(text, prefix)) != NULL) {
-        struct pl_bytes word;
-
-        text += sizeof prefix - 1;
-        word = pl_bytes(text, strcspn(text, "\n"));
-        if (pl_bytes_has_prefix(word, pl_str(FLUSHES_WORD ":")))
-            flushes_parse(text + strlen(FLUSHES_WORD), flushes);
-        else if (pl_feature_find(word) == 0)
-            return pl_reason_set(why, PL_EFORMAT,
-                                 "%s lists the feature %.*s, which this version of Perilune does not have. "
-                                 "Start the newer version, or restore a backup",
-                                 path, (int)word.len, word.data);
-        *features |= pl_feature_find(word);
-    }
-    return 0;
-}
-
-static int format_parse(const char *text, const char *path, struct pl_datadir_facts *out,
-                        struct flushes *flushes, struct pl_reason *why)
-{
-    struct pl_datadir_facts facts = { 0 };
-    char id[ID_TEXT_BYTES] = "";
-    char again[FORMAT_BYTES_MAX];
-
-    if (strncmp(text, FORMAT_TITLE, sizeof FORMAT_TITLE - 1) != 0)
-        return pl_reason_set(why, PL_ECORRUPT, "%s is damaged: it does not begin as it should", path);
-    text += sizeof FORMAT_TITLE - 1;
-    if (sscanf(text, "format %9" SCNu32, &facts.format) != 1 || facts.format == 0)
-        return pl_reason_set(why, PL_ECORRUPT, "%s is damaged: it holds no format number", path);
-    if (facts.format > PL_DATADIR_FORMAT_FEATURES)
-        return pl_reason_set(why, PL_EFORMAT,
-                             "%s says format %" PRIu32
-                             ", written by a newer version of Perilune; this one reads "
-                             "up to format %d. Start the newer version, or restore a backup",
-                             path, facts.format, PL_DATADIR_FORMAT_FEATURES);
-    if (facts.format < PL_DATADIR_FORMAT)
-        return pl_reason_set(why, PL_EFORMAT,
-                             "%s says format %" PRIu32
-                             ", which only versions before the first release wrote: this one reads format %d",
-                             path, facts.format, PL_DATADIR_FORMAT);
-    if (facts.format == PL_DATADIR_FORMAT_FEATURES &&
-        features_parse(text, path, &facts.features, flushes, why) != 0)
-        return PL_EFORMAT;
-    if (sscanf(text, "format %*u shards %9" SCNu32 " partitions %9" SCNu32 " id %32[0-9a-f]",
-               &facts.shard_count, &facts.partition_count, id) != 3 ||
-        strlen(id) != sizeof id - 1 || !id_parse(id, facts.id))
-        return pl_reason_set(why, PL_ECORRUPT, "%s is damaged: a line is missing or unreadable", path);
-    if ((facts.format == PL_DATADIR_FORMAT_MEMBER || strstr(text, "\ncluster ") != NULL) &&
-        member_parse(text, path, &facts, why) != 0)
-        return PL_ECORRUPT;
-    format_print(&facts, flushes, again, sizeof again);
-    if (strcmp(again + sizeof FORMAT_TITLE - 1, text) != 0)
-        return pl_reason_set(why, PL_ECORRUPT, "%s is damaged: its checksum does not match", path);
-    if (!counts_possible(facts.shard_count, facts.partition_count))
-        return pl_reason_set(why, PL_ECORRUPT, "%s names impossible numbers of shards and partitions", path);
-    *out = facts;
-    return 0;
-}
+/* ---- the format file ---- */
 
 static int format_read(const struct pl_disk *disk, const char *path, struct pl_datadir_facts *out,
-                       struct flushes *flushes, struct pl_reason *why)
+                       struct pl_datadir_flushes *flushes, struct pl_reason *why)
 {
-    char text[FORMAT_BYTES_MAX + 1] = "";
+    char text[PL_DATADIR_FORMAT_BYTES_MAX + 1] = "";
     struct pl_file *file;
     size_t got = 0;
     int rc;
@@ -259,19 +65,19 @@ static int format_read(const struct pl_disk *disk, const char *path, struct pl_d
     rc = pl_disk_open(disk, path, PL_DISK_READ, &file, why);
     if (rc != 0)
         return rc;
-    rc = pl_disk_read(disk, file, text, FORMAT_BYTES_MAX, 0, &got, why);
+    rc = pl_disk_read(disk, file, text, PL_DATADIR_FORMAT_BYTES_MAX, 0, &got, why);
     pl_disk_close(disk, file);
     if (rc != 0)
         return rc;
     text[got] = '\0';
-    return format_parse(text, path, out, flushes, why);
+    return pl_datadir_format_parse(text, path, out, flushes, why);
 }
 
 static int format_write(const struct pl_datadir *dir, const struct pl_datadir_facts *facts,
                         struct pl_reason *why)
 {
-    char text[FORMAT_BYTES_MAX];
-    size_t len = format_print(facts, &dir->flushes, text, sizeof text);
+    char text[PL_DATADIR_FORMAT_BYTES_MAX];
+    size_t len = pl_datadir_format_print(facts, &dir->flushes, text, sizeof text);
 
     return pl_disk_replace(dir->disk, dir->path, dir->fresh_format_path, dir->format_path,
                            pl_bytes(text, len), why);
@@ -302,7 +108,7 @@ int pl_datadir_add_features(struct pl_datadir *dir, uint32_t features, struct pl
 /* ---- unfinished flushes ---- */
 
 /* Returns `count` if the shard is not listed. */
-static uint32_t find_flush(const struct flushes *flushes, uint32_t shard)
+static uint32_t find_flush(const struct pl_datadir_flushes *flushes, uint32_t shard)
 {
     uint32_t at = 0;
 
@@ -314,11 +120,11 @@ static uint32_t find_flush(const struct flushes *flushes, uint32_t shard)
 static int set_flushing(struct pl_datadir *dir, uint32_t shard, bool is_flushing, struct pl_reason *why)
 {
     struct pl_datadir_facts facts = dir->facts;
-    struct flushes *flushes = &dir->flushes;
+    struct pl_datadir_flushes *flushes = &dir->flushes;
     uint32_t at = find_flush(flushes, shard);
     int rc;
 
-    if (is_flushing && at == FLUSHES_MAX)
+    if (is_flushing && at == PL_DATADIR_FLUSHES_MAX)
         return PL_ELIMIT;
     if (is_flushing && at == flushes->count)
         flushes->shards[flushes->count++] = (uint16_t)shard;
@@ -734,7 +540,7 @@ static int plan_member(const struct pl_datadir_options *options, struct pl_datad
     facts->joined = options->joins;
     facts->features |= options->features;
     facts->node = options->node == PL_DATADIR_ANY_NODE ? 1 : options->node;
-    facts->format = format_of(facts);
+    facts->format = pl_datadir_format_of(facts);
     if (options->cluster != NULL)
         memcpy(facts->cluster, options->cluster, sizeof facts->cluster);
     else
@@ -743,7 +549,7 @@ static int plan_member(const struct pl_datadir_options *options, struct pl_datad
         pl_id_mark(facts->cluster);
     if (options->name.len == 0)
         snprintf(facts->name, sizeof facts->name, "n%" PRIu16, facts->node);
-    else if (name_possible(options->name))
+    else if (pl_datadir_name_possible(options->name))
         memcpy(facts->name, options->name.data, options->name.len);
     else
         return pl_reason_set(
@@ -762,7 +568,7 @@ static int plan(const struct pl_datadir_options *options, struct pl_datadir_fact
     facts->partition_count = options->partition_count != 0 ? options->partition_count : PARTITIONS_DEFAULT;
     draw_id(&options->random, facts->id);
     pl_id_mark(facts->id);
-    if (!counts_possible(facts->shard_count, facts->partition_count))
+    if (!pl_datadir_counts_possible(facts->shard_count, facts->partition_count))
         return pl_reason_set(why, PL_ECONFIG,
                              "%" PRIu32 " shards with %" PRIu32
                              " partitions cannot be: up to %d shards, and partitions a power of two from the "
@@ -801,7 +607,7 @@ static int check_member(const struct pl_datadir *dir, const struct pl_datadir_op
                         struct pl_reason *why)
 {
     const struct pl_datadir_facts *facts = &dir->facts;
-    char id[ID_TEXT_BYTES], asked[ID_TEXT_BYTES];
+    char id[PL_DATADIR_ID_TEXT_BYTES], asked[PL_DATADIR_ID_TEXT_BYTES];
 
     if (options->node == 0)
         return pl_reason_set(
@@ -811,7 +617,8 @@ static int check_member(const struct pl_datadir *dir, const struct pl_datadir_op
             dir->path, facts->name);
     if (options->cluster != NULL && memcmp(options->cluster, facts->cluster, sizeof facts->cluster) != 0)
         return pl_reason_set(why, PL_ECONFIG, "%s belongs to the cluster %s, not to the cluster %s",
-                             dir->path, id_print(facts->cluster, id), id_print(options->cluster, asked));
+                             dir->path, pl_datadir_id_print(facts->cluster, id),
+                             pl_datadir_id_print(options->cluster, asked));
     if (options->node != PL_DATADIR_ANY_NODE && options->node != facts->node)
         return pl_reason_set(why, PL_ECONFIG,
                              "%s belongs to node %" PRIu16 " of its cluster, not to node %" PRIu16, dir->path,
@@ -888,8 +695,9 @@ int pl_datadir_look(const struct pl_disk *disk, const char *path, struct pl_data
                     struct pl_reason *why)
 {
     char *format_path = pl_disk_join(path, "format");
-    int rc =
-        format_path == NULL ? PL_ENOMEM : format_read(disk, format_path, out, &(struct flushes){ 0 }, why);
+    int rc = format_path == NULL
+                 ? PL_ENOMEM
+                 : format_read(disk, format_path, out, &(struct pl_datadir_flushes){ 0 }, why);
 
     free(format_path);
     return rc;
