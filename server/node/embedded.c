@@ -84,6 +84,11 @@ bool pl_node_run_timed_work(struct pl_node *node)
     return pl_shard_stats(visit_shard(node)).changes != changes;
 }
 
+void pl_node_set_wait(struct pl_node *node, uint32_t wait_ms)
+{
+    pl_tasks_set_wait(node->host->tasks, wait_ms);
+}
+
 static bool has_ttl(struct pl_node *node)
 {
     struct pl_tables *tables = pl_node_tables(node);

@@ -22,6 +22,9 @@ int pl_node_sync(struct pl_node *node);
 /** Delete expired items and old stream records now, whatever their periods are. True: something was written. */
 bool pl_node_run_timed_work(struct pl_node *node);
 
+/** Keep jobs and webhooks from running long after `wait_ms` from now. 0 ends that. */
+void pl_node_set_wait(struct pl_node *node, uint32_t wait_ms);
+
 /** Delete all expired items now, as far as writes are possible. */
 void pl_node_delete_expired(struct pl_node *node);
 

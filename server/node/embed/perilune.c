@@ -467,13 +467,17 @@ static void do_timed_work(struct pl_perilune *db)
 int pl_perilune_run(struct pl_perilune_call *call)
 {
     struct pl_perilune *db = call->db;
+    int rc;
 
     if (pl_call_wait_ms(&call->op) == 0 || db == NULL)
         return run_once(call);
     if (pl_perilune_transaction(db) != NULL)
         return pl_db_refuse_waiting_call(&call->op);
-    return pl_blocking_call_run(&(struct pl_blocking_call){ call, db->attachment, db->clock,
-                                                            db->has_given_clock, run_once, do_timed_work });
+    pl_node_set_wait(db->node, pl_call_wait_ms(&call->op));
+    rc = pl_blocking_call_run(&(struct pl_blocking_call){ call, db->attachment, db->clock,
+                                                          db->has_given_clock, run_once, do_timed_work });
+    pl_node_set_wait(db->node, 0);
+    return rc;
 }
 
 static void child_finished(struct pl_operation *child)

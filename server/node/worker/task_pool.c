@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/task_pool.h"
 
+#include "base/deadline.h"
 #include "node/procedure/migrated.h"
 #include "node/task/task.h"
 #include "node/worker/triggers.h"
@@ -8,6 +9,7 @@
 #include <stdlib.h>
 
 enum { INSTRUCTIONS_PER_MS = 1000000 }; /* more than Lua can run, so that the time limit comes first */
+enum { WAIT_GRACE_MS = 500 };           /* so that an ordinary webhook is not sent twice */
 
 struct worker {
     struct pl_task_pool *pool;
@@ -23,6 +25,10 @@ struct pl_task_pool {
     uint64_t database_id;
     void (*finished)(void *state);
     void *state;
+
+    /* Only without threads. */
+    uint64_t wait_end_ns;    /* 0: the program is not waiting for a call */
+    uint64_t overdue_run_ns; /* how long the last work has run, if it was overdue. Otherwise 0 */
 
     /* Loading takes time, and the shard's thread switches scripts. So `source` has a lock of its own. */
     pthread_mutex_t source_lock;
@@ -91,6 +97,49 @@ void pl_task_pool_free(struct pl_task_pool *pool)
     free(pool);
 }
 
+/* ---- a program that waits for a call ---------------------------------------------------------------- */
+
+static uint64_t now_ns(const struct pl_task_pool *pool)
+{
+    return pl_clock_monotonic_ns(&pool->base.options.clock);
+}
+
+void pl_task_pool_set_wait(struct pl_task_pool *pool, uint32_t wait_ms)
+{
+    pool->wait_end_ns = wait_ms == 0 ? 0 : now_ns(pool) + (uint64_t)wait_ms * PL_MS_NS;
+}
+
+bool pl_task_pool_is_overdue(const struct pl_task_pool *pool)
+{
+    return pool->wait_end_ns != 0 && now_ns(pool) >= pool->wait_end_ns + WAIT_GRACE_MS * PL_MS_NS;
+}
+
+bool pl_task_pool_has_time(const struct pl_task_pool *pool)
+{
+    return pool->wait_end_ns == 0 || now_ns(pool) + pool->overdue_run_ns < pool->wait_end_ns;
+}
+
+static bool must_interrupt(const struct pl_task_pool *pool)
+{
+    return atomic_load(&pool->base.stopping) || pl_task_pool_is_overdue(pool);
+}
+
+/* A function that only computes is ended by way of its time limit. */
+static uint64_t script_monotonic_ns(void *workers)
+{
+    const struct pl_task_pool *pool = pl_container_of(workers, struct pl_task_pool, base);
+
+    return must_interrupt(pool) ? UINT64_MAX : now_ns(pool);
+}
+
+static struct pl_clock script_clock(struct pl_task_pool *pool)
+{
+    struct pl_clock clock = pl_workers_script_clock(&pool->base);
+
+    clock.monotonic_ns = script_monotonic_ns;
+    return clock;
+}
+
 /* ---- modules ---------------------------------------------------------------------------------------- */
 
 void pl_task_pool_switch(struct pl_task_pool *pool, struct pl_script *script)
@@ -132,8 +181,8 @@ static void update_script(struct worker *worker)
     worker->context.script = NULL;
     pthread_mutex_lock(&pool->source_lock);
     update_source(pool);
-    if (pool->source == NULL || pl_script_clone(pool->source, &limits, pl_workers_script_clock(&pool->base),
-                                                &worker->context.script, &why) == 0)
+    if (pool->source == NULL ||
+        pl_script_clone(pool->source, &limits, script_clock(pool), &worker->context.script, &why) == 0)
         worker->generation = pool->source_generation;
     pthread_mutex_unlock(&pool->source_lock);
     pl_worker_await_tables(worker->base);
@@ -159,7 +208,7 @@ static int check_may_run(void *state)
     const struct pl_lease *lease = options->attachments->replica->lease;
     bool is_leader = lease == NULL || pl_lease_holds(lease, worker->base->term, &options->clock);
 
-    return is_leader && !is_stopping(worker) ? 0 : refusal(worker->pool);
+    return is_leader && !must_interrupt(worker->pool) ? 0 : refusal(worker->pool);
 }
 
 static bool is_outdated(void *state, struct pl_operation *request)
@@ -188,6 +237,18 @@ static void run_next(struct worker *worker)
     pthread_mutex_lock(&pool->lock);
     pool->unfinished--;
     pool->finished(pool->state);
+}
+
+static void run_without_threads(struct pl_task_pool *pool)
+{
+    uint64_t begun_ns = now_ns(pool);
+
+    run_next(pool->workers[0]);
+    pool->overdue_run_ns = pl_task_pool_is_overdue(pool) ? now_ns(pool) - begun_ns : 0;
+    if (pool->overdue_run_ns != 0)
+        pl_log(pool->base.options.logger, PL_LOG_WARN, "a task outlasted a waiting call",
+               "jobs and webhooks continue with the next write, db:run_due(), or a wait of more than %llu ms",
+               (unsigned long long)(pool->overdue_run_ns / PL_MS_NS));
 }
 
 static void *serve(void *arg)
@@ -264,7 +325,7 @@ int pl_task_pool_submit(struct pl_task_pool *pool, struct pl_task_work *work)
         if (pool->base.options.threads)
             pthread_cond_signal(&pool->has_work);
         else
-            run_next(pool->workers[0]);
+            run_without_threads(pool);
     }
     pthread_mutex_unlock(&pool->lock);
     return rc;

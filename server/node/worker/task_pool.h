@@ -35,4 +35,14 @@ void pl_task_pool_switch(struct pl_task_pool *pool, struct pl_script *script);
 /** Any thread. Fails without running the work if the pool is stopping, or cannot start its first worker. */
 int pl_task_pool_submit(struct pl_task_pool *pool, struct pl_task_work *work);
 
+/**
+ * Only without threads: the program waits for a call, and wants to continue in `wait_ms`. 0 ends the wait. A task that outlasts
+ * the wait by a grace period is interrupted as by a shutdown, so it is repeated and uses no retry.
+ */
+void pl_task_pool_set_wait(struct pl_task_pool *pool, uint32_t wait_ms);
+/** True if the wait and its grace period are over. */
+bool pl_task_pool_is_overdue(const struct pl_task_pool *pool);
+/** False if the wait has no more time left than the last overdue task has had. Otherwise short waits would repeat that task forever. */
+bool pl_task_pool_has_time(const struct pl_task_pool *pool);
+
 #endif

@@ -104,14 +104,27 @@ static uint64_t dispatch(struct pl_tasks *tasks)
 {
     uint64_t term = lead_term(tasks), wait_ms = UINT64_MAX;
 
-    if (term != 0 && !pl_trusted_clock_is_in_doubt(tasks->trust))
+    if (term != 0 && !pl_trusted_clock_is_in_doubt(tasks->trust) && pl_task_pool_has_time(tasks->pool))
         wait_ms = pl_jobs_dispatch(&tasks->jobs, term, pl_clock_wall_ms(&tasks->options.clock));
-    return atomic_load(&tasks->has_deliveries) ? sooner(wait_ms, dispatch_delivery(tasks, term)) : wait_ms;
+    if (atomic_load(&tasks->has_deliveries) && pl_task_pool_has_time(tasks->pool))
+        wait_ms = sooner(wait_ms, dispatch_delivery(tasks, term));
+    return wait_ms;
+}
+
+void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms)
+{
+    if (tasks != NULL)
+        pl_task_pool_set_wait(tasks->pool, wait_ms);
+}
+
+static uint64_t run_triggers(struct pl_tasks *tasks, uint32_t time_ms)
+{
+    return pl_task_pool_is_overdue(tasks->pool) ? 0 : pl_triggers_turn(tasks->triggers, time_ms);
 }
 
 uint64_t pl_tasks_turn(struct pl_tasks *tasks, uint32_t time_ms)
 {
-    uint64_t triggers_ms = pl_triggers_turn(tasks->triggers, time_ms), end_ns;
+    uint64_t triggers_ms = run_triggers(tasks, time_ms), end_ns;
 
     if (!atomic_load(&tasks->has_tasks) || tasks->options.threads)
         return triggers_ms;
@@ -121,7 +134,7 @@ uint64_t pl_tasks_turn(struct pl_tasks *tasks, uint32_t time_ms)
 
         if (wait_ms > 0)
             return sooner(wait_ms, triggers_ms);
-        triggers_ms = pl_triggers_turn(tasks->triggers, time_ms); /* the task may have written */
+        triggers_ms = run_triggers(tasks, time_ms); /* the task may have written */
     } while (now_ns(tasks) < end_ns);
     return 0;
 }

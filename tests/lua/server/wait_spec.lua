@@ -291,6 +291,43 @@ describe("an embedded call that waits", function()
     assert.are.equal(1, db:get("Jobs", { Q = "a", N = 0 }).Runs)
   end)
 
+  for name, stall in pairs {
+    computes = "while true do end",
+    ["awaits a response"] = "http.request { url = 'http://127.0.0.1:PORT/', timeout_ms = 300000 }",
+  } do
+    for kind, field in pairs {
+      job = "jobs = { slow = { cron = '* * * * * *', retries = 0, run = task } }",
+      webhook = "triggers = { slow = { retries = 0, deliver = function(_, ...) task(...) end } }",
+    } do
+      it(("interrupts a %s that %s, and repeats it outside short waits #long"):format(kind, name), function()
+        local silent = assert(socket.bind("127.0.0.1", 0))
+        finally(function() silent:close() end)
+        local module = ([[
+          local function task(db, http)
+            if not db:get("Slow", { K = 1 }) then return end
+            if db:update("Jobs", { Q = "runs", N = 0 }, "ADD Runs 1", { returns = "ALL_NEW" }).Runs == 1 then %s end
+          end
+          return { table = "Slow", partition_key = "K:N", stream = "keys_only", %s,
+            procedures = { begin = function(db) db:put("Slow", { K = 1 }) end } }
+        ]]):format(stall:gsub("PORT", (select(2, silent:getsockname()))), field)
+        db = scratch.open { scripts = scratch.scripts { ["jobs.lua"] = MODULE, ["slow.lua"] = module },
+                            script_hosts = "127.0.0.1", log = "off" }
+        local function runs() return (db:get("Jobs", { Q = "runs", N = 0 }) or { Runs = 0 }).Runs end
+        local wait_ms = 100
+        db:call("begin", {}, { wait_ms = wait_ms })
+        while runs() == 0 do
+          wait_ms = wait_ms + 100
+          db:call("peek", { q = "a" }, { wait_ms = wait_ms })
+        end
+        for _ = 1, 3 do assert.are.same({}, { db:call("peek", { q = "a" }, { wait_ms = 300 }) }) end
+        assert.are.equal(1, runs())
+        repeat db:run_due() until runs() > 1
+        local stats = kind == "job" and db:stats().jobs or db:stats("Slow").triggers
+        assert.are.equal(0, stats.slow.failures)
+      end)
+    end
+  end
+
   it("works in the program's own procedures, and nowhere else", function()
     db = scratch.open { clock = function() return 1000 end }
     local runs = 0
