@@ -36,6 +36,7 @@ struct pl_script {
     struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
     bool wants_baseline;         /* a call was interrupted. Until then, no state pays for a baseline */
     bool is_lazy;                /* it has only the texts */
+    bool has_scout_failed;       /* to load. Only a reload tries again */
     struct pl_script *scout;     /* see pl_script_scout() */
     struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
@@ -612,21 +613,30 @@ bool pl_script_finish_clone(struct pl_script **script)
     return true;
 }
 
-struct pl_script *pl_script_scout(struct pl_script *script, bool may_load)
+static int load_scout(struct pl_script *script, struct pl_reason *why)
 {
-    struct pl_reason why = { 0 };
+    struct pl_script *made;
 
-    if (may_load && script->scout == NULL) {
-        struct pl_script *made = copy(script, script->limits, script->clock);
-
-        if (made == NULL)
-            return NULL;
+    if (script->scout != NULL)
+        return pl_script_refresh(script->scout, why);
+    made = copy(script, script->limits, script->clock);
+    if (made != NULL) {
         made->log = NULL;
         made->wants_baseline = true;
         made->limits.load_time_ms = LATE_LOAD_TIME_MS;
-        (void)load(made, &script->scout, &why);
-    } else if (may_load) {
-        (void)pl_script_refresh(script->scout, &why);
+    }
+    return load(made, &script->scout, why);
+}
+
+struct pl_script *pl_script_scout(struct pl_script *script, bool may_load)
+{
+    struct pl_reason why = { 0 };
+    int rc = may_load && !script->has_scout_failed ? load_scout(script, &why) : 0;
+
+    if (rc != 0) {
+        script->has_scout_failed = true;
+        pl_script_log_once(script->log, "a thread cannot load the Lua modules", pl_str("scouting runs"),
+                           pl_reason_text(&why, rc));
     }
     return script->scout == NULL || pl_script_needs_refresh(script->scout) ? NULL : script->scout;
 }

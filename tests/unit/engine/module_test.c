@@ -412,6 +412,34 @@ static void a_worn_state_is_made_anew(void)
     teardown(&f);
 }
 
+static int64_t wall_ms;
+
+static int64_t read_wall_ms(void *state)
+{
+    (void)state;
+    return wall_ms;
+}
+
+static void a_scout_that_failed_to_load_is_not_loaded_again(void)
+{
+    struct pl_script_file a_file =
+        file("a.lua", "assert(os.time() == 0) return { table = 'Old', partition_key = 'A:S' }");
+    struct pl_clock clock = processor_clock();
+    struct pl_reason why = { 0 };
+
+    clock.wall_ms = read_wall_ms;
+    for (int fails = 0; fails <= 1; fails++) {
+        struct pl_script *script = NULL;
+
+        CHECK(pl_script_load(&limits, clock, NULL, &a_file, 1, &script, &why) == 0);
+        wall_ms = fails ? 1000 : 0;
+        CHECK((pl_script_scout(script, true) == NULL) == fails);
+        wall_ms = 0;
+        CHECK((pl_script_scout(script, true) == NULL) == fails);
+        pl_script_free(script);
+    }
+}
+
 int main(void)
 {
     RUN(a_module_becomes_a_definition_and_functions);
@@ -426,5 +454,6 @@ int main(void)
     RUN(no_line_end_hides_a_chain_of_fields);
     RUN(text_that_lua_cannot_read_is_named);
     RUN(a_worn_state_is_made_anew);
+    RUN(a_scout_that_failed_to_load_is_not_loaded_again);
     return test_summary();
 }
