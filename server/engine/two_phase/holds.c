@@ -16,6 +16,7 @@ struct pl_hold {
     uint16_t partition, coordinator;
     bool is_stored; /* false: see pl_holds_reserve() */
     uint32_t inquiries;
+    uint64_t granted_ns;
     uint64_t since_ns;  /* of the prepare, or of the last inquiry */
     uint64_t batch;     /* that has released it */
     size_t intents_len; /* 0 if it is stored */
@@ -34,6 +35,15 @@ bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt)
     while (hold != NULL && !pl_lock_id_equal(hold->attempt, attempt))
         hold = hold->next;
     return hold != NULL;
+}
+
+bool pl_holds_are_stalled(const struct pl_holds *holds, const struct pl_leader_turn *turn)
+{
+    for (size_t i = 0; i < PL_HOLD_BUCKETS; i++)
+        for (const struct pl_hold *hold = holds->buckets[i]; hold != NULL; hold = hold->next)
+            if (hold->request->is_awaited && pl_leader_turn_is_overdue(turn, hold->granted_ns))
+                return true;
+    return false;
 }
 
 /* ---- adding and releasing ----------------------------------------------------------------------------- */
@@ -62,6 +72,7 @@ static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct
                               .partition = record.partition,
                               .coordinator = record.coordinator,
                               .is_stored = is_stored,
+                              .granted_ns = turn->now_ns,
                               .since_ns = turn->now_ns,
                               .intents_len = record.intents.len };
     memcpy(hold->intents, record.intents.data, record.intents.len);

@@ -57,6 +57,9 @@ void pl_holds_clear(struct pl_holds *holds);
 
 bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt);
 
+/** Whether a lock that has kept a request waiting has been held for PL_CROSS_GROUP_WAIT_MS. It looks at every hold. */
+bool pl_holds_are_stalled(const struct pl_holds *holds, const struct pl_leader_turn *turn);
+
 /** Carry out a RESOLVE from group `from`, and answer a commit. After a failure the coordinator sends it again. */
 void pl_holds_resolve(struct pl_holds *holds, struct pl_leader_turn *turn, uint16_t from,
                       const struct pl_resolution *resolution);

@@ -14,7 +14,8 @@
 enum {
     WAITERS_MAX = 4096,
     LOOK_MS = 50,
-    READ_MS_MAX = 250, /* for which a router's read keeps ADDs away, once its batch is applied */
+    CALL_RENEWALS_MAX = 9, /* of its deadline. So a call waits as long for locks as for a worker */
+    READ_MS_MAX = 250,     /* for which a router's read keeps ADDs away, once its batch is applied */
     CONTENTION_MS = 1000,
     CONTENTION_PREPARES = 16, /* in that time, whose ADDs have met a lock. Then shared locks are enabled */
     IN_MEMORY_BYTES_MAX = 1 << 20, /* of intents and effects, so that the commit has room for them */
@@ -28,7 +29,7 @@ struct waiter {
     uint64_t since_ns;
     struct pl_operation *op; /* NULL: it has a prepare instead */
     uint32_t shared_count;   /* of its writes */
-    uint16_t from;
+    uint16_t from, renewals;
     struct pl_prepare_message prepare[];
 };
 
@@ -591,6 +592,20 @@ static enum pl_lock_verdict check_waiter(struct pl_participant *participant,
     return pl_lock_table_check(participant->options.locks, waiter->request);
 }
 
+/*
+ * A call keeps its place in a queue that is long but moves. The calls before it outlast the deadline by running again after
+ * each conflict, but a direct call has no reads while it waits, and so never conflicts.
+ */
+static void renew_deadline(const struct pl_participant *participant, const struct pl_leader_turn *turn,
+                           struct waiter *waiter)
+{
+    if (waiter->op == NULL || waiter->op->name != PL_OP_CALL || waiter->renewals == CALL_RENEWALS_MAX ||
+        !pl_leader_turn_is_overdue(turn, waiter->since_ns) || pl_holds_are_stalled(&participant->holds, turn))
+        return;
+    waiter->since_ns = turn->now_ns;
+    waiter->renewals++;
+}
+
 /* What one waiter does matters only to those behind it, so one pass is enough. */
 static void serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
@@ -602,6 +617,8 @@ static void serve_waiters(struct pl_participant *participant, struct pl_leader_t
 
         if (verdict == PL_LOCK_WAIT && has_stale_reads(turn, waiter))
             verdict = PL_LOCK_FREE; /* to be refused */
+        if (verdict == PL_LOCK_WAIT)
+            renew_deadline(participant, turn, waiter);
         if (verdict == PL_LOCK_FREE && (turn->is_blocked || !turn->may_write(turn))) {
             is_held_up = true;
             verdict = PL_LOCK_WAIT;

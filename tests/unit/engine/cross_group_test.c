@@ -334,6 +334,42 @@ static void an_abort_needs_no_disk_space(void)
     CHECK(transaction.reply.rc == PL_ECLOSED && locks() == 0 && !has_item());
 }
 
+/* For how many seconds a request waits behind older transactions, each of which has the item for `hold_s`. */
+static int wait_behind(int older_count, int hold_s, bool is_call)
+{
+    struct pl_operation *older = calloc((size_t)older_count, sizeof *older);
+    int begun = 0, waited_s = 0;
+
+    begin();
+    rig_prepare(&participant, &transaction, HERE, "SET V = 0");
+    transaction.name = is_call ? PL_OP_CALL : PL_OP_TRANSACT_WRITE;
+    for (; participant.replies == 0; waited_s++) {
+        if (waited_s % hold_s == 0) {
+            carry(&participant, &coordinator);
+            if (begun < older_count)
+                rig_begin(&coordinator, &older[begun++], HERE, "SET V = 1");
+            carry(&coordinator, &participant);
+        }
+        if (waited_s == 0)
+            rig_require(pl_participant_admit(participant.participant, &participant.turn, &transaction,
+                                             (struct pl_priority){ UINT64_MAX, UINT64_MAX }) == 1);
+        rig_pass_ms(&participant, 1000);
+    }
+    rig_close(&coordinator);
+    while (begun > 0)
+        pl_operation_deinit(&older[--begun]);
+    free(older);
+    return waited_s;
+}
+
+static void a_call_keeps_its_place_in_a_queue_that_moves(void)
+{
+    CHECK(wait_behind(10, 1, true) == 11 && transaction.reply.rc == 0);
+    CHECK(wait_behind(40, 1, true) == 30 && transaction.reply.rc == PL_ECLOSED);
+    CHECK(wait_behind(1, 10, true) == 3 && transaction.reply.rc == PL_ECLOSED);
+    CHECK(wait_behind(10, 1, false) == 3 && transaction.reply.rc == PL_ECLOSED);
+}
+
 /* ---- the queues --------------------------------------------------------------------------------------- */
 
 static int entries(struct rig *rig)
@@ -805,6 +841,7 @@ int main(void)
     RUN(a_group_that_has_handed_the_lock_off_does_not_end_the_commit);
     RUN(a_resolve_waits_for_disk_space_with_its_lock);
     RUN(an_abort_needs_no_disk_space);
+    RUN(a_call_keeps_its_place_in_a_queue_that_moves);
     RUN(a_full_queue_throttles_neither_deletes_nor_resolves);
     RUN(a_direct_write_does_not_overtake_a_queued_one);
     RUN(a_delivery_that_comes_again_changes_nothing);

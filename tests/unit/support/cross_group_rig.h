@@ -301,8 +301,8 @@ static inline int rig_write(struct rig *rig, int key, const char *update)
     return rc;
 }
 
-/** Begin a transaction of one update, which this group coordinates. `op` needs pl_operation_deinit(). */
-static inline void rig_begin(struct rig *rig, struct pl_operation *op, int key, const char *update)
+/** Make a transaction of one update. `op` needs pl_operation_deinit(). */
+static inline void rig_prepare(struct rig *rig, struct pl_operation *op, int key, const char *update)
 {
     pl_operation_init(op, PL_OP_TRANSACT_WRITE);
     op->children = pl_arena_alloc(&op->arena, sizeof *op->children);
@@ -313,6 +313,12 @@ static inline void rig_begin(struct rig *rig, struct pl_operation *op, int key, 
     rig_require(pl_prepare_transaction(op, rig->catalog.tables, RIG_PARTITIONS) == 0);
     op->plan.partition = rig->rpcs.group;
     op->asked.token = rig->token;
+}
+
+/** Begin a transaction of one update, which this group coordinates. `op` needs pl_operation_deinit(). */
+static inline void rig_begin(struct rig *rig, struct pl_operation *op, int key, const char *update)
+{
+    rig_prepare(rig, op, key, update);
     rig_require(pl_coordinator_begin(rig->coordinator, &rig->turn, op) == 0);
 }
 
