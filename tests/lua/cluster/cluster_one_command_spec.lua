@@ -163,8 +163,10 @@ describe("nodes of a platform #long", function()
   it("found a cluster from the one directory with data, whatever its name", function()
     make_single "n3"
     make_single "n4"
-    launch("n1 n2", os.getenv "PL_PREVIOUS_RING")
-    flags = "--ring --found"
+    local previous = os.getenv "PL_PREVIOUS_RING"
+    if previous then flags = "" end -- An older release cannot join a new ring.
+    launch("n1 n2", previous)
+    flags = flags .. " --found"
     start "n3"
     cluster.wait_for_items("n1", 1)
     local format = sh "cat n4/format"
