@@ -205,6 +205,8 @@ end
 
 Database.run_due = Database.run_triggers
 
+function Database.wait() error("db:wait is only allowed in a procedure", 2) end
+
 for name, instead in next, { define = "put a module into its scripts directory", backup = "run perilune backup" } do
   Database[name] = function()
     error(("%s: only an embedded database has this method: for a server, %s"):format(name, instead), 2)
