@@ -191,7 +191,7 @@ describe("examples/", function()
   it("holds no example that is not tested here", function()
     local found = {}
     local tested_apart = { blog = "blog_spec", nginx = "client_nginx_spec", ["local-ring"] = "local_ring_spec",
-                           compose = "the campaign kubernetes",
+                           compose = "the campaign kubernetes", ["chat-web"] = "browser_chat",
                            regions = "the test above" }
     for name in lfs.dir("examples") do
       if not name:match("^%.") and not tested_apart[name] then found[#found + 1] = name end
