@@ -69,7 +69,7 @@ static int give_rows(struct pl_operation *query, const struct pl_buf *rows)
     struct pl_item item;
     int rc = 0;
 
-    for (size_t at = 0; at < rows->len && rc == 0; at += sizeof item + item.bytes.len) {
+    for (size_t at = 0; query->row != NULL && at < rows->len && rc == 0; at += sizeof item + item.bytes.len) {
         memcpy(&item, rows->data + at, sizeof item);
         item.bytes.data = rows->data + at + sizeof item;
         rc = query->row(query, item);
