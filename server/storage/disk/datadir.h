@@ -16,7 +16,7 @@
  *     DIR/journal/N/    the journal of shard N
  *     DIR/data/N.mdb    the store of shard N, and N.mdb-lock beside it
  *     DIR/data/N.mdb-piece-K   the pieces of its sorted runs, if it has any
- *     DIR/data/last-run when a server last ran (node/last_run.h)
+ *     DIR/data/.last-run when a server last ran (node/last_run.h)
  *     DIR/clock         only while the clock is in doubt (node/clock_file.h)
  *     DIR/fence         only for a while after the journal was cut (node/fence_file.h)
  *     DIR/neighbours    of a member of a cluster: where it has met others

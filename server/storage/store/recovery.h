@@ -52,7 +52,7 @@ struct pl_recovered {
     struct pl_store *store;
     struct pl_journal *journal;
     struct pl_checkpoint *checkpoint;
-    struct pl_scratch_disk *scratch; /* has the empty journal of a rescue whose own is damaged; else NULL */
+    struct pl_scratch_disk *scratch; /* has what a rescue has read of a damaged journal; else NULL */
     uint64_t replay_from;            /* where the checkpoint said to begin */
     uint64_t replayed_records;
     bool created; /* the shard is new */
