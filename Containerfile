@@ -3,7 +3,7 @@ FROM docker.io/library/debian:trixie-slim AS build
 COPY . /src
 WORKDIR /src
 # A warning that is new in this Debian's compiler must not stop the build.
-ENV PL_WERROR=OFF
+ARG PL_WERROR=OFF
 RUN ./dev package && cp build/package/*.deb /perilune.deb
 
 # The package brings the libraries that the program needs, and no tools. Health checks use curl.
