@@ -39,6 +39,10 @@ describe("compression in a ring", function()
   local previous = os.getenv "PL_PREVIOUS_RING"
   if previous then
     it("lets nodes of the previous release join", function()
+      ring.programs.n1 = previous -- That release cannot join a ring that this one has founded.
+      ring.start("n1", "--ring", "--bootstrap-expect", "1")
+      cluster.stop "n1"
+      ring.programs.n1 = nil
       found()
       for i = 2, 3 do
         ring.programs["n" .. i] = previous
