@@ -42,7 +42,7 @@ function signedHeaders(host, call, body) {
 export class Clients {
   /** Stands between the campaign and the product: planted.mjs replaces it. `what` is a request, a command, or "TAIL" for a record. */
   between = (/** @type {string} */ what, /** @type {(what: string) => any} */ pass, /** @type {Target=} */ _at) => pass(what);
-  counts = { answered: 0, failed: 0 };
+  counts = { answered: 0, failed: 0, fetched: 0 };
   /** Idle connections, by port. */
   #idle = new Map();
 

@@ -38,8 +38,9 @@ export class Archive {
     rmSync(restored, { recursive: true, force: true });
     await offline("restore", ...this.words, restored);
     for (const [table, owner] of Object.entries(this.owners)) {
-      const lines = (await offline("export", "--data", restored, table)).split("\n").filter(Boolean);
-      owner.expectCopy("archive", `${table} in the archive`, lines.map((line) => JSON.parse(line)), begunMs);
+      const items = (await offline("export", "--data", restored, table)).split("\n").filter(Boolean).map((line) => JSON.parse(line));
+      owner.expectCopy("archive", `${table} in the archive`, items, begunMs);
+      if ("expectBalances" in owner) owner.expectBalances("archive", `${table} in the archive`, items);
     }
   }
 }

@@ -1,6 +1,7 @@
 // Transfers by transactions and procedures. Each is repeated with its token until it succeeds, so it must count exactly once.
 // Bursts of transactions also add to the same counters, so that the ring enables shared locks and uses them.
-import { attempt, difference, expect, insist, pick } from "../checks.mjs";
+// Some calls get all accounts in a loop, so they scout.
+import { attempt, difference, eventually, expect, insist, pick } from "../checks.mjs";
 
 const ACCOUNTS = Array.from({ length: 8 }, (_, i) => `account${i}`), OPENING = 1000;
 const COUNTERS = ["counter0", "counter1", "counter2"], BURST = 24, STEPS_PER_BURST = 20;
@@ -11,7 +12,10 @@ export class Bank {
   #transfers = 0;
   #additions = 0;
   #steps = 0;
-  clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read()), () => this.#count(), () => attempt(this.#readByCall())];
+  /** The last value of the metric `fetched_reads`, by process. */
+  #fetched = new Map();
+  clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read()), () => this.#count(), () => attempt(this.#readByCall()),
+    () => attempt(this.#countFetched())];
 
   /** @param {import("../world.mjs").World} world */
   constructor(world) {
@@ -32,7 +36,9 @@ export class Bank {
     const from = pick(ACCOUNTS), to = pick(ACCOUNTS.filter((name) => name !== from)), amount = ++this.#transfers;
     const changes = [[from, -amount], [to, amount]], token = `TOKEN "transfer${amount}"`;
     const actions = changes.map(([P, change]) => ({ update: "Accounts", key: { P }, set: `ADD Balance ${change}` }));
-    await insist(() => this.#ask(amount % 2 ? `TRANSACT ${token} ${JSON.stringify(actions)}` : `CALL transfer ${JSON.stringify({ from, to, amount })} ${token}`));
+    const args = { from, to, amount, names: amount % 4 === 0 ? ACCOUNTS : undefined };
+    const { value } = await insist(() => this.#ask(amount % 2 ? `TRANSACT ${token} ${JSON.stringify(actions)}` : `CALL transfer ${JSON.stringify(args)} ${token}`));
+    if (args.names) this.expectCopy("transactions", "a transfer's read", value);
     for (const [name, change] of changes) this.#balances.set(name, this.#balances.get(name) + change);
     if (amount % 5 === 0) await this.#reuse(token, to, from);
   }
@@ -70,6 +76,27 @@ export class Bank {
     this.expectCopy("transactions", "a procedure's read", value);
   }
 
+  /** A lower bound of the reads that calls have fetched ahead, because a node's metric ends with its process. */
+  async #countFetched() {
+    const { clients } = this.world, node = this.world.anyNode(), asked = node.process;
+    const { value } = await clients.ask(node, "STATS");
+    if (asked === node.process) this.#fetched.set(asked, value.procedures?.fetched_reads ?? 0);
+    return clients.counts.fetched = [...this.#fetched.values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  async expectScouting() {
+    await eventually("scouting", async () => {
+      await this.#readByCall();
+      return await this.#countFetched() === 0 && "no call has used a fetched read";
+    });
+  }
+
+  /** While no transfer runs, each must have counted once. @param {string} check @param {string} source @param {any[]} items */
+  expectBalances(check, source, items) {
+    const problem = difference(items, [...this.#balances].map(([P, Balance]) => ({ P, Balance })));
+    expect(check, !problem, `${source} ${problem}`);
+  }
+
   /** A copy of the table must show one moment. @param {string} check @param {string} source @param {any[]} items */
   expectCopy(check, source, items) {
     expect(check, items.length === ACCOUNTS.length && items.reduce((sum, item) => sum + item?.Balance, 0) === ACCOUNTS.length * OPENING,
@@ -77,9 +104,9 @@ export class Bank {
   }
 
   async audit() {
-    const problem = difference(await insist(() => this.read()), [...this.#balances].map(([P, Balance]) => ({ P, Balance })));
-    expect("tokens", !problem, `Accounts ${problem}`);
+    this.expectBalances("tokens", "Accounts", await insist(() => this.read()));
     const total = await insist(() => this.#readTotal());
     expect("tokens", total === this.#additions, `the counters are at ${total} after ${this.#additions} additions`);
+    await this.expectScouting();
   }
 }
