@@ -498,8 +498,8 @@ static bool take_unless_quiet(struct pl_schedule *schedule, struct pl_schedule_e
     return taken;
 }
 
-bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_ns,
-                      struct pl_schedule_task *out, uint64_t *due_ns)
+bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, const struct pl_wait_limit *limit,
+                      uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
 {
     struct pl_schedule_entry **turn = deliver ? &schedule->deliver_turn : &schedule->run_turn;
     uint32_t count = 0, visits;
@@ -510,7 +510,8 @@ bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_n
     for (visits = count; visits > 0; visits--, *turn = (*turn)->next) {
         if (*turn == NULL)
             *turn = schedule->entries;
-        if (!may_take(schedule, *turn, deliver))
+        if (!may_take(schedule, *turn, deliver) ||
+            (limit != NULL && pl_wait_limit_defers(limit, (*turn)->source.trigger.id)))
             continue;
         if ((*turn)->turn_partition > 0)
             visits = count + 1; /* come back for its earlier partitions */

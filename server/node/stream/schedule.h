@@ -5,6 +5,7 @@
 #include "engine/records/ownership.h"
 #include "model/tables.h"
 #include "node/stream/trigger.h"
+#include "node/task/wait_limit.h"
 
 /**
  * All lanes of all triggers, and which of them have something to do. A worker takes one, does a step with it
@@ -61,10 +62,10 @@ struct pl_schedule_task {
 
 /**
  * Take a task of a `deliver` trigger, or of a `run` trigger. False: nothing is due before `*due_ns` (UINT64_MAX:
- * nothing until something is applied or given back).
+ * nothing until something is applied or given back). It skips the triggers that `limit` defers, which may be NULL.
  */
-bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_ns,
-                      struct pl_schedule_task *out, uint64_t *due_ns);
+bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, const struct pl_wait_limit *limit,
+                      uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns);
 /** Give the task back with its result: what the step returned or, after loading, `rc`. True: a changed trigger may have waited for it. */
 bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
                            enum pl_lane_step step, uint64_t now_ns);

@@ -5,6 +5,7 @@ add_library(pl_node_task STATIC
   job.c
   lambda.c
   task.c
-  url.c)
+  url.c
+  wait_limit.c)
 target_link_libraries(pl_node_task PUBLIC pl_node_procedure)
 target_include_directories(pl_node_task PRIVATE ${CURL_INCLUDE_DIRS}) # loaded at the first request: see http_client.h

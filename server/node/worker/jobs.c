@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 enum { MS_PER_S = 1000, RETRY_STEP_MS = 1000 };
 
@@ -56,6 +57,7 @@ int pl_job_list_add(const struct pl_script *script, struct pl_job_entry **list)
             return PL_ENOMEM;
         *entry = (struct pl_job_entry){ .next = *list, .work.run = run_work };
         memcpy(entry->name, pl_script_routine(script, PL_ROUTINE_JOB, i)->name, sizeof entry->name);
+        entry->work.task_id = XXH3_64bits(entry->name, strlen(entry->name));
         *list = entry;
     }
     return 0;
@@ -172,7 +174,7 @@ static struct pl_job_entry *find_earliest(const struct pl_jobs *jobs, uint64_t t
     struct pl_job_entry *earliest = NULL;
 
     for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
-        if (entry->busy)
+        if (entry->busy || pl_wait_limit_defers(pl_task_pool_wait_limit(jobs->pool), entry->work.task_id))
             continue;
         if (!entry->planned || entry->planned_term != term || now_ms < entry->planned_ms)
             entry->next_ms = now_ms;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/task_pool.h"
 
-#include "base/deadline.h"
 #include "node/procedure/migrated.h"
 #include "node/task/task.h"
 #include "node/worker/triggers.h"
@@ -9,7 +8,6 @@
 #include <stdlib.h>
 
 enum { INSTRUCTIONS_PER_MS = 1000000 }; /* more than Lua can run, so that the time limit comes first */
-enum { WAIT_GRACE_MS = 500 };           /* so that an ordinary webhook is not sent twice */
 
 struct worker {
     struct pl_task_pool *pool;
@@ -25,10 +23,7 @@ struct pl_task_pool {
     uint64_t database_id;
     void (*finished)(void *state);
     void *state;
-
-    /* Only without threads. */
-    uint64_t wait_end_ns;    /* 0: the program is not waiting for a call */
-    uint64_t overdue_run_ns; /* how long the last work has run, if it was overdue. Otherwise 0 */
+    struct pl_wait_limit wait_limit;
 
     /* Loading takes time, and the shard's thread switches scripts. So `source` has a lock of its own. */
     pthread_mutex_t source_lock;
@@ -55,6 +50,7 @@ int pl_task_pool_new(const struct pl_workers_options *options, void (*finished)(
     pl_workers_init(&pool->base, options, PL_WORKERS_MAX);
     pool->finished = finished;
     pool->state = state;
+    pool->wait_limit.clock = options->clock;
     pool->last = &pool->first;
     pthread_mutex_init(&pool->source_lock, NULL);
     pthread_mutex_init(&pool->lock, NULL);
@@ -89,6 +85,7 @@ void pl_task_pool_stop(struct pl_task_pool *pool)
 void pl_task_pool_free(struct pl_task_pool *pool)
 {
     pl_workers_deinit(&pool->base);
+    pl_wait_limit_deinit(&pool->wait_limit);
     pl_script_free(pool->source);
     pl_script_free(pool->next_source);
     pthread_mutex_destroy(&pool->source_lock);
@@ -99,29 +96,14 @@ void pl_task_pool_free(struct pl_task_pool *pool)
 
 /* ---- a program that waits for a call ---------------------------------------------------------------- */
 
-static uint64_t now_ns(const struct pl_task_pool *pool)
+struct pl_wait_limit *pl_task_pool_wait_limit(struct pl_task_pool *pool)
 {
-    return pl_clock_monotonic_ns(&pool->base.options.clock);
-}
-
-void pl_task_pool_set_wait(struct pl_task_pool *pool, uint32_t wait_ms)
-{
-    pool->wait_end_ns = wait_ms == 0 ? 0 : now_ns(pool) + (uint64_t)wait_ms * PL_MS_NS;
-}
-
-bool pl_task_pool_is_overdue(const struct pl_task_pool *pool)
-{
-    return pool->wait_end_ns != 0 && now_ns(pool) >= pool->wait_end_ns + WAIT_GRACE_MS * PL_MS_NS;
-}
-
-bool pl_task_pool_has_time(const struct pl_task_pool *pool)
-{
-    return pool->wait_end_ns == 0 || now_ns(pool) + pool->overdue_run_ns < pool->wait_end_ns;
+    return &pool->wait_limit;
 }
 
 static bool must_interrupt(const struct pl_task_pool *pool)
 {
-    return atomic_load(&pool->base.stopping) || pl_task_pool_is_overdue(pool);
+    return atomic_load(&pool->base.stopping) || pl_wait_limit_is_overdue(&pool->wait_limit);
 }
 
 /* A function that only computes is ended by way of its time limit. */
@@ -129,7 +111,7 @@ static uint64_t script_monotonic_ns(void *workers)
 {
     const struct pl_task_pool *pool = pl_container_of(workers, struct pl_task_pool, base);
 
-    return must_interrupt(pool) ? UINT64_MAX : now_ns(pool);
+    return must_interrupt(pool) ? UINT64_MAX : pl_clock_monotonic_ns(&pool->base.options.clock);
 }
 
 static struct pl_clock script_clock(struct pl_task_pool *pool)
@@ -241,14 +223,15 @@ static void run_next(struct worker *worker)
 
 static void run_without_threads(struct pl_task_pool *pool)
 {
-    uint64_t begun_ns = now_ns(pool);
+    uint64_t task_id = pool->first->task_id;
 
+    pl_wait_limit_begin_run(&pool->wait_limit, task_id);
     run_next(pool->workers[0]);
-    pool->overdue_run_ns = pl_task_pool_is_overdue(pool) ? now_ns(pool) - begun_ns : 0;
-    if (pool->overdue_run_ns != 0)
+    if (pl_wait_limit_end_run(&pool->wait_limit, task_id))
         pl_log(pool->base.options.logger, PL_LOG_WARN, "a task outlasted a waiting call",
-               "jobs and webhooks continue with the next write, db:run_due(), or a wait of more than %llu ms",
-               (unsigned long long)(pool->overdue_run_ns / PL_MS_NS));
+               "it continues with the next write, db:run_due() or longer wait. Without those, it may "
+               "prolong waits after %d s",
+               PL_TASK_DEFERRAL_S);
 }
 
 static void *serve(void *arg)

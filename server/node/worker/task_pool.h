@@ -3,6 +3,7 @@
 #define PL_NODE_WORKER_TASK_POOL_H
 
 #include "node/stream/trigger.h"
+#include "node/task/wait_limit.h"
 #include "node/worker/worker.h"
 
 /**
@@ -16,7 +17,8 @@ struct pl_task_pool;
 struct pl_task_work {
     /** Called exactly once, also during shutdown. It may free the work. `context->script` may be NULL. */
     void (*run)(struct pl_task_work *work, struct pl_trigger_context *context);
-    uint64_t term; /* of the lease: the work's tasks are aborted when this term of leadership ends */
+    uint64_t term;    /* of the lease: the work's tasks are aborted when this term of leadership ends */
+    uint64_t task_id; /* for the wait limit: a trigger's id, or the hash of a job's name */
     struct pl_task_work *next;
 };
 
@@ -35,14 +37,7 @@ void pl_task_pool_switch(struct pl_task_pool *pool, struct pl_script *script);
 /** Any thread. Fails without running the work if the pool is stopping, or cannot start its first worker. */
 int pl_task_pool_submit(struct pl_task_pool *pool, struct pl_task_work *work);
 
-/**
- * Only without threads: the program waits for a call, and wants to continue in `wait_ms`. 0 ends the wait. A task that outlasts
- * the wait by a grace period is interrupted as by a shutdown, so it is repeated and uses no retry.
- */
-void pl_task_pool_set_wait(struct pl_task_pool *pool, uint32_t wait_ms);
-/** True if the wait and its grace period are over. */
-bool pl_task_pool_is_overdue(const struct pl_task_pool *pool);
-/** False if the wait has no more time left than the last overdue task has had. Otherwise short waits would repeat that task forever. */
-bool pl_task_pool_has_time(const struct pl_task_pool *pool);
+/** The limit that the pool applies to its work. It lives as long as the pool. */
+struct pl_wait_limit *pl_task_pool_wait_limit(struct pl_task_pool *pool);
 
 #endif

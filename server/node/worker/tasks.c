@@ -30,6 +30,8 @@ struct pl_tasks {
     struct pl_workers_options options;
     struct pl_triggers *triggers;
     struct pl_task_pool *pool;
+    struct pl_wait_limit *wait_limit; /* the pool's */
+    bool has_skipped_deliveries;      /* because a job used up the last wait */
     bool runs_jobs;
     struct pl_jobs jobs;
     struct pl_trusted_clock *trust;
@@ -87,11 +89,12 @@ static uint64_t dispatch_delivery(struct pl_tasks *tasks, uint64_t term)
     struct delivery *delivery;
     uint64_t start_ns = now_ns(tasks), due_ns;
 
-    if (!pl_triggers_take_delivery(tasks->triggers, start_ns, &taken.step, &due_ns))
+    if (!pl_triggers_take_delivery(tasks->triggers, tasks->wait_limit, start_ns, &taken.step, &due_ns))
         return due_ns == UINT64_MAX ? UINT64_MAX : (due_ns - start_ns) / PL_MS_NS + 1;
     delivery = malloc(sizeof *delivery);
     if (delivery != NULL) {
         *delivery = taken;
+        delivery->work.task_id = taken.step.source->trigger.id;
         if (pl_task_pool_submit(tasks->pool, &delivery->work) == 0)
             return 0;
     }
@@ -104,9 +107,14 @@ static uint64_t dispatch(struct pl_tasks *tasks)
 {
     uint64_t term = lead_term(tasks), wait_ms = UINT64_MAX;
 
-    if (term != 0 && !pl_trusted_clock_is_in_doubt(tasks->trust) && pl_task_pool_has_time(tasks->pool))
+    if (pl_wait_limit_is_reached(tasks->wait_limit))
+        return wait_ms;
+    if (tasks->has_skipped_deliveries)
+        wait_ms = 0; /* jobs pass this turn, so that slow ones cannot starve the webhooks */
+    else if (term != 0 && !pl_trusted_clock_is_in_doubt(tasks->trust))
         wait_ms = pl_jobs_dispatch(&tasks->jobs, term, pl_clock_wall_ms(&tasks->options.clock));
-    if (atomic_load(&tasks->has_deliveries) && pl_task_pool_has_time(tasks->pool))
+    tasks->has_skipped_deliveries = pl_wait_limit_is_reached(tasks->wait_limit);
+    if (atomic_load(&tasks->has_deliveries) && !tasks->has_skipped_deliveries)
         wait_ms = sooner(wait_ms, dispatch_delivery(tasks, term));
     return wait_ms;
 }
@@ -114,12 +122,12 @@ static uint64_t dispatch(struct pl_tasks *tasks)
 void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms)
 {
     if (tasks != NULL)
-        pl_task_pool_set_wait(tasks->pool, wait_ms);
+        pl_wait_limit_set(tasks->wait_limit, wait_ms);
 }
 
 static uint64_t run_triggers(struct pl_tasks *tasks, uint32_t time_ms)
 {
-    return pl_task_pool_is_overdue(tasks->pool) ? 0 : pl_triggers_turn(tasks->triggers, time_ms);
+    return pl_wait_limit_is_overdue(tasks->wait_limit) ? 0 : pl_triggers_turn(tasks->triggers, time_ms);
 }
 
 uint64_t pl_tasks_turn(struct pl_tasks *tasks, uint32_t time_ms)
@@ -367,6 +375,7 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     }
     tasks->options = *options;
     tasks->triggers = triggers;
+    tasks->wait_limit = pl_task_pool_wait_limit(tasks->pool);
     tasks->runs_jobs = runs_jobs;
     pl_jobs_init(&tasks->jobs, tasks->pool);
     pthread_mutex_init(&tasks->lock, NULL);

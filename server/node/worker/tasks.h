@@ -49,7 +49,7 @@ void pl_tasks_request(struct pl_tasks *tasks, struct pl_operation *op);
 
 /** Like pl_triggers_turn(), for triggers and tasks together. */
 uint64_t pl_tasks_turn(struct pl_tasks *tasks, uint32_t time_ms);
-/** As pl_task_pool_set_wait(). `tasks` may be NULL. */
+/** As pl_wait_limit_set(). `tasks` may be NULL. */
 void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms);
 
 /** Add the jobs to the node's STATS. `tasks` may be NULL. PL_ENOMEM. */

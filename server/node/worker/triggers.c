@@ -382,26 +382,26 @@ void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_sched
 }
 
 /* Under the lock. */
-static bool take_step(struct pl_triggers *triggers, bool deliver, uint64_t now_ns,
-                      struct pl_schedule_task *task, uint64_t *due_ns)
+static bool take_step(struct pl_triggers *triggers, bool deliver, const struct pl_wait_limit *limit,
+                      uint64_t now_ns, struct pl_schedule_task *task, uint64_t *due_ns)
 {
     bool learned = learn(triggers), may_run = !atomic_load(&triggers->awaits_modules);
 
     *due_ns = UINT64_MAX;
-    if (may_run && pl_schedule_take(triggers->schedule, deliver, now_ns, task, due_ns))
+    if (may_run && pl_schedule_take(triggers->schedule, deliver, limit, now_ns, task, due_ns))
         return true;
     if ((!learned || !may_run) && *due_ns > now_ns + LEARN_PAUSE_NS)
         *due_ns = now_ns + LEARN_PAUSE_NS;
     return false;
 }
 
-bool pl_triggers_take_delivery(struct pl_triggers *triggers, uint64_t now_ns, struct pl_schedule_task *task,
-                               uint64_t *due_ns)
+bool pl_triggers_take_delivery(struct pl_triggers *triggers, const struct pl_wait_limit *limit,
+                               uint64_t now_ns, struct pl_schedule_task *task, uint64_t *due_ns)
 {
     bool taken;
 
     pthread_mutex_lock(&triggers->lock);
-    taken = take_step(triggers, true, now_ns, task, due_ns);
+    taken = take_step(triggers, true, limit, now_ns, task, due_ns);
     pthread_mutex_unlock(&triggers->lock);
     return taken;
 }
@@ -511,7 +511,7 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
     now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
     pthread_mutex_lock(&triggers->lock);
     request = take_request(triggers);
-    taken = request == NULL && take_step(triggers, false, now_ns, &task, due_ns);
+    taken = request == NULL && take_step(triggers, false, NULL, now_ns, &task, due_ns);
     worker->base->term = taken ? triggers->term : 0;
     pthread_mutex_unlock(&triggers->lock);
     /* Only now: a node gets its modules just before it begins to lead. */

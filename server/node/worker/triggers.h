@@ -72,8 +72,8 @@ int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, stru
 /** Fill in the context of an attached worker, except for `script` and `task`. PL_ENOMEM, PL_EIO. */
 int pl_triggers_init_context(struct pl_worker *worker, struct pl_trigger_context *context);
 /** Like pl_schedule_take(). A step that was taken must be run or cancelled, which gives it back. */
-bool pl_triggers_take_delivery(struct pl_triggers *triggers, uint64_t now_ns, struct pl_schedule_task *task,
-                               uint64_t *due_ns);
+bool pl_triggers_take_delivery(struct pl_triggers *triggers, const struct pl_wait_limit *limit,
+                               uint64_t now_ns, struct pl_schedule_task *task, uint64_t *due_ns);
 void pl_triggers_run_step(struct pl_triggers *triggers, struct pl_trigger_context *context,
                           const struct pl_schedule_task *task);
 void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_schedule_task *task);

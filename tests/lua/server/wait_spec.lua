@@ -328,6 +328,66 @@ describe("an embedded call that waits", function()
     end
   end
 
+  -- The given clock skips the time of the deferral, but cannot move during a run.
+  for _, kind in ipairs { "job", "webhook" } do
+    it(("defers only the %s that has outlasted a wait, and lets it finish in the end #long"):format(kind), function()
+      local now, slow_s = 1800000000, 0
+      local started, finished, jobs, deliveries = 0, 0, 0, 0
+      local function slow(task_db)
+        started, now = started + 1, now + 1
+        socket.sleep(slow_s)
+        assert(task_db:put("Results", { K = 1 }))
+        finished = finished + 1
+      end
+      local definition = {
+        table = "Events", partition_key = "K:N", stream = "keys_only",
+        procedures = { add = function(tx) tx:update("Events", { K = 1 }, "ADD N 1") end },
+        jobs = { quick = { cron = "* * * * * *", run = function() jobs = jobs + 1 end } },
+        triggers = { quick = { deliver = function() deliveries = deliveries + 1 end } },
+      }
+      if kind == "job" then
+        definition.jobs.slow = { cron = "* * * * * *", retries = 0, run = slow }
+      else
+        definition.triggers.slow = { retries = 0, deliver = function(_, task_db) slow(task_db) end }
+      end
+      db = assert(perilune.open { memory = true, clock = function() return now end, log = "off" })
+      assert(db:create_table { table = "Results", partition_key = "K:N" })
+      assert(db:define(definition))
+      local SHORT_MS, LONG_MS = 100, 600000
+      local function wait_until(is_done, wait_ms, pause_s)
+        started, finished, jobs, deliveries = 0, 0, 0, 0
+        now = now + pause_s
+        for _ = 1, 100 do
+          assert(db:call("add", {}, { wait_ms = wait_ms }))
+          if is_done() then return { started, finished } end
+        end
+        error "a task has not run"
+      end
+      local function slow_ran() return started > 0 end
+      local function others_ran() return jobs > 0 and deliveries > 0 end
+      db:run_due()
+
+      slow_s = 0.7
+      assert.are.same({ 1, 0 }, wait_until(slow_ran, SHORT_MS, 1))
+      assert.are.same({ 0, 0 }, wait_until(others_ran, SHORT_MS, 1))
+
+      -- From now on the slow task is always due, and uses up each wait in which it runs.
+      wait_until(slow_ran, SHORT_MS, 10)
+      assert.are.equal(started, finished)
+      wait_until(function() return started > 2 and jobs > 2 and deliveries > 2 end, SHORT_MS, 1)
+      assert.are.equal(started, finished)
+
+      -- Once it has had enough time, short waits interrupt it again. A long wait ends that deferral at once.
+      slow_s = 0
+      wait_until(slow_ran, LONG_MS, 1)
+      db:run_due()
+      slow_s = 0.7
+      assert.are.same({ 1, 0 }, wait_until(slow_ran, SHORT_MS, 1))
+      wait_until(function() return finished > 0 end, LONG_MS, 1)
+      assert.are.equal(0, (kind == "job" and db:stats().jobs or db:stats("Events").triggers).slow.failures)
+    end)
+  end
+
   it("works in the program's own procedures, and nowhere else", function()
     db = scratch.open { clock = function() return 1000 end }
     local runs = 0
