@@ -377,6 +377,15 @@ describe("an embedded call that waits", function()
       wait_until(function() return started > 2 and jobs > 2 and deliveries > 2 end, SHORT_MS, 1)
       assert.are.equal(started, finished)
 
+      -- Without the quick job's turns, a slow job alone must leave time for the webhook.
+      definition.jobs.quick.paused = true
+      slow_s = 0
+      assert(db:define(definition))
+      db:run_due()
+      slow_s = 0.7
+      wait_until(slow_ran, SHORT_MS, 1)
+      wait_until(function() return deliveries > 1 end, SHORT_MS, 10)
+
       -- Once it has had enough time, short waits interrupt it again. A long wait ends that deferral at once.
       slow_s = 0
       wait_until(slow_ran, LONG_MS, 1)
