@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-enum { SPARE_READERS = 16, MEMBER_FIRST_SEGMENT_BYTES = 16 << 20 };
+enum { SPARE_READERS = 16, MEMBER_FIRST_SEGMENT_BYTES = 16 << 20, SEGMENT_BYTES_MIN = 8 << 20 };
 
 /* ---- what the shard tells ----------------------------------------------------------------------------- */
 
@@ -184,6 +184,21 @@ int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, stru
     return 0;
 }
 
+/*
+ * A new segment of the journal is filled with zeros, and a trimmed one is reused as it is. With little memory, checkpoints trim the
+ * journal often, so a few small segments are enough.
+ */
+static uint64_t segment_bytes(const struct pl_node *node, uint64_t bytes_max)
+{
+    uint64_t bytes = bytes_max;
+
+    if (node->options.journal_segment_bytes != 0)
+        return node->options.journal_segment_bytes;
+    while (bytes > node->options.settings.memory_bytes && bytes > SEGMENT_BYTES_MIN)
+        bytes /= 2;
+    return bytes;
+}
+
 static struct pl_shard_options shard_options(struct pl_node *node, uint16_t member_id)
 {
     const struct pl_datadir_facts *facts = pl_datadir_facts(node->dir);
@@ -221,7 +236,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
     options.recovery.rescue = node->options.rescue;
     options.recovery.journal.random = node->options.random;
     options.recovery.dirty_bytes_max = node->options.transaction_bytes_max;
-    options.recovery.journal.segment_bytes = node->options.journal_segment_bytes;
+    options.recovery.journal.segment_bytes = segment_bytes(node, PL_JOURNAL_SEGMENT_BYTES);
     options.recovery.logger = node->options.logger;
     /* A new cluster is often filled at once, and nobody should wait for a member that makes room. */
     if (facts->node != 0)
@@ -253,8 +268,7 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
         options.shard.founders = (struct pl_members){ 0 };
         options.shard.joins = !founds;
         /* A node has several of these journals, and each fills its next segment with zeroes ahead of need. */
-        if (options.shard.recovery.journal.segment_bytes == 0)
-            options.shard.recovery.journal.segment_bytes = MEMBER_FIRST_SEGMENT_BYTES;
+        options.shard.recovery.journal.segment_bytes = segment_bytes(node, MEMBER_FIRST_SEGMENT_BYTES);
     }
     rc = options.role == NULL ? PL_ENOMEM : pl_replica_open(&options, &host->replica, why);
     if (rc == 0)
