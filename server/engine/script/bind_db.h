@@ -31,6 +31,7 @@ struct pl_db_callbacks {
     const bool *aborted; /* may be NULL. If true after `run`, the function ends, whatever pcall does */
     const uint32_t
         *paused_ms; /* may be NULL. So much of the last `run` does not count against the time limit */
+    bool skips_blind_writes; /* a put, update or delete without options returns true, and does nothing else */
 };
 
 /**

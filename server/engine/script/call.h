@@ -27,6 +27,7 @@ struct pl_call {
     struct pl_sandbox *sandbox; /* NULL: the state of an embedding program */
     size_t copied_bytes;        /* see pl_call_count_copy() */
     bool lost;                  /* it is still running, so its reply must not be read */
+    bool skips_blind_writes;    /* see struct pl_db_callbacks */
 };
 
 /**

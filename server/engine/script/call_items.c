@@ -48,22 +48,32 @@ static int answer_write(lua_State *L, struct pl_call *call, int options, int rc)
     return 1;
 }
 
-static int put(lua_State *L)
+static int skip_write(lua_State *L, struct pl_call *call)
+{
+    pl_call_end(call);
+    lua_pushboolean(L, 1);
+    return 1;
+}
+
+static int put_or_delete(lua_State *L, enum pl_operation_name name)
 {
     struct pl_call *call;
 
     pl_diagnostics_take_arguments(L, 4);
-    call = pl_call_begin(L, 1, PL_OP_PUT);
+    call = pl_call_begin(L, 1, name);
+    if (call->skips_blind_writes && lua_isnil(L, 4))
+        return skip_write(L, call);
     return answer_write(L, call, 4, take(L, call, 3, 4, PL_LUA_CONDITIONAL));
+}
+
+static int put(lua_State *L)
+{
+    return put_or_delete(L, PL_OP_PUT);
 }
 
 static int delete_item(lua_State *L)
 {
-    struct pl_call *call;
-
-    pl_diagnostics_take_arguments(L, 4);
-    call = pl_call_begin(L, 1, PL_OP_DELETE);
-    return answer_write(L, call, 4, take(L, call, 3, 4, PL_LUA_CONDITIONAL));
+    return put_or_delete(L, PL_OP_DELETE);
 }
 
 /* Without an expression, an update creates the item if it is missing. */
@@ -74,6 +84,8 @@ static int update(lua_State *L)
 
     pl_diagnostics_take_arguments(L, 5);
     call = pl_call_begin(L, 1, PL_OP_UPDATE);
+    if (call->skips_blind_writes && lua_isnil(L, 5))
+        return skip_write(L, call);
     rc = take(L, call, 3, 5, PL_LUA_CONDITIONAL);
     if (!lua_isnil(L, 4)) {
         luaL_argexpected(L, lua_type(L, 4) == LUA_TSTRING || lua_istable(L, 4), 4, "string or table");

@@ -170,7 +170,8 @@ static void call_function(struct run *run, const struct pl_operation *call,
                                   .refused = ignore_refusal,
                                   .wait = ends_at_wait,
                                   .state = run,
-                                  .aborted = &run->is_aborted };
+                                  .aborted = &run->is_aborted,
+                                  .skips_blind_writes = true };
     const struct pl_routine *routine =
         source->script == NULL
             ? NULL
