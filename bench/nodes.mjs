@@ -54,8 +54,13 @@ export const memory = (pid, name) =>
  * Seconds of the processor that all threads of a process have used. What /proc/PID/stat has is too coarse for one at rest.
  * @param {number} pid
  */
-export const cpuSeconds = (pid) => readdirSync(`/proc/${pid}/task`)
-  .reduce((sum, thread) => sum + Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]) / 1e9, 0);
+export const cpuSeconds = (pid) => readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => {
+  try {
+    return sum + parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1")) / 1e9;
+  } catch {
+    return sum; // the thread has just ended
+  }
+}, 0);
 
 /**
  * Sends lines to a server, and resolves each with its reply. Replies come in the order of the requests.
