@@ -8,6 +8,7 @@
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/tokens.h"
+#include "model/token_home.h"
 
 static int refresh_tables(struct pl_shard *shard, struct pl_operation *op)
 {
@@ -146,8 +147,17 @@ int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, str
                                              : commit(shard, op, &token);
 }
 
+/* If the token has got a pointer meanwhile, the attempt may have failed on what its own repetition has written at the home. */
 int pl_shard_refuse_attempt(struct pl_shard *shard, struct pl_operation *op, int rc, bool out_of_time)
 {
+    struct pl_token_lookup token;
+
+    if (pl_operation_has_token(op) && pl_shard_find_token(shard, op, &token) == PL_EMOVED) {
+        op->reply.why = NULL;
+        for (uint32_t i = 0; i < op->child_count; i++)
+            op->children[i].reply = (struct pl_reply){ 0 };
+        return PL_EMOVED;
+    }
     if (rc == PL_ECANCELLED) {
         pl_transact_cancel(&shard->evaluator, op);
         count_refusals(shard, op);

@@ -809,8 +809,12 @@ static int propose(struct rig *r, int distance)
     op.asked.token = request.asked.token;
     op.asked.token_home = &home;
     op.plan.partition = partition_at(&op, 0);
-    finish_now(r, &op);
-    CHECK(op.reply.rc == 0);
+    pl_shard_submit(r->shard, &op);
+    pl_shard_turn(r->shard);
+    if (op.reply.token_home != 1 + op.plan.partition)
+        CHECK_MSG(pl_shard_take(r->shard) == NULL, "%s", "the home is named before its pointer is durable");
+    run_until_idle(r);
+    CHECK(pl_shard_take(r->shard) == &op && op.reply.rc == 0);
     pointer_stamp_ms = op.reply.stamp_ms;
     distance = (op.reply.token_home - 1 + PARTITIONS - op.plan.partition) % PARTITIONS;
     pl_operation_deinit(&op);
@@ -944,6 +948,34 @@ static void a_commit_is_not_archived_before_its_pointer(void)
     end(&r);
 }
 
+static void an_attempt_that_a_pointer_has_overtaken_neither_commits_nor_fails(void)
+{
+    struct pl_operation op;
+    struct rig r;
+
+    start_with_pointer(&r);
+    CHECK(run_at_home(&r, add, 0) == 0 && ready(&r, &op, add) == 0 && pl_shard_renew_view(r.shard) == 0);
+    r.shard->is_spread = true;
+    op.children[0].reply.rc = PL_ECONDITION;
+    CHECK(pl_shard_refuse_attempt(r.shard, &op, PL_ECANCELLED, false) == PL_EMOVED);
+    CHECK(op.reply.token_home == 1 + partition_at(&op, 1) && op.children[0].reply.rc == 0);
+    CHECK(pl_shard_commit_attempt(r.shard, &op, pl_str("")) == PL_EMOVED);
+    r.shard->is_spread = false;
+    pl_operation_deinit(&op);
+    end(&r);
+}
+
+static void calls_that_may_run_for_minutes_get_no_pointers(void)
+{
+    struct rig r;
+
+    start_with_pointer(&r);
+    pass_ms(&r, PL_TOKEN_POINTER_LIFE_MS);
+    r.shard->options.settings.trigger_time_ms = PL_TOKEN_COMMIT_MS;
+    CHECK(propose(&r, 2) == 0);
+    end(&r);
+}
+
 int main(void)
 {
     RUN(a_transaction_is_one_change);
@@ -974,5 +1006,7 @@ int main(void)
     RUN(a_full_disk_renews_pointers_and_gets_no_new_ones);
     RUN(a_slow_request_is_sent_back_unless_its_token_is_known);
     RUN(a_pointer_stays_while_the_clock_is_in_doubt);
+    RUN(an_attempt_that_a_pointer_has_overtaken_neither_commits_nor_fails);
+    RUN(calls_that_may_run_for_minutes_get_no_pointers);
     return test_summary();
 }
