@@ -72,6 +72,7 @@ target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 pl_test(simulator/ring ring_simulator)
+pl_test(simulator/ring_coverage ring_simulator --coverage 300 1)
 
 # An archiver in every seed, and errors that let an effect get an earlier time than its cause.
 pl_test(simulator/ring_archive ring_simulator --archive 4 1)

@@ -87,6 +87,20 @@ enum ring_note {
     X(TOKENS, "transactions with a token")                                                                   \
     X(HOME_COMMITS, "requests that succeeded where a pointer had led them")                                  \
     X(MET_POINTERS, "requests that met a pointer without having asked for it")                               \
+    X(HOME_WRITES, "tokens that were stored behind a pointer")                                               \
+    X(HOME_IN_CRASH, "such tokens while a node was down")                                                    \
+    X(HOME_IN_CUT, "such tokens while a link was cut")                                                       \
+    X(HOME_IN_MOVE, "such tokens while their group took part in a move")                                     \
+    X(HOME_IN_SKEW, "such tokens by a wrong clock")                                                          \
+    X(HOME_UPGRADED, "such tokens in a ring that had committed without the feature")                         \
+    X(HOME_RESTORED, "such tokens in restores")                                                              \
+    X(OWN_WRITES, "commits across groups that wrote the coordinator's own items")                            \
+    X(OWN_IN_CRASH, "such commits while a node was down")                                                    \
+    X(OWN_IN_CUT, "such commits while a link was cut")                                                       \
+    X(OWN_IN_MOVE, "such commits while their group took part in a move")                                     \
+    X(OWN_IN_SKEW, "such commits by a wrong clock")                                                          \
+    X(OWN_UPGRADED, "such commits in a ring that had committed without the feature")                         \
+    X(OWN_RESTORED, "such commits in restores")                                                              \
     X(PREPARES, "lock records")                                                                              \
     X(SHARED_PREPARES, "of them with amounts to add")                                                        \
     X(MOVED_AMOUNTS, "such records that were copied in a move")                                              \
@@ -251,7 +265,8 @@ struct ring_request {
     int16_t reads[RING_REGISTERS];  /* the version that it has seen or requires, or RING_UNREAD */
     uint8_t writes[RING_REGISTERS]; /* how many versions it adds */
     bool has_token;
-    bool only_adds; /* its writes may share their locks, so they need not be in the serial order */
+    bool has_own_items; /* they were written with its COMMIT record */
+    bool only_adds;     /* its writes may share their locks, so they need not be in the serial order */
     bool has_succeeded, is_cancelled, has_effects, is_ordered;
     uint32_t handoffs;       /* of the ring, when it began */
     uint32_t open_sends;     /* that were not refused */
@@ -264,6 +279,7 @@ struct ring_history {
     uint16_t count;
     uint64_t moment;
     bool is_at_leader; /* the effects that are noted now: a follower may apply them before readers see them */
+    uint16_t last_writer;  /* of an account, in the change that is noted now; 0: none */
     uint16_t half_written; /* a request that has just had its first effect; 0: none */
     struct ring_register {
         int16_t version;
@@ -410,6 +426,7 @@ struct ring {
     bool is_resting;          /* clients only verify */
     bool is_silent;           /* not even that */
     bool has_backup;          /* a barrier was accepted since then */
+    bool has_old_commits;     /* across groups, without PL_FEATURE_RING_TRANSACTIONS */
     uint32_t handoffs;
     uint64_t requests;
     struct pl_buf old_rpcs[RING_OLD_RPCS];
@@ -636,6 +653,7 @@ enum ring_variant {
     RING_WITH_OLD_COPIES,
     RING_SHARED_ADDS, /* most writes of accounts only add, and their table lets them share locks */
     RING_WITH_ARCHIVE,
+    RING_MANY_COMMITS, /* also with an archive */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

@@ -94,6 +94,7 @@ static void note_account(struct ring *ring, struct pl_item item)
     uint64_t before = ring->has_shared_adds ? ring->history.registers[account].writer_sum : 0;
 
     add_version(ring, account, ring_number_in(item, "V"), ring_number_in(item, "W") - before);
+    ring->history.last_writer = (uint16_t)((ring_number_in(item, "W") - before) % RING_REQUESTS_MAX);
 }
 
 /* A stream record follows its item in the same change. */

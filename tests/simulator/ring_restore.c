@@ -137,6 +137,8 @@ static void check_request(struct ring *ring, const struct restored *restored, ui
         found += request->writes[r] > 0 ? count_restored(ring, restored, number, r) : 0;
         wanted += request->writes[r];
     }
+    ring->events[RING_HOME_RESTORED] += found != 0 && restored->pointers[number] != 0;
+    ring->events[RING_OWN_RESTORED] += found != 0 && request->has_own_items;
     if (found != 0 && found != wanted)
         RING_FAIL(ring, "the restore to %lld ms has %d of the %d writes of request %u",
                   (long long)restored->at_ms, found, wanted, number);

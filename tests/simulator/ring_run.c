@@ -48,6 +48,7 @@ struct run {
     uint32_t floods;           /* and so many by a flood (struct ring) */
     uint32_t aimed_at_commits; /* the same for the steps of transactions */
     bool has_one_group;        /* for good */
+    bool has_many_commits;     /* the variant RING_MANY_COMMITS */
     bool has_outage;           /* is still to come, and outlasts the waits between groups */
     uint64_t resume_ms;        /* of a ring that is paused */
     uint64_t upgrade_ms; /* when the operator enables PL_FEATURE_RING_TRANSACTIONS; 0: never, or it is done */
@@ -174,6 +175,8 @@ static void give_orders(struct run *run)
     struct ring *ring = &run->ring;
     struct pl_planner_order order = { PL_PLANNER_MOVE };
 
+    if (run->upgrade_ms != 0 && run->has_many_commits && ring->has_old_commits)
+        run->upgrade_ms = 1;
     if (run->upgrade_ms != 0 && ring->machines.now_ms >= run->upgrade_ms && ring->newest.version != 0 &&
         ring_order(ring, (struct pl_planner_order){ PL_PLANNER_UPGRADE }))
         run->upgrade_ms = 0;
@@ -327,6 +330,8 @@ static void strike(struct run *run)
 {
     struct machines *machines = &run->ring.machines;
 
+    if (run->has_many_commits && !ring_is_spread(&run->ring))
+        return;
     run->ring.events[RING_SPREAD_MS] += ring_is_spread(&run->ring);
     if (strikes(run, CUT))
         machines_cut_links(machines, choose_victim(run)->machine->place);
@@ -530,6 +535,24 @@ static void draw_faults(struct run *run)
     run->down_ms = 1 + (uint32_t)chance(run, 400);
 }
 
+/*
+ * Under all faults at once, few transactions across groups commit. Here the faults begin when the data is spread, and many follow a
+ * step of a transaction. The upgrade comes after the first such commit.
+ */
+static void draw_many_commits(struct run *run)
+{
+    run->has_many_commits = true;
+    run->has_one_group = false;
+    run->upgrade_ms = RUN_MS;
+    run->density[ORDER_MOVE] = 500;
+    run->density[CRASH] = run->density[CUT] = 50;
+    run->aimed_at_commits = 10;
+    run->down_ms = 400;
+    run->ring.calm_ms = UINT64_MAX;
+    run->ring.teller_think_ms = 20;
+    run->ring.hot_branches = RING_BRANCHES;
+}
+
 /* Small logs, pages and times, so that all of them turn over within a run. */
 static void draw_settings(struct run *run)
 {
@@ -595,7 +618,9 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
     ring_truth_init(ring);
     ring_clients_init(ring);
     draw_settings(run);
-    if (chance(run, 16) == 0 && !machines->needs_admission)
+    if (variant == RING_MANY_COMMITS)
+        draw_many_commits(run);
+    else if (chance(run, 16) == 0 && !machines->needs_admission)
         draw_calm(run);
     else
         draw_faults(run);
@@ -603,7 +628,7 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
         run->pair_cuts = 50 + (uint32_t)chance(run, 200);
     for (uint16_t i = 1; i <= machines->count; i++)
         ring->nodes[i].machine = &machines->at[i];
-    if (variant == RING_WITH_ARCHIVE)
+    if (variant == RING_WITH_ARCHIVE || variant == RING_MANY_COMMITS)
         ring_archive_begin(ring, folder);
     machines_open(machines, folder, (uint32_t)chance(run, 20));
     for (uint16_t i = 1; i <= machines->count; i++) {

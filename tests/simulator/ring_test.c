@@ -9,13 +9,14 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [--archive] [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive | --coverage] [COUNT [FIRST_SEED]]
  *
  * With --archive every seed has an archiver, and otherwise some run a second time with one.
+ * --coverage also has many commits, and ends when pointers and own items have met each kind of fault. It fails if COUNT is too small.
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
  * PL_GROUPS=1 all do. Otherwise the seed decides. With PL_RING_ADDS set, each seed runs only in the variant with shared ADDs.
  */
-enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
+enum { COUNT = 60, ALL_EVENTS_COUNT = 500, COVERED_TIMES = 20 };
 /* Of so many seeds, one runs a second time with old copies and one with shared ADDs, or one with an archive. */
 enum { VARIANT_SEEDS = 4, ARCHIVE_SEEDS = 12 };
 
@@ -25,16 +26,25 @@ static const char *const descriptions[] = {
 #undef RING_EVENT_DESCRIPTION
 };
 
-static int run(int argc, char **argv, bool is_archived)
+static bool is_covered(const uint64_t events[RING_EVENTS])
+{
+    for (int i = RING_HOME_WRITES; i <= RING_OWN_RESTORED; i++)
+        if (events[i] < COVERED_TIMES)
+            return false;
+    return true;
+}
+
+static int run(int argc, char **argv, bool is_archived, bool must_cover)
 {
     const char *asked = argc > 1 ? argv[1] : getenv("PL_RING_SEEDS");
     uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(5, COUNT);
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
     uint64_t events[RING_EVENTS] = { 0 };
     bool only_adds = getenv("PL_RING_ADDS") != NULL;
-    enum ring_variant first_variant = is_archived ? RING_WITH_ARCHIVE
-                                      : only_adds ? RING_SHARED_ADDS
-                                                  : RING_PLAIN;
+    enum ring_variant first_variant = must_cover    ? RING_MANY_COMMITS
+                                      : is_archived ? RING_WITH_ARCHIVE
+                                      : only_adds   ? RING_SHARED_ADDS
+                                                    : RING_PLAIN;
     char failure[512] = "";
     bool well;
 
@@ -43,7 +53,7 @@ static int run(int argc, char **argv, bool is_archived)
     mallopt(M_MMAP_THRESHOLD, 512 << 10);
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
-    for (; seed - first < count && failure[0] == '\0'; seed++) {
+    for (; seed - first < count && failure[0] == '\0' && !(must_cover && is_covered(events)); seed++) {
         ring_run(seed, first_variant, scratch(), events, failure);
         if (first_variant != RING_PLAIN || failure[0] != '\0')
             continue;
@@ -53,6 +63,8 @@ static int run(int argc, char **argv, bool is_archived)
         else if (seed % ARCHIVE_SEEDS == 2)
             ring_run(seed, RING_WITH_ARCHIVE, scratch(), events, failure);
     }
+    if (must_cover && failure[0] == '\0' && !is_covered(events))
+        snprintf(failure, sizeof failure, "pointers or own items have met some kind of fault too seldom");
     well = failure[0] == '\0';
     if (!well)
         fprintf(stderr, "seed %llu: %s\n", (unsigned long long)seed - 1, failure);
@@ -72,7 +84,8 @@ static int run(int argc, char **argv, bool is_archived)
 
 int main(int argc, char **argv)
 {
-    bool is_archived = argc > 1 && strcmp(argv[1], "--archive") == 0;
+    bool must_cover = argc > 1 && strcmp(argv[1], "--coverage") == 0;
+    bool is_archived = must_cover || (argc > 1 && strcmp(argv[1], "--archive") == 0);
 
-    return run(argc - is_archived, argv + is_archived, is_archived);
+    return run(argc - is_archived, argv + is_archived, is_archived, must_cover);
 }

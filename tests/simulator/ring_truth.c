@@ -5,6 +5,7 @@
 #include "engine/records/outbox.h"
 #include "engine/records/ownership.h"
 #include "engine/records/stream.h"
+#include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/verify/verify.h"
 #include "model/wire.h"
@@ -323,6 +324,43 @@ static void note_effect(struct ring *ring, uint16_t group, const struct pl_effec
         ring->partitions[p].owner == group && !is_count && stops_in_barrier(effect->key);
 }
 
+/* `events` begins at RING_HOME_WRITES or RING_OWN_WRITES. The same faults follow both. */
+static void count_under_faults(const struct ring *ring, const struct replica *replica, uint64_t *events)
+{
+    const struct machines *machines = &ring->machines;
+    bool is_down = false, is_cut = false;
+
+    for (uint16_t i = 1; i <= machines->count && !machines->healed; i++) {
+        is_down = is_down || machines->at[i].dir == NULL;
+        is_cut = is_cut || machines->cut_until_ms[replica->machine->place][i] > machines->now_ms;
+    }
+    events[0]++;
+    events[RING_HOME_IN_CRASH - RING_HOME_WRITES] += is_down;
+    events[RING_HOME_IN_CUT - RING_HOME_WRITES] += is_cut;
+    events[RING_HOME_IN_MOVE - RING_HOME_WRITES] += !pl_move_is_over(&ring->groups[replica->group].move);
+    events[RING_HOME_IN_SKEW - RING_HOME_WRITES] += replica->machine->skew_ms != 0;
+    events[RING_HOME_UPGRADED - RING_HOME_WRITES] += ring->has_old_commits;
+}
+
+/* Own items come before the COMMIT record in its change. */
+static void count_short_commit(struct ring *ring, const struct replica *replica, struct pl_bytes key)
+{
+    uint16_t p = pl_get_be16(key.data);
+
+    if (is_group_local(key) || ring->partitions[p].owner != replica->group)
+        return;
+    if (key.data[2] == PL_KIND_TOKEN &&
+        p != pl_key_partition(pl_get_be64(key.data + PL_KEY_SPACE_BYTES), RING_PARTITIONS))
+        count_under_faults(ring, replica, &ring->events[RING_HOME_WRITES]);
+    if (key.data[2] != PL_KIND_COMMIT)
+        return;
+    ring->has_old_commits |= (pl_shard_features(replica->shard) & PL_FEATURE_RING_TRANSACTIONS) == 0;
+    if (ring->history.last_writer != 0) {
+        ring->history.requests[ring->history.last_writer].has_own_items = true;
+        count_under_faults(ring, replica, &ring->events[RING_OWN_WRITES]);
+    }
+}
+
 static void note_entry(struct ring *ring, struct replica *replica, uint64_t index)
 {
     struct pl_journal_record record;
@@ -333,12 +371,16 @@ static void note_entry(struct ring *ring, struct replica *replica, uint64_t inde
         RING_FAIL(ring, "entry %llu of g%u cannot be read", (unsigned long long)index, replica->group);
         return;
     }
-    while (pl_entry_take_record(&entry, &record) == 1)
+    while (pl_entry_take_record(&entry, &record) == 1) {
+        ring->history.last_writer = 0;
         while (record.kind == PL_JOURNAL_CHANGE && pl_change_take(&record.payload, &effect) == 1) {
             note_effect(ring, replica->group, &effect);
+            if (effect.kind == PL_EFFECT_PUT)
+                count_short_commit(ring, replica, effect.key);
             if (effect.kind != PL_EFFECT_COUNT && stops_in_barrier(effect.key))
                 ring->groups[replica->group].data_entry = index;
         }
+    }
 }
 
 /* ---- a group's state ---------------------------------------------------------------------------------- */
