@@ -57,6 +57,8 @@ int clock_gettime(clockid_t clock, struct timespec *out)
     int64_t ahead_ms = clock == CLOCK_REALTIME && around != NULL ? atomic_load(&around->clock_ahead_ms) : 0;
     int64_t ns = out->tv_nsec + (ahead_ms % 1000 + 1000) * 1000000;
 
+    if (around != NULL && (clock == CLOCK_REALTIME || clock == CLOCK_BOOTTIME))
+        out->tv_sec += atomic_load(&around->suspended_s);
     out->tv_sec += ahead_ms / 1000 - 1 + ns / 1000000000;
     out->tv_nsec = ns % 1000000000;
     return rc;

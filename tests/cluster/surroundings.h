@@ -21,9 +21,10 @@ struct surroundings {
     struct detour {
         uint16_t from, to;
     } detours[SURROUNDINGS_DETOURS];
-    _Atomic uint32_t disk_full; /* it reports no free space. Writes still succeed */
-    uint16_t drawn_number;      /* by a node that joins, the first time. Set before the start. */
-    uint16_t core_count;        /* on which it believes that it may run. Set before the start. */
+    _Atomic uint32_t disk_full;   /* it reports no free space. Writes still succeed */
+    uint16_t drawn_number;        /* by a node that joins, the first time. Set before the start. */
+    uint16_t core_count;          /* on which it believes that it may run. Set before the start. */
+    _Atomic uint32_t suspended_s; /* added to the wall clock and the boot clock */
 };
 
 #endif

@@ -41,6 +41,15 @@ function surroundings.set_drawn_number(path, number) write(path, 40, ("I2"):pack
 ---@param count integer the cores that the server finds at its start
 function surroundings.set_core_count(path, count) write(path, 42, ("I2"):pack(count)) end
 
+---@param path string
+---@param is_full boolean whether the disk reports no free space
+function surroundings.fill_disk(path, is_full) write(path, 36, ("I4"):pack(is_full and 1 or 0)) end
+
+--- Let time pass on the wall clock and the boot clock, as while a machine is suspended.
+---@param path string
+---@param total_s integer since the start. It must not decrease
+function surroundings.set_suspended(path, total_s) write(path, 44, ("I4"):pack(total_s)) end
+
 --- The arguments of `env` for a server. They are empty if the file does not exist.
 ---@param path string
 ---@return string

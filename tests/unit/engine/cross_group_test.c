@@ -821,6 +821,54 @@ static void a_validation_with_own_locks_dies_at_an_older_writer(void)
     pl_operation_deinit(&older);
 }
 
+static void without_the_feature_both_groups_store_a_readers_locks(void)
+{
+    begin_with_feature();
+    coordinator.catalog.features = participant.catalog.features = 0;
+    lock_pair(NULL, NULL);
+    CHECK(count(&coordinator, 0, PL_KIND_LOCK) == 1 && count(&participant, 1, PL_KIND_LOCK) == 1);
+}
+
+static void own_locks_end_with_their_term(void)
+{
+    begin_with_feature();
+    lock_pair("ADD V 1", "ADD V 1");
+    pl_coordinator_lose_lead(coordinator.coordinator);
+    pl_participant_lose_lead(coordinator.participant);
+    coordinator.turn.term++;
+    CHECK(!stops_own_readers());
+    route_all();
+    CHECK(transaction.reply.rc == PL_ENOTLEADER && coordinator.batch == 0 && !has_item());
+}
+
+static void an_own_read_keeps_a_younger_writer_away(void)
+{
+    struct pl_operation younger;
+
+    begin_with_feature();
+    lock_pair(NULL, "ADD V 1");
+    rig_begin(&coordinator, &younger, THERE, "ADD V 1");
+    for (int i = 0; i < 4; i++)
+        route(&coordinator);
+    CHECK(coordinator.replies == 0 && coordinator.batch == 0);
+    route_all();
+    CHECK(coordinator.replies == 2 && transaction.reply.rc == 0 && younger.reply.rc == 0);
+    pl_operation_deinit(&younger);
+}
+
+static void an_own_item_whose_condition_fails_is_locked_until_all_reasons_are_known(void)
+{
+    begin_with_feature();
+    CHECK(rig_write(&coordinator, THERE, "ADD V 1") == 0 && write_item("ADD V 1") == 0);
+    lock_pair(NULL, NULL);
+    CHECK(coordinator.replies == 0 &&
+          pl_lock_table_holds(coordinator.locks, &transaction.children[0].plan.place));
+    route_all();
+    CHECK(transaction.reply.rc == PL_ECANCELLED && pl_lock_table_is_empty(coordinator.locks));
+    CHECK(transaction.children[0].reply.rc == PL_ECONDITION &&
+          transaction.children[1].reply.rc == PL_ECONDITION);
+}
+
 int main(void)
 {
     RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
@@ -863,6 +911,10 @@ int main(void)
     RUN(a_reader_validates_in_one_other_group_after_it_has_its_own_locks);
     RUN(a_reader_of_two_other_groups_takes_locks);
     RUN(a_validation_with_own_locks_dies_at_an_older_writer);
+    RUN(without_the_feature_both_groups_store_a_readers_locks);
+    RUN(own_locks_end_with_their_term);
+    RUN(an_own_read_keeps_a_younger_writer_away);
+    RUN(an_own_item_whose_condition_fails_is_locked_until_all_reasons_are_known);
     end();
     pl_sequences_deinit(&sequences);
     pl_buf_deinit(&messages);
