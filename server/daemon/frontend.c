@@ -197,8 +197,10 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
     uint32_t count = pl_frontend_loop_count(config);
     int rc = open_request_metrics(f);
 
-    if (options.node != NULL) /* the other half is for requests and replies */
+    if (options.node != NULL) { /* the rest is for requests and replies */
         pl_node_limit_searches(options.node, options.budget_bytes * count / 2);
+        pl_node_limit_fetches(options.node, options.budget_bytes * count / 4);
+    }
     if (rc == 0)
         rc = open_dax(f);
     if (rc != 0)

@@ -186,6 +186,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pthread_mutex_init(&node->lock, NULL);
     pl_hot_keys_set_init(&node->hot_keys);
     pl_search_pool_init(&node->search_pool);
+    pl_node_limit_fetches(node, SIZE_MAX);
     pl_limiters_init(&node->limiters);
     pl_fence_init(&node->fence);
     pthread_mutex_init(&node->reloading, NULL);
@@ -217,6 +218,11 @@ void pl_node_end_triggers(struct pl_node *node)
     pl_placement_stop(node->placement);
     for (uint32_t left = pl_host_hold_all(node, hosts); left-- > 0; pl_host_release(hosts[left]))
         pl_host_stop_workers(hosts[left]);
+}
+
+void pl_node_limit_fetches(struct pl_node *node, size_t bytes)
+{
+    atomic_store(&node->procedure_counts.fetched_bytes_max, bytes);
 }
 
 void pl_node_limit_searches(struct pl_node *node, size_t bytes)

@@ -19,13 +19,14 @@ void pl_remote_reads_clear(struct pl_remote_reads *reads)
         return;
     atomic_fetch_sub(reads->node_bytes, reads->size_bytes);
     pl_arena_deinit(&reads->arena);
-    *reads = (struct pl_remote_reads){ .node_bytes = reads->node_bytes };
+    *reads =
+        (struct pl_remote_reads){ .node_bytes = reads->node_bytes, .node_bytes_max = reads->node_bytes_max };
 }
 
 static void *allocate(struct pl_remote_reads *reads, size_t len)
 {
     if (reads->size_bytes + len > PL_REMOTE_CALL_BYTES_MAX ||
-        atomic_load(reads->node_bytes) + len > PL_REMOTE_NODE_BYTES_MAX)
+        atomic_load(reads->node_bytes) + len > reads->node_bytes_max)
         return NULL;
     reads->size_bytes += len;
     atomic_fetch_add(reads->node_bytes, len);

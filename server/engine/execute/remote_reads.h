@@ -24,12 +24,12 @@ enum {
     PL_REMOTE_ROUNDS_MAX = 3,
     PL_REMOTE_READS_MAX = 2 * PL_READ_SET_ITEMS_MAX,
     PL_REMOTE_CALL_BYTES_MAX = 12 << 20,
-    PL_REMOTE_NODE_BYTES_MAX = 64 << 20,
 };
 
-/** Set `node_bytes`, and zero the rest. */
+/** Set the first two fields, and zero the rest. */
 struct pl_remote_reads {
     atomic_uint_fast64_t *node_bytes; /* the sum of `size_bytes` of all the node's calls */
+    uint64_t node_bytes_max;          /* the limit of that sum */
     uint64_t catalog_version;         /* of the tables for which the reads were prepared */
     struct pl_remote_read *wanted;    /* those of the coming or running round, linked by `next` */
     uint32_t count;                   /* of all rounds */

@@ -92,6 +92,7 @@ static struct pl_remote_reads *open_reads(struct pl_prefetch *prefetch, const st
     if (reads == NULL)
         return NULL;
     reads->node_bytes = &prefetch->counts->fetched_bytes;
+    reads->node_bytes_max = atomic_load(&prefetch->counts->fetched_bytes_max);
     if (reads->rounds == 0 && reads->wanted == NULL)
         reads->catalog_version = tables->catalog_version;
     return reads->catalog_version == tables->catalog_version ? reads : NULL;

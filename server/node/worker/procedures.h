@@ -17,6 +17,7 @@ struct cJSON;
 struct pl_procedure_counts {
     atomic_uint_fast64_t calls, conflicts, failures, direct_runs, abandoned_runs;
     atomic_uint_fast64_t scouting_runs, fetched_reads, fetched_bytes; /* the last is the present amount */
+    atomic_uint_fast64_t fetched_bytes_max;
     struct pl_wait_counts waits;
 };
 
