@@ -29,6 +29,7 @@ end
 function bodies.gets(db, args) return sum_of(db, "Items", args) end
 bodies.many = bodies.gets
 function bodies.metered(db, args) return sum_of(db, "Metered", args) end
+function bodies.old(db, args) return sum_of(db, "Old", args) end
 
 function bodies.batch(db)
   local keys = {}
@@ -96,7 +97,7 @@ end
 -- Only its scouting runs read Rows.
 function bodies.unused(db, args)
   local total = sum_of(db, "Items", args)
-  if total ~= 210 then sum_of(db, "Rows", args) end
+  for id = 1, total == 210 and 0 or 20 do db:get("Rows", { Id = id }) end
   pause(db)
   return total
 end
@@ -113,6 +114,7 @@ return { procedures = procedures }]]
 local MODULES = {
   ["procedures.lua"] = PROCEDURES,
   ["items.lua"] = 'return { table = "Items", partition_key = "Id:N" }',
+  ["old.lua"] = 'return { table = "Old", partition_key = "Id:N" }',
   ["gate.lua"] = 'return { table = "Gate", partition_key = "Id:N" }',
   ["rows.lua"] = 'return { table = "Rows", partition_key = "Id:N", indexes = { ByTag = { partition_key = "Tag:N" } } }',
   ["metered.lua"] = 'return { table = "Metered", partition_key = "Id:N", throughput = { read = 9000, write = 9000 } }',
@@ -253,6 +255,23 @@ describe("a procedure that reads other groups #long #direct", function()
     assert.are.equal(before, metric "fetched_reads")
   end)
 
+  it("leaves reads that must be migrated to their groups", function()
+    deployment:fill("Old", 21, function(id) return { Id = id, N = id } end)
+    for _, name in ipairs { "old", "long_old" } do until_fetched(sums(name)) end
+    deployment:reload { ["old.lua"] = [[return { table = "Old", partition_key = "Id:N", migrations = {
+      { name = "double", run = function(item)
+        assert(item.Id <= 20, "this item keeps the migration unfinished")
+        return { Id = item.Id, N = 2 * item.N }
+      end } } }]] }
+    cluster.wait_until("all groups migrate", function() return db:call "old" == 420 end)
+    local before = metric "fetched_reads"
+    for _, name in ipairs { "old", "long_old", "old", "long_old" } do
+      cluster.says(ring.must("n1", "CALL " .. name), "420")
+    end
+    assert.are.equal(before, metric "fetched_reads")
+    assert(db:delete("Old", { Id = 21 }))
+  end)
+
   it("goes on when a fetch is lost with a leader, and fetches from the next one", function()
     for _, name in ipairs { "n2", "n3" } do
       local node = deployment.nodes[name]
@@ -266,4 +285,24 @@ describe("a procedure that reads other groups #long #direct", function()
     until_fetched(function() cluster.says(ring.must("n1", "CALL gets"), "210") end)
     cluster.wait_until("no call is left", function() return metric "fetched_bytes" == 0 end)
   end)
+end)
+
+it("a call fetches no more than a quarter of the client memory #long #direct", function()
+  local deployment = deployments.open("ring", MODULES, "--client-memory-mb", "2")
+  finally(function() deployment:close() end)
+  deployment:fill("Items", 100, function(id) return { Id = id, N = id, Pad = ("x"):rep(id > 20 and 32768 or 1) } end)
+  local function count_fetched()
+    local total = 0
+    for _, name in ipairs(NAMES) do
+      total = total + ((cluster.ask(name, "STATS").procedures or {}).fetched_reads or 0)
+    end
+    return total
+  end
+  cluster.wait_until("small items are fetched", function()
+    cluster.says(ring.must("n1", "CALL long_gets"), "210")
+    return count_fetched() > 0
+  end)
+  local before = count_fetched()
+  cluster.says(ring.must("n1", 'CALL long_gets {"first":21,"count":80}'), "4840")
+  assert.is_true(count_fetched() - before <= 16)
 end)

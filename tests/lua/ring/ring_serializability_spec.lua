@@ -1,16 +1,19 @@
 --- A bank on a ring whose procedures take every way to a commit together: direct runs, runs on workers, shared locks,
 -- reservations and tokens. The upgrade needs PL_PREVIOUS_RING, the path of an earlier release's server.
+local archive = require "archive"
 local cluster = require "cluster"
 local line_client = require "line_client"
 local ring = require "ring"
 local scratch = require "scratch"
+local server = require "server"
+local surroundings = require "surroundings"
 local trio = require "trio"
 
 local PREVIOUS = os.getenv "PL_PREVIOUS_RING"
 local NAMES, ACCOUNTS, BALANCE = { "n1", "n2", "n3" }, 6, 1000
 local ROUNDS = tonumber(os.getenv "PL_ROUNDS") or 1
 local must = ring.must
-local nodes
+local folder, nodes
 
 -- Account 0 collects fees. Each call counts itself in the account that it takes from, and leaves a receipt beside it.
 local BANK = [[
@@ -69,11 +72,18 @@ function procedures.total(db, args)
   return cents
 end
 
+-- On guesses its total is wrong, so a guess that reached the real run would fail the call.
+function procedures.checked_transfer(db, args)
+  assert(procedures.total(db, { last = $ACCOUNTS }) == ($ACCOUNTS + 1) * $BALANCE, "the total is wrong")
+  return move(db, args, 7, 0)
+end
+
 return { procedures = procedures }]]
 
 local AUDIT, TOTAL = ('CALL audit {"last":%d}'):format(ACCOUNTS), "OK " .. (ACCOUNTS + 1) * BALANCE
 local MIX = { "touch", "pay_fee", "transfer", "visit", "pay_fee", "slow_transfer", "pay_fee", "touch", "collect_fees",
   "refund", "visit", "visit" }
+local SCOUTING_MIX = { "checked_transfer", "visit", "transfer", "touch", "pay_fee", "visit" }
 
 local calls -- by id: `line`, `from`, `has_token`, `reply`, and `outcome`, which is "done", "not done" or "unknown"
 local numbers -- by account: the values of Calls that were returned, and the `highest` of them
@@ -85,7 +95,7 @@ local function new_call(name)
   local call = { from = name == "collect_fees" and 0 or math.random(ACCOUNTS), has_token = math.random(3) == 1 }
   call.line = ('CALL %s {"from":%d,"to":%d,"id":%d}%s'):format(name, call.from, math.random(ACCOUNTS), id,
     call.has_token and (' TOKEN "t%d"'):format(id) or "")
-  call.floor = numbers[call.from].highest
+  call.floor, call.began_s = numbers[call.from].highest, os.time()
   calls[id] = call
   return id
 end
@@ -212,16 +222,76 @@ local function kill_and_start(name)
   round(MIX)
 end
 
+---@param name string
+local function surroundings_of(name) return ("%s/%s.clock"):format(folder, name) end
+
+---@param victim? string the node that reaches no other from now on
+local function isolate(victim)
+  for _, from in ipairs(NAMES) do
+    local ports = {}
+    for _, to in ipairs(NAMES) do
+      if (from == victim) ~= (to == victim) then ports[#ports + 1] = tonumber(nodes[to].peer:match "%d+$") end
+    end
+    surroundings.cut_links(surroundings_of(from), ports)
+  end
+end
+
+--- Make calls until some have used fetched reads.
+---@param victim? string a node that gets no calls
+local function until_fetched(victim)
+  local function count()
+    local sum = 0
+    for _, name in ipairs(NAMES) do
+      sum = sum + (name ~= victim and (cluster.ask(name, "STATS").procedures or {}).fetched_reads or 0)
+    end
+    return sum
+  end
+  local before = count()
+  cluster.wait_until("calls use fetched reads", function()
+    round(SCOUTING_MIX, victim)
+    return count() > before
+  end)
+end
+
+--- The restored bank must pass its audit, and a repeated call must count once, whether or not the restore has it.
+---@param store Archive
+---@param at_ms? integer without it, the restore must have every call
+local function expect_restored(store, at_ms)
+  store:run("restore", "restored" .. (at_ms and " --at " .. archive.format_time(at_ms) or ""))
+  nodes.restored = assert(server.start(folder .. "/restored.log", "--data", folder .. "/restored",
+    "--scripts", folder .. "/restored/scripts", "--trigger-time-ms", "120000"))
+  local client <close> = line_client.connect(nodes.restored.address)
+  assert.are.equal(TOTAL, client:ask(AUDIT))
+  for id, call in ipairs(calls) do
+    local get = ('GET Receipts {"Id":%d,"Call":%d}'):format(call.from, id)
+    local is_restored = client:ask(get):find '"Times":1}'
+    assert(is_restored or at_ms or call.outcome ~= "done", call.line .. " is lost")
+    if call.has_token and call.began_s > os.time() - 500 then -- A token lasts ten minutes.
+      local reply = client:ask(call.line)
+      if is_restored then assert.are.equal(call.reply, reply) end
+      cluster.says(client:ask(get), '"Times":1}')
+    end
+  end
+  cluster.stop "restored"
+  nodes.restored = nil
+  server.remove(folder .. "/restored")
+end
+
 ---@param program? string
-local function open_bank(program)
+---@param is_surrounded? boolean whether clocks can be set and links cut
+local function open_bank(program, is_surrounded)
   local scripts = scratch.scripts {
-    ["bank.lua"] = BANK,
+    ["bank.lua"] = BANK:gsub("%$(%u+)", { ACCOUNTS = ACCOUNTS, BALANCE = BALANCE }),
     ["accounts.lua"] = 'return { table = "Accounts", partition_key = "Id:N" }',
     ["receipts.lua"] = 'return { table = "Receipts", partition_key = "Id:N", sort_key = "Call:N" }',
   }
-  nodes = select(2, ring.open("--partitions", "8", "--scripts", scripts, "--groups", "1",
-    "--trigger-time-ms", "120000"))
+  folder, nodes = ring.open("--partitions", "8", "--scripts", scripts, "--groups", "1",
+    "--trigger-time-ms", "120000")
   for _, name in ipairs(NAMES) do ring.programs[name] = program end
+  if is_surrounded then
+    for _, name in ipairs(NAMES) do surroundings.set_clock(surroundings_of(name), 0) end
+    isolate(nil)
+  end
   ring.start_in_zones(3)
   assert.are.equal(3, #ring.wait_for_balance("n1", 3).groups)
   cluster.wait_until_safe "n1"
@@ -248,6 +318,38 @@ describe("the calls of a bank on a ring are serializable and happen once #long",
         move_partition_of(account)
       end
     end
+    expect_one_receipt_for_each_call()
+  end)
+
+  it("if they scout, in restores from the archive, and while links are cut and clocks are wrong", function()
+    open_bank(nil, true)
+    local store, connect, amid_calls_ms = archive.open(folder), "--once --connect " .. nodes.n1.address, nil
+    local function archive_once()
+      cluster.wait_until("the archive is complete", function()
+        local said, code = store:execute("archive run", connect)
+        return code == 0, said
+      end)
+    end
+    archive_once()
+    until_fetched()
+    round(SCOUTING_MIX, nil, function() amid_calls_ms = archive.now_ms() end)
+
+    local victim = cluster.ask("n1", 'RING WHERE Accounts {"Id":1}').leader or "n1"
+    round(SCOUTING_MIX, victim, function() isolate(victim) end)
+    until_fetched(victim)
+    cluster.wait_until("the node is cut off", function() return cluster.ask(victim, "HEALTH").safe == false end)
+    isolate(nil)
+    cluster.wait_until_safe(victim)
+    archive_once()
+    expect_restored(store, amid_calls_ms)
+    expect_restored(store)
+
+    victim = cluster.ask("n1", 'RING WHERE Accounts {"Id":1}').leader or "n1"
+    for _, ahead_s in ipairs { 3600, -3600 } do
+      round(SCOUTING_MIX, nil, function() surroundings.set_clock(surroundings_of(victim), ahead_s) end)
+      until_fetched()
+    end
+    surroundings.set_clock(surroundings_of(victim), 0)
     expect_one_receipt_for_each_call()
   end)
 

@@ -50,13 +50,25 @@ function surroundings.fill_disk(path, is_full) write(path, 36, ("I4"):pack(is_fu
 ---@param total_s integer since the start. It must not decrease
 function surroundings.set_suspended(path, total_s) write(path, 44, ("I4"):pack(total_s)) end
 
+--- Lose all bytes of the server's connections to these ports, and of no others. See tests/everything/cuts.c.
+--- The first call must come before the server starts.
+---@param path string
+---@param ports integer[]
+function surroundings.cut_links(path, ports)
+  local flags = (#ports > 0 and "\1" or "\0") .. ("\0"):rep(65535)
+  for _, port in ipairs(ports) do flags = flags:sub(1, port) .. "\6" .. flags:sub(port + 2) end
+  write(path .. ".cuts", 0, flags)
+end
+
 --- The arguments of `env` for a server. They are empty if the file does not exist.
 ---@param path string
 ---@return string
 function surroundings.environment(path)
+  local cuts = os.rename(path .. ".cuts", path .. ".cuts") and "$PL_BUILD/tests/everything/cuts.so " or ""
   -- The preloaded library takes no memory, so that it may come before the sanitizer's.
   return not os.rename(path, path) and "" or ('ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0" ' ..
-    'PL_SURROUNDINGS=%s LD_PRELOAD="$PL_BUILD/tests/cluster/surroundings.so"'):format(path)
+    'PL_SURROUNDINGS=%s PL_CUTS=%s.cuts LD_PRELOAD="%s$PL_BUILD/tests/cluster/surroundings.so"')
+    :format(path, path, cuts)
 end
 
 return surroundings
