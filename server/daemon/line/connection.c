@@ -682,13 +682,14 @@ static void ignore_if_abandoned(struct pl_connection *c)
 /* A client with many requests delays the others by this time, and by one request or a few gets and puts. */
 enum { SLICE_NS = 5 * 1000 * 1000, SLICE_LINES = 16 };
 
-/* GETs wait for the end of the turn, and until then nobody knows how large their replies are. */
-enum { WAITING_GETS_MAX = 32 };
-
-static void answer_waiting_gets(struct pl_connection *c)
+/*
+ * GETs wait so that they are looked up together. With more than one group of them, their requests would leave the processor's cache, and
+ * nobody would know how large their replies are.
+ */
+static void answer_waiting_gets(struct pl_loop *loop)
 {
-    if (c->client.in_flight % WAITING_GETS_MAX == 0 && c->client.in_flight > 0 && loop_of(c)->router != NULL)
-        pl_router_flush(loop_of(c)->router);
+    if (++loop->line_count % PL_STORE_PREFETCH_MAX == 0 && loop->router != NULL)
+        pl_router_flush(loop->router);
 }
 
 static size_t consume(struct pl_client *client, struct pl_bytes in)
@@ -703,7 +704,7 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
         if (len == 0)
             break;
         used += len;
-        answer_waiting_gets(c);
+        answer_waiting_gets(loop_of(c));
         if ((c->may_be_slow || lines % SLICE_LINES == 0) && used < in.len &&
             uv_hrtime() - start_ns > SLICE_NS) {
             pl_client_defer(client);

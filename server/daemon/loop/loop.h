@@ -157,6 +157,7 @@ struct pl_loop {
     struct pl_long_poll *polls;             /* that wait */
     struct pl_request *spare;               /* empty requests, kept for reuse */
     uint32_t spare_count;
+    uint32_t line_count; /* of all connections; it wraps around */
     size_t large_spare_bytes;
     struct pl_buf words; /* scratch for replies that are composed */
     struct pl_budget budget;
