@@ -16,6 +16,9 @@ enum {
     RUN_SHARE_DIVISOR = 4,
     FLUSH_DISK_DIVISOR = 4, /* two flushes are pending, and each may pass its limit until the next tick */
     FLUSH_DISK_BYTES_MIN = 4 << 20,
+    READ_AROUND_BYTES_MIN = 32 << 20, /* a smaller store has too few pages for their faults to matter */
+    CACHED_SHARES =
+        3, /* the page cache can hold so many, because the default budget is an eighth of the memory */
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -69,6 +72,9 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
             options->checkpoint_journal_bytes != 0 ? options->checkpoint_journal_bytes : CHECKPOINT_BYTES_MIN;
     limits->checkpoint_bytes = smaller(wanted, frozen_bytes_max(limits));
     limits->flush_disk_bytes = flush_disk_bytes_max(room);
+    pl_store_set_read_around(shard->files.store, !limits->has_runs &&
+                                                     room->live_bytes >= READ_AROUND_BYTES_MIN &&
+                                                     room->live_bytes <= CACHED_SHARES * limits->share_bytes);
     pl_journal_keep_spares(shard->files.journal, limits->is_store_large ? limits->checkpoint_bytes : 0);
 }
 

@@ -468,6 +468,7 @@ static int move_map(struct pl_store *store, uint64_t bytes)
     int rc;
 
     store->map_moves++;
+    atomic_store(&store->has_read_around, false);
     rc = mdb_env_set_mapsize(store->env, bytes);
     if (rc == 0) {
         store->map_bytes = bytes;

@@ -130,6 +130,12 @@ struct pl_store_range {
         walked_keys; /* if not 0, a fetch walks upwards over so many keys and their values, or over 1 MiB */
 };
 
+/**
+ * Any thread: let a page fault in the tree read the pages around it too. That suits a store that fits into memory, because the kernel
+ * often drops neighbours together. It is off at first, and a change applies from the next reader or commit on.
+ */
+void pl_store_set_read_around(struct pl_store *store, bool is_on);
+
 /** True if a read of `range` would have to wait for the disk. It takes a system call, and rarely waits itself. */
 bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range);
 

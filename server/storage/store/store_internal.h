@@ -59,6 +59,8 @@ struct pl_store {
     atomic_bool forked;  /* this is a child's copy after fork(): do not use it */
     atomic_bool broken;  /* the map is lost, or a commit has spread damage */
     atomic_bool corrupt; /* see pl_store_is_corrupt() */
+    atomic_bool wants_read_around;
+    atomic_bool has_read_around; /* the advice that the current map was given */
     pthread_mutex_t gate;
     pthread_cond_t gate_moved;
 

@@ -4,6 +4,7 @@
 #include "storage/store/page.h"
 #include "storage/store/run_lookup.h"
 
+#include <sys/mman.h>
 #include <unistd.h>
 
 /*
@@ -70,6 +71,19 @@ static bool find_map(struct pl_txn *txn)
     return true;
 }
 
+void pl_store_set_read_around(struct pl_store *store, bool is_on)
+{
+    atomic_store(&store->wants_read_around, is_on);
+}
+
+static void advise_map(struct pl_store *store, const uint8_t *map)
+{
+    bool is_on = atomic_load(&store->wants_read_around);
+
+    if (atomic_exchange(&store->has_read_around, is_on) != is_on)
+        (void)madvise((void *)(uintptr_t)map, store->map_bytes, is_on ? MADV_NORMAL : MADV_RANDOM);
+}
+
 /*
  * Find the tree that `txn` sees. Its meta page stays as it is until the second commit after it, which cannot
  * have begun while this commit is still the newest.
@@ -85,6 +99,7 @@ bool pl_txn_find_tree(struct pl_txn *txn)
         return false;
     if (tree->txn_id == txn_id)
         return true;
+    advise_map(txn->store, tree->map);
     meta = tree->map + (txn_id & 1) * tree->page_bytes;
     if (!pl_meta_plausible(meta) || pl_meta_txn_id(meta) != txn_id)
         return false;

@@ -97,6 +97,39 @@ static void a_fetch_reads_leaves_and_long_values_together(void)
     check_fetch(LONG_KEYS, LONG_BYTES);
 }
 
+/* The kernel shows "rr" among the flags of a map for which it reads single pages. */
+static bool reads_single_pages(void)
+{
+    FILE *maps = fopen("/proc/self/smaps", "r");
+    char line[4096];
+    bool is_store = false, found = false;
+
+    CHECK(maps != NULL);
+    while (!found && fgets(line, sizeof line, maps) != NULL) {
+        is_store = is_store || strstr(line, "/cold\n") != NULL;
+        found = is_store && strncmp(line, "VmFlags:", 8) == 0;
+    }
+    fclose(maps);
+    CHECK(found);
+    return strstr(line, " rr") != NULL;
+}
+
+static void a_fault_reads_around_only_on_request(void)
+{
+    struct fixture f;
+
+    write_store(LONG_KEYS, VALUE_BYTES);
+    open_cold(&f, LONG_KEYS);
+    for (int round = 0; round < 3; round++) {
+        pl_store_set_read_around(f.store, round == 1);
+        pl_reader_close(f.reader);
+        CHECK(pl_reader_open(f.store, &f.reader) == 0 && pl_reader_renew(f.reader, &f.txn) == 0);
+        CHECK(pl_txn_get(f.txn, f.ranges[0].key, NULL) == 0);
+        CHECK(reads_single_pages() == (round != 1));
+    }
+    close_fixture(&f);
+}
+
 static void a_fetch_for_a_walk_ends_with_its_prefix(void)
 {
     write_store(KEYS, VALUE_BYTES);
@@ -272,6 +305,7 @@ int main(void)
     }
     RUN_UNLESS_EMULATED(a_fetch_reads_leaves_and_long_values_together, NO_COLD_PAGES);
     RUN_UNLESS_EMULATED(a_fetch_for_a_walk_ends_with_its_prefix, NO_COLD_PAGES);
+    RUN_UNLESS_EMULATED(a_fault_reads_around_only_on_request, NO_COLD_PAGES);
     RUN(a_fetch_walks_over_keys_and_their_long_values);
     RUN_UNLESS_EMULATED(a_walk_reads_ahead_in_its_direction, NO_COLD_PAGES);
     RUN_UNLESS_EMULATED(a_write_transaction_fetches_between_its_writes, NO_COLD_PAGES);
