@@ -12,6 +12,9 @@ enum {
     WASTE_PENALTY = 4, /* for a round that the real run did not need */
     PAUSE_SCORE = -64, /* so many runs must miss before scouting is tried again */
 
+    CONFLICT_PENALTY = 2, /* each first run earns 1 */
+    RETRY_SCORE_MAX = 64,
+
     MISSES_MAX = 8, /* a worker makes so many reads one by one */
     PAUSED_MISSES_MAX = 128,
 
@@ -34,10 +37,15 @@ static struct pl_remote_reads *reads_of(const struct pl_prefetch *prefetch)
     return prefetch->call == NULL ? NULL : prefetch->call->plan.commit->remote;
 }
 
+static size_t profile_of(const struct pl_prefetch *prefetch)
+{
+    return pl_key_hash(prefetch->call->asked.procedure) % PL_PREFETCH_PROFILES;
+}
+
 /* Threads may overwrite each other's changes of a score, which is harmless. */
 static atomic_int *score_of(const struct pl_prefetch *prefetch, uint32_t round)
 {
-    return &prefetch->scores->all[pl_key_hash(prefetch->call->asked.procedure) % PL_PREFETCH_PROFILES][round];
+    return &prefetch->scores->all[profile_of(prefetch)][round];
 }
 
 /* NULL: the call gets no further round. */
@@ -61,9 +69,21 @@ static void penalize(atomic_int *score)
 /* ---- before the real run ------------------------------------------------------------------------------ */
 
 /*
- * One EVAL says nothing about the next. A call that has conflicted begins with reads that wait for locks. So the calls for a hot item
- * queue for the workers, where they may wait much longer than for a lock.
+ * While most calls of a procedure conflict, their next runs begin with reads that wait for locks. So the calls for a hot item queue for
+ * the workers, where they may wait much longer than for a lock. After an occasional conflict, scouting is cheaper.
  */
+static bool begins_by_scouting(const struct pl_prefetch *prefetch)
+{
+    atomic_int *score = &prefetch->scores->retries[profile_of(prefetch)];
+    uint32_t conflicts = pl_procedure_call_of(prefetch->call)->conflicts;
+    int left = atomic_load(score) + (conflicts == 0 ? 1 : -CONFLICT_PENALTY);
+
+    if (left >= -RETRY_SCORE_MAX && left <= RETRY_SCORE_MAX)
+        atomic_store(score, left);
+    return conflicts == 0 || (conflicts == 1 && left > 0);
+}
+
+/* One EVAL says nothing about the next. */
 bool pl_prefetch_begin(struct pl_prefetch *prefetch, struct pl_operation *call)
 {
     const struct pl_remote_reads *reads;
@@ -78,7 +98,7 @@ bool pl_prefetch_begin(struct pl_prefetch *prefetch, struct pl_operation *call)
     reads = reads_of(prefetch);
     if (reads != NULL && (reads->is_complete || reads->rounds > 0))
         return !reads->is_complete;
-    return !pl_operation_is_eval(prefetch->call) && pl_procedure_call_of(prefetch->call)->conflicts == 0;
+    return !pl_operation_is_eval(prefetch->call) && begins_by_scouting(prefetch);
 }
 
 /* NULL: there is no memory, or the tables have changed since the first round. */

@@ -21,6 +21,7 @@ enum { PL_PREFETCH_PROFILES = 1024 };
 /** Shared by a host's threads. By a hash of the procedure's name, for each round: it is scouted while this is positive. */
 struct pl_prefetch_scores {
     atomic_int all[PL_PREFETCH_PROFILES][PL_REMOTE_ROUNDS_MAX];
+    atomic_int retries[PL_PREFETCH_PROFILES]; /* the same for a run that follows a call's first conflict */
 };
 
 /** Set `scout.options`, `scores` and `counts`, and zero the rest. It belongs to one thread. */

@@ -236,6 +236,27 @@ static void nothing_is_fetched_after_three_conflicts(void)
     CHECK(!scout(GET));
 }
 
+static bool is_due_after(uint32_t conflicts)
+{
+    pl_procedure_call_of(&f.call)->conflicts = conflicts;
+    return pl_prefetch_begin(&f.prefetch, &f.call);
+}
+
+static void a_retry_begins_by_scouting_unless_most_calls_conflict(void)
+{
+    begin();
+    for (int i = 0; i < PL_PREFETCH_PROFILES; i++)
+        f.scores.all[i][0] = 1;
+    for (int i = 1; i <= 1000; i++)
+        CHECK(is_due_after(0) && (i % 4 != 0 || is_due_after(1)));
+    CHECK(!is_due_after(2));
+    for (int i = 0; i < 1000; i++)
+        CHECK(is_due_after(0) && (!is_due_after(1) || i < 100));
+    for (int i = 0; i < 100; i++)
+        CHECK(is_due_after(0));
+    CHECK(is_due_after(1));
+}
+
 /* ---- reads that stay unanswered ----------------------------------------------------------------------- */
 
 static void a_cold_item_is_not_read(void)
@@ -340,6 +361,7 @@ int main(void)
     RUN(a_scouting_run_ends_with_its_budget);
     RUN(there_is_no_fourth_round);
     RUN(nothing_is_fetched_after_three_conflicts);
+    RUN(a_retry_begins_by_scouting_unless_most_calls_conflict);
     RUN(a_cold_item_is_not_read);
     RUN(cold_rows_are_not_read);
     RUN(a_group_with_another_catalog_answers_nothing);
