@@ -79,7 +79,7 @@ pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/c
             dynamo/cluster/groups dynamo/cluster/regions dynamo/cluster/spare dynamo/permissions/matrix lua/ring/ring_space_spec
             WEIGHT 4 SECONDS 120)
 pl_schedule(lua/scripts/trigger_once_spec lua/ring/ring_acknowledged_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
-pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 180)
+pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 270)
 pl_schedule(lua/server/platform_spec GROUPS long sanitized SECONDS 15)
 pl_schedule(dynamo/cluster/browser_chat SECONDS 40) # too long for CI, which has no browser
 pl_schedule(dynamo/cluster/waiting_workers WEIGHT 8 SECONDS 90)

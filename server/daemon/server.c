@@ -546,16 +546,22 @@ static void finish_rebuild(struct server *server)
 {
     struct pl_disk disk = pl_disk_system();
     struct pl_reason why = { { 0 } };
+    const char *path = server->config->engine.path;
     struct pl_roster roster;
+    bool retains;
     int rc;
 
     pl_cluster_roster(server->cluster, &roster);
     if (!pl_rebuild_is_complete(&roster, server->former.node) || !pl_rebuild_has_all_leaders(&roster))
         return;
     server->former.node = 0;
-    rc = pl_quarantine_discard(&disk, server->config->engine.path, &why);
+    retains = pl_rejoin_must_retain(path);
+    rc = retains ? pl_quarantine_retain(&disk, path, &why) : pl_quarantine_discard(&disk, path, &why);
+    pl_rejoin_warn_of_retained(path, &server->logger);
     pl_log(&server->logger, PL_LOG_INFO, "rebuilt this replica", "%s",
-           rc == 0 ? "the damaged files are deleted" : pl_reason_text(&why, rc));
+           rc != 0   ? pl_reason_text(&why, rc)
+           : retains ? "the old files are kept"
+                     : "the damaged files are deleted");
 }
 
 static void look_after_replica(struct server *server)

@@ -11,6 +11,7 @@ add_library(pl_daemon_membership STATIC
   gossip.c
   groups.c
   health.c
+  join_names.c
   module_watch.c
   neighbours.c
   reach.c

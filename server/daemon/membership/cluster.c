@@ -527,6 +527,41 @@ static bool has_tried_all(struct pl_peers *peers)
     return count > 0;
 }
 
+/* A node stores its lineage only once it is past poll_listed(). */
+static bool has_unconfirmed_cluster(struct pl_cluster *cluster)
+{
+    const struct pl_cluster_settings *settings = &cluster->options.settings;
+    struct pl_roster roster;
+
+    pl_neighbours_look(&cluster->neighbours, &roster);
+    return settings->bootstrap_expect > 0 && settings->join.count > 0 && pl_gate_is_only_member(&roster) &&
+           roster.lineage.directory == 0;
+}
+
+/*
+ * The creator may have stalled or crashed after its decision, and the others may have created a cluster without it. So it takes no
+ * members and serves no clients until the nodes of --join have joined.
+ */
+static int poll_listed(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct pl_cluster *cluster = state;
+    bool has_reached_itself = pl_peers_has_reached_itself(peers_of(cluster));
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = pl_peers_list(peers_of(cluster), links);
+    struct pl_roster roster;
+    int rc;
+
+    pl_neighbours_look(&cluster->neighbours, &roster);
+    rc = pl_gate_check_join(&cluster->neighbours, &roster, links, count, why);
+    if (rc != 0 || pl_discovery_have_all_joined(links, count, has_reached_itself, why))
+        return rc;
+    if (elapsed_ms < QUIET_WAIT_MS)
+        why->text[0] = '\0';
+    else if (cluster->options.waiting != NULL)
+        cluster->options.waiting(cluster->options.state);
+    return PL_WAITING;
+}
+
 /* With --bootstrap-expect 3 or more, the node waits for three voters instead. */
 static void warn_if_alone(struct pl_cluster *cluster)
 {
@@ -620,6 +655,7 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
     struct pl_peers_options options = peers_options(cluster);
     struct pl_hello *self = &options.self;
     struct pl_peers *peers;
+    bool is_new_creator;
     int rc;
 
     cluster->node = node;
@@ -637,8 +673,13 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
         return rc;
     cluster->listen = *pl_peers_address(peers);
     atomic_store(&cluster->peers, peers);
-    pl_peers_open_inbox(peers, true);
+    is_new_creator = has_unconfirmed_cluster(cluster);
+    pl_peers_open_inbox(peers, !is_new_creator);
     dial_all(peers, &cluster->options.settings.join);
+    rc = is_new_creator ? pl_waiting_run(poll_listed, cluster, cluster->options.out, why) : 0;
+    if (rc != 0)
+        return rc;
+    pl_peers_open_inbox(peers, true);
     dial_all(peers, &cluster->discovery.met);
     pl_neighbours_dial(&cluster->neighbours, peers);
     if (cluster->options.settings.join.count > 0 && !is_given(&cluster->discovery.listen))

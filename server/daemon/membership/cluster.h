@@ -66,6 +66,7 @@ uint32_t pl_cluster_partitions(const struct pl_cluster *cluster);
 
 /**
  * `clients` is where they reach this server. PL_ECONFIG, PL_EINUSE, with a sentence: it cannot listen for other nodes.
+ * A node that has created its cluster waits for the nodes of --join. PL_ECONFIG: one of them has another cluster.
  * With --bootstrap-expect 3 or more, it waits until the founder is no longer the only voter. PL_ECLOSED: a signal ended that.
  */
 int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const struct pl_address *clients,

@@ -2,6 +2,7 @@
 #include "daemon/membership/discovery.h"
 
 #include "daemon/membership/gate.h"
+#include "daemon/membership/join_names.h"
 #include "daemon/membership/waiting.h"
 #include "node/node.h"
 
@@ -12,6 +13,7 @@ enum {
     LISTEN_LOOPBACK_MS = 2600, /* members dial again within 2.4 s of a refusal */
     LISTEN_MS = 9000,          /* on a network their last attempt may first have to time out */
     SETTLE_MS = 1500,          /* for names to be resolved again, and for nodes to introduce each other */
+    STALE_NAME_MS = 60000,     /* for a DNS record to expire */
     FIRST_DRAWN_NUMBER = 2,
 };
 
@@ -21,6 +23,10 @@ struct search {
     struct pl_peers *peers;
     struct pl_peer_status others[PL_PEERS_MAX];
     uint32_t count;
+    struct pl_join_names names;
+    const char *unconfirmed;  /* a host name of `join` that may be stale, or NULL */
+    enum pl_name_doubt doubt; /* about that name */
+    uint64_t polled_ms;
     uint64_t unsettled_ms;     /* when this node last had a reason not to create the cluster */
     uint64_t name_deadline_ms; /* see gate.h */
     atomic_bool is_expected;   /* a member has called this node by its name */
@@ -55,7 +61,8 @@ static bool may_hide_a_node(const struct pl_peer_status *silent, const struct pl
         any_answers = true;
         family_answers = family_answers || (family_of(&other->address) == AF_INET6) == (family == AF_INET6);
     }
-    return silent->hello.name[0] != '\0' || family == AF_UNSPEC || family_answers || !any_answers;
+    return silent->hello.name[0] != '\0' || family == AF_UNSPEC || family_answers || !any_answers ||
+           (silent->is_listed && !silent->is_dual_stack);
 }
 
 static void await_address(const struct pl_peer_status *other, struct pl_reason *awaited)
@@ -177,6 +184,34 @@ bool pl_discovery_has_met_all(const struct pl_hello *self, const struct pl_addre
     return true;
 }
 
+/* A node makes new links once it has its directory, so the list may have it twice. */
+static bool has_joined(const char *name, const struct pl_peer_status *others, uint32_t count)
+{
+    for (const struct pl_peer_status *other = others; other < others + count; other++)
+        if (other->hello.node != 0 && strcmp(other->hello.name, name) == 0)
+            return true;
+    return false;
+}
+
+bool pl_discovery_have_all_joined(const struct pl_peer_status *others, uint32_t count,
+                                  bool has_reached_itself, struct pl_reason *awaited)
+{
+    bool has_dialled = has_reached_itself;
+    char address[PL_ADDRESS_TEXT_MAX];
+
+    for (const struct pl_peer_status *other = others; other < others + count; other++) {
+        if (!other->is_listed || (other->hello.name[0] == '\0' && !may_hide_a_node(other, others, count)))
+            continue;
+        has_dialled = true;
+        if (!has_joined(other->hello.name, others, count)) {
+            pl_address_format(&other->address, address);
+            pl_reason_set(awaited, 0, "%s to join the new cluster", address);
+            return false;
+        }
+    }
+    return has_dialled;
+}
+
 /* ---- looking for a cluster -------------------------------------------------------------------------- */
 
 /* On the peers thread. */
@@ -219,6 +254,37 @@ static int check_founder(const struct search *search, struct pl_reason *why)
     return 0;
 }
 
+static int poll_creation(struct search *search, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    /* After a pause of this process, the list shows the others as they were before it. */
+    bool was_paused = elapsed_ms - search->polled_ms >= SETTLE_MS;
+    enum pl_name_doubt doubt;
+
+    search->polled_ms = elapsed_ms;
+    search->unconfirmed = NULL;
+    pl_join_names_resolve(&search->names, elapsed_ms);
+    doubt = pl_join_names_check(&search->names, search->self, search->others, search->count,
+                                &search->unconfirmed);
+    if (doubt != search->doubt) /* the links need time to follow a corrected record */
+        search->unsettled_ms = elapsed_ms;
+    search->doubt = doubt;
+    if (was_paused || !pl_discovery_may_create(search->self, search->others, search->count, why) ||
+        !pl_discovery_has_met_all(search->self, search->join, search->others, search->count, why)) {
+        search->unsettled_ms = elapsed_ms;
+    } else if (doubt == PL_NAME_UNKNOWN) {
+        search->unsettled_ms = elapsed_ms;
+        pl_reason_set(why, 0, "%s, whose name no longer resolves", search->unconfirmed);
+    } else if (doubt == PL_NAME_SUSPECT) {
+        pl_reason_set(why, 0, "%s, whose name leads to another node. After %d s it counts as an alias",
+                      search->unconfirmed, STALE_NAME_MS / 1000);
+    }
+    if (elapsed_ms < SETTLE_MS)
+        why->text[0] = '\0'; /* the others have had no time to answer */
+    return elapsed_ms - search->unsettled_ms >= (doubt == PL_NAME_SUSPECT ? STALE_NAME_MS : SETTLE_MS)
+               ? 0
+               : PL_WAITING;
+}
+
 static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
     struct search *search = state;
@@ -246,12 +312,7 @@ static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *wh
                           "--join, or give all nodes --bootstrap-expect");
         return PL_WAITING;
     }
-    if (!pl_discovery_may_create(search->self, search->others, search->count, why) ||
-        !pl_discovery_has_met_all(search->self, search->join, search->others, search->count, why))
-        search->unsettled_ms = elapsed_ms;
-    if (elapsed_ms < SETTLE_MS)
-        why->text[0] = '\0'; /* the others have had no time to answer */
-    return elapsed_ms - search->unsettled_ms >= SETTLE_MS ? 0 : PL_WAITING;
+    return poll_creation(search, elapsed_ms, why);
 }
 
 uint32_t pl_discovery_listen_ms(const struct pl_address *peer)
@@ -321,7 +382,7 @@ int pl_discovery_run(struct pl_peers_options options, const struct pl_address_li
                      struct pl_discovery *out, struct pl_reason *why)
 {
     struct pl_hello self = options.self;
-    struct search search = { .self = &self, .join = join };
+    struct search search = { .self = &self, .join = join, .names.join = join };
     int rc;
 
     if (has_data(&self))
@@ -338,6 +399,12 @@ int pl_discovery_run(struct pl_peers_options options, const struct pl_address_li
         rc = pl_waiting_run(join->count > 0 ? poll_addresses : poll_callers, &search, progress, why);
     if (rc == 0)
         conclude(&search, out);
+    if (rc == 0 && !out->found && search.unconfirmed != NULL)
+        pl_log(options.logger, PL_LOG_WARN, "creating a new database",
+               "no node advertises %s, which --join names. If its DNS record is stale, that node may have a "
+               "database already",
+               search.unconfirmed);
+    pl_join_names_deinit(&search.names);
     pl_peers_stop(search.peers);
     return rc;
 }

@@ -46,6 +46,13 @@ bool pl_discovery_may_create(const struct pl_hello *self, const struct pl_peer_s
 bool pl_discovery_has_met_all(const struct pl_hello *self, const struct pl_address_list *join,
                               const struct pl_peer_status *others, uint32_t count, struct pl_reason *awaited);
 
+/**
+ * For the node that has created a cluster: true if every node that --join leads to has a directory of that cluster. A node joins
+ * only one cluster, so of two creators that list it, at most one goes on. False may fill `awaited`.
+ */
+bool pl_discovery_have_all_joined(const struct pl_peer_status *others, uint32_t count,
+                                  bool has_reached_itself, struct pl_reason *awaited);
+
 /** How long an empty node without --join listens at `peer` for members before it creates a cluster. */
 uint32_t pl_discovery_listen_ms(const struct pl_address *peer);
 

@@ -112,8 +112,8 @@ void pl_module_watch_compare(struct pl_module_watch *watch, const struct pl_rost
 
     /* An empty folder, as the package installs it, says nothing about what should run. */
     if (running != 0) {
-        watch->have_run = watch->have_run || !differs;
-        watch->own.is_superseded = watch->have_run && differs;
+        watch->run_hash = differs ? watch->run_hash : running;
+        watch->own.is_superseded = watch->run_hash != 0 && differs;
         atomic_store(&watch->differs,
                      differs && (watch->own.hash == 0 || !pl_pack_is_empty(pl_buf_view(&watch->packed))));
     }
@@ -152,10 +152,10 @@ static void take_files(struct pl_module_watch *watch, const struct pl_cluster_op
     if (!pl_script_poller_take(watch->poller, &packed))
         return;
     hash = packed.len == 0 ? 0 : pl_pack_hash(pl_buf_view(&packed));
-    if (hash != watch->own.hash) {
+    if (hash != watch->own.hash)
         watch->own = (struct pl_module_files){ .hash = hash };
-        watch->have_run = false;
-    }
+    if (hash != 0 && hash != watch->run_hash)
+        watch->run_hash = 0;
     pl_buf_deinit(&watch->packed);
     watch->packed = packed;
     if (!options->watches_scripts)

@@ -23,7 +23,7 @@ struct pl_module_watch {
     struct pl_script_poller *poller; /* NULL: no --scripts */
     struct pl_buf packed;            /* this node's files; empty if they cannot be read */
     struct pl_module_files own;
-    bool have_run; /* the cluster has run these files since they last changed */
+    uint64_t run_hash; /* of these files, if the cluster has run them since they last changed; else 0 */
     uint64_t sent_ms;
     atomic_bool differs; /* these files are not the cluster's modules. Any thread */
 

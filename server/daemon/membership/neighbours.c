@@ -272,6 +272,8 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     roster->each[0].replica = self->node;
     pl_board_follow(&roster->board, &ring, now_ms(neighbours));
     pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
+    neighbours->module_watch.run_hash = roster->run_files_hash;
+    pl_rejoin_warn_of_retained(neighbours->options->engine.path, neighbours->options->logger);
     pl_roster_set_ring(roster, &ring);
     atomic_store(&neighbours->is_admitted, roster->count == 1 && roster->exclusion == PL_NOT_EXCLUDED &&
                                                neighbours->admission.listen_ms == 0);
@@ -754,6 +756,20 @@ static void track_instance(struct pl_neighbours *neighbours, struct pl_roster *r
     neighbours->must_keep = true;
 }
 
+/* After a restart, files that a RELOAD has superseded must not look new. */
+static void track_modules(struct pl_neighbours *neighbours, struct pl_roster *roster)
+{
+    struct pl_module_watch *watch = &neighbours->module_watch;
+
+    pl_module_watch_tick(watch, neighbours->options, roster, neighbours->node, neighbours->peers);
+    if (watch->run_hash == roster->run_files_hash)
+        return;
+    pthread_mutex_lock(&neighbours->lock);
+    roster->run_files_hash = neighbours->roster.run_files_hash = watch->run_hash;
+    pthread_mutex_unlock(&neighbours->lock);
+    neighbours->must_keep = true;
+}
+
 /* The next tick reports an exclusion. */
 static void end_admission(struct pl_neighbours *neighbours)
 {
@@ -813,8 +829,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     }
     pl_reach_dial(&roster, neighbours->peers);
     send_charges(neighbours, &roster);
-    pl_module_watch_tick(&neighbours->module_watch, neighbours->options, &roster, neighbours->node,
-                         neighbours->peers);
+    track_modules(neighbours, &roster);
     neighbours->was_confirmed = neighbours->was_confirmed || pl_rejoin_is_confirmed(&roster);
     if (pl_roster_is_ring(&roster))
         run_ring(neighbours, &roster);

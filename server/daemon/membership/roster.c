@@ -436,6 +436,8 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
     if (roster->lineage.directory != 0)
         pl_buf_append_format(out, "lineage %" PRIx64 " %" PRIx64 "\n", roster->lineage.directory,
                              roster->lineage.inode);
+    if (roster->run_files_hash != 0)
+        pl_buf_append_format(out, "modules %" PRIx64 "\n", roster->run_files_hash);
     print_marks(roster, out);
 }
 
@@ -466,6 +468,8 @@ static void parse_line(struct pl_roster *roster, const char *line)
     roster->has_adopted_data = roster->has_adopted_data || strcmp(line, ADOPTED_LINE) == 0;
     if (sscanf(line, "lineage %16" SCNx64 " %16" SCNx64, &lineage.directory, &lineage.inode) == 2)
         roster->lineage = lineage;
+    if (sscanf(line, "modules %16" SCNx64, &roster->run_files_hash) == 1)
+        return;
     count =
         sscanf(line, "%5" SCNu16 " %63s %271s %16" SCNx64 " %19" SCNu64 " %5" SCNu16 " %1" SCNu8, &read.node,
                read.name, read.address, &read.mark.run, &read.mark.entry, &read.replica, &is_partner);

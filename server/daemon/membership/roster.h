@@ -95,6 +95,7 @@ struct pl_roster {
     bool
         has_adopted_data; /* this node has created the cluster from a one-node database, such as a restored one */
     struct pl_lineage lineage;
+    uint64_t run_files_hash; /* stores `run_hash` of struct pl_module_watch */
     uint32_t voters_wanted, partitions;
     uint64_t now_ms; /* monotonic: when this was brought up to date */
 };
@@ -165,6 +166,7 @@ int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason
  *     excluded removed|forgetful|cut|duplicate|forked
  *     adopted data
  *     lineage directory inode          see struct pl_lineage
+ *     modules hash                     see `run_files_hash`
  *     mark group replica run entry     for the replicas of a ring's further groups
  */
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out);

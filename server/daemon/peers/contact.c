@@ -194,6 +194,7 @@ static void hear_itself(struct pl_contact *contact)
         say_hello(contact);
     } else if (node != NULL && (node->is_probe || !pl_lookup_is_name(&node->status.address))) {
         pl_peer_node_drop(node);
+        atomic_store(&contact->peers->has_reached_itself, true);
     } else {
         pl_contact_end(contact, &stale);
     }

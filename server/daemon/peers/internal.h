@@ -132,6 +132,7 @@ struct pl_peers {
     bool is_accepting; /* the last turn has accepted a connection, so more may be waiting */
     bool stopping;
 
+    atomic_bool has_reached_itself;
     atomic_size_t lent_bytes; /* of messages that were received and not given back */
     atomic_bool held;         /* because of them, links are */
     struct pl_peers_leader {

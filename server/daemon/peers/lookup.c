@@ -123,6 +123,15 @@ bool pl_lookup_has(const struct pl_lookup *lookup, const union pl_endpoint *endp
     return false;
 }
 
+uint32_t pl_lookup_count(const struct pl_lookup *lookup, int family)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < lookup->count; i++)
+        count += lookup->found[i].any.sa_family == family;
+    return count;
+}
+
 void pl_lookup_clear(struct pl_lookup *lookup)
 {
     release(lookup->query);

@@ -45,4 +45,7 @@ void pl_lookup_clear(struct pl_lookup *lookup);
 /** Is the host a name, as opposed to an IP address? */
 bool pl_lookup_is_name(const struct pl_address *address);
 
+/** How many of the addresses are of AF_INET, or of AF_INET6. */
+uint32_t pl_lookup_count(const struct pl_lookup *lookup, int family);
+
 #endif

@@ -314,6 +314,11 @@ uint32_t pl_peers_list(struct pl_peers *peers, struct pl_peer_status *out)
     return count;
 }
 
+bool pl_peers_has_reached_itself(struct pl_peers *peers)
+{
+    return atomic_load(&peers->has_reached_itself);
+}
+
 /* Under the lock. One that was started elsewhere may be known twice: rather the one that is connected. */
 static const struct pl_peer_status *find_shown(const struct pl_peers *peers, uint16_t node)
 {

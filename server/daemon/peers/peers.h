@@ -139,7 +139,8 @@ struct pl_peer_status {
     bool connected;            /* by the link for consensus */
     uint64_t silent_ms;        /* since anything came from it; UINT64_MAX: nothing ever */
     struct pl_reason trouble;  /* why there is no link; empty: none is known */
-    bool is_listed;            /* pl_peers_dial() has named it. Only kept while this node has no number */
+    bool is_listed;            /* pl_peers_dial() has named it. Only kept while the inbox is closed */
+    bool is_dual_stack;        /* it is listed by a name with both IPv4 and IPv6 addresses */
     bool was_refused; /* the last connection ended with a refusal by either side, so the node was running */
     bool was_cut;     /* a link has ended without a refusal, and no attempt to dial has failed since */
 };
@@ -154,5 +155,8 @@ void pl_peer_client_address(const struct pl_peer_status *status, char text[PL_AD
 
 /** Write up to PL_PEERS_MAX of them to `out`, and return how many. */
 uint32_t pl_peers_list(struct pl_peers *peers, struct pl_peer_status *out);
+
+/** True once an address that was dialled has led to this node itself. The list leaves such addresses out. */
+bool pl_peers_has_reached_itself(struct pl_peers *peers);
 
 #endif

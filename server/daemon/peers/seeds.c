@@ -140,20 +140,34 @@ static bool leads_to(const struct pl_seed *seed, const struct pl_peer_node *node
 
 static void mark_listed(struct pl_peers *peers, const struct pl_seed *seed)
 {
-    for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
-        if (node->used && seed->is_listed && !node->status.is_listed)
-            node->status.is_listed = leads_to(seed, node);
+    for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++) {
+        if (!node->used || !seed->is_listed || !leads_to(seed, node))
+            continue;
+        node->status.is_listed = true;
+        node->status.is_dual_stack =
+            pl_lookup_count(&seed->lookup, AF_INET) > 0 && pl_lookup_count(&seed->lookup, AF_INET6) > 0;
+    }
 }
 
 void pl_seeds_tick(struct pl_peers *peers, uint64_t now_ms)
 {
-    for (uint32_t i = 0; i < peers->seed_count && peers->options.self.node == 0; i++)
-        mark_listed(peers, &peers->seeds[i]);
-    for (uint32_t i = 0; i < peers->seed_count;)
-        if (pl_peer_node_find_address(peers, &peers->seeds[i].name) != NULL)
+    bool is_starting;
+
+    uv_mutex_lock(&peers->inbox_lock);
+    is_starting = !peers->inbox_open;
+    uv_mutex_unlock(&peers->inbox_lock);
+    for (uint32_t i = 0; i < peers->seed_count;) {
+        bool is_advertised = pl_peer_node_find_address(peers, &peers->seeds[i].name) != NULL;
+
+        if (!is_advertised)
+            probe(peers, &peers->seeds[i], now_ms);
+        if (is_starting)
+            mark_listed(peers, &peers->seeds[i]);
+        if (is_advertised)
             remove_seed(peers, i);
         else
-            probe(peers, &peers->seeds[i++], now_ms);
+            i++;
+    }
     /* A dial in progress may finish: the other side may have replaced a link by it already. */
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
         if (node->used && node->is_probe && node->dialled[PL_LINK_REST] == NULL &&

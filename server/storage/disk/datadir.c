@@ -8,6 +8,7 @@
 #include "storage/disk/datadir_flush.h"
 #include "storage/disk/datadir_format.h"
 #include "storage/disk/id_mark.h"
+#include "storage/disk/quarantine.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -383,7 +384,7 @@ static bool is_left_for_rebuild(const char *name)
            strcmp(name, PL_DATADIR_NEIGHBOURS ".new") == 0 || strcmp(name, "ring.new") == 0 ||
            strcmp(name, PL_DATADIR_DAX_NAMES) == 0 || strcmp(name, PL_DATADIR_CLOCK) == 0 ||
            strcmp(name, PL_DATADIR_FENCE) == 0 || strcmp(name, PL_DATADIR_FENCE ".new") == 0 ||
-           strcmp(name, "scripts") == 0; /* from a restore */
+           strcmp(name, PL_QUARANTINE_REMOVED) == 0 || strcmp(name, "scripts") == 0; /* from a restore */
 }
 
 /* What a directory without a `format` may hold: the files of a creation that was interrupted. */

@@ -167,6 +167,47 @@ int pl_quarantine_discard(const struct pl_disk *disk, const char *path, struct p
     return rc != 0 ? rc : remove_discarded(path, why);
 }
 
+/* Hidden files hold no items, and empty folders `depth` levels down do not count. True when in doubt. */
+static bool has_files(const struct pl_disk *disk, const char *path, const char *name, int depth)
+{
+    struct pl_names names = { 0 };
+    char folder[PATH_MAX];
+    bool has_any = pl_disk_list(disk, join(folder, path, name), &names, NULL) != 0;
+
+    for (size_t i = 0; i < names.count && !has_any; i++)
+        has_any =
+            names.names[i][0] != '.' && (depth == 0 || has_files(disk, folder, names.names[i], depth - 1));
+    pl_names_deinit(&names);
+    return has_any;
+}
+
+bool pl_quarantine_has_replica(const struct pl_disk *disk, const char *path)
+{
+    return has_files(disk, path, KEPT "/data", 0) || has_files(disk, path, KEPT "/journal", 1);
+}
+
+int pl_quarantine_retain(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    char folder[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
+    struct stat info;
+    int rc = pl_path_format(folder, why, "%s/" PL_QUARANTINE_REMOVED, path);
+
+    if (rc == 0 && !exists(path, PL_QUARANTINE_REMOVED))
+        rc = pl_disk_make_dir(disk, folder, why);
+    if (rc == 0)
+        rc = pl_disk_sync_dir(disk, path, why);
+    for (uint32_t number = 1; rc == 0; number++) {
+        rc = pl_path_format(to, why, "%s/%u", folder, number);
+        if (rc == 0 && lstat(to, &info) != 0)
+            break;
+    }
+    if (rc == 0)
+        rc = pl_disk_rename(disk, join(from, path, KEPT), to, why);
+    if (rc == 0)
+        rc = pl_disk_sync_dir(disk, folder, why);
+    return rc != 0 ? rc : pl_disk_sync_dir(disk, path, why);
+}
+
 int pl_quarantine_erase(const struct pl_disk *disk, const char *path, struct pl_reason *why)
 {
     char full[PATH_MAX];

@@ -129,6 +129,38 @@ describe("nodes of a platform #long", function()
         sh(("test ! -e %s/damaged"):format(name))
       end
     end)
+
+    it(("keep the writes that %s has lost through a snapshot, when they rejoin"):format(kind), function()
+      local function stop_two() for i = 1, 2 do cluster.stop("n" .. i) end end
+      flags = ring .. " --rejoin"
+      start "n1 n2 n3"
+      cluster.must 'CREATE Things {"partition_key":"P:S"}'
+      cluster.stop "n3"
+      stop_two()
+      sh "mkdir snapshot && cp -a n1 n2 snapshot"
+      start "n1 n2 n3"
+      cluster.must 'PUT Things {"P":"only copy"}'
+      cluster.wait_for_items("n3", 1)
+      start "n4"
+      cluster.stop "n3"
+      must_remove "n3"
+      flags = ring
+      launch "n3"
+      assert.are.equal(78, cluster.wait_for_end "n3")
+      cluster.kill "n4"
+      stop_two()
+      sh "rm -r n1 n2 && mv snapshot/* . && for i in $(seq 32); do mkdir -p n3/removed/$i; done"
+      flags = ring .. " --rejoin"
+      launch "n1 n2 n3"
+      assert.are.equal(78, cluster.wait_for_end "n3")
+      cluster.wait_for("n3", "already has the data of 32 removals")
+      sh "rmdir n3/removed/2"
+      start "n3"
+      cluster.wait_for("n3", "the old files are kept")
+      cluster.wait_for("n3", "kept the files of a removed node")
+      cluster.wait_for_items("n3", 0)
+      cluster.says(sh(server.program .. " export --data n3/removed/2 Things"), "only copy")
+    end)
   end
 
   it("keep their files despite --rejoin, unless they were removed and their cluster answers", function()
@@ -208,6 +240,23 @@ describe("nodes of a platform #long", function()
     wait_for_page("n4", "/metrics", "\nperilune_modules_differ 0")
     sh "echo 'number = 4' >settings"
     wait_for_result(4)
+  end)
+
+  it("do not undo a RELOAD when all restart and its node stays away", function()
+    flags = "--ring --watch --scripts NAME.d"
+    deploy("n1 n2 n3 n4", 1)
+    start "n1 n2 n3"
+    start "n4"
+    deploy("n3", 2)
+    cluster.says(nodes.n3:shell("-c", "RELOAD"), "OK")
+    wait_for_page("n1 n2 n4", "/metrics", "\nperilune_modules_differ 1")
+    for name in pairs(nodes) do cluster.stop(name) end -- after a crash, the replay would show the former modules
+    launch "n1 n2 n4"
+    wait_for_page("n1 n2 n4", "/readyz?own-replicas", "^ready")
+    sh "sleep 13" -- longer than the leader waits before it goes back
+    wait_for_result(2)
+    deploy("n1 n2 n4", 3)
+    wait_for_result(3)
   end)
 
   it("deploy to two groups, shrink from six nodes to three, and grow again", function()

@@ -40,6 +40,13 @@ function network.add_name(host, name)
   file:write(("%s %s\n"):format(network.host(name), host))
 end
 
+--- From now on `host` does not resolve. The file is rewritten in place, because the nodes have mounted it.
+function network.remove_name(host)
+  local text = execute(("grep -vwF %s %s"):format(host, hosts))
+  local file <close> = assert(io.open(hosts, "w"))
+  file:write(text)
+end
+
 function network.close()
   if not holder then return end
   server.execute = execute

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/discovery.h"
 
+#include "daemon/membership/join_names.h"
 #include "test.h"
 
 static const struct pl_peer_status b = { .address.host = "127.0.0.2",
@@ -46,6 +47,9 @@ static void a_silent_address_blocks_it_if_a_node_could_be_there(void)
     CHECK(blocks((struct pl_peer_status){ .address.host = "unresolved" }));
     CHECK(blocks((struct pl_peer_status){ .address.host = "::1", .hello.name = "d" }));
     CHECK(!blocks((struct pl_peer_status){ .address.host = "::1" }));
+    CHECK(blocks((struct pl_peer_status){ .address.host = "::1", .is_listed = true }));
+    CHECK(
+        !blocks((struct pl_peer_status){ .address.host = "::1", .is_listed = true, .is_dual_stack = true }));
     CHECK(!blocks((struct pl_peer_status){ .address.host = "127.0.0.4", .hello.name = "c" }));
 }
 
@@ -101,6 +105,45 @@ static void another_node_does_not_count_for_a_numbered_name(void)
     CHECK(has_met("db.test:1,127.0.0.2:1", "db1.test:1"));
 }
 
+/* `answers` has one address for each of the first names. The nodes are a, which advertises east.test, and b. */
+static enum pl_name_doubt doubt_about(const char *list, const char *answers)
+{
+    struct pl_address_list join, addresses;
+    struct pl_join_names names = { .join = &join };
+    const char *host;
+
+    CHECK(pl_address_parse_list(list, &join, NULL) == 0);
+    CHECK(pl_address_parse_list(answers, &addresses, NULL) == 0);
+    for (uint32_t i = 0; i < addresses.count; i++)
+        pl_lookup_start(&names.resolved[i], &addresses.each[i]);
+    return pl_join_names_check(&names, &(struct pl_hello){ .name = "a", .peer_address = "east.test:1" }, &b,
+                               1, &host);
+}
+
+static void a_host_name_is_doubted_unless_a_node_confirms_it(void)
+{
+    const char *two = "127.0.0.1:1,127.0.0.2:1";
+
+    CHECK(doubt_about("EAST:1,b.test.:1", two) == PL_NAME_CONFIRMED);
+    CHECK(doubt_about("localhost:1,127.0.0.2:1", two) == PL_NAME_CONFIRMED);
+    CHECK(doubt_about("x:1,y:1", two) == PL_NAME_ALIAS);
+    CHECK(doubt_about("x:1,y:1", "127.0.0.2:1,127.0.0.2:1") == PL_NAME_SUSPECT);
+    CHECK(doubt_about("east.test:1,beta.test:1", two) == PL_NAME_SUSPECT);
+    CHECK(doubt_about("east.other:1,b:1", two) == PL_NAME_SUSPECT);
+    CHECK(doubt_about("a:1,b:1,x:1", two) == PL_NAME_UNKNOWN);
+}
+
+static void a_creator_goes_on_only_when_all_listed_nodes_have_joined(void)
+{
+    struct pl_peer_status others[] = { b, c, b, { .address.host = "unresolved", .is_listed = true } };
+
+    others[0].is_listed = true;
+    others[2].hello.node = 7;
+    for (uint32_t count = 0; count <= 4; count++)
+        CHECK(pl_discovery_have_all_joined(others, count, false, NULL) == (count == 3));
+    CHECK(pl_discovery_have_all_joined(others, 0, true, NULL));
+}
+
 int main(void)
 {
     RUN(only_the_first_of_at_least_the_expected_nodes_creates_the_cluster);
@@ -110,5 +153,7 @@ int main(void)
     RUN(a_node_without_the_flag_is_ignored_only_if_it_is_empty_and_not_listed);
     RUN(a_node_with_data_founds_whatever_its_name);
     RUN(another_node_does_not_count_for_a_numbered_name);
+    RUN(a_host_name_is_doubted_unless_a_node_confirms_it);
+    RUN(a_creator_goes_on_only_when_all_listed_nodes_have_joined);
     return test_summary();
 }
