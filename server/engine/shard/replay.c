@@ -137,13 +137,12 @@ static int check_joining(const struct pl_shard *shard, struct pl_reason *why)
 
 /*
  * A salvage goes on without the end of an unfinished flush. That end may have changed the catalog or moved partitions, so this is
- * refused if there are other voters, or may be other groups.
+ * refused if other voters have it.
  */
 static int accept_lost_journal(struct pl_shard *shard, struct pl_reason *why)
 {
     struct pl_rescue *rescue = shard->options.recovery.rescue;
-    bool is_alone = shard->stored.members.voter_count <= 1 &&
-                    (pl_datadir_features(shard->options.dir) & PL_FEATURE_RING) == 0;
+    bool is_alone = shard->stored.members.voter_count <= 1;
     int rc =
         pl_rescue_lose_journal(rescue, pl_datadir_journal_path(shard->options.dir, shard->options.number));
 
@@ -167,7 +166,7 @@ int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
     if (rc == 0 && replay.count > 0)
         rc = set_pending(&replay);
     pl_arena_deinit(&replay.changes);
-    if (rc == 0)
+    if (rc == 0 && pl_shard_is_partial(shard))
         rc = pl_shard_check_losses(shard, why);
     if (rc == 0)
         rc = load_heads(&replay, shard->files.store);

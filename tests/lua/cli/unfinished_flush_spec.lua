@@ -1,5 +1,6 @@
 --- Directories that were killed between two stages of a flush, as `stages_powerloss_test sample` leaves them. Their
--- stores have a part of the second round of writes, and their journals all of it.
+-- stores have a part of the second round of writes, and their journals all of it. The samples `ring_g*` are of a
+-- server with `--ring --groups 2` and larger items, which was stopped while that group was flushing.
 local archive = require "archive"
 local eventually = require "eventually"
 local lfs = require "lfs"
@@ -27,8 +28,8 @@ describe("a directory with an unfinished flush #direct", function()
     assert.matches('"ok":true', bench:ask "CHECK")
   end
 
-  local function damage_journal(text)
-    local path = bench:run(("grep -la '%s' killed/journal/0/* | head -1"):format(text)):match "%S+"
+  local function damage_journal(text, group)
+    local path = bench:run(("grep -la '%s' killed/journal/%d/* | head -1"):format(text, group or 0)):match "%S+"
     bench:write(path, (bench:read(path):gsub(text, text:upper(), 1)))
   end
 
@@ -71,6 +72,16 @@ describe("a directory with an unfinished flush #direct", function()
       bench:expect(3, "perilune backup --salvage --data killed saved", "later transactions may be incomplete")
       expect_backup "round [12]"
       for item = 0, 99 do assert.matches("round 2", bench:ask(('GET Things {"P":"%d"}'):format(item))) end
+    end)
+  end
+
+  for group = 0, 1 do
+    it("of a ring's only node can be salvaged after damage in g" .. group .. " #long", function()
+      unpack("ring_g" .. group)
+      damage_journal("round 2", group)
+      bench:fails("perilune check --cut-journal killed", "perilune backup --salvage")
+      bench:expect(3, "perilune backup --salvage --data killed saved", "later transactions may be incomplete")
+      expect_backup "round [12]"
     end)
   end
 
