@@ -49,9 +49,10 @@ pl_test(crash/migration_to_runs migration_powerloss_test $<TARGET_FILE:recorder>
 
 add_executable(stages_powerloss_test stages_powerloss_test.c)
 target_include_directories(stages_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
-target_link_libraries(stages_powerloss_test PRIVATE pl_engine_shard powerloss_replay)
-add_dependencies(stages_powerloss_test recorder)
-pl_test(crash/stages stages_powerloss_test $<TARGET_FILE:recorder> 400)
+target_link_libraries(stages_powerloss_test PRIVATE pl_node_archive pl_protocol_line powerloss_replay)
+add_dependencies(stages_powerloss_test recorder perilune)
+pl_test(crash/stages stages_powerloss_test $<TARGET_FILE:recorder> 300)
+pl_test(crash/stages_compressed stages_powerloss_test $<TARGET_FILE:recorder> 100 ENV PERILUNE_COMPRESS=on)
 
 add_executable(compression_powerloss_test compression_powerloss_test.c)
 target_include_directories(compression_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)

@@ -335,6 +335,11 @@ static void replay_all(struct replay *replay)
 
     for (size_t at = 0; !enough(replay) && next_event(replay, &at, &event);) {
         replay->model.event = replay->report->events++;
+        if (event.head.kind == TRACE_SYNC && replay->options->at_each_sync) {
+            uint64_t salt = mix(replay->options->seed, replay->model.event);
+
+            judge(replay, (enum model_variant)(salt % MODEL_VARIANTS), salt);
+        }
         replay_event(replay, &event);
         replay->model.event = replay->report->events;
         if (is_moment(&event))

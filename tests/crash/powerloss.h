@@ -35,6 +35,7 @@ struct powerloss_options {
     const char *image_dir; /* made if need be; emptied for every image */
     uint64_t seed;
     uint64_t images;       /* about so many */
+    bool at_each_sync;     /* also build one image just before each sync ends */
     uint64_t failures_max; /* stop after so many; 0: one */
     const char *only;      /* not NULL: this image alone, and it stays */
 };

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Power loss between and within the stages of flushes: on one server, at a follower, and during a state transfer. Each round overwrites
- * all items in order. So an image must show, as soon as it is open, the result of the first so many writes, with matching indexes and
- * counters. A flush goes in the order of hashes, so half of one never looks like that.
+ * all items in order, in transactions. So an image must show, as soon as it is open, the result of the first so many transactions, with
+ * matching indexes and counters. A flush goes in the order of hashes, so half of one never looks like that. The same holds for the
+ * backups and archives of each stage. With PERILUNE_COMPRESS, the first flush that has stages also trains a dictionary.
  *
  *     stages_powerloss_test RECORDER IMAGES
  *     stages_powerloss_test sample server|member DIRECTORY      leaves a directory for tests/formats/unfinished_flush
@@ -11,14 +12,22 @@
 #include "powerloss.h"
 #include "recorder.h"
 
+#include "engine/execute/prepare_transaction.h"
 #include "engine/shard/applier.h"
+#include "engine/shard/archive.h"
+#include "engine/shard/backup.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
+#include "node/archive/replay.h"
+#include "protocol/line/line.h"
+#include "storage/disk/backup_block.h"
 #include "storage/disk/datadir_flush.h"
+#include "storage/store/dictionaries.h"
 
 #include <sys/stat.h>
 
 enum { ITEMS = 200, ROUNDS = 4, DIRTY_BYTES = 48 << 10, TURNS_MAX = 2000 };
+enum { TRANSACTION_ITEMS = 4, TEXT_BYTES_MAX = 600, STAGES_MIN = 3 };
 
 static const char *const indexed_things =
     "{\"table\":\"Things\",\"partition_key\":\"P:S\",\"stream\":\"keys_only\","
@@ -27,6 +36,7 @@ static const char *const indexed_things =
 static const char *recorder, *role, *directory;
 static uint64_t image_count;
 static struct pair pair;
+static bool is_sample; /* which has no receipts */
 
 static bool is_role(const char *name)
 {
@@ -38,14 +48,31 @@ static int note_checkpoint(void *facts, const struct pl_journal_record *record)
     return record->kind == PL_JOURNAL_CHECKPOINT ? pl_checkpoint_read(record->payload, facts, NULL) : 0;
 }
 
-static bool is_partial(struct rig *r)
+static struct pl_checkpoint_facts newest_checkpoint(struct rig *r)
 {
     struct pl_checkpoint_facts facts = { 0 };
     struct pl_journal_extent extent;
 
     (void)pl_journal_verify(&r->disk, scratch_path(r->path, "journal/0"), note_checkpoint, &facts, &extent,
                             NULL);
-    return facts.is_partial;
+    return facts;
+}
+
+static bool is_partial(struct rig *r)
+{
+    return newest_checkpoint(r).is_partial;
+}
+
+static bool has_dictionary(struct rig *r)
+{
+    struct pl_reader *reader;
+    struct pl_bytes list;
+    struct pl_txn *txn;
+
+    CHECK(pl_reader_open(r->shard->files.store, &reader) == 0 && pl_reader_renew(reader, &txn) == 0);
+    CHECK(pl_dictionaries_read_list(txn, &list) == 0);
+    pl_reader_close(reader);
+    return list.len > 0;
 }
 
 static bool is_marked(const struct rig *r)
@@ -62,33 +89,71 @@ static bool is_marked(const struct rig *r)
 
 /* ---- the workloads ---- */
 
-static void prepare_item(struct rig *r, struct pl_operation *op, int item, int round)
+/* With compression, the lengths suit both codecs, and only two rounds together have enough samples for a dictionary. */
+static const char *text_of(int item, int round)
 {
-    char json[512];
+    static char text[TEXT_BYTES_MAX];
+    int len = 0, len_min = test_compresses() ? 300 + item % 2 * 250 : 200;
+    uint64_t seed = (uint64_t)(round * ITEMS + item);
 
-    snprintf(json, sizeof json, "{\"P\":\"%d\",\"Round\":\"round %d\",\"F\":\"%0*d\"}", item, round,
-             200 + round, 0);
-    prepare_put(r, op, json);
+    while (len < len_min)
+        len += sprintf(text + len, "order number %016llx, ", (unsigned long long)test_random(&seed));
+    text[len_min + round] = '\0';
+    return text;
+}
+
+/* Each transaction also adds an item that is never written again. No replay can hide that a later flush has lost it, or its dictionary. */
+static int receipt_of(int first, int round)
+{
+    return round * ITEMS + first;
+}
+
+static void prepare_transaction(struct rig *r, struct pl_operation *op, int first, int round)
+{
+    struct pl_line line;
+    char *text;
+    int len = 0;
+
+    pl_operation_init(op, PL_OP_GET);
+    text = pl_arena_alloc(&op->arena, TRANSACTION_ITEMS * 2 * TEXT_BYTES_MAX);
+    CHECK(text != NULL);
+    for (int i = 0; i < TRANSACTION_ITEMS + !is_sample; i++) {
+        int item = i < TRANSACTION_ITEMS ? first + i : receipt_of(first, round);
+
+        len += sprintf(text + len,
+                       "%s{\"put\":\"Things\",\"item\":{\"P\":\"%d\",\"Round\":\"round %d\",\"F\":\"%s\"}}",
+                       i == 0 ? "TRANSACT [" : ",", item, round, text_of(item, round));
+    }
+    text[len++] = ']';
+    CHECK(pl_line_read(pl_bytes(text, (size_t)len), &line, &r->why) == 0 &&
+          pl_line_parse(&line, op, &r->why) == 0);
+    CHECK(pl_prepare_transaction(op, r->tables, 4) == 0);
+}
+
+static void write_batch(struct rig *r, int round, int first, int items)
+{
+    static struct pl_operation ops[ITEMS / TRANSACTION_ITEMS];
+    int count = items / TRANSACTION_ITEMS;
+
+    if (pl_shard_wants_prepare(r->shard))
+        CHECK(pl_shard_run_prepare(r->shard, &r->why) == 0);
+    for (int i = 0; i < count; i++) {
+        prepare_transaction(r, &ops[i], first + i * TRANSACTION_ITEMS, round);
+        pl_shard_submit(r->shard, &ops[i]);
+    }
+    run_until_idle(r);
+    CHECK(drop_finished(r) == (uint32_t)count);
+    for (int i = 0; i < count; i++) {
+        CHECK(ops[i].reply.rc == 0);
+        pl_operation_deinit(&ops[i]);
+    }
 }
 
 /* Two batches, so that a member's journal does not know of the commit of the second. */
 static void write_round(struct rig *r, int round)
 {
-    static struct pl_operation ops[ITEMS];
-
-    for (int i = 0; i < ITEMS; i++) {
-        if (pl_shard_wants_prepare(r->shard))
-            CHECK(pl_shard_run_prepare(r->shard, &r->why) == 0);
-        prepare_item(r, &ops[i], i, round);
-        pl_shard_submit(r->shard, &ops[i]);
-        if ((i + 1) % (ITEMS / 2) == 0)
-            run_until_idle(r);
-    }
-    CHECK(drop_finished(r) == ITEMS);
-    for (int i = 0; i < ITEMS; i++) {
-        CHECK(ops[i].reply.rc == 0);
-        pl_operation_deinit(&ops[i]);
-    }
+    write_batch(r, round, 0, ITEMS / 2);
+    write_batch(r, round, ITEMS / 2, ITEMS / 2);
 }
 
 static void note_round(void)
@@ -107,6 +172,7 @@ static void aim(struct rig *r, const char *path)
     r->options.recovery.dirty_bytes_max = DIRTY_BYTES;
     r->options.recovery.journal.first_segment_bytes = r->options.recovery.journal.segment_bytes = 256 << 10;
     r->options.checkpoint_journal_bytes = 1 << 30;
+    r->options.settings.compress = test_compresses();
     r->options.joins = is_role("follower") || is_role("transfer");
 }
 
@@ -131,6 +197,7 @@ static void work_alone(void)
         flush_stages(r, round % 2 == 0 ? 2 : TURNS_MAX);
         CHECK(pl_shard_has_next_stage(r->shard) == (round % 2 == 0));
         CHECK(is_marked(r) == (round % 2 == 0));
+        CHECK(has_dictionary(r) == (test_compresses() && round > 1));
     }
     close_rig(r, false);
     open_rig(r);
@@ -176,8 +243,9 @@ static void work_in_pair(void)
         bool falls_behind = is_role("transfer") && round == 3;
         uint64_t answers = pair.answers;
 
-        for (int i = 0; i < (falls_behind ? 6 : 1); i++)
-            write_round(leader, round);
+        /* Only writes that change their items fill a segment of the log. */
+        for (int i = 0; i < (falls_behind ? 5 : 1); i++)
+            write_round(leader, round - i % 2);
         if (falls_behind) {
             flush_stages(leader, TURNS_MAX);
             pair.cut = true;
@@ -190,30 +258,39 @@ static void work_in_pair(void)
         note_round();
         flush_stages(follower, round == 2 ? 2 : TURNS_MAX);
     }
+    CHECK(has_dictionary(follower) == test_compresses());
     pl_snapshot_close(pair.copied);
     stop_node(follower, true);
     stop_node(leader, false);
 }
 
-static void leave_sample(void)
+static void open_alone(struct rig *r)
 {
-    struct rig *r = &pair.newcomer;
-
-    aim(r, directory);
-    r->wall_ms = pl_clock_system().wall_ms(NULL);
     if (is_role("member")) {
         CHECK(open_member(r, 1) == 0);
         wait_for_lead(r);
     } else {
         open_rig(r);
     }
+}
+
+static void write_two_rounds(struct rig *r, int stages)
+{
+    aim(r, directory);
+    r->wall_ms = pl_clock_system().wall_ms(NULL);
+    open_alone(r);
     CHECK(schema(r, PL_OP_CREATE, "", indexed_things) == 0);
     write_round(r, 1);
     flush_stages(r, TURNS_MAX);
     write_round(r, 2);
-    flush_stages(r, 2);
-    CHECK(pl_shard_has_next_stage(r->shard));
-    close_rig(r, false);
+    flush_stages(r, stages);
+}
+
+static void leave_sample(void)
+{
+    write_two_rounds(&pair.newcomer, 2);
+    CHECK(pl_shard_has_next_stage(pair.newcomer.shard));
+    close_rig(&pair.newcomer, false);
 }
 
 /* ---- the images ---- */
@@ -222,23 +299,30 @@ static int round_of(struct rig *r, struct pl_snapshot *snapshot, int item)
 {
     struct pl_operation op;
     struct pl_bytes record;
+    const char *text;
     char key[32];
-    int rc;
+    int rc, round;
 
     snprintf(key, sizeof key, "{\"P\":\"%d\"}", item);
     /* An early image has no table. */
     rc = prepare(r, &op, PL_OP_DELETE, key) != 0 ? PL_ENOTFOUND
                                                  : pl_snapshot_get(snapshot, op.plan.place.key, &record);
     pl_operation_deinit(&op);
-    CHECK(rc == 0 || rc == PL_ENOTFOUND);
-    return rc != 0 ? 0 : ((const char *)memmem(record.data, record.len, "round ", 6))[6] - '0';
+    if (rc == PL_ENOTFOUND)
+        return 0;
+    CHECK(rc == 0);
+    round = ((const char *)memmem(record.data, record.len, "round ", 6))[6] - '0';
+    text = text_of(item, round);
+    CHECK(memmem(record.data, record.len, text, strlen(text)) != NULL);
+    return round;
 }
 
-static void expect_first_writes(struct rig *r, int rounds_min)
+/* Returns their number. */
+static int expect_first_writes(struct rig *r, int rounds_min)
 {
     struct pl_snapshot *snapshot;
     uint64_t items = 0;
-    int first, previous;
+    int first, previous, writes = 0;
 
     take_tables(r);
     CHECK(pl_snapshot_open(pl_shard_state(r->shard), &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0);
@@ -248,20 +332,79 @@ static void expect_first_writes(struct rig *r, int rounds_min)
 
         CHECK_MSG(round <= previous && round >= first - 1 && round >= rounds_min, "item %d is of round %d", i,
                   round);
+        CHECK_MSG(round == previous || i % TRANSACTION_ITEMS == 0, "a transaction ends before item %d", i);
+        for (int past = 1; past <= round && i % TRANSACTION_ITEMS == 0; past++, items++)
+            CHECK(round_of(r, snapshot, receipt_of(i, past)) == past);
+        writes += round;
         items += round > 0;
         previous = round;
     }
     pl_snapshot_close(snapshot);
     check_agreement(r, items);
+    return writes;
 }
 
+/* In the scratch folder. The output is shown only after a failure. */
+static void run_perilune(const char *arguments)
+{
+    char line[1024];
+
+    snprintf(line, sizeof line, "cd '%.200s' && \"$PL_BUILD/perilune\" %s >output 2>&1 || ! cat output",
+             scratch(), arguments);
+    CHECK_MSG(system(line) == 0, "perilune %s", arguments);
+}
+
+/* Restores and removes the backup `saved`. Returns the number of its writes. */
+static int restore(void)
+{
+    static struct rig r;
+    int writes;
+
+    start(&r);
+    end(&r);
+    snprintf(r.path, sizeof r.path, "%s", scratch_path(scratch(), "restored"));
+    run_perilune("restore saved restored");
+    CHECK(!is_marked(&r));
+    open_rig(&r);
+    writes = expect_first_writes(&r, 0);
+    stop_node(&r, false);
+    scratch_remove(r.path);
+    powerloss_remove_tree(scratch_path(scratch(), "saved"));
+    return writes;
+}
+
+/* A copy is used, because the command may complete the flush. */
+static void back_up_offline(const struct rig *r)
+{
+    char copy[256];
+
+    snprintf(copy, sizeof copy, "%.200s/copy", scratch());
+    powerloss_copy_tree(r->path, copy);
+    run_perilune("backup --data copy saved");
+    powerloss_remove_tree(copy);
+}
+
+struct coverage {
+    uint64_t partial_images, stages;
+    uint64_t txn_id; /* of the newest stage */
+};
+
 /* A member has no leader here, and too little memory for its backlog. The second start follows a clean stop. */
-static int check_image(void *partial_count, const struct powerloss_image *image)
+static int check_image(void *arg, const struct powerloss_image *image)
 {
     struct rig *r = &pair.newcomer;
+    struct pl_checkpoint_facts facts = newest_checkpoint(r);
+    struct coverage *coverage = arg;
+    bool may_be_copying = is_role("transfer") && image->note_count == 2;
 
-    *(uint64_t *)partial_count += is_partial(r);
-    CHECK_MSG(is_marked(r) || !is_partial(r), "%s", image->name);
+    coverage->partial_images += facts.is_partial;
+    CHECK_MSG(is_marked(r) || !facts.is_partial, "%s", image->name);
+    if (facts.is_partial && facts.txn_id > coverage->txn_id && !may_be_copying) {
+        coverage->txn_id = facts.txn_id;
+        coverage->stages++;
+        back_up_offline(r);
+        CHECK_MSG(restore() >= (int)image->note_count * ITEMS, "%s", image->name);
+    }
     r->options.checkpoint_journal_bytes = 1;
     for (int starts = 1; starts <= 2; starts++) {
         bool is_readable;
@@ -271,8 +414,7 @@ static int check_image(void *partial_count, const struct powerloss_image *image)
         else
             open_newcomer(&pair);
         is_readable = is_whole(&pair);
-        CHECK_MSG(is_readable || image->note_count == 0 || (is_role("transfer") && image->note_count == 2),
-                  "%s", image->name);
+        CHECK_MSG(is_readable || image->note_count == 0 || may_be_copying, "%s", image->name);
         if (is_readable)
             expect_first_writes(r, is_role("server") ? (int)image->note_count : 0);
         if (is_readable && starts == 2 && !is_role("server")) {
@@ -290,11 +432,14 @@ static void lose_power(const char *name)
 {
     char root[256], trace[256], image_dir[256];
     char *argv[] = { "/proc/self/exe", "work", (char *)name, root, NULL };
-    struct powerloss_options options = {
-        .trace = trace, .root = root, .image_dir = image_dir, .seed = test_seed(), .images = image_count
-    };
+    struct powerloss_options options = { .trace = trace,
+                                         .root = root,
+                                         .image_dir = image_dir,
+                                         .seed = test_seed(),
+                                         .images = image_count,
+                                         .at_each_sync = true };
     struct powerloss_report report;
-    uint64_t partial_count = 0;
+    struct coverage coverage = { 0 };
 
     role = name;
     snprintf(root, sizeof root, "%.200s/%s.root", scratch(), name);
@@ -302,11 +447,183 @@ static void lose_power(const char *name)
     snprintf(image_dir, sizeof image_dir, "%.200s/%s.image", scratch(), name);
     CHECK(mkdir(root, 0700) == 0 && powerloss_record(recorder, root, trace, argv) == 0);
     aim(&pair.newcomer, image_dir);
-    powerloss_replay(&options, check_image, &partial_count, &report);
-    printf("%s: %llu moments, %llu images, %llu of them within a flush\n", name,
+    powerloss_replay(&options, check_image, &coverage, &report);
+    printf("%s: %llu moments, %llu images, %llu of them within a flush, and backups of %llu stages\n", name,
            (unsigned long long)report.moments, (unsigned long long)report.images,
-           (unsigned long long)partial_count);
-    CHECK(partial_count > 0);
+           (unsigned long long)coverage.partial_images, (unsigned long long)coverage.stages);
+    CHECK(coverage.stages >= STAGES_MIN);
+}
+
+/* ---- online backups and archives ---- */
+
+/* Appends to a file of the backup `saved`, and frees `bytes`. */
+static void save(const char *name, struct pl_buf *bytes)
+{
+    char path[256];
+    FILE *file;
+
+    (void)mkdir(scratch_path(scratch(), "saved"), 0700);
+    snprintf(path, sizeof path, "%.200s/saved/%s", scratch(), name);
+    file = fopen(path, "a");
+    CHECK(file != NULL && fwrite(bytes->data, bytes->len, 1, file) == 1 && fclose(file) == 0);
+    pl_buf_deinit(bytes);
+}
+
+static struct pl_backup *begin_backup(struct rig *r)
+{
+    struct pl_buf manifest = { 0 };
+    struct pl_backup *backup;
+
+    CHECK(pl_backup_open(r->shard, pl_str(""), &manifest, &backup, &r->why) == 0);
+    save(PL_BACKUP_MANIFEST, &manifest);
+    return backup;
+}
+
+static int restore_backup(struct pl_backup *backup)
+{
+    for (bool is_last = false; !is_last;) {
+        struct pl_buf block = { 0 };
+
+        CHECK(pl_backup_read(backup, &block, &is_last) == 0);
+        save(PL_BACKUP_BLOCKS, &block);
+    }
+    pl_backup_close(backup);
+    return restore();
+}
+
+/* Each reply goes straight into a restore to the time `at_ms`. */
+struct archiver {
+    struct pl_archive_request next;
+    struct pl_archive_replay *replay;
+    int64_t at_ms;
+    bool has_more;
+};
+
+static void answer_call(struct rig *r, struct pl_archive_call *call)
+{
+    int rc;
+
+    for (int i = 0; (rc = pl_shard_step_archive(r->shard, call, &r->why)) > 0 && i < TURNS_MAX; i++) {
+        struct pl_snapshot *snapshot;
+
+        CHECK(pl_snapshot_open(pl_shard_state(r->shard), &snapshot) == 0);
+        CHECK(rc != PL_ARCHIVE_NEEDS_PAGE || pl_archive_call_read_page(call, snapshot) == 0);
+        pl_snapshot_close(snapshot);
+        run_until_idle(r);
+    }
+    CHECK_MSG(rc == 0 && call->reply.state == PL_ARCHIVE_IS_OK, "%d: %s", rc, r->why.text);
+}
+
+/* The heads, a page of the base, or a part of the log. */
+static void archive_next(struct rig *r, struct archiver *archiver)
+{
+    struct pl_archive_call call = { .request = archiver->next, .chunk_bytes = 16 << 10 };
+    struct pl_buf chunk = { 0 };
+
+    answer_call(r, &call);
+    pl_archive_reply_write_chunk(&call.reply, &chunk);
+    CHECK_MSG(pl_archive_replay_add(archiver->replay, pl_buf_view(&chunk), &r->why) == 0, "%s", r->why.text);
+    if (call.request.wants_heads)
+        archiver->next.cursor = call.reply.chunk.cursor;
+    else if (call.request.action == PL_ARCHIVE_LOG)
+        archiver->next.cursor = call.reply.cursor;
+    else if (!call.reply.has_more)
+        archiver->next.action = PL_ARCHIVE_LOG;
+    archiver->next.wants_heads = false;
+    archiver->next.after = call.reply.after;
+    archiver->has_more = call.reply.has_more;
+    pl_archive_reply_deinit(&call.reply);
+    pl_buf_deinit(&chunk);
+}
+
+static void begin_base(struct rig *r, struct archiver *archiver)
+{
+    struct pl_archive_call call = { .request = { .action = PL_ARCHIVE_START, .destination = "folder" } };
+    const char *folder = scratch_path(scratch(), "replay");
+
+    *archiver = (struct archiver){ .next = { .action = PL_ARCHIVE_PAGE, .wants_heads = true },
+                                   .at_ms = r->wall_ms + 500 };
+    CHECK(mkdir(folder, 0700) == 0);
+    CHECK(pl_archive_replay_open(&r->disk, folder, archiver->at_ms, &archiver->replay, &r->why) == 0);
+    answer_call(r, &call);
+    pl_archive_reply_deinit(&call.reply);
+    archive_next(r, archiver);
+}
+
+static int restore_archive(struct rig *r, struct archiver *archiver)
+{
+    struct pl_buf bytes = { 0 };
+
+    r->wall_ms = archiver->at_ms + 1;
+    do
+        archive_next(r, archiver);
+    while (archiver->has_more);
+    CHECK_MSG(pl_archive_replay_finish(archiver->replay, pl_str(""), &bytes, &r->why) == 0, "%s",
+              r->why.text);
+    save(PL_BACKUP_MANIFEST, &bytes);
+    for (bool is_last = false; !is_last;) {
+        CHECK(pl_archive_replay_read(archiver->replay, &bytes, &is_last) == 0);
+        save(PL_BACKUP_BLOCKS, &bytes);
+    }
+    pl_archive_replay_close(archiver->replay);
+    powerloss_remove_tree(scratch_path(scratch(), "replay"));
+    return restore();
+}
+
+/*
+ * A backup and a base begin after so many stages. The server crashes when it has written the next stage, but has not recorded it.
+ * The base goes on after the start, beside a second backup and the repeated flush. False: the flush has no further stage.
+ */
+static bool crash_in_backup_and_base(int stages)
+{
+    struct rig *r = &pair.newcomer;
+    struct archiver archiver;
+    struct pl_backup *backup;
+
+    powerloss_remove_tree(scratch_path(directory, "data"));
+    write_two_rounds(r, stages);
+    if (!pl_shard_wants_checkpoint(r->shard)) {
+        stop_node(r, false);
+        return false;
+    }
+    backup = begin_backup(r);
+    begin_base(r, &archiver);
+    archive_next(r, &archiver);
+    write_batch(r, 3, 0, TRANSACTION_ITEMS);
+    CHECK(pl_shard_run_checkpoint(r->shard, &r->why) == 0);
+    archive_next(r, &archiver);
+    CHECK(restore_backup(backup) == 2 * ITEMS);
+    close_rig(r, false);
+
+    CHECK(is_partial(r) == (stages > 0) && archiver.has_more);
+    open_alone(r);
+    backup = begin_backup(r);
+    write_batch(r, 3, TRANSACTION_ITEMS, TRANSACTION_ITEMS);
+    while (archiver.has_more) {
+        archive_next(r, &archiver);
+        flush_stages(r, 1);
+    }
+    flush_stages(r, TURNS_MAX);
+    CHECK(restore_backup(backup) == 2 * ITEMS + TRANSACTION_ITEMS);
+    CHECK(restore_archive(r, &archiver) == 2 * ITEMS + 2 * TRANSACTION_ITEMS);
+    stop_node(r, false);
+    return true;
+}
+
+/* ---- the tests ---- */
+
+static void backups_and_bases_of_each_stage_are_exact_across_a_crash(void)
+{
+    directory = scratch();
+    for (int i = 0; i < 2; i++) {
+        int stages = 0;
+
+        role = i == 0 ? "server" : "member";
+        while (crash_in_backup_and_base(stages))
+            stages++;
+        printf("%s: backups and bases of %d stages\n", role, stages);
+        CHECK(stages >= STAGES_MIN);
+    }
 }
 
 static void a_member_knows_that_all_entries_of_its_flush_are_committed(void)
@@ -378,9 +695,8 @@ int main(int argc, char **argv)
     if (argc == 4) {
         role = argv[2];
         directory = argv[3];
-        test_run(role, strcmp(argv[1], "sample") == 0 ? leave_sample
-                       : is_role("server")            ? work_alone
-                                                      : work_in_pair);
+        is_sample = strcmp(argv[1], "sample") == 0;
+        test_run(role, is_sample ? leave_sample : is_role("server") ? work_alone : work_in_pair);
         return test_fail_count;
     }
     if (argc != 3)
@@ -388,10 +704,11 @@ int main(int argc, char **argv)
     recorder = argv[1];
     image_count = strtoull(argv[2], NULL, 10);
     RUN(a_member_knows_that_all_entries_of_its_flush_are_committed);
-    RUN(a_state_transfer_shows_nothing_before_it_is_complete);
-    RUN(a_server_completes_its_flush);
-    RUN(a_follower_completes_its_flush_without_a_leader);
     RUN(a_flush_has_no_stages_if_the_directory_cannot_be_marked);
     RUN(the_mark_stays_until_the_last_unfinished_flush_is_gone);
+    RUN(backups_and_bases_of_each_stage_are_exact_across_a_crash);
+    RUN(a_server_completes_its_flush);
+    RUN(a_state_transfer_shows_nothing_before_it_is_complete);
+    RUN(a_follower_completes_its_flush_without_a_leader);
     return test_summary();
 }

@@ -185,30 +185,48 @@ static void random_flushes_keep_every_record(void)
     end();
 }
 
-/* The key's leaf loses its page number, which LMDB would put on the free list. */
-static void damage_leaf(uint32_t n)
+static void a_few_scattered_overwrites_copy_only_their_own_leaves(void)
+{
+    uint64_t before;
+
+    begin("scattered", 0);
+    set_each(0, 1, 300);
+    flush();
+    before = room().used_bytes;
+    set_each(0, (uint32_t)store->page_bytes / 75, 299); /* about every fifth leaf */
+    flush();
+    CHECK(room().used_bytes < before + before / 2);
+    end();
+}
+
+/* The leaf loses its page number, which LMDB would put on the free list. Or the key becomes that of another record. */
+static void damage(uint32_t n, bool hits_key)
 {
     int fd = open(pl_store_path(store), O_WRONLY);
     struct pl_reader *reader;
     struct pl_bytes value;
     struct pl_txn *txn;
+    const uint8_t *key;
+    off_t leaf;
 
     CHECK(pl_reader_open(store, &reader) == 0 && pl_reader_renew(reader, &txn) == 0);
     CHECK(pl_txn_get(txn, key_of(n), &value) == 0 && pl_txn_find_tree(txn));
-    CHECK(pwrite(fd, "\0\0\0\0\0\0\0", 8,
-                 ((const uint8_t *)value.data - txn->tree.map) / store->page_bytes * store->page_bytes) == 8);
+    leaf = ((const uint8_t *)value.data - txn->tree.map) / store->page_bytes * store->page_bytes;
+    key = memmem(txn->tree.map + leaf, store->page_bytes, key_of(n).data, KEY_BYTES);
+    CHECK(hits_key ? pwrite(fd, key_of(n - 200).data, KEY_BYTES, key - txn->tree.map) == KEY_BYTES
+                   : pwrite(fd, "\0\0\0\0\0\0\0", 8, leaf) == 8);
     pl_reader_close(reader);
     close(fd);
 }
 
-static void a_damaged_leaf_between_changed_ones_is_not_packed(void)
+static void flush_around_damage(bool hits_key)
 {
     uint32_t before;
 
-    begin("damaged", 0);
+    begin(hits_key ? "key" : "leaf", 0);
     set_each(0, 1, 300);
     flush();
-    damage_leaf(500);
+    damage(500, hits_key);
     before = count_stored(KEYS);
     for (uint32_t n = 0; n < KEYS; n++)
         if (n < 450 || n > 550)
@@ -216,6 +234,16 @@ static void a_damaged_leaf_between_changed_ones_is_not_packed(void)
     flush();
     CHECK(pl_store_usable(store) == 0 && count_stored(KEYS) == before);
     end();
+}
+
+static void a_damaged_leaf_between_changed_ones_is_not_packed(void)
+{
+    flush_around_damage(false);
+}
+
+static void a_damaged_key_between_changed_leaves_is_not_packed(void)
+{
+    flush_around_damage(true);
 }
 
 static void holes_are_punched_although_somebody_always_waits(void)
@@ -249,7 +277,9 @@ int main(void)
     RUN(no_stage_ends_within_the_last_kinds_even_after_a_full_disk);
     RUN(leaves_stay_full_after_scattered_inserts_and_when_records_shrink);
     RUN(random_flushes_keep_every_record);
+    RUN(a_few_scattered_overwrites_copy_only_their_own_leaves);
     RUN(a_damaged_leaf_between_changed_ones_is_not_packed);
+    RUN(a_damaged_key_between_changed_leaves_is_not_packed);
     RUN(holes_are_punched_although_somebody_always_waits);
     RUN_UNLESS_EMULATED(a_store_can_be_larger_than_a_tebibyte, "its maps are smaller");
     return test_summary();
