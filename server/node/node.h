@@ -94,7 +94,7 @@ struct pl_node_options {
         *cluster; /* NULL: a one-node database. Copied. Without `threads`: at rest (driver.h) */
     uint32_t checkpoint_interval_ms;   /* 0: 5000 */
     uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: see engine/shard/memory.h */
-    uint64_t journal_segment_bytes;    /* 0: 64 MiB */
+    uint64_t journal_segment_bytes;    /* 0: up to 64 MiB */
     uint64_t transaction_bytes_max;    /* of dirty pages, in one transaction of a flush; 0: 4 MiB */
     uint64_t map_bytes;       /* of address space that a store takes at first; 0: all that it may ever need */
     uint32_t reader_count;    /* routers that will attach, and a few more for backups and checks */
