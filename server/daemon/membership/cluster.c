@@ -527,7 +527,7 @@ static bool has_tried_all(struct pl_peers *peers)
     return count > 0;
 }
 
-/* A node stores its lineage only once it is past poll_listed(). */
+/* A node stores its lineage only once it is past poll_listed(). Early releases stored none, and their cluster may have shrunk to one node. */
 static bool has_unconfirmed_cluster(struct pl_cluster *cluster)
 {
     const struct pl_cluster_settings *settings = &cluster->options.settings;
@@ -535,7 +535,7 @@ static bool has_unconfirmed_cluster(struct pl_cluster *cluster)
 
     pl_neighbours_look(&cluster->neighbours, &roster);
     return settings->bootstrap_expect > 0 && settings->join.count > 0 && pl_gate_is_only_member(&roster) &&
-           roster.lineage.directory == 0;
+           roster.lineage.directory == 0 && roster.standing.members.removed_count == 0;
 }
 
 /*
