@@ -3,7 +3,7 @@
 // With --baseline, a single node is also compared with another build of the server.
 //
 //   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N]
-//                            [--checkpoints N] [--baseline PROGRAM] [PART]...
+//                            [--checkpoints N] [--latency-memory-mb N] [--baseline PROGRAM] [PART]...
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
@@ -25,19 +25,19 @@ const { values, positionals: [directory, ...wanted] } = parseArgs({
   allowPositionals: true,
   options: {
     quick: { type: "boolean" }, items: { type: "string" }, nodes: { type: "string" }, store: { type: "string" }, seconds: { type: "string" },
-    pairs: { type: "string" }, checkpoints: { type: "string" }, baseline: { type: "string" },
+    pairs: { type: "string" }, checkpoints: { type: "string" }, baseline: { type: "string" }, "latency-memory-mb": { type: "string" },
   },
 });
 if (!directory || !STORES.includes(values.store ?? "lmdb") || wanted.some((name) => !Object.hasOwn(PARTS, name))) {
   throw new Error("usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N] " +
-    `[--checkpoints N] [--baseline PROGRAM] [${Object.keys(PARTS).join("|")}]...`);
+    `[--checkpoints N] [--latency-memory-mb N] [--baseline PROGRAM] [${Object.keys(PARTS).join("|")}]...`);
 }
 const seconds = Number(values.seconds ?? (values.quick ? 1 : 40));
 const pairs = Number(values.pairs ?? (values.quick ? 1 : 3));
 const checkpoints = Number(values.checkpoints ?? (values.quick ? 0 : 3));
 
 /**
- * All parts run on one node with the middle size, except `latency`, which takes over an hour.
+ * All parts run on one node with the middle size, except `latency`, which takes over half an hour with the default memory.
  * Redis would not fit into memory beside the largest table.
  * @param {number} items
  * @param {number} nodes
@@ -67,7 +67,8 @@ async function remove(database) {
  * @param {string} store
  */
 async function measure(items, nodes, store) {
-  const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs, checkpoints }, store === "runs");
+  const size = { items, nodes, seconds, pairs, checkpoints, latencyMemoryMb: values["latency-memory-mb"] };
+  const database = new Database(`${directory}/sustained`, size, store === "runs");
   const loaded = await fill(database);
   const used = (await database.ask("STATS")).sorted_runs > 0 ? "sorted runs" : "LMDB";
   console.log(`${whole(items)} items of ${VALUE_BYTES} bytes on ${nodes === 1 ? "one node" : "three nodes"}, ${CONNECTIONS} connections. ` +

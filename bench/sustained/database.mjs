@@ -11,6 +11,7 @@ import { startServer } from "../server.mjs";
  * @property {number} seconds of a run of puts. Other runs are shorter or longer in proportion
  * @property {number} pairs
  * @property {number} [checkpoints] that each run for a target must include
+ * @property {string} [latencyMemoryMb] the server's --memory-mb from the part `latency` on
  */
 
 const OPTIONS = ["--scripts", "bench/tables", "--sync", "always"];

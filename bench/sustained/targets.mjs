@@ -1,12 +1,13 @@
 // The targets for puts that never pause: the store's size, the rate beside Redis, and the latency at a fixed rate.
 import { rmSync, statSync } from "node:fs";
 import { generate, startRedis } from "../contenders.mjs";
-import { cellsOf, measurePairs, printHead, printRow, verdict } from "../pairs.mjs";
+import { cellsOf, measurePairs, printHead, printRow, rounded, verdict } from "../pairs.mjs";
 import { whole } from "./database.mjs";
 
 /** @typedef {import("./database.mjs").Database} Database */
 
 const STEADY_RATE = 10000;
+const REDIS_SECONDS_MAX = 30; // it does not rewrite its log here, so it has no periodic work
 
 /**
  * Pairs of runs beside Redis. A run with too few checkpoints does not count, and all further runs are longer.
@@ -19,16 +20,16 @@ async function measureOverCheckpoints(database, valueOf, ...options) {
   let { seconds } = database.size;
   const redis = await startRedis(database.directory);
   const completed = async () => (await database.ask("STATS")).checkpoints;
-  /** @param {Parameters<typeof generate>[0]} server */
-  const put = async (server) =>
-    valueOf(await generate(server, items, "--operation", "put", "--warmup", 0, "--pipeline", 16, "--seconds", seconds, ...options));
+  /** @param {Parameters<typeof generate>[0]} server @param {number} duration in seconds */
+  const put = async (server, duration) =>
+    valueOf(await generate(server, items, "--operation", "put", "--warmup", 0, "--pipeline", 16, "--seconds", duration, ...options));
   const measureOurs = async () => {
     for (;;) {
       await database.warm();
       const before = await completed();
-      const value = await put(database);
+      const value = await put(database, seconds);
       const count = await completed() - before;
-      console.log(`A run of ${seconds} s had ${count} checkpoints${count < checkpoints ? ", so it does not count" : ""}.`);
+      console.log(`A run of ${seconds} s gave ${rounded(value)}, and had ${count} checkpoints${count < checkpoints ? ", so it does not count" : ""}.`);
       await database.settle();
       if (count >= checkpoints) return value;
       seconds = Math.ceil(seconds * (checkpoints + 1) / (count + 0.5));
@@ -36,7 +37,7 @@ async function measureOverCheckpoints(database, valueOf, ...options) {
   };
   try {
     await generate(redis, items, "--load", "--operation", "put", "--pipeline", 64);
-    return await measurePairs(pairs, (which) => (which === 0 ? measureOurs() : put(redis)));
+    return await measurePairs(pairs, (which) => (which === 0 ? measureOurs() : put(redis, Math.min(seconds, REDIS_SECONDS_MAX))));
   } finally {
     await redis.stop();
     rmSync(`${database.directory}/appendonlydir`, { recursive: true, force: true });
@@ -60,6 +61,11 @@ export async function topRate(database) {
 
 /** @param {Database} database */
 export async function steadyLatency(database) {
+  const { latencyMemoryMb } = database.size;
+  if (latencyMemoryMb) {
+    await database.stop();
+    await database.start("--memory-mb", latencyMemoryMb);
+  }
   const latencies = await measureOverCheckpoints(database, (result) => result.p99_us / 1000, "--rate", STEADY_RATE);
   const [ours, theirs] = latencies.medians;
   printHead("measure", "Perilune", "Redis", "ratio", "target");
