@@ -17,8 +17,8 @@ enum {
     FLUSH_DISK_DIVISOR = 4, /* two flushes are pending, and each may pass its limit until the next tick */
     FLUSH_DISK_BYTES_MIN = 4 << 20,
     READ_AROUND_BYTES_MIN = 32 << 20, /* a smaller store has too few pages for their faults to matter */
-    CACHED_SHARES =
-        3, /* the page cache can hold so many, because the default budget is an eighth of the memory */
+    /* The page cache can hold so many, because the default budget is an eighth of the memory. */
+    CACHED_SHARES = 3,
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)

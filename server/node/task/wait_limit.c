@@ -10,7 +10,7 @@ enum { GRACE_MS = 500 }; /* so that an ordinary webhook is not sent twice */
 struct pl_deferral {
     struct pl_deferral *next;
     uint64_t task_id;
-    uint64_t run_ns; /* the length of the interrupted run; 0: the task has had more time since */
+    uint64_t run_ns; /* the length of the interrupted run */
     uint64_t until_ns;
 };
 
@@ -46,7 +46,7 @@ bool pl_wait_limit_is_reached(const struct pl_wait_limit *limit)
 
 bool pl_wait_limit_is_overdue(const struct pl_wait_limit *limit)
 {
-    return limit->end_ns != 0 && !limit->is_run_exempt &&
+    return limit->end_ns != 0 &&
            now_ns(limit) >= limit->end_ns + GRACE_MS * PL_MS_NS;
 }
 
@@ -59,28 +59,20 @@ static struct pl_deferral *find(const struct pl_wait_limit *limit, uint64_t task
     return deferral;
 }
 
-static bool lacks_time(const struct pl_wait_limit *limit, const struct pl_deferral *deferral)
-{
-    return deferral != NULL && deferral->run_ns != 0 && !has_time(limit, deferral->run_ns);
-}
-
 bool pl_wait_limit_defers(const struct pl_wait_limit *limit, uint64_t task_id)
 {
     const struct pl_deferral *deferral = find(limit, task_id);
 
-    return lacks_time(limit, deferral) && now_ns(limit) < deferral->until_ns;
+    return deferral != NULL && !has_time(limit, deferral->run_ns) && now_ns(limit) < deferral->until_ns;
 }
 
-/* A quick run does not end an exemption, because a webhook's slow record may be in another of its lanes. */
 void pl_wait_limit_begin_run(struct pl_wait_limit *limit, uint64_t task_id)
 {
     struct pl_deferral *deferral = find(limit, task_id);
 
     limit->run_start_ns = now_ns(limit);
-    if (lacks_time(limit, deferral))
-        limit->is_run_exempt = limit->run_start_ns >= deferral->until_ns;
-    else if (deferral != NULL)
-        deferral->run_ns = 0;
+    if (deferral != NULL)
+        deferral->until_ns = 0;
 }
 
 static void defer(struct pl_wait_limit *limit, uint64_t task_id)
@@ -102,7 +94,6 @@ bool pl_wait_limit_end_run(struct pl_wait_limit *limit, uint64_t task_id)
 {
     bool is_overdue = pl_wait_limit_is_overdue(limit);
 
-    limit->is_run_exempt = false;
     if (is_overdue)
         defer(limit, task_id);
     return is_overdue;

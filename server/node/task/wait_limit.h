@@ -10,8 +10,8 @@
  * Limits the jobs and webhooks that run on an embedding program's thread while it waits for a call. A run that outlasts the wait
  * by a grace period is interrupted as by a shutdown, so it is repeated and uses no retry.
  *
- * Short waits would repeat such a task forever. It is therefore deferred until it has more time than the interrupted run had. If
- * that does not happen within PL_TASK_DEFERRAL_S, it runs in short waits too, and is not interrupted there.
+ * Such a task would use up every short wait. It is therefore deferred until it has more time than the interrupted run had, or for
+ * PL_TASK_DEFERRAL_S, because it may have been slow only once.
  *
  * A `task_id` is any number that tells a job or webhook from the others. An engine with threads only reads this struct.
  */
@@ -19,7 +19,6 @@ struct pl_wait_limit {
     struct pl_clock clock; /* set by the owner, who zeroes the rest */
     uint64_t end_ns;       /* of the wait; 0: the program is not waiting */
     uint64_t run_start_ns;
-    bool is_run_exempt; /* the current run may finish after the wait */
     struct pl_deferral *deferrals;
 };
 
@@ -31,7 +30,7 @@ void pl_wait_limit_deinit(struct pl_wait_limit *limit);
 void pl_wait_limit_set(struct pl_wait_limit *limit, uint32_t wait_ms);
 /** True if the wait is over, so that no task may start. */
 bool pl_wait_limit_is_reached(const struct pl_wait_limit *limit);
-/** True if the grace period is over too, and no exempt run is under way. */
+/** True if the grace period is over too. */
 bool pl_wait_limit_is_overdue(const struct pl_wait_limit *limit);
 /** True if this task must not start now, although others may. */
 bool pl_wait_limit_defers(const struct pl_wait_limit *limit, uint64_t task_id);

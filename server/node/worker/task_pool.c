@@ -229,8 +229,8 @@ static void run_without_threads(struct pl_task_pool *pool)
     run_next(pool->workers[0]);
     if (pl_wait_limit_end_run(&pool->wait_limit, task_id))
         pl_log(pool->base.options.logger, PL_LOG_WARN, "a task outlasted a waiting call",
-               "it continues with the next write, db:run_due() or longer wait. Without those, it may "
-               "prolong waits after %d s",
+               "it continues with the next write, db:run_due() or longer wait. Without those, it is "
+               "tried again every %d s",
                PL_TASK_DEFERRAL_S);
 }
 

@@ -371,25 +371,21 @@ describe("an embedded call that waits", function()
       assert.are.same({ 1, 0 }, wait_until(slow_ran, SHORT_MS, 1))
       assert.are.same({ 0, 0 }, wait_until(others_ran, SHORT_MS, 1))
 
-      -- From now on the slow task is always due, and uses up each wait in which it runs.
-      wait_until(slow_ran, SHORT_MS, 10)
-      assert.are.equal(started, finished)
-      wait_until(function() return started > 2 and jobs > 2 and deliveries > 2 end, SHORT_MS, 1)
-      assert.are.equal(started, finished)
+      -- After ten seconds a short wait tries it again, and still keeps its limit.
+      assert.are.same({ 1, 0 }, wait_until(slow_ran, SHORT_MS, 10))
+      slow_s = 0
+      wait_until(function() return finished > 0 end, SHORT_MS, 10)
+      db:run_due()
 
-      -- Without the quick job's turns, a slow job alone must leave time for the webhook.
+      -- A job that uses up each wait, but ends within the grace period, must leave time for the webhook.
       definition.jobs.quick.paused = true
-      slow_s = 0
       assert(db:define(definition))
-      db:run_due()
-      slow_s = 0.7
-      wait_until(slow_ran, SHORT_MS, 1)
-      wait_until(function() return deliveries > 1 end, SHORT_MS, 10)
-
-      -- Once it has had enough time, short waits interrupt it again. A long wait ends that deferral at once.
+      slow_s = 0.15
+      wait_until(function() return deliveries > 2 end, SHORT_MS, 1)
       slow_s = 0
-      wait_until(slow_ran, LONG_MS, 1)
       db:run_due()
+
+      -- A long wait ends a deferral at once.
       slow_s = 0.7
       assert.are.same({ 1, 0 }, wait_until(slow_ran, SHORT_MS, 1))
       wait_until(function() return finished > 0 end, LONG_MS, 1)
