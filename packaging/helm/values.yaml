@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/kubernetes.md explains these values. Some defaults are in comments, so that the chart can tell a forgotten value from a chosen one.
 
 # The image of the Containerfile, with its tag. It is required.
 image: ""
@@ -6,7 +6,7 @@ imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
 # 1 is a single server, and 3 or more are a ring. A ring cannot become a single server again.
-nodes: 3
+# nodes: 3
 
 # Each node's volume. Kubernetes does not let these values change after the installation.
 storage:
@@ -31,11 +31,11 @@ keys:
   app: read=* write=* call=*
 
 # Your own Secrets, instead of generated ones.
-keysSecret: "" # has the file "keys", in which the key "admin" has admin=*
-clusterSecret: "" # has the file "secret"
+# keysSecret: "" # has the file "keys", in which the key "admin" has admin=*
+# clusterSecret: "" # has the file "secret"
 
-tls:
-  secret: "" # has tls.crt, tls.key and ca.crt
+tls: {}
+  # secret: "" # has tls.crt, tls.key and ca.crt
 
 # Flags of `perilune serve`, without their dashes.
 settings:
@@ -45,7 +45,7 @@ settings:
 secrets: []
 
 archive:
-  enabled: false
+  # enabled: false
   url: "" # s3://BUCKET/PREFIX
   keySecret: "" # has the file "key"
   storageSecret: "" # has variables such as AWS_ENDPOINT_URL

@@ -6,8 +6,21 @@
 {{ include "perilune.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{- define "perilune.nodes" -}}
+{{ .Values.nodes | default 3 }}
+{{- end }}
+
+{{/* The values that a change must not drop by mistake, as JSON. Those that are not given are null. */}}
+{{- define "perilune.guarded" -}}
+{{- $values := dict "tls.secret" .Values.tls.secret "archive.enabled" .Values.archive.enabled "keysSecret" .Values.keysSecret "clusterSecret" .Values.clusterSecret }}
+{{- range $id, $permissions := omit (.Values.keys | default dict) "app" }}
+  {{- $_ := set $values (print "keys." $id) $permissions }}
+{{- end }}
+{{- set $values "nodes" .Values.nodes | toJson }}
+{{- end }}
+
 {{- define "perilune.mode" -}}
-{{ eq (int .Values.nodes) 1 | ternary "single" "ring" }}
+{{ eq (include "perilune.nodes" .) "1" | ternary "single" "ring" }}
 {{- end }}
 
 {{/* Takes the root and a component. The result belongs between braces. */}}

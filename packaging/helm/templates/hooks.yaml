@@ -53,7 +53,7 @@ spec:
           {{- include "perilune.container" . | nindent 10 }}
             - { name: api, mountPath: /api }
           env:
-            - { name: NODES, value: {{ quote .Values.nodes }} }
+            - { name: NODES, value: {{ include "perilune.nodes" . | quote }} }
             - { name: SERVICE, value: {{ include "perilune.service" . }} }
             - { name: TEMPLATE, value: {{ include "perilune.node" . | sha256sum | quote }} }
             - { name: MODULES, value: {{ include "perilune.modulesChecksum" . | quote }} }

@@ -7,7 +7,7 @@ metadata:
   labels: { {{ $labels }} }
   annotations: { perilune/template: {{ include "perilune.node" . | sha256sum | quote }} }
 spec:
-  replicas: {{ .Values.nodes }}
+  replicas: {{ include "perilune.nodes" . }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # no pod is ready before it has met the others
   updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
@@ -52,12 +52,15 @@ metadata: { name: {{ $name }}-scripts, labels: { {{ $labels }} } }
 data:
   {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}
 ---
-# It stays with the volumes, so that checks.yaml can compare a new installation with the last one.
+# It stays with the volumes, so that checks.yaml can compare new values with the last ones.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-modules
   labels: { {{ $labels }} }
-  annotations: { helm.sh/resource-policy: keep, perilune/nodes: {{ quote .Values.nodes }} }
+  annotations:
+    helm.sh/resource-policy: keep
+    perilune/nodes: {{ include "perilune.nodes" . | quote }}
+    perilune/guarded: {{ include "perilune.guarded" . | quote }}
 data:
   {{- include "perilune.modules" . | nindent 2 }}

@@ -73,6 +73,14 @@ describe("the Helm chart #long", function()
     assert.not_matches("kind: Secret", render "--set keysSecret=a,clusterSecret=b")
   end)
 
+  it("records which values were given, so that an upgrade can miss them", function()
+    local function guarded(flags) return (render(flags):match 'perilune/guarded: "(.-)"\n':gsub('\\"', "")) end
+    assert.are.equal("{archive.enabled:null,clusterSecret:null,keysSecret:null,nodes:null,tls.secret:null}", guarded "")
+    assert.are.equal("{archive.enabled:false,clusterSecret:c,keys.k:read=T,keysSecret:,nodes:6,tls.secret:t}",
+      guarded "--set archive.enabled=false,clusterSecret=c,keys.k=read=T,keysSecret=,nodes=6,tls.secret=t")
+    assert.matches("\n  replicas: 3\n", render "")
+  end)
+
   it("has all alerts, each for the series of its own release", function()
     local rules = render("-n shop -s templates/monitoring.yaml " .. EVERYTHING):match "\n(  groups:.-\n)%f[%S\0]"
     local _, count = markdown.read("packaging/monitoring/alerts.yml"):gsub("%- alert:", "")
@@ -89,6 +97,7 @@ describe("the Helm chart #long", function()
     ["settings.join=db:7891"] = "decides join", ["settings.slow_ms=1"] = "slow_ms", ["cache.replicas=-1"] = "replicas",
     ["archive.enabled=true"] = "archive.url", ["archive.url=/tmp/a"] = "url", ["restore.enabled=true"] = "archive.url",
     ["restore.at=yesterday"] = "restore", ["fullnameOverride=" .. ("a"):rep(49)] = "48 characters",
+    ["keysSecret=a,keys.app="] = "keys.app has no effect", ["keysSecret=a,keys.b=read=T"] = "keys.b has no effect",
   } do
     it("refuses " .. value, function()
       local said, code = helm("template db", "--set " .. server.quote(value))
