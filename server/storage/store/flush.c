@@ -10,6 +10,7 @@
 #include "storage/store/write_behind.h"
 
 enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4, STAGES_PER_TREE = 16 };
+enum { PACED_DIRTY_DIVISOR = 4, PACED_TREE_BYTES_MIN = 256 << 20 };
 
 struct flush {
     struct pl_store *store;
@@ -32,7 +33,7 @@ struct flush {
 /* One transaction, or as many keys for the run. */
 struct round {
     struct pl_txn *txn; /* NULL: no key has needed the tree yet */
-    bool is_cold;
+    bool is_cold, is_paced;
     size_t fetched_count; /* of the next keys, whose pages were read */
     uint64_t tree_bytes, run_bytes;
 };
@@ -132,15 +133,25 @@ static bool is_in_pass(const struct flush *flush, struct pl_bytes key)
            (flush->progress->phase == PL_FLUSH_LAST_KINDS);
 }
 
+/* A journal's sync waits for the pages that are on their way. So a large flush that nobody waits for sends few at a time. */
+static bool is_paced(const struct flush *flush)
+{
+    const struct pl_pacer *pacer = &flush->store->pacer;
+
+    return flush->progress->phase == PL_FLUSH_STAGES && pl_store_tree_bytes(flush->store) > PACED_TREE_BYTES_MIN &&
+           atomic_load(&pacer->is_on) && !pl_pacer_is_hurried(pacer);
+}
+
 /* Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are prefetched. */
 static int fill_round(struct flush *flush, struct round *round)
 {
     const struct pl_memtable_node *ahead = look_ahead(flush->node);
+    uint64_t dirty_bytes_max = flush->dirty_bytes_max / (round->is_paced ? PACED_DIRTY_DIVISOR : 1);
     int rc = 0;
 
     while (
         flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
-        (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < flush->dirty_bytes_max)) {
+        (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < dirty_bytes_max)) {
         if (!is_in_pass(flush, pl_memtable_key(flush->node))) {
             skip_kind(flush);
             ahead = look_ahead(flush->node);
@@ -185,7 +196,7 @@ static int commit_round(struct flush *flush, const struct round *round)
 static int write_round(struct flush *flush)
 {
     const struct pl_write_totals *totals = &flush->store->write_check.totals;
-    struct round round = { 0 };
+    struct round round = { .is_paced = is_paced(flush) };
     int rc = fill_round(flush, &round);
 
     if (rc == 0 && round.txn != NULL) {
@@ -199,7 +210,7 @@ static int write_round(struct flush *flush)
     atomic_store_explicit(flush->done_count, flush->count, memory_order_relaxed);
     flush->store->is_partly_flushed = flush->node != NULL || flush->progress->phase == PL_FLUSH_STAGES;
     if (flush->node != NULL) {
-        pl_write_behind_add(&flush->behind);
+        pl_write_behind_add(&flush->behind, round.is_paced);
         pl_pacer_spend(&flush->store->pacer, round.tree_bytes);
     }
     return 0;

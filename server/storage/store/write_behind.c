@@ -61,7 +61,7 @@ void pl_write_behind_init(struct pl_write_behind *behind, struct pl_store *store
 }
 
 /* Without a thread, the pages wait for the sync. */
-void pl_write_behind_add(struct pl_write_behind *behind)
+void pl_write_behind_add(struct pl_write_behind *behind, bool is_paced)
 {
     if (!behind->has_thread && pthread_create(&behind->thread, NULL, run, behind) != 0)
         return;
@@ -69,7 +69,7 @@ void pl_write_behind_add(struct pl_write_behind *behind)
     pthread_mutex_lock(&behind->lock);
     behind->committed++;
     pthread_cond_broadcast(&behind->changed);
-    while (behind->committed - behind->started > LEAD_MAX)
+    while (behind->committed - behind->started > (is_paced ? 0 : LEAD_MAX))
         pthread_cond_wait(&behind->changed, &behind->lock);
     pthread_mutex_unlock(&behind->lock);
 }

@@ -23,8 +23,8 @@ struct pl_write_behind {
 
 void pl_write_behind_init(struct pl_write_behind *behind, struct pl_store *store);
 
-/** Call this between two transactions. It waits while the disk is several of them behind. */
-void pl_write_behind_add(struct pl_write_behind *behind);
+/** Call this between two transactions. It waits while the disk is several of them behind, and with `is_paced` until all are on their way. */
+void pl_write_behind_add(struct pl_write_behind *behind, bool is_paced);
 
 /** End the thread, if there is one. PL_EIO: pages could not be written, which is final. */
 int pl_write_behind_deinit(struct pl_write_behind *behind);
