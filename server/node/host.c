@@ -186,7 +186,7 @@ int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, stru
 
 /*
  * A new segment of the journal is filled with zeros, and a trimmed one is reused as it is. With little memory, checkpoints trim the
- * journal often, so a few small segments are enough.
+ * journal often, so a few small segments are enough. A member keeps its log for longer, because others may need it.
  */
 static uint64_t segment_bytes(const struct pl_node *node, uint64_t bytes_max)
 {
@@ -194,6 +194,8 @@ static uint64_t segment_bytes(const struct pl_node *node, uint64_t bytes_max)
 
     if (node->options.journal_segment_bytes != 0)
         return node->options.journal_segment_bytes;
+    if (pl_datadir_facts(node->dir)->node != 0)
+        return bytes;
     while (bytes > node->options.settings.memory_bytes && bytes > SEGMENT_BYTES_MIN)
         bytes /= 2;
     return bytes;
