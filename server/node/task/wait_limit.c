@@ -46,8 +46,7 @@ bool pl_wait_limit_is_reached(const struct pl_wait_limit *limit)
 
 bool pl_wait_limit_is_overdue(const struct pl_wait_limit *limit)
 {
-    return limit->end_ns != 0 &&
-           now_ns(limit) >= limit->end_ns + GRACE_MS * PL_MS_NS;
+    return limit->end_ns != 0 && now_ns(limit) >= limit->end_ns + GRACE_MS * PL_MS_NS;
 }
 
 static struct pl_deferral *find(const struct pl_wait_limit *limit, uint64_t task_id)

@@ -138,8 +138,9 @@ static bool is_paced(const struct flush *flush)
 {
     const struct pl_pacer *pacer = &flush->store->pacer;
 
-    return flush->progress->phase == PL_FLUSH_STAGES && pl_store_tree_bytes(flush->store) > PACED_TREE_BYTES_MIN &&
-           atomic_load(&pacer->is_on) && !pl_pacer_is_hurried(pacer);
+    return flush->progress->phase == PL_FLUSH_STAGES &&
+           pl_store_tree_bytes(flush->store) > PACED_TREE_BYTES_MIN && atomic_load(&pacer->is_on) &&
+           !pl_pacer_is_hurried(pacer);
 }
 
 /* Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are prefetched. */
@@ -149,9 +150,8 @@ static int fill_round(struct flush *flush, struct round *round)
     uint64_t dirty_bytes_max = flush->dirty_bytes_max / (round->is_paced ? PACED_DIRTY_DIVISOR : 1);
     int rc = 0;
 
-    while (
-        flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
-        (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < dirty_bytes_max)) {
+    while (flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
+           (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < dirty_bytes_max)) {
         if (!is_in_pass(flush, pl_memtable_key(flush->node))) {
             skip_kind(flush);
             ahead = look_ahead(flush->node);
