@@ -22,12 +22,16 @@ function cluster.open(launcher)
   return folder, nodes
 end
 
---- End what is still up, and remove all.
+--- End what is still up, and remove all. It fails if a log has a sanitizer's report or a failed assertion, which the
+-- other nodes may have hidden from the spec.
 function cluster.close()
   for _, node in pairs(nodes) do
     if io.type(node.pipe) == "file" and not node.down then node:stop() end
   end
+  local reports = server.execute(("grep -ahsE -m 1 -A 90 '(ERROR|WARNING): [A-Za-z]+Sanitizer|%s' %s/*.log")
+    :format("^perilune: assertion failed", folder))
   server.remove(folder)
+  if reports ~= "" then error(reports, 0) end
 end
 
 -- A port below those that the kernel hands out, so that no other test is given it while its node is down.
