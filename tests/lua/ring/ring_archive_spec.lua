@@ -2,6 +2,7 @@
 local archive = require "archive"
 local cluster = require "cluster"
 local eventually = require "eventually"
+local release = require "release"
 local ring = require "ring"
 local server = require "server"
 local workbench = require "workbench"
@@ -51,7 +52,12 @@ local function acknowledged(earlier, count)
   end)
 end
 
-local function expect_bank(ids)
+--- Restore into a new directory, and serve that. It must have these transfers, and totals that agree with its own.
+local function expect_bank(directory, ids, flags)
+  if restored then restored:stop() end
+  store:run("restore", directory .. " " .. (flags or ""))
+  restored = setmetatable({ folder = folder }, workbench)
+  restored:serve(directory, "--scripts", ("%s/%s/scripts"):format(folder, directory))
   local balances, has, count = {}, {}, 0
   for row in restored:items "Transfers":gmatch "[^\n]+" do
     local from, to, amount = row:match '"From":(%d+)', row:match '"To":(%d+)', row:match '"Amount":(%d+)'
@@ -90,10 +96,7 @@ local function lose_everything(disturb)
     server.remove(folder .. "/" .. name)
   end
   stop_writers()
-  store:run("restore", "new")
-  restored = setmetatable({ folder = folder }, workbench)
-  restored:serve("new", "--scripts", folder .. "/new/scripts")
-  expect_bank(ids)
+  expect_bank("new", ids)
 end
 
 describe("the archive #long", function()
@@ -135,6 +138,55 @@ describe("the archive #long", function()
       end
     end)
   end)
+
+  local previous = os.getenv "PL_PREVIOUS_RING"
+  if previous and not release.is_before(previous, "0.2.0") then
+    it("restores the times before, during and after the upgrade of six nodes and their archiver", function()
+      local addresses, moments = {}, {}
+      for i = 1, 6 do
+        addresses[i], ring.programs["n" .. i] = cluster.free_address(), previous
+        local founding = i == 1 and { "--ring", "--bootstrap-expect", "1" } or {}
+        ring.start("n" .. i, "--listen", addresses[i], table.unpack(founding))
+      end
+      assert.is_true(#ring.wait_for_balance("n1", 6).groups > 1)
+      store.archiver = previous
+      local archiver = store:start(table.concat(addresses, ","))
+      store:wait_for_log "archived a base"
+
+      -- A restore to this moment must have nothing of the writer that starts after it.
+      local function mark_moment(writes_at)
+        local ids = acknowledged(acknowledged({}, 0), 50)
+        moments[#moments + 1] = { ids = ids, ms = archive.now_ms() + 2, later = ('"w%d-'):format(#writers + 1) }
+        store:wait_for_time(moments[#moments].ms)
+        start_writer(writes_at)
+      end
+      start_writer "n6"
+      mark_moment "n3"
+      for i = 1, 6 do
+        local name = "n" .. i
+        acknowledged(acknowledged({}, 0), 20)
+        if i % 2 == 0 then cluster.kill(name) else cluster.stop(name) end
+        ring.programs[name] = nil
+        ring.start(name)
+        cluster.wait_until_safe(name)
+        if i == 3 then mark_moment "n1" end
+      end
+      cluster.wait_until("the ring can upgrade", function() return cluster.ask("n1", "RING").can_upgrade end)
+      ring.must("n1", "RING UPGRADE")
+      mark_moment "n2"
+      store:stop(archiver)
+      store.archiver = nil
+      store:start(table.concat(addresses, ","))
+      mark_moment "n4"
+      stop_writers()
+
+      assert.are.equal(1, #store:timelines())
+      for i, moment in ipairs(moments) do
+        expect_bank("moment" .. i, moment.ids, "--at " .. archive.format_time(moment.ms))
+        assert.is_nil(restored:items "Transfers":find(moment.later, 1, true))
+      end
+    end)
+  end
 
   it("takes the other groups while one has no leader, but its restorable time stands still", function()
     ring.start_in_zones(6)

@@ -7,6 +7,7 @@ local server = require "server"
 ---@field folder string in which its commands run
 ---@field words string the destination and the flags that all its commands need
 ---@field environment string arguments of `env` for them
+---@field archiver? string another program than this build's, for archive:start()
 local archive = {}
 archive.__index = archive
 
@@ -60,7 +61,8 @@ function archive:log() return (server.execute(("cat %s/archiver.log"):format(sel
 ---@return table archiver with its `pid`
 function archive:start(addresses, more)
   local pipe = assert(io.popen(("cd %s; echo $$; exec env %s %s archive run %s --connect %s --interval 100ms %s 2>>%s")
-    :format(self.folder, self.environment, server.program, self.words, addresses, more or "", "archiver.log")))
+    :format(self.folder, self.environment, self.archiver or server.program, self.words, addresses, more or "",
+      "archiver.log")))
   local archiver = { pipe = pipe, pid = pipe:read "l" }
   self.running[archiver] = true
   return archiver
