@@ -25,10 +25,13 @@ end
 --- End what is still up, and remove all. It fails if a log has a sanitizer's report or a failed assertion, which the
 -- other nodes may have hidden from the spec.
 function cluster.close()
-  for _, node in pairs(nodes) do
-    if io.type(node.pipe) == "file" and not node.down then node:stop() end
+  for name, node in pairs(nodes) do
+    local code = io.type(node.pipe) == "file" and not node.down and node:stop() or 0
+    if code ~= 0 then
+      print(("%s ended with %d:\n%s"):format(name, code, server.execute(("tail %s/%s.log"):format(folder, name))))
+    end
   end
-  local reports = server.execute(("grep -ahsE -m 1 -A 90 '(ERROR|WARNING): [A-Za-z]+Sanitizer|%s' %s/*.log")
+  local reports = server.execute(("grep -ahsE -m 1 -A 90 '(ERROR|WARNING|FATAL): [A-Za-z]+Sanitizer|%s' %s/*.log")
     :format("^perilune: assertion failed", folder))
   server.remove(folder)
   if reports ~= "" then error(reports, 0) end
