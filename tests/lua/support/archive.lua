@@ -130,10 +130,10 @@ end
 ---@param name string
 ---@return string
 function archive:export(directory, name)
-  local said, code = server.execute(("cd %s && %s export --data %s %s exported && LC_ALL=C sort exported")
+  local said, code = server.execute(("cd %s && %s export --data %s %s exported")
     :format(self.folder, server.program, directory, name))
   assert(code == 0, said)
-  return (said:gsub("^.-exported %d+ items? [^\n]*\n", ""):gsub("\n$", ""))
+  return (server.execute(("LC_ALL=C sort %s/exported"):format(self.folder)):gsub("\n$", ""))
 end
 
 --- Restore, and return the items of a table as archive:export() does. The directory is removed again.
