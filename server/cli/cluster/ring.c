@@ -139,7 +139,9 @@ static int upgrade(struct command *command, struct pl_reason *why)
     int rc = order(command, why);
 
     if (rc != 0 && pl_admin_has_code(why, PL_ESYNTAX))
-        return pl_reason_set(why, rc, "a node runs an older release: upgrade all nodes first");
+        return pl_reason_set(why, rc,
+                             "a node runs an older release: upgrade all nodes first. "
+                             "perilune node list shows their releases");
     return rc;
 }
 

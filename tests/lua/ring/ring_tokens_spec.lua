@@ -338,6 +338,7 @@ describe("tokens in a ring #long #direct", function()
     local old = use("old", keys[2])
     restart "n1"
     assert.matches("^ERR", client:ask "RING UPGRADE")
+    says(server.run("ring", "upgrade", "--connect", nodes.n2.address), "perilune node list shows their releases")
     local mixed = use("mixed", keys[2])
     restart "n2"
     local new = use("new", keys[2])
