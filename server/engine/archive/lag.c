@@ -25,7 +25,9 @@ uint64_t pl_archive_lag_update(struct pl_archive_lag *lag, const struct pl_archi
     bool has_reached_marker = has_advanced && now->through_ms >= lag->marker_ms;
     int64_t stored_ms = stored_lag_ms(now);
 
-    if (is_first || (now->through_ms != lag->through_ms && now->stamp_ms <= now->wall_ms + SKEW_MS))
+    if (is_first && now->heard_ms > now->wall_ms + SKEW_MS)
+        lag->complete_ms = now->monotonic_ms - now->wall_ms;
+    else if (is_first || (now->through_ms != lag->through_ms && now->stamp_ms <= now->wall_ms + SKEW_MS))
         lag->complete_ms = now->monotonic_ms - stored_ms;
     else if (has_reached_marker)
         lag->complete_ms = lag->marked_ms;

@@ -8,6 +8,7 @@
  * How long ago the archive was last complete. Stamps and wall clocks can be wrong, so between two steps of the archive the lag
  * grows by the monotonic clock. While the stamps are ahead of the wall clock they say nothing about ages. One stamp at a time is
  * then a *marker*, whose age becomes the lag when the archive reaches it. That overstates the lag, by up to a factor of two.
+ * If the first reading finds the last report in the future, its age is unknown. The lag then counts from 1970 until the next step.
  *
  * Zeroes are the state before the first reading. The fields are private.
  */

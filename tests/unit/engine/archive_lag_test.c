@@ -31,6 +31,18 @@ static void the_lag_outlasts_a_restart_and_a_clock_that_catches_up_with_the_stam
     CHECK(after(&lag, &now, DAY_MS) == DAY_MS + 7000);
 }
 
+static void a_start_with_the_clock_set_back_does_not_hide_the_lag(void)
+{
+    struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS };
+    struct pl_archive_lag lag = { 0 };
+
+    CHECK(after(&lag, &now, 0) == NOW_MS);
+    CHECK(after(&lag, &now, 5000) == NOW_MS + 5000);
+    now.through_ms = ++now.stamp_ms;
+    now.heard_ms = now.wall_ms;
+    CHECK(after(&lag, &now, 200) == 200);
+}
+
 static void a_backlog_shows_while_the_stamps_are_ahead(void)
 {
     struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS, NOW_MS };
@@ -53,6 +65,7 @@ int main(void)
 {
     RUN(the_lag_grows_although_the_clock_is_set_back);
     RUN(the_lag_outlasts_a_restart_and_a_clock_that_catches_up_with_the_stamps);
+    RUN(a_start_with_the_clock_set_back_does_not_hide_the_lag);
     RUN(a_backlog_shows_while_the_stamps_are_ahead);
     return test_summary();
 }
