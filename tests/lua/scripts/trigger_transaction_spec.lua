@@ -60,7 +60,10 @@ describe("a trigger's transaction", function()
       finally(function() if not running.stopped then running:stop() end end)
       local client <close> = line_client.connect(running.address)
       for v = 1, records do client:send('PUT Events {"id":%d}', v) end
-      for _ = 1, records do assert.are.equal("OK", (client:reply())) end
+      for _ = 1, records do
+        local reply = client:reply()
+        if reply ~= "OK" then error(("%s\n%s"):format(reply, running:read_log())) end
+      end
       running:wait_for_triggers "Events"
 
       local stored, cells, seen = {}, {}, {}
