@@ -6,7 +6,9 @@ local surroundings = require "surroundings"
 local QUICK = os.getenv "PL_QUICK"
 local WRITES = tonumber(os.getenv "PL_WRITES") or QUICK and 200 or 1500
 local TIMES, BACKUPS = QUICK and 6 or 100, QUICK and 2 or 6
-local JUMP_S = 420 -- of the clock. Items expire only in a jump, and the history gets many steps of trimming
+-- A jump of the clock is longer than the test may run, so items expire only in jumps.
+-- The jumps also give the history many steps of trimming.
+local JUMP_S = 3600
 local MODULE = [[
 return {
   table = "Things", partition_key = "P:S", sort_key = "S:S", ttl = "Expires", recovery_days = 35,
