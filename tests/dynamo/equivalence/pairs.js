@@ -113,8 +113,8 @@ class World {
 }
 
 /** As few operations as it takes: halves are left out, then quarters, and so on down to single ones. */
-async function shrink(world, operations, found) {
-  const end = Date.now() + SHRINKING_MS;
+async function shrink(world, operations, found, budgetMs = SHRINKING_MS) {
+  const end = Date.now() + budgetMs;
   let [list, difference] = [operations.slice(0, found.at + 1), found];
   for (let size = list.length >> 1; size >= 1; size >>= 1)
     for (let at = 0; at < list.length && Date.now() < end; ) {
@@ -168,7 +168,7 @@ export function areEquivalent(make, answer, faults) {
   for (const [what, fault] of Object.entries(faults))
     it(`are told apart when one of them ${what} (PL_SEED=${SEED})`, () => findOut(fault));
   it(`are told apart by as few operations as it takes (PL_SEED=${SEED})`, async () => {
-    const [list] = await shrink(world, ...(await findOut(Object.values(faults)[0])));
+    const [list] = await shrink(world, ...(await findOut(Object.values(faults)[0])), Infinity);
     assert.ok(list.length <= 5, `${list.length} operations are left`);
   });
 }

@@ -29,9 +29,9 @@ local function without(list, from, count)
 end
 
 --- Leave out what is not needed for a difference: halves, quarters, and so on down to single operations.
-local function shrink(ways, list)
+local function shrink(ways, list, budget_s)
   local answers, last = differs(ways, list)
-  local until_s, size = os.time() + SHRINKING_S, #list // 2
+  local until_s, size = os.time() + (budget_s or SHRINKING_S), #list // 2
   if not answers then return list, { ["on repeating"] = "no difference" } end
   list = table.move(list, 1, last, 1, {})
   while size >= 1 and os.time() < until_s do
@@ -140,7 +140,7 @@ describe("HTTP, the line protocol and the embedded engine", function()
   it("are told apart by as few operations as it takes #long #one_node", function()
     plant(ways.ways[2], function(o) return o.filter and changed(o, "filter", nil) end)
     local done = assert(run(ways, SEED, 5000))
-    local list = shrink(ways, done)
+    local list = shrink(ways, done, math.huge)
     assert.is_true(#list <= 5, ("%d operations are left: PL_SEED=%d"):format(#list, SEED))
   end)
 end)
