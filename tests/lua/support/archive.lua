@@ -133,7 +133,9 @@ function archive:export(directory, name)
   local said, code = server.execute(("cd %s && %s export --data %s %s exported")
     :format(self.folder, server.program, directory, name))
   assert(code == 0, said)
-  return (server.execute(("LC_ALL=C sort %s/exported"):format(self.folder)):gsub("\n$", ""))
+  said, code = server.execute(("LC_ALL=C sort %s/exported"):format(self.folder))
+  assert(code == 0, said)
+  return (said:gsub("\n$", ""))
 end
 
 --- Restore, and return the items of a table as archive:export() does. The directory is removed again.

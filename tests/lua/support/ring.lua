@@ -42,9 +42,10 @@ function ring.close()
     server.execute("kill " .. writer.pid)
     writer.pipe:close()
   end
-  cluster.close()
+  local is_clean, reports = pcall(cluster.close)
   for _, disk in pairs(ring.disks) do disk:remove() end
   ring.disks = {}
+  if not is_clean then error(reports, 0) end
 end
 
 ---@param name string of a node that starts for the first time
