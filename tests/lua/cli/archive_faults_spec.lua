@@ -2,6 +2,7 @@
 local archive = require "archive"
 local bucket = require "bucket"
 local eventually = require "eventually"
+local release = require "release"
 local server = require "server"
 local surroundings = require "surroundings"
 local workbench = require "workbench"
@@ -308,7 +309,7 @@ describe("an archive #direct", function()
   end)
 
   local previous = os.getenv "PL_PREVIOUS"
-  if previous and not require "release".is_before(previous, "0.2.0") then
+  if previous and not release.is_before(previous, "0.2.0") then
     it("continues a timeline of the previous release, which can still read it #long", function()
       local function old_once() at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once())) end
       at:stop()
@@ -326,6 +327,47 @@ describe("an archive #direct", function()
       assert.are.same({ 1, 1 }, { #store:timelines(), store:timelines()[1].bases })
       assert.are.same({ 1, 6 }, { count_restored("--at " .. early), (count_restored()) })
       at:run(("%s restore %s back"):format(previous, store.words), "restored 6 items")
+    end)
+
+    it("stays complete if the previous release archives compressed items and a unique index #long", function()
+      local address, member = at.server.address, 'PUT Staff {"Org":"acme","Id":%d,"Mail":"ada@example.org"}'
+      store.archiver = previous
+      local archiver = store:start(address)
+      store:wait_for_log "archived a base"
+      at:serve("data", "--listen", address, "--compress", "on")
+      at:ask('CREATE Staff {"partition_key":"Org:S","sort_key":"Id:N",' ..
+        '"indexes":{"ByMail":{"sort_key":"Mail:S","unique":true}}}')
+      at:ask(member:format(1))
+      at:write_rows("rows.jsonl", 5000, ("much the same "):rep(20))
+      at:run "perilune import $AT Things rows.jsonl"
+      at:ask "CHECK" -- It makes a checkpoint, which compresses the items.
+      assert.is_true(tonumber(at:ask "STATS":match '"compression_ratio":([%d.]+)') > 2)
+      store:stop(archiver)
+      at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once()))
+      local items = at:items "Things"
+
+      local function expect_everything(directory)
+        store:run("restore", directory)
+        other = setmetatable({ folder = at.folder }, workbench)
+        other:serve(directory)
+        assert(other:items "Things" == items, "the items differ")
+        other:fails("perilune shell $AT -c " .. server.quote(member:format(2)), "the unique index ByMail")
+        other:stop()
+        if release.version_of(previous) ~= "0.2.0" then return end -- Later releases have unique indexes.
+        at:fails(("%s restore %s back"):format(previous, store.words), "a newer release has made this archive")
+        at:run "test ! -e back"
+      end
+      assert.are.equal(1, store:timelines()[1].bases)
+      expect_everything "from-changes"
+
+      local last_change = last_commit()
+      archiver = store:start(address, "--base-interval 300ms --keep-days 0")
+      eventually("the changes are pruned", function()
+        local listed = store:timelines()[1]
+        return listed and listed.first and listed.first > last_change
+      end, function() return store:log() end)
+      store:stop(archiver)
+      expect_everything "from-a-base"
     end)
   end
 
