@@ -296,6 +296,27 @@ describe("nodes of a platform #long", function()
     wait_for_result(1)
   end)
 
+  -- The early releases stored no lineage, so their last node looks like one that has just created a cluster.
+  it("do not wait for a removed node of --join, after an upgrade of the only one that is left", function()
+    local function launch_in_pair(name, program)
+      cluster.spawn(name, ("cd %s; exec %s serve --bootstrap-expect 2 --join %s,%s --name %s --data %s --http off \z
+        --listen %s --peer %s --admin %s"):format(folder, program, ports.n1.peer, ports.n2.peer, name, name,
+        ports[name].line, ports[name].peer, ports[name].admin), ports[name].line)
+    end
+    for _, name in ipairs { "n1", "n2" } do launch_in_pair(name, os.getenv "PL_PREVIOUS_RING" or server.program) end
+    wait_for_page("n1 n2", "/readyz", "^ready")
+    nodes.n1:shell("-c", 'CREATE Things {"partition_key":"P:S"}', "-c", 'PUT Things {"P":"before"}')
+    cluster.wait_for_items("n2", 1)
+    cluster.kill "n2"
+    must_remove "n2"
+    cluster.stop "n1"
+
+    launch_in_pair("n1", server.program)
+    wait_until_ready "n1"
+    nodes.n1:shell("-c", 'PUT Things {"P":"after"}')
+    cluster.wait_for_items("n1", 2)
+  end)
+
   it("say when they create a database unasked, and when they write alone", function()
     cluster.start("n1", {})
     cluster.wait_for("n1", "creating a new database")
