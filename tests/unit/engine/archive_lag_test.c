@@ -43,6 +43,19 @@ static void a_start_with_the_clock_set_back_does_not_hide_the_lag(void)
     CHECK(after(&lag, &now, 200) == 200);
 }
 
+/* Only the wall clock can tell how long the server was down. */
+static void a_smaller_step_back_before_a_start_hides_only_its_own_length(void)
+{
+    enum { AGE_MS = 60000, STEP_MS = 20000 };
+    struct pl_archive_lag_reading now = { 1, NOW_MS + AGE_MS - STEP_MS, NOW_MS, NOW_MS, NOW_MS };
+    struct pl_archive_lag lag = { 0 };
+
+    CHECK(after(&lag, &now, 0) == AGE_MS - STEP_MS);
+    CHECK(after(&lag, &now, 5000) == AGE_MS - STEP_MS + 5000);
+    now.wall_ms += STEP_MS;
+    CHECK(after(&lag, &now, 0) == AGE_MS + 5000);
+}
+
 static void a_backlog_shows_while_the_stamps_are_ahead(void)
 {
     struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS, NOW_MS };
@@ -66,6 +79,7 @@ int main(void)
     RUN(the_lag_grows_although_the_clock_is_set_back);
     RUN(the_lag_outlasts_a_restart_and_a_clock_that_catches_up_with_the_stamps);
     RUN(a_start_with_the_clock_set_back_does_not_hide_the_lag);
+    RUN(a_smaller_step_back_before_a_start_hides_only_its_own_length);
     RUN(a_backlog_shows_while_the_stamps_are_ahead);
     return test_summary();
 }
