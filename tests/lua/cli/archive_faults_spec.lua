@@ -310,8 +310,9 @@ describe("an archive #direct", function()
 
   local previous = os.getenv "PL_PREVIOUS"
   if previous and not release.is_before(previous, "0.2.0") then
+    local function old_once() at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once())) end
+
     it("continues a timeline of the previous release, which can still read it #long", function()
-      local function old_once() at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once())) end
       at:stop()
       at:run "rm -r data"
       restart(0, previous)
@@ -343,7 +344,7 @@ describe("an archive #direct", function()
       at:ask "CHECK" -- It makes a checkpoint, which compresses the items.
       assert.is_true(tonumber(at:ask "STATS":match '"compression_ratio":([%d.]+)') > 2)
       store:stop(archiver)
-      at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once()))
+      old_once()
       local items = at:items "Things"
 
       local function expect_everything(directory)

@@ -4,7 +4,7 @@ local cluster = require "cluster"
 local server = require "server"
 
 describe("nodes of a platform #long", function()
-  local folder, nodes, ports, flags
+  local folder, nodes, ports, flags, founders
 
   before_each(function()
     folder, nodes = cluster.open()
@@ -17,6 +17,7 @@ describe("nodes of a platform #long", function()
       return free
     end
     for i = 1, 6 do ports["n" .. i] = { line = address(), peer = address(), admin = address() } end
+    founders = { ports.n1.peer, ports.n2.peer, ports.n3.peer }
   end)
   after_each(cluster.close)
 
@@ -29,9 +30,9 @@ describe("nodes of a platform #long", function()
   local function launch(names, program)
     for name in names:gmatch "%S+" do
       local own = ports[name]
-      cluster.spawn(name, ("cd %s; exec %s serve --bootstrap-expect 3 --join %s,%s,%s --name %s --data %s --http off \z
+      cluster.spawn(name, ("cd %s; exec %s serve --bootstrap-expect %d --join %s --name %s --data %s --http off \z
         --listen %s --peer %s --admin %s --election-timeout-ms 1500 %s"):format(folder, program or server.program,
-        ports.n1.peer, ports.n2.peer, ports.n3.peer, name, name, own.line, own.peer, own.admin,
+        #founders, table.concat(founders, ","), name, name, own.line, own.peer, own.admin,
         (flags:gsub("NAME", name))), own.line)
     end
   end
@@ -298,12 +299,8 @@ describe("nodes of a platform #long", function()
 
   -- The early releases stored no lineage, so their last node looks like one that has just created a cluster.
   it("do not wait for a removed node of --join, after an upgrade of the only one that is left", function()
-    local function launch_in_pair(name, program)
-      cluster.spawn(name, ("cd %s; exec %s serve --bootstrap-expect 2 --join %s,%s --name %s --data %s --http off \z
-        --listen %s --peer %s --admin %s"):format(folder, program, ports.n1.peer, ports.n2.peer, name, name,
-        ports[name].line, ports[name].peer, ports[name].admin), ports[name].line)
-    end
-    for _, name in ipairs { "n1", "n2" } do launch_in_pair(name, os.getenv "PL_PREVIOUS_RING" or server.program) end
+    flags, founders = "", { ports.n1.peer, ports.n2.peer }
+    launch("n1 n2", os.getenv "PL_PREVIOUS_RING")
     wait_for_page("n1 n2", "/readyz", "^ready")
     nodes.n1:shell("-c", 'CREATE Things {"partition_key":"P:S"}', "-c", 'PUT Things {"P":"before"}')
     cluster.wait_for_items("n2", 1)
@@ -311,8 +308,7 @@ describe("nodes of a platform #long", function()
     must_remove "n2"
     cluster.stop "n1"
 
-    launch_in_pair("n1", server.program)
-    wait_until_ready "n1"
+    start "n1"
     nodes.n1:shell("-c", 'PUT Things {"P":"after"}')
     cluster.wait_for_items("n1", 2)
   end)
