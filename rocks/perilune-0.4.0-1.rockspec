@@ -1,6 +1,6 @@
 rockspec_format = "3.0"
 package = "perilune"
-version = "0.3.0-1"
+version = "0.4.0-1"
 source = { url = "git+https://github.com/perilune/perilune.git" }
 description = {
   summary = "A durable, scriptable table engine with DynamoDB's data model",

@@ -1,6 +1,6 @@
 rockspec_format = "3.0"
 package = "perilune-client"
-version = "0.3.0-1"
+version = "0.4.0-1"
 source = { url = "git+https://github.com/perilune/perilune.git" }
 description = {
   summary = "A client for the Perilune database server, in pure Lua",
