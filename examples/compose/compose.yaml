@@ -1,4 +1,4 @@
-# A ring of three nodes with the chat example. docs/kubernetes.md shows how to make the file .env, which has the two secrets.
+# A ring of three nodes with the chat example. docs/operate/kubernetes.md shows how to make the file .env, which has the two secrets.
 x-node: &node
   image: ${IMAGE:-perilune}
   restart: unless-stopped

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values. Some defaults are in comments, so that the chart can tell a forgotten value from a chosen one.
+# docs/operate/kubernetes.md explains these values. Some defaults are in comments, so that the chart can tell a forgotten value from a chosen one.
 
 # The image of the Containerfile, with its tag. It is required.
 image: ""

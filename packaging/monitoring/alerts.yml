@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect the nodes in a scrape job named "perilune". See docs/monitoring.md.
+# Alert rules for Prometheus. They expect the nodes in a scrape job named "perilune". See docs/operate/monitoring.md.
 groups:
   - name: perilune
     rules:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Makes the picture that the README shows: PL_BUILD=build/release node tests/console/picture.js docs/console.png
+// Makes the picture that the README shows: PL_BUILD=build/release node tests/console/picture.js docs/start/console.png
 import { startNode } from "../dynamo/lib/server.js";
 import { closeBrowser, open, run } from "./browser.js";
 
@@ -24,7 +24,7 @@ try {
   // The first request waits for the browser, which is still starting.
   await Promise.all([page.waitForResponse((response) => response.request().postData()?.startsWith("QUERY")), page.getByLabel("Customer").press("Enter")]);
   await page.locator("form:not([aria-busy])").waitFor();
-  await page.screenshot({ path: process.argv[2] ?? "docs/console.png" });
+  await page.screenshot({ path: process.argv[2] ?? "docs/start/console.png" });
   for (const end of ends) await end();
 } finally {
   await closeBrowser();

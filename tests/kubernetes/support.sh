@@ -34,7 +34,7 @@ refused() {
 manual() {
   local commands
   commands=$(awk -v heading="## $1" -v n="${2:-1}" '/^## / { here = $0 == heading } /^```$/ { inside = 0 } inside
-    here && /^```kubernetes/ && ++seen == n { inside = 1 }' "$checkout/docs/kubernetes.md")
+    here && /^```kubernetes/ && ++seen == n { inside = 1 }' "$checkout/docs/operate/kubernetes.md")
   [ -n "$commands" ] || fail "the page has no block $*"
   timeout 600 bash -exo pipefail -c "$commands"
   echo "$1 ${2:-1}" >>"$STATE/blocks"

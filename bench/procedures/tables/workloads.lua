@@ -1,4 +1,4 @@
---- The procedures of bench/procedures/workloads.mjs. `allow`, `take` and `transfer` follow docs/recipes.md.
+--- The procedures of bench/procedures/workloads.mjs. `allow`, `take` and `transfer` follow docs/build/recipes.md.
 
 ---@type table<string, perilune.procedure>
 local procedures = {}

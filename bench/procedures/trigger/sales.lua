@@ -1,4 +1,4 @@
---- A table with a rule, two global indexes, and the counting trigger of docs/recipes.md.
+--- A table with a rule, two global indexes, and the counting trigger of docs/build/recipes.md.
 
 ---@param db perilune.database
 ---@param sale table?

@@ -20,8 +20,9 @@ static const struct pl_element *cannot_evaluate(const struct pl_template *t, int
                                                 const struct pl_element *at, const char *what,
                                                 const char *reason)
 {
-    static const char supported[] = "only Ref, Fn::Join and Fn::Sub with a string are supported, "
-                                    "along with the other functions in docs/seeds.md. In this case, ";
+    static const char supported[] =
+        "only Ref, Fn::Join and Fn::Sub with a string are supported, "
+        "along with the other functions in docs/reference/seeds.md. In this case, ";
 
     return pl_template_fail(t, rc, at, "cannot evaluate %s: %s%s", what, is_plain_json(t) ? supported : "",
                             reason);

@@ -8,7 +8,7 @@
 
 /**
  * Push the table `perilune` that scripts and embedding programs share: values, ranges, ids, time, random bytes,
- * JSON, hashes and encodings (docs/library.md). `setting` becomes perilune.setting. May raise.
+ * JSON, hashes and encodings (docs/reference/library.md). `setting` becomes perilune.setting. May raise.
  */
 void pl_library_push(lua_State *L, lua_CFunction setting);
 

@@ -7,7 +7,7 @@
 #include "node/router/gather.h"
 
 enum {
-    WORK_MAX = 4 << 20, /* docs/procedures.md says what that covers */
+    WORK_MAX = 4 << 20, /* docs/internals/direct-runs.md says what that covers */
     TIME_MS_MAX = 10,
     GRACE_MS = 5,
     NEEDS_WORKER = 1, /* in place of an error */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The limits of requests, as docs/limits.md lists them, each with a way to send a request of any size.
+// The limits of requests, as docs/reference/limits.md lists them, each with a way to send a request of any size.
 import { METHODS, encode, raw } from "../dax/wire.js";
 import { attribute, index, KEYS_ONLY } from "../lib/suite.js";
 import { N, S } from "../lib/values.js";

@@ -21,7 +21,7 @@ const FAR_BYTES = Number(process.env.PL_FAR_BYTES ?? 200_000);
 const UNNAMED = /^Tags|of a tag's/;
 
 it("the manual lists the same limits", () => {
-  const page = readFileSync(new URL("../../../docs/limits.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/reference/limits.md", import.meta.url), "utf8");
   const listed = page.split("\n## ").flatMap((section) =>
     [...section.matchAll(/^\| (.+) \| ([\d,]+) \|$/gm)].map(([, what, most]) => `${section.split("\n")[0]}: ${what}: ${most.replaceAll(",", "")}`));
   assert.deepEqual(listed, Object.entries(LIMITS).flatMap(([heading, limits]) => limits.map(({ what, most }) => `${heading}: ${what}: ${most}`)));

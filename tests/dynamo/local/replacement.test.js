@@ -69,7 +69,7 @@ it("changes the working directory only for a command of amazon/dynamodb-local", 
 
 it("has the console and EVAL turned on by the Compose file alone", () => {
   const variables = /^ENV (.*)/m.exec(readFileSync("Containerfile", "utf8"))[1].split(" ").map((pair) => pair.split("="));
-  const [, command] = /^ +command: (.*)\n +ports: \["127\.0\.0\.1:8000:8000"\]$/m.exec(readFileSync("docs/local.md", "utf8"));
+  const [, command] = /^ +command: (.*)\n +ports: \["127\.0\.0\.1:8000:8000"\]$/m.exec(readFileSync("docs/build/testing.md", "utf8"));
   const settings = (words) => execFileSync(BINARY, [...words.split(" "), "--print-config"], { env: { ...process.env, ...Object.fromEntries(variables) } })
     .toString().match(/^(console|eval|http) = \S+/gm).sort();
   assert.deepEqual(settings("-jar DynamoDBLocal.jar -inMemory"), ["console = auto", "eval = auto", "http = 0.0.0.0:8000"]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// What docs/differences.md says.
+// What docs/reference/differences.md says.
 import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

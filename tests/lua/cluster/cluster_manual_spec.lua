@@ -1,4 +1,4 @@
---- The steps of docs/cluster-secret.md and docs/staging.md, with the commands that those pages show.
+--- The steps of docs/operate/cluster-secret.md and docs/operate/staging.md, with the commands that those pages show.
 local cluster = require "cluster"
 local markdown = require "markdown"
 local ring = require "ring"
@@ -32,7 +32,7 @@ describe("an operator who follows the manual", function()
 
   it("changes the cluster secret while writes go on", function()
     run "cp -p secret leaked"
-    for step, block in ipairs(markdown.blocks(markdown.read "docs/cluster-secret.md")) do
+    for step, block in ipairs(markdown.blocks(markdown.read "docs/operate/cluster-secret.md")) do
       for command in commands_of(block) do run(command) end
       for i, name in ipairs(NAMES) do
         cluster.stop(name)
@@ -65,7 +65,7 @@ describe("an operator who follows the manual", function()
 
   it("clones production into a separate database", function()
     ring.must("n1", 'PUT Things {"P":"shared"}')
-    for command in commands_of(markdown.blocks(markdown.read "docs/staging.md")[1]) do
+    for command in commands_of(markdown.blocks(markdown.read "docs/operate/staging.md")[1]) do
       if command:find "^perilune serve" then
         nodes.staging = assert(server.start_by(('echo $$; cd %s && exec "$PL_BUILD"/%s --listen 127.0.0.1:0 ' ..
           "--http off 2>staging.log"):format(folder, command)))

@@ -1,9 +1,9 @@
---- Every command of docs/cluster.md, in order. Each machine of the page is an address on loopback.
+--- Every command of docs/operate/cluster.md, in order. Each machine of the page is an address on loopback.
 local cluster = require "cluster"
 local markdown = require "markdown"
 local server = require "server"
 
-local page = markdown.read "docs/cluster.md"
+local page = markdown.read "docs/operate/cluster.md"
 local network = ("127.%d.%d."):format(math.random(1, 254), math.random(1, 254))
 local folder
 
@@ -57,7 +57,7 @@ local function run(step)
   if not verb then cluster.wait_for_end(step.machine) end
 end
 
-describe("docs/cluster.md", function()
+describe("docs/operate/cluster.md", function()
   setup(function() folder = cluster.open() end)
   teardown(cluster.close)
 
@@ -71,7 +71,7 @@ describe("docs/cluster.md", function()
   it("lists the metrics that only a member has", function()
     local metrics = cluster.ask("n2", "STATS")
     metrics.clock_problem = nil -- a message, which is there only while work waits for the clock
-    for _, text in ipairs { page, markdown.read "docs/monitoring.md" } do
+    for _, text in ipairs { page, markdown.read "docs/operate/monitoring.md" } do
       for _, row in ipairs(markdown.rows(markdown.section(text, "Metrics"))) do
         for _, name in ipairs(markdown.words(row[1])) do
           assert.is_not_nil(metrics[name], name)

@@ -344,7 +344,7 @@ for _, path in ipairs(pages) do
     local text = markdown.read(path)
     local blocks = markdown.blocks(text)
     local at
-    setup(function() at = path == "docs/tutorial.md" and open_project() or open_workspace(blocks) end)
+    setup(function() at = path == "docs/start/tutorial.md" and open_project() or open_workspace(blocks) end)
     teardown(function() at:close() end)
 
     for _, block in ipairs(blocks) do
@@ -439,17 +439,17 @@ describe("the program and its pages agree about", function()
 
   it("flags and their defaults", function()
     local listed = {}
-    for i, row in ipairs(markdown.rows(markdown.read("docs/flags.md"))) do listed[i] = assert(flag_in(row)[1]) end
+    for i, row in ipairs(markdown.rows(markdown.read("docs/reference/flags.md"))) do listed[i] = assert(flag_in(row)[1]) end
     agree(listed, flags_of "serve")
   end)
 
   it("the flags of a cache, as far as they are not those of a server", function()
-    local listed = names(markdown.read("docs/cache.md"), "Flags of the cache", flag_in)
+    local listed = names(markdown.read("docs/operate/cache.md"), "Flags of the cache", flag_in)
     agree(listed, flags_of "cache", table.move(listed, 1, #listed, #flags_of "serve" + 1, flags_of "serve"))
   end)
 
   it("commands", function()
-    table_agrees("docs/operating.md", "Commands", all(server.run("help"), "\n  perilune (%l+)"),
+    table_agrees("docs/operate/server.md", "Commands", all(server.run("help"), "\n  perilune (%l+)"),
       function(row) return all(row[1], "`perilune (%l+)") end)
   end)
 
@@ -487,7 +487,7 @@ describe("the program and its pages agree about", function()
 
   it("the options of perilune.open", function()
     local known = select(2, pcall(require("perilune").open, { nope = 1 })):match("there are (.*)$")
-    table_agrees("docs/embedding.md", "Options of perilune.open", all(known:gsub(" and ", ", "), "[%w_]+"))
+    table_agrees("docs/build/embedding.md", "Options of perilune.open", all(known:gsub(" and ", ", "), "[%w_]+"))
   end)
 
   it("the methods of db, each of which has a heading", function()
@@ -523,7 +523,7 @@ describe("the program and its pages agree about", function()
       for clause in clauses:gmatch("%u+") do known[#known + 1] = verb .. " " .. clause end
     end
     assert(#known > 50, "hardly any clause")
-    table_agrees("docs/line-protocol.md", "Clauses", known, function(row)
+    table_agrees("docs/reference/line-protocol.md", "Clauses", known, function(row)
       local shown = {}
       for verb in row[2]:gmatch("%u+") do shown[#shown + 1] = verb .. " " .. row[1]:match("%u+") end
       return shown
@@ -532,10 +532,10 @@ describe("the program and its pages agree about", function()
 
   -- A definition with a field that does not exist is told which do.
   for what, where in pairs {
-    ["a table"] = { "docs/tables.md", '{"partition_key":"Id:S","nope":1}' },
-    ["an index"] = { "docs/tables.md", '{"partition_key":"Id:S","indexes":{"ByX":{"nope":1}}}' },
-    ["throughput"] = { "docs/tables.md", '{"partition_key":"Id:S","throughput":{"nope":1}}' },
-    ["a trigger"] = { "docs/triggers.md", '{"partition_key":"Id:S","stream":"new_image","triggers":{"t":{"nope":1}}}' },
+    ["a table"] = { "docs/build/tables.md", '{"partition_key":"Id:S","nope":1}' },
+    ["an index"] = { "docs/build/tables.md", '{"partition_key":"Id:S","indexes":{"ByX":{"nope":1}}}' },
+    ["throughput"] = { "docs/build/tables.md", '{"partition_key":"Id:S","throughput":{"nope":1}}' },
+    ["a trigger"] = { "docs/build/triggers.md", '{"partition_key":"Id:S","stream":"new_image","triggers":{"t":{"nope":1}}}' },
   } do
     it("the fields of " .. what, function()
       local known = assert(ask("CREATE Tries " .. where[2]):match("known here are ([^\n]+)"))
@@ -550,15 +550,15 @@ describe("the program and its pages agree about", function()
       if not seen[code] then codes[#codes + 1], seen[code] = code, true end
     end
     assert(#codes > 15, "hardly any code")
-    table_agrees("docs/errors.md", "Error codes", codes)
+    table_agrees("docs/reference/errors.md", "Error codes", codes)
 
     local of_client = missing(codes, all(server.execute "cat lua/perilune/client/*.lua", '"(%u%a+Exception)"'))
-    agree(all(markdown.section(markdown.read "docs/errors.md", "Codes of the Lua client"), "`(%a+)`"), of_client)
+    agree(all(markdown.section(markdown.read "docs/reference/errors.md", "Codes of the Lua client"), "`(%a+)`"), of_client)
   end)
 
   it("the operations of DynamoDB's API", function()
     local shown, calls = {}, {}
-    for _, row in ipairs(markdown.rows(markdown.section(markdown.read("docs/dynamodb.md"), "Operations"))) do
+    for _, row in ipairs(markdown.rows(markdown.section(markdown.read("docs/reference/dynamodb.md"), "Operations"))) do
       for name in row[2]:gmatch("%u%w+") do shown[#shown + 1] = name end
     end
     local map = markdown.read("server/protocol/dynamo/call.h"):match("#define PL_DYNAMO_CALLS(.-)\n\n")
@@ -588,6 +588,6 @@ describe("the program and its pages agree about", function()
   end)
 
   it("the metrics of STATS", function()
-    table_agrees("docs/monitoring.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
+    table_agrees("docs/operate/monitoring.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
   end)
 end)

@@ -1,4 +1,4 @@
---- The examples of docs/local.md that start their own server, taken from the page.
+--- The examples of docs/build/testing.md that start their own server, taken from the page.
 local lfs = require "lfs"
 local markdown = require "markdown"
 local server = require "server"
@@ -31,13 +31,13 @@ for (const id of ["test0", "test1"]) {
 await hooks.afterAll();
 ]]
 
-describe("docs/local.md", function()
+describe("docs/build/testing.md", function()
   local folder
 
   ---@param start string
   ---@return string text of the block that begins so
   local function example(start)
-    for _, block in ipairs(markdown.blocks(markdown.read "docs/local.md")) do
+    for _, block in ipairs(markdown.blocks(markdown.read "docs/build/testing.md")) do
       if block.text:sub(1, #start) == start then return block.text end
     end
     error("no example begins with " .. start)

@@ -1,4 +1,4 @@
---- Every recipe of docs/recipes.md works in a large table with a long partition. Their code is taken from the page.
+--- Every recipe of docs/build/recipes.md works in a large table with a long partition. Their code is taken from the page.
 --- The full size is PL_ITEMS=100000, of which 5,000 share a partition key.
 local deployments = require "deployments"
 local markdown = require "markdown"
@@ -8,7 +8,7 @@ local QUICK = os.getenv "PL_QUICK"
 local ITEMS = tonumber(os.getenv "PL_ITEMS") or QUICK and 1500 or 3000
 local LONG = tonumber(os.getenv "PL_PARTITION_ITEMS") or math.min(ITEMS * 5 // 6, 5000)
 
-local page, modules = markdown.read "docs/recipes.md", {}
+local page, modules = markdown.read "docs/build/recipes.md", {}
 for _, block in ipairs(markdown.blocks(page)) do
   local name = block.text:match "^%-%- tables/(%S+)\n"
   if name then modules[name] = block.text end

@@ -1,4 +1,4 @@
---- The recipes of docs/recipes.md keep their promises with concurrent clients. Their code is taken from the page.
+--- The recipes of docs/build/recipes.md keep their promises with concurrent clients. Their code is taken from the page.
 local json = require("perilune").json
 local markdown = require "markdown"
 local polling = require "polling"
@@ -7,9 +7,9 @@ local wire = require "wire"
 
 local CLIENTS = 8
 
-describe("docs/recipes.md", function()
+describe("docs/build/recipes.md", function()
   local folder, running
-  local page, modules = markdown.read "docs/recipes.md", {}
+  local page, modules = markdown.read "docs/build/recipes.md", {}
 
   ---@param name string
   ---@param text string
