@@ -3,6 +3,11 @@
 
 #include "node/task/task.h"
 
+/*
+ * The step of a `deliver` trigger, such as a webhook. The function gets one record and runs as a task
+ * (node/task/task.h), outside any transaction. So a record is delivered at least once.
+ */
+
 /* A replay can reach a worker without `task` if a reload has just turned `run` into `deliver`. */
 static struct pl_table_script *find_script(const struct pl_trigger_context *context,
                                            const struct pl_trigger_source *source)
@@ -50,4 +55,20 @@ int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigg
     atomic_fetch_add_explicit(&source->stats->runs, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&source->stats->records, batch.handled, memory_order_relaxed);
     return rc;
+}
+
+/* The checkpoint follows every delivery, so a crash repeats only the last record, and the order is kept. */
+void pl_trigger_step_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                             struct pl_trigger_lane *at)
+{
+    struct pl_reason why = { .text = "" };
+    bool delivered = false;
+    int rc = pl_trigger_deliver(context, source, &at->lane.records[at->lane.first].record, &delivered, &why);
+
+    if (rc == 0)
+        rc = pl_trigger_finish_records(context, source, at, at->lane.first + 1, delivered, &why);
+    if (rc != 0)
+        pl_trigger_fail(context, source, at, rc, true, &why);
+    if (source->trigger.is_unordered && at->loaded && at->lane.attempts > 0 && at->lane.lost == 0)
+        pl_trigger_set_aside(context, source, at);
 }

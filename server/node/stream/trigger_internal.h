@@ -2,19 +2,114 @@
 #ifndef PL_NODE_STREAM_TRIGGER_INTERNAL_H
 #define PL_NODE_STREAM_TRIGGER_INTERNAL_H
 
+#include "base/trusted_clock.h"
 #include "engine/execute/retry.h"
 #include "node/stream/trigger.h"
 
 /**
  * What the files of a trigger's step share. No other file includes this.
  *
- *     trigger.c        the step; the change that ends it; dead letters
- *     trigger_read.c   records are copied from the stream
- *     trigger_run.c    one run of the Lua function, and the fallback to autocommit mode
- *     trigger_deliver.c  one call of a `deliver` function
- *     trigger_lambda.c   one call of a `lambda` handler
- *     trigger_retry.c    the step of a lane for retries
+ *     trigger.c              chooses the step, and keeps the lanes within their memory
+ *     trigger_read.c         copies records from the stream
+ *     trigger_checkpoint.c   loads and moves the checkpoint
+ *     trigger_failure.c      what follows an error, and the log
+ *     trigger_window.c       the step of a `run` trigger
+ *     trigger_run.c          one run of its Lua function, and the fallback to autocommit mode
+ *     trigger_deliver.c      the step of a `deliver` trigger, such as a webhook
+ *     trigger_lambda.c       the step of a `lambda` trigger
+ *     trigger_retry.c        the retries of an unordered `deliver` trigger
+ *     trigger_dead_letter.c  stores and replays dead letters
  */
+
+static inline uint64_t pl_trigger_now_ns(const struct pl_trigger_context *context)
+{
+    return pl_clock_monotonic_ns(&context->clock);
+}
+
+static inline int64_t pl_trigger_wall_ms(const struct pl_trigger_context *context)
+{
+    return pl_clock_wall_ms(&context->clock);
+}
+
+/* 0 while the clock is in doubt, so that no record is given up for its age. */
+static inline int64_t pl_trigger_trusted_ms(const struct pl_trigger_context *context)
+{
+    return pl_trusted_clock_is_in_doubt(context->trust) ? 0 : pl_trigger_wall_ms(context);
+}
+
+static inline bool pl_trigger_is_past_retention(const struct pl_trigger_context *context,
+                                                const struct pl_trigger_source *source,
+                                                const struct pl_stream_record *record)
+{
+    return pl_trigger_wall_ms(context) - record->at_ms > source->retention_ms;
+}
+
+static inline void pl_trigger_count(atomic_uint_fast64_t *counter, uint64_t more)
+{
+    atomic_fetch_add_explicit(counter, more, memory_order_relaxed);
+}
+
+/* ---- reading ---------------------------------------------------------------------------------------- */
+
+/** Call this after reading. PL_EMOVED: the lane's partition has moved, so what was read may be incomplete. */
+static inline int pl_trigger_check_owner(struct pl_trigger_context *context, const struct pl_trigger_lane *at)
+{
+    return pl_trigger_check_epochs(context, (struct pl_span){ at->partition, at->partition }, at->epoch);
+}
+
+/** Read the lane's next records into its memory. `applied`: see pl_trigger_step(). A failure keeps what was read before it. */
+int pl_trigger_read_piece(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          struct pl_trigger_lane *at, uint64_t applied);
+
+/* ---- the checkpoint --------------------------------------------------------------------------------- */
+
+/** An update of the trigger's progress that changes nothing yet. */
+struct pl_progress_update pl_trigger_progress_update(const struct pl_trigger_source *source);
+
+/** Commit `progress_update` with the open run of `context->runner`, if any, and wait for the reply. */
+int pl_trigger_move(struct pl_trigger_context *context, uint16_t partition,
+                    struct pl_progress_update *progress_update, struct pl_reason *why);
+
+/** An update that moves the lane's checkpoint to `to`. */
+struct pl_progress_update pl_trigger_lane_update(const struct pl_trigger_source *source,
+                                                 const struct pl_trigger_lane *at, uint64_t to);
+
+/** Commit that update with `context->effects`, as pl_trigger_move() does. The caller then tells the lane. */
+int pl_trigger_move_lane(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                         const struct pl_trigger_lane *at, uint64_t to, struct pl_reason *why);
+
+/** Write the checkpoint alone. The lane keeps its records and its pause. */
+int pl_trigger_save_position(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                             struct pl_trigger_lane *at, struct pl_reason *why);
+
+/** The records before `end` have passed. The buffered writes are made with the checkpoint. */
+int pl_trigger_finish_records(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                              struct pl_trigger_lane *at, uint32_t end, bool had_effects,
+                              struct pl_reason *why);
+
+/** Somebody else has moved the checkpoint, or its state is unknown: read it again from what is stored. */
+int pl_trigger_load_again(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          struct pl_trigger_lane *at);
+
+/* ---- failures --------------------------------------------------------------------------------------- */
+
+/** Log an event of the trigger, at most once a minute for each place in its module. */
+void pl_trigger_log(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                    enum pl_log_level level, const char *event, const char *sentence);
+
+/** Log why the trigger waits, unless it was removed or another node runs it now. */
+void pl_trigger_log_wait(struct pl_trigger_context *context, const struct pl_trigger_source *source, int rc,
+                         const struct pl_reason *why);
+
+/** Let the lane do the same again after a pause. This uses up no attempt. */
+void pl_trigger_pause(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                      struct pl_trigger_lane *at, int rc, const struct pl_reason *why);
+
+/** The lane's window has failed with `rc`, of any kind. `first`: its first record is known to be the cause. */
+void pl_trigger_fail(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                     struct pl_trigger_lane *at, int rc, bool first, struct pl_reason *why);
+
+/* ---- `run` triggers --------------------------------------------------------------------------------- */
 
 /** One run of the function, and its requests. */
 struct pl_trigger_run {
@@ -32,15 +127,13 @@ struct pl_trigger_run {
     bool has_rejoin_record; /* the last window had a record that is from a rejoin */
 };
 
-/** Call this after reading. PL_EMOVED: the lane's partition has moved, so what was read may be incomplete. */
-static inline int pl_trigger_check_owner(struct pl_trigger_context *context, const struct pl_trigger_lane *at)
-{
-    return pl_trigger_check_epochs(context, (struct pl_span){ at->partition, at->partition }, at->epoch);
-}
+/** Run the lane's window and commit it, or leave the commit in `context->commit`. */
+void pl_trigger_step_run(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                         struct pl_trigger_lane *at);
 
-/** Read the lane's next records into its memory. `applied`: see pl_trigger_step(). A failure keeps what was read before it. */
-int pl_trigger_read_piece(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                          struct pl_trigger_lane *at, uint64_t applied);
+/** Continue with the window whose commit was left to the caller, and now has its reply. */
+void pl_trigger_finish_window(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                              struct pl_trigger_lane *at, const struct pl_trigger_commit *commit);
 
 /**
  * Call the function with `records`. 0: the run is still open in `context->runner`, and `batch` says which record
@@ -57,6 +150,26 @@ bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_re
 /** Prepare `record` for a Lua function. `out` has views into the record, and into what is appended to `keys`. */
 int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
                            struct pl_buf *keys, struct pl_script_record *out);
+
+/**
+ * Commit the buffered writes of a run in autocommit mode, and mark its record as partly applied, in the checkpoint or the dead
+ * letter. So the record does not run again if this node stops, or loses the partition, before the run has ended.
+ */
+int pl_trigger_mark(struct pl_trigger_run *run, struct pl_reason *why);
+
+/* ---- `deliver` and `lambda` triggers ---------------------------------------------------------------- */
+
+/** Deliver the lane's first record, and move the checkpoint behind it. */
+void pl_trigger_step_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                             struct pl_trigger_lane *at);
+
+/** Post the lane's window to the handler, and move the checkpoint behind what it has accepted. */
+void pl_trigger_step_lambda(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                            struct pl_trigger_lane *at);
+
+/** Pass the record that has failed, and store its retry in the same change. If that fails, the lane retries it. */
+void pl_trigger_set_aside(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          struct pl_trigger_lane *at);
 
 /** Call the trigger's `deliver`. After 0, `*delivered` is false if the filter rejected the record. */
 int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
@@ -82,21 +195,15 @@ int pl_trigger_invoke(struct pl_trigger_context *context, const struct pl_trigge
                       const struct pl_lane_record *records, uint32_t count, struct pl_trigger_invocation *out,
                       struct pl_reason *why);
 
-/** An update of the trigger's progress that changes nothing yet. */
-struct pl_progress_update pl_trigger_progress_update(const struct pl_trigger_source *source);
+/* ---- dead letters ----------------------------------------------------------------------------------- */
 
-/** Commit `progress_update` with the open run of `context->runner`, if any, and wait for the reply. */
-int pl_trigger_move(struct pl_trigger_context *context, uint16_t partition,
-                    struct pl_progress_update *progress_update, struct pl_reason *why);
+/** Store the lane's window as dead letters, and pass it in the same change. */
+void pl_trigger_step_dead_letters(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                                  struct pl_trigger_lane *at);
 
-/**
- * Commit the buffered writes of a run in autocommit mode, and mark its record as partly applied, in the checkpoint or the dead
- * letter. So the record does not run again if this node stops, or loses the partition, before the run has ended.
- */
-int pl_trigger_mark(struct pl_trigger_run *run, struct pl_reason *why);
-
-/** Log an event of the trigger, at most once a minute for each place in its module. */
-void pl_trigger_log(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                    enum pl_log_level level, const char *event, const char *sentence);
+/** Store the dead letter again, with one more attempt and with `error` in place of its own. */
+int pl_trigger_keep_dead_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                                const struct pl_dead_letter *letter, const char *error,
+                                struct pl_reason *why);
 
 #endif

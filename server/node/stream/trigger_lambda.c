@@ -7,6 +7,11 @@
 
 #include <stdio.h>
 
+/*
+ * The step of a `lambda` trigger. The lane's records are posted to the handler as one event of DynamoDB Streams, and
+ * the checkpoint passes those that the handler has accepted.
+ */
+
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 enum { EVENT_BYTES_MAX = 6000000, ARN_BYTES_MAX = 512 };
@@ -208,4 +213,23 @@ int pl_trigger_invoke(struct pl_trigger_context *context, const struct pl_trigge
         out->done_count = batch.count;
     pl_buf_deinit(&batch.event);
     return pl_task_end(context->task, rc, why);
+}
+
+void pl_trigger_step_lambda(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                            struct pl_trigger_lane *at)
+{
+    struct pl_reason why = { .text = "" }, unsaved = { .text = "" };
+    struct pl_trigger_invocation call;
+    uint32_t first = at->lane.first;
+    int rc = pl_trigger_invoke(context, source, &at->lane.records[first], pl_lane_end(&at->lane) - first,
+                               &call, &why);
+    int save_rc = call.done_count == 0
+                      ? 0
+                      : pl_trigger_finish_records(context, source, at, first + call.done_count, call.was_sent,
+                                                  &unsaved);
+
+    if (save_rc != 0)
+        pl_trigger_fail(context, source, at, save_rc, true, &unsaved);
+    else if (rc != 0)
+        pl_trigger_fail(context, source, at, rc, call.blames_next, &why);
 }

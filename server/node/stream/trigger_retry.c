@@ -4,6 +4,11 @@
 #include "base/deadline.h"
 #include "engine/records/change.h"
 
+/*
+ * Retries of an unordered `deliver` trigger. A record whose delivery has failed is stored as a retry
+ * (engine/execute/retry.h), so that its lane can continue. One more lane for each partition delivers the retries.
+ */
+
 /* One step. It deletes the retry, and in the same change may store a later one or a dead letter. */
 struct attempt {
     struct pl_trigger_context *context;
@@ -15,18 +20,38 @@ struct attempt {
     struct pl_reason error; /* of the last delivery */
 };
 
-static int64_t wall_ms(const struct pl_trigger_context *context)
-{
-    return pl_clock_wall_ms(&context->clock);
-}
-
 void pl_trigger_put_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                           const struct pl_dead_letter *letter)
 {
     uint64_t pause_ms = pl_lane_pause_ns(letter->attempts - 1, pl_random_next(&context->random)) / PL_MS_NS;
 
     pl_retry_put(&context->effects, source->trigger.id,
-                 &(struct pl_retry){ wall_ms(context) + (int64_t)pause_ms, *letter });
+                 &(struct pl_retry){ pl_trigger_wall_ms(context) + (int64_t)pause_ms, *letter });
+}
+
+void pl_trigger_set_aside(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          struct pl_trigger_lane *at)
+{
+    struct pl_lane *lane = &at->lane;
+    struct pl_dead_letter letter = { .partition = at->partition,
+                                     .sequence = lane->records[lane->first].record.sequence,
+                                     .attempts = lane->attempts,
+                                     .failed_ms = lane->failing_since_ms != 0 ? lane->failing_since_ms
+                                                                              : pl_trigger_wall_ms(context),
+                                     .error = pl_str(pl_lane_error(lane)),
+                                     .record = lane->records[lane->first].value };
+    uint64_t to = pl_lane_sequence(lane, lane->first + 1);
+    int rc;
+
+    pl_buf_clear(&context->effects);
+    pl_trigger_put_retry(context, source, &letter);
+    rc = pl_buf_status(&context->effects) != 0 ? PL_ENOMEM
+                                               : pl_trigger_move_lane(context, source, at, to, NULL);
+    at->has_found_retry = true;
+    if (rc == 0)
+        pl_lane_done(lane, lane->first + 1, to);
+    else if (rc == PL_EINUSE || rc == PL_EUNSURE)
+        at->loaded = false;
 }
 
 /* It is copied, so that no snapshot is held during the delivery. */
@@ -58,7 +83,7 @@ static bool is_hopeless(const struct attempt *a)
 
     return !trigger->deliver || trigger->is_lambda ||
            pl_lane_is_exhausted(&lane, &a->record, a->retry.letter.attempts, a->retry.letter.failed_ms,
-                                pl_trusted_clock_is_in_doubt(lane.trust) ? 0 : wall_ms(a->context),
+                                pl_trusted_clock_is_in_doubt(lane.trust) ? 0 : pl_trigger_wall_ms(a->context),
                                 a->source->retention_ms);
 }
 
@@ -86,7 +111,7 @@ static int give_up(const struct attempt *a, struct pl_reason *why)
     struct pl_dead_letter letter = a->retry.letter;
     int rc;
 
-    letter.failed_ms = wall_ms(context);
+    letter.failed_ms = pl_trigger_wall_ms(context);
     begin_change(a);
     pl_dead_letter_put(&context->effects, a->source->trigger.id, &letter, &context->scratch);
     pl_change_count(&context->effects, letter.partition, a->source->trigger.id, 1,
@@ -135,7 +160,7 @@ int pl_trigger_retry(struct pl_trigger_context *context, const struct pl_trigger
         .context = context, .source = source, .at = at, .retry.letter.partition = at->partition
     };
     int rc = read_first(&a);
-    int64_t wait_ms = a.retry.due_ms - wall_ms(context);
+    int64_t wait_ms = a.retry.due_ms - pl_trigger_wall_ms(context);
 
     *step = PL_LANE_RUN;
     if (rc == PL_ENOTFOUND) {
