@@ -2,7 +2,8 @@
 #include "model/transaction.h"
 
 #include <stdlib.h>
-#define XXH_INLINE_ALL /* for a state on the stack */
+#define XXH_INLINE_ALL        /* for a state on the stack */
+#define XXH_NO_INLINE_HINTS 1 /* GCC cannot follow them at -Og */
 #include <xxhash.h>
 
 /* ---- limits ----------------------------------------------------------------------------------------- */
