@@ -3,15 +3,17 @@
 #define PL_BASE_FEATURE_H
 
 #include "base/bytes.h"
+#include "base/feature_set.h"
 
 /**
  * A feature is something that an older release would misread or could not run. A database enables a feature
  * when it first uses it, and never disables it. Until then an older release can still open the database.
  *
- * A set of features is a uint32_t bit mask. To use a feature, set its bit in `features` of the operation
+ * A set of features is a pl_feature_set. To use a feature, set its bit in `features` of the operation
  * (model/operation.h) or of the changed catalog (engine/catalog/catalog.h). engine/shard/features.c does the rest.
  *
- * X(name, bit, word). Bits and words are stored and sent to other nodes, so they never change.
+ * X(name, bit, word). Bits and words are stored and sent to other nodes, so they never change. Bit 31 is
+ * reserved (base/feature_set.h). The new definition fields and Lua functions of one release share one feature.
  */
 #define PL_FEATURE_MAP(X)                                                                                    \
     X(PROCEDURES, 0, "procedures") /* token records with results; a cluster's modules with procedures */     \
@@ -51,22 +53,24 @@
     X(ATTACH, 26, "attach")           /* the table field attach */                                           \
     X(LAMBDA, 27, "lambda")           /* the trigger fields lambda, partial and concurrency */               \
     X(LIBRARY_3, 29, "library-3")     /* a cluster's modules that use wait or terms */                       \
-    X(DEFINITIONS_2, 30, "definitions-2") /* the index fields unique and from; the trigger field ordered */
+    X(DEFINITIONS_2, 30, "definitions-2") /* the index fields unique and from; the trigger field ordered */  \
+    X(DEFINITIONS_3, 32, "definitions-3") /* the definition fields and Lua functions that 0.4.0 adds */
 
-#define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
+/* GCC and Clang widen an enum as far as its values need. */
+#define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = UINT64_C(1) << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };
 #undef PL_FEATURE_BIT
 
 /** The set of all features of this release. */
-uint32_t pl_features_supported(void);
+pl_feature_set pl_features_supported(void);
 
 /** The word for the lowest supported feature in the set, or NULL if it has none. */
-const char *pl_feature_word(uint32_t features);
+const char *pl_feature_word(pl_feature_set features);
 
 /** The feature with this word, or 0 if this release does not have it. */
-uint32_t pl_feature_find(struct pl_bytes word);
+pl_feature_set pl_feature_find(struct pl_bytes word);
 
 /** Append the words of the supported features in the set as a JSON array. */
-void pl_features_write_json(uint32_t features, struct pl_buf *out);
+void pl_features_write_json(pl_feature_set features, struct pl_buf *out);
 
 #endif

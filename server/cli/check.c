@@ -37,7 +37,7 @@ struct check {
     int contents_rc; /* of the last step */
 };
 
-static void add_format(cJSON *json, uint64_t format, uint32_t features)
+static void add_format(cJSON *json, uint64_t format, pl_feature_set features)
 {
     cJSON *list;
 

@@ -414,7 +414,8 @@ struct pl_operation_sequence {
  */
 struct pl_operation {
     enum pl_operation_name name;
-    uint32_t features; /* that the shard must enable before it evaluates the operation; ignored in children */
+    pl_feature_set
+        features; /* that the shard must enable before it evaluates the operation; ignored in children */
     struct pl_asked asked;
     struct pl_plan plan;
     struct pl_reply reply;

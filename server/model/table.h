@@ -2,6 +2,7 @@
 #ifndef PL_MODEL_TABLE_H
 #define PL_MODEL_TABLE_H
 
+#include "base/feature_set.h"
 #include "model/allowance.h"
 #include "model/declared_types.h"
 #include "model/global.h"
@@ -254,7 +255,7 @@ static inline uint32_t pl_table_migration_id(const struct pl_table *table)
 }
 
 /** The features (base/feature.h) that a release needs to read this definition. */
-uint32_t pl_table_features(const struct pl_table *table);
+pl_feature_set pl_table_features(const struct pl_table *table);
 
 enum {
     PL_TABLE_NAME_MIN = 3,

@@ -109,9 +109,9 @@ static bool has_stream_tags(const struct pl_table *table)
     return has_tags;
 }
 
-uint32_t pl_table_features(const struct pl_table *table)
+pl_feature_set pl_table_features(const struct pl_table *table)
 {
-    uint32_t features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
+    pl_feature_set features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
 
     if (table->attributes.count > 0)
         features |= PL_FEATURE_DECLARED_TYPES;

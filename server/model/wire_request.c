@@ -202,7 +202,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.actor), .max = PL_ACTOR_TRIGGER_PROCEDURE },
     { MEMBER(asked.cascade_depth), .max = UINT8_MAX },
     { MEMBER(asked.unvalidated), .max = 1 },
-    { MEMBER(features), .max = UINT32_MAX },
+    { MEMBER(features), .max = UINT64_MAX },
 
     { MEMBER(asked.walk.index_name), PL_WIRE_TEXT },
     { MEMBER(asked.walk.select), .max = PL_SELECT_COUNT },

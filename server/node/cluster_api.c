@@ -172,7 +172,7 @@ struct pl_node_standing pl_node_standing(struct pl_node *node)
     pl_host_release(host);
     standing.damaged = standing.damaged || pl_node_is_corrupt(node);
     standing.features |= pl_datadir_features(node->dir);
-    standing.features &= ~(uint32_t)PL_FEATURE_COMPRESSION; /* no other node needs it */
+    standing.features &= ~(pl_feature_set)PL_FEATURE_COMPRESSION; /* no other node needs it */
     standing.disk_bytes = pl_disk_size_bytes(pl_datadir_path(node->dir));
     if (pl_role_is_ring(&node->role))
         standing.leader = pl_role_leader(&node->role).node;

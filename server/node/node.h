@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/feature_set.h"
 #include "base/logger.h"
 #include "base/settings.h"
 #include "engine/shard/ring.h"
@@ -67,7 +68,7 @@ struct pl_node_cluster {
     bool found;
     /** A new directory waits for a copy of the cluster's state. At the next start it says so itself. */
     bool joins;
-    uint32_t features;              /* that a new member's directory begins with */
+    pl_feature_set features;        /* that a new member's directory begins with */
     uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB */
 
     struct pl_clock
@@ -205,7 +206,7 @@ struct pl_node_standing {
     uint64_t behind_ms;  /* for so long the oldest entry has waited here to be applied; 0: none waits */
     uint64_t disk_bytes, disk_free_bytes; /* 0: not known */
     uint64_t store_bytes;
-    uint32_t features; /* enabled (base/feature.h) */
+    pl_feature_set features; /* enabled (base/feature.h) */
 };
 struct pl_node_standing pl_node_standing(struct pl_node *node);
 

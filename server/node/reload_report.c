@@ -164,7 +164,7 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
                         .logger = &warnings->logger,
                         .out = out };
     struct pl_tables *before, *after;
-    uint32_t features;
+    pl_feature_set features;
     int rc = pl_shard_preview_load(shard, scripts->script, pl_buf_view(&scripts->packed), r.logger, &after,
                                    &features, why);
 

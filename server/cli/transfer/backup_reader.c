@@ -46,7 +46,7 @@ static int parse_tables(const cJSON *list, struct pl_backup_manifest *manifest)
     return 0;
 }
 
-static int parse_features(const cJSON *list, uint32_t *features, struct pl_reason *why)
+static int parse_features(const cJSON *list, pl_feature_set *features, struct pl_reason *why)
 {
     if (!cJSON_IsArray(list))
         return PL_ECORRUPT;

@@ -2,6 +2,7 @@
 #ifndef PL_CLI_TRANSFER_BACKUP_READER_H
 #define PL_CLI_TRANSFER_BACKUP_READER_H
 
+#include "base/feature_set.h"
 #include "cli/format/file.h"
 #include "cli/transfer/database.h"
 #include "model/record.h"
@@ -12,7 +13,7 @@
 struct pl_backup_manifest {
     uint64_t format, at_ms, partition_count;
     uint64_t gap_after_ms; /* up to which its histories can be restored; at most `at_ms` */
-    uint32_t features;
+    pl_feature_set features;
     bool rebuilds_indexes, is_mixed; /* see struct pl_backup_plan */
     bool needs_modules;              /* a table is defined by a Lua module */
     uint64_t item_count;             /* of all tables */

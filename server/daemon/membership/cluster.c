@@ -120,7 +120,7 @@ static void send_rpc(void *state, uint16_t to, uint16_t group, struct pl_bytes r
     post(state, to, PL_FRAME_GROUP_RPC, group, rpc);
 }
 
-static int check_features(void *state, const struct pl_members *members, uint32_t features,
+static int check_features(void *state, const struct pl_members *members, pl_feature_set features,
                           struct pl_reason *why)
 {
     struct pl_cluster *cluster = state;

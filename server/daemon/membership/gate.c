@@ -10,7 +10,7 @@ enum {
     ABSENT_MS = 5000,       /* then a node that the ring does not list is dialled no more */
 };
 
-const char *pl_gate_find_unsupported(const struct pl_hello *hello, uint32_t features)
+const char *pl_gate_find_unsupported(const struct pl_hello *hello, pl_feature_set features)
 {
     return pl_feature_word(features & ~hello->features);
 }

@@ -2,12 +2,13 @@
 #ifndef PL_DAEMON_MEMBERSHIP_GATE_H
 #define PL_DAEMON_MEMBERSHIP_GATE_H
 
+#include "base/feature_set.h"
 #include "daemon/membership/neighbours.h"
 
 /** Which nodes may connect, and what follows when others refuse this one. */
 
 /** The word for one of `features` that the node lacks; NULL: it supports them all. */
-const char *pl_gate_find_unsupported(const struct pl_hello *hello, uint32_t features);
+const char *pl_gate_find_unsupported(const struct pl_hello *hello, pl_feature_set features);
 
 /** True if this node is the whole cluster. */
 bool pl_gate_is_only_member(const struct pl_roster *roster);

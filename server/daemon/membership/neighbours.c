@@ -140,7 +140,8 @@ static bool allows_vote(void *state, uint16_t group, struct pl_log_end end)
 
 /* A member that is down blocks the feature too, because it may come back with an older release. */
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
-                                 const struct pl_members *members, uint32_t features, struct pl_reason *why)
+                                 const struct pl_members *members, pl_feature_set features,
+                                 struct pl_reason *why)
 {
     struct pl_peer_status links[PL_PEERS_MAX];
     uint32_t count = pl_peers_list(peers, links);

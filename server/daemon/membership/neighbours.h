@@ -2,6 +2,7 @@
 #ifndef PL_DAEMON_MEMBERSHIP_NEIGHBOURS_H
 #define PL_DAEMON_MEMBERSHIP_NEIGHBOURS_H
 
+#include "base/feature_set.h"
 #include "daemon/membership/clocks.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/digest_service.h"
@@ -81,7 +82,8 @@ bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t fro
 
 /** On the shard's thread: see struct pl_feature_check. The error is PL_EINVALID. */
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
-                                 const struct pl_members *members, uint32_t features, struct pl_reason *why);
+                                 const struct pl_members *members, pl_feature_set features,
+                                 struct pl_reason *why);
 
 /** Any thread: true if a node has reported that it has sorted runs. */
 bool pl_neighbours_have_runs(struct pl_neighbours *neighbours);

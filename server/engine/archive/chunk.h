@@ -3,12 +3,14 @@
 #define PL_ENGINE_ARCHIVE_CHUNK_H
 
 #include "base/error.h"
+#include "base/feature_set.h"
 #include "engine/archive/progress.h"
 
 /**
  * The `data` of one reply to ARCHIVE PAGE or LOG. Archives keep these for years, so every later release must read this form.
  *
- *     chunk   format u8 ▸ kind u8 ▸ group u16 ▸ partitions u32 ▸ features u32 ▸ at u64 ▸ cursor ▸ body
+ *     chunk   format u8 ▸ kind u8 ▸ group u16 ▸ partitions u32 ▸ features u32 ▸ at u64 ▸ cursor ▸ [upper] ▸ body
+ *     upper   the upper half of the features u32 ▸ 0 u64, if the lower half says so (base/feature_set.h)
  *     HEADS   records (engine/shard/heads.h), as of the cursor
  *     PAGE    an answer with a page (storage/raft/state_transfer.h)
  *     LOG     units from the cursor on
@@ -16,6 +18,9 @@
  *
  * A unit is applied completely or not at all. It is an entry in a cluster, and a change on a single server. `next` is the cursor's
  * after it.
+ *
+ * An archiver may be older than its database, and reads the units of a LOG. To one that does not know `upper`, it looks
+ * like a unit without effects.
  */
 enum { PL_ARCHIVE_FORMAT = 1 };
 
@@ -24,7 +29,8 @@ enum pl_archive_chunk_kind { PL_ARCHIVE_CHUNK_HEADS = 1, PL_ARCHIVE_CHUNK_PAGE, 
 struct pl_archive_chunk {
     enum pl_archive_chunk_kind kind;
     uint16_t group;
-    uint32_t partition_count, features;
+    uint32_t partition_count;
+    pl_feature_set features;
     int64_t at_ms; /* HEADS and PAGE show no change with a later time */
     struct pl_archive_cursor cursor;
     struct pl_bytes body; /* a view */

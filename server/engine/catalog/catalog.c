@@ -45,6 +45,13 @@ struct pl_bytes pl_catalog_version_key(void)
     return pl_bytes(key, sizeof key);
 }
 
+static struct pl_bytes upper_features_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 4 };
+
+    return pl_bytes(key, sizeof key);
+}
+
 static struct pl_bytes build_key(uint8_t key[BUILD_KEY_BYTES], uint32_t index_id)
 {
     catalog_key(key, UINT32_MAX);
@@ -226,13 +233,18 @@ static int load_closed(struct pl_catalog *catalog, uint32_t id, struct pl_bytes 
     return rc;
 }
 
-static int load_features(struct pl_catalog *catalog, struct pl_bytes value)
+/* The record of the lower half comes first. */
+static int load_features(struct pl_catalog *catalog, struct pl_bytes value, bool is_upper_half)
 {
+    pl_feature_set features;
+
     if (value.len != 4)
         return PL_ECORRUPT;
-    if ((pl_get_le32(value.data) & ~pl_features_supported()) != 0)
+    features = is_upper_half ? catalog->features | pl_features_join(0, pl_get_le32(value.data))
+                             : pl_features_join(pl_get_le32(value.data), 0);
+    if ((features & ~pl_features_supported()) != 0)
         return PL_EFORMAT;
-    catalog->features = pl_get_le32(value.data);
+    catalog->features = features;
     return 0;
 }
 
@@ -249,7 +261,7 @@ static int load_record(struct pl_catalog *catalog, uint32_t id, struct pl_bytes 
     case RECORD_CLOSED:
         return load_closed(catalog, id, rest);
     case RECORD_FEATURES:
-        return load_features(catalog, rest);
+        return load_features(catalog, rest, false);
     case RECORD_NEXT_ID:
         if (rest.len != 4)
             return PL_ECORRUPT;
@@ -315,9 +327,10 @@ int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, stru
                               : pl_reason_set(why, PL_ECORRUPT, "the catalog's version cannot be read");
     if (is_build_key(key))
         return load_build(catalog, pl_get_be32(key.data + KEY_BYTES + 1), value, why);
-    if (key.len != KEY_BYTES)
-        return 0;
-    rc = load_record(catalog, pl_get_be32(key.data + 3), value);
+    if (key.len == KEY_BYTES)
+        rc = load_record(catalog, pl_get_be32(key.data + 3), value);
+    else
+        rc = pl_bytes_equal(key, upper_features_key()) ? load_features(catalog, value, true) : 0;
     if (rc == PL_ECORRUPT)
         pl_reason_set(why, rc, "the catalog's record %u cannot be read", pl_get_be32(key.data + 3));
     return rc;
@@ -379,8 +392,9 @@ int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct
         return restore_table_record(value, restore, out);
     if (value.data[0] != RECORD_FEATURES || value.len != 5)
         return 0;
+    /* A restore adds only history-gaps, so the record of the upper half stays as it is. */
     pl_buf_append_byte(out, RECORD_FEATURES);
-    pl_fields_put(out, pl_get_le32(value.data + 1) | restore->features, 4);
+    pl_fields_put(out, pl_get_le32(value.data + 1) | pl_features_lower_half(restore->features), 4);
     return pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
 }
 
@@ -475,13 +489,16 @@ int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct 
 
 int pl_catalog_write_features(const struct pl_catalog *catalog, struct pl_buf *change)
 {
-    uint8_t key[KEY_BYTES], record[5] = { RECORD_FEATURES };
+    uint8_t key[KEY_BYTES], record[5] = { RECORD_FEATURES }, upper_half[4];
 
-    pl_put_le32(record + 1, catalog->features);
+    pl_put_le32(record + 1, pl_features_lower_half(catalog->features));
+    pl_put_le32(upper_half, pl_features_upper_half(catalog->features));
     if (catalog->features == 0)
         pl_change_delete(change, catalog_key(key, FEATURES_ID));
     else
         pl_change_put(change, catalog_key(key, FEATURES_ID), pl_bytes(record, sizeof record));
+    if (pl_features_upper_half(catalog->features) != 0)
+        pl_change_put(change, upper_features_key(), pl_bytes(upper_half, sizeof upper_half));
     return pl_buf_status(change);
 }
 

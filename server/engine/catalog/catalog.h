@@ -14,7 +14,7 @@
  *             02 ▸ key kind u8                          a keyspace to be swept, under its id
  *             03 ▸ next id u32                          under id 0
  *             04 ▸ closed ms u64 ▸ the encoded table    a closed stream, under its id, and its table as it was
- *             05 ▸ features u32                         under id ffffffff, once a feature is enabled
+ *             05 ▸ lower half of the features u32       under id ffffffff, once a feature is enabled
  *
  * A cluster's catalog also has its Lua modules. Their key is the last one and a byte longer, so a release that does not know
  * them stops reading before it:
@@ -30,6 +30,11 @@
  *
  * So a rebuild needs no feature. An older release sees an active index, and maintains it correctly. During a rebuild the
  * table's own record has a wrong code hash, so such a release replaces the index when it next defines the table.
+ *
+ * The last record has the upper half of the features (base/feature_set.h), once that is not empty:
+ *
+ *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 04
+ *     value   upper half u32
  *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
@@ -52,9 +57,9 @@ struct pl_catalog {
         uint64_t hash; /* of the text of the module that the table's index functions came from */
     } * codes;
     uint32_t code_count;
-    uint64_t modules_hash; /* pl_pack_hash(); 0: it has no such record */
-    size_t modules_bytes;  /* of the packed set */
-    uint32_t features;     /* enabled; pl_shard_adopt_catalog() enables those that were added to a copy */
+    uint64_t modules_hash;   /* pl_pack_hash(); 0: it has no such record */
+    size_t modules_bytes;    /* of the packed set */
+    pl_feature_set features; /* enabled; pl_shard_adopt_catalog() enables those that were added to a copy */
 };
 
 /** Part of the name of a table that `perilune restore --table` is filling. ALTER can rename only such a table. */
@@ -80,7 +85,7 @@ int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, stru
 struct pl_catalog_restore {
     struct pl_history_gap gap; /* from the backup to its restore */
     /* What the records have shown so far. */
-    uint32_t features;
+    pl_feature_set features;
     bool has_global_tables;
 };
 
@@ -129,7 +134,7 @@ int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, s
 
 int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change);
 
-/** Append the effect that stores the catalog's `features`. PL_ENOMEM. */
+/** Append the effects that store the catalog's `features`. They never remove the upper half. PL_ENOMEM. */
 int pl_catalog_write_features(const struct pl_catalog *catalog, struct pl_buf *change);
 
 /** The table's stream takes no more records from now on, and is readable until it is forgotten. */

@@ -3,6 +3,7 @@
 #define PL_ENGINE_EXECUTE_FEATURE_GATE_H
 
 #include "base/error.h"
+#include "base/feature_set.h"
 
 #include <stdint.h>
 
@@ -16,7 +17,7 @@
  * An evaluation whose effects are never stored needs no gate.
  */
 struct pl_feature_gate {
-    int (*enable)(struct pl_feature_gate *gate, uint32_t features, struct pl_reason *why);
+    int (*enable)(struct pl_feature_gate *gate, pl_feature_set features, struct pl_reason *why);
 };
 
 #endif

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_EXECUTE_WRITER_H
 #define PL_ENGINE_EXECUTE_WRITER_H
 
+#include "base/feature_set.h"
 #include "base/trusted_clock.h"
 #include "engine/execute/evaluate.h"
 #include "storage/journal/journal.h"
@@ -47,7 +48,7 @@ struct pl_writer {
      * True if the features (base/feature.h) are enabled now. This may replace the catalog's tables. A group that copies the
      * catalog only asks the meta group, so call it again later.
      */
-    bool (*enable_features)(struct pl_writer *writer, uint32_t features);
+    bool (*enable_features)(struct pl_writer *writer, pl_feature_set features);
     /** pl_schema_stop_fill(), which replaces the catalog's tables. A group that copies the catalog only asks for it, as above. */
     int (*stop_fill)(struct pl_writer *writer, uint32_t fill_id);
     void *state;

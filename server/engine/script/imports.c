@@ -63,7 +63,7 @@ static bool literal_argument(const struct window *w, struct pl_bytes *out)
 }
 
 /* The token is a name for the table `perilune`. */
-static uint32_t feature_of_member(const struct window *w)
+static pl_feature_set feature_of_member(const struct window *w)
 {
     struct pl_bytes member;
 
@@ -98,13 +98,13 @@ static bool skip_require_of_library(struct window *w)
     return true;
 }
 
-static uint32_t library_features(struct pl_bytes text)
+static pl_feature_set library_features(struct pl_bytes text)
 {
     struct pl_bytes aliases[ALIASES_MAX] = { pl_str("perilune") };
     struct window w = { .text = text };
     bool has_decimal = false, has_method = false;
     size_t count = 1;
-    uint32_t features = 0;
+    pl_feature_set features = 0;
 
     while (slide(&w)) {
         size_t i = 0;
@@ -149,7 +149,7 @@ bool pl_imports_is_standard(struct pl_bytes name)
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state)
 {
-    uint32_t features = library_features(text) | (uses_wait(text) ? PL_FEATURE_LIBRARY_3 : 0);
+    pl_feature_set features = library_features(text) | (uses_wait(text) ? PL_FEATURE_LIBRARY_3 : 0);
     struct pl_imports imports = { .needs_feature = (features & PL_FEATURE_LIBRARY) != 0,
                                   .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0,
                                   .uses_library_3 = (features & PL_FEATURE_LIBRARY_3) != 0 };

@@ -243,7 +243,7 @@ static bool is_among(const luaL_Reg *list, struct pl_bytes name)
     return false;
 }
 
-uint32_t pl_library_feature(struct pl_bytes name)
+pl_feature_set pl_library_feature(struct pl_bytes name)
 {
     return is_among(members, name)          ? PL_FEATURE_LIBRARY
            : is_among(later_members, name)  ? PL_FEATURE_LIBRARY_2

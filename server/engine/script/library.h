@@ -3,6 +3,7 @@
 #define PL_ENGINE_SCRIPT_LIBRARY_H
 
 #include "base/bytes.h"
+#include "base/feature_set.h"
 
 #include <lua.h>
 
@@ -13,6 +14,6 @@
 void pl_library_push(lua_State *L, lua_CFunction setting);
 
 /** The feature (base/feature.h) that a script needs if it uses perilune.`name`, or 0. */
-uint32_t pl_library_feature(struct pl_bytes name);
+pl_feature_set pl_library_feature(struct pl_bytes name);
 
 #endif

@@ -362,9 +362,9 @@ uint32_t pl_table_script_line(const struct pl_table_script *table, const char *f
     return pl_source_line_of_field(table->file->text, pl_str(field));
 }
 
-uint32_t pl_script_features(const struct pl_script *script)
+pl_feature_set pl_script_features(const struct pl_script *script)
 {
-    uint32_t features = 0;
+    pl_feature_set features = 0;
 
     if (pl_script_routine(script, PL_ROUTINE_PROCEDURE, 0) != NULL)
         features |= PL_FEATURE_PROCEDURES;

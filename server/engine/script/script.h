@@ -3,6 +3,7 @@
 #define PL_ENGINE_SCRIPT_SCRIPT_H
 
 #include "base/clock.h"
+#include "base/feature_set.h"
 #include "engine/script/files.h"
 #include "engine/script/functions.h"
 #include "engine/script/limits.h"
@@ -58,7 +59,7 @@ uint64_t pl_table_script_hash(const struct pl_table_script *table);
 uint32_t pl_table_script_line(const struct pl_table_script *table, const char *field);
 
 /** The features (base/feature.h) that a node needs to run these files. */
-uint32_t pl_script_features(const struct pl_script *script);
+pl_feature_set pl_script_features(const struct pl_script *script);
 
 /**
  * The calls. `arena` and `buf` receive the result's bytes. The result is a view into `*buf`, or into `new` or

@@ -68,7 +68,7 @@ static void write_database_id(const struct pl_shard *shard, struct pl_buf *out)
 }
 
 static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard,
-                          struct pl_table *const *tables, uint32_t count, uint32_t features,
+                          struct pl_table *const *tables, uint32_t count, pl_feature_set features,
                           struct pl_buf *out)
 {
     int64_t gap_after_ms = pl_shard_has_losses(shard) ? 1 : pl_shard_unstored_gaps_begin_ms(shard);
@@ -130,7 +130,7 @@ bool pl_backup_find_modules(struct pl_bytes key, struct pl_bytes value, struct p
 }
 
 /* A release without `require` cannot restore files in subfolders. */
-static uint32_t features_of_modules(struct pl_bytes packed)
+static pl_feature_set features_of_modules(struct pl_bytes packed)
 {
     struct pl_script_file file;
 
@@ -192,10 +192,10 @@ static void add_end_of_archive(struct pl_backup *backup)
 }
 
 /* Any token may be a pointer or have one, which an older release would not follow. */
-static uint32_t features_of_tokens(const struct pl_backup *backup, const struct pl_shard *shard)
+static pl_feature_set features_of_tokens(const struct pl_backup *backup, const struct pl_shard *shard)
 {
     struct pl_keyspace space = { PL_KIND_TOKEN, 0, shard->partition_count };
-    uint32_t feature = pl_shard_features(shard) & PL_FEATURE_RING_TRANSACTIONS;
+    pl_feature_set feature = pl_shard_features(shard) & PL_FEATURE_RING_TRANSACTIONS;
 
     for (uint32_t p = 0; feature != 0 && p < shard->partition_count; p++) {
         struct pl_bytes key, value;
@@ -214,7 +214,8 @@ static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const st
                       struct pl_buf *manifest, struct pl_reason *why)
 {
     struct pl_bytes modules = pl_shard_packed_modules(shard);
-    uint32_t features = catalog->features | features_of_modules(modules) | features_of_tokens(backup, shard);
+    pl_feature_set features =
+        catalog->features | features_of_modules(modules) | features_of_tokens(backup, shard);
     int rc = 0;
 
     for (uint32_t i = 0; i < catalog->tables->count && rc == 0; i++)
@@ -247,7 +248,8 @@ static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const 
                         struct pl_catalog *catalog, struct pl_reason *why)
 {
     /* No backup has records of the first two. For the third, see features_of_tokens(). */
-    const uint32_t unneeded = PL_FEATURE_DISCARDS | PL_FEATURE_SHARED_LOCKS | PL_FEATURE_RING_TRANSACTIONS;
+    const pl_feature_set unneeded =
+        PL_FEATURE_DISCARDS | PL_FEATURE_SHARED_LOCKS | PL_FEATURE_RING_TRANSACTIONS;
     struct pl_buf change = { 0 };
     int rc = plan->catalog.len > 0 ? pl_catalog_sync(plan->catalog, backup->snapshot, catalog, &change, why)
                                    : pl_catalog_load(catalog, backup->snapshot, why);

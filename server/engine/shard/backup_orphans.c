@@ -130,6 +130,6 @@ int pl_backup_adopt_orphans(const struct pl_backup_salvage *salvage, struct pl_b
         return rc;
     (void)pl_catalog_draw_id(catalog, salvage->change); /* this writes the next id */
     catalog->features |=
-        pl_shard_features(salvage->shard) & ~(uint32_t)(PL_FEATURE_RUNS | PL_FEATURE_COMPRESSION);
+        pl_shard_features(salvage->shard) & ~(pl_feature_set)(PL_FEATURE_RUNS | PL_FEATURE_COMPRESSION);
     return pl_catalog_write_features(catalog, salvage->change);
 }

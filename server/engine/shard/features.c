@@ -6,15 +6,15 @@
 #include "engine/shard/internal.h"
 #include "storage/store/compression.h"
 
-uint32_t pl_shard_features(const struct pl_shard *shard)
+pl_feature_set pl_shard_features(const struct pl_shard *shard)
 {
     return pl_shard_catalog(shard)->features | pl_datadir_features(shard->options.dir);
 }
 
-static int check_nodes(const struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+static int check_nodes(const struct pl_shard *shard, pl_feature_set features, struct pl_reason *why)
 {
     const struct pl_feature_check *check = &shard->options.feature_check;
-    uint32_t added = features & ~pl_shard_catalog(shard)->features;
+    pl_feature_set added = features & ~pl_shard_catalog(shard)->features;
     struct pl_members members;
 
     if (added == 0 || check->run == NULL)
@@ -23,7 +23,7 @@ static int check_nodes(const struct pl_shard *shard, uint32_t features, struct p
     return check->run(check->state, &members, added, why);
 }
 
-int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+int pl_shard_check_features(const struct pl_shard *shard, pl_feature_set features, struct pl_reason *why)
 {
     return shard->is_meta ? check_nodes(shard, features, why) : 0;
 }
@@ -31,16 +31,16 @@ int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, str
 /* These end the way back to older releases although nobody has asked for them, so the operator is warned. */
 enum { AUTOMATIC_FEATURES = PL_FEATURE_TRIGGER_BACKLOG | PL_FEATURE_HISTORY_GAPS | PL_FEATURE_SHARED_LOCKS };
 
-static void log_feature(const struct pl_shard *shard, uint32_t feature)
+static void log_feature(const struct pl_shard *shard, pl_feature_set feature)
 {
     pl_log(shard->options.logger, (feature & AUTOMATIC_FEATURES) != 0 ? PL_LOG_WARN : PL_LOG_INFO,
            "enabled a feature", "%s: releases without it can no longer open this data directory",
            pl_feature_word(feature));
 }
 
-int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+int pl_shard_write_features(struct pl_shard *shard, pl_feature_set features, struct pl_reason *why)
 {
-    uint32_t added = features & ~pl_datadir_features(shard->options.dir);
+    pl_feature_set added = features & ~pl_datadir_features(shard->options.dir);
     int rc = pl_datadir_add_features(shard->options.dir, added, why);
 
     for (; rc == 0 && added != 0; added &= added - 1)
@@ -62,7 +62,7 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
 }
 
 /* PL_EMOVED: another group, or the next leader, has to enable them. */
-static int request(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+static int request(struct pl_shard *shard, pl_feature_set features, struct pl_reason *why)
 {
     struct pl_buf out = { 0 };
     struct pl_catalog next;
@@ -71,7 +71,9 @@ static int request(struct pl_shard *shard, uint32_t features, struct pl_reason *
         return 0;
     if (!shard->is_meta) {
         pl_group_rpc_write_head(&out, PL_GROUP_RPC_FEATURES, (uint16_t)shard->options.number);
-        pl_fields_put(&out, features, 4);
+        pl_fields_put(&out, pl_features_lower_half(features), 4);
+        if (pl_features_upper_half(features) != 0)
+            pl_fields_put(&out, pl_features_upper_half(features), 4);
         pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &out);
         return PL_EMOVED;
     }
@@ -83,12 +85,13 @@ static int request(struct pl_shard *shard, uint32_t features, struct pl_reason *
     return pl_shard_adopt_catalog(shard, 0, &next, &out, PL_JOURNAL_SHRINK, why);
 }
 
-bool pl_shard_request_features(struct pl_shard *shard, uint32_t features)
+bool pl_shard_request_features(struct pl_shard *shard, pl_feature_set features)
 {
     return request(shard, features, &(struct pl_reason){ 0 }) == 0;
 }
 
-int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, uint32_t features, struct pl_reason *why)
+int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, pl_feature_set features,
+                                  struct pl_reason *why)
 {
     struct pl_shard *shard = pl_container_of(gate, struct pl_shard, feature_gate);
     int rc;
@@ -105,14 +108,16 @@ int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, uint32_t feature
 void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)
 {
     struct pl_fields in = { .rest = body };
-    uint32_t features = pl_fields_take_u32(&in);
+    uint32_t lower_half = pl_fields_take_u32(&in);
+    uint32_t upper_half = pl_features_has_upper_half(lower_half) ? pl_fields_take_u32(&in) : 0;
+    pl_feature_set features = pl_features_join(lower_half, upper_half);
 
     if (!in.failed && shard->is_meta && (features & ~pl_features_supported()) == 0)
         (void)pl_shard_request_features(shard, features);
 }
 
 /* A full disk must not stop a follower or a start. The next catalog change or start tries again. */
-static void try_to_record(struct pl_shard *shard, uint32_t features)
+static void try_to_record(struct pl_shard *shard, pl_feature_set features)
 {
     struct pl_reason why = { 0 };
     int rc = pl_shard_write_features(shard, features, &why);

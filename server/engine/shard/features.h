@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SHARD_FEATURES_H
 #define PL_ENGINE_SHARD_FEATURES_H
 
+#include "base/feature_set.h"
 #include "engine/catalog/catalog.h"
 #include "engine/execute/feature_gate.h"
 #include "engine/shard/shard.h"
@@ -17,10 +18,10 @@
  */
 
 /** The features that the catalog or the data directory has enabled. */
-uint32_t pl_shard_features(const struct pl_shard *shard);
+pl_feature_set pl_shard_features(const struct pl_shard *shard);
 
 /** PL_EINVALID, naming a node, if one of `features` is not enabled and cannot be enabled now. Changes nothing. */
-int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, struct pl_reason *why);
+int pl_shard_check_features(const struct pl_shard *shard, pl_feature_set features, struct pl_reason *why);
 
 /** If `next` has new features: check them, write them to DIR/format, and add their record to `change`. */
 int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *next, struct pl_buf *change,
@@ -30,19 +31,20 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
  * Enable features for the leader's background work. True if they are enabled now. Any group but the meta group only sends
  * a request, and gets the features with the catalog. The request may be lost or refused, so the work asks again.
  *
- *     PL_GROUP_RPC_FEATURES   features u32
+ *     PL_GROUP_RPC_FEATURES   lower half u32 ▸ upper half u32, if there is one (base/feature_set.h)
  */
-bool pl_shard_request_features(struct pl_shard *shard, uint32_t features);
+bool pl_shard_request_features(struct pl_shard *shard, pl_feature_set features);
 void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body);
 
 /** The function of the shard's own `feature_gate`. */
-int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, uint32_t features, struct pl_reason *why);
+int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, pl_feature_set features,
+                                  struct pl_reason *why);
 
 /** Write the features of a newly loaded catalog to DIR/format. A failure is logged. */
 void pl_shard_record_features(struct pl_shard *shard);
 
 /** Add features to the directory's file `format`, and log the new ones. It waits for the disk. Any thread. */
-int pl_shard_write_features(struct pl_shard *shard, uint32_t features, struct pl_reason *why);
+int pl_shard_write_features(struct pl_shard *shard, pl_feature_set features, struct pl_reason *why);
 
 /** At a start, before the state is made: enable compression if the settings ask for it, or the store may have used it. PL_ENOMEM. */
 int pl_shard_open_compression(struct pl_shard *shard);

@@ -44,7 +44,7 @@ static int change_catalog(struct pl_writer *writer, int rc, struct pl_catalog *n
     return rc;
 }
 
-static bool enable_features(struct pl_writer *writer, uint32_t features)
+static bool enable_features(struct pl_writer *writer, pl_feature_set features)
 {
     return pl_shard_request_features(writer->state, features);
 }

@@ -152,10 +152,10 @@ static int check_jobs(struct pl_shard *shard, const struct pl_script *script, co
 }
 
 /* While an older node remains, an index is filled at once, as that node expects. */
-static uint32_t features_of_migrations(struct pl_shard *shard, const struct pl_table *definition,
-                                       const struct pl_table *table)
+static pl_feature_set features_of_migrations(struct pl_shard *shard, const struct pl_table *definition,
+                                             const struct pl_table *table)
 {
-    uint32_t features = pl_table_features(definition) & PL_FEATURE_RAW_MIGRATIONS;
+    pl_feature_set features = pl_table_features(definition) & PL_FEATURE_RAW_MIGRATIONS;
     struct pl_reason unused;
 
     for (uint32_t i = 0; i < table->index_count; i++)
@@ -400,7 +400,7 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
 
 /* A node that cannot load the cluster's modules answers from its own catalog, because there may be no leader to ask. */
 int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                          const struct pl_logger *logger, struct pl_tables **tables, uint32_t *features,
+                          const struct pl_logger *logger, struct pl_tables **tables, pl_feature_set *features,
                           struct pl_reason *why)
 {
     struct pl_catalog next;

@@ -3,6 +3,7 @@
 #define PL_ENGINE_SHARD_SHARD_H
 
 #include "base/clock.h"
+#include "base/feature_set.h"
 #include "base/logger.h"
 #include "base/settings.h"
 #include "engine/execute/lock_table.h"
@@ -52,7 +53,7 @@ struct pl_trusted_clock;
  * that names a node. Called on the shard's thread.
  */
 struct pl_feature_check {
-    int (*run)(void *state, const struct pl_members *members, uint32_t features, struct pl_reason *why);
+    int (*run)(void *state, const struct pl_members *members, pl_feature_set features, struct pl_reason *why);
     void *state;
     bool (*peer_has_runs)(void *state); /* true if another node has reported sorted runs; may be NULL */
 };
@@ -339,7 +340,7 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
  * `features` those that it would enable. Its warnings go to `logger`.
  */
 int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                          const struct pl_logger *logger, struct pl_tables **tables, uint32_t *features,
+                          const struct pl_logger *logger, struct pl_tables **tables, pl_feature_set *features,
                           struct pl_reason *why);
 
 /**
@@ -405,7 +406,7 @@ struct pl_shard_stats {
     uint64_t current_ns;   /* a follower has applied all that it knew to be committed at this time */
     struct pl_maintenance_stats maintenance;
     struct pl_cross_group_stats cross_group;
-    uint32_t features; /* enabled (base/feature.h) */
+    pl_feature_set features; /* enabled (base/feature.h) */
 };
 /** Shard's thread. */
 struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard);

@@ -22,7 +22,8 @@ enum tag {
     TAG_EXPECTS = 17,
     TAG_RING_VERSION = 18,
     TAG_KEYS = 19,
-    TAG_LAST = TAG_KEYS,
+    TAG_UPPER_FEATURES = 20,
+    TAG_LAST = TAG_UPPER_FEATURES,
 };
 
 enum {
@@ -74,12 +75,14 @@ void pl_hello_encode(const struct pl_hello *hello, struct pl_buf *out)
     add_number(out, TAG_PARTITIONS, hello->partitions, 4);
     add_number(out, TAG_NAMED, hello->named, 1);
     add_number(out, TAG_START_ENTRY, hello->start_entry, 8);
-    add_number(out, TAG_FEATURES, hello->features, 4);
+    add_number(out, TAG_FEATURES, pl_features_lower_half(hello->features), 4);
     add(out, TAG_CALLEE, hello->callee, strlen(hello->callee));
     add_number(out, TAG_EXPECTS, hello->expects, 1);
     add_number(out, TAG_RING_VERSION, hello->ring_version, 8);
     if (hello->keys != PL_HELLO_KEYS_UNKNOWN)
         add_number(out, TAG_KEYS, hello->keys, 1);
+    if (pl_features_upper_half(hello->features) != 0)
+        add_number(out, TAG_UPPER_FEATURES, pl_features_upper_half(hello->features), 4);
 }
 
 /* --- reading --- */
@@ -166,7 +169,11 @@ static bool get_field(struct pl_hello *hello, uint8_t tag, struct pl_bytes bytes
         return sound;
     case TAG_FEATURES:
         sound = get_number(bytes, 4, &number);
-        hello->features = (uint32_t)number;
+        hello->features |= pl_features_join((uint32_t)number, 0);
+        return sound;
+    case TAG_UPPER_FEATURES:
+        sound = get_number(bytes, 4, &number);
+        hello->features |= pl_features_join(0, (uint32_t)number);
         return sound;
     case TAG_CALLEE:
         return get_text(bytes, hello->callee, sizeof hello->callee);

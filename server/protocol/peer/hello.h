@@ -3,6 +3,7 @@
 #define PL_PROTOCOL_PEER_HELLO_H
 
 #include "base/error.h"
+#include "base/feature_set.h"
 
 /**
  * What two nodes tell each other first, before anything else travels on their link. Who dials begins; the other answers
@@ -44,7 +45,7 @@ struct pl_hello {
     uint64_t ring_version;                /* of its ring metadata at that start */
     uint16_t node;                        /* its number in the cluster; 0: none yet */
     uint32_t partitions;                  /* of the cluster; 0: it is in none yet */
-    uint32_t features;                    /* that its release supports (base/feature.h) */
+    pl_feature_set features;              /* that its release supports (base/feature.h) */
     char release[PL_HELLO_TEXT_MAX];
     char name[PL_HELLO_TEXT_MAX];
     bool named; /* by its user, so that it may take the place of a silent node of that name */

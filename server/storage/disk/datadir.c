@@ -27,7 +27,7 @@
 struct pl_datadir {
     const struct pl_disk *disk;
     struct pl_datadir_facts facts;
-    atomic_uint added_features; /* kept apart from `facts`, which other threads read */
+    _Atomic pl_feature_set added_features; /* kept apart from `facts`, which other threads read */
     pthread_mutex_t format_lock;
     struct pl_datadir_flushes flushes; /* under `format_lock` */
     bool has_unsaved_flushes;          /* the same: their last write has failed */
@@ -84,12 +84,12 @@ static int format_write(const struct pl_datadir *dir, const struct pl_datadir_fa
                            pl_bytes(text, len), why);
 }
 
-uint32_t pl_datadir_features(const struct pl_datadir *dir)
+pl_feature_set pl_datadir_features(const struct pl_datadir *dir)
 {
     return dir->facts.features | atomic_load(&dir->added_features);
 }
 
-int pl_datadir_add_features(struct pl_datadir *dir, uint32_t features, struct pl_reason *why)
+int pl_datadir_add_features(struct pl_datadir *dir, pl_feature_set features, struct pl_reason *why)
 {
     struct pl_datadir_facts facts = dir->facts;
     int rc;

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 
+#include "base/feature_set.h"
 #include "storage/disk/disk.h"
 
 /**
@@ -49,7 +50,8 @@ enum {
 };
 
 struct pl_datadir_facts {
-    uint32_t format, features; /* when it was opened; see pl_datadir_features() */
+    uint32_t format;
+    pl_feature_set features; /* when it was opened; see pl_datadir_features() */
     uint32_t shard_count;
     uint32_t partition_count;
     uint8_t id[PL_DATADIR_ID_BYTES];
@@ -73,9 +75,9 @@ struct pl_datadir_options {
     uint16_t node;
     bool found; /* a one-node database may become a member's, and is never one again */
     bool joins; /* a new directory waits for a copy of its cluster's state; no other becomes a member's */
-    uint32_t features;      /* that a new member has from its beginning */
-    struct pl_bytes name;   /* of the node; empty: n and its number. Letters, digits, `.`, `_` and `-` */
-    const uint8_t *cluster; /* its id; NULL: a new one for a new member */
+    pl_feature_set features; /* that a new member has from its beginning */
+    struct pl_bytes name;    /* of the node; empty: n and its number. Letters, digits, `.`, `_` and `-` */
+    const uint8_t *cluster;  /* its id; NULL: a new one for a new member */
 };
 
 /**
@@ -109,8 +111,8 @@ void pl_datadir_mark_verified(const struct pl_datadir *dir);
  * Add features to `format`, so that releases without them refuse the directory. Waits for the disk, unless it has
  * them all already. After a failure the file has the old list or the new one. Any thread.
  */
-int pl_datadir_add_features(struct pl_datadir *dir, uint32_t features, struct pl_reason *why);
-uint32_t pl_datadir_features(const struct pl_datadir *dir);
+int pl_datadir_add_features(struct pl_datadir *dir, pl_feature_set features, struct pl_reason *why);
+pl_feature_set pl_datadir_features(const struct pl_datadir *dir);
 
 /** Unlocks. NULL is allowed. */
 void pl_datadir_close(struct pl_datadir *dir);

@@ -58,7 +58,7 @@ size_t pl_datadir_format_print(const struct pl_datadir_facts *facts, const struc
         len += snprintf(text + len, size - (size_t)len, "cluster %s\nnode %" PRIu16 "\nname %s\n%s",
                         pl_datadir_id_print(facts->cluster, id), facts->node, facts->name,
                         facts->joined ? "joined\n" : "");
-    for (uint32_t rest = facts->features; rest != 0; rest &= rest - 1)
+    for (pl_feature_set rest = facts->features; rest != 0; rest &= rest - 1)
         len += snprintf(text + len, size - (size_t)len, "feature %s\n", pl_feature_word(rest));
     for (uint32_t i = 0; i < flushes->count; i++)
         len += snprintf(text + len, size - (size_t)len, "%s:%" PRIu16 "%s",
@@ -127,7 +127,7 @@ static void flushes_parse(const char *text, struct pl_datadir_flushes *flushes)
 }
 
 /* An unknown feature may change the other lines too, so this is read before them. */
-static int features_parse(const char *text, const char *path, uint32_t *features,
+static int features_parse(const char *text, const char *path, pl_feature_set *features,
                           struct pl_datadir_flushes *flushes, struct pl_reason *why)
 {
     static const char prefix[] = "\nfeature ";

@@ -272,6 +272,32 @@ local function sources()
   return paths, folders
 end
 
+--- Patterns of C code that puts a set of features into at most 32 bits. INT stands for such a type.
+local NARROWINGS = {
+  "INT [%w_, *]*features?%f[^%w_]", -- a variable, a field or a parameter
+  "INT [%w_]*features_of[%w_]*%(",
+  "INT [%w_]+ = [%w_.>%-~( ]*features%f[^%w_(]",
+  "INT [%w_]+ = [%w_.>%-~(| ]*PL_FEATURE_",
+  "%(INT%)[%w_.>%-(]*features%f[^%w_]",
+  "%(INT%)%(?PL_FEATURE_",
+}
+
+--- A message for each line of `text` that has one of NARROWINGS, or writes a set as four bytes.
+local function narrowed_features(path, text)
+  local wrong, number = {}, 0
+  for line in text:gmatch "[^\n]*" do
+    number = number + 1
+    if line:lower():find("feature", 1, true) and not line:find "_half" and not line:find "%) [=!]= 0 %?" then
+      local code = line:gsub("/%*.*", ""):gsub("u?int32_t", "INT"):gsub("%f[%w_]unsigned%f[^%w_]", "INT")
+        :gsub("atomic_u?int", "INT"):gsub("%f[%w_]int ([%w_]+ ?[,;=)])", "INT %1"):gsub(", pl_feature_set ", "; ")
+      local is_wrong = code:find "features, 4%)" or code:find "pl_put_le32%(.*features%)"
+      for _, pattern in ipairs(NARROWINGS) do is_wrong = is_wrong or code:find(pattern) end
+      if is_wrong then wrong[#wrong + 1] = ("%s:%d: use pl_feature_set"):format(path, number) end
+    end
+  end
+  return wrong
+end
+
 --- How many lines a text has.
 local function count_lines(text)
   return select(2, text:gsub("[^\n]*\n", ""))
@@ -334,6 +360,16 @@ describe("the folders of server/", function()
     local paths = sources()
     assert(#paths > 10, "server/ has hardly any sources")
     assert.are.equal("", table.concat(long_files(paths, function(path) return read("server/" .. path) end), "\n"))
+  end)
+
+  it("keep sets of features only in pl_feature_set, because a narrower type drops features silently", function()
+    local wrong = {}
+    for _, path in ipairs((sources())) do
+      if path ~= "base/feature_set.h" then
+        table.move(narrowed_features(path, read("server/" .. path)), 1, 99, #wrong + 1, wrong)
+      end
+    end
+    assert.are.equal("", table.concat(wrong, "\n"))
   end)
 
   it("define no struct twice, except for two known pairs", function()
@@ -400,6 +436,15 @@ describe("the check of folders", function()
     assert.are.equal(1, #wrong_includes("base/a.c", '  #  include   "model/item.h"'))
     assert.are.equal("base/a.c:1: util/x.h is in no folder that layers_spec.lua knows",
       wrong_includes("base/a.c", '#include "util/x.h"')[1])
+  end)
+
+  it("finds a set of features in a narrow type", function()
+    for _, line in ipairs { "uint32_t count, features;", "void f(unsigned *features)", "uint32_t pl_x_features(void)",
+      "uint32_t added = next->features & x;", "int old = PL_FEATURE_RUNS;", "x &= ~(uint32_t)PL_FEATURE_RUNS;",
+      "pl_fields_put(out, chunk->features, 4);", "static uint32_t features_of_tokens(void)" } do
+      assert.are.same({ "a.c:2: use pl_feature_set" }, narrowed_features("a.c", "\n" .. line), line)
+    end
+    assert.are.same({}, narrowed_features("a.c", "int rc = check_features(uint32_t count, pl_feature_set features);"))
   end)
 
   it("finds a file that is too long", function()

@@ -14,7 +14,7 @@ static struct pl_datadir_facts facts_on_disk(struct rig *r)
     return facts;
 }
 
-static void submit_put(struct rig *r, struct pl_operation *op, uint32_t features)
+static void submit_put(struct rig *r, struct pl_operation *op, pl_feature_set features)
 {
     if (pl_shard_lease(r->shard) != NULL && pl_shard_wants_prepare(r->shard))
         CHECK(pl_shard_run_prepare(r->shard, &r->why) == 0);
@@ -35,7 +35,7 @@ static int finish_put(struct rig *r, struct pl_operation *op)
     return rc;
 }
 
-static int put_using(struct rig *r, uint32_t features)
+static int put_using(struct rig *r, pl_feature_set features)
 {
     struct pl_operation op;
 
@@ -92,10 +92,10 @@ static void nothing_is_written_when_the_feature_cannot_be_recorded(void)
     end(&r);
 }
 
-static int check_nodes(void *state, const struct pl_members *members, uint32_t features,
+static int check_nodes(void *state, const struct pl_members *members, pl_feature_set features,
                        struct pl_reason *why)
 {
-    const uint32_t *supported = state;
+    const pl_feature_set *supported = state;
 
     CHECK(pl_members_has(members, 1));
     return (features & ~*supported) == 0 ? 0 : pl_reason_set(why, PL_EINVALID, "a node is too old");
@@ -103,7 +103,7 @@ static int check_nodes(void *state, const struct pl_members *members, uint32_t f
 
 static void only_the_first_use_needs_all_nodes(void)
 {
-    uint32_t supported = 0;
+    pl_feature_set supported = 0;
     struct rig r;
 
     begin_member(&r);
@@ -140,6 +140,38 @@ static void a_follower_records_features_from_a_state_transfer_and_from_the_log(v
     end_pair(&pair);
 }
 
+static void a_feature_above_31_is_checked_stored_and_copied_like_any_other(void)
+{
+    const pl_feature_set both = PL_FEATURE_TASKS | PL_FEATURE_DEFINITIONS_3;
+    pl_feature_set supported = UINT32_MAX;
+    struct pair pair;
+    struct rig r;
+
+    begin_member(&r);
+    r.options.feature_check = (struct pl_feature_check){ .run = check_nodes, .state = &supported };
+    reopen(&r, true);
+    wait_for_lead(&r);
+    CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
+    CHECK(put_using(&r, PL_FEATURE_DEFINITIONS_3) == PL_EINVALID && facts_on_disk(&r).features == 0);
+    supported = PL_FEATURE_DEFINITIONS_3;
+    CHECK(put_using(&r, PL_FEATURE_DEFINITIONS_3) == 0);
+    supported = 0;
+    reopen(&r, false);
+    wait_for_lead(&r);
+    CHECK(put_using(&r, PL_FEATURE_DEFINITIONS_3) == 0); /* the catalog has it, so no node is asked */
+    CHECK(facts_on_disk(&r).features == PL_FEATURE_DEFINITIONS_3);
+    end(&r);
+
+    begin_pair(&pair, 5);
+    CHECK(put_using(&pair.leader, PL_FEATURE_DEFINITIONS_3) == 0);
+    open_newcomer(&pair);
+    add_newcomer(&pair);
+    CHECK(put_using(&pair.leader, PL_FEATURE_TASKS) == 0);
+    catch_up(&pair, TURNS);
+    CHECK(facts_on_disk(&pair.newcomer).features == both);
+    end_pair(&pair);
+}
+
 static void a_follower_that_cannot_record_a_feature_goes_on_and_records_it_later(void)
 {
     struct pair pair;
@@ -167,6 +199,7 @@ int main(void)
     RUN(nothing_is_written_when_the_feature_cannot_be_recorded);
     RUN(only_the_first_use_needs_all_nodes);
     RUN(a_follower_records_features_from_a_state_transfer_and_from_the_log);
+    RUN(a_feature_above_31_is_checked_stored_and_copied_like_any_other);
     RUN(a_follower_that_cannot_record_a_feature_goes_on_and_records_it_later);
     return test_summary();
 }

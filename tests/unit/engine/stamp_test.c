@@ -57,10 +57,36 @@ static void a_chunk_of_a_newer_release_is_told_from_a_damaged_one(void)
     bytes.data[0]++;
     CHECK(pl_archive_chunk_read(pl_buf_view(&bytes), &chunk, NULL) == PL_EFORMAT);
     pl_buf_clear(&bytes);
-    chunk.features = ~pl_features_supported();
+    chunk.features = UINT64_C(1) << 63;
     chunk.body = pl_str("");
     pl_archive_chunk_write(&chunk, &bytes);
     CHECK(pl_archive_chunk_read(pl_buf_view(&bytes), &chunk, NULL) == PL_EFORMAT);
+    pl_buf_deinit(&bytes);
+}
+
+static void an_older_archiver_reads_a_chunk_with_a_feature_above_31(void)
+{
+    enum { FEATURES_AT = 8 };
+    const pl_feature_set features = PL_FEATURE_ARCHIVE | PL_FEATURE_DEFINITIONS_3;
+    struct pl_archive_chunk chunk = {
+        .kind = PL_ARCHIVE_CHUNK_LOG, .partition_count = 8, .features = features, .body = pl_str("units")
+    };
+    struct pl_buf bytes = { 0 };
+    struct pl_fields body;
+
+    pl_archive_chunk_write(&chunk, &bytes);
+    CHECK(pl_archive_chunk_read(pl_buf_view(&bytes), &chunk, NULL) == 0);
+    CHECK(chunk.features == features && pl_bytes_equal(chunk.body, pl_str("units")));
+    for (size_t len = 0; len < bytes.len - chunk.body.len; len++)
+        CHECK(pl_archive_chunk_look(pl_bytes(bytes.data, len), &chunk, NULL) == PL_ECORRUPT);
+
+    /* Without bit 31, this release reads the chunk as an older one does. */
+    CHECK(pl_get_le32(bytes.data + FEATURES_AT) == (PL_FEATURE_ARCHIVE | PL_FEATURES_HAS_UPPER_HALF));
+    pl_put_le32(bytes.data + FEATURES_AT, PL_FEATURE_ARCHIVE);
+    CHECK(pl_archive_chunk_look(pl_buf_view(&bytes), &chunk, NULL) == 0);
+    body = (struct pl_fields){ .rest = chunk.body };
+    (void)pl_fields_take_u64(&body);
+    CHECK(pl_fields_take_sized(&body).len == 0 && pl_bytes_equal(body.rest, pl_str("units")));
     pl_buf_deinit(&bytes);
 }
 
@@ -70,5 +96,6 @@ int main(void)
     RUN(a_leap_that_is_undone_is_unsure_from_its_beginning);
     RUN(an_old_pause_is_not_taken_for_the_cause_of_a_step_back);
     RUN(a_chunk_of_a_newer_release_is_told_from_a_damaged_one);
+    RUN(an_older_archiver_reads_a_chunk_with_a_feature_above_31);
     return test_summary();
 }

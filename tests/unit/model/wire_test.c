@@ -692,6 +692,7 @@ static void malformed_requests_are_refused(void)
         { BYTES("\0\x80\0"), "too long" },
         { BYTES("\0\x80\x80\x10\3"), "raw write" },
         { BYTES("\0\x80\x80\x80\1\x80\x80\x80\x80\x08"), "feature" },
+        { BYTES("\0\x80\x80\x80\1\x80\x80\x80\x80\x80\x80\x80\x80\x40"), "feature" },
         { BYTES("\0\x80\x80\x80\x80\x80\x80\4\1t"), "does not belong" },
         { BYTES("\4\x80\x80\x80\x80\x80\2\1\1p\5\0"), "wrong values" },
         { BYTES(CONDITION "\0\1\1a"), "wrong kind" },

@@ -11,6 +11,7 @@ static struct pl_hello a_hello(void)
                               .run = UINT64_C(0xFEDCBA9876543210),
                               .node = 65535,
                               .partitions = 4096,
+                              .features = UINT64_C(0x8000000140000001),
                               .named = true,
                               .release = "0.3.0",
                               .name = "n\xC3\xBCrnberg",
@@ -40,7 +41,7 @@ static void what_is_said_is_understood(void)
     CHECK(got.protocol_lowest == PL_PROTOCOL_LOWEST && got.protocol_highest == PL_PROTOCOL_HIGHEST);
     got.protocol_lowest = got.protocol_highest = 0;
     CHECK(got.use == hello.use && got.run == hello.run && got.node == hello.node && got.wall_ms == -5);
-    CHECK(got.partitions == hello.partitions && got.named);
+    CHECK(got.partitions == hello.partitions && got.named && got.features == hello.features);
     CHECK(memcmp(got.cluster, hello.cluster, sizeof got.cluster) == 0);
     CHECK(memcmp(got.directory, hello.directory, sizeof got.directory) == 0);
     CHECK(strcmp(got.release, hello.release) == 0 && strcmp(got.name, hello.name) == 0);

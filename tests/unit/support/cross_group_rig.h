@@ -69,7 +69,7 @@ static inline int rig_append(struct pl_writer *writer, uint16_t partition, struc
     return pl_snapshot_renew(rig->evaluator.view.snapshot);
 }
 
-static inline bool rig_enable_features(struct pl_writer *writer, uint32_t features)
+static inline bool rig_enable_features(struct pl_writer *writer, pl_feature_set features)
 {
     (void)features;
     ((struct rig *)writer->state)->feature_requests++;
