@@ -60,6 +60,7 @@ add_library(pl_model STATIC
   json/tree.c
   json/typed.c
   json/write.c
+  json/writer.c
   partiql/condition.c
   partiql/failure.c
   partiql/keys.c
