@@ -53,6 +53,7 @@ add_library(pl_model STATIC
   expr/tree.c
   expr/update.c
   expr/wire.c
+  json/any.c
   json/foreign.c
   json/json.c
   json/plain.c

@@ -3,6 +3,7 @@
 
 #include "model/exceeded.h"
 #include "model/json/run.h"
+#include "model/json/value.h"
 
 #include <stdio.h>
 
@@ -510,7 +511,7 @@ static int skip_name(struct pl_json_reader *r, struct pl_reason *why)
 }
 
 /* Not recursive: the closing brackets that are still expected are the whole state. */
-static int skip_within(struct pl_json_reader *r, char *owed, size_t depth_max, struct pl_reason *why)
+int pl_json_skip_within(struct pl_json_reader *r, char *owed, size_t depth_max, struct pl_reason *why)
 {
     size_t depth = 0;
     int rc;
@@ -549,12 +550,12 @@ int pl_json_skip(struct pl_json_reader *r, struct pl_reason *why)
 {
     char owed[128];
 
-    return skip_within(r, owed, sizeof owed, why);
+    return pl_json_skip_within(r, owed, sizeof owed, why);
 }
 
 int pl_json_skip_deep(struct pl_json_reader *r, struct pl_reason *why)
 {
     char owed[2000];
 
-    return skip_within(r, owed, sizeof owed, why);
+    return pl_json_skip_within(r, owed, sizeof owed, why);
 }

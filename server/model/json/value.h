@@ -5,8 +5,8 @@
 #include "model/json/json.h"
 
 /**
- * What read.c, plain.c and typed.c share: each reads one value at the reader into the builder. No other file
- * includes this. Each returns the reader's failure or the builder's.
+ * What the readers of this folder share. No other file includes this. A function with a builder reads one value at the
+ * reader into it, and returns the reader's failure or the builder's.
  */
 #define PL_JSON_INVALID "One or more parameter values were invalid: "
 
@@ -19,6 +19,9 @@ int pl_json_take_map(struct pl_json_reader *r, enum pl_json_dialect dialect, str
 
 /** PL_ESYNTAX, in DynamoDB's words, unless an object comes next. */
 int pl_json_check_is_map(struct pl_json_reader *r, struct pl_reason *why);
+
+/** As pl_json_skip(), for at most `depth_max` levels. `owed` is scratch memory with a byte for each. */
+int pl_json_skip_within(struct pl_json_reader *r, char *owed, size_t depth_max, struct pl_reason *why);
 
 /** As pl_number_parse(), and faster for short integers. */
 int pl_json_read_number(struct pl_bytes text, struct pl_number *out, struct pl_reason *why);

@@ -148,14 +148,15 @@ static uint32_t find_record(const struct batch *batch, const char *identifier)
     return batch->count;
 }
 
-static int read_failures(const struct batch *batch, const cJSON *failures, struct pl_trigger_invocation *out,
-                         struct pl_reason *why)
+static int read_failures(const struct batch *batch, const struct pl_lambda_result *result,
+                         struct pl_trigger_invocation *out, struct pl_reason *why)
 {
-    bool is_valid = cJSON_IsArray(failures);
+    const struct pl_buf *items = &result->failed_items;
+    bool is_valid = !result->has_no_list;
     uint32_t first = batch->count;
 
-    for (const cJSON *failure = failures->child; failure != NULL && is_valid; failure = failure->next) {
-        uint32_t index = find_record(batch, pl_json_get_text(failure, "itemIdentifier", ""));
+    for (size_t at = 0; at < items->len && is_valid; at += strlen(items->data + at) + 1) {
+        uint32_t index = find_record(batch, items->data + at);
 
         is_valid = index < batch->count;
         first = index < first ? index : first;
@@ -175,21 +176,20 @@ static int read_failures(const struct batch *batch, const cJSON *failures, struc
 
 static int send_event(const struct batch *batch, struct pl_trigger_invocation *out, struct pl_reason *why)
 {
-    cJSON *result = NULL;
+    struct pl_lambda_result result = { 0 };
     int rc = pl_lambda_invoke(batch->context->task, batch->trigger->url, batch->trigger->concurrency,
                               pl_buf_view(&batch->event), &result, why);
-    const cJSON *failures = pl_json_get(result, "batchItemFailures");
 
     out->was_sent = true;
     atomic_fetch_add_explicit(&batch->source->stats->runs, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&batch->source->stats->records, batch->sent_count, memory_order_relaxed);
-    if (batch->trigger->partial && failures != NULL && !cJSON_IsNull(failures))
-        rc = read_failures(batch, failures, out, why);
-    else if (cJSON_GetArraySize(failures) > 0)
+    if (rc == 0 && batch->trigger->partial)
+        rc = read_failures(batch, &result, out, why);
+    else if (rc == 0 && result.failed_items.len > 0)
         pl_trigger_log(
             batch->context, batch->source, PL_LOG_WARN, "a script has a likely mistake",
             "the handler's batchItemFailures are not retried, because the trigger lacks partial = true");
-    cJSON_Delete(result);
+    pl_buf_deinit(&result.failed_items);
     return rc;
 }
 

@@ -2,12 +2,15 @@
 #include "node/task/lambda.h"
 
 #include "base/deadline.h"
-#include "model/json/json.h"
+#include "model/json/any.h"
 
 #include <pthread.h>
 #include <strings.h>
 
-enum { POLL_MS = 200 };
+enum {
+    POLL_MS = 200,
+    RESULT_BYTES_MAX = (6 << 20) + 100, /* as at AWS */
+};
 
 /* ---- taking turns ----------------------------------------------------------------------------------- */
 
@@ -84,8 +87,10 @@ static int post(struct pl_task *task, struct pl_bytes url, struct pl_bytes event
     int rc = pl_http_client_add_header(&task->client, pl_str("Content-Type"), pl_str("application/json"),
                                        &failure);
 
+    task->client.body_bytes_max = RESULT_BYTES_MAX;
     if (rc == 0)
         rc = pl_http_client_send(&task->client, &request, &failure);
+    task->client.body_bytes_max = 0;
     if (rc != 0)
         return pl_reason_set(why, rc == PL_ENOMEM ? rc : PL_EREJECTED, "lambda: %s",
                              pl_reason_text(&failure, rc));
@@ -94,6 +99,8 @@ static int post(struct pl_task *task, struct pl_bytes url, struct pl_bytes event
                              "lambda: the server answered with status %ld", task->client.status);
     return 0;
 }
+
+/* ---- the result ------------------------------------------------------------------------------------- */
 
 static bool has_error_header(const struct pl_http_client *client)
 {
@@ -107,40 +114,88 @@ static bool has_error_header(const struct pl_http_client *client)
 }
 
 /* AWS's emulator reports a timeout as plain text, with status 200. */
-static int parse(struct pl_bytes body, cJSON **out, struct pl_reason *why)
+static int check_body(struct pl_buf *body, struct pl_reason *why)
 {
     struct pl_json_reader r;
+    int rc;
 
-    pl_json_reader_init(&r, body, NULL);
-    if (pl_json_peek(&r) == PL_JSON_END)
-        return 0;
-    if (pl_json_skip(&r, NULL) != 0 || pl_json_take_end(&r, NULL) != 0)
-        return pl_reason_set(why, PL_EREJECTED, "lambda: the response is not JSON: %.*s",
-                             pl_bytes_is_utf8(body) ? (int)body.len : 0, body.data);
-    *out = cJSON_ParseWithLength(body.data, body.len);
-    return *out != NULL ? 0 : PL_ENOMEM;
+    pl_json_reader_init(&r, pl_buf_view(body), NULL);
+    rc = pl_json_peek(&r) == PL_JSON_END ? 0 : pl_json_any_prepare(body);
+    if (rc != PL_ESYNTAX)
+        return rc;
+    return pl_reason_set(why, PL_EREJECTED, "lambda: the response is not JSON: %.*s",
+                         pl_bytes_is_utf8(pl_buf_view(body)) ? (int)body->len : 0, body->data);
 }
 
 /* A failed handler answers with status 200. AWS's emulator omits the header that says so. */
-static int read_result(const struct pl_http_client *client, cJSON **out, struct pl_reason *why)
+static int check_for_error(const struct pl_http_client *client, struct pl_arena *arena, struct pl_reason *why)
 {
-    cJSON *result = NULL;
-    int rc = client->body.len == 0 ? 0 : parse(pl_buf_view(&client->body), &result, why);
+    struct pl_bytes type_json, message_json, type = pl_str("Error"),
+                                             message = pl_str("the handler has failed");
+    int rc = pl_json_any_find(pl_buf_view(&client->body), "errorType", arena, &type_json);
 
-    if (rc == 0 && (has_error_header(client) || (pl_json_get(result, "errorType") != NULL &&
-                                                 pl_json_get(result, "errorMessage") != NULL)))
-        rc =
-            pl_reason_set(why, PL_EREJECTED, "lambda: %s: %s", pl_json_get_text(result, "errorType", "Error"),
-                          pl_json_get_text(result, "errorMessage", "the handler has failed"));
     if (rc == 0)
-        *out = result;
-    else
-        cJSON_Delete(result);
+        rc = pl_json_any_find(pl_buf_view(&client->body), "errorMessage", arena, &message_json);
+    if (rc != 0 || (!has_error_header(client) && (type_json.len == 0 || message_json.len == 0)))
+        return rc;
+    rc = pl_json_any_read_string(type_json, arena, &type);
+    if (rc == 0)
+        rc = pl_json_any_read_string(message_json, arena, &message);
+    if (rc != 0)
+        return rc;
+    return pl_reason_set(why, PL_EREJECTED, "lambda: %.*s: %.*s", (int)type.len, type.data, (int)message.len,
+                         message.data);
+}
+
+static int take_identifier(struct pl_json_reader *r, struct pl_buf *identifiers)
+{
+    struct pl_bytes failure, json, identifier = pl_str("");
+    int rc = pl_json_any_take(r, &failure);
+
+    if (rc == 0)
+        rc = pl_json_any_find(failure, "itemIdentifier", r->arena, &json);
+    if (rc == 0)
+        rc = pl_json_any_read_string(json, r->arena, &identifier);
+    pl_buf_append(identifiers, identifier.data, strnlen(identifier.data, identifier.len));
+    pl_buf_append_byte(identifiers, '\0');
+    return rc != 0 ? rc : pl_buf_status(identifiers);
+}
+
+static int read_failures(struct pl_bytes body, struct pl_arena *arena, struct pl_lambda_result *out)
+{
+    struct pl_json_reader r;
+    struct pl_bytes failures;
+    enum pl_json_kind kind;
+    bool more = false;
+    int rc = pl_json_any_find(body, "batchItemFailures", arena, &failures);
+
+    if (rc != 0)
+        return rc;
+    pl_json_reader_init(&r, failures, arena);
+    kind = pl_json_peek(&r);
+    out->has_no_list = kind != PL_JSON_ARRAY && kind != PL_JSON_NULL && kind != PL_JSON_END;
+    if (kind == PL_JSON_ARRAY)
+        rc = pl_json_enter_array(&r, &more, NULL);
+    while (rc == 0 && more && (rc = take_identifier(&r, &out->failed_items)) == 0)
+        rc = pl_json_next(&r, ']', &more, NULL);
+    return rc;
+}
+
+static int read_result(struct pl_http_client *client, struct pl_lambda_result *out, struct pl_reason *why)
+{
+    struct pl_arena arena = { 0 };
+    int rc = check_body(&client->body, why);
+
+    if (rc == 0)
+        rc = check_for_error(client, &arena, why);
+    if (rc == 0)
+        rc = read_failures(pl_buf_view(&client->body), &arena, out);
+    pl_arena_deinit(&arena);
     return rc;
 }
 
 int pl_lambda_invoke(struct pl_task *task, struct pl_bytes url, uint32_t concurrency, struct pl_bytes event,
-                     cJSON **out, struct pl_reason *why)
+                     struct pl_lambda_result *out, struct pl_reason *why)
 {
     struct caller caller = { .url = url };
     int rc;

@@ -77,6 +77,27 @@ test("halves a failed batch until one record becomes a dead letter, which can be
   assert.deepEqual([batches().at(-1), await deadLetters("Partial")], ["2", []]);
 });
 
+test("accepts any JSON of up to 6 MB as a result, and finds the failures in it", async () => {
+  const limit = 6 * 2 ** 20 + 100, deep = "[".repeat(100_000) + "]".repeat(100_000);
+  const values = [String.raw`"\ud83d"`, String.raw`{"\udc00\\ud83d\ud83d\ud83d\ude00":"\u0000"}`, deep, "1e999", "9".repeat(99)];
+  for (const result of [...values, `"${"x".repeat(limit - 2)}"`]) {
+    await write("Partial", 2, () => result);
+    assert.deepEqual([batches(), await deadLetters("Partial")], [["01"], []]);
+  }
+  const naming = ({ dynamodb }) => `{"a":[${values}],"batchItemFailures":[{"b":${deep},"itemIdentifier":"${dynamodb.SequenceNumber}"}]}`;
+  await write("Partial", 3, (records) => (events.length === 1 ? naming(records[1]) : null));
+  assert.deepEqual(batches(), ["012", "1", "2"]);
+  for (const [result, error] of [
+    [String.raw`{"errorType":"Error","errorMessage":"\ud83d\ude00 \ud83d"}`, /Error: 😀 \ufffd$/],
+    [String.raw`"\ud8xx"`, /not JSON/],
+    [deep.slice(0, -1), /not JSON/],
+    [`"${"x".repeat(limit - 1)}"`, /too large: the limits are 6 MB/],
+  ]) {
+    await write("Partial", 1, () => result);
+    assert.match((await deadLetters("Partial"))[0].error, error);
+  }
+});
+
 test("continues at the lowest partial failure, but only with `partial`", async () => {
   const failOnce = (records) => ({ batchItemFailures: events.length > 1 ? [] : [4, 2].map((n) => ({ itemIdentifier: records[n].dynamodb.SequenceNumber })) });
   await write("Partial", 6, failOnce);
