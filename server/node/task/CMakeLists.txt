@@ -1,8 +1,10 @@
 pkg_check_modules(CURL REQUIRED libcurl)
 add_library(pl_node_task STATIC
+  authorities.c
   bind_http.c
   http_client.c
   job.c
+  kept_sockets.c
   lambda.c
   task.c
   url.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/http_client.h"
 
+#include "node/task/authorities.h"
 #include "node/task/url.h"
 
 #include <curl/curl.h>
@@ -14,6 +15,7 @@
 
 #define CURL_FUNCTIONS(X)                                                                                    \
     X(global_init)                                                                                           \
+    X(version_info)                                                                                          \
     X(easy_init)                                                                                             \
     X(easy_reset)                                                                                            \
     X(easy_setopt)                                                                                           \
@@ -32,6 +34,20 @@ static struct {
 } curl;
 static pthread_mutex_t load_lock = PTHREAD_MUTEX_INITIALIZER;
 static bool loaded;
+static bool shares_authorities;                  /* false: libcurl reads them itself, for each connection */
+static struct pl_authorities system_authorities; /* as libcurl was built */
+
+/* Other systems build libcurl with another library for TLS, or leave it to that library to find the authorities. */
+static void find_authorities(void *library)
+{
+    const curl_version_info_data *built = curl.version_info(CURLVERSION_NOW);
+
+    if (built->age < CURLVERSION_SEVENTH || built->cainfo == NULL || built->ssl_version == NULL)
+        return;
+    system_authorities = (struct pl_authorities){ .file = built->cainfo, .folder = built->capath };
+    shares_authorities =
+        pl_bytes_has_prefix(pl_str(built->ssl_version), pl_str("OpenSSL/")) && pl_authorities_bind(library);
+}
 
 static int open_library(struct pl_reason *why)
 {
@@ -50,6 +66,7 @@ static int open_library(struct pl_reason *why)
     }
     if (curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
         return pl_reason_set(why, PL_ECONFIG, "libcurl could not be initialized");
+    find_authorities(library);
     return 0;
 }
 
@@ -85,15 +102,25 @@ void pl_http_client_reset(struct pl_http_client *client)
     pl_buf_deinit(&client->headers);
     pl_buf_deinit(&client->body);
     client->status = 0;
-    client->is_untrusted = false;
+    client->is_untrusted = client->was_not_sent = false;
+}
+
+/* This closes the kept connections, and forgets the sessions of TLS that could be resumed. */
+static void close_handle(struct pl_http_client *client)
+{
+    if (client->curl == NULL)
+        return;
+    curl.easy_cleanup(client->curl);
+    pl_authorities_release();
+    client->curl = NULL;
+    client->kept.count = 0;
+    client->authorities_version = 0;
 }
 
 void pl_http_client_deinit(struct pl_http_client *client)
 {
     pl_http_client_reset(client);
-    if (client->curl != NULL)
-        curl.easy_cleanup(client->curl);
-    client->curl = NULL;
+    close_handle(client);
 }
 
 /* ---- request headers -------------------------------------------------------------------------------- */
@@ -155,6 +182,60 @@ static struct curl_slist *list_headers(const struct pl_buf *headers)
     return list;
 }
 
+/* ---- connections ------------------------------------------------------------------------------------ */
+
+static struct pl_authorities authorities_of(const struct pl_http_client *client)
+{
+    return (struct pl_authorities){ .file =
+                                        client->ca_file != NULL ? client->ca_file : system_authorities.file,
+                                    .folder = system_authorities.folder };
+}
+
+/* libcurl calls this for each new connection with TLS, also to a proxy. */
+static CURLcode install_authorities(CURL *handle, void *ssl_context, void *state)
+{
+    struct pl_http_client *client = state;
+    struct pl_authorities authorities = authorities_of(client);
+
+    (void)handle;
+    if (client->authorities_version == 0)
+        client->authorities_version = pl_authorities_version(&authorities);
+    return pl_authorities_install(&authorities, client->authorities_version, ssl_context)
+               ? CURLE_OK
+               : CURLE_SSL_CACERT_BADFILE;
+}
+
+static int prepare_connections(struct pl_http_client *client)
+{
+    struct pl_authorities authorities = authorities_of(client);
+
+    if (client->authorities_version != 0 &&
+        client->authorities_version != pl_authorities_version(&authorities))
+        close_handle(client);
+    pl_kept_sockets_retire_closed(&client->kept);
+    if (client->curl != NULL)
+        return 0;
+    client->curl = curl.easy_init();
+    if (client->curl == NULL)
+        return PL_ENOMEM;
+    pl_authorities_hold();
+    return 0;
+}
+
+/* libcurl would send every retry to the one failing server behind a balancer, or into a dead connection of HTTP/2. */
+static void keep_or_retire_connection(struct pl_http_client *client, CURLcode code)
+{
+    curl_socket_t fd = CURL_SOCKET_BAD;
+
+    client->has_failed = code != CURLE_OK || client->status >= 500;
+    if (curl.easy_getinfo(client->curl, CURLINFO_ACTIVESOCKET, &fd) != CURLE_OK || fd == CURL_SOCKET_BAD)
+        return;
+    if (client->has_failed)
+        pl_kept_socket_retire(fd);
+    else
+        pl_kept_sockets_add(&client->kept, fd);
+}
+
 /* ---- the transfer ----------------------------------------------------------------------------------- */
 
 /* Returning 0 makes libcurl end the transfer with CURLE_WRITE_ERROR. */
@@ -208,7 +289,22 @@ static bool set_policy(struct pl_http_client *client)
 #endif
     return SET(client, PATH_AS_IS, 1L) && SET(client, FOLLOWLOCATION, 0L) && SET(client, PROXY, "") &&
            SET(client, NOSIGNAL, 1L) && SET(client, USERAGENT, "perilune/" PL_VERSION) &&
-           (client->ca_file == NULL || SET(client, CAINFO, client->ca_file));
+           (!client->has_failed || SET(client, DNS_CACHE_TIMEOUT, 0L));
+}
+
+/* The options for a proxy fail if libcurl lacks HTTPS proxies. */
+static bool set_authorities(struct pl_http_client *client)
+{
+    if (shares_authorities) {
+        (void)SET(client, PROXY_CAINFO, (char *)NULL);
+        (void)SET(client, PROXY_CAPATH, (char *)NULL);
+        return SET(client, CAINFO, (char *)NULL) && SET(client, CAPATH, (char *)NULL) &&
+               SET(client, SSL_CTX_FUNCTION, install_authorities) && SET(client, SSL_CTX_DATA, client);
+    }
+    if (client->ca_file == NULL)
+        return true;
+    (void)SET(client, PROXY_CAINFO, client->ca_file);
+    return SET(client, CAINFO, client->ca_file);
 }
 
 /* Without NOPROXY, the variable no_proxy would override even a proxy that is named. */
@@ -216,8 +312,6 @@ static bool set_proxy(struct pl_http_client *client)
 {
     if (client->proxy == NULL)
         return true;
-    if (client->ca_file != NULL)
-        (void)SET(client, PROXY_CAINFO, client->ca_file); /* fails if libcurl lacks HTTPS proxies */
     if (strcmp(client->proxy, PL_HTTP_CLIENT_PROXY_FROM_ENV) == 0)
         return SET(client, PROXY, (char *)NULL);
     return SET(client, PROXY, client->proxy) && SET(client, NOPROXY, "");
@@ -258,6 +352,16 @@ static bool is_idempotent(const char *method)
     return false;
 }
 
+/* libcurl calls one of the next two functions whenever it has a connection, and is about to send the request. */
+static int allow_always(void *state, char *remote_ip, char *local_ip, int remote_port, int local_port)
+{
+    unsigned *send_count = state;
+
+    (void)remote_ip, (void)local_ip, (void)remote_port, (void)local_port;
+    *send_count = 1;
+    return CURL_PREREQFUNC_OK;
+}
+
 /* When a kept connection closes without a response, libcurl sends the request again, though it may have had its effect. */
 static int allow_once(void *state, char *remote_ip, char *local_ip, int remote_port, int local_port)
 {
@@ -273,19 +377,31 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
     struct curl_slist *headers = list_headers(&client->request_headers);
     CURLcode code = CURLE_OUT_OF_MEMORY;
 
-    if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) && set_callbacks(client) &&
-        set_proxy(client) && set_stall_timeout(client, request->stall_timeout_s) &&
-        set_request(client, request) &&
-        (is_idempotent(request->method) ||
-         (SET(client, PREREQFUNCTION, allow_once) && SET(client, PREREQDATA, &send_count))))
+    if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) &&
+        set_authorities(client) && set_callbacks(client) && set_proxy(client) &&
+        set_stall_timeout(client, request->stall_timeout_s) && set_request(client, request) &&
+        SET(client, PREREQFUNCTION, is_idempotent(request->method) ? allow_always : allow_once) &&
+        SET(client, PREREQDATA, &send_count))
         code = curl.easy_perform(client->curl);
     if (send_count > 1)
         code = CURLE_GOT_NOTHING;
     if (code == CURLE_OK)
         code = curl.easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &client->status);
-    curl.easy_reset(client->curl);
+    client->was_not_sent = send_count == 0;
+    client->is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
     curl.slist_free_all(headers);
     return code;
+}
+
+/* libcurl's general message for a refused tunnel speaks only of a failure to receive. */
+static int explain_other(const struct pl_http_client *client, CURLcode code, struct pl_reason *why)
+{
+    long status = 0;
+
+    if (curl.easy_getinfo(client->curl, CURLINFO_HTTP_CONNECTCODE, &status) != CURLE_OK || status < 300)
+        return pl_reason_set(why, PL_EIO, "%s", curl.easy_strerror(code));
+    return pl_reason_set(why, PL_EIO, "%s (the proxy refused the connection with status %ld%s)",
+                         curl.easy_strerror(code), status, status == 407 ? ": it asks for a password" : "");
 }
 
 /* libcurl's detailed messages quote the host, so only its general ones are used. */
@@ -312,7 +428,7 @@ static int explain(const struct pl_http_client *client, CURLcode code,
                              "authority (see %s)",
                              client->ca_flag != NULL ? client->ca_flag : "--script-ca");
     default:
-        return pl_reason_set(why, PL_EIO, "%s", curl.easy_strerror(code));
+        return explain_other(client, code, why);
     }
 }
 
@@ -323,24 +439,28 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
     CURLcode code;
     int rc = pl_url_parse(request->url, &host, why);
 
+    client->was_not_sent = true;
     if (rc != 0)
         return rc;
     if (!pl_url_is_allowed(&host, client->hosts) && (client->sender == NULL || client->hosts != NULL))
         return pl_reason_set(why, PL_EINVALID, "the URL's host is not allowed: add it to --script-hosts");
-    if (client->sender != NULL)
+    if (client->sender != NULL) {
+        client->was_not_sent = false;
         return client->sender->send(client->sender->state, client, request, why);
+    }
     rc = load(why);
+    if (rc == 0)
+        rc = prepare_connections(client);
     if (rc != 0)
         return rc;
-    if (client->curl == NULL)
-        client->curl = curl.easy_init();
-    if (client->curl == NULL)
-        return PL_ENOMEM;
     code = transfer(client, request);
-    client->is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
+    keep_or_retire_connection(client, code);
     if (client->headers.failed || client->body.failed)
-        return PL_ENOMEM;
-    return code == CURLE_OK ? 0 : explain(client, code, request, why);
+        rc = PL_ENOMEM;
+    else if (code != CURLE_OK)
+        rc = explain(client, code, request, why);
+    curl.easy_reset(client->curl);
+    return rc;
 }
 
 bool pl_http_client_take_header(struct pl_bytes *headers, struct pl_bytes *name, struct pl_bytes *value)

@@ -3,10 +3,14 @@
 #define PL_NODE_TASK_HTTP_CLIENT_H
 
 #include "base/error.h"
+#include "node/task/kept_sockets.h"
 
 /**
  * A blocking HTTP and HTTPS client for one thread. It connects only to allowed hosts (url.h), follows no
  * redirects, uses no proxy unless it is given one, and keeps connections open between requests.
+ *
+ * A kept connection is not used again if the peer has closed it, if a request on it has failed or got a status of 5xx,
+ * or if the authorities have changed. After such a request, the next connection also looks its host up again.
  *
  * libcurl is loaded at the first request, so a server without webhooks does not need it. URLs and headers may
  * hold secrets, so no error message quotes them.
@@ -38,11 +42,15 @@ struct pl_http_client {
     const char *proxy;     /* a URL; NULL: none */
 
     void *curl;
+    struct pl_kept_sockets kept;
+    uint64_t authorities_version;  /* with which the kept connections were verified; 0: none was */
+    bool has_failed;               /* the last request has failed, or got a status of 5xx */
     struct pl_buf request_headers; /* each one ends with a NUL */
 
     /* The response, valid until pl_http_client_reset(). */
     long status;           /* 0: there is none */
     bool is_untrusted;     /* the request has failed on a certificate */
+    bool was_not_sent;     /* it has failed before any of it was sent */
     struct pl_buf headers; /* lines of "Name: value", each ending with a line feed */
     struct pl_buf body;
 };
