@@ -3,6 +3,7 @@
 
 #include "cli/client/json_member.h"
 #include "cli/copy/report.h"
+#include "cli/copy/schema.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
 #include "model/json/json.h"
@@ -405,7 +406,11 @@ int pl_copy_items_write(struct pl_copy_table *table, struct pl_copy_row *rows, s
                         struct pl_reason *why)
 {
     struct pl_copy_workers *workers = &table->copy->workers;
+    /* The rows were read by the table's name. An item that a new table of that name lacks was not deleted. */
+    int rc = count == 0 ? 0 : pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
 
+    if (rc != 0)
+        return rc;
     return pl_copy_workers_run(workers, workers->count, howmany(count, WRITES_MAX), write_batch,
                                &(struct batches){ table, PL_COPY_TARGET, rows, count }, why);
 }

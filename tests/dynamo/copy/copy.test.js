@@ -265,6 +265,22 @@ test("--no-scan copies only changes, and deleting the source is not a successful
   assert.deepEqual(await scan(target, "Back"), [item("new"), item("own")]);
 });
 
+test("a source that is created again after its records were read changes nothing in the target", async (t) => {
+  await create(source, "Reborn", [], STREAM);
+  await create(target, "Reborn", items(3));
+  await put(source, "Reborn", items(3));
+  await call(source, "DeleteItem", { TableName: "Reborn", Key: item(1) });
+  const proxy = await startProxy(t, source, {
+    async BatchGetItem(_, forward) {
+      await call(source, "DeleteTable", { TableName: "Reborn" });
+      await create(source, "Reborn", items(1, NEW), STREAM);
+      return forward();
+    },
+  });
+  await start(proxy, target, "--follow --no-scan Reborn").exits(1, /created again/);
+  assert.deepEqual(await scan(target, "Reborn"), items(3));
+});
+
 test("--verify finds each kind of difference in each type, and --repair first saves what it replaces", async (t) => {
   const planted = [...itemsOfEachType(1), item("surplus"), item("wider", NEW)];
   await create(source, "Planted", [...items(500), ...itemsOfEachType(0), item("lost"), item("wider")]);
