@@ -9,4 +9,4 @@ add_library(pl_cli_copy STATIC
   report.c
   schema.c
   workers.c)
-target_link_libraries(pl_cli_copy PUBLIC pl_node_task pl_protocol_http pl_cli_transfer)
+target_link_libraries(pl_cli_copy PUBLIC pl_cli_aws pl_cli_transfer)

@@ -11,7 +11,7 @@
 enum { EXIT_USAGE = 2, SEGMENTS_DEFAULT = 4, COUNT_MAX = 1000000000 };
 
 /* Each side has these flags, from FROM or TO on. */
-enum { URL, REGION, CREDENTIALS, PROFILE, CA, SIDE_FLAG_COUNT };
+enum { URL, REGION, CREDENTIALS, PROFILE, CA, PROXY, SIDE_FLAG_COUNT };
 enum {
     FROM,
     FROM_STREAMS = FROM + SIDE_FLAG_COUNT,
@@ -33,8 +33,11 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
                         "the source's region [that of an AWS host, AWS_REGION, or us-east-1]", 0 },
     [FROM + CREDENTIALS] = { "--from-credentials", "FILE",
                              "AWS's credentials file [AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY]", 0 },
-    [FROM + PROFILE] = { "--from-profile", "NAME", "the profile in that file [default]", 0 },
+    [FROM +
+        PROFILE] = { "--from-profile", "NAME", "the profile in that file, or else in ~/.aws/credentials", 0 },
     [FROM + CA] = { "--from-ca", "FILE", "trust these certificate authorities for the source", 0 },
+    [FROM + PROXY] = { "--from-proxy", "URL",
+                       "reach the source through this proxy; env takes it from https_proxy", 0 },
     [FROM_STREAMS] = { "--from-streams", "URL",
                        "the endpoint of its streams [--from, with streams. before an AWS host]", 0 },
     [TO + URL] = { "--to", "URL", "the DynamoDB endpoint of the target", 0 },
@@ -42,6 +45,7 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [TO + CREDENTIALS] = { "--to-credentials", "FILE", "as --from-credentials, for the target", 0 },
     [TO + PROFILE] = { "--to-profile", "NAME", "as --from-profile, for the target", 0 },
     [TO + CA] = { "--to-ca", "FILE", "as --from-ca, for the target", 0 },
+    [TO + PROXY] = { "--to-proxy", "URL", "as --from-proxy, for the target", 0 },
     [PROGRESS] = { "--progress", "FILE", "save the position here, so that the same command resumes", 0 },
     [FOLLOW] = { "--follow", "", "also copy changes, until the source's stream is disabled and fully read",
                  0 },
@@ -108,10 +112,7 @@ static int take_flag(struct pl_flag_reader *reader, int *at, const char **values
 
 static int check_combination(const char *const *values, struct pl_reason *why)
 {
-    static const int needs[][2] = { { UNTIL_QUIET, FOLLOW },
-                                    { NO_SCAN, FOLLOW },
-                                    { FROM + PROFILE, FROM + CREDENTIALS },
-                                    { TO + PROFILE, TO + CREDENTIALS } };
+    static const int needs[][2] = { { UNTIL_QUIET, FOLLOW }, { NO_SCAN, FOLLOW } };
     const char *extension = values[PROGRESS] == NULL ? NULL : strrchr(values[PROGRESS], '.');
 
     for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++)
@@ -170,7 +171,11 @@ static int init_endpoint(struct pl_copy *copy, int side, const char *const *valu
                                                 .credentials = values[first + CREDENTIALS],
                                                 .profile = values[first + PROFILE],
                                                 .ca_file = values[first + CA],
-                                                .ca_flag = flags[first + CA].name };
+                                                .proxy = values[first + PROXY],
+                                                .region_flag = flags[first + REGION].name,
+                                                .credentials_flag = flags[first + CREDENTIALS].name,
+                                                .ca_flag = flags[first + CA].name,
+                                                .proxy_flag = flags[first + PROXY].name };
     struct pl_reason failure = { { 0 } };
     int rc = pl_copy_endpoint_init(&copy->endpoints[side], &options, side == PL_COPY_STREAMS, &failure);
 

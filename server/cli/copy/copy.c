@@ -117,6 +117,8 @@ static int prepare(struct pl_copy *copy, struct pl_reason *why)
         rc = pl_copy_progress_open(copy, why);
     if (rc == 0)
         rc = for_each_table(copy, describe, why);
+    for (int side = 0; side < PL_COPY_SIDE_COUNT && (rc == 0 || rc == PL_ENOTFOUND); side++)
+        pl_copy_endpoint_warn(&copy->endpoints[side]);
     if (rc == 0)
         rc = for_each_table(copy, plan, why);
     if (rc == 0)

@@ -1,214 +1,125 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/copy/endpoint.h"
 
-#include "base/clock.h"
-#include "base/folder.h"
-#include "cli/format/cancel.h"
+#include "cli/aws/reply.h"
 #include "cli/transfer/progress.h"
 #include "model/json/json.h"
-#include "node/task/url.h"
-#include "protocol/http/aws_key.h"
 
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <time.h>
-#include <unistd.h>
+#include <stdio.h>
 
 enum {
     RESPONSE_BYTES_MAX = 32 << 20,
     TIMEOUT_MS = 60000,
     OUTAGE_MS = 10 * 60000,
-    BRIEF_OUTAGE_MS = 2000, /* for failures that are probably a wrong flag */
-    FIRST_PAUSE_MS = 25,
-    DOUBLINGS_MAX = 7,
+    PAUSE_MS_MAX = 4000,
     SILENT_RETRIES = 5,
     WARNING_INTERVAL_MS = 10000,
-    KEY_INTERVAL_MS = 250,
 };
+
+static const char default_region[] = "us-east-1";
 
 /* ---- the endpoint ----------------------------------------------------------------------------------- */
 
-static struct pl_bytes variable(const char *name, const char *otherwise)
+/* The REGION of https://dynamodb.REGION.amazonaws.com, as a view into a valid `url`. Empty for any other host. */
+static struct pl_bytes aws_region_of(const char *url)
 {
-    const char *value = getenv(name);
+    const char *host = strstr(url, "//") + strlen("//"), *region;
+    struct pl_bytes domain;
 
-    return pl_str(value != NULL && value[0] != '\0' ? value : otherwise);
-}
-
-static int read_key_file(const struct pl_copy_endpoint_options *options, struct pl_sigv4_key *key,
-                         struct pl_reason *why)
-{
-    const char *profile = options->profile != NULL ? options->profile : "default";
-    FILE *file = fopen(options->credentials, "re");
-    bool ok;
-
-    if (file == NULL)
-        return pl_file_failed("read", options->credentials, why);
-    ok = pl_aws_key_read(file, profile, key);
-    fclose(file);
-    return ok ? 0
-              : pl_reason_set(why, PL_ECONFIG,
-                              "expected [%s] with aws_access_key_id and aws_secret_access_key in %s", profile,
-                              options->credentials);
-}
-
-/* A server without access keys still wants a signature, but accepts any key. */
-static int read_key(const struct pl_copy_endpoint_options *options, struct pl_sigv4_key *key,
-                    struct pl_reason *why)
-{
-    if (options->credentials != NULL)
-        return read_key_file(options, key, why);
-    if (!pl_aws_key_make(variable("AWS_ACCESS_KEY_ID", "anonymous"),
-                         variable("AWS_SECRET_ACCESS_KEY", "anonymous"), variable("AWS_SESSION_TOKEN", ""),
-                         key))
-        return pl_reason_set(
-            why, PL_ECONFIG,
-            "the AWS credentials in the environment are too long, or have a control character");
-    return 0;
-}
-
-/* The REGION of dynamodb.REGION.amazonaws.com. Empty for any other host. */
-static struct pl_bytes aws_region_of(struct pl_bytes host)
-{
-    struct pl_bytes prefix = pl_str("dynamodb."), domain;
-    const char *dot =
-        pl_bytes_has_prefix(host, prefix) ? memchr(host.data + prefix.len, '.', host.len - prefix.len) : NULL;
-
-    if (dot == NULL)
+    if (!pl_bytes_has_prefix(pl_str(host), pl_str("dynamodb.")))
         return pl_str("");
-    domain = pl_bytes(dot, host.len - (size_t)(dot - host.data));
+    region = host + strlen("dynamodb.");
+    domain.data = region + strcspn(region, ".:/");
+    domain.len = strcspn(domain.data, ":/");
     if (!pl_bytes_equal(domain, pl_str(".amazonaws.com")) &&
         !pl_bytes_equal(domain, pl_str(".amazonaws.com.cn")))
         return pl_str("");
-    return pl_bytes(host.data + prefix.len, host.len - prefix.len - domain.len);
+    return pl_bytes(region, (size_t)(domain.data - region));
 }
 
-/* libcurl leaves a default port out of the Host header, so the signature must too. */
 static int read_url(struct pl_copy_endpoint *endpoint, const char *url, struct pl_reason *why)
 {
-    bool has_tls = strncasecmp(url, "https", strlen("https")) == 0;
-    char port[sizeof ":65535"] = "";
-    struct pl_url_host host;
-    struct pl_bytes region;
-    const char *path;
+    struct pl_aws_endpoint *aws = &endpoint->aws;
+    int rc = pl_aws_endpoint_set_url(aws, url);
 
-    if (pl_url_parse(pl_str(url), &host, NULL) != 0 ||
-        host.name.len + sizeof "streams.:65535" > sizeof endpoint->host)
+    if (rc == PL_EINVALID)
+        return pl_reason_set(why, PL_ECONFIG, "the URL of an endpoint has no path");
+    if (rc == 0 && aws_region_of(url).len > 0) {
+        aws->region = aws_region_of(url);
+        if (endpoint->is_for_streams && !pl_aws_endpoint_prepend(aws, pl_str("streams")))
+            rc = PL_ESYNTAX;
+    }
+    if (rc != 0)
         return pl_reason_set(why, PL_ECONFIG,
                              "expected an endpoint such as https://HOST or http://HOST:PORT");
-    path = host.name.data + strcspn(host.name.data, "/?#");
-    if (path[0] != '\0' && strcmp(path, "/") != 0)
-        return pl_reason_set(why, PL_ECONFIG, "the URL of an endpoint has no path");
-    region = aws_region_of(host.name);
-    if (region.len > 0)
-        endpoint->region = region;
-    if (host.port != (has_tls ? 443 : 80))
-        snprintf(port, sizeof port, ":%u", host.port);
-    snprintf(endpoint->host, sizeof endpoint->host, "%s%.*s%s",
-             endpoint->is_for_streams && region.len > 0 ? "streams." : "", (int)host.name.len, host.name.data,
-             port);
-    snprintf(endpoint->url, sizeof endpoint->url, "%s://%s/", has_tls ? "https" : "http", endpoint->host);
+    snprintf(endpoint->url, sizeof endpoint->url, "%s://%s/", aws->scheme, aws->host);
     return 0;
 }
 
 int pl_copy_endpoint_init(struct pl_copy_endpoint *endpoint, const struct pl_copy_endpoint_options *options,
                           bool is_for_streams, struct pl_reason *why)
 {
+    struct pl_aws_endpoint_options settings = {
+        .credentials = { .path = options->credentials,
+                         .profile = options->profile,
+                         .may_be_anonymous = true,
+                         .service = "the endpoint",
+                         .flag = options->credentials_flag },
+        .ca_file = options->ca_file,
+        .proxy = options->proxy,
+        .ca_flag = options->ca_flag,
+        .proxy_flag = options->proxy_flag,
+        .body_bytes_max = RESPONSE_BYTES_MAX,
+        .retry_ms = OUTAGE_MS,
+        .pause_ms_max = PAUSE_MS_MAX,
+        .note = pl_progress_note,
+    };
     int rc;
 
-    *endpoint = (struct pl_copy_endpoint){ .options = *options,
-                                           .is_for_streams = is_for_streams,
-                                           .region = variable("AWS_REGION", "us-east-1") };
+    *endpoint =
+        (struct pl_copy_endpoint){ .aws.region = pl_str(pl_aws_variable("AWS_REGION", default_region)),
+                                   .is_for_streams = is_for_streams };
     rc = read_url(endpoint, options->url, why);
     if (rc == 0 && is_for_streams && options->streams_url != NULL)
         rc = read_url(endpoint, options->streams_url, why);
     if (options->region != NULL)
-        endpoint->region = pl_str(options->region);
-    if (rc == 0)
-        rc = read_key(options, &endpoint->first_key, why);
-    if (rc == 0 && options->ca_file != NULL && access(options->ca_file, R_OK) != 0)
-        rc = pl_file_failed("read", options->ca_file, why);
-    return rc == 0 ? 0 : PL_ECONFIG;
+        endpoint->aws.region = pl_str(options->region);
+    if (endpoint->aws.region.data == default_region)
+        endpoint->missing_region_flag = options->region_flag;
+    return rc != 0 ? rc : pl_aws_endpoint_init(&endpoint->aws, &settings, why);
 }
 
 void pl_copy_endpoint_deinit(struct pl_copy_endpoint *endpoint)
 {
-    explicit_bzero(&endpoint->first_key, sizeof endpoint->first_key);
+    pl_aws_endpoint_deinit(&endpoint->aws);
 }
 
-/* ---- requests --------------------------------------------------------------------------------------- */
-
-static bool is_cancelled(void *state)
+/* Emulators keep separate tables for each region, so AWS_DEFAULT_REGION would lead some commands to other tables. */
+void pl_copy_endpoint_warn(const struct pl_copy_endpoint *endpoint)
 {
-    const struct pl_copy_client *client = state;
+    struct pl_reason warning;
 
-    return *client->is_stopping || pl_cancel_was_requested();
+    if (pl_aws_credentials_ignore_variable(&endpoint->aws.credentials, &warning))
+        pl_progress_note("%s: warning: %s", endpoint->aws.host, warning.text);
+    if (endpoint->missing_region_flag != NULL &&
+        strcmp(pl_aws_variable("AWS_DEFAULT_REGION", default_region), default_region) != 0)
+        pl_progress_note(
+            "%s: warning: AWS_DEFAULT_REGION is ignored. Without %s or AWS_REGION, the region is %s",
+            endpoint->aws.host, endpoint->missing_region_flag, default_region);
 }
 
 void pl_copy_client_init(struct pl_copy_client *client, struct pl_copy_endpoint *endpoint,
                          const atomic_bool *is_stopping)
 {
-    *client = (struct pl_copy_client){ .endpoint = endpoint,
-                                       .is_stopping = is_stopping,
-                                       .signer.region = endpoint->region };
-    client->http = (struct pl_http_client){ .hosts = endpoint->host,
-                                            .ca_file = endpoint->options.ca_file,
-                                            .is_cancelled = is_cancelled,
-                                            .state = client,
-                                            .body_bytes_max = RESPONSE_BYTES_MAX,
-                                            .ca_flag = endpoint->options.ca_flag };
-    pl_sigv4_signer_use(&client->signer, &endpoint->first_key);
+    *client = (struct pl_copy_client){ .endpoint = endpoint };
+    pl_aws_client_init(&client->aws, &endpoint->aws, &client->http, is_stopping);
 }
 
 void pl_copy_client_deinit(struct pl_copy_client *client)
 {
     pl_buf_deinit(&client->request);
-    pl_http_client_deinit(&client->http);
-    pl_sigv4_signer_deinit(&client->signer);
+    pl_aws_client_deinit(&client->aws);
     pl_arena_deinit(&client->arena);
-}
-
-/* The old key stays if the file cannot be used, because it may be half written. */
-static void renew_key(struct pl_copy_client *client)
-{
-    const struct pl_copy_endpoint_options *options = &client->endpoint->options;
-    struct pl_sigv4_key key;
-    struct stat file;
-
-    if (options->credentials == NULL || pl_progress_now_ms() - client->key_read_ms < KEY_INTERVAL_MS)
-        return;
-    client->key_read_ms = pl_progress_now_ms();
-    if (stat(options->credentials, &file) == 0 && S_ISREG(file.st_mode) &&
-        read_key_file(options, &key, NULL) == 0)
-        pl_sigv4_signer_use(&client->signer, &key);
-    explicit_bzero(&key, sizeof key);
-}
-
-static int64_t wall_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_wall_ms(&clock);
-}
-
-static int sign(struct pl_copy_client *client, const char *operation, struct pl_reason *why)
-{
-    struct pl_buf head = { 0 };
-    struct pl_bytes rest, name, value;
-    char target[64];
-    int rc;
-
-    renew_key(client);
-    snprintf(target, sizeof target, "DynamoDB%s_20120810.%s",
-             client->endpoint->is_for_streams ? "Streams" : "", operation);
-    pl_sigv4_write_call(&client->signer, client->endpoint->host, target, pl_buf_view(&client->request),
-                        wall_ms(), &head);
-    rc = pl_buf_status(&head);
-    for (rest = pl_buf_view(&head); rc == 0 && pl_http_client_take_header(&rest, &name, &value);)
-        if (!pl_bytes_equal(name, pl_str("host")))
-            rc = pl_http_client_add_header(&client->http, name, value, why);
-    pl_buf_deinit(&head);
-    return rc;
 }
 
 /* ---- responses -------------------------------------------------------------------------------------- */
@@ -247,26 +158,10 @@ struct pl_bytes pl_copy_client_member(const struct pl_copy_client *client, const
     return pl_str("");
 }
 
-int64_t pl_copy_client_date_ms(const struct pl_copy_client *client)
-{
-    struct pl_bytes rest = pl_buf_view(&client->http.headers), name, value;
-
-    while (pl_http_client_take_header(&rest, &name, &value)) {
-        struct tm date = { 0 };
-        char text[64];
-
-        snprintf(text, sizeof text, "%.*s", (int)value.len, value.data);
-        if (pl_http_word_equal(name, pl_str("date")) &&
-            strptime(text, "%a, %d %b %Y %H:%M:%S GMT", &date) != NULL)
-            return (int64_t)timegm(&date) * 1000;
-    }
-    return wall_ms();
-}
-
 int pl_copy_client_malformed(const struct pl_copy_client *client, const char *member, struct pl_reason *why)
 {
     return pl_reason_set(why, PL_ESYNTAX, "%s does not answer as DynamoDB does: a response has no valid %s",
-                         client->endpoint->host, member);
+                         client->endpoint->aws.host, member);
 }
 
 static int classify(const struct pl_copy_client *client, struct pl_bytes type)
@@ -275,11 +170,7 @@ static int classify(const struct pl_copy_client *client, struct pl_bytes type)
         const char *type;
         int rc;
     } errors[] = {
-        { "ProvisionedThroughputExceededException", PL_ETHROUGHPUT },
-        { "ThrottlingException", PL_ETHROUGHPUT },
-        { "RequestLimitExceeded", PL_ETHROUGHPUT },
-        { "TransactionConflictException", PL_EIO },
-        { "ReplicatedWriteConflictException", PL_EIO },
+        { "LimitExceededException", PL_ELIMIT },
         { "ExpiredTokenException", PL_EIO },
         { "UnrecognizedClientException", PL_EAUTH },
         { "InvalidSignatureException", PL_EAUTH },
@@ -295,13 +186,15 @@ static int classify(const struct pl_copy_client *client, struct pl_bytes type)
     };
     long status = client->http.status;
 
+    if (pl_aws_reply_is_throttled(&client->http) ||
+        (client->endpoint->is_for_streams && pl_bytes_equal(type, pl_str("LimitExceededException"))))
+        return PL_ETHROUGHPUT;
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
         if (pl_bytes_equal(type, pl_str(errors[i].type)))
             return errors[i].rc;
-    if (status == 429 ||
-        (client->endpoint->is_for_streams && pl_bytes_equal(type, pl_str("LimitExceededException"))))
-        return PL_ETHROUGHPUT;
-    return status == 413 ? PL_EREJECTED : status == 408 || status >= 500 ? PL_EIO : PL_EDENIED;
+    if (status == 408 || status >= 500 || pl_aws_reply_has_transient_code(&client->http))
+        return PL_EIO;
+    return status == 413 ? PL_EREJECTED : PL_EDENIED;
 }
 
 static struct pl_bytes text_of(struct pl_copy_client *client, const char *member)
@@ -323,85 +216,99 @@ static struct pl_bytes cut_at(struct pl_bytes text, const char *end)
 /* The message about a wrong signature goes on to quote the request, with its session token. */
 static int read_error(struct pl_copy_client *client, struct pl_reason *why)
 {
-    struct pl_bytes type = text_of(client, "__type"), message = text_of(client, "message");
-    size_t prefix_len = cut_at(type, "#").len + 1;
+    struct pl_bytes type = pl_aws_reply_code(&client->http), message = text_of(client, "message");
 
     if (type.len == 0)
         return pl_reason_set(why, classify(client, type), "HTTP status %ld", client->http.status);
-    if (prefix_len <= type.len)
-        type = pl_bytes(type.data + prefix_len, type.len - prefix_len);
     message = cut_at(cut_at(message.len > 0 ? message : text_of(client, "Message"), "\n"),
-                     client->signer.key.token);
+                     client->aws.signer.key.token);
     return pl_reason_set(why, classify(client, type), "%.*s: %.*s", (int)type.len, type.data,
                          (int)message.len, message.data);
 }
 
 /* ---- calls ------------------------------------------------------------------------------------------ */
 
-static int call_once(struct pl_copy_client *client, const char *operation, struct pl_reason *why)
+static int sign_and_send(struct pl_copy_client *client, struct pl_reason *why)
 {
+    const struct pl_copy_endpoint *endpoint = client->endpoint;
     struct pl_http_client_request request = { .method = "POST",
-                                              .url = pl_str(client->endpoint->url),
+                                              .url = pl_str(endpoint->url),
                                               .body = pl_buf_view(&client->request),
                                               .timeout_ms = TIMEOUT_MS };
+    struct pl_buf fields = { 0 };
+    char target[64];
     int rc;
 
-    pl_http_client_reset(&client->http);
-    pl_arena_reset(&client->arena);
-    client->member_count = 0;
-    rc = sign(client, operation, why);
-    if (rc == 0)
-        rc = pl_http_client_send(&client->http, &request, why);
-    if (rc != 0)
-        return rc;
-    rc = split_response(client);
+    snprintf(target, sizeof target, "DynamoDB%s_20120810.%s", endpoint->is_for_streams ? "Streams" : "",
+             client->operation);
+    pl_sigv4_write_call(&client->aws.signer, endpoint->aws.host, target, request.body,
+                        pl_aws_client_now_ms(&client->aws), &fields);
+    rc = pl_aws_client_send(&client->aws, &fields, &request, why);
+    pl_buf_deinit(&fields);
+    return rc;
+}
+
+static int read_response(struct pl_copy_client *client, struct pl_reason *why)
+{
+    int rc = split_response(client);
+
     if (client->http.status != 200)
         return read_error(client, why);
-    if (rc != 0)
-        return pl_reason_set(why, PL_EIO, "the response is not DynamoDB's JSON");
-    client->endpoint->has_answered = true;
-    return 0;
+    return rc == 0 ? 0 : pl_reason_set(why, PL_EIO, "the response is not DynamoDB's JSON");
+}
+
+/* Whether a large response has hit the limit of its size or that of its time, a smaller one helps. */
+static int call_once(void *state, struct pl_reason *why)
+{
+    struct pl_copy_client *client = state;
+    int rc = sign_and_send(client, why);
+
+    pl_arena_reset(&client->arena);
+    client->member_count = 0;
+    if (rc == PL_EIO && client->can_ask_for_less && client->http.body.len > RESPONSE_BYTES_MAX / 2)
+        return PL_EOVERLOAD;
+    if (rc == 0)
+        rc = read_response(client, why);
+    client->is_in_doubt |= rc == PL_EIO;
+    return rc;
+}
+
+static void note_wait(struct pl_copy_client *client, const char *cause)
+{
+    if (pl_aws_client_may_report(&client->aws, WARNING_INTERVAL_MS))
+        pl_progress_note("waiting for %s: %s", client->endpoint->aws.host, cause);
+}
+
+static void report_wait(void *state, const struct pl_reason *failure, uint64_t left_ms)
+{
+    (void)left_ms;
+    note_wait(state, failure->text);
 }
 
 int pl_copy_client_back_off(struct pl_copy_client *client, unsigned retry_count, const char *cause)
 {
-    uint64_t pause_ms = (uint64_t)FIRST_PAUSE_MS
-                        << (retry_count < DOUBLINGS_MAX ? retry_count : DOUBLINGS_MAX);
-    uint64_t now_ms = pl_progress_now_ms(), due_ms = client->endpoint->next_warning_ms;
-    struct pl_random random = pl_random_system();
-
-    if (retry_count >= SILENT_RETRIES && now_ms >= due_ms &&
-        atomic_compare_exchange_strong(&client->endpoint->next_warning_ms, &due_ms,
-                                       now_ms + WARNING_INTERVAL_MS))
-        pl_progress_note("waiting for %s: %s", client->endpoint->host, cause);
-    pl_cancel_sleep(pause_ms / 2 + pl_random_next(&random) % pause_ms);
-    return is_cancelled(client) ? PL_ECANCELLED : 0;
+    if (retry_count >= SILENT_RETRIES)
+        note_wait(client, cause);
+    return pl_aws_client_back_off(&client->aws, retry_count);
 }
 
 int pl_copy_client_call(struct pl_copy_client *client, const char *operation, struct pl_reason *why)
 {
-    uint64_t since_ms = pl_progress_now_ms();
+    struct pl_aws_request request = { .send = call_once, .report_wait = report_wait, .state = client };
     struct pl_reason failure = { { 0 } };
+    char hint[PL_REASON_MAX] = "";
     int rc = pl_buf_status(&client->request);
 
-    for (unsigned retry_count = 0; rc == 0; retry_count++) {
-        uint64_t patience_ms;
-
-        rc = call_once(client, operation, &failure);
-        client->is_in_doubt |= rc == PL_EIO;
-        patience_ms = rc == PL_EIO && client->endpoint->has_answered ? OUTAGE_MS : BRIEF_OUTAGE_MS;
-        if (rc == PL_ETHROUGHPUT)
-            since_ms = pl_progress_now_ms();
-        else if ((rc != PL_EIO && rc != PL_EAUTH) ||
-                 (retry_count > 0 && pl_progress_now_ms() - since_ms > patience_ms))
-            break;
-        rc = pl_copy_client_back_off(client, retry_count, failure.text);
-    }
+    client->operation = operation;
+    if (rc == 0)
+        rc = pl_aws_client_perform(&client->aws, &request, &failure);
     pl_buf_clear(&client->request);
+    client->can_ask_for_less = false;
     if (rc == 0)
         return 0;
-    return pl_reason_set(why, rc, "%s at %s: %s", operation, client->endpoint->host,
-                         pl_reason_text(&failure, rc));
+    (void)pl_aws_client_write_hint(&client->aws, hint, sizeof hint);
+    return pl_reason_set(why, rc, "%s at %s: %s%s", operation, client->endpoint->aws.host,
+                         pl_reason_text(&failure, rc), hint);
 }
 
 int pl_copy_client_call_tree(struct pl_copy_client *client, const char *operation, cJSON *request,

@@ -3,49 +3,45 @@
 #define PL_CLI_COPY_ENDPOINT_H
 
 #include "base/arena.h"
+#include "cli/aws/client.h"
 #include "model/json/tree.h"
-#include "node/task/http_client.h"
-#include "protocol/http/sigv4.h"
 
-#include <stdatomic.h>
+/** Calls of DynamoDB's API. */
 
-/** Signed calls of DynamoDB's API, with retries. Only the endpoint's own host is contacted. */
-
-enum { PL_COPY_HOST_MAX = 300, PL_COPY_MEMBERS_MAX = 16 };
+enum { PL_COPY_MEMBERS_MAX = 16 };
 
 /** The values of the flags for one side. All but `url` may be NULL. They must outlive the endpoint. */
 struct pl_copy_endpoint_options {
-    const char *url, *streams_url, *region, *credentials, *profile, *ca_file;
-    const char *ca_flag; /* what error messages call `ca_file` */
+    const char *url, *streams_url, *region, *credentials, *profile, *ca_file, *proxy;
+    const char *region_flag, *credentials_flag, *ca_flag, *proxy_flag; /* their names, for messages */
 };
 
 /** Shared by all threads. */
 struct pl_copy_endpoint {
-    struct pl_copy_endpoint_options options;
+    struct pl_aws_endpoint aws;
+    char url[PL_AWS_HOST_MAX + sizeof "https:///"];
     bool is_for_streams;
-    char host[PL_COPY_HOST_MAX]; /* with its port, unless that is the scheme's default */
-    char url[PL_COPY_HOST_MAX + sizeof "https:///"];
-    struct pl_bytes region;
-    struct pl_sigv4_key first_key;
-    atomic_bool has_answered;
-    _Atomic uint64_t next_warning_ms;
+    const char *missing_region_flag; /* NULL, unless nothing has named the region */
 };
 
-/** Reads the credentials, and sends nothing. PL_ECONFIG. */
+/** Reads the credentials, and sends nothing. Deinit it after a failure too. PL_ECONFIG. */
 int pl_copy_endpoint_init(struct pl_copy_endpoint *endpoint, const struct pl_copy_endpoint_options *options,
                           bool is_for_streams, struct pl_reason *why);
 void pl_copy_endpoint_deinit(struct pl_copy_endpoint *endpoint);
+
+/** Warn of variables that ask for another account or region than is used. Call it once the endpoint has answered. */
+void pl_copy_endpoint_warn(const struct pl_copy_endpoint *endpoint);
 
 /** One connection, for one thread at a time. It must not be moved. */
 struct pl_copy_client {
     struct pl_buf request; /* the caller writes the next call's body here */
     bool is_in_doubt;      /* a failed try may still take effect. Only the caller clears this */
+    bool can_ask_for_less; /* set by the caller, for the next call: see PL_EOVERLOAD below */
 
     struct pl_copy_endpoint *endpoint;
-    const atomic_bool *is_stopping;
+    const char *operation; /* of the current call */
+    struct pl_aws_client aws;
     struct pl_http_client http;
-    struct pl_sigv4_signer signer;
-    uint64_t key_read_ms;
     struct pl_arena arena; /* emptied by each call */
     struct {
         struct pl_bytes name, json;
@@ -60,10 +56,11 @@ void pl_copy_client_deinit(struct pl_copy_client *client);
 
 /**
  * Send `client->request`, and empty it. A throttled call is repeated without limit. An endpoint that has answered before may
- * be unavailable for ten minutes.
+ * be unavailable for ten minutes, or answer LimitExceededException for that long.
  *
  * PL_ENOTFOUND, PL_EINUSE, PL_ETRIMMED and PL_EUNKNOWN stand for the API's errors of those names. PL_EREJECTED: the request's
- * content was refused. PL_EMOVED: the iterator has expired. Other failures need no special treatment.
+ * content was refused. PL_EMOVED: the iterator has expired. PL_EOVERLOAD, only with `can_ask_for_less`: the
+ * response was too large. Other failures need no special treatment.
  */
 int pl_copy_client_call(struct pl_copy_client *client, const char *operation, struct pl_reason *why);
 
@@ -73,9 +70,6 @@ int pl_copy_client_call_tree(struct pl_copy_client *client, const char *operatio
 
 /** A member of the response as JSON text, valid until the next call. Empty if it is missing or null. */
 struct pl_bytes pl_copy_client_member(const struct pl_copy_client *client, const char *name);
-
-/** The time in the response's Date header. Without one, the time of this machine. */
-int64_t pl_copy_client_date_ms(const struct pl_copy_client *client);
 
 /** Report that the response lacks a valid `member`. Returns the failure. */
 int pl_copy_client_malformed(const struct pl_copy_client *client, const char *member, struct pl_reason *why);

@@ -172,6 +172,25 @@ static int read_page(const struct scan *scan, const struct pl_copy_client *clien
     return rc;
 }
 
+static int request_page(const struct scan *scan, size_t index, size_t limit, struct pl_copy_client *client,
+                        struct pl_reason *why)
+{
+    const struct pl_copy_table *table = scan->table;
+    const struct pl_copy_segment *segment = &table->segments[index];
+    int rc;
+
+    pl_buf_append_format(
+        &client->request,
+        "{\"TableName\":\"%s\",\"ConsistentRead\":true,\"Segment\":%zu,\"TotalSegments\":%zu,\"Limit\":%zu%s",
+        table->sides[scan->side].name, index, table->segment_count, limit,
+        segment->last_key.len > 0 ? ",\"ExclusiveStartKey\":" : "");
+    pl_buf_append_bytes(&client->request, pl_buf_view(&segment->last_key));
+    pl_buf_append_byte(&client->request, '}');
+    client->can_ask_for_less = limit > 1;
+    rc = pl_copy_client_call(client, "Scan", why);
+    return rc == PL_EOVERLOAD ? request_page(scan, index, limit / 2, client, why) : rc;
+}
+
 static int scan_segment(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
 {
     struct scan *scan = state;
@@ -179,19 +198,12 @@ static int scan_segment(void *state, size_t index, struct pl_copy_worker *worker
     struct pl_copy_segment *segment = &table->segments[index];
     struct pl_copy_client *client = &worker->clients[scan->side];
     size_t rate = table->copy->options.rate;
+    size_t limit = rate == 0 ? PAGE_ITEMS_MAX : MIN(howmany(rate, table->segment_count), PAGE_ITEMS_MAX);
     int rc;
 
     if (segment->is_finished)
         return 0;
-    pl_buf_append_format(
-        &client->request,
-        "{\"TableName\":\"%s\",\"ConsistentRead\":true,\"Segment\":%zu,\"TotalSegments\":%zu,\"Limit\":%zu%s",
-        table->sides[scan->side].name, index, table->segment_count,
-        rate == 0 ? PAGE_ITEMS_MAX : MIN(howmany(rate, table->segment_count), PAGE_ITEMS_MAX),
-        segment->last_key.len > 0 ? ",\"ExclusiveStartKey\":" : "");
-    pl_buf_append_bytes(&client->request, pl_buf_view(&segment->last_key));
-    pl_buf_append_byte(&client->request, '}');
-    rc = pl_copy_client_call(client, "Scan", why);
+    rc = request_page(scan, index, limit, client, why);
     if (rc != 0)
         return rc;
     pl_buf_clear(&segment->last_key);
@@ -253,6 +265,7 @@ static int get_keys(const struct batches *batch, struct pl_bytes *keys, struct p
     pl_buf_append_format(&client->request,
                          "{\"RequestItems\":{\"%s\":{\"ConsistentRead\":true,\"Keys\":%.*s}}}", name,
                          (int)keys->len, keys->data);
+    client->can_ask_for_less = batch->count > 1;
     rc = pl_copy_client_call(client, "BatchGetItem", why);
     if (rc != 0)
         return rc;
@@ -268,16 +281,15 @@ static int get_keys(const struct batches *batch, struct pl_bytes *keys, struct p
     return rc;
 }
 
-static int get_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+/* The API limits a response by the items' stored size, and their JSON can be several times as long. */
+static int get_rows(struct batches batch, struct pl_copy_worker *worker, struct pl_reason *why)
 {
-    struct batches batch = *(const struct batches *)state;
+    size_t half = batch.count / 2;
     struct pl_buf all_keys = { 0 };
     struct pl_bytes keys;
     unsigned retry_count = 0;
     int rc;
 
-    batch.rows += index * GETS_MAX;
-    batch.count = MIN(batch.count - index * GETS_MAX, GETS_MAX);
     for (size_t i = 0; i < batch.count; i++) {
         batch.rows[i].items[batch.side] = pl_str("");
         pl_buf_append_byte(&all_keys, i == 0 ? '[' : ',');
@@ -295,7 +307,22 @@ static int get_batch(void *state, size_t index, struct pl_copy_worker *worker, s
                                          "it leaves keys unprocessed");
     }
     pl_buf_deinit(&all_keys);
-    return rc;
+    if (rc != PL_EOVERLOAD)
+        return rc;
+    rc = get_rows((struct batches){ batch.table, batch.side, batch.rows, half }, worker, why);
+    return rc != 0
+               ? rc
+               : get_rows((struct batches){ batch.table, batch.side, batch.rows + half, batch.count - half },
+                          worker, why);
+}
+
+static int get_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct batches batch = *(const struct batches *)state;
+
+    batch.rows += index * GETS_MAX;
+    batch.count = MIN(batch.count - index * GETS_MAX, GETS_MAX);
+    return get_rows(batch, worker, why);
 }
 
 int pl_copy_items_look_up(struct pl_copy_table *table, enum pl_copy_side side, struct pl_copy_row *rows,

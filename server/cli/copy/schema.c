@@ -2,6 +2,7 @@
 #include "cli/copy/schema.h"
 
 #include "base/text.h"
+#include "cli/aws/reply.h"
 #include "cli/transfer/progress.h"
 
 enum { CREATION_MS = 10 * 60000 };
@@ -65,7 +66,7 @@ int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side,
     int rc = pl_copy_client_call_tree(client, "DescribeTable", request_for(table, side), &response, why);
 
     if (rc == PL_ENOTFOUND)
-        return pl_reason_set(why, rc, "there is no table %s at %s", schema->name, client->endpoint->host);
+        return pl_reason_set(why, rc, "there is no table %s at %s", schema->name, client->endpoint->aws.host);
     if (rc != 0)
         return rc;
     cJSON_Delete(schema->description);
@@ -74,8 +75,9 @@ int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side,
     if (find(schema->description, "KeySchema", "KeyType", "HASH") == NULL)
         return pl_copy_client_malformed(client, "KeySchema", why);
     if (side == PL_COPY_SOURCE)
-        table->copy->source_clock_offset_ms = pl_copy_client_date_ms(client) - (int64_t)pl_progress_now_ms();
-    return identify(schema, client->endpoint->host, why);
+        table->copy->source_clock_offset_ms =
+            pl_aws_reply_date_ms(&client->http) - (int64_t)pl_progress_now_ms();
+    return identify(schema, client->endpoint->aws.host, why);
 }
 
 int pl_copy_schema_describe_ttl(struct pl_copy_table *table, enum pl_copy_side side, struct pl_reason *why)
@@ -236,17 +238,25 @@ static int wait_until_active(struct pl_copy_table *table, struct pl_reason *why)
     return pl_reason_set(why, PL_EIO, "the new table is still not active");
 }
 
+/* If the response to an earlier try was lost, the repetition is refused. */
 static int enable_ttl(struct pl_copy_table *table, struct pl_reason *why)
 {
     cJSON *request = request_for(table, PL_COPY_TARGET),
           *ttl = pl_json_add_object(request, "TimeToLiveSpecification");
+    const char *attribute = table->sides[PL_COPY_SOURCE].ttl_attribute;
     struct pl_copy_schema *target = &table->sides[PL_COPY_TARGET];
+    int rc;
 
-    memcpy(target->ttl_attribute, table->sides[PL_COPY_SOURCE].ttl_attribute, sizeof target->ttl_attribute);
     pl_json_add_bool(ttl, "Enabled", true);
-    pl_json_add_text(ttl, "AttributeName", target->ttl_attribute);
-    return pl_copy_client_call_tree(pl_copy_client_of(table, PL_COPY_TARGET), "UpdateTimeToLive", request,
-                                    NULL, why);
+    pl_json_add_text(ttl, "AttributeName", attribute);
+    rc = pl_copy_client_call_tree(pl_copy_client_of(table, PL_COPY_TARGET), "UpdateTimeToLive", request, NULL,
+                                  why);
+    if (rc == 0)
+        memcpy(target->ttl_attribute, attribute, sizeof target->ttl_attribute);
+    else if (rc == PL_EREJECTED && pl_copy_schema_describe_ttl(table, PL_COPY_TARGET, NULL) == 0 &&
+             strcmp(target->ttl_attribute, attribute) == 0)
+        rc = 0;
+    return rc;
 }
 
 int pl_copy_schema_create(struct pl_copy_table *table, struct pl_reason *why)
@@ -265,8 +275,9 @@ int pl_copy_schema_create(struct pl_copy_table *table, struct pl_reason *why)
     return rc;
 }
 
-static int create_index(const struct pl_copy_table *table, const char *updates, const cJSON *index,
-                        struct pl_reason *why)
+/* If the response to an earlier try was lost, the repetition is refused. */
+static int create_index(struct pl_copy_table *table, const char *list, const char *updates,
+                        const cJSON *index, struct pl_reason *why)
 {
     const cJSON *source = table->sides[PL_COPY_SOURCE].description;
     cJSON *request = request_for(table, PL_COPY_TARGET);
@@ -281,6 +292,10 @@ static int create_index(const struct pl_copy_table *table, const char *updates, 
                      pl_json_get_text(index, "IndexName", ""));
     rc =
         pl_copy_client_call_tree(pl_copy_client_of(table, PL_COPY_TARGET), "UpdateTable", request, NULL, why);
+    if (rc == PL_EREJECTED && pl_copy_schema_describe(table, PL_COPY_TARGET, NULL) == 0 &&
+        find(table->sides[PL_COPY_TARGET].description, list, "IndexName",
+             pl_json_get_text(index, "IndexName", "")) != NULL)
+        return 0;
     return rc == PL_EINUSE ? 0 : rc;
 }
 
@@ -305,7 +320,7 @@ int pl_copy_schema_add_index(struct pl_copy_table *table, bool *is_complete, str
         {
             if (!has_text(index, "IndexStatus", "DELETING") &&
                 find(target, kinds[i].list, "IndexName", pl_json_get_text(index, "IndexName", "")) == NULL)
-                return create_index(table, kinds[i].updates, index, why);
+                return create_index(table, kinds[i].list, kinds[i].updates, index, why);
         }
     }
     *is_complete = true;

@@ -149,7 +149,8 @@ int pl_folder_repository_open(const struct pl_repository_options *options, struc
     struct pl_repository *repository;
 
     if (options->endpoint != NULL || options->region != NULL || options->credentials != NULL ||
-        options->ca_file != NULL || options->proxy != NULL || options->uses_virtual_host)
+        options->ca_file != NULL || options->proxy != NULL || options->uses_virtual_host ||
+        options->encryption != NULL || options->kms_key != NULL)
         return pl_reason_set(why, PL_ECONFIG, "the --s3 flags need a destination such as s3://BUCKET/PREFIX");
     repository = malloc(sizeof *repository);
     if (repository == NULL)

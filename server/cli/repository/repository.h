@@ -25,10 +25,11 @@ struct pl_repository_options {
     const char *destination; /* a folder, or s3://BUCKET/PREFIX */
     const char *endpoint;    /* NULL: AWS_ENDPOINT_URL or AWS_ENDPOINT_URL_S3. There is no default */
     const char *region;      /* NULL: AWS_REGION, or else us-east-1 and then AWS_DEFAULT_REGION */
-    const char *credentials; /* a file, which is read for each request. NULL: see s3_credentials.h */
+    const char *credentials; /* a file, which is read for each request. NULL: see cli/aws/credentials.h */
     const char *ca_file;
-    const char *proxy;      /* as in pl_http_client */
-    bool uses_virtual_host; /* the bucket's name is in the host, and not in the path */
+    const char *proxy;                /* as in pl_http_client */
+    bool uses_virtual_host;           /* the bucket's name is in the host, and not in the path */
+    const char *encryption, *kms_key; /* the values of an upload's headers for encryption by the storage */
 
     uint64_t retry_ms; /* for each request, once the endpoint has answered */
     bool is_confirmed; /* `retry_ms` applies even before that */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/timestamp.h"
-#include "cli/repository/aws_reply.h"
+#include "cli/aws/reply.h"
 #include "cli/repository/envelope.h"
 #include "cli/repository/s3_client.h"
 
@@ -222,7 +222,7 @@ static int check_page(struct pl_s3_client *client, const struct pl_s3_call *call
     if (!pl_bytes_equal(pl_aws_reply_element(page, "IsTruncated"), pl_str("false")) &&
         (!pl_aws_reply_copy_text(page, "NextContinuationToken", next, sizeof next) ||
          strcmp(next, token) == 0))
-        return pl_reason_set(why, PL_EIO, "%s does not answer a listing as S3 does", client->host);
+        return pl_reason_set(why, PL_EIO, "%s does not answer a listing as S3 does", client->endpoint.host);
     memcpy(token, next, sizeof next);
     return 0;
 }

@@ -1,36 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/repository/s3_client.h"
 
-#include "base/clock.h"
-#include "base/folder.h"
-#include "cli/format/cancel.h"
-#include "cli/repository/aws_reply.h"
-#include "node/task/url.h"
+#include "cli/aws/reply.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
-enum {
-    TRIES_MIN = 7,
-    FIRST_PAUSE_MS = 50, /* it doubles with each try */
-    PAUSE_MS_MAX = 8000,
-    NOTE_INTERVAL_MS = 60000,
+enum { PAUSE_MS_MAX = 8000, NOTE_INTERVAL_MS = 60000, KMS_KEY_MAX = 2048 };
+
+/* What the callbacks of one request share. */
+struct attempt {
+    struct pl_s3_client *s3;
+    const struct pl_s3_call *call;
 };
-
-static uint64_t monotonic_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / 1000000;
-}
-
-static bool is_cancelled(void *state)
-{
-    const struct pl_s3_client *s3 = state;
-
-    return pl_cancel_was_requested() || (s3->options.is_abandoned != NULL && *s3->options.is_abandoned);
-}
 
 /* ---- settings --------------------------------------------------------------------------------------- */
 
@@ -52,125 +34,134 @@ static int read_destination(struct pl_s3_client *s3, struct pl_reason *why)
     return 0;
 }
 
-/* libcurl leaves a default port out of the Host header, so the signature must too. */
-static int read_endpoint(struct pl_s3_client *s3, const char *endpoint, struct pl_reason *why)
+static int read_endpoint(struct pl_s3_client *s3, const char *url, struct pl_reason *why)
 {
-    struct pl_url_host host;
-    const char *path;
-    bool has_tls;
+    int rc;
 
-    if (endpoint == NULL)
+    if (url == NULL)
         return pl_reason_set(
             why, PL_ECONFIG,
             "S3 needs the URL of the storage: add --s3-endpoint URL, or set AWS_ENDPOINT_URL");
-    if (pl_url_parse(pl_str(endpoint), &host, NULL) != 0 || host.name.len + sizeof ":65535" > sizeof s3->host)
-        return pl_reason_set(why, PL_ECONFIG,
-                             "expected an S3 endpoint such as https://HOST or http://HOST:PORT");
-    path = host.name.data + strcspn(host.name.data, "/?#");
-    if (path[0] != '\0' && strcmp(path, "/") != 0)
+    rc = pl_aws_endpoint_set_url(&s3->endpoint, url);
+    if (rc == PL_EINVALID)
         return pl_reason_set(why, PL_ECONFIG,
                              "an S3 endpoint has no path: the bucket belongs in s3://BUCKET/PREFIX");
-    has_tls = strncasecmp(endpoint, "https", strlen("https")) == 0;
-    s3->scheme = has_tls ? "https" : "http";
-    if (host.port == (has_tls ? 443 : 80))
-        snprintf(s3->host, sizeof s3->host, "%.*s", (int)host.name.len, host.name.data);
-    else
-        snprintf(s3->host, sizeof s3->host, "%.*s:%u", (int)host.name.len, host.name.data, host.port);
-    return 0;
+    return rc == 0 ? 0
+                   : pl_reason_set(why, PL_ECONFIG,
+                                   "expected an S3 endpoint such as https://HOST or http://HOST:PORT");
 }
 
 static int prepend_bucket(struct pl_s3_client *s3, struct pl_reason *why)
 {
-    size_t len = strlen(s3->host) + 1;
+    const char *host = s3->endpoint.host;
 
-    if (s3->host[0] == '[' || s3->host[strspn(s3->host, "0123456789.:")] == '\0')
+    if (host[0] == '[' || host[strspn(host, "0123456789.:")] == '\0')
         return pl_reason_set(why, PL_ECONFIG,
                              "--s3-virtual-host needs an endpoint with a host name, and not an IP address");
-    if (s3->bucket.len + 1 + len > sizeof s3->host)
+    if (!pl_aws_endpoint_prepend(&s3->endpoint, s3->bucket))
         return pl_reason_set(why, PL_ECONFIG, "the bucket's name is too long for --s3-virtual-host");
-    memmove(s3->host + s3->bucket.len + 1, s3->host, len);
-    memcpy(s3->host, s3->bucket.data, s3->bucket.len);
-    s3->host[s3->bucket.len] = '.';
     return 0;
 }
 
-/* The URL is not quoted, because it may have a password. */
-static int check_proxy(const char *proxy, struct pl_reason *why)
+static int check_encryption(const struct pl_repository_options *options, struct pl_reason *why)
 {
-    if (proxy == NULL || strcmp(proxy, PL_HTTP_CLIENT_PROXY_FROM_ENV) == 0 ||
-        pl_bytes_has_prefix(pl_str(proxy), pl_str("http://")) ||
-        pl_bytes_has_prefix(pl_str(proxy), pl_str("https://")))
-        return 0;
-    return pl_reason_set(why, PL_ECONFIG,
-                         "expected http://HOST:PORT, https://HOST:PORT or env after --s3-proxy");
+    const char *kind = options->encryption != NULL ? options->encryption : "", *key = options->kms_key;
+    bool uses_kms = strcmp(kind, "aws:kms") == 0 || strcmp(kind, "aws:kms:dsse") == 0;
+
+    if (options->encryption != NULL && !uses_kms && strcmp(kind, "AES256") != 0)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "expected AES256, aws:kms or aws:kms:dsse after --s3-encryption");
+    if (key != NULL && !uses_kms)
+        return pl_reason_set(why, PL_ECONFIG, "--s3-kms-key needs --s3-encryption aws:kms or aws:kms:dsse");
+    if (key != NULL && (key[0] == '\0' || strlen(key) > KMS_KEY_MAX || strpbrk(key, " \t\r\n") != NULL))
+        return pl_reason_set(why, PL_ECONFIG, "expected the ID, alias or ARN of a key after --s3-kms-key");
+    return 0;
+}
+
+static bool ignores_own_endpoint_variable(const struct pl_s3_client *s3)
+{
+    const char *general = pl_aws_variable("AWS_ENDPOINT_URL", NULL);
+
+    return s3->options.endpoint == NULL && general != NULL &&
+           strcmp(general, pl_aws_variable("AWS_ENDPOINT_URL_S3", general)) != 0;
+}
+
+/* A command opens its bucket on several threads, but has only one environment. */
+static void warn_of_ignored_variables(const struct pl_s3_client *s3)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    struct pl_reason warning;
+
+    if (s3->options.note == NULL || atomic_flag_test_and_set(&has_warned))
+        return;
+    if (pl_aws_credentials_ignore_variable(&s3->endpoint.credentials, &warning))
+        s3->options.note("warning: %s", warning.text);
+    if (ignores_own_endpoint_variable(s3))
+        s3->options.note("warning: AWS_ENDPOINT_URL_S3 is ignored, because AWS_ENDPOINT_URL is set");
 }
 
 int pl_s3_client_init(struct pl_s3_client *s3, const struct pl_repository_options *options,
                       struct pl_reason *why)
 {
-    const char *region = options->region != NULL ? options->region : pl_s3_variable("AWS_REGION", NULL);
-    const char *endpoint = pl_s3_variable("AWS_ENDPOINT_URL", pl_s3_variable("AWS_ENDPOINT_URL_S3", NULL));
+    const char *region = options->region != NULL ? options->region : pl_aws_variable("AWS_REGION", NULL);
+    const char *url = pl_aws_variable("AWS_ENDPOINT_URL", pl_aws_variable("AWS_ENDPOINT_URL_S3", NULL));
+    struct pl_aws_endpoint_options settings = {
+        .credentials = { .path = options->credentials, .service = "S3", .flag = "--s3-credentials" },
+        .ca_file = options->ca_file,
+        .proxy = options->proxy,
+        .ca_flag = "--s3-ca",
+        .proxy_flag = "--s3-proxy",
+        .body_bytes_max = PL_REPOSITORY_OBJECT_BYTES_MAX,
+        .retry_ms = options->retry_ms,
+        .pause_ms_max = PAUSE_MS_MAX,
+        .note = options->note,
+    };
     int rc;
 
     s3->options = *options;
-    s3->is_confirmed = options->is_confirmed;
-    s3->signer.region = pl_str(region != NULL ? region : "us-east-1");
-    s3->other_region = region != NULL ? NULL : pl_s3_variable("AWS_DEFAULT_REGION", NULL);
-    s3->http = (struct pl_http_client){ .ca_file = options->ca_file,
-                                        .is_cancelled = is_cancelled,
-                                        .state = s3,
-                                        .body_bytes_max = PL_REPOSITORY_OBJECT_BYTES_MAX,
-                                        .ca_flag = "--s3-ca",
-                                        .proxy = options->proxy };
+    s3->endpoint.is_confirmed = options->is_confirmed;
+    s3->endpoint.region = pl_str(region != NULL ? region : "us-east-1");
+    s3->other_region = region != NULL ? NULL : pl_aws_variable("AWS_DEFAULT_REGION", NULL);
     rc = read_destination(s3, why);
     if (rc == 0)
-        rc = read_endpoint(s3, options->endpoint != NULL ? options->endpoint : endpoint, why);
+        rc = read_endpoint(s3, options->endpoint != NULL ? options->endpoint : url, why);
     if (rc == 0 && options->uses_virtual_host)
         rc = prepend_bucket(s3, why);
     if (rc == 0)
-        rc = check_proxy(options->proxy, why);
+        rc = check_encryption(options, why);
     if (rc == 0)
-        rc = pl_s3_credentials_init(&s3->credentials, options->credentials, why);
-    if (rc == 0 && options->ca_file != NULL && access(options->ca_file, R_OK) != 0) {
-        pl_file_failed("read", options->ca_file, why);
-        rc = PL_ECONFIG;
-    }
-    return rc;
+        rc = pl_aws_endpoint_init(&s3->endpoint, &settings, why);
+    if (rc != 0)
+        return rc;
+    pl_aws_client_init(&s3->aws, &s3->endpoint, &s3->http, options->is_abandoned);
+    warn_of_ignored_variables(s3);
+    return 0;
 }
 
 void pl_s3_client_deinit(struct pl_s3_client *s3)
 {
-    pl_http_client_deinit(&s3->http);
-    pl_sigv4_signer_deinit(&s3->signer);
-    explicit_bzero(&s3->credentials, sizeof s3->credentials);
+    pl_aws_client_deinit(&s3->aws);
+    pl_aws_endpoint_deinit(&s3->endpoint);
 }
 
 /* ---- one request ------------------------------------------------------------------------------------ */
 
-static int add_headers(struct pl_s3_client *s3, const struct pl_s3_call *call, const char *path,
-                       struct pl_reason *why)
+static void write_fields(struct pl_s3_client *s3, const struct pl_s3_call *call, const char *path,
+                         struct pl_buf *out)
 {
-    struct pl_clock clock = pl_clock_system();
     struct pl_sigv4_s3_request request = { .method = call->method,
-                                           .host = s3->host,
+                                           .host = s3->endpoint.host,
                                            .path = path,
                                            .query = call->query,
                                            .body = call->body.data != NULL ? call->body : pl_str(""),
                                            .content_md5 = call->content_md5,
-                                           .now_ms = pl_clock_wall_ms(&clock) };
-    struct pl_buf lines = { 0 };
-    struct pl_bytes rest, name, value;
-    int rc;
+                                           .encryption = s3->options.encryption,
+                                           .kms_key = s3->options.kms_key,
+                                           .now_ms = pl_aws_client_now_ms(&s3->aws) };
 
-    pl_sigv4_signer_use(&s3->signer, &s3->credentials.key);
-    pl_sigv4_write_s3_fields(&s3->signer, &request, &lines);
+    pl_sigv4_write_s3_fields(&s3->aws.signer, &request, out);
     if (call->content_md5 != NULL)
-        pl_buf_append_bytes(&lines, pl_str("If-None-Match: *\r\n"));
-    rc = pl_buf_status(&lines);
-    for (rest = pl_buf_view(&lines); rc == 0 && pl_http_client_take_header(&rest, &name, &value);)
-        rc = pl_http_client_add_header(&s3->http, name, value, why);
-    pl_buf_deinit(&lines);
-    return rc;
+        pl_buf_append_bytes(out, pl_str("If-None-Match: *\r\n"));
 }
 
 static void write_path(const struct pl_s3_client *s3, const char *name, struct pl_buf *path)
@@ -186,27 +177,26 @@ static void write_path(const struct pl_s3_client *s3, const char *name, struct p
 
 int pl_s3_client_send(struct pl_s3_client *s3, const struct pl_s3_call *call, struct pl_reason *why)
 {
-    struct pl_buf path = { 0 }, url = { 0 };
-    int rc;
+    struct pl_http_client_request request = { .method = call->method,
+                                              .body = call->body,
+                                              .timeout_ms = call->timeout_ms,
+                                              .stall_timeout_s = call->stall_timeout_s };
+    struct pl_buf path = { 0 }, url = { 0 }, fields = { 0 };
+    int rc = PL_ENOMEM;
 
-    pl_http_client_reset(&s3->http);
-    s3->http.hosts = s3->host;
     write_path(s3, call->name, &path);
     if (!path.failed)
-        pl_buf_append_format(&url, "%s://%s%s%s%s", s3->scheme, s3->host, path.data,
+        pl_buf_append_format(&url, "%s://%s%s%s%s", s3->endpoint.scheme, s3->endpoint.host, path.data,
                              call->query[0] != '\0' ? "?" : "", call->query);
     pl_buf_append_byte(&url, '\0');
-    rc = path.failed || url.failed ? PL_ENOMEM : add_headers(s3, call, path.data, why);
-    if (rc == 0)
-        rc = pl_http_client_send(&s3->http,
-                                 &(struct pl_http_client_request){ .method = call->method,
-                                                                   .url = pl_str(url.data),
-                                                                   .body = call->body,
-                                                                   .timeout_ms = call->timeout_ms,
-                                                                   .stall_timeout_s = call->stall_timeout_s },
-                                 why);
+    if (!path.failed && !url.failed) {
+        request.url = pl_str(url.data);
+        write_fields(s3, call, path.data, &fields);
+        rc = pl_aws_client_send(&s3->aws, &fields, &request, why);
+    }
     pl_buf_deinit(&path);
     pl_buf_deinit(&url);
+    pl_buf_deinit(&fields);
     return rc;
 }
 
@@ -224,47 +214,34 @@ static int read_failure(const struct pl_s3_client *s3, const struct pl_s3_call *
     if (http->status == 412)
         return PL_EEXISTS;
     if (!is_from_storage && !is_delete)
-        return s3->is_confirmed ? PL_EIO : rc;
+        return s3->endpoint.is_confirmed ? PL_EIO : rc;
     if (http->status == 404 && call->name != NULL && !pl_aws_reply_has_code(http, no_bucket))
         return PL_ENOTFOUND;
-    if (s3->is_confirmed && s3->credentials.source != PL_S3_KEY_FROM_VARIABLES &&
+    if (s3->endpoint.is_confirmed && s3->endpoint.credentials.source != PL_AWS_KEY_FROM_VARIABLES &&
         pl_aws_reply_has_code(http, expired))
         return PL_EIO;
     return rc;
 }
 
-static int try_once(struct pl_s3_client *s3, const struct pl_s3_call *call, struct pl_reason *why)
+static int send_once(void *state, struct pl_reason *why)
 {
-    int rc;
+    const struct attempt *attempt = state;
+    struct pl_s3_client *s3 = attempt->s3;
+    int rc = pl_s3_client_send(s3, attempt->call, why);
 
-    pl_http_client_reset(&s3->http);
-    rc = pl_s3_credentials_refresh(&s3->credentials, &s3->http, monotonic_ms(), why);
-    if (rc != 0)
-        return s3->is_confirmed ? PL_EIO : rc;
-    rc = pl_s3_client_send(s3, call, why);
     if (rc != 0)
         return rc;
-    return s3->http.status / 100 == 2 ? call->check(s3, call, why) : read_failure(s3, call, why);
+    rc = s3->http.status / 100 == 2 ? attempt->call->check(s3, attempt->call, why)
+                                    : read_failure(s3, attempt->call, why);
+    if (rc == PL_EIO && s3->http.status >= 400)
+        s3->endpoint.is_confirmed = true;
+    return rc;
 }
 
-/* ---- remedies --------------------------------------------------------------------------------------- */
+/* ---- retries ---------------------------------------------------------------------------------------- */
 
-/*
- * Each returns true if it has changed what the last request failed on. AWS_CA_BUNDLE and AWS_DEFAULT_REGION are only used this
- * way, because they may be set for other programs, beside settings that work without them.
- */
-
-static bool switch_authorities(struct pl_s3_client *s3)
-{
-    const char *bundle = pl_s3_variable("AWS_CA_BUNDLE", NULL);
-
-    if (!s3->http.is_untrusted || s3->options.ca_file != NULL || bundle == NULL || access(bundle, R_OK) != 0)
-        return false;
-    s3->http.ca_file = s3->http.ca_file == NULL ? bundle : NULL;
-    return true;
-}
-
-static bool switch_region(struct pl_s3_client *s3)
+/* AWS_DEFAULT_REGION is only a remedy, because it may be set for other programs, beside settings that work without it. */
+static bool switch_region(void *state)
 {
     static const char *const codes[] = { "AuthorizationHeaderMalformed",
                                          "IllegalLocationConstraintException",
@@ -273,111 +250,65 @@ static bool switch_region(struct pl_s3_client *s3)
                                          "PermanentRedirect",
                                          "SignatureDoesNotMatch",
                                          NULL };
-    const char *refused = s3->signer.region.data;
+    struct pl_s3_client *s3 = ((const struct attempt *)state)->s3;
+    const char *refused = s3->aws.signer.region.data;
 
     if (s3->other_region == NULL || !pl_aws_reply_has_code(&s3->http, codes))
         return false;
-    s3->signer.region = pl_str(s3->other_region);
+    s3->aws.signer.region = pl_str(s3->other_region);
     s3->other_region = refused;
     return true;
 }
 
-static bool renew_key(struct pl_s3_client *s3)
-{
-    static const char *const codes[] = { "ExpiredToken",   "TokenRefreshRequired", "InvalidToken",
-                                         "InvalidTokenId", "InvalidAccessKeyId",   NULL };
-
-    return pl_aws_reply_has_code(&s3->http, codes) && pl_s3_credentials_expire(&s3->credentials);
-}
-
-static int try_with_remedies(struct pl_s3_client *s3, const struct pl_s3_call *call, struct pl_reason *why)
-{
-    static bool (*const remedies[])(struct pl_s3_client *) = { switch_authorities, switch_region, renew_key };
-    int rc = try_once(s3, call, why);
-
-    for (size_t i = 0; rc != 0 && i < sizeof remedies / sizeof *remedies; i++)
-        if (remedies[i](s3))
-            rc = try_once(s3, call, why);
-    return rc;
-}
-
-/* ---- retries ---------------------------------------------------------------------------------------- */
-
-static const char *find_proxy_variable(void)
-{
-    static const char *const names[] = { "https_proxy", "HTTPS_PROXY", "http_proxy",
-                                         "HTTP_PROXY",  "all_proxy",   "ALL_PROXY" };
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (pl_s3_variable(names[i], NULL) != NULL)
-            return names[i];
-    return NULL;
-}
-
 /* Name a setting that may be the cause of the last failure. */
-static void write_hint(const struct pl_s3_client *s3, char *out, size_t size)
+static void write_hint(const struct pl_s3_client *s3, const struct pl_s3_call *call, char *out, size_t size)
 {
+    static const char *const denied[] = { "AccessDenied", NULL };
     struct pl_bytes region = pl_aws_reply_header(&s3->http, "x-amz-bucket-region");
-    const char *general = pl_s3_variable("AWS_ENDPOINT_URL", NULL), *proxy = find_proxy_variable();
-    bool has_s3_error = pl_aws_reply_element(pl_buf_view(&s3->http.body), "Code").len > 0;
 
-    if (region.len > 0 && !pl_bytes_equal(region, s3->signer.region))
+    if (region.len > 0 && !pl_bytes_equal(region, s3->aws.signer.region))
         snprintf(out, size, " (the bucket is in the region %.*s)", (int)region.len, region.data);
-    else if (!has_s3_error && s3->options.proxy != NULL)
-        snprintf(out, size, " (with --s3-proxy)");
-    else if (!has_s3_error && proxy != NULL)
-        snprintf(out, size, " (%s is set, but a proxy is only used with --s3-proxy)", proxy);
-    else if (!s3->is_confirmed && s3->options.endpoint == NULL && general != NULL &&
-             strcmp(general, pl_s3_variable("AWS_ENDPOINT_URL_S3", general)) != 0)
+    else if (call->content_md5 != NULL && s3->options.encryption == NULL &&
+             pl_aws_reply_has_code(&s3->http, denied))
+        snprintf(out, size, " (if the bucket demands encryption, add --s3-encryption)");
+    else if (!pl_aws_client_write_hint(&s3->aws, out, size) && !s3->endpoint.is_confirmed &&
+             ignores_own_endpoint_variable(s3))
         snprintf(out, size, " (AWS_ENDPOINT_URL comes before AWS_ENDPOINT_URL_S3: use --s3-endpoint)");
 }
 
-static int explain(const struct pl_s3_client *s3, const struct pl_s3_call *call, int rc,
-                   const struct pl_reason *failure, struct pl_reason *why)
+static int explain(const struct attempt *attempt, int rc, const struct pl_reason *failure,
+                   struct pl_reason *why)
 {
+    const struct pl_s3_client *s3 = attempt->s3;
+    const struct pl_s3_call *call = attempt->call;
     char hint[128] = "";
 
-    write_hint(s3, hint, sizeof hint);
+    write_hint(s3, call, hint, sizeof hint);
     return pl_reason_set(why, rc, "%s %s/%s at %s: %s%s", call->method, s3->options.destination,
-                         call->name != NULL ? call->name : "", s3->host, pl_reason_text(failure, rc), hint);
+                         call->name != NULL ? call->name : "", s3->endpoint.host, pl_reason_text(failure, rc),
+                         hint);
 }
 
-/* The random part keeps the threads of a restore from returning in one burst. */
-static void back_off(struct pl_s3_client *s3, uint64_t *pause_ms)
+static void report_wait(void *state, const struct pl_reason *failure, uint64_t left_ms)
 {
-    struct pl_random random = pl_random_system();
-    uint64_t end_ms = monotonic_ms() + *pause_ms - pl_random_next(&random) % (*pause_ms / 4);
+    const struct attempt *attempt = state;
+    struct pl_s3_client *s3 = attempt->s3;
+    struct pl_reason note;
 
-    while (monotonic_ms() < end_ms && !is_cancelled(s3))
-        pl_cancel_sleep(FIRST_PAUSE_MS);
-    *pause_ms = *pause_ms * 2 < PAUSE_MS_MAX ? *pause_ms * 2 : PAUSE_MS_MAX;
+    if (s3->options.note == NULL || !pl_aws_client_may_report(&s3->aws, NOTE_INTERVAL_MS))
+        return;
+    explain(attempt, PL_EIO, failure, &note);
+    s3->options.note("trying again for up to %" PRIu64 " s: %s", (left_ms + 999) / 1000, note.text);
 }
 
 int pl_s3_client_perform(struct pl_s3_client *s3, const struct pl_s3_call *call, struct pl_reason *why)
 {
-    uint64_t deadline_ms = 0, note_ms = 0, pause_ms = FIRST_PAUSE_MS;
+    struct attempt attempt = { s3, call };
+    struct pl_reason failure = { { 0 } };
+    int rc = pl_aws_client_perform(
+        &s3->aws, &(struct pl_aws_request){ send_once, switch_region, report_wait, &attempt }, &failure);
 
-    for (uint64_t tries = 1; !is_cancelled(s3); tries++) {
-        struct pl_reason failure = { { 0 } }, note;
-        int rc = try_with_remedies(s3, call, &failure);
-        uint64_t now_ms = monotonic_ms();
-
-        s3->is_confirmed |= rc == 0 || (rc == PL_EIO && s3->http.status >= 400);
-        if (rc == 0)
-            return 0;
-        if (rc == PL_EIO && is_cancelled(s3))
-            break;
-        if (tries == 1)
-            deadline_ms = now_ms + s3->options.retry_ms;
-        if (rc != PL_EIO || (tries >= TRIES_MIN && (!s3->is_confirmed || now_ms >= deadline_ms)))
-            return explain(s3, call, rc, &failure, why);
-        if (tries >= TRIES_MIN && now_ms >= note_ms && s3->options.note != NULL) {
-            explain(s3, call, rc, &failure, &note);
-            s3->options.note("trying again for up to %" PRIu64 " s: %s", (deadline_ms - now_ms + 999) / 1000,
-                             note.text);
-            note_ms = now_ms + NOTE_INTERVAL_MS;
-        }
-        back_off(s3, &pause_ms);
-    }
-    return pl_reason_set(why, PL_ECANCELLED, "interrupted");
+    if (rc == PL_ECANCELLED)
+        return pl_reason_set(why, rc, "interrupted");
+    return rc == 0 ? 0 : explain(&attempt, rc, &failure, why);
 }

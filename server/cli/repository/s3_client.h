@@ -2,20 +2,17 @@
 #ifndef PL_CLI_REPOSITORY_S3_CLIENT_H
 #define PL_CLI_REPOSITORY_S3_CLIENT_H
 
+#include "cli/aws/client.h"
 #include "cli/repository/repository.h"
-#include "cli/repository/s3_credentials.h"
 
-/** Addresses, signs and retries one thread's requests to a bucket. It follows no redirect, and has no default host. */
+/** Addresses and signs one thread's requests to a bucket, and judges their failures. It has no default host. */
 struct pl_s3_client {
     struct pl_repository_options options;
-    const char *scheme;
-    char host[400]; /* with its port, unless that is the scheme's default */
     struct pl_bytes bucket;
     char prefix[512];         /* empty, or ends with a slash */
     const char *other_region; /* to try if the signer's is refused; may be NULL */
-    bool is_confirmed;        /* the endpoint is known to be right, so a failure is an outage */
-    struct pl_s3_credentials credentials;
-    struct pl_sigv4_signer signer;
+    struct pl_aws_endpoint endpoint;
+    struct pl_aws_client aws;
     struct pl_http_client http; /* has the last reply */
 };
 

@@ -547,15 +547,20 @@ void pl_sigv4_write_s3_fields(struct pl_sigv4_signer *signer, const struct pl_si
                                       { "host:", request->host },
                                       { "x-amz-content-sha256:", body_hash },
                                       { "x-amz-date:", time },
-                                      { "x-amz-security-token:", signer->key.token } };
+                                      { "x-amz-security-token:", signer->key.token },
+                                      { "x-amz-server-side-encryption:",
+                                        is_upload && request->encryption != NULL ? request->encryption : "" },
+                                      { "x-amz-server-side-encryption-aws-kms-key-id:",
+                                        is_upload && request->kms_key != NULL ? request->kms_key : "" } };
     const size_t count = sizeof fields / sizeof fields[0], host_row = 2;
-    char names[128];
+    char names[256] = "";
 
-    snprintf(names, sizeof names, "%shost;x-amz-content-sha256;x-amz-date%s",
-             is_upload ? "content-md5;content-type;" : "",
-             signer->key.token[0] != '\0' ? ";x-amz-security-token" : "");
     write_time(request->now_ms, time);
     write_hash(request->body, body_hash);
+    for (size_t i = 0, len = 0; i < count; i++)
+        if (fields[i][1][0] != '\0')
+            len += (size_t)snprintf(names + len, sizeof names - len, "%s%.*s", len > 0 ? ";" : "",
+                                    (int)strlen(fields[i][0]) - 1, fields[i][0]);
     memcpy(hex, body_hash, sizeof hex);
     pl_buf_clear(&signer->text);
     pl_buf_append_format(&signer->text, "%s\n%s\n%s\n", request->method, request->path, request->query);

@@ -98,7 +98,8 @@ struct pl_sigv4_s3_request {
     const char *path, *query; /* escaped. The query's parameters are sorted by name */
     struct pl_bytes body;
     int64_t now_ms;
-    const char *content_md5; /* of an upload, which also gets a Content-Type; otherwise NULL */
+    const char *content_md5;          /* of an upload, which also gets a Content-Type; otherwise NULL */
+    const char *encryption, *kms_key; /* ask the storage to encrypt an upload; NULL: no such header */
 };
 
 /** Append the header lines that sign a request to S3, except for Host. A lack of memory shows in pl_buf_status(). */

@@ -10,6 +10,7 @@ import * as sdk from "@aws-sdk/client-dynamodb";
 import { BINARY } from "../lib/server.js";
 import { eventually } from "../lib/wait.js";
 
+const COMMAND = process.env.PL_COPY ?? BINARY; // another release's program, to see a test fail
 export const folder = mkdtempSync(join(tmpdir(), "perilune-copy-"));
 const children = new Set();
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
@@ -19,9 +20,13 @@ export const jsonLines = (text) => text.split("\n").filter(Boolean).map((line) =
 export const readLines = (name) => jsonLines(readFileSync(join(folder, name), "utf8"));
 
 /** Start the command in `folder`, without the AWS credentials of whoever runs the test. */
-export function start(from, to, words) {
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("AWS_")));
-  const child = spawn(resolve(BINARY), ["copy", "--from", from.endpoint, "--to", to.endpoint, ...words.split(" ")], { cwd: folder, env, timeout: 240_000 });
+export const start = (from, to, words, variables) =>
+  launch(resolve(COMMAND), ["copy", "--from", from.endpoint, "--to", to.endpoint, ...words.split(" ")], variables);
+
+function launch(program, words, variables) {
+  const inherited = Object.entries(process.env).filter(([name]) => !/^AWS_|_proxy$/i.test(name));
+  const env = { ...Object.fromEntries(inherited), HOME: folder, ...variables };
+  const child = spawn(program, words, { cwd: folder, env, timeout: 240_000 });
   const ended = once(child, "close");
   const command = {
     out: "",

@@ -8,11 +8,12 @@ export const failure = (type, message = "scripted") => ({ __type: `com.amazonaws
 
 /**
  * `script[operation](input, forward, request, response)` returns the response's body. Other calls are forwarded.
- * The proxy ends with the test `t`.
+ * `script.Token(request)` plays the token service. The proxy ends with the test `t`.
  */
 export async function startProxy(t, origin, script = {}) {
   const calls = [];
   const server = createServer(async (request, response) => {
+    if (!request.headers["x-amz-target"]) return void response.end(await script.Token(request));
     const [service, operation] = request.headers["x-amz-target"].split(".");
     const headers = Object.fromEntries(["authorization", "content-type", "x-amz-date"].map((name) => [name, request.headers[name]]));
     const input = await json(request).catch(() => undefined);

@@ -158,6 +158,31 @@ describe("a bucket #direct", function()
     end
   end)
 
+  it("is told of variables that are ignored", function()
+    environment(KEY .. "AWS_ENDPOINT_URL=%s AWS_ENDPOINT_URL_S3=%s AWS_PROFILE=shop", url, dead_url)
+    local told = store:run "archive verify"
+    assert.are.equal(1, select(2, told:gsub("AWS_PROFILE is ignored", "")))
+    assert.matches("AWS_ENDPOINT_URL_S3 is ignored", told)
+  end)
+
+  it("gets signatures with its own time if the clocks differ", function()
+    rule [[headers["x-amz-date"] < "2091" &&
+      error(403, "RequestTimeTooSkewed", { date: "Mon, 01 Jan 2091 00:00:10 GMT" })]]
+    store:run("archive list", "", "requests are signed with its time")
+  end)
+
+  it("gets the signed headers for encryption that it demands", function()
+    local once = "--once --connect " .. at.server.address
+    rule [[kind == "PUT" && !(headers["x-amz-server-side-encryption"] == "aws:kms" &&
+      headers["x-amz-server-side-encryption-aws-kms-key-id"] == "alias/shop" &&
+      headers.authorization.includes("date;x-amz-server-side-encryption;x-amz-server-side-encryption-aws-kms-key-id,"))
+      ? error(403, "AccessDenied") : kind != "PUT" && headers["x-amz-server-side-encryption"] && error(400, "Bad")]]
+    store:fails("archive run", once, "add --s3-encryption")
+    store:run("archive run", once .. " --s3-encryption aws:kms --s3-kms-key alias/shop")
+    store:fails("archive list", "--s3-encryption yes", "after --s3-encryption")
+    store:fails("archive list", "--s3-encryption AES256 --s3-kms-key k", "needs --s3-encryption aws:kms")
+  end)
+
   describe("with a web identity", function()
     before_each(function()
       at:write("token", "first+token\n")

@@ -63,7 +63,7 @@ async function handle(request, response) {
 
   tries.set(name, (tries.get(name) ?? 0) + 1);
   appendFileSync("requests", `${kind} ${request.url} ${kind === "POST" ? body : `${id} ${region} ${headers["x-amz-security-token"]}`}\n`);
-  const reply = runInNewContext(rule, { kind, id, region, commit: Number(url.pathname.slice(-20)), tries: tries.get(name), normal, error, page, issueKey }) || normal();
+  const reply = runInNewContext(rule, { kind, id, region, headers, commit: Number(url.pathname.slice(-20)), tries: tries.get(name), normal, error, page, issueKey }) || normal();
   if (reply === "drop") response.destroy();
   else if (reply !== "stall") response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
 }

@@ -23,7 +23,7 @@ static void the_url_gives_the_region_and_the_endpoint_of_streams(void)
         CHECK(pl_copy_endpoint_init(&endpoint, &(struct pl_copy_endpoint_options){ .url = rows[i][0] }, true,
                                     NULL) == 0);
         CHECK_MSG(strcmp(endpoint.url, rows[i][1]) == 0, "%s", endpoint.url);
-        CHECK(pl_bytes_equal(endpoint.region, pl_str(rows[i][2])));
+        CHECK(pl_bytes_equal(endpoint.aws.region, pl_str(rows[i][2])));
         pl_copy_endpoint_deinit(&endpoint);
     }
 }
