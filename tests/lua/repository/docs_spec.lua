@@ -312,7 +312,7 @@ local function is_within(folder, word)
   return false
 end
 
-local explained = { "server/daemon/proxy" }
+local explained = { "server/daemon/proxy", "server/engine/shard", "server/storage/raft" }
 for part in lfs.dir("server") do
   if not part:find("%.") then explained[#explained + 1] = "server/" .. part end
 end
