@@ -1,4 +1,38 @@
 /* SPDX-License-Identifier: MIT */
+/*
+ * In a ring with several groups, each partition belongs to one group, and any node accepts any request. A *leg* takes
+ * one operation from this node to the group that owns its partition, and brings the reply back. scatter.c cuts batches
+ * and scans into legs. All of this runs on the I/O thread of the client's connection.
+ *
+ *     pl_leg_send() ─▸ aim ─▸ sent ┄▸ returned ─┬─ a result, or a final error ──────────▸ done
+ *                       ▴                       ├─ refused, and nothing was done ──────╮
+ *                       │                       ╰─ told where its token is stored ─────┤
+ *                       ╰──────────────────────────────────────────────────────────────╯
+ *
+ * The normal path of a write:
+ *
+ *  1. aim() hashes the item's key to a partition, and looks up its group in this node's routing table.
+ *  2. write_request() encodes the operation, and the group's RPC client sends it to the group's leader, even if that is
+ *     this node. The client waits for a leader if there is none, and decides what to send again after a broken link
+ *     (daemon/rpc/retry_queue.h).
+ *  3. The leader checks that it has the same table definitions as the sender and still owns the partition. It evaluates
+ *     the write, and replies when a majority has stored it and the leader has applied it.
+ *  4. returned() puts the reply into the operation, and calls `done`. learn() notes the partition's *epoch*, which
+ *     counts its owners. The RPC client has raised the group's *watermark* to the write's log entry. This node's later
+ *     reads carry both, and a replica that is behind them refuses, so a client reads its own writes.
+ *
+ * Refusals. The routing table may be out of date, so a group may answer PL_EMOVED, or have no leader. Nothing was done
+ * then, and the leg is aimed again with the newest routes and tables. While a partition moves, the tries alternate
+ * between its old and its new group. From the second refusal on, they pause in between. The leg gives up after twice
+ * the time that a request waits for a leader. A write whose outcome is unknown (PL_EUNSURE) is never aimed again.
+ *
+ * Calls. Which items a procedure will use is not known before it runs. A call without a token goes to the group of the
+ * key that key_predictor.h expects, or else to any group. A wrong guess only costs time.
+ *
+ * Tokens. A request with a token goes to the partition that stores the token, its *home* (model/token_home.h). That is
+ * the partition of the token's hash, unless that partition has a *pointer* to another one. If the items are in another
+ * group, the leg first asks for a pointer to them, so that one group can commit both items and token (token_route.h).
+ */
 #include "daemon/forward/leg.h"
 
 #include "base/machine.h"
@@ -15,7 +49,21 @@
 
 #include <limits.h>
 
-enum { PAUSE_MS = 2, PAUSE_MS_MAX = 40, TOKEN_STEPS_MAX = 8 };
+enum {
+    PAUSE_MS = 2, /* for each refusal so far */
+    PAUSE_MS_MAX = 40,
+    TOKEN_STEPS_MAX = 8, /* replies that only say where the token is stored */
+
+    /*
+     * See must_ask_meta_group(). The first try there comes after both groups of a move have refused. The period is odd,
+     * so that those tries do not always take the turn of the same group.
+     */
+    FIRST_META_GROUP_TRY = 2,
+    META_GROUP_TRY_PERIOD = 5,
+
+    /* Any odd number but 1: with a plain sum, keys whose two parts are swapped would have the same hash. */
+    SORT_KEY_HASH_FACTOR = 3,
+};
 
 static uint32_t partition_count(const struct pl_loop *loop)
 {
@@ -42,11 +90,12 @@ bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const
     if (table == NULL || pl_key_schema_encode(&table->keys, op->asked.item, pk, tail, NULL) != PL_KEY_WHOLE ||
         pl_buf_status(pk) != 0 || pl_buf_status(tail) != 0)
         return false;
-    *out = pl_key_hash(pl_buf_view(pk)) + (with_sort_key ? 3 * pl_key_hash(pl_buf_view(tail)) : 0);
+    *out = pl_key_hash(pl_buf_view(pk)) +
+           (with_sort_key ? SORT_KEY_HASH_FACTOR * pl_key_hash(pl_buf_view(tail)) : 0);
     return true;
 }
 
-/* `op` must stay as it is. */
+/* Preparing an operation finds its partitions, but also changes it. `op` is still to be sent, so a copy is prepared. */
 static int prepare_copy(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
                         struct pl_operation *copy)
 {
@@ -120,7 +169,10 @@ static bool has_leader(struct pl_loop *loop, uint16_t group)
     return port != NULL && pl_role_leader(port->role).node != 0;
 }
 
-/* A partition of a group that is led here, if there is one and none has refused. Otherwise one whose group has a leader. */
+/*
+ * A random partition for a call that may run anywhere. The first try prefers a group that this node leads, which saves
+ * a hop. Otherwise any group with a leader will do.
+ */
 static uint16_t choose_partition(const struct pl_leg *leg)
 {
     struct pl_loop *loop = leg->loop;
@@ -167,7 +219,7 @@ static uint16_t hashed_partition(const struct pl_leg *leg)
     return pl_token_hash_partition(leg->op->asked.token, partition_count(leg->loop));
 }
 
-/* A token is stored in a new kind of record, and aim() must know that before the procedure has run. */
+/* Storing a call's token needs a feature. must_ask_meta_group() has to know that before the procedure has run. */
 static uint16_t locate_call(const struct pl_leg *leg)
 {
     if (may_run_anywhere(leg->op))
@@ -176,7 +228,10 @@ static uint16_t locate_call(const struct pl_leg *leg)
     return hashed_partition(leg);
 }
 
-/* What is not valid goes to partition 0. The meta group then words the error, and it knows all tables. */
+/*
+ * Find the partitions that the operation needs. An invalid one goes to partition 0, whose owner is the meta group. That
+ * group has the newest tables, so its error message is the right one.
+ */
 static int locate(struct pl_leg *leg, struct pl_span *out)
 {
     const struct pl_operation *op = leg->op;
@@ -212,7 +267,10 @@ static struct pl_route route_of(const struct pl_leg *leg, uint32_t partition)
     return pl_routing_table_route(leg->loop->routing, (uint16_t)partition, leg->refusals);
 }
 
-/* A partition that moves is read alone. */
+/*
+ * Tell the group which partitions to read, and in which epochs this node knows them: the first of `span`, and those
+ * after it that the same group owns. A partition that moves is read alone, so that its refusals delay no others.
+ */
 static int name_run(struct pl_leg *leg, struct pl_span span, struct pl_route route)
 {
     struct pl_buf *epochs = &leg->loop->key_parts[0];
@@ -232,6 +290,7 @@ static int name_run(struct pl_leg *leg, struct pl_span span, struct pl_route rou
     return pl_buf_status(epochs);
 }
 
+/* The group is about to get this partition. Open the link to its leader now, so that no request waits for that. */
 static void expect_requests(struct pl_loop *loop, uint16_t group)
 {
     struct pl_port *port = pl_port_of(loop, group);
@@ -240,7 +299,7 @@ static void expect_requests(struct pl_loop *loop, uint16_t group)
         port->rpc_client.is_expected = true;
 }
 
-/* False: it is not known, or the items are in several groups. */
+/* A partition of the request's items. False if they are not known, or are in several groups. */
 static bool find_data(const struct pl_leg *leg, uint16_t *partition)
 {
     uint64_t hash;
@@ -259,7 +318,11 @@ static bool find_data(const struct pl_leg *leg, uint16_t *partition)
     return true;
 }
 
-/* A pointer is never taken back, and a prediction may be wrong. So a group that cannot write is not proposed. */
+/*
+ * The partition that should store the token: one in the group of the items, or else `hashed`. Once a pointer is stored,
+ * every retry with that token must go to its home. So a group without a leader, or with an unfit disk, is not proposed:
+ * the retries would keep failing there, even if the prediction was wrong and the items are elsewhere.
+ */
 static uint16_t propose_home(const struct pl_leg *leg, uint16_t hashed)
 {
     uint16_t partition, group;
@@ -272,7 +335,7 @@ static uint16_t propose_home(const struct pl_leg *leg, uint16_t hashed)
     return group != route_of(leg, hashed).group ? partition : hashed;
 }
 
-/* An invalid transaction is sent only for its error. */
+/* An invalid transaction has no partitions. It is sent only for its error message, so its token needs no home. */
 static void aim_token(struct pl_leg *leg, struct pl_span *span)
 {
     if (leg->op->name == PL_OP_CALL || leg->partitions != NULL)
@@ -283,7 +346,17 @@ static void aim_token(struct pl_leg *leg, struct pl_span *span)
         leg->token = (struct pl_token_route){ 0 };
 }
 
-/* Only the meta group can enable a feature, which it does before it looks at the partition. */
+/*
+ * Only the meta group can enable a feature. Any other group refuses an operation whose feature is not enabled, with the
+ * same PL_EMOVED as for a partition that has moved. So some tries of such an operation go to the meta group. It enables
+ * the feature before it looks at the partition, and a later try succeeds once the owner has copied the catalog.
+ */
+static bool must_ask_meta_group(const struct pl_leg *leg)
+{
+    return leg->op->features != 0 && leg->refusals % META_GROUP_TRY_PERIOD == FIRST_META_GROUP_TRY;
+}
+
+/* Choose `partition` and `group` for the next try. */
 static int aim(struct pl_leg *leg)
 {
     struct pl_span span;
@@ -301,7 +374,7 @@ static int aim(struct pl_leg *leg)
     if (leg->partitions == NULL && (pl_operation_kind(leg->op->name) == PL_OPERATION_READ ||
                                     pl_wire_needs_run(leg->op) || leg->op->name == PL_OP_CALL))
         rc = name_run(leg, span, route);
-    leg->group = leg->op->features != 0 && leg->refusals % 5 == 2 ? PL_META_GROUP : route.group;
+    leg->group = must_ask_meta_group(leg) ? PL_META_GROUP : route.group;
     return rc;
 }
 
@@ -353,7 +426,7 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     if (pl_forward_is_stamped(&leg->forward) && rc == 0)
         rc = pl_stamped_write_request(&leg->forward, &leg->op->arena);
     if (leg->refusals > 0)
-        leg->forward.is_eventual = false; /* the leader knows best */
+        leg->forward.is_eventual = false; /* a follower may have refused only because it lags */
     if (leg->refusals > 1)
         leg->forward.alone.resume_ms =
             uv_now(&leg->loop->uv) +
@@ -398,7 +471,7 @@ void pl_leg_deinit(struct pl_leg *leg)
 
 /* ---- direct gets -------------------------------------------------------------------------------------- */
 
-/* What write_request() asks of a replica, and pl_remote_operation_serve() checks there. */
+/* A get without an RPC needs the same checks that write_request() asks for and pl_remote_operation_serve() makes. */
 static bool may_read_here(struct pl_port *port, const struct pl_operation *op, const struct pl_tables *tables)
 {
     struct pl_role *role = port->role;
@@ -492,6 +565,7 @@ static bool may_repeat(const struct pl_leg *leg)
            (leg->client == NULL || !leg->client->closing);
 }
 
+/* After the last refusal, replace its error message with one that tells the user what to do. */
 static void explain(struct pl_leg *leg, bool is_stale)
 {
     struct pl_operation *op = leg->op;
@@ -524,7 +598,10 @@ static struct pl_bytes take_trailer(struct pl_forward *forward)
     return pl_call_key_take(forward);
 }
 
-/* Whether or not the pointer was stored, the request itself has done nothing yet. */
+/*
+ * Take the reply to a LOCATE_TOKEN. If it is unknown whether the pointer was stored, the request itself has still done
+ * nothing. So PL_EUNSURE becomes PL_EMOVED, which may be repeated.
+ */
 static void take_token_home(struct pl_leg *leg)
 {
     struct pl_operation locate;
@@ -545,7 +622,7 @@ static void take_token_home(struct pl_leg *leg)
     pl_operation_deinit(&locate);
 }
 
-/* A call that is sent back after a long wait must not wait as long again. */
+/* Send the next step of token_route.h. The time that a call has spent in db:wait counts against its next wait. */
 static void take_token_step(struct pl_leg *leg)
 {
     struct pl_operation *op = leg->op;

@@ -27,8 +27,8 @@ struct pl_leg {
 
     /* Where it was sent last. */
     uint16_t group;
-    uint32_t partition,
-        next; /* `next`: of a SCAN or DESCRIBE, the partition to go on with; 0: none is left */
+    uint32_t partition;
+    uint32_t next; /* of a SCAN or DESCRIBE: the partition to go on with; 0: none is left */
 
     struct pl_forward forward;
     struct pl_buf request, reply;

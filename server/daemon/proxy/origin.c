@@ -1,4 +1,23 @@
 /* SPDX-License-Identifier: MIT */
+/*
+ * One I/O thread's pool of HTTP connections to the origin, the database behind the cache. origin.h has the rules.
+ *
+ *     a call         queued ─▸ on a connection ─▸ done: with the reply, or failed
+ *                      ▴─────────────╯ it was never sent, or it is a read whose connection has failed
+ *
+ *     a connection   RESOLVING ─▸ CONNECTING ─▸ OPEN: free ◂─▸ with one call ─▸ CLOSING ─▸ freed
+ *
+ * Normally pl_origin_send() queues a call. At the end of the loop's turn, pl_origin_flush() gives it to a free
+ * connection, or opens one if the thread gets a *slot* of the limit that all threads share. write_call() signs it,
+ * received() reads the response, and conclude() checks it, frees the connection and calls `done`. ticked() enforces all
+ * deadlines. break_off() handles a connection that fails, and leave_url() turns to the next URL of --origin.
+ *
+ * The pool also sends a ListTables of its own, for three reasons:
+ *
+ *     greeting   on a connection for calls, before its first write: does this connection lead to the right database?
+ *     check      on a connection of its own, when a URL keeps a call waiting: is the node slow, or is it silent?
+ *     survey     on a connection of its own to each URL: do all URLs lead to the same database?
+ */
 #include "daemon/proxy/origin.h"
 
 #include "daemon/proxy/credentials.h"
@@ -16,15 +35,17 @@
 enum {
     TICK_MS = 100,
     CONNECT_MS_MAX = 3000,
-    CHECK_AFTER_MS = 500,
+    CHECK_AFTER_MS = 500, /* of silence while a call waits */
     IDENTIFIED_MS = 1000, /* only for a URL that closes each connection after one reply */
     CHECK_TICKS = 10,     /* not a time, so that a pause of this process does not count */
-    SHUN_MS = 1000,
-    IDLE_MS_MAX = 50000, /* balancers commonly close an idle connection after a minute */
+    SHUN_MS = 1000,       /* after a failure, a URL gets no calls as a leader's for this long */
+    IDLE_MS_MAX = 50000,  /* balancers commonly close an idle connection after a minute */
     WAITING_MAX = 10000,
     WAITING_BYTES_MAX = 64 << 20,
     REPLY_BYTES_MAX = 64 << 20,
 };
+
+enum { BAD_GATEWAY = 502, GATEWAY_TIMEOUT = 504 }; /* with 503 between them: another URL may do better */
 
 static const char list_one_table[] = "{\"Limit\":1}";
 
@@ -65,7 +86,7 @@ static void enqueue(struct pl_origin *origin, struct pl_origin_call **at, struct
 {
     struct pl_proxy *proxy = origin->thread->proxy;
 
-    if (*at == &origin->greeting) /* it stays first, because the others may wait for it */
+    if (*at == &origin->greeting) /* the greeting stays first, because other calls may wait for it */
         at = &origin->greeting.next;
     call->next = *at;
     *at = call;
@@ -130,14 +151,14 @@ static void fail(struct pl_origin *origin, struct pl_origin_call *call, bool may
     call->done(call, &reply);
 }
 
-/* Calls that the callbacks make stay in the queue. */
+/* Fail the calls that are queued now. New ones, which their callbacks may send, stay in the queue. */
 static void fail_waiting(struct pl_origin *origin, const struct pl_reason *why)
 {
     for (uint32_t left = origin->waiting_count; left > 0 && origin->waiting != NULL; left--)
         fail(origin, dequeue(origin, &origin->waiting), false, why);
 }
 
-/* False: another connection has already given up this URL. */
+/* Let new connections go to the next URL. False: another connection has already given up this one. */
 static bool leave_url(struct pl_origin *origin, uint32_t url)
 {
     origin->shunned_until_ms[url] = now_ms(origin) + SHUN_MS;
@@ -152,7 +173,7 @@ static void explain(const struct connection *c, const char *sentence, struct pl_
     pl_reason_set(why, 0, "the origin %s: %s", c->origin->urls->hosts[c->url], sentence);
 }
 
-/* Returns the call that it had. */
+/* Returns the call that was on the connection, or NULL. The caller must queue or fail it. */
 static struct pl_origin_call *close_connection(struct connection *c)
 {
     struct pl_origin_call *call = c->call;
@@ -180,7 +201,7 @@ static bool has_working_connection(const struct pl_origin *origin)
     return c != NULL;
 }
 
-/* Nothing has left through this connection. */
+/* Nothing was sent on this connection, so even a write can be queued again. Calls fail once every URL has failed. */
 static void fail_to_connect(struct connection *c, const char *sentence)
 {
     struct pl_origin *origin = c->origin;
@@ -210,6 +231,7 @@ static bool repeat(struct pl_origin *origin, struct pl_origin_call *call, uint32
     return true;
 }
 
+/* The connection has failed. A read is sent again if no reply has begun. A write fails with an unknown outcome. */
 static void break_off(struct connection *c, const char *sentence)
 {
     struct pl_origin *origin = c->origin;
@@ -272,11 +294,12 @@ static void follow_replacements(struct pl_origin *origin)
 /* A write that meets the origin's closing of an idle connection has an unknown outcome, so the cache closes first. */
 static uint64_t idle_ms(const struct pl_http_response *response)
 {
-    uint64_t half_ms = (uint64_t)response->idle_s * 500;
+    uint64_t half_ms = (uint64_t)response->idle_s * 1000 / 2;
 
     return half_ms > 0 && half_ms < IDLE_MS_MAX ? half_ms : IDLE_MS_MAX;
 }
 
+/* The response is complete. */
 static void conclude(struct connection *c)
 {
     struct pl_origin *origin = c->origin;
@@ -287,7 +310,7 @@ static void conclude(struct connection *c)
                                            &origin->scratch };
     enum pl_origin_verdict verdict = pl_origin_check_reply(&exchange, &reply, &why);
     struct pl_buf reworded = { 0 };
-    bool is_unavailable = reply.status >= 502 && reply.status <= 504;
+    bool is_unavailable = reply.status >= BAD_GATEWAY && reply.status <= GATEWAY_TIMEOUT;
     bool is_single_use = !c->has_answered && !c->response.keep_alive;
 
     c->call = NULL;
@@ -504,7 +527,7 @@ static void resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *foun
     connect_to_next(c, status != 0 ? uv_strerror(status) : "its name has no address");
 }
 
-/* In a slot that was taken, unless it is a survey. */
+/* The caller has taken a slot for it, unless it is a survey. After a failure, the slot has been returned. */
 static bool open_connection(struct pl_origin *origin, uint32_t url, enum purpose purpose)
 {
     const struct pl_address *address = &origin->urls->addresses.each[url];
@@ -629,6 +652,7 @@ static bool send_first(struct connection *c)
     return false;
 }
 
+/* Leave a URL that another thread has found silent. abandon_url() packs its index into `last_silence`. */
 static void follow_other_threads(struct pl_origin *origin)
 {
     uint64_t silence = origin->thread->proxy->last_silence;
@@ -695,7 +719,7 @@ static bool serves_queue(const struct connection *c)
 
 void pl_origin_flush(struct pl_origin *origin)
 {
-    uint32_t coming = 0;
+    uint32_t coming = 0; /* connections that will soon be free for a queued call */
 
     follow_other_threads(origin);
     while (origin->needs_flush)
@@ -729,7 +753,7 @@ static void check_if_quiet(const struct connection *waiter, uint64_t now)
     for (const struct connection *c = origin->connections; c != NULL; c = c->next)
         if (c->purpose == FOR_CHECK && c->url == waiter->url && c->phase != CLOSING)
             return;
-    origin->connection_count++; /* all slots may be stuck at that node */
+    origin->connection_count++; /* beyond the limit, because all slots may be stuck at that node */
     origin->thread->proxy->spare_connections--;
     open_connection(origin, waiter->url, FOR_CHECK);
 }
@@ -738,14 +762,14 @@ static void abandon_url(struct pl_origin *origin, uint32_t url, const struct pl_
 {
     origin->thread->proxy->last_silence = now_ms(origin) * PL_ADDRESS_LIST_MAX + url;
     for (struct connection *c = origin->connections; c != NULL; c = c->next) {
-        bool has_left;
+        bool may_be_sent;
         struct pl_origin_call *call;
 
         if (c->url != url || c->phase == CLOSING)
             continue;
-        has_left = c->has_answered || is_established(c);
+        may_be_sent = c->has_answered || is_established(c);
         call = close_connection(c);
-        if (call != NULL && !has_left)
+        if (call != NULL && !may_be_sent)
             enqueue(origin, &origin->waiting, call);
         else if (call != NULL && !repeat(origin, call, UINT32_MAX))
             fail(origin, call, true, why);
