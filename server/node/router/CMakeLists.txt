@@ -2,9 +2,11 @@ add_library(pl_node_router STATIC
   describe.c
   gather.c
   hot_keys.c
+  measure.c
   metrics_sum.c
   parking.c
   read_locks.c
+  reads.c
   records.c
   router.c
   sketch.c

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: MIT */
+/* Answers DESCRIBE, TABLES and BACKUPS with the sizes and states that this replica has. describe.c writes the JSON. */
+#include "engine/execute/migration_record.h"
+#include "node/router/describe.h"
+#include "node/router/internal.h"
+
+static struct pl_keyspace_size size_of(struct pl_router *router, uint32_t id, struct pl_span span)
+{
+    struct pl_count count = pl_counters_sum(router->replica.counters, id, span.first, span.last);
+
+    return (struct pl_keyspace_size){ .items = count.items, .size_bytes = count.size_bytes };
+}
+
+/* Counters are not part of a snapshot, so the partitions must be owned before and after. */
+static int measure(struct pl_router *router, struct pl_operation *op, const struct pl_table *table)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_span span = pl_run_span(&op->asked.run, router->options.partition_count);
+    struct pl_keyspace_size *sizes =
+        pl_arena_zalloc(&op->arena, pl_describe_count_sizes(table), sizeof *sizes);
+    bool has_owner = pl_router_is_in_ring(router);
+    int rc = sizes == NULL ? PL_ENOMEM : has_owner ? pl_router_refresh_snapshot(router) : 0;
+    uint64_t epochs = 0;
+
+    if (rc == 0 && has_owner)
+        rc = pl_router_check_owner(router, op, span, &epochs);
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i <= table->index_count; i++)
+        sizes[i] = size_of(router, i == 0 ? table->id : table->indexes[i - 1].id, span);
+    if (pl_table_migration_id(table) != 0)
+        sizes[1 + table->index_count] = size_of(router, pl_table_migration_id(table), span);
+    op->reply.keyspace_sizes = sizes;
+    op->reply.keyspace_count = pl_describe_count_sizes(table);
+    if (op->name == PL_OP_DESCRIBE && op->asked.run.epochs.len > 0 && op->asked.wants_metrics)
+        rc = callbacks->metrics(callbacks->state, table->name, span, &op->bytes);
+    if (rc == 0 && has_owner)
+        rc = pl_router_take_snapshot(router);
+    return rc != 0 || !has_owner ? rc : pl_router_check_same_owner(router, op, span, epochs);
+}
+
+static int describe_table(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_table *table = pl_tables_find_described(pl_router_tables(router), op->asked.table_name);
+    struct pl_span span = pl_run_span(&op->asked.run, router->options.partition_count);
+    struct pl_description description = { .table = table,
+                                          .now_ms = pl_clock_wall_ms(&router->options.clock),
+                                          .filled = callbacks->filled,
+                                          .state = callbacks->state };
+    int rc;
+
+    if (table == NULL && pl_bytes_has_prefix(op->asked.table_name, pl_str(PL_BACKUP_PREFIX)))
+        return PL_ENOBACKUP;
+    if (table == NULL)
+        return PL_ENOTABLE;
+    pl_table_unref(op->plan.table);
+    op->plan.table = pl_table_ref(table);
+    rc = measure(router, op, table);
+    description.sizes = op->reply.keyspace_sizes;
+    if (pl_table_migration_id(table) != 0 && pl_router_refresh_snapshot(router) == 0)
+        description.migration_error = pl_migration_find_error(
+            router->read_context.snapshot, pl_table_migration_id(table), span.first, span.last);
+    description.lacks_space = table->origin.fill_id != 0 && !pl_state_has_spare_room(router->replica.state);
+    if (rc == 0 && op->asked.run.epochs.len > 0 && !op->asked.wants_metrics) {
+        pl_buf_append_bytes(&op->bytes, description.migration_error); /* for the node that adds up the runs */
+        return pl_buf_status(&op->bytes);
+    }
+    if (rc != 0 || op->asked.run.epochs.len > 0 || op->asked.walk.select == PL_SELECT_COUNT)
+        return rc; /* only the sizes are wanted */
+    return pl_describe_table(&description, &op->bytes);
+}
+
+int pl_router_describe(struct pl_router *router, struct pl_operation *op)
+{
+    int rc;
+
+    pl_buf_clear(&op->bytes);
+    if (op->name == PL_OP_TABLES)
+        rc = pl_describe_tables(pl_router_tables(router), &op->bytes);
+    else if (op->name == PL_OP_BACKUPS)
+        rc = pl_describe_backups(pl_router_tables(router), op->asked.table_name, &op->bytes);
+    else
+        rc = describe_table(router, op);
+    if (rc == PL_ENOTABLE)
+        return pl_operation_refuse(op, rc, "Requested resource not found: Table: %.*s not found",
+                                   (int)op->asked.table_name.len, op->asked.table_name.data);
+    op->reply.text = pl_buf_view(&op->bytes);
+    return rc;
+}
