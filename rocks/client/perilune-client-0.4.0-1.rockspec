@@ -1,7 +1,8 @@
 rockspec_format = "3.0"
 package = "perilune-client"
 version = "0.4.0-1"
-source = { url = "git+https://github.com/perilune/perilune.git" }
+-- `luarocks make` builds the checkout and ignores this. Whoever packages the rock puts in the address of the sources.
+source = { url = "git+file:///path/to/perilune" }
 description = {
   summary = "A client for the Perilune database server, in pure Lua",
   detailed = [[

@@ -18,6 +18,10 @@ describe("each rockspec", function()
       { VERSION, read_rockspec(ENGINE).version, read_rockspec(CLIENT).version })
   end)
 
+  it("fetches from no address that somebody else could own", function()
+    for _, name in ipairs { ENGINE, CLIENT } do assert.matches("^git%+file:///", read_rockspec(name).source.url) end
+  end)
+
   it("lists every Lua module", function()
     local modules = {}
     for path in server.execute("find lua -name '*.lua'"):gmatch "%S+" do
@@ -68,7 +72,7 @@ describe("LuaRocks #long", function()
       :format(rig.checkout))
     run "cd perilune && git init -q && git add . && git -c user.name=test -c user.email=test@localhost commit -qm test"
     for _, name in ipairs { ENGINE, CLIENT } do
-      run(([[sed "s|git+https://[^\"]*|git+file://$PWD/perilune|" perilune/rocks/%s >%s]]):format(name, name))
+      run(([[sed "s|/path/to/perilune|$PWD/perilune|" perilune/rocks/%s >%s]]):format(name, name))
     end
   end)
 
