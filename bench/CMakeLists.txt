@@ -1,12 +1,12 @@
 # The load generator and the no-op HTTP server. No part of Perilune is linked in.
-add_executable(load load.c load/histogram.c load/request.c load/reply.c load/grpc.c load/connection.c load/auth.c
+add_executable(load load/load.c load/histogram.c load/request.c load/reply.c load/grpc.c load/connection.c load/auth.c
   load/template.c load/timeline.c load/zipf.c)
 target_include_directories(load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS PkgConfig::XXHASH m)
 add_executable(nothing http/nothing.c)
 
 if(PL_TESTS)
-  add_executable(load_test load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c
+  add_executable(load_test load/load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c
     load/timeline.c load/zipf.c)
   target_link_libraries(load_test PRIVATE m)
   target_include_directories(load_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit/support)

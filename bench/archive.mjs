@@ -1,9 +1,9 @@
 // What the archive costs at a steady rate of puts, and how fast it is replayed: node bench/archive.mjs DIRECTORY [--quick]
 import { mkdirSync, rmSync } from "node:fs";
-import { CONNECTIONS, generate, load, VALUE_BYTES } from "./contenders.mjs";
-import { client, cpuSeconds, memory, pause, PROGRAM, run } from "./nodes.mjs";
-import { measurePairs, spread, untilIdle } from "./pairs.mjs";
-import { launch, startServer } from "./server.mjs";
+import { CONNECTIONS, generate, load, VALUE_BYTES } from "./support/contenders.mjs";
+import { client, cpuSeconds, memory, pause, PROGRAM, run } from "./support/nodes.mjs";
+import { measurePairs, spread, untilIdle } from "./support/pairs.mjs";
+import { launch, startServer } from "./support/server.mjs";
 
 const [place, size] = process.argv.slice(2);
 if (!place) throw new Error("usage: archive.mjs DIRECTORY [--quick]");

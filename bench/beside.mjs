@@ -8,11 +8,11 @@
 import { execFile, spawnSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { promisify } from "node:util";
-import { Nodes } from "./nodes.mjs";
-import { measurePairs, untilIdle } from "./pairs.mjs";
-import { startServer } from "./server.mjs";
+import { Nodes } from "./support/nodes.mjs";
+import { measurePairs, untilIdle } from "./support/pairs.mjs";
+import { startServer } from "./support/server.mjs";
 
-/** @typedef {import("./server.mjs").Server} Server */
+/** @typedef {import("./support/server.mjs").Server} Server */
 
 const OURS = "build/release/perilune";
 const [other, pairs, ...only] = [process.argv[2], Number(process.argv[3] ?? 41), ...process.argv.slice(4)];

@@ -1,9 +1,9 @@
 // The cache beside Redis and memcached: node bench/cache.mjs DIRECTORY [--quick] [hits] [latency] [lag] [memory] [ratio]
 import { mkdirSync, rmSync } from "node:fs";
-import { CONNECTIONS, generate, load, startMemcached, startRedis, VALUE_BYTES } from "./contenders.mjs";
-import { client, memory, pause, PROGRAM } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle } from "./pairs.mjs";
-import { startCache, startServer } from "./server.mjs";
+import { CONNECTIONS, generate, load, startMemcached, startRedis, VALUE_BYTES } from "./support/contenders.mjs";
+import { client, memory, pause, PROGRAM } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle } from "./support/pairs.mjs";
+import { startCache, startServer } from "./support/server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
 if (!place) throw new Error("usage: cache.mjs DIRECTORY [--quick] [hits] [latency] [lag] [memory] [ratio]");
@@ -18,7 +18,7 @@ const format = (number) => Math.round(number).toLocaleString("en-US");
 /** A get of a key as bench/load names it. @param {number} key */
 const get = (key) => `GET Bench {"K":"k${String(key).padStart(7, "0")}"}`;
 
-/** @param {import("./server.mjs").Server} server */
+/** @param {import("./support/server.mjs").Server} server */
 function asContender(server) {
   const { ask, close } = client(server.line);
   const stop = () => {
@@ -87,7 +87,7 @@ async function measureLatency() {
   const redis = await startRedis(directory, false);
   await load(redis, HOT, "--load", "--operation", "put");
   await getAll(cache, range(0, HOT));
-  /** @type {[string, import("./contenders.mjs").Contender, string, number][]} */
+  /** @type {[string, import("./support/contenders.mjs").Contender, string, number][]} */
   const rows = [["a hit, beside Redis", redis, "get", HOT], ["a miss, beside the origin", origin, "get", KEYS], ["a put, beside the origin", origin, "put", KEYS]];
   printHead("a single client's request", "cache", "the other", "ratio");
   for (const [name, other, operation, keys] of rows) {

@@ -3,10 +3,10 @@
 // Short runs at the one node, at the leader and at all three nodes take turns, so that whatever slows down the disk or the
 // processors meets each. Then the nodes rest, and at last the leader is lost again and again.
 import { dirname } from "node:path";
-import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
-import { cellsOf, printHead, printRow, spread, verdict } from "./pairs.mjs";
-import { median, startServer } from "./server.mjs";
-import { Writers } from "./writers.mjs";
+import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
+import { cellsOf, printHead, printRow, spread, verdict } from "./support/pairs.mjs";
+import { median, startServer } from "./support/server.mjs";
+import { Writers } from "./support/writers.mjs";
 
 /** @typedef {"alone" | "leader" | "spread" | "follower"} Place where the clients are */
 

@@ -1,8 +1,8 @@
 // How the archive's commands grow with the number of commits: node bench/commits.mjs DIRECTORY [--quick]
 // A real archiver makes the commits, with two syncs for each, so DIRECTORY should be in memory.
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
-import { client, pause, PROGRAM, run } from "./nodes.mjs";
-import { launch, median, startServer } from "./server.mjs";
+import { client, pause, PROGRAM, run } from "./support/nodes.mjs";
+import { launch, median, startServer } from "./support/server.mjs";
 
 const [place, size] = process.argv.slice(2);
 if (!place) throw new Error("usage: commits.mjs DIRECTORY [--quick]");

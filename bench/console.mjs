@@ -5,8 +5,8 @@ import { readFileSync, readdirSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { measurePairs, untilIdle } from "./pairs.mjs";
-import { median, startServer } from "./server.mjs";
+import { measurePairs, untilIdle } from "./support/pairs.mjs";
+import { median, startServer } from "./support/server.mjs";
 
 const { values, positionals: [directory = "build/bench"] } = parseArgs({
   allowPositionals: true, options: { quick: { type: "boolean" }, items: { type: "string" } },

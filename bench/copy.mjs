@@ -1,9 +1,9 @@
 // perilune copy beside import, and its lag under writes: node bench/copy.mjs DIRECTORY [--quick]
 import { appendFileSync, mkdirSync, rmSync } from "node:fs";
-import { generate, VALUE_BYTES } from "./contenders.mjs";
-import { client, pause, PROGRAM, run, until } from "./nodes.mjs";
-import { spread } from "./pairs.mjs";
-import { launch, startServer } from "./server.mjs";
+import { generate, VALUE_BYTES } from "./support/contenders.mjs";
+import { client, pause, PROGRAM, run, until } from "./support/nodes.mjs";
+import { spread } from "./support/pairs.mjs";
+import { launch, startServer } from "./support/server.mjs";
 
 const [place, size] = process.argv.slice(2);
 if (!place) throw new Error("usage: copy.mjs DIRECTORY [--quick]");

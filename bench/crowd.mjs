@@ -11,8 +11,8 @@ import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { Worker, isMainThread, parentPort, workerData } from "node:worker_threads";
-import { createCap } from "./cgroup.mjs";
-import { startServer } from "./server.mjs";
+import { createCap } from "./support/cgroup.mjs";
+import { startServer } from "./support/server.mjs";
 
 const MIB = 1 << 20;
 const CAP_BYTES = 1024 * MIB, P99_MS_MAX = 50;
@@ -55,7 +55,7 @@ async function probe(port) {
 
 /**
  * What each kind of client sends, and where.
- * @param {import("./server.mjs").Server} server
+ * @param {import("./support/server.mjs").Server} server
  * @returns {[number, Buffer][]}
  */
 function misbehaviours(server) {

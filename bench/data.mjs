@@ -2,11 +2,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, readFileSync, rmSync } from "node:fs";
-import { PROGRAM, run } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, spread } from "./pairs.mjs";
-import { startServer } from "./server.mjs";
+import { PROGRAM, run } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, spread } from "./support/pairs.mjs";
+import { startServer } from "./support/server.mjs";
 
-/** @typedef {import("./server.mjs").Server} Server */
+/** @typedef {import("./support/server.mjs").Server} Server */
 
 const ITEMS = Number(process.argv[2]);
 const VALUE_BYTES = 100;

@@ -2,9 +2,9 @@
 //
 // Both servers sync every write before they acknowledge it. Prints the table "Small tables" of docs/internals/benchmarks.md.
 import { mkdirSync, rmSync } from "node:fs";
-import { CONNECTIONS, load, startPerilune, startRedis, VALUE_BYTES } from "./contenders.mjs";
-import { run } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./pairs.mjs";
+import { CONNECTIONS, load, startPerilune, startRedis, VALUE_BYTES } from "./support/contenders.mjs";
+import { run } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./support/pairs.mjs";
 
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: headline.mjs DIRECTORY [--quick]");

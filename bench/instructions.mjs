@@ -19,8 +19,8 @@ import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { printHead, printRow, quartiles } from "./pairs.mjs";
-import { startCache, startServer } from "./server.mjs";
+import { printHead, printRow, quartiles } from "./support/pairs.mjs";
+import { startCache, startServer } from "./support/server.mjs";
 
 const words = process.argv.slice(2);
 const flags = words.includes("--") ? words.splice(words.indexOf("--")).slice(1) : [];

@@ -3,8 +3,8 @@
 // Prints what is wanted and what was. tests/disturbed checks all but the latencies, with 200 MB.
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
-import { client, memory, Nodes, pause, run, until } from "./nodes.mjs";
-import { Writers } from "./writers.mjs";
+import { client, memory, Nodes, pause, run, until } from "./support/nodes.mjs";
+import { Writers } from "./support/writers.mjs";
 
 /** @typedef {{ text: string, reached: boolean, isLatency?: boolean }} Figure */
 

@@ -2,10 +2,10 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { connect } from "node:net";
-import { installDynalite } from "./contenders.mjs";
-import { freePort, memory, pause, PROGRAM } from "./nodes.mjs";
-import { measurePairs, printHead, printRow, spread, untilIdle, verdict } from "./pairs.mjs";
-import { launch, median } from "./server.mjs";
+import { installDynalite } from "./support/contenders.mjs";
+import { freePort, memory, pause, PROGRAM } from "./support/nodes.mjs";
+import { measurePairs, printHead, printRow, spread, untilIdle, verdict } from "./support/pairs.mjs";
+import { launch, median } from "./support/server.mjs";
 
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: local.mjs DIRECTORY [--quick]");

@@ -1,8 +1,8 @@
 // Measures how fast a migration changes items, and the server's memory meanwhile:
 //   node bench/migration.mjs [ITEMS]
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { memory, PROGRAM, run, until } from "./nodes.mjs";
-import { startServer } from "./server.mjs";
+import { memory, PROGRAM, run, until } from "./support/nodes.mjs";
+import { startServer } from "./support/server.mjs";
 
 const count = Number(process.argv[2] ?? 1000000);
 const directory = "build/bench/migration";

@@ -1,9 +1,9 @@
 // What point-in-time recovery costs, and how fast it restores: node bench/recovery.mjs DIRECTORY [--quick] [puts] [restore]
 import { mkdirSync, rmSync } from "node:fs";
-import { CONNECTIONS, load, VALUE_BYTES } from "./contenders.mjs";
-import { client, memory, PROGRAM, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle } from "./pairs.mjs";
-import { startServer } from "./server.mjs";
+import { CONNECTIONS, load, VALUE_BYTES } from "./support/contenders.mjs";
+import { client, memory, PROGRAM, until } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle } from "./support/pairs.mjs";
+import { startServer } from "./support/server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
 if (!place) throw new Error("usage: recovery.mjs DIRECTORY [--quick] [puts] [restore]");

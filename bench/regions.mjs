@@ -2,10 +2,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
-import { CONNECTIONS, generate, load, VALUE_BYTES } from "./contenders.mjs";
-import { client, memory, pause, PROGRAM, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, rounded, spread, untilIdle } from "./pairs.mjs";
-import { startServer } from "./server.mjs";
+import { CONNECTIONS, generate, load, VALUE_BYTES } from "./support/contenders.mjs";
+import { client, memory, pause, PROGRAM, until } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, rounded, spread, untilIdle } from "./support/pairs.mjs";
+import { startServer } from "./support/server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
 if (!place) throw new Error("usage: regions.mjs DIRECTORY [--quick] [copy] [lag] [away]");

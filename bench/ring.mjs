@@ -2,11 +2,11 @@
 //
 // `pause` moves partitions, `latency` times writes that need several groups, and `etcd` compares three nodes with etcd's.
 import { dirname } from "node:path";
-import { startEtcd } from "./etcd.mjs";
-import { client, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle, verdict } from "./pairs.mjs";
-import { median } from "./server.mjs";
-import { Writers } from "./writers.mjs";
+import { startEtcd } from "./support/etcd.mjs";
+import { client, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, spread, untilIdle, verdict } from "./support/pairs.mjs";
+import { median } from "./support/server.mjs";
+import { Writers } from "./support/writers.mjs";
 
 /** @typedef {{ protocol: string[], servers: { pid: number, port: number }[] }} Target what the load generator needs to know */
 /** @typedef {{ per_second: number, requests: number, seconds: number, empty: number, client_cpu_s: number }} Result of a run */

@@ -3,9 +3,9 @@
 //   node bench/scaling.mjs [cpu] [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import { limitCpu } from "./cgroup.mjs";
-import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, ticks, untilIdle } from "./pairs.mjs";
+import { limitCpu } from "./support/cgroup.mjs";
+import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, ticks, untilIdle } from "./support/pairs.mjs";
 
 /** @typedef {{ size: number, clients: number, program: string }} Setup */
 /** @typedef {Record<string, number>} Results of one run, by the titles of their rows */

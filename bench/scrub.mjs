@@ -4,8 +4,8 @@
 // the time. A pair is the runs of one scrub and those of the rest before it, so both meet the same processes and nearly the same machine.
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { Nodes, PROGRAM, run } from "./nodes.mjs";
-import { measurePairs } from "./pairs.mjs";
+import { Nodes, PROGRAM, run } from "./support/nodes.mjs";
+import { measurePairs } from "./support/pairs.mjs";
 
 /** @typedef {{ rate: number, share: number }} Run requests a second, and the scrub's share of a core on all nodes together */
 

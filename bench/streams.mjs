@@ -1,8 +1,8 @@
 // Compares puts into tables with a stream or a trigger with plain puts, in paired runs: node bench/streams.mjs DIRECTORY [--quick]
 import { mkdirSync, rmSync } from "node:fs";
-import { CONNECTIONS, load, startPerilune, VALUE_BYTES } from "./contenders.mjs";
-import { run } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./pairs.mjs";
+import { CONNECTIONS, load, startPerilune, VALUE_BYTES } from "./support/contenders.mjs";
+import { run } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./support/pairs.mjs";
 
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: streams.mjs DIRECTORY [--quick]");

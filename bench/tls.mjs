@@ -1,9 +1,9 @@
 // Compares a server with TLS to one without: node bench/tls.mjs DIRECTORY [--quick]
 import { mkdirSync, rmSync } from "node:fs";
-import { load } from "./contenders.mjs";
-import { PROGRAM, run } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./pairs.mjs";
-import { startServer } from "./server.mjs";
+import { load } from "./support/contenders.mjs";
+import { PROGRAM, run } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./support/pairs.mjs";
+import { startServer } from "./support/server.mjs";
 
 const [place, quick] = process.argv.slice(2);
 if (!place) throw new Error("usage: tls.mjs DIRECTORY [--quick]");

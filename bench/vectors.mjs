@@ -15,9 +15,9 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
-import { PROGRAM, client, cpuSeconds, memory, pause, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, spread } from "./pairs.mjs";
-import { startServer } from "./server.mjs";
+import { PROGRAM, client, cpuSeconds, memory, pause, until } from "./support/nodes.mjs";
+import { cellsOf, measurePairs, spread } from "./support/pairs.mjs";
+import { startServer } from "./support/server.mjs";
 
 /** @typedef {{ vector: Float32Array, inner: Float32Array, rest: number }} Point with its part in the inner space, and the length of the rest */
 /** @typedef {Point & { nearest: { id: number, merit: number }[] }} Query with the nearest of the rows made so far */
@@ -148,7 +148,7 @@ async function must(line, text) {
   return reply;
 }
 
-/** Create the table, and put the first rows. @param {import("./server.mjs").Server} server @param {number} count @param {object} [indexes] */
+/** Create the table, and put the first rows. @param {import("./support/server.mjs").Server} server @param {number} count @param {object} [indexes] */
 async function load(server, count, indexes) {
   const lines = Array.from({ length: CONNECTIONS }, () => client(server.line));
   let next = 0;
@@ -165,7 +165,7 @@ async function load(server, count, indexes) {
 /** @param {string[]} options */
 const serve = (...options) => startServer([PROGRAM], ["--data", `${directory}/data`, ...options]);
 
-/** @param {import("./server.mjs").Server} server */
+/** @param {import("./support/server.mjs").Server} server */
 async function discard(server) {
   process.kill(server.pid, "SIGKILL");
   await server.ended;
@@ -181,7 +181,7 @@ async function measurePuts(indexes) {
   return rate;
 }
 
-/** @param {import("./server.mjs").Server} server */
+/** @param {import("./support/server.mjs").Server} server */
 async function fillPerilune(server) {
   const seconds = await timed(() => load(server, COUNT, million ? { Near: NEAR } : undefined));
   console.log(`Perilune: loaded in ${seconds.toFixed(0)} s, with ${cpuSeconds(server.pid).toFixed(0)} s of its CPU`);
@@ -197,7 +197,7 @@ async function fillPerilune(server) {
   line.close();
 }
 
-/** The first half of the searches warms the caches. @param {string} system @param {import("./server.mjs").Server} server @param {Case} tried */
+/** The first half of the searches warms the caches. @param {string} system @param {import("./support/server.mjs").Server} server @param {Case} tried */
 async function searchPerilune(system, server, tried) {
   const bodies = tried.queries.map((query) => searchBody(query, tried.column)), found = [], times = [];
   for (const body of bodies) found.push(await search(server.http, body));
@@ -206,7 +206,7 @@ async function searchPerilune(system, server, tried) {
   report(system, tried, found, times, `  CPU ${(1000 * (cpuSeconds(server.pid) - before) / QUERIES).toFixed(2)} ms`);
 }
 
-/** A checkpoint that the load has left would count as the CPU time of searches. @param {import("./server.mjs").Server} server */
+/** A checkpoint that the load has left would count as the CPU time of searches. @param {import("./support/server.mjs").Server} server */
 async function awaitRest(server) {
   for (let tries = 0; tries < 40; tries++) {
     const before = cpuSeconds(server.pid);
@@ -216,7 +216,7 @@ async function awaitRest(server) {
   console.log("Perilune: the server is still busy, so the next times include its work in the background");
 }
 
-/** @param {import("./server.mjs").Server} server */
+/** @param {import("./support/server.mjs").Server} server */
 async function getBesideSearches(server) {
   const line = client(server.line), body = searchBody(CASES[0].queries[0]), times = [];
   let isDone = false;

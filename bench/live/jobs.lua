@@ -1,4 +1,4 @@
---- What bench/live.mjs waits for: messages, jobs that are deleted when they are taken, and jobs with a lease.
+--- What bench/live/live.mjs waits for: messages, jobs that are deleted when they are taken, and jobs with a lease.
 local perilune = require "perilune"
 
 return {

@@ -1,9 +1,9 @@
 // Starts each database on loopback, in an empty directory, with a workload's tables. All sync a write before they acknowledge it.
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { environmentFor, pathsIn, startRedis, UNPACKED } from "../contenders.mjs";
-import { client, freePort, Nodes, PROGRAM, run, until } from "../nodes.mjs";
-import { launch, startServer } from "../server.mjs";
+import { environmentFor, pathsIn, startRedis, UNPACKED } from "../support/contenders.mjs";
+import { client, freePort, Nodes, PROGRAM, run, until } from "../support/nodes.mjs";
+import { launch, startServer } from "../support/server.mjs";
 
 /** @typedef {import("./workloads.mjs").Workload} Workload */
 /**
@@ -34,7 +34,7 @@ const SUM_OF_PAGE = JSON.stringify(`local page, sum = db:scan_page(args.table, {
 const optionsFor = ({ modules = "tables" }) => ["--scripts", resolve(HERE, modules), "--sync", "always", "--log-level", "error"];
 
 /**
- * @param {import("../server.mjs").Server[]} nodes
+ * @param {import("../support/server.mjs").Server[]} nodes
  * @param {Workload} workload
  * @param {Database["stop"]} stop
  * @returns {Promise<Database>}

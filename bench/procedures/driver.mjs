@@ -1,6 +1,6 @@
 // Runs one workload on one database, and checks the data against the acknowledged requests.
-import { generate } from "../contenders.mjs";
-import { cpuSeconds } from "../nodes.mjs";
+import { generate } from "../support/contenders.mjs";
+import { cpuSeconds } from "../support/nodes.mjs";
 
 export class Driver {
   /** The requests of all runs that were acknowledged. */
@@ -25,7 +25,7 @@ export class Driver {
   /**
    * One run with clients on all nodes, without a check. It throws if its first error is not a conflict.
    * @param {...(string | number)} options of the load generator
-   * @returns {Promise<import("../contenders.mjs").Result>}
+   * @returns {Promise<import("../support/contenders.mjs").Result>}
    */
   async send(...options) {
     const { protocol, servers: [first, ...others] } = this.database;

@@ -1,7 +1,7 @@
 // Reads of a store that is not in the page cache. The runs are short, because each read makes the store a little warmer.
-import { generate } from "../contenders.mjs";
-import { PROGRAM, run } from "../nodes.mjs";
-import { cellsOf, measurePairs } from "../pairs.mjs";
+import { generate } from "../support/contenders.mjs";
+import { PROGRAM, run } from "../support/nodes.mjs";
+import { cellsOf, measurePairs } from "../support/pairs.mjs";
 import { printTable } from "./database.mjs";
 
 /** @typedef {import("./database.mjs").Database} Database */

@@ -1,8 +1,8 @@
-// A large table on one node or three, which the parts of bench/sustained.mjs use in turn.
+// A large table on one node or three, which the parts of bench/sustained/sustained.mjs use in turn.
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { generate } from "../contenders.mjs";
-import { client, Nodes, pause, PROGRAM, run, until } from "../nodes.mjs";
-import { startServer } from "../server.mjs";
+import { generate } from "../support/contenders.mjs";
+import { client, Nodes, pause, PROGRAM, run, until } from "../support/nodes.mjs";
+import { startServer } from "../support/server.mjs";
 
 /**
  * @typedef {object} Size
@@ -47,7 +47,7 @@ export class Database {
   port = 0;
   /** Of a single node. */
   program = PROGRAM;
-  /** @type {import("../server.mjs").Server[]} */
+  /** @type {import("../support/server.mjs").Server[]} */
   servers = [];
 
   /** @param {string} directory which is emptied @param {Size} size @param {boolean} usesRuns once the store is large */

@@ -1,9 +1,9 @@
 // What is special about a store with sorted runs: queries across them, walks behind deleted rows, and the space of a dropped table.
 import { rmSync } from "node:fs";
-import { generate, startRedis } from "../contenders.mjs";
-import { client, pause, PROGRAM, until } from "../nodes.mjs";
-import { measurePairs } from "../pairs.mjs";
-import { median, startServer } from "../server.mjs";
+import { generate, startRedis } from "../support/contenders.mjs";
+import { client, pause, PROGRAM, until } from "../support/nodes.mjs";
+import { measurePairs } from "../support/pairs.mjs";
+import { median, startServer } from "../support/server.mjs";
 import { ms, printTable, whole } from "./database.mjs";
 
 /** @typedef {import("./database.mjs").Database} Database */

@@ -1,7 +1,7 @@
 // The targets for puts that never pause: the store's size, the rate beside Redis, and the latency at a fixed rate.
 import { rmSync, statSync } from "node:fs";
-import { generate, startRedis } from "../contenders.mjs";
-import { cellsOf, measurePairs, printHead, printRow, rounded, verdict } from "../pairs.mjs";
+import { generate, startRedis } from "../support/contenders.mjs";
+import { cellsOf, measurePairs, printHead, printRow, rounded, verdict } from "../support/pairs.mjs";
 import { whole } from "./database.mjs";
 
 /** @typedef {import("./database.mjs").Database} Database */
@@ -12,7 +12,7 @@ const REDIS_SECONDS_MAX = 30; // it does not rewrite its log here, so it has no 
 /**
  * Pairs of runs beside Redis. A run with too few checkpoints does not count, and all further runs are longer.
  * @param {Database} database
- * @param {(result: import("../contenders.mjs").Result) => number} valueOf
+ * @param {(result: import("../support/contenders.mjs").Result) => number} valueOf
  * @param {...(string | number)} options of the load generator
  */
 async function measureOverCheckpoints(database, valueOf, ...options) {

@@ -1,14 +1,14 @@
 // Sustained writes: beside Redis, at a fixed rate, in YCSB's mixes, and within the memory budget.
 import { writeFileSync } from "node:fs";
-import { generate, startRedis } from "../contenders.mjs";
-import { memory } from "../nodes.mjs";
-import { measurePairs } from "../pairs.mjs";
-import { plot } from "../plot.mjs";
-import { median } from "../server.mjs";
+import { generate, startRedis } from "../support/contenders.mjs";
+import { memory } from "../support/nodes.mjs";
+import { measurePairs } from "../support/pairs.mjs";
+import { plot } from "../support/plot.mjs";
+import { median } from "../support/server.mjs";
 import { ms, printTable, whole, writtenBytes } from "./database.mjs";
 
 /** @typedef {import("./database.mjs").Database} Database */
-/** @typedef {import("../contenders.mjs").Result} Result */
+/** @typedef {import("../support/contenders.mjs").Result} Result */
 
 const PUTS = ["--operation", "put", "--warmup", 0];
 
@@ -19,7 +19,7 @@ const windowOf = (database) => Math.min(5, database.size.seconds / 8);
 function savePlot(database, name, results) {
   const { items, nodes } = database.size;
   const path = `${database.directory}-${items}-${nodes}-${name}.svg`;
-  /** @param {(window: import("../contenders.mjs").Rates) => number} valueOf */
+  /** @param {(window: import("../support/contenders.mjs").Rates) => number} valueOf */
   const lines = (valueOf) => Object.entries(results).map(([line, { windows }]) => ({ name: line, values: windows.map(valueOf) }));
   writeFileSync(path, plot([{ title: "Puts per second", lines: lines((window) => window.per_second) },
     { title: "p99 latency in ms", lines: lines((window) => window.p99_us / 1000) }], windowOf(database)));

@@ -1,7 +1,7 @@
 // A ring whose nodes reach each other through links with a delay. It checks all results and totals.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { client, Nodes, until } from "../nodes.mjs";
+import { client, Nodes, until } from "../support/nodes.mjs";
 import { any, PLACED_KEYS, range, ROWS, TABLES } from "./workloads.mjs";
 
 /** @typedef {ReturnType<typeof client>} Client */

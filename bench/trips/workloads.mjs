@@ -1,4 +1,4 @@
-// The data, the requests and the targets of bench/trips.mjs.
+// The data, the requests and the targets of bench/trips/trips.mjs.
 
 /** @typedef {import("./ring.mjs").Ring} Ring */
 /** @typedef {{ line: string, result?: number, adds?: Record<string, number> }} Request `adds` is by table, to the sum of N */

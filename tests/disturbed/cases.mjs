@@ -3,8 +3,8 @@
 // With words, only cases whose names have one of them run. The last line is "N passed, N failed".
 import assert from "node:assert/strict";
 import { joinThroughKills, joinUnderFullLoad } from "../../bench/joining.mjs";
-import { pause, until } from "../../bench/nodes.mjs";
-import { Writers } from "../../bench/writers.mjs";
+import { pause, until } from "../../bench/support/nodes.mjs";
+import { Writers } from "../../bench/support/writers.mjs";
 import { proxy } from "./proxy.mjs";
 import { Surrounded } from "./surrounded.mjs";
 
@@ -101,7 +101,7 @@ async function slowElection(nodes) {
 /**
  * Returns how many writes were acknowledged.
  * @param {Surrounded} nodes
- * @param {import("../../bench/writers.mjs").Load} load
+ * @param {import("../../bench/support/writers.mjs").Load} load
  */
 async function keepLeaderForAMinute(nodes, load) {
   const terms = () => Promise.all(NAMES.map(async (name) => (await nodes.ask(name, "STATS")).term));

@@ -1,6 +1,6 @@
 // Nodes whose disks and links are what the test says: see tests/cluster/surroundings.h.
 import { closeSync, existsSync, openSync, writeFileSync, writeSync } from "node:fs";
-import { Nodes } from "../../bench/nodes.mjs";
+import { Nodes } from "../../bench/support/nodes.mjs";
 
 /** Where the members of `struct surroundings` are. */
 const OFFSETS = { clockAheadMs: 0, syncUs: 8, diskMbPerSecond: 12, diskHangs: 16, detour: 20, diskFull: 36 };
@@ -48,7 +48,7 @@ export class Surrounded extends Nodes {
     surround(this.#file(name), member, value);
   }
 
-  /** @param {string} name @param {import("../../bench/nodes.mjs").Start} [how] */
+  /** @param {string} name @param {import("../../bench/support/nodes.mjs").Start} [how] */
   start(name, how) {
     return super.start(name, { ...how, environment: { LD_PRELOAD: this.library, PL_SURROUNDINGS: this.#file(name) } });
   }

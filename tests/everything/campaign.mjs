@@ -1,6 +1,6 @@
 // Draws the faults, and decides when each check runs.
 import { createHash } from "node:crypto";
-import { pause } from "../../bench/nodes.mjs";
+import { pause } from "../../bench/support/nodes.mjs";
 import { attempt, Failure, pick } from "./checks.mjs";
 import { FAULTS } from "./faults.mjs";
 

@@ -1,5 +1,5 @@
 // How a check fails, and how it waits.
-import { pause } from "../../bench/nodes.mjs";
+import { pause } from "../../bench/support/nodes.mjs";
 
 /** The product has broken a promise. */
 export class Finding extends Error {

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { createInterface } from "node:readline";
 import { connect, createSecureContext } from "node:tls";
-import { PROGRAM } from "../../bench/nodes.mjs";
+import { PROGRAM } from "../../bench/support/nodes.mjs";
 import { Failure, Finding } from "./checks.mjs";
 
 /** @typedef {{ name: string, line: number, http: number }} Target */

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { promisify } from "node:util";
-import { pause } from "../../bench/nodes.mjs";
+import { pause } from "../../bench/support/nodes.mjs";
 import { attempt, eventually, pick } from "./checks.mjs";
 import { MOST_NODES, PARTITIONS } from "./world.mjs";
 

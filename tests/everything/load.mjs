@@ -1,5 +1,5 @@
 // The features, and the loops of their clients. A new feature needs a file in features/ and a line here.
-import { pause } from "../../bench/nodes.mjs";
+import { pause } from "../../bench/support/nodes.mjs";
 import { insist } from "./checks.mjs";
 import { Archive } from "./features/archive.mjs";
 import { Bank } from "./features/bank.mjs";

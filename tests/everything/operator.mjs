@@ -1,5 +1,5 @@
 // What the ring tells its operator, and whether that is true.
-import { pause } from "../../bench/nodes.mjs";
+import { pause } from "../../bench/support/nodes.mjs";
 import { attempt, eventually, expect, Failure, Finding, insist, pick } from "./checks.mjs";
 import { PARTITIONS } from "./world.mjs";
 

@@ -1,6 +1,6 @@
 // Errors that are planted between the campaign and a sound product. Each must be found by its own check, and only while it is there.
 import { readdirSync, statSync, truncateSync } from "node:fs";
-import { pause } from "../../bench/nodes.mjs";
+import { pause } from "../../bench/support/nodes.mjs";
 import { expect, Failure, Finding, insist, patience } from "./checks.mjs";
 
 /** @typedef {import("./clients.mjs").Clients["between"]} Between */

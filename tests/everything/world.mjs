@@ -1,8 +1,8 @@
 // The processes: a ring, a server in a second region, a cache of the ring, and the links between them.
 import { execFileSync } from "node:child_process";
 import { appendFileSync, constants, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { freePort, PROGRAM } from "../../bench/nodes.mjs";
-import { launch } from "../../bench/server.mjs";
+import { freePort, PROGRAM } from "../../bench/support/nodes.mjs";
+import { launch } from "../../bench/support/server.mjs";
 import { surround } from "../disturbed/surrounded.mjs";
 import { eventually, expect, Finding, insist, pick } from "./checks.mjs";
 import { Clients, SECRET, USER } from "./clients.mjs";

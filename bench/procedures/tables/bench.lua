@@ -1,4 +1,4 @@
---- The procedure of bench/http.mjs and bench/instructions.mjs: one read and two writes.
+--- The procedure of bench/http/http.mjs and bench/instructions.mjs: one read and two writes.
 
 ---@type perilune.procedure
 local function write_two(db, args)

@@ -1,4 +1,4 @@
---- The procedures of bench/trips.mjs.
+--- The procedures of bench/trips/trips.mjs.
 ---@type table<string, fun(db: table, args: table): any, string?>
 local procedures = {}
 

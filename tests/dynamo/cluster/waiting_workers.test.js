@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { it } from "node:test";
-import { client, Nodes, pause, PROGRAM, run, until } from "../../../bench/nodes.mjs";
+import { client, Nodes, pause, PROGRAM, run, until } from "../../../bench/support/nodes.mjs";
 import { folderWith } from "../lib/local.js";
 
 const JOBS = Number(process.env.PL_ITEMS ?? (process.env.PL_QUICK ? 300 : 6000)), ROUNDS = process.env.PL_QUICK ? 3 : 12;

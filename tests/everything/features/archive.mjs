@@ -1,8 +1,8 @@
 // An archiver runs during all faults. In each audit, a restore from its archive must have every acknowledged write.
 import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync } from "node:fs";
-import { PROGRAM } from "../../../bench/nodes.mjs";
-import { launch } from "../../../bench/server.mjs";
+import { PROGRAM } from "../../../bench/support/nodes.mjs";
+import { launch } from "../../../bench/support/server.mjs";
 import { attempt, expect, Failure, Finding, insist } from "../checks.mjs";
 import { SECRET, USER } from "../clients.mjs";
 

@@ -1,6 +1,6 @@
 // An operator's commands, one after the other, during the faults. Each may fail. What it reports as complete must be complete.
 import { rmSync } from "node:fs";
-import { pause } from "../../../bench/nodes.mjs";
+import { pause } from "../../../bench/support/nodes.mjs";
 import { attempt, difference, eventually, expect, Failure, insist, pick } from "../checks.mjs";
 import { compareSearches } from "./searches.mjs";
 

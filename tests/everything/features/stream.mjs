@@ -1,5 +1,5 @@
 // A TAIL of the table Items, which goes from node to node. It must have each write of an item once, and in order.
-import { pause } from "../../../bench/nodes.mjs";
+import { pause } from "../../../bench/support/nodes.mjs";
 import { attempt, difference, eventually, expect } from "../checks.mjs";
 
 const STAY_MS = 8000;

@@ -1,5 +1,5 @@
 // A worker waits at any node or the cache, and then its job is pushed. The wait is too long to run out.
-import { pause } from "../../../bench/nodes.mjs";
+import { pause } from "../../../bench/support/nodes.mjs";
 import { expect, insist } from "../checks.mjs";
 
 export class Waits {

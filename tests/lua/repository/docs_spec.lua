@@ -333,7 +333,8 @@ for _, folder in ipairs(explained) do
   end)
 end
 
-for path in server.execute("ls C*.md SECURITY.md examples/*/*.md tests/*.md tests/*/README.md"):gmatch "%S+" do
+local OTHER_PAGES = "C*.md SECURITY.md bench/README.md examples/README.md examples/*/*.md tests/*.md tests/*/README.md"
+for path in server.execute("ls " .. OTHER_PAGES):gmatch "%S+" do
   describe(path, function() check_links(path, markdown.read(path)) end)
 end
 

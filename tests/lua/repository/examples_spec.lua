@@ -194,7 +194,10 @@ describe("examples/", function()
                            compose = "the campaign kubernetes", ["chat-web"] = "browser_chat",
                            regions = "the test above" }
     for name in lfs.dir("examples") do
-      if not name:match("^%.") and not tested_apart[name] then found[#found + 1] = name end
+      if not name:match("^%.") and name ~= "README.md" then
+        assert(read("examples/README.md"):find("[" .. name .. "](", 1, true), "examples/README.md lacks " .. name)
+        if not tested_apart[name] then found[#found + 1] = name end
+      end
     end
     table.sort(found)
     assert.are.same(EXAMPLES, found)

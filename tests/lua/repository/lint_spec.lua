@@ -6,7 +6,7 @@ local CASES = {
   { "clang-tidy", "server/base/planted.c", "#include <stdlib.h>\nvoid f(void) { void *p = malloc(1); free(p); %s }\n",
     "", "free(p);", "clang-analyzer-unix.Malloc" },
   { "shellcheck", "bench/planted", "#!/bin/sh\nls %s\n", '"$1"', "$1", "SC2086" },
-  { "tsc", "bench/planted.mjs", 'import "./nodes.mjs";\n/** @type {number} */\nexport const count = %s;\n',
+  { "tsc", "bench/planted.mjs", 'import "./support/nodes.mjs";\n/** @type {number} */\nexport const count = %s;\n',
     "1", '"one"', "TS2322" },
   { "tsc", "console/planted.js", "export const title = %s.title;\n", "document", "process", "Cannot find name" },
   { "lua-language-server", "lua/planted.lua", "---@type integer\nlocal count = %s\nreturn count\n",

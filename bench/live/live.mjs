@@ -1,15 +1,15 @@
-// Calls that wait, and indexes with `from`: node bench/live.mjs DIRECTORY [--quick] [--pairs N] [--calls N]
+// Calls that wait, and indexes with `from`: node bench/live/live.mjs DIRECTORY [--quick] [--pairs N] [--calls N]
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
-import { load, startPerilune, startRedis } from "./contenders.mjs";
-import { client, cpuSeconds, memory, pause, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, rounded, untilIdle, verdict } from "./pairs.mjs";
-import { median } from "./server.mjs";
+import { load, startPerilune, startRedis } from "../support/contenders.mjs";
+import { client, cpuSeconds, memory, pause, until } from "../support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, rounded, untilIdle, verdict } from "../support/pairs.mjs";
+import { median } from "../support/server.mjs";
 
-/** @typedef {import("./contenders.mjs").Contender} Contender */
+/** @typedef {import("../support/contenders.mjs").Contender} Contender */
 
 const { values, positionals: [place] } = parseArgs({ allowPositionals: true,
   options: { quick: { type: "boolean" }, pairs: { type: "string" }, calls: { type: "string" } } });

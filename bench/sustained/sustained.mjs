@@ -2,16 +2,16 @@
 // Without --store, each runs with LMDB and with sorted runs. The smallest table is too small for runs, so it has only LMDB.
 // With --baseline, a single node is also compared with another build of the server.
 //
-//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N]
+//   node bench/sustained/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--store lmdb|runs] [--seconds N] [--pairs N]
 //                            [--checkpoints N] [--latency-memory-mb N] [--baseline PROGRAM] [PART]...
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
-import { coldReads } from "./sustained/cold.mjs";
-import { Database, ms, whole } from "./sustained/database.mjs";
-import { afterDrop, behindDeletes, queries } from "./sustained/runs.mjs";
-import { steadyLatency, topRate } from "./sustained/targets.mjs";
-import { besideBaseline, besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
+import { CONNECTIONS, VALUE_BYTES } from "../support/contenders.mjs";
+import { coldReads } from "./cold.mjs";
+import { Database, ms, whole } from "./database.mjs";
+import { afterDrop, behindDeletes, queries } from "./runs.mjs";
+import { steadyLatency, topRate } from "./targets.mjs";
+import { besideBaseline, besideRedis, mixes, steadyPuts, withinBudget } from "./writes.mjs";
 
 /** @type {Record<string, (database: Database) => Promise<void>>} */
 const PARTS = {

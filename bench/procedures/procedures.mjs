@@ -1,18 +1,18 @@
-// Measures procedures: node bench/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE]
+// Measures procedures: node bench/procedures/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE]
 // docs/internals/benchmarks.md describes the rows and the method.
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { CONNECTIONS, load } from "./contenders.mjs";
-import { pause, run, until } from "./nodes.mjs";
-import { measurePairs, quartiles, rounded, untilIdle } from "./pairs.mjs";
-import { oneNode, postgres, redis, sixNodes, tarantool } from "./procedures/databases.mjs";
-import { Driver } from "./procedures/driver.mjs";
-import { floats, workloadsOf } from "./procedures/workloads.mjs";
-import { median } from "./server.mjs";
+import { CONNECTIONS, load } from "../support/contenders.mjs";
+import { pause, run, until } from "../support/nodes.mjs";
+import { measurePairs, quartiles, rounded, untilIdle } from "../support/pairs.mjs";
+import { oneNode, postgres, redis, sixNodes, tarantool } from "./databases.mjs";
+import { Driver } from "./driver.mjs";
+import { floats, workloadsOf } from "./workloads.mjs";
+import { median } from "../support/server.mjs";
 
-/** @typedef {import("./procedures/databases.mjs").Start} Start */
-/** @typedef {import("./procedures/workloads.mjs").Workload} Workload */
+/** @typedef {import("./databases.mjs").Start} Start */
+/** @typedef {import("./workloads.mjs").Workload} Workload */
 /** @typedef {AsyncGenerator<string[]>} Lines the cells of the table that follow the row's name */
 
 const { positionals, values: { quick, baseline, module: addedModule, row: chosen } } = parseArgs({
@@ -44,7 +44,7 @@ const ROWS = {
   "ring-trigger": handledInTime,
 };
 
-/** @type {import("./procedures/databases.mjs").Database[]} */
+/** @type {import("./databases.mjs").Database[]} */
 const running = [];
 
 /** @param {Start} start @param {Workload} workload @param {string} [program] */

@@ -1,13 +1,13 @@
-// Compares the HTTP API with dynalite and with a no-op server: node bench/http.mjs DIRECTORY [--quick] [rates] [call]
+// Compares the HTTP API with dynalite and with a no-op server: node bench/http/http.mjs DIRECTORY [--quick] [rates] [call]
 //
 // Perilune syncs each put, and dynalite keeps its data in memory. The no-op server shows what wrk and the kernel cost.
 import { rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
-import { installDynalite } from "./contenders.mjs";
-import { freePort, PROGRAM, run, until } from "./nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, untilIdle, verdict } from "./pairs.mjs";
-import { launch, startServer } from "./server.mjs";
+import { installDynalite } from "../support/contenders.mjs";
+import { freePort, PROGRAM, run, until } from "../support/nodes.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle, verdict } from "../support/pairs.mjs";
+import { launch, startServer } from "../support/server.mjs";
 
 /** @typedef {{ pid: number, http: number, stop: () => Promise<unknown> }} Server */
 

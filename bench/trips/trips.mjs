@@ -1,14 +1,14 @@
 // What a transaction costs when three nodes become six. docs/internals/benchmarks.md has the method.
 //
-//   node bench/trips.mjs [trips] [pace] [cpu] [--row NAME]... [--runs N] [--run-ms MS] [--delay-ms MS] [--groups N] [--quick] [DIRECTORY]
+//   node bench/trips/trips.mjs [trips] [pace] [cpu] [--row NAME]... [--runs N] [--run-ms MS] [--delay-ms MS] [--groups N] [--quick] [DIRECTORY]
 import { parseArgs } from "node:util";
-import { cpuSeconds, pause } from "./nodes.mjs";
-import { measurePairs, printHead, printRow, rounded, verdict } from "./pairs.mjs";
-import { median } from "./server.mjs";
-import { Ring } from "./trips/ring.mjs";
-import { range, WORKLOADS } from "./trips/workloads.mjs";
+import { cpuSeconds, pause } from "../support/nodes.mjs";
+import { measurePairs, printHead, printRow, rounded, verdict } from "../support/pairs.mjs";
+import { median } from "../support/server.mjs";
+import { Ring } from "./ring.mjs";
+import { range, WORKLOADS } from "./workloads.mjs";
 
-/** @typedef {import("./trips/workloads.mjs").Workload} Workload */
+/** @typedef {import("./workloads.mjs").Workload} Workload */
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: {
   "row": { type: "string", multiple: true }, "runs": { type: "string" }, "run-ms": { type: "string" },
