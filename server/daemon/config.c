@@ -22,25 +22,13 @@
 static const struct pl_setting settings[PL_CONFIG_COUNT] = { PL_SETTINGS(
     ENGINE, CLIENTS, HTTP, CLUSTER, SERVER) PL_CACHE_SETTINGS(CACHE, SERVER) };
 
-/* The settings of a server that a cache has too. */
-static const char *const shared[] = {
-    "dax",          "advertise-dax", "tls-cert",      "tls-key",         "access-keys",      "line-access",
-    "eval",         "keys-file",     "region",        "account",         "io-threads",       "log-format",
-    "log-level",    "slow-ms",       "admin",         "max-connections", "max-line-bytes",   "max-in-flight",
-    "idle-timeout", "stall-timeout", "drain-timeout", "http-origins",    "client-memory-mb", "watch-secrets",
-};
-
 static const char PREFIX[] = "PERILUNE_"; /* of variables */
 
 /* --- finding and storing texts --- */
 
 static bool applies(bool is_cache, int key)
 {
-    if (is_cache && key < PL_CONFIG_SERVE_COUNT)
-        for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
-            if (strcmp(settings[key].name, shared[i]) == 0)
-                return true;
-    return is_cache == (key >= PL_CONFIG_SERVE_COUNT);
+    return (settings[key].modes & (is_cache ? PL_FOR_CACHES : PL_FOR_SERVERS)) != 0;
 }
 
 /* The place of the command's setting in the list; PL_CONFIG_COUNT: it has none of that name. */
@@ -73,6 +61,16 @@ static int store(struct pl_config *config, int key, struct pl_bytes text, enum p
     config->texts[key] = copy;
     config->origins[key] = origin;
     return 0;
+}
+
+/* True if the other command has a setting of this name. */
+static bool skip_if_foreign(struct pl_config *config, struct pl_bytes name)
+{
+    int key = find(!config->is_cache, name);
+
+    if (key != PL_CONFIG_COUNT)
+        config->is_skipped[key] = true;
+    return key != PL_CONFIG_COUNT;
 }
 
 static const char *default_of(const struct pl_config *config, int key)
@@ -336,7 +334,7 @@ static int read_variable(struct pl_config *config, const char *variable, struct 
     key = find(config->is_cache, plain_name(written, plain));
     if (key != PL_CONFIG_COUNT)
         return store(config, key, pl_str(equals + 1), PL_CONFIG_ENVIRONMENT);
-    if (find(!config->is_cache, plain_name(written, plain)) != PL_CONFIG_COUNT)
+    if (skip_if_foreign(config, plain_name(written, plain)))
         return 0;
     return pl_reason_set(why, PL_ECONFIG, "the environment has %.*s, and there is no such setting: %s",
                          (int)(equals - variable), variable,
@@ -362,7 +360,8 @@ static int store_line(struct pl_config *config, const struct pl_config_line *lin
     int key = find(config->is_cache, line->key), rc;
     char advice[ADVICE_MAX];
 
-    if (key == PL_CONFIG_COUNT && config->is_file_shared && find(false, line->key) != PL_CONFIG_COUNT)
+    if (key == PL_CONFIG_COUNT && config->is_file_shared && config->is_cache &&
+        skip_if_foreign(config, line->key))
         return 0;
     if (key == PL_CONFIG_COUNT && !may_quote_name(config->is_cache, line->key, PL_CONFIG_FILE))
         return pl_reason_set(why, PL_ECONFIG,
@@ -635,6 +634,63 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
     *config = (struct pl_config){ .is_cache = true };
     return read_all(config, arg_count, args, environment, why);
 }
+
+/* --- settings without an effect --- */
+
+static const char *describe_mode(enum pl_modes mode)
+{
+    switch (mode) {
+    case PL_MODE_MEMORY:
+        return "a server in memory";
+    case PL_MODE_LOCAL:
+        return "perilune local";
+    case PL_MODE_CLUSTER:
+        return "a cluster without a ring";
+    case PL_MODE_RING:
+        return "a ring";
+    case PL_MODE_CACHE:
+        return "a cache";
+    default:
+        return "a single server";
+    }
+}
+
+/* A file from --print-config has all settings, so the default counts only if a flag gives it. */
+static bool is_chosen(const struct pl_config *config, int key)
+{
+    return config->origins[key] == PL_CONFIG_FLAG || strcmp(config->texts[key], default_of(config, key)) != 0;
+}
+
+static void add_name(struct pl_buf *names, int key)
+{
+    pl_buf_append_format(names, "%s--%s", names->len > 0 ? ", " : "", settings[key].name);
+}
+
+static void log_names(const struct pl_logger *logger, enum pl_log_level level, enum pl_modes mode,
+                      struct pl_buf *names)
+{
+    if (names->len > 0)
+        pl_log(logger, level, "settings have no effect", "%s does not use %.*s", describe_mode(mode),
+               (int)names->len, names->data);
+    pl_buf_deinit(names);
+}
+
+/* Both commands share an environment on purpose, as in the container image. So a skipped setting is no warning. */
+void pl_config_log_unused(const struct pl_config *config, enum pl_modes mode, const struct pl_logger *logger)
+{
+    struct pl_buf chosen = { 0 }, skipped = { 0 };
+
+    for (int i = 0; i < PL_CONFIG_COUNT; i++) {
+        if (config->is_skipped[i])
+            add_name(&skipped, i);
+        else if ((settings[i].modes & mode) == 0 && is_chosen(config, i))
+            add_name(&chosen, i);
+    }
+    log_names(logger, PL_LOG_WARN, mode, &chosen);
+    log_names(logger, PL_LOG_INFO, mode, &skipped);
+}
+
+/* --- printing --- */
 
 /* Keys are shown by their ids only: the printed text may be copied to places where no secret should be. */
 static void print_keys(const struct pl_config *config, const char *name, FILE *out)

@@ -43,10 +43,11 @@ struct pl_config {
     bool is_cache;
     char *texts[PL_CONFIG_COUNT]; /* as written, in the order of the lists; owned */
     enum pl_config_origin origins[PL_CONFIG_COUNT];
-    unsigned lines[PL_CONFIG_COUNT]; /* of the file, for the settings that it has */
-    char *file;                      /* the file that was read, or NULL; owned */
-    bool is_file_shared;             /* the environment names it, for all commands */
-    bool print;                      /* --print-config: show the settings and exit */
+    unsigned lines[PL_CONFIG_COUNT];  /* of the file, for the settings that it has */
+    bool is_skipped[PL_CONFIG_COUNT]; /* it was set for the other command */
+    char *file;                       /* the file that was read, or NULL; owned */
+    bool is_file_shared;              /* the environment names it, for all commands */
+    bool print;                       /* --print-config: show the settings and exit */
 
     /* The values of the texts, in a struct for each part. They have views of the texts. */
     struct pl_engine_settings engine;
@@ -78,6 +79,9 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
  */
 int pl_config_read_local(struct pl_config *config, struct pl_local_mode mode, int arg_count,
                          char *const *args, char *const *environment, struct pl_reason *why);
+
+/** Log the settings that were made, but have no effect in this one mode. */
+void pl_config_log_unused(const struct pl_config *config, enum pl_modes mode, const struct pl_logger *logger);
 
 /**
  * Print every setting, its value and its source, as a file that can be read back. For access keys only the

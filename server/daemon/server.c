@@ -54,6 +54,7 @@ struct server {
     struct pl_attachment *attachment;
     struct pl_script_poller *poller; /* for --watch on a single server; else NULL */
     uint32_t reloads;                /* under way: the attachment must wait for them */
+    bool has_logged_unused;
     bool stopping;
     int exit_code;
 
@@ -284,8 +285,8 @@ static void follow_ring_size(struct server *server)
 
 static int start_scrubber(struct server *server)
 {
-    uint64_t every_ms = server->config->cluster.scrub_every_ms;
-    int rc = server->cluster == NULL || every_ms == 0
+    uint64_t every_ms = server->config->server.scrub_every_ms;
+    int rc = server->local != NULL || every_ms == 0
                  ? 0
                  : pl_scrubber_start(server->node, every_ms, &server->scrubber);
 
@@ -574,6 +575,31 @@ static void look_after_replica(struct server *server)
         consider_rebuild(server);
 }
 
+/* 0: a node that is still joining does not know whether its cluster has a ring. */
+static enum pl_modes find_mode(struct server *server)
+{
+    struct pl_roster roster;
+
+    if (server->config->server.in_memory)
+        return PL_MODE_MEMORY;
+    if (server->cluster == NULL)
+        return server->local != NULL ? PL_MODE_LOCAL : PL_MODE_SINGLE;
+    pl_cluster_roster(server->cluster, &roster);
+    if (roster.each[0].status.has_ring)
+        return PL_MODE_RING;
+    return roster.standing.whole ? PL_MODE_CLUSTER : 0;
+}
+
+static void log_unused_settings(struct server *server)
+{
+    enum pl_modes mode = server->has_logged_unused ? 0 : find_mode(server);
+
+    if (mode == 0)
+        return;
+    server->has_logged_unused = true;
+    pl_config_log_unused(server->config, mode, &server->logger);
+}
+
 static void watched(uv_timer_t *timer)
 {
     struct server *server = timer->data;
@@ -589,6 +615,7 @@ static void watched(uv_timer_t *timer)
     pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);
     look_after_replica(server);
+    log_unused_settings(server);
     reload_saved_modules(server);
     look_after_node(server);
 }
@@ -755,6 +782,8 @@ static int serve(struct server *server, FILE *out)
         pl_client_tls_reload_if_changed(server->front.tls, &server->logger);
         reload_keys(server);
         show_at_admin_port(server);
+        if (server->cluster == NULL)
+            log_unused_settings(server);
         print_start(server, start_ns, out);
         pl_process_notify_ready("running");
         if (server->config->local.exits_with_stdin)

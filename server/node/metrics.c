@@ -79,9 +79,14 @@ static void read_membership(struct pl_node *node, uint32_t replica_count, double
     values[PL_METRIC_NODE_has_leader] = leader != 0;
     values[PL_METRIC_NODE_copies_under_way] =
         cluster->roster.copies == NULL ? NAN : (double)cluster->roster.copies(cluster->roster.state);
-    values[PL_METRIC_NODE_damaged] = pl_node_is_corrupt(node);
     values[PL_METRIC_NODE_any_node_may_stop] =
         cluster->any_node_may_stop == NULL ? NAN : (double)atomic_load(cluster->any_node_may_stop);
+}
+
+/* Only a member of a cluster has damage in its role. */
+static bool is_damaged(struct pl_node *node, struct pl_host *const *hosts, uint32_t count)
+{
+    return pl_node_is_corrupt(node) || (count > 0 && pl_store_is_corrupt(hosts[0]->replica->store));
 }
 
 static double scrub_age_ms(const struct pl_node *node, struct pl_host *const *hosts, uint32_t count)
@@ -139,6 +144,8 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
         [PL_METRIC_NODE_uptime_ms] =
             (double)(pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1e6,
         [PL_METRIC_NODE_clock_in_doubt] = pl_node_explain_clock(node, problem) == PL_PAUSES_EXPIRY,
+        [PL_METRIC_NODE_damaged] = is_damaged(node, hosts, replica_count),
+        [PL_METRIC_NODE_scrub_age_ms] = scrub_age_ms(node, hosts, replica_count),
         [PL_METRIC_NODE_partitions] = node->partition_count,
         [PL_METRIC_NODE_search_bytes] = (double)pl_search_pool_held_bytes(&node->search_pool),
         [PL_METRIC_NODE_compression_ratio] = compression_ratio(hosts, replica_count),
@@ -146,10 +153,8 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
     } };
 
     read_disk(node, replica_count > 0 ? hosts[0]->replica->store : NULL, values.of);
-    if (node->options.cluster != NULL) {
+    if (node->options.cluster != NULL)
         read_membership(node, replica_count, values.of);
-        values.of[PL_METRIC_NODE_scrub_age_ms] = scrub_age_ms(node, hosts, replica_count);
-    }
     if (node->options.cluster != NULL && pl_role_is_ring(&node->role))
         read_ring(node, replica_count, values.of);
     clear_others(node, false, values.of);

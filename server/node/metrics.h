@@ -74,9 +74,9 @@ struct pl_host;
     X(log_kept_bytes, GAUGE, SUM, CLUSTER, "Journal that is kept for restarts and lagging nodes.")           \
     X(copies_under_way, GAUGE, NODE, CLUSTER, "Nodes that are copying the data.")                            \
     X(clock_in_doubt, FLAG, NODE, SERVER, "1 while expiry and trimming are paused because of the clock.")    \
-    X(damaged, FLAG, NODE, CLUSTER, "1 if the node has found a store or journal damaged.")                   \
+    X(damaged, FLAG, NODE, SERVER, "1 if the node has found a store or journal damaged.")                    \
     X(any_node_may_stop, FLAG, NODE, CLUSTER, "1 if writes would go on without any one node.")               \
-    X(scrub_age_ms, GAUGE, NODE, CLUSTER, "Longest time since a replica was scrubbed or opened.")            \
+    X(scrub_age_ms, GAUGE, NODE, SERVER, "Longest time since a replica was scrubbed or opened.")             \
     X(replicas, GAUGE, NODE, RING, "Replicas on the node.")                                                  \
     X(leaderless_partitions, GAUGE, NODE, RING, "Partitions for which the node knows of no leader.")         \
     X(moves_under_way, GAUGE, NODE, RING, "Partitions of the ring that are moving to another group.")        \

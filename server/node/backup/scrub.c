@@ -52,7 +52,8 @@ static struct pl_host *hold_host(struct pl_node *node, const struct scrub *scrub
 {
     struct pl_host *host = pl_host_hold_group(node, scrub->group);
 
-    if (host != NULL && host->replica->member_id == scrub->id && pl_role_is_whole(host->replica->role))
+    if (host != NULL && host->replica->member_id == scrub->id &&
+        (node->options.cluster == NULL || pl_role_is_whole(host->replica->role)))
         return host;
     pl_host_release(host);
     return NULL;
@@ -124,7 +125,7 @@ static bool is_due(const struct pl_scrubber *scrubber, struct pl_host *host)
 {
     uint64_t last_ns = atomic_load(&host->scrubbed_ns), ms = scrubber->interval_ms;
 
-    if (pl_role_is_corrupt(host->replica->role))
+    if (pl_role_is_corrupt(host->replica->role) || pl_store_is_corrupt(host->replica->store))
         return false;
     if (last_ns != 0)
         return pl_deadline_passed(now_ns(host->node), last_ns, ms);
@@ -140,7 +141,8 @@ static void compare_slowly(struct pl_scrubber *scrubber, const struct scrub *scr
                                                 .last_group = scrub->group,
                                                 .step_bytes = COMPARE_BYTES };
     struct pl_host *host = hold_host(scrubber->node, scrub);
-    bool is_wanted = host != NULL && pl_role_lead_term(host->replica->role) != 0 && is_due(scrubber, host);
+    bool is_wanted = host != NULL && roster->compare != NULL && pl_role_lead_term(host->replica->role) != 0 &&
+                     is_due(scrubber, host);
 
     pl_host_release(host);
     while (is_wanted && roster->compare(roster->state, &comparison) == PL_COMPARISON_UNFINISHED)

@@ -5,10 +5,10 @@
 #include "node/node.h"
 
 /**
- * A *scrub* reads every record of a replica, to verify its checksum. Nobody else reads most of a follower's data, so its
- * damage would show only when the replica is needed. A store that meets damage marks itself, and its node is then rebuilt
- * (daemon/membership/rebuild.h). A replica that is still being copied is left out. A leader's scrub is a
- * comparison of its whole group (node/comparison.h).
+ * A *scrub* reads every record of a replica, to verify its checksum. Otherwise damage to rarely read data would show only
+ * when the data is needed. A store that meets damage marks itself, and is not scrubbed again. A single server then reports
+ * it as after any other read, and a node of a cluster is rebuilt (daemon/membership/rebuild.h). A replica that is still
+ * being copied is left out. A leader's scrub is a comparison of its whole group (node/comparison.h).
  */
 
 /** A thread that scrubs one replica after the other, at a low rate. */
