@@ -171,8 +171,10 @@ describe("the archive #long", function()
         cluster.wait_until_safe(name)
         if i == 3 then mark_moment "n1" end
       end
-      cluster.wait_until("the ring can upgrade", function() return cluster.ask("n1", "RING").can_upgrade end)
-      ring.must("n1", "RING UPGRADE")
+      if release.is_before(previous, "0.3.0") then -- A later release has founded the ring with ring-transactions.
+        cluster.wait_until("the ring can upgrade", function() return cluster.ask("n1", "RING").can_upgrade end)
+        ring.must("n1", "RING UPGRADE")
+      end
       mark_moment "n2"
       store:stop(archiver)
       store.archiver = nil

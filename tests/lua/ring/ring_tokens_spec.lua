@@ -2,6 +2,7 @@
 local archive = require "archive"
 local cluster = require "cluster"
 local line_client = require "line_client"
+local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -336,18 +337,23 @@ describe("tokens in a ring #long #direct", function()
     end
     found(previous)
     local old = use("old", keys[2])
+    local lacks_pointers = release.is_before(previous, "0.3.0") -- A later release founds a ring with them.
     restart "n1"
-    assert.matches("^ERR", client:ask "RING UPGRADE")
-    says(server.run("ring", "upgrade", "--connect", nodes.n2.address), "perilune node list shows their releases")
+    if lacks_pointers then
+      assert.matches("^ERR", client:ask "RING UPGRADE")
+      says(server.run("ring", "upgrade", "--connect", nodes.n2.address), "perilune node list shows their releases")
+    end
     local mixed = use("mixed", keys[2])
     restart "n2"
     local new = use("new", keys[2])
     restart("n2", previous)
     expect_once("new", new, 3 * TOKENS)
     restart "n2"
-    cluster.wait_until("own items still get stored locks", function() return not has_own_items() end)
-    says(run("ring", "--connect", nodes.n1.address), "perilune ring upgrade")
-    run("ring", "upgrade", "--connect", nodes.n2.address)
+    if lacks_pointers then
+      cluster.wait_until("own items still get stored locks", function() return not has_own_items() end)
+      says(run("ring", "--connect", nodes.n1.address), "perilune ring upgrade")
+      run("ring", "upgrade", "--connect", nodes.n2.address)
+    end
     assert.is_nil(cluster.ask("n1", "RING").can_upgrade)
     local total = use_until_local() + 3 * TOKENS
     cluster.wait_until("own items need no stored lock", has_own_items)
