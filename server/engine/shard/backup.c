@@ -14,10 +14,12 @@
 #include "engine/shard/modules.h"
 #include "engine/shard/ring.h"
 #include "engine/shard/state_receiver.h"
+#include "model/json/tree.h"
+#include "model/json/writer.h"
 #include "storage/disk/backup_block.h"
 #include "storage/store/discards.h"
 
-#include <cjson/cJSON.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { BLOCK_BYTES = 256 << 10, MODULES_BYTES_MAX = 64 << 20, HASH_BYTES = 8 };
@@ -40,31 +42,27 @@ struct pl_backup {
 
 /* ---- the manifest ----------------------------------------------------------------------------------- */
 
-static int describe_table(const struct pl_backup *backup, const struct pl_table *table, struct pl_buf *out)
+static void describe_table(const struct pl_backup *backup, const struct pl_table *table,
+                           struct pl_json_writer *w)
 {
-    cJSON *json = pl_table_to_json(table);
-    char *definition = json == NULL ? NULL : cJSON_PrintUnformatted(json);
-
-    cJSON_Delete(json);
-    if (definition == NULL)
-        return PL_ENOMEM;
-    pl_buf_append_format(
-        out, "{\"id\":%u,\"items\":%lld,\"has_module\":%s,\"definition\":%s}", table->id,
-        (long long)pl_ownership_count(&backup->ownership, backup->overlay.counters, table->id).items,
-        table->module.len > 0 ? "true" : "false", definition);
-    cJSON_free(definition);
-    return 0;
+    pl_json_begin_object(w, NULL);
+    pl_json_put_uint(w, "id", table->id);
+    pl_json_put_int(w, "items",
+                    pl_ownership_count(&backup->ownership, backup->overlay.counters, table->id).items);
+    pl_json_put_bool(w, "has_module", table->module.len > 0);
+    (void)pl_json_print_and_delete(pl_table_to_json(table), pl_json_begin_value(w, "definition"));
+    pl_json_end_object(w);
 }
 
 /* packaging/nightly-backup tells the backups of different databases apart by this. */
-static void write_database_id(const struct pl_shard *shard, struct pl_buf *out)
+static void write_database_id(const struct pl_shard *shard, struct pl_json_writer *w)
 {
     const struct pl_datadir_facts *facts = pl_datadir_facts(shard->options.dir);
+    char id[2 * PL_DATADIR_ID_BYTES + 1];
 
-    pl_buf_append_bytes(out, pl_str("\"database\":\""));
     for (int i = 0; i < PL_DATADIR_ID_BYTES; i++)
-        pl_buf_append_format(out, "%02x", facts->node != 0 ? facts->cluster[i] : facts->id[i]);
-    pl_buf_append_bytes(out, pl_str("\","));
+        snprintf(id + 2 * i, 3, "%02x", facts->node != 0 ? facts->cluster[i] : facts->id[i]);
+    pl_json_put_text(w, "database", id);
 }
 
 static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard,
@@ -72,34 +70,30 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
                           struct pl_buf *out)
 {
     int64_t gap_after_ms = pl_shard_has_losses(shard) ? 1 : pl_shard_unstored_gaps_begin_ms(shard);
-    int rc = 0;
+    struct pl_json_writer w = { .out = out };
 
-    pl_buf_append_format(out, "{\"format\":%d,\"version\":\"%s\",\"at_ms\":%lld,\"partitions\":%u,",
-                         features != 0 ? PL_BACKUP_FORMAT_FEATURES : PL_BACKUP_FORMAT, PL_VERSION,
-                         (long long)pl_clock_wall_ms(&shard->options.clock), shard->partition_count);
-    write_database_id(shard, out);
-    if (features != 0) {
-        pl_buf_append_bytes(out, pl_str("\"features\":"));
-        pl_features_write_json(features, out);
-        pl_buf_append_byte(out, ',');
-    }
+    pl_json_begin_object(&w, NULL);
+    pl_json_put_int(&w, "format", features != 0 ? PL_BACKUP_FORMAT_FEATURES : PL_BACKUP_FORMAT);
+    pl_json_put_text(&w, "version", PL_VERSION);
+    pl_json_put_int(&w, "at_ms", pl_clock_wall_ms(&shard->options.clock));
+    pl_json_put_uint(&w, "partitions", shard->partition_count);
+    write_database_id(shard, &w);
+    if (features != 0)
+        pl_features_write_json(features, pl_json_begin_value(&w, "features"));
     if ((features & PL_FEATURE_RECOVERY) != 0 && gap_after_ms != INT64_MAX)
-        pl_buf_append_format(out, "\"gap_after_ms\":%lld,", (long long)gap_after_ms);
+        pl_json_put_int(&w, "gap_after_ms", gap_after_ms);
     if (backup->rebuilds_indexes)
-        pl_buf_append_bytes(out, pl_str("\"rebuilds_indexes\":true,"));
+        pl_json_put_bool(&w, "rebuilds_indexes", true);
     if (backup->is_mixed)
-        pl_buf_append_bytes(out, pl_str("\"mixed\":true,"));
-    pl_buf_append_bytes(out, pl_str("\"tables\":["));
-    for (uint32_t i = 0, listed = 0; i < count && rc == 0; i++) {
-        /* Its items are incomplete, so it cannot be restored by itself. In the whole database its restore goes on. */
-        if (tables[i]->origin.fill_id != 0)
-            continue;
-        if (listed++ > 0)
-            pl_buf_append_byte(out, ',');
-        rc = describe_table(backup, tables[i], out);
-    }
-    pl_buf_append_bytes(out, pl_str("]}"));
-    return rc != 0 ? rc : pl_buf_status(out);
+        pl_json_put_bool(&w, "mixed", true);
+    pl_json_begin_array(&w, "tables");
+    /* A table that is still being restored has only some items, so it cannot be restored by itself. */
+    for (uint32_t i = 0; i < count; i++)
+        if (tables[i]->origin.fill_id == 0)
+            describe_table(backup, tables[i], &w);
+    pl_json_end_array(&w);
+    pl_json_end_object(&w);
+    return pl_buf_status(out);
 }
 
 /* ---- Lua modules ------------------------------------------------------------------------------------ */
