@@ -28,11 +28,26 @@ enum { PROGRAM_VALUE = PL_INJECTED_COUNT + 1 }; /* the last user value of a hand
 /* In the registry: the handles that have settings, as weak keys. A later one has a higher number as its value. */
 static const char with_settings_key;
 
+/* `db` may be NULL. */
+static void refuse_inherited(lua_State *L, const struct pl_perilune *db)
+{
+    if (db != NULL && pl_perilune_is_inherited(db))
+        luaL_error(L, "the database was opened before a fork, so only the parent process can use it");
+}
+
+void pl_database_refuse_inherited(lua_State *L, int arg)
+{
+    const struct handle *handle = lua_touserdata(L, arg);
+
+    refuse_inherited(L, handle->db);
+}
+
 static struct handle *check_open(lua_State *L, int arg)
 {
     struct handle *handle = pl_diagnostics_check_self(L, arg, DATABASE_TYPE);
 
     luaL_argcheck(L, handle->db != NULL, arg, "the database is closed");
+    refuse_inherited(L, handle->db);
     return handle;
 }
 
@@ -323,10 +338,12 @@ static int run_call(lua_State *L, struct pl_call *call)
     const struct pl_db_callbacks *transaction = pl_perilune_transaction(inner->db);
     int rc;
 
+    refuse_inherited(L, inner->db);
     if (transaction != NULL)
         inner->site = pl_call_site_of(L);
     rc = pl_perilune_run(inner);
     call->lost = inner->running;
+    refuse_inherited(L, inner->db); /* a function of the program may have forked during the call */
     if (transaction != NULL && transaction->aborted != NULL && *transaction->aborted)
         luaL_error(L, "%s", pl_reply_sentence(&call->op->reply)); /* db:transact returns the error */
     return rc;
@@ -389,6 +406,8 @@ static int describe_handle(lua_State *L)
 
     if (handle->db == NULL)
         lua_pushliteral(L, "perilune database (closed)");
+    else if (pl_perilune_is_inherited(handle->db))
+        lua_pushliteral(L, "perilune database (of the parent process)");
     else
         lua_pushfstring(L, "perilune database (%p)", (void *)handle->db);
     return 1;

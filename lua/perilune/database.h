@@ -15,13 +15,16 @@ void pl_database_register(lua_State *L);
 int pl_database_open(lua_State *L);
 
 /**
- * Raises when the value at `arg` is no database, a closed one, or one that is running a function of the program.
- * Calls the database's `clock`, if it has one.
+ * Raises when the value at `arg` is no database, a closed one, one of the parent process, or one that is running
+ * a function of the program. Calls the database's `clock`, if it has one.
  */
 struct pl_perilune *pl_database_check(lua_State *L, int arg);
 
-/** Like pl_database_check(), but raises only when the database is closed, and runs no code of the program. */
+/** Like pl_database_check(), but allows a running function, and runs no code of the program. */
 struct pl_perilune *pl_database_check_still_open(lua_State *L, int arg);
+
+/** Raises in a forked child of the process that has opened the database at `arg`, unless that is closed. */
+void pl_database_refuse_inherited(lua_State *L, int arg);
 
 /** True for a function, and for a value with __call, such as a tail or a spy of a test library. */
 bool pl_database_is_callable(lua_State *L, int index);

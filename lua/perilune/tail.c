@@ -26,6 +26,9 @@ static struct pl_perilune_tail *check_tail(lua_State *L)
     struct handle *handle = luaL_checkudata(L, 1, TAIL_TYPE);
 
     luaL_argcheck(L, handle->tail != NULL, 1, "the tail is closed");
+    lua_getiuservalue(L, 1, 1);
+    pl_database_refuse_inherited(L, -1);
+    lua_pop(L, 1);
     return handle->tail;
 }
 

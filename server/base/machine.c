@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -202,4 +203,11 @@ struct pl_machine_usage pl_machine_usage(void)
     for (int i = 0; i < 3; i++)
         pages[i] = strtoull(rest, &rest, 10);
     return (struct pl_machine_usage){ pages[1] * page_bytes, (pages[1] - pages[2]) * page_bytes };
+}
+
+bool pl_machine_limits_address_space(void)
+{
+    struct rlimit limit;
+
+    return getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
 }

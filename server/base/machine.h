@@ -2,6 +2,7 @@
 #ifndef PL_BASE_MACHINE_H
 #define PL_BASE_MACHINE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /** The monotonic time of pl_clock_system(), for code that no simulator runs. */
@@ -15,6 +16,9 @@ uint64_t pl_machine_memory_bytes(void);
 
 /** How much more of it can be taken. Cached files count as free, and the files of a file system in memory do not. */
 uint64_t pl_machine_free_memory_bytes(void);
+
+/** True under `ulimit -v`. Mapped files then take address space that the heap may need. */
+bool pl_machine_limits_address_space(void);
 
 /** The resident memory of this process. Zeroes: it cannot be read. */
 struct pl_machine_usage {

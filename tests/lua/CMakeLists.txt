@@ -3,6 +3,11 @@ add_executable(interpreter support/interpreter.c)
 target_link_libraries(interpreter PRIVATE PkgConfig::LUA)
 set_target_properties(interpreter PROPERTIES ENABLE_EXPORTS ON)
 
+# fork() for the programs that specs start.
+add_library(process MODULE support/process.c)
+target_include_directories(process PRIVATE ${LUA_INCLUDE_DIRS})
+set_target_properties(process PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
 # Sockets for specs, found where perilune.so is.
 add_library(wire MODULE support/wire.c)
 target_include_directories(wire PRIVATE ${LUA_INCLUDE_DIRS})

@@ -2,6 +2,7 @@
 #include "node/embed/perilune.h"
 
 #include "base/deadline.h"
+#include "base/machine.h"
 #include "base/trusted_clock.h"
 #include "engine/script/program.h"
 #include "node/embed/blocking_call.h"
@@ -9,6 +10,7 @@
 #include "node/embedded.h"
 #include "node/scripts.h"
 #include "node/stream_reader.h"
+#include "storage/disk/disk_fork.h"
 #include "storage/disk/disk_memory.h"
 
 #include <errno.h>
@@ -21,9 +23,12 @@ enum { TRIGGERS_MS = 100 };  /* after a call that wrote something */
 enum { DUE_MS_MAX = 60000 }; /* a job may be due again by the time it ends */
 enum { TICKS_PER_SYNC_INTERVAL = 8 };
 enum { SEGMENT_BYTES = 8 << 20 }; /* of the journal, which keeps about three while it is open */
+/* The address space that the store takes at first. The program may need it for itself, or for many databases. */
+enum { MAP_BYTES = 1 << 30, MAP_BYTES_UNDER_LIMIT = 1 << 20 };
 
 struct pl_perilune {
     struct pl_node *node;
+    struct pl_disk disk;
     struct pl_attachment *attachment;
     struct pl_perilune_call *calls; /* begun and not ended, or still running */
     struct pl_perilune_tail *tails;
@@ -137,7 +142,7 @@ static int choose_disk(struct pl_perilune *db, const struct pl_perilune_options 
         out->state = db;
     }
     db->syncs_each_write = settings->sync.mode == PL_SYNC_ALWAYS;
-    return rc;
+    return rc != 0 ? rc : pl_disk_bind_to_process(out);
 }
 
 /* A job counts its runs from when it is first looked at, which must be before the program moves its clock. */
@@ -157,7 +162,7 @@ static void free_db(struct pl_perilune *db)
 
 static int open_node(struct pl_perilune *db, const struct pl_perilune_options *options, struct pl_reason *why)
 {
-    struct pl_disk disk;
+    uint64_t map_bytes = pl_machine_limits_address_space() ? MAP_BYTES_UNDER_LIMIT : MAP_BYTES;
     struct pl_node_options node = { .settings = options->settings,
                                     .journal_segment_bytes = SEGMENT_BYTES,
                                     .shrinks_journal = !options->in_memory,
@@ -167,10 +172,11 @@ static int open_node(struct pl_perilune *db, const struct pl_perilune_options *o
                                     .clock = db->clock,
                                     .clock_settle_ms = db->has_given_clock ? 0 : PL_CLOCK_SETTLE_MS,
                                     .random = pl_random_system(),
-                                    .disk = &disk,
+                                    .disk = &db->disk,
+                                    .map_bytes = map_bytes,
                                     .logger = options->logger,
                                     .script_logger = options->script_logger };
-    int rc = choose_disk(db, options, &node.settings, &disk, why);
+    int rc = choose_disk(db, options, &node.settings, &db->disk, why);
 
     if (rc == 0)
         rc = keep_settings(db, &node.settings, why);
@@ -208,6 +214,11 @@ int pl_perilune_open(const struct pl_perilune_options *options, struct pl_perilu
     return 0;
 }
 
+bool pl_perilune_is_inherited(const struct pl_perilune *db)
+{
+    return pl_disk_is_inherited(&db->disk);
+}
+
 void pl_perilune_set_time(struct pl_perilune *db, int64_t wall_ms)
 {
     pl_given_clock_set(&db->given_clock, wall_ms);
@@ -237,7 +248,7 @@ void pl_perilune_close(struct pl_perilune *db)
 {
     struct pl_perilune_call *call, *next;
 
-    if (db == NULL)
+    if (db == NULL || pl_perilune_is_inherited(db))
         return;
     while (db->tails != NULL)
         end_tail(db->tails);
@@ -594,7 +605,8 @@ static void end_tail(struct pl_perilune_tail *tail)
     while (*at != tail)
         at = &(*at)->next;
     *at = tail->next;
-    pl_stream_reader_close(tail->reader);
+    if (!pl_perilune_is_inherited(tail->db))
+        pl_stream_reader_close(tail->reader);
     tail->db = NULL;
 }
 

@@ -48,6 +48,13 @@ int pl_perilune_open(const struct pl_perilune_options *options, struct pl_perilu
  */
 void pl_perilune_close(struct pl_perilune *db);
 
+/**
+ * True in a forked child of the process that has opened the database. There the host may only end calls, and close
+ * tails and the database, which touches no file and leaves its memory allocated. If the fork happens within a
+ * function of the program, the engine finishes its call in the child too, but cannot write.
+ */
+bool pl_perilune_is_inherited(const struct pl_perilune *db);
+
 /** With a given clock (given_clock.h): set it. Do this before each call. */
 void pl_perilune_set_time(struct pl_perilune *db, int64_t wall_ms);
 

@@ -3,6 +3,7 @@ add_library(pl_storage_disk STATIC
   datadir.c
   datadir_format.c
   disk.c
+  disk_fork.c
   disk_memory.c
   disk_read_only.c
   quarantine.c)

@@ -2,6 +2,7 @@
 #include "storage/disk/disk.h"
 
 #include "base/owner.h"
+#include "storage/disk/disk_fork.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -356,16 +357,24 @@ struct pl_disk pl_disk_system(void)
     };
 }
 
+static int refuse_child(struct pl_reason *why)
+{
+    return pl_reason_set(why, PL_EIO, "a forked process cannot use the files of its parent's database");
+}
+
 int pl_disk_open(const struct pl_disk *disk, const char *path, int flags, struct pl_file **file,
                  struct pl_reason *why)
 {
-    return disk->open(disk->state, path, flags, file, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why) : disk->open(disk->state, path, flags, file, why);
 }
 
 void pl_disk_close(const struct pl_disk *disk, struct pl_file *file)
 {
-    if (file != NULL)
-        disk->close(disk->state, file);
+    if (file == NULL)
+        return;
+    if (disk->fork_generation != 0)
+        pl_disk_fork_remove_lock(file);
+    disk->close(disk->state, file);
 }
 
 int pl_disk_read(const struct pl_disk *disk, struct pl_file *file, void *to, size_t len, uint64_t offset,
@@ -387,7 +396,8 @@ int pl_disk_read(const struct pl_disk *disk, struct pl_file *file, void *to, siz
 int pl_disk_write(const struct pl_disk *disk, struct pl_file *file, const void *from, size_t len,
                   uint64_t offset, struct pl_reason *why)
 {
-    return disk->write(disk->state, file, from, len, offset, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why)
+                                      : disk->write(disk->state, file, from, len, offset, why);
 }
 
 int pl_disk_sync(const struct pl_disk *disk, struct pl_file *file, struct pl_reason *why)
@@ -402,13 +412,14 @@ bool pl_disk_write_back(int fd, unsigned flags)
 
 int pl_disk_truncate(const struct pl_disk *disk, struct pl_file *file, uint64_t len, struct pl_reason *why)
 {
-    return disk->truncate(disk->state, file, len, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why) : disk->truncate(disk->state, file, len, why);
 }
 
 int pl_disk_allocate(const struct pl_disk *disk, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
                      struct pl_reason *why)
 {
-    return disk->allocate(disk->state, file, from, to, paced, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why)
+                                      : disk->allocate(disk->state, file, from, to, paced, why);
 }
 
 int pl_disk_size(const struct pl_disk *disk, struct pl_file *file, uint64_t *bytes, struct pl_reason *why)
@@ -418,22 +429,24 @@ int pl_disk_size(const struct pl_disk *disk, struct pl_file *file, uint64_t *byt
 
 int pl_disk_lock(const struct pl_disk *disk, struct pl_file *file, struct pl_reason *why)
 {
-    return disk->lock(disk->state, file, why);
+    int rc = disk->fork_generation != 0 ? pl_disk_fork_add_lock(file) : 0;
+
+    return rc != 0 ? rc : disk->lock(disk->state, file, why);
 }
 
 int pl_disk_rename(const struct pl_disk *disk, const char *from, const char *to, struct pl_reason *why)
 {
-    return disk->rename(disk->state, from, to, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why) : disk->rename(disk->state, from, to, why);
 }
 
 int pl_disk_remove(const struct pl_disk *disk, const char *path, struct pl_reason *why)
 {
-    return disk->remove(disk->state, path, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why) : disk->remove(disk->state, path, why);
 }
 
 int pl_disk_make_dir(const struct pl_disk *disk, const char *path, struct pl_reason *why)
 {
-    return disk->make_dir(disk->state, path, why);
+    return pl_disk_is_inherited(disk) ? refuse_child(why) : disk->make_dir(disk->state, path, why);
 }
 
 int pl_disk_open_dir(const struct pl_disk *disk, const char *path, struct pl_file **dir,

@@ -58,6 +58,7 @@ struct pl_disk {
     /** Let LMDB open the file by its path, and create it if it is missing. NULL: the machine's files need nothing. */
     int (*expose)(void *state, const char *path, struct pl_reason *why);
     void *state;
+    uint32_t fork_generation; /* of the process that it is bound to (disk_fork.h); 0: none */
 };
 
 /** The machine's own disk. */

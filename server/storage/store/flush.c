@@ -10,6 +10,7 @@
 #include "storage/store/write_behind.h"
 
 enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4, STAGES_PER_TREE = 16 };
+enum { PAGE_BYTES_PER_TABLE_BYTE = 4 }; /* at most, because pages can stay half empty */
 enum { PACED_DIRTY_DIVISOR = 4, PACED_TREE_BYTES_MIN = 256 << 20 };
 
 struct flush {
@@ -327,6 +328,7 @@ static int flush_all(struct flush flush)
         flush.run = (struct pl_run_writer){ .runs = store->runs, .piece_bytes = store->runs->piece_bytes };
         flush.is_tight = may_lack_space(store, table);
     }
+    pl_store_grow_ahead(store, PAGE_BYTES_PER_TABLE_BYTE * pl_memtable_size_bytes(table));
     pl_write_behind_init(&flush.behind, store);
     rc = pl_store_guard_write(store, write_all, &flush);
     pl_compression_end_flush(store);

@@ -2,12 +2,14 @@
 #include "storage/store/store_internal.h"
 
 #include "base/deadline.h"
+#include "base/machine.h"
 #include "base/owner.h"
 #include "storage/disk/xxh3.h"
 #include "storage/store/compression.h"
 #include "storage/store/runs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <lmdb.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -151,6 +153,15 @@ static bool is_open_here(const char *path)
     return false;
 }
 
+/* LMDB lets the programs that this process executes inherit the descriptor of its data file. */
+static int close_on_exec(MDB_env *env)
+{
+    mdb_filehandle_t fd;
+    int rc = mdb_env_get_fd(env, &fd);
+
+    return rc == 0 && fcntl(fd, F_SETFD, FD_CLOEXEC) != 0 ? errno : rc;
+}
+
 static int open_env(struct pl_store *store, const char *path, const struct pl_store_options *options)
 {
     const unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOSYNC | MDB_NORDAHEAD |
@@ -170,6 +181,8 @@ static int open_env(struct pl_store *store, const char *path, const struct pl_st
         rc = mdb_env_set_assert(store->env, on_assert);
     if (rc == 0)
         rc = mdb_env_open(store->env, path, flags, 0600);
+    if (rc == 0)
+        rc = close_on_exec(store->env);
     if (rc == 0 && !options->read_only)
         pl_owner_inherit(path);
     if (rc != 0) {
@@ -287,13 +300,14 @@ static bool is_library_known(const struct pl_logger *logger)
 }
 
 /* The map can only grow at a moment without readers, so it begins much larger than the file. */
-static uint64_t first_map_bytes(const char *path)
+static uint64_t first_map_bytes(const char *path, uint64_t asked_bytes)
 {
-    uint64_t bytes = MAP_BYTES_DEFAULT;
+    uint64_t bytes = asked_bytes != 0 ? asked_bytes : MAP_BYTES_DEFAULT;
+    uint64_t times_file = asked_bytes != 0 ? 2 : 4;
     struct stat file;
 
     if (stat(path, &file) == 0)
-        while (bytes / 4 < (uint64_t)file.st_size && bytes < MAP_GROWTH_MAX * MAP_BYTES_DEFAULT)
+        while (bytes / times_file < (uint64_t)file.st_size && bytes < MAP_GROWTH_MAX * MAP_BYTES_DEFAULT)
             bytes *= 2;
     return bytes;
 }
@@ -315,7 +329,7 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     store->punched_txn_id = options->punches_holes && store->knows_layout ? 0 : UINT64_MAX;
     store->map_bytes_max =
         options->map_bytes_max != 0 ? options->map_bytes_max : MAP_GROWTH_MAX * MAP_BYTES_DEFAULT;
-    store->map_bytes = options->map_bytes != 0 ? options->map_bytes : first_map_bytes(path);
+    store->map_bytes = first_map_bytes(path, options->map_bytes);
     store->disk_reserve_bytes = options->disk_reserve_bytes;
     if (store->map_bytes > store->map_bytes_max)
         store->map_bytes = store->map_bytes_max;
@@ -463,6 +477,13 @@ static bool address_space_allows(uint64_t bytes)
     return true;
 }
 
+/* Under `ulimit -v` only the total counts, and the old map is given back first. */
+static bool may_move_map(const struct pl_store *store, uint64_t bytes)
+{
+    return address_space_allows(pl_machine_limits_address_space() ? bytes - store->map_bytes + MAP_BYTES_LEAST
+                                                                  : bytes);
+}
+
 static int move_map(struct pl_store *store, uint64_t bytes)
 {
     int rc;
@@ -489,7 +510,7 @@ int pl_store_grow(struct pl_store *store)
 
     if (rc != 0)
         return rc;
-    if (bytes <= store->map_bytes || !address_space_allows(bytes))
+    if (bytes <= store->map_bytes || !may_move_map(store, bytes))
         return PL_EFULL;
     pthread_mutex_lock(&store->gate);
     atomic_store(&store->growing, true);
@@ -514,15 +535,17 @@ uint64_t pl_store_used_bytes(struct pl_store *store)
     return ((uint64_t)info.me_last_pgno + 1) * store->page_bytes;
 }
 
-static void grow_ahead(struct pl_store *store)
+void pl_store_grow_ahead(struct pl_store *store, uint64_t new_bytes)
 {
-    uint64_t used;
+    uint64_t used, ahead;
 
     if (store->map_bytes >= store->map_bytes_max)
         return;
     used = pl_store_used_bytes(store);
-    if (used + GROW_AHEAD_BYTES > store->map_bytes || used > store->map_bytes / 4 * 3)
-        pl_store_grow(store); /* if not now then at the next begin; a full map says so by itself */
+    ahead = used + new_bytes < GROW_AHEAD_BYTES ? used + new_bytes : GROW_AHEAD_BYTES;
+    while (used + ahead > store->map_bytes || used > store->map_bytes / 4 * 3)
+        if (pl_store_grow(store) != 0)
+            return; /* the next transaction tries again, and a full map fails the write that needs more */
 }
 
 struct guarded_write {
@@ -560,7 +583,7 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out)
         return PL_EFULL;
     if (store->is_unwritable)
         return PL_ECORRUPT;
-    grow_ahead(store);
+    pl_store_grow_ahead(store, 0);
     rc = mdb_txn_begin(store->env, NULL, 0, &mdb);
     if (rc != 0)
         return pl_store_error_from_mdb(rc);

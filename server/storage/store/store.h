@@ -29,7 +29,7 @@ enum { PL_STORE_KEY_MAX = 511, PL_STORE_VALUE_MAX = 64 << 20, PL_STORE_CHECKSUM_
 
 /** Zeroed means the defaults. */
 struct pl_store_options {
-    uint64_t map_bytes;          /* address space at the start; 0: 1 TiB, or four times the file */
+    uint64_t map_bytes;          /* address space at the start, or twice the file; 0: 1 TiB, or four times */
     uint64_t map_bytes_max;      /* how far it may grow; 0: 64 TiB, or as much as the machine gives */
     uint64_t disk_reserve_bytes; /* `low` when the disk has less free; 0: 256 MiB, or 1/16 of a small disk */
     uint32_t readers_max;        /* readers open at once in this process; 0: 512 */

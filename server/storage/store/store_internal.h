@@ -155,6 +155,9 @@ void pl_store_leave(struct pl_store *store);
 /* Of the file, up to its last page. Inside the gate, or on the writing thread. */
 uint64_t pl_store_used_bytes(struct pl_store *store);
 
+/** Try to grow the map, so that a transaction can copy the pages that it changes, and add `new_bytes` of pages. */
+void pl_store_grow_ahead(struct pl_store *store, uint64_t new_bytes);
+
 /* Of the tree's pages that have records. Any thread. */
 uint64_t pl_store_tree_bytes(struct pl_store *store);
 
