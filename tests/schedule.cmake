@@ -83,7 +83,8 @@ pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command
 pl_schedule(lua/server/platform_spec GROUPS long sanitized SECONDS 15)
 pl_schedule(dynamo/cluster/browser_chat SECONDS 40) # too long for CI, which has no browser
 pl_schedule(dynamo/cluster/waiting_workers WEIGHT 8 SECONDS 90)
-pl_schedule(lua/server/wait_spec SECONDS 20 IN_MEMORY)
+pl_schedule(lua/server/wait_spec SECONDS 30 IN_MEMORY)
+pl_schedule(lua/server/guest_spec SECONDS 30)
 pl_schedule(lua/ring/ring_tokens_spec GROUPS long sanitized SECONDS 60)
 pl_schedule(lua/ring/ring_unique_spec GROUPS long sanitized WEIGHT 4 SECONDS 60)
 pl_schedule(dynamo/current/ GROUPS long)

@@ -512,6 +512,7 @@ static void ticked(uv_timer_t *timer)
 
     loop->touched = true;
     pl_loop_choose_meter(loop);
+    pl_waiting_calls_tick(loop);
     /* Forwarded writes fail with their link. Their clients get that reply before the next tick cuts them off. */
     if (overdue && !loop->gave_up_forwarded &&
         (loop->meta->rpc_client.queues != NULL || loop->scatters > 0)) {

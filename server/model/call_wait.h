@@ -14,6 +14,13 @@ enum { PL_WAIT_MS_MAX = 600 * 1000 };
 
 #define PL_WAIT_INTERRUPTED "the procedure waits"
 
+/** True for the reply of an interrupted call. Its code alone could also mean that a token is in progress. */
+static inline bool pl_call_is_interrupted(const struct pl_operation *call)
+{
+    return call->reply.rc == PL_EINPROGRESS &&
+           pl_bytes_has_prefix(pl_str(pl_reply_sentence(&call->reply)), pl_str(PL_WAIT_INTERRUPTED));
+}
+
 /** Read a client's decimal number of units. PL_ESYNTAX: it is none. PL_EINVALID: it is too long a wait. */
 static inline int pl_call_wait_parse(struct pl_bytes digits, uint32_t unit_ms, uint32_t *out_ms)
 {

@@ -147,7 +147,8 @@ static void reconsider(struct pl_connection *c)
     if (!c->client.blocked)
         return;
     if (c->client.in_order ? c->first == NULL
-                           : c->client.in_flight - 1 <= loop_of(c)->options.settings.in_flight_max / 2)
+                           : c->client.in_flight - c->client.parked_calls - 1 <=
+                                 loop_of(c)->options.settings.in_flight_max / 2)
         pl_client_defer(&c->client);
 }
 

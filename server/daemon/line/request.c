@@ -6,6 +6,7 @@
 #include "daemon/line/handlers.h"
 #include "daemon/line/waiting_call.h"
 #include "protocol/line/line_authorize.h"
+#include "protocol/line/line_reply.h"
 
 #include <stdlib.h>
 
@@ -397,10 +398,11 @@ static bool run(struct pl_request *request)
     if (request->op.name == PL_OP_SEARCH && request->loop->role != NULL &&
         write_as_call(request, "CALL /SEARCH") != 0)
         return pl_request_end(request, PL_ENOMEM);
-    if (pl_call_wait_ms(&request->op) > 0) {
-        if (!request->is_attempt && !request->is_from_node)
+    if (pl_call_wait_ms(&request->op) > 0 && !request->is_from_node) {
+        if (!request->is_attempt)
             return pl_waiting_call_run(request);
-        if (request->may_redirect)
+        pl_call_set_wait_ms(&request->op, request->wait_left_ms);
+        if (request->may_redirect && request->wait_left_ms > 0)
             pl_call_allow_redirect(&request->op);
     }
     if (request->loop->options.backend != NULL)
@@ -457,6 +459,32 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
         pl_line_write_ok(out, request->line.tag, pl_buf_view(&request->answer));
 }
 
+/* --- attempts that travel as lines --- */
+
+void pl_request_write_attempt(const struct pl_request *attempt, struct pl_buf *out)
+{
+    const struct pl_line *line = &attempt->line;
+    const char *after_time = line->word.data + line->word.len;
+
+    pl_buf_append_bytes(out, pl_str(line->verb->word));
+    pl_buf_append(out, line->rest.data, (size_t)(line->word.data - line->rest.data));
+    pl_buf_append_format(out, "%u", attempt->wait_left_ms);
+    pl_buf_append(out, after_time, (size_t)(line->rest.data + line->rest.len - after_time));
+}
+
+/* A procedure's own error message may contain any words, so PL_EUNSURE also needs its code. */
+void pl_request_take_error(struct pl_request *attempt, struct pl_bytes lines)
+{
+    struct pl_reply_line last = pl_reply_line_read_last(lines);
+    int rc = pl_reply_line_error(&last);
+
+    if (rc == PL_EUNSURE && !pl_reply_line_has_code(&last, PL_EUNSURE))
+        rc = PL_EREJECTED;
+    attempt->op.reply = (struct pl_reply){ .rc = rc };
+    if (rc != 0)
+        pl_operation_refuse(&attempt->op, rc, "%.*s", (int)last.message.len, last.message.data);
+}
+
 /* --- in a cluster --- */
 
 /* CHECK is about this node's disk, unless a ring has put the data elsewhere. */
@@ -509,7 +537,7 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     forward->kind = kind_of(request);
     forward->may_wait = request->is_attempt;
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
-    if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH))
+    if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH) || request->is_attempt)
         forward->request.head = pl_buf_view(&request->text);
     if (is_verb(request, PL_VERB_RELOAD))
         forward->request.body = pl_buf_view(&request->answer);
@@ -524,6 +552,8 @@ int pl_request_complete_forward(struct pl_request *request)
         pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->key);
         return pl_buf_status(&request->reply);
     }
+    if (!request->is_rpc && request->is_attempt)
+        pl_request_take_error(request, pl_buf_view(&request->reply));
     if (!request->is_rpc)
         return 0;
     pl_buf_clear(&request->answer);

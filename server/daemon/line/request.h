@@ -27,13 +27,14 @@ struct pl_request {
     struct pl_buf *rows;               /* they are appended within pl_request_run(), or just before `done` */
     struct pl_auth *authenticated;     /* whose key must allow the request; NULL: nothing is checked */
     const struct pl_loop_guest *guest; /* whose tables it uses; NULL: those of the loop's node */
-    const unsigned *eval; /* replaces the loop's setting, which is for the line port; may be NULL */
-    bool is_from_node;    /* which has checked what its client may do */
-    bool is_attempt;      /* of a waiting call (waiting_call.h) */
-    bool may_redirect;    /* see pl_call_allow_redirect() */
-    bool is_broadcast;    /* another node has sent it to all (broadcast.h) */
-    bool deferrable;      /* a GET may wait for the end of the turn */
-    bool may_park;        /* it may wait for the disk elsewhere (node/router/parking.h) */
+    const unsigned *eval;  /* replaces the loop's setting, which is for the line port; may be NULL */
+    bool is_from_node;     /* which has checked what its client may do */
+    bool is_attempt;       /* of a waiting call (waiting_call.h) */
+    bool may_redirect;     /* see pl_call_allow_redirect() */
+    uint32_t wait_left_ms; /* of an attempt: it replaces the time in the line's WAIT clause */
+    bool is_broadcast;     /* another node has sent it to all (broadcast.h) */
+    bool deferrable;       /* a GET may wait for the end of the turn */
+    bool may_park;         /* it may wait for the disk elsewhere (node/router/parking.h) */
     struct pl_operation_sequence *sequence; /* see struct pl_operation */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
@@ -63,7 +64,8 @@ struct pl_request {
     bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
     bool kept;         /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
-    struct pl_buf text; /* COUNT: the line, which is read again for each page. EVAL: as it is forwarded */
+    struct pl_buf
+        text; /* COUNT: the line, which is read again for each page. EVAL, an attempt: as it is forwarded */
     /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES:
  * the reply. Other verbs: the reply's JSON. */
     struct pl_buf answer;
@@ -118,6 +120,12 @@ static inline bool pl_request_end(struct pl_request *request, int rc)
 /** Scatter a request that `may_leave` has held back. `done` is called exactly once: now, or later. */
 void pl_request_leave(struct pl_request *request);
 
+/** Append the line of a parsed attempt from its verb on, with `wait_left_ms` as the time of its WAIT clause. */
+void pl_request_write_attempt(const struct pl_request *attempt, struct pl_buf *out);
+
+/** Give an attempt the error with which another server has answered its line, if `lines` end with one. */
+void pl_request_take_error(struct pl_request *attempt, struct pl_bytes lines);
+
 /** Read the next page of a COUNT. */
 void pl_request_count_on(struct pl_request *request);
 
@@ -163,7 +171,10 @@ enum pl_outcome pl_request_outcome(const struct pl_request *request);
 void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue,
                         void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why));
 
-/** Its forward is answered: leave the client's reply in `reply`. PL_ENOMEM, or PL_EUNSURE for a write. */
+/**
+ * Its forward is answered: leave the client's reply in `reply`. An attempt also gets the leader's error in `op.reply`.
+ * PL_ENOMEM, or PL_EUNSURE for a write.
+ */
 int pl_request_complete_forward(struct pl_request *request);
 
 #endif

@@ -1,4 +1,31 @@
 /* SPDX-License-Identifier: MIT */
+
+/*
+ * A client's CALL with WAIT, at the node or cache that the client has asked. The client's request stays here, and
+ * keeps the deadline. The work is done by *attempts*, one at a time. An attempt is a request of its own, with the
+ * same line and with the time that is left. It is routed like any call, and is parked where it runs
+ * (engine/shard/parked_calls.c).
+ *
+ *     admitted ─▸ attempt under way ─▸ attempt ended ─┬─▸ answered
+ *                         ▴                           │
+ *                         ╰───────────────────────────╯  interrupted, or an unknown outcome with a token
+ *
+ * The normal path:
+ *
+ *  1. pl_waiting_call_run() admits the call if the waiting calls have memory left.
+ *  2. begin_attempt() runs an attempt on this node, or sends it to the leader or to the cache's origin.
+ *  3. The attempt stays parked there until its data changes or its time is over, and comes back with a reply.
+ *  4. take_outcome() passes that reply to the client's request.
+ *
+ * An attempt is *interrupted* when it cannot stay parked, as after a reload or an election (model/call_wait.h). It
+ * has then done nothing, and the path continues at step 2. If the outcome is unknown, because the leader has failed,
+ * only a call with a token can be repeated safely. When the client leaves or the server stops, the attempt is
+ * *withdrawn*, which makes its shard interrupt it. No further attempt follows.
+ *
+ * Parked calls do not count towards --max-in-flight. But this node is not told when an attempt is parked, so it
+ * normally counts none of the calls with WAIT. Only when they use much of their memory does it count the young ones.
+ * That slows down a client which sends calls faster than they can run, before they would be refused.
+ */
 #include "daemon/line/waiting_call.h"
 
 #include "base/deadline.h"
@@ -7,29 +34,37 @@
 #include "daemon/loop/client.h"
 #include "node/procedure/call.h"
 #include "protocol/access/permission.h"
-#include "protocol/line/line_reply.h"
 
 #include <stdlib.h>
 
 enum {
-    CALL_BYTES = 8192, /* about what one takes, besides the copies of its line */
+    /* A call is counted as CALL_BYTES, and as LINE_COPIES times its line. */
+    CALL_BYTES = 8192,
     LINE_COPIES = 4,
-    ARENA_BYTES = 1920,  /* what a parked attempt with a few reads needs, besides its line */
-    BUDGET_PERCENT = 40, /* from 50 on, they would slow down the other clients (budget.h) */
-    REDIRECTS_MAX =
-        2, /* a new pattern of keys is learned from so many replies (daemon/forward/key_predictor.h) */
-    UNSURE_MAX = 3, /* attempts in a row */
+    /* The first arena of an attempt, without its line. That is enough for a parked call with a few reads. */
+    ARENA_BYTES = 1920,
+    /* The calls' share of the loop's memory budget. From 50% on they would slow down other clients (budget.h). */
+    BUDGET_PERCENT = 40,
+    /* Above this share, a new call counts towards --max-in-flight for its first PARKED_AFTER_MS. */
+    PACED_PERCENT = BUDGET_PERCENT / 2,
+    PARKED_AFTER_MS = 500,
+    /* The first attempts may be sent back to find a better group. daemon/forward/key_predictor.h needs two replies. */
+    REDIRECTED_ATTEMPTS_MAX = 2,
+    /* A call with a token is repeated after at most this many unknown outcomes in a row. */
+    UNSURE_ATTEMPTS_MAX = 3,
 };
 
 struct waiting_call {
-    struct pl_list link;
+    struct pl_list link; /* in the loop's `waiting_calls` */
     struct pl_client *client;
-    struct pl_request *request, *attempt;
-    uint64_t deadline_ns;
-    struct pl_bytes procedure;     /* in the request's `text` */
-    size_t digits_at, digit_count; /* of the time in the request's `text` */
-    uint32_t attempts, unsure_attempts;
+    struct pl_request *request; /* the client's, which gets the reply */
+    struct pl_request *attempt; /* the one that is under way */
+    uint64_t began_ns, deadline_ns;
+    struct pl_bytes procedure; /* a view into the request's `text` */
+    uint32_t attempts;
+    uint32_t unsure_attempts; /* with an unknown outcome, since the token was last found unused */
     bool has_token, is_withdrawn;
+    bool counts_as_parked; /* it is among the client's `parked_calls` */
 };
 
 static size_t bytes_of(const struct pl_request *request)
@@ -47,32 +82,15 @@ static void free_call(struct waiting_call *call)
 {
     struct pl_request *request = call->request;
 
-    request->began_ns = uv_hrtime(); /* a wait is no latency */
+    request->began_ns = uv_hrtime(); /* so that the latency metrics leave out the wait */
     count_memory(request->loop, request->loop->waiting_share.total_bytes - bytes_of(request));
     call->client->waiting_calls--;
+    call->client->parked_calls -= call->counts_as_parked;
     pl_list_remove(&call->link);
     free(call);
 }
 
 /* --- the end of an attempt --- */
-
-static void take_reply(struct waiting_call *call)
-{
-    struct pl_buf *reply = &call->request->reply;
-
-    pl_buf_clear(reply);
-    if (call->attempt->written)
-        pl_buf_append_bytes(reply, pl_buf_view(&call->attempt->reply));
-    else
-        pl_request_write_reply(call->attempt, reply);
-    pl_request_release(call->attempt);
-    call->attempt = NULL;
-}
-
-static bool is_error(const struct pl_reply_line *line, int rc, const char *message)
-{
-    return pl_reply_line_has_code(line, rc) && pl_bytes_has_prefix(line->message, pl_str(message));
-}
 
 static bool end_without_client(struct pl_request *request)
 {
@@ -83,27 +101,52 @@ static bool end_without_client(struct pl_request *request)
                                                     : "the client has closed its end of the connection"));
 }
 
-/* True: the request has its reply. An error after an unknown outcome may be from before the token was checked. */
-static bool conclude(struct waiting_call *call)
+/* The shard reports these errors of a procedure only if its token is unused. Others may come before that check. */
+static bool proves_token_unused(int rc)
+{
+    return rc == PL_EREJECTED || rc == PL_ECONDITION || rc == PL_ESCRIPT;
+}
+
+static bool pass_reply(struct waiting_call *call)
 {
     struct pl_request *request = call->request;
-    struct pl_reply_line last;
 
-    take_reply(call);
-    if (pl_buf_status(&request->reply) != 0)
-        return pl_request_end(request, PL_EUNSURE);
-    last = pl_reply_line_read_last(pl_buf_view(&request->reply));
-    if (is_error(&last, PL_EINPROGRESS, PL_WAIT_INTERRUPTED)) {
+    pl_buf_clear(&request->reply);
+    if (call->attempt->written)
+        pl_buf_append_bytes(&request->reply, pl_buf_view(&call->attempt->reply));
+    else
+        pl_request_write_reply(call->attempt, &request->reply);
+    request->written = pl_buf_status(&request->reply) == 0;
+    return request->written || pl_request_end(request, PL_EUNSURE);
+}
+
+/* Returns true if the attempt's outcome gives the request its reply, and false if another attempt must follow. */
+static bool take_outcome(struct waiting_call *call)
+{
+    int rc = call->attempt->op.reply.rc;
+
+    if (pl_call_is_interrupted(&call->attempt->op)) {
         call->unsure_attempts = 0;
-        return call->client->has_left && end_without_client(request);
+        return call->client->has_left && end_without_client(call->request);
     }
-    if (is_error(&last, PL_EUNSURE, pl_error_sentence(PL_EUNSURE)) && call->has_token &&
-        !call->client->has_left && call->unsure_attempts++ < UNSURE_MAX)
+    if (rc == PL_EUNSURE && call->has_token && !call->client->has_left &&
+        call->unsure_attempts++ < UNSURE_ATTEMPTS_MAX)
         return false;
-    if (last.kind == PL_REPLY_ERR && call->unsure_attempts > 0)
-        return pl_request_end(request, PL_EUNSURE);
-    request->written = true;
-    return true;
+    if (rc != 0 && call->unsure_attempts > 0 && !proves_token_unused(rc))
+        return pl_request_end(call->request, PL_EUNSURE);
+    if (rc == PL_ECLOSED && call->is_withdrawn)
+        return end_without_client(call->request); /* an origin's message would be about its own client */
+    return pass_reply(call);
+}
+
+/* Returns as take_outcome(). */
+static bool end_attempt(struct waiting_call *call)
+{
+    bool has_reply = take_outcome(call);
+
+    pl_request_release(call->attempt);
+    call->attempt = NULL;
+    return has_reply;
 }
 
 static bool run(struct waiting_call *call);
@@ -112,7 +155,7 @@ static void attempt_ended(struct waiting_call *call)
 {
     struct pl_request *request = call->request;
 
-    if (conclude(call) || run(call)) {
+    if (end_attempt(call) || run(call)) {
         free_call(call);
         request->done(request);
     } else {
@@ -132,40 +175,37 @@ static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason
     attempt_ended(attempt->owner);
 }
 
+/* --- the beginning of an attempt --- */
+
+static uint32_t time_left_ms(const struct waiting_call *call)
+{
+    uint64_t now_ns = uv_hrtime();
+
+    return now_ns < call->deadline_ns ? (uint32_t)((call->deadline_ns - now_ns + PL_MS_NS - 1) / PL_MS_NS)
+                                      : 0;
+}
+
+/* Returns true if this node does not lead, and the attempt is now on its way to the leader. */
 static bool forward_if_refused(struct pl_request *attempt)
 {
     if (attempt->is_scattered || !pl_request_is_refused(attempt))
         return false;
-    attempt->op.reply = (struct pl_reply){ 0 };
+    attempt->wait_left_ms = time_left_ms(attempt->owner);
+    pl_buf_append_bytes(&attempt->text, attempt->line.tag);
+    pl_buf_append(&attempt->text, " ", attempt->line.tag.len > 0);
+    pl_request_write_attempt(attempt, &attempt->text);
+    attempt->op.reply = (struct pl_reply){ .rc = pl_buf_status(&attempt->text) };
+    if (attempt->op.reply.rc != 0)
+        return false;
     attempt->loop->touched = true;
     pl_request_forward(attempt, NULL, forwarded);
     return true;
 }
 
-/* --- the beginning of an attempt --- */
-
-/* The time only falls, so it fits into the client's own digits. */
-static void write_time_left(const struct waiting_call *call)
-{
-    uint64_t now_ns = uv_hrtime();
-    uint64_t left_ms =
-        now_ns < call->deadline_ns ? (call->deadline_ns - now_ns + PL_MS_NS - 1) / PL_MS_NS : 0;
-    char *first = call->request->text.data + call->digits_at, *at = first + call->digit_count;
-
-    memset(first, ' ', call->digit_count);
-    do
-        *--at = (char)('0' + left_ms % 10);
-    while ((left_ms /= 10) > 0);
-}
-
 static void came_back(struct pl_request *attempt)
 {
-    struct waiting_call *call = attempt->owner;
-
-    write_time_left(call);
-    attempt->line = call->request->line;
     if (!forward_if_refused(attempt))
-        attempt_ended(call);
+        attempt_ended(attempt->owner);
 }
 
 /* True: the attempt has its reply. */
@@ -173,7 +213,6 @@ static bool begin_attempt(struct waiting_call *call)
 {
     struct pl_request *request = call->request, *attempt = call->attempt;
 
-    write_time_left(call);
     pl_arena_begin_small(&attempt->op.arena, ARENA_BYTES + request->line.text.len);
     attempt->line = request->line;
     attempt->link = request->link;
@@ -181,7 +220,8 @@ static bool begin_attempt(struct waiting_call *call)
     attempt->authenticated = request->authenticated;
     attempt->guest = request->guest;
     attempt->is_attempt = true;
-    attempt->may_redirect = call->attempts++ < REDIRECTS_MAX;
+    attempt->wait_left_ms = time_left_ms(call);
+    attempt->may_redirect = call->attempts++ < REDIRECTED_ATTEMPTS_MAX;
     attempt->done = came_back;
     attempt->owner = call;
     return pl_request_run(attempt) && !forward_if_refused(attempt);
@@ -200,7 +240,7 @@ static bool run(struct waiting_call *call)
             return pl_request_end(call->request, call->unsure_attempts > 0 ? PL_EUNSURE : PL_ENOMEM);
         if (!begin_attempt(call))
             return false;
-    } while (!conclude(call));
+    } while (!end_attempt(call));
     return true;
 }
 
@@ -210,6 +250,7 @@ static bool run(struct waiting_call *call)
 static struct waiting_call *new_call(struct pl_request *request)
 {
     uint32_t wait_ms = pl_call_wait_ms(&request->op);
+    uint64_t now_ns = uv_hrtime();
     struct waiting_call *call;
 
     pl_buf_append_bytes(&request->text, request->line.text);
@@ -218,9 +259,8 @@ static struct waiting_call *new_call(struct pl_request *request)
         return NULL;
     *call = (struct waiting_call){ .client = pl_container_of(request->link, struct pl_client, link),
                                    .request = request,
-                                   .deadline_ns = uv_hrtime() + (uint64_t)wait_ms * PL_MS_NS,
-                                   .digits_at = (size_t)(request->line.word.data - request->line.text.data),
-                                   .digit_count = request->line.word.len,
+                                   .began_ns = now_ns,
+                                   .deadline_ns = now_ns + (uint64_t)wait_ms * PL_MS_NS,
                                    .has_token = request->op.asked.token.data != NULL };
     call->procedure = request->op.asked.procedure;
     call->procedure.data = request->text.data + (call->procedure.data - request->line.text.data);
@@ -231,13 +271,24 @@ static struct waiting_call *new_call(struct pl_request *request)
     return call;
 }
 
+static bool exceeds_budget(const struct pl_loop *loop, size_t bytes, unsigned percent)
+{
+    return loop->budget.limit_bytes != 0 && bytes > loop->budget.limit_bytes / 100 * percent;
+}
+
+static void count_as_parked(struct waiting_call *call)
+{
+    call->counts_as_parked = true;
+    call->client->parked_calls++;
+}
+
 bool pl_waiting_call_run(struct pl_request *request)
 {
     struct pl_loop *loop = request->loop;
     size_t bytes = loop->waiting_share.total_bytes + bytes_of(request);
     struct waiting_call *call;
 
-    if (loop->budget.limit_bytes != 0 && bytes > loop->budget.limit_bytes / 100 * BUDGET_PERCENT)
+    if (exceeds_budget(loop, bytes, BUDGET_PERCENT))
         return pl_request_end(
             request,
             pl_operation_refuse(&request->op, PL_EOVERLOAD,
@@ -248,6 +299,8 @@ bool pl_waiting_call_run(struct pl_request *request)
         return pl_request_end(request, PL_ENOMEM);
     count_memory(loop, bytes);
     call->client->waiting_calls++;
+    if (!exceeds_budget(loop, bytes, PACED_PERCENT))
+        count_as_parked(call);
     pl_list_append(&loop->waiting_calls, &call->link);
     if (call->client->has_left) {
         loop->has_departures = true;
@@ -257,6 +310,21 @@ bool pl_waiting_call_run(struct pl_request *request)
         return false;
     free_call(call);
     return true;
+}
+
+void pl_waiting_calls_tick(struct pl_loop *loop)
+{
+    uint64_t now_ns = uv_hrtime();
+
+    PL_LIST_EACH (at, &loop->waiting_calls) {
+        struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
+
+        if (call->counts_as_parked || !pl_deadline_passed(now_ns, call->began_ns, PARKED_AFTER_MS))
+            continue;
+        count_as_parked(call);
+        if (call->client->blocked && pl_client_is_open(call->client))
+            pl_client_defer(call->client);
+    }
 }
 
 void pl_waiting_calls_withdraw(struct pl_loop *loop)

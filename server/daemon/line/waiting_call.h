@@ -5,9 +5,8 @@
 #include "daemon/line/request.h"
 
 /**
- * A client's CALL with WAIT, at the node or cache that the client has asked. It makes *attempts*: requests of its own, which are
- * routed like any call, and are parked where they run. After an interruption (model/call_wait.h) the next attempt gets the time that
- * is left. With a token, so does the one after an unknown outcome.
+ * A client's CALL with WAIT, at the node or cache that the client has asked. The opening comment of
+ * waiting_call.c has its states and its normal path.
  */
 
 /** As pl_request_run(), for a parsed request whose `link` is that of a struct pl_client. */
@@ -15,6 +14,9 @@ bool pl_waiting_call_run(struct pl_request *request);
 
 /** Interrupt the calls whose clients have left. They end in later turns. */
 void pl_waiting_calls_withdraw(struct pl_loop *loop);
+
+/** Call this about once a second. It lets connections go on whose calls have taken so long that they must be parked. */
+void pl_waiting_calls_tick(struct pl_loop *loop);
 
 /** The loop has new access keys. Close the connections whose waiting calls they do not allow. */
 void pl_waiting_calls_check_keys(struct pl_loop *loop);

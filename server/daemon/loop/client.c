@@ -372,7 +372,7 @@ bool pl_client_has_room(struct pl_client *c)
     const struct pl_loop_options *options = &c->loop->options;
 
     c->in_order = false;
-    return c->in_flight < options->settings.in_flight_max &&
+    return c->in_flight - c->parked_calls < options->settings.in_flight_max &&
            pl_link_unsent(&c->link) + c->held_bytes < options->unsent_bytes_max && !c->link.closing &&
            (c->share.total_bytes == 0 || !pl_budget_must_wait(&c->loop->budget, &c->share));
 }

@@ -42,6 +42,7 @@ struct pl_client {
     size_t unsent_bytes; /* at the last tick: when it has become less, the client reads */
     uint64_t lingers_since_ms;
     uint32_t waiting_calls; /* among its requests in flight */
+    uint32_t parked_calls;  /* those of them that do not count towards --max-in-flight */
     bool has_left;          /* it has closed its end, or the server is stopping. Its calls wait no longer */
 
     /* The kind sets these three. They are counted, with `input` and the link's output, after each consume() and flush. */

@@ -24,6 +24,7 @@ struct lane {
 
 struct pl_private_lane {
     struct lane lane;
+    bool is_shut; /* its call is withdrawn, so it cannot be used again */
     struct pl_private_lane *next_idle;
 };
 
@@ -270,7 +271,7 @@ static void return_private_lane(struct pl_private_lane *own, int rc)
 {
     struct pl_proxy_lines *lines = own->lane.thread->lines;
 
-    if (rc != 0 || own->lane.client == NULL || lines->idle_count == IDLE_LANES_MAX) {
+    if (rc != 0 || own->is_shut || own->lane.client == NULL || lines->idle_count == IDLE_LANES_MAX) {
         close_lane(&own->lane);
         return;
     }
@@ -308,10 +309,17 @@ static int send_privately(struct pl_origin_request *request, const struct pl_buf
     return rc;
 }
 
+/* When only the sending half is closed, the origin still reports whether the call has done anything. */
 void pl_proxy_lines_withdraw(struct pl_origin_request *request)
 {
-    if (request->private_lane != NULL)
-        close_lane(&request->private_lane->lane);
+    enum { WITHDRAW_MS = 1000 };
+    struct pl_private_lane *own = request->private_lane;
+
+    if (own == NULL || own->lane.client == NULL)
+        return;
+    own->is_shut = pl_line_client_shut(own->lane.client, WITHDRAW_MS);
+    if (!own->is_shut)
+        close_lane(&own->lane);
 }
 
 /* --- requests --- */

@@ -131,6 +131,10 @@ const struct pl_buf *pl_line_request_text(const struct pl_request *request)
         pl_buf_append_bytes(text, pl_str("HELLO"));
         return text;
     }
+    if (request->is_attempt) {
+        pl_request_write_attempt(request, text);
+        return text;
+    }
     pl_buf_append_bytes(text, pl_str(line->verb->word));
     pl_buf_append(text, line->rest.data, line->arguments_len);
     if (is_eventual_read(request))
@@ -168,6 +172,8 @@ static void passed(struct pl_origin_request *sent, const struct pl_origin_reply 
         pl_line_request_append(request, reply->lines);
     if (verb_of(request) == PL_VERB_TABLES && request->authenticated != NULL)
         pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->key);
+    if (request->is_attempt)
+        pl_request_take_error(request, reply->lines);
     pl_line_request_end(request);
     if (may_answer)
         request->done(request);

@@ -8,6 +8,9 @@
 
 #include <stdatomic.h>
 
+/** A call whose runs have left more in its arena is interrupted instead of running again, which frees that memory. */
+enum { PL_WAIT_USED_BYTES_MAX = 16 << 10 };
+
 /** Of a node, which outlives its calls. */
 struct pl_wait_counts {
     atomic_uint_fast64_t parked, wakeups, reloads;
@@ -36,9 +39,10 @@ struct pl_wait {
     /* The shard's. */
     bool is_woken; /* it has not run since, so its PL_ECONFLICT is no conflict */
     bool was_woken;
-    struct pl_list link;
+    struct pl_list link, token_link; /* in its cohort, and among the calls with similar token hashes */
+    uint64_t token_hash;
     uint64_t parked_ns;
-    struct pl_digest cohort;       /* in which it was last parked */
+    struct pl_digest cohort;       /* from which a watch has woken it */
     uint64_t watch_hash, watch_id; /* that has woken it, and awaits its outcome. An id of 0: none */
 };
 

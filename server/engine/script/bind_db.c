@@ -202,7 +202,7 @@ void pl_db_guard_methods(lua_State *L)
 /* Rounded up, so that perilune.now() has reached the time when the procedure runs again. */
 static int64_t check_time_ms(lua_State *L, int arg)
 {
-    static const lua_Number latest_ms = 1e15;
+    static const lua_Number latest_ms = 1e15, earliest_ms = 365 * 86400e3;
     lua_Number ms;
 
     luaL_argexpected(L, lua_type(L, arg) == LUA_TNUMBER || pl_number_is(L, arg), arg,
@@ -213,6 +213,9 @@ static int64_t check_time_ms(lua_State *L, int arg)
     }
     ms = lua_tonumber(L, arg) * 1000;
     luaL_argcheck(L, !isnan(ms), arg, "the time is not a number");
+    if (ms > 0 && ms < earliest_ms)
+        pl_diagnostics_warn_caller(L, "db:wait takes a time, and this one is in 1970: to wait for N seconds, "
+                                      "use db:wait(perilune.now() + N)");
     return ms < 1 ? 1 : (int64_t)ceil(ms < latest_ms ? ms : latest_ms);
 }
 

@@ -8,6 +8,8 @@
 #include <lauxlib.h>
 #include <stdio.h>
 
+#define NULL_HINT "the value is null (perilune.null)"
+
 enum { LEVELS_MAX = 20, WARNINGS_MAX = 256 };
 
 /* In the registry. The warnings that were logged are keys of a table, which has their number at index 1. */
@@ -207,6 +209,12 @@ static bool is_about_decimal_in_loop(const char *message)
     return strstr(message, "'for' ") != NULL && strstr(message, "got perilune.decimal)") != NULL;
 }
 
+/* Null is the only light userdata that a script gets. Lua calls it so only where it checks an argument. */
+static bool is_about_null(const char *message)
+{
+    return strstr(message, "light userdata") != NULL && strstr(message, NULL_HINT) == NULL;
+}
+
 void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
 {
     bool is_text = lua_type(L, 1) == LUA_TSTRING;
@@ -232,6 +240,8 @@ void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
     else if (is_text && !pl_sandbox_has_ended(L) && is_about_decimal_in_loop(lua_tostring(L, 1)))
         lua_pushfstring(L, "%s: convert it with %s", lua_tostring(L, 1),
                         pl_sandbox_of(L) != NULL ? "tonumber or math.floor" : "tonumber(tostring(d))");
+    else if (is_text && !pl_sandbox_has_ended(L) && is_about_null(lua_tostring(L, 1)))
+        lua_pushfstring(L, "%s: " NULL_HINT, lua_tostring(L, 1));
 }
 
 void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,

@@ -1,4 +1,35 @@
 /* SPDX-License-Identifier: MIT */
+
+/*
+ * The states of a call that db:wait() has ended:
+ *
+ *     running ─▸ arrived ─▸ parked ─▸ woken ─▸ running, on this thread or on a worker
+ *                   │          │
+ *                   ╰──────────┴────▸ interrupted: back to its sender, which starts it again (model/call_wait.h)
+ *
+ * The normal path:
+ *
+ *  1. A run ends in db:wait(). pl_shard_keep_call() holds back its reply, and puts the call into the queue `arrived`.
+ *  2. In the next step, park() checks that the call's token is unused and that its reads are still true. If not, the
+ *     call is woken at once. Otherwise it joins the *cohort* of the calls with the same procedure, arguments and
+ *     reads. A cohort has a *watch* for each item or range that its calls have read (watches.h).
+ *  3. A write is applied, and pl_shard_notify_parked() marks the watches on its keys. That happens on the same thread
+ *     as step 2, so no write can come between the check and the parking.
+ *  4. In the next step, check_watch() compares each marked watch with the data. If they differ, it wakes the oldest
+ *     call.
+ *  5. That call runs from its beginning. It answers its client, or arrives here again. Then its watch is checked
+ *     again.
+ *
+ * Steps 4 and 5 are a *wave*. If the woken call has taken the only job, the data is as it was before, and the other
+ * calls stay parked. While the data differs, each wave is larger than the last. If a woken call waits again, the rest
+ * of its cohort would do the same, so they move to its new watches without running.
+ *
+ * Two more things end the state `parked`:
+ *
+ *  - A *sweep* visits all calls, about ten times a second. It wakes those whose time is over. It interrupts those
+ *    whose client has left or that must poll, and all after a reload, an election, a move or a change of tables.
+ *  - When another copy of the call commits its token, the call goes back to `arrived`, and so is woken by step 2.
+ */
 #include "engine/shard/parked_calls.h"
 
 #include "base/deadline.h"
@@ -11,6 +42,7 @@
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
+#include "engine/shard/tokens.h"
 #include "engine/shard/watches.h"
 
 #include <stdlib.h>
@@ -18,26 +50,36 @@
 
 enum {
     PARKED_BYTES_MAX = 256 << 20,
-    USED_BYTES_MAX = 16 << 10, /* a call whose runs have used more is interrupted, which frees that memory */
+    /* A call that has read what this shard cannot watch runs again after this time. */
     POLL_MS = 1000,
+    /* The time between sweeps while no deadline is near. Each parked call adds IDLE_PAUSE_NS to it. */
     SWEEP_MS = 100,
-    SWEEP_PAUSE_NS = 5000, /* for each call, so that sweeps take about a hundredth of the thread */
-    IDLE_PAUSE_NS = 20000, /* the same while no time runs out */
+    IDLE_PAUSE_NS = 20000,
+    /* Each parked call adds this to the shortest time between sweeps, so they take about 1% of the thread. */
+    SWEEP_PAUSE_NS = 5000,
+    /* A sweep leaves a time of db:wait() that is further away than this to a later sweep. */
     TIMER_MS_MAX = 60000,
-    WAVE_MS = 50, /* a woken call may be slow, or fail without coming back here */
-    WAVE_MAX = 1024,
+    /* The next wave begins after this time even if calls are missing. They may be slow, or have failed elsewhere. */
+    WAVE_MS = 50,
+    WAVE_SIZE_MAX = 1024,
+    /* Each call of a wave that leaves the watched data changed adds this many calls to the next wave. */
     WAVE_GROWTH = 2,
+    TOKEN_BUCKET_COUNT = 4096,
 };
 
 struct pl_parked_calls {
     struct pl_watches watches;
     struct pl_operation_queue arrived;
     struct pl_buf reads; /* scratch */
-    size_t count, used_bytes;
-    uint64_t term;
-    uint64_t swept_ns, sweep_ns; /* the last sweep and the next */
-    bool has_news;
-    bool is_outdated; /* the tables or the partitions have changed */
+    size_t count;        /* of the parked calls, without the arrived ones */
+    size_t used_bytes;   /* the sum of their `used_bytes` */
+    uint64_t term;       /* in which they were parked; 0 outside a cluster */
+    uint64_t last_sweep_ns, next_sweep_ns;
+    bool needs_step; /* a call has arrived, or a woken one has an outcome */
+    bool
+        is_outdated; /* the tables, the partitions or the leader have changed, so all calls are interrupted */
+    /* The parked calls that have a token, by its hash. */
+    struct pl_list by_token[TOKEN_BUCKET_COUNT];
 };
 
 void pl_parked_calls_free(struct pl_parked_calls *parked)
@@ -59,29 +101,33 @@ static bool is_unused(const struct pl_parked_calls *parked)
 static void unpark(struct pl_parked_calls *parked, struct pl_wait *wait)
 {
     pl_list_remove(&wait->link);
+    pl_list_remove(&wait->token_link);
     parked->count--;
     parked->used_bytes -= wait->used_bytes;
     atomic_fetch_sub(&wait->counts->parked, 1);
 }
 
-/* The call still has the reply of its last run. */
+/* The reply of the call's last run is the error that means an interruption, so it only has to be handed out. */
 static void interrupt(struct pl_shard *shard, struct pl_wait *wait)
 {
     wait->is_wanted = false;
     pl_shard_finish(shard, wait->call);
 }
 
-static bool must_leave(const struct pl_wait *wait)
+static bool must_be_interrupted(const struct pl_wait *wait)
 {
     return atomic_load(&wait->is_withdrawn) || wait->reloads != atomic_load(&wait->counts->reloads);
 }
 
-/* False: it was interrupted instead. */
+/*
+ * Returns false if the call was interrupted instead. A call for a worker goes back to its sender's thread with
+ * PL_ECONFLICT, which makes that thread run it again.
+ */
 static bool wake(struct pl_shard *shard, struct pl_wait *wait)
 {
     struct pl_operation *call = wait->call;
 
-    if (must_leave(wait) || (wait->was_woken && wait->used_bytes > USED_BYTES_MAX)) {
+    if (must_be_interrupted(wait) || (wait->was_woken && wait->used_bytes > PL_WAIT_USED_BYTES_MAX)) {
         interrupt(shard, wait);
         return false;
     }
@@ -102,22 +148,25 @@ static bool wake(struct pl_shard *shard, struct pl_wait *wait)
 
 /* ---- waves ---- */
 
-/* The call's outcome is known. Returns the watch that has woken it, or NULL. */
-static struct pl_read_watch *report_back(struct pl_parked_calls *parked, struct pl_wait *wait)
+/* The call has answered, or waits again. Returns the watch whose current wave has woken it, or NULL. */
+static struct pl_read_watch *note_outcome(struct pl_parked_calls *parked, struct pl_wait *wait)
 {
     struct pl_read_watch *watch = parked == NULL || wait->watch_id == 0
                                       ? NULL
                                       : pl_watches_find(&parked->watches, wait->watch_hash, wait->watch_id);
 
     wait->watch_id = 0;
-    if (watch == NULL || watch->away == 0)
+    if (watch == NULL || watch->woken_count == 0)
         return NULL;
-    watch->away--;
-    parked->has_news = true;
+    watch->woken_count--;
+    parked->needs_step = true;
     return watch;
 }
 
-/* Cohorts take turns. False: that was the last call, and the watch is freed. */
+/*
+ * Wake the oldest call of the watch's first cohort, which then moves to the end so that cohorts take turns. Returns
+ * false if that was the watch's last call. The watch is then freed.
+ */
 static bool wake_next(struct pl_shard *shard, struct pl_read_watch *watch)
 {
     struct pl_watches *watches = &shard->parked->watches;
@@ -131,7 +180,7 @@ static bool wake_next(struct pl_shard *shard, struct pl_read_watch *watch)
         wait->cohort = cohort->signature;
         wait->watch_hash = hash;
         wait->watch_id = id;
-        watch->away++;
+        watch->woken_count++;
     }
     pl_list_remove(&first->link);
     pl_list_append(&watch->subscriptions, &first->link);
@@ -140,8 +189,8 @@ static bool wake_next(struct pl_shard *shard, struct pl_read_watch *watch)
     return pl_watches_find(watches, hash, id) != NULL;
 }
 
-/* After an error the calls run again, and report it if it lasts. */
-static bool holds(struct pl_shard *shard, const struct pl_read_watch *watch)
+/* An error of the store counts as a change. The calls then run again, and report the error if it lasts. */
+static bool is_unchanged(struct pl_shard *shard, const struct pl_read_watch *watch)
 {
     if (watch->until_ms != 0)
         return pl_clock_wall_ms(&shard->options.clock) < watch->until_ms;
@@ -149,24 +198,26 @@ static bool holds(struct pl_shard *shard, const struct pl_read_watch *watch)
            pl_read_check(&watch->read, shard->seed, &shard->evaluator.view) == 0;
 }
 
+/* Once the last wave is over, unmark the watch or begin the next wave. A wave has at least one call. */
 static void check_watch(struct pl_shard *shard, struct pl_read_watch *watch, uint64_t now_ns)
 {
-    uint32_t wave = watch->next_wave + WAVE_GROWTH * watch->away;
+    uint32_t wave_size = watch->next_wave_size + WAVE_GROWTH * watch->woken_count; /* late calls count too */
 
-    if (watch->away > 0 && !pl_deadline_passed(now_ns, watch->woken_ns, WAVE_MS))
+    if (watch->woken_count > 0 && !pl_deadline_passed(now_ns, watch->woken_ns, WAVE_MS))
         return;
-    watch->away = watch->next_wave = 0;
+    watch->woken_count = watch->next_wave_size = 0;
     watch->woken_ns = now_ns;
-    if (holds(shard, watch)) {
+    if (is_unchanged(shard, watch)) {
         pl_list_remove(&watch->changed);
         return;
     }
     while (wake_next(shard, watch))
-        if (watch->away > 0 && (watch->away >= wave || watch->away == WAVE_MAX))
+        if (watch->woken_count > 0 &&
+            (watch->woken_count >= wave_size || watch->woken_count == WAVE_SIZE_MAX))
             break;
 }
 
-/* Waking a call may free any other watch. */
+/* Waking a call may free any other watch, so the loop keeps no pointer to the next one. */
 static void check_changed(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_watches *watches = &shard->parked->watches;
@@ -183,12 +234,52 @@ static void check_changed(struct pl_shard *shard, uint64_t now_ns)
     }
 }
 
+/* ---- applied writes ---- */
+
+static struct pl_list *token_bucket(struct pl_parked_calls *parked, uint64_t token_hash)
+{
+    return &parked->by_token[token_hash % TOKEN_BUCKET_COUNT];
+}
+
+static void arrive(struct pl_parked_calls *parked, struct pl_operation *call)
+{
+    pl_operation_queue_push(&parked->arrived, call);
+    parked->needs_step = true;
+}
+
+/* A call does not know its cohort. But if it was the only one there, its neighbour is the head of the cohort's list. */
+static void leave_cohort(struct pl_parked_calls *parked, struct pl_wait *wait)
+{
+    struct pl_list *next = wait->link.next;
+
+    unpark(parked, wait);
+    if (pl_list_is_empty(next))
+        pl_watches_remove_cohort(&parked->watches, pl_container_of(next, struct pl_cohort, calls));
+}
+
+/* Equal hashes are enough, because park() looks the token up. */
+static void note_token(struct pl_parked_calls *parked, uint64_t token_hash)
+{
+    struct pl_list *bucket = token_bucket(parked, token_hash);
+
+    PL_LIST_EACH (at, bucket) {
+        struct pl_wait *wait = pl_container_of(at, struct pl_wait, token_link);
+
+        if (wait->token_hash != token_hash)
+            continue;
+        leave_cohort(parked, wait);
+        arrive(parked, wait->call);
+    }
+}
+
 static void note_key(struct pl_parked_calls *parked, struct pl_bytes key)
 {
     int kind = key.len < PL_KEY_KIND_BYTES ? 0 : (uint8_t)key.data[PL_KEY_KIND_BYTES - 1];
 
     if ((kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX) && key.len >= PL_KEY_PREFIX_BYTES)
         pl_watches_mark_key(&parked->watches, key);
+    else if (kind == PL_KIND_TOKEN && key.len >= PL_KEY_PREFIX_BYTES)
+        note_token(parked, pl_get_be64(key.data + PL_KEY_SPACE_BYTES));
     else if (kind == PL_KIND_CATALOG || kind == PL_KIND_OWNER || kind == PL_KIND_DISCARD)
         parked->is_outdated = true;
 }
@@ -205,13 +296,14 @@ void pl_shard_notify_parked(struct pl_shard *shard, const struct pl_batch *batch
 
 /* ---- time ---- */
 
-static void sweep_by(struct pl_parked_calls *parked, uint64_t due_ns)
+/* Bring the next sweep forward to `due_ns`, as far as the shortest time between sweeps allows. */
+static void schedule_sweep(struct pl_parked_calls *parked, uint64_t due_ns)
 {
-    uint64_t earliest_ns = parked->swept_ns + parked->count * SWEEP_PAUSE_NS;
+    uint64_t earliest_ns = parked->last_sweep_ns + parked->count * SWEEP_PAUSE_NS;
 
     due_ns = due_ns < earliest_ns ? earliest_ns : due_ns;
-    if (due_ns < parked->sweep_ns)
-        parked->sweep_ns = due_ns;
+    if (due_ns < parked->next_sweep_ns)
+        parked->next_sweep_ns = due_ns;
 }
 
 /* The wall clock may jump, so each sweep converts the time again. */
@@ -223,7 +315,7 @@ static void check_timer(struct pl_parked_calls *parked, struct pl_read_watch *ti
     if (timer->until_ms <= wall_ms)
         pl_watches_mark(&parked->watches, timer);
     else
-        sweep_by(parked, now_ns + (uint64_t)(timer->until_ms - wall_ms) * PL_MS_NS);
+        schedule_sweep(parked, now_ns + (uint64_t)(timer->until_ms - wall_ms) * PL_MS_NS);
 }
 
 /* A call that polls is interrupted, because its sender may know a better group by now. */
@@ -231,7 +323,7 @@ static void sweep_call(struct pl_shard *shard, struct pl_wait *wait, bool must_p
 {
     struct pl_parked_calls *parked = shard->parked;
 
-    if (parked->is_outdated || must_leave(wait) ||
+    if (parked->is_outdated || must_be_interrupted(wait) ||
         (must_poll && pl_deadline_passed(now_ns, wait->parked_ns, POLL_MS))) {
         unpark(parked, wait);
         interrupt(shard, wait);
@@ -239,7 +331,7 @@ static void sweep_call(struct pl_shard *shard, struct pl_wait *wait, bool must_p
         unpark(parked, wait);
         wake(shard, wait);
     } else {
-        sweep_by(parked, wait->deadline_ns);
+        schedule_sweep(parked, wait->deadline_ns);
     }
 }
 
@@ -248,8 +340,8 @@ static void sweep(struct pl_shard *shard, uint64_t now_ns)
     struct pl_parked_calls *parked = shard->parked;
     int64_t wall_ms = pl_clock_wall_ms(&shard->options.clock);
 
-    parked->swept_ns = now_ns;
-    parked->sweep_ns = now_ns + SWEEP_MS * PL_MS_NS + parked->count * IDLE_PAUSE_NS;
+    parked->last_sweep_ns = now_ns;
+    parked->next_sweep_ns = now_ns + SWEEP_MS * PL_MS_NS + parked->count * IDLE_PAUSE_NS;
     PL_LIST_EACH (at, &parked->watches.cohorts) {
         struct pl_cohort *cohort = pl_container_of(at, struct pl_cohort, link);
 
@@ -280,7 +372,21 @@ static bool is_of_dropped_table(struct pl_shard *shard, struct pl_bytes key)
                NULL;
 }
 
-/* Validate the reads of this group, and copy them with the shard's own seed, so that equal reads have equal bytes. */
+/* True if the token has been used since the call's run, or now has its home elsewhere. An error counts as true. */
+static bool is_token_used(struct pl_shard *shard, struct pl_operation *call)
+{
+    uint16_t token_home = call->reply.token_home;
+    struct pl_token_lookup found;
+    bool is_used = pl_shard_find_token(shard, call, &found) != 0 || found.is_remembered;
+
+    call->reply.token_home = token_home;
+    return is_used;
+}
+
+/*
+ * Validate the token and the reads of this group. Copy those reads with the shard's own seed, so that equal reads have
+ * equal bytes. PL_ECONFLICT: the call must run again. PL_EMOVED: it must be interrupted.
+ */
 static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_buf *out)
 {
     const struct pl_commit *commit = wait->call->plan.commit;
@@ -289,9 +395,12 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
     int rc = pl_shard_renew_view(shard);
 
     pl_buf_clear(out);
+    if (rc == 0 && wait->call->asked.token.data != NULL && is_token_used(shard, wait->call))
+        return PL_ECONFLICT;
     while (rc == 0 && pl_read_set_take(&rest, &read)) {
         if (!owns(shard, &read)) {
             wait->must_poll = true;
+            /* If its first read is of another group, the sender can choose that group instead. */
             rc = out->len == 0 && pl_call_allows_redirect(wait->call) ? PL_EMOVED : 0;
             continue;
         }
@@ -304,18 +413,30 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
     return rc;
 }
 
+/* Calls with the same signature would do the same if they ran again. */
 static struct pl_digest signature_of(const struct pl_wait *wait, struct pl_bytes reads, uint64_t seed)
 {
     const struct pl_asked *asked = &wait->call->asked;
     XXH128_hash_t parts[] = { XXH3_128bits_withSeed(asked->procedure.data, asked->procedure.len, seed),
                               XXH3_128bits_withSeed(asked->item.bytes.data, asked->item.bytes.len, seed),
                               XXH3_128bits_withSeed(reads.data, reads.len, seed),
-                              { (uint64_t)wait->until_ms, wait->reloads << 1 | wait->must_poll } };
+                              { (uint64_t)wait->until_ms, wait->reloads },
+                              { wait->must_poll, 0 } };
     XXH128_hash_t hash = XXH3_128bits(parts, sizeof parts);
 
     return (struct pl_digest){ hash.high64, hash.low64 };
 }
 
+static void index_token(struct pl_parked_calls *parked, struct pl_wait *wait)
+{
+    pl_list_init(&wait->token_link);
+    if (wait->call->asked.token.data == NULL)
+        return;
+    wait->token_hash = pl_key_hash(wait->call->asked.token);
+    pl_list_append(token_bucket(parked, wait->token_hash), &wait->token_link);
+}
+
+/* The calls of the cohort from which it was woken follow it. */
 static int join_cohort(struct pl_shard *shard, struct pl_wait *wait, struct pl_bytes reads, uint64_t now_ns)
 {
     struct pl_parked_calls *parked = shard->parked;
@@ -333,11 +454,13 @@ static int join_cohort(struct pl_shard *shard, struct pl_wait *wait, struct pl_b
         pl_list_append_all(&cohort->calls, &previous->calls);
         pl_watches_remove_cohort(&parked->watches, previous);
     }
+    index_token(parked, wait);
+    wait->cohort = (struct pl_digest){ 0 };
     wait->parked_ns = now_ns;
     parked->count++;
     parked->used_bytes += wait->used_bytes;
     atomic_fetch_add(&wait->counts->parked, 1);
-    sweep_by(parked, wait->deadline_ns);
+    schedule_sweep(parked, wait->deadline_ns);
     check_timer(parked, cohort->timer, now_ns, pl_clock_wall_ms(&shard->options.clock));
     return 0;
 }
@@ -355,11 +478,11 @@ static void refuse(struct pl_shard *shard, struct pl_wait *wait, int rc)
 static void park(struct pl_shard *shard, struct pl_wait *wait, uint64_t now_ns)
 {
     struct pl_parked_calls *parked = shard->parked;
-    struct pl_read_watch *watch = report_back(parked, wait);
-    int rc = must_leave(wait) ? PL_EMOVED : copy_reads(shard, wait, &parked->reads);
+    struct pl_read_watch *watch = note_outcome(parked, wait);
+    int rc = must_be_interrupted(wait) ? PL_EMOVED : copy_reads(shard, wait, &parked->reads);
 
     if (rc == 0 && watch != NULL)
-        watch->next_wave += WAVE_GROWTH;
+        watch->next_wave_size += WAVE_GROWTH;
     if (rc == 0 && parked->used_bytes + parked->watches.size_bytes > PARKED_BYTES_MAX)
         rc = PL_EOVERLOAD;
     if (rc == 0)
@@ -372,22 +495,30 @@ static void park(struct pl_shard *shard, struct pl_wait *wait, uint64_t now_ns)
         refuse(shard, wait, rc);
 }
 
+static struct pl_parked_calls *new_parked_calls(void)
+{
+    struct pl_parked_calls *parked = calloc(1, sizeof *parked);
+
+    if (parked == NULL)
+        return NULL;
+    pl_watches_init(&parked->watches);
+    for (size_t i = 0; i < TOKEN_BUCKET_COUNT; i++)
+        pl_list_init(&parked->by_token[i]);
+    return parked;
+}
+
 static bool add_arrival(struct pl_shard *shard, struct pl_operation *call)
 {
+    if (shard->parked == NULL)
+        shard->parked = new_parked_calls();
     if (shard->parked == NULL) {
-        shard->parked = calloc(1, sizeof *shard->parked);
-        if (shard->parked == NULL) {
-            call->reply = (struct pl_reply){ .rc = PL_ENOMEM };
-            return false;
-        }
-        pl_watches_init(&shard->parked->watches);
+        call->reply = (struct pl_reply){ .rc = PL_ENOMEM };
+        return false;
     }
-    pl_operation_queue_push(&shard->parked->arrived, call);
-    shard->parked->has_news = true;
+    arrive(shard->parked, call);
     return true;
 }
 
-/* A call that has written nothing has taken nothing away from the others, so they will probably all answer too. */
 bool pl_shard_keep_call(struct pl_shard *shard, struct pl_operation *call)
 {
     struct pl_wait *wait = call->plan.commit == NULL ? NULL : call->plan.commit->wait;
@@ -395,12 +526,13 @@ bool pl_shard_keep_call(struct pl_shard *shard, struct pl_operation *call)
 
     if (wait == NULL || call->reply.rc == PL_ECONFLICT)
         return false;
-    if (wait->is_wanted && call->reply.rc == PL_EINPROGRESS && !must_leave(wait) &&
+    if (wait->is_wanted && call->reply.rc == PL_EINPROGRESS && !must_be_interrupted(wait) &&
         !shard->has_stopped_parking)
         return add_arrival(shard, call);
-    watch = report_back(shard->parked, wait);
+    watch = note_outcome(shard->parked, wait);
+    /* A call that has answered without writing has taken nothing away, so the others will probably all answer too. */
     if (watch != NULL)
-        watch->next_wave += call->reply.rc == 0 && call->child_count == 0 ? WAVE_MAX : WAVE_GROWTH;
+        watch->next_wave_size += call->reply.rc == 0 && call->child_count == 0 ? WAVE_SIZE_MAX : WAVE_GROWTH;
     return false;
 }
 
@@ -430,9 +562,9 @@ void pl_shard_step_parked(struct pl_shard *shard)
         else
             interrupt(shard, wait);
     }
-    if (now_ns >= parked->sweep_ns)
+    if (now_ns >= parked->next_sweep_ns)
         sweep(shard, now_ns);
-    parked->has_news = false;
+    parked->needs_step = false;
     check_changed(shard, now_ns);
 }
 
@@ -444,9 +576,9 @@ uint64_t pl_shard_parked_due_in_ms(const struct pl_shard *shard)
     if (is_unused(parked))
         return UINT64_MAX;
     now_ns = pl_shard_now_ns(shard);
-    if (parked->has_news || now_ns >= parked->sweep_ns)
+    if (parked->needs_step || now_ns >= parked->next_sweep_ns)
         return 0;
-    due_ms = (parked->sweep_ns - now_ns) / PL_MS_NS + 1;
+    due_ms = (parked->next_sweep_ns - now_ns) / PL_MS_NS + 1;
     return due_ms < WAVE_MS || pl_list_is_empty(&parked->watches.changed) ? due_ms : WAVE_MS;
 }
 

@@ -7,15 +7,7 @@
 
 /**
  * The calls that db:wait() has ended (engine/execute/wait.h), until they run again. Nothing of them is stored.
- *
- *     finished ─▸ arrived ─▸ validated and parked ┄▸ woken ─▸ runs again, directly or on a worker
- *                                                 ┄▸ interrupted, by an election, a move, a reload or its sender
- *
- * Calls are validated and parked in one step, and each applied change marks the watches on its keys (watches.h), so none is missed.
- *
- * A watch whose condition is false wakes its calls in *waves*, beginning with one, and is checked again when their writes are applied.
- * So once a worker has taken the only job, the others stay parked. If a woken call waits again, the rest of its cohort would do the
- * same, and so moves to its new watches without running.
+ * The opening comment of parked_calls.c has their states and their normal path.
  *
  * `shard->parked` is NULL until a call first waits. Shard's thread only.
  */

@@ -565,12 +565,13 @@ static void fail_batch(struct pl_shard *shard, struct pl_batch *batch, int rc)
     for (struct pl_operation *op = batch->operations.first; op != NULL; op = op->next) {
         bool refused = op->reply.rc == PL_ECONDITION || op->reply.rc == PL_ECANCELLED ||
                        (op->reply.rc != 0 && op->reply.rc != PL_EUNSURE && op->name == PL_OP_CALL);
+        bool only_reads = pl_operation_kind(op->name) == PL_OPERATION_READ ||
+                          (op->name == PL_OP_CALL && op->child_count == 0);
 
         if (op->reply.rc != 0 && !refused)
             continue;
         op->reply.has_item = false;
-        pl_operation_fail(op, refused || pl_operation_kind(op->name) == PL_OPERATION_READ ? PL_EREADONLY : rc,
-                          NULL);
+        pl_operation_fail(op, refused || only_reads ? PL_EREADONLY : rc, NULL);
         if (refused)
             op->reply.why = NULL;
     }

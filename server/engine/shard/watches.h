@@ -21,8 +21,8 @@ struct pl_read_watch {
     uint64_t id;
     struct pl_list subscriptions; /* never empty */
     struct pl_list changed;       /* in that list of the index, or in none */
-    uint32_t away;                /* woken calls whose outcome is not known yet */
-    uint32_t next_wave;           /* how many to wake next; 0 means 1 */
+    uint32_t woken_count;         /* woken calls whose outcome is not known yet */
+    uint32_t next_wave_size;      /* how many to wake next; 0 means 1 */
     uint64_t woken_ns;
     int64_t until_ms;    /* not 0: it watches the time, and has no `read` */
     struct pl_read read; /* views into `entry` */

@@ -301,7 +301,9 @@ static bool is_from_trigger(const struct pl_operation *op)
 /* Scans and eventual reads do not wait for locks, so a client that is told of success could miss some of the writes. */
 static void release_unresolved(struct pl_coordinator *c, struct transaction *t)
 {
-    if (t->op->reply.rc == 0 && !is_from_trigger(t->op))
+    bool only_reads = t->op->name == PL_OP_CALL && t->op->child_count == 0;
+
+    if (t->op->reply.rc == 0 && !only_reads && !is_from_trigger(t->op))
         t->op->reply.rc = report_unresolved(t->op);
     release(c, t);
 }

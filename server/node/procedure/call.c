@@ -133,6 +133,23 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     return pl_runner_hand_over(runner, op, rc, &why);
 }
 
+/*
+ * The data has changed before the call could be parked. That is what it waits for, so it is no conflict. Under steady
+ * writes it may never be parked, so the shard's reasons for an interruption apply here too.
+ */
+static bool retry_after_wait(struct pl_operation *op)
+{
+    struct pl_procedure_call *call = pl_procedure_call_of(op);
+
+    call->conflicts = call->restarts = 0;
+    call->wait->is_wanted = false;
+    call->wait->was_woken = true;
+    if (!atomic_load(&call->wait->is_withdrawn) && call->wait->used_bytes <= PL_WAIT_USED_BYTES_MAX)
+        return true;
+    op->reply.rc = pl_operation_refuse(op, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
+    return false;
+}
+
 bool pl_procedure_retry(struct pl_operation *op)
 {
     struct pl_procedure_call *call = pl_procedure_call_of(op);
@@ -148,6 +165,8 @@ bool pl_procedure_retry(struct pl_operation *op)
         call->wait->is_woken = false;
         return true;
     }
+    if (call->wait != NULL && call->wait->is_wanted && !is_restart && !call->needs_worker)
+        return retry_after_wait(op);
     if (call->needs_worker || (is_restart && call->restarts++ < PL_PROCEDURE_RESTARTS_MAX) ||
         ++call->conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;

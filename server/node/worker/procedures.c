@@ -355,7 +355,7 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
     } else if (rc == PL_ECONFLICT) {
         uint32_t before = pl_procedure_call_of(op)->conflicts;
 
-        rc = pl_procedure_retry(op) ? 0 : PL_ECONFLICT;
+        rc = pl_procedure_retry(op) ? 0 : op->reply.rc;
         atomic_fetch_add(&procedures->counts->conflicts, pl_procedure_call_of(op)->conflicts > before);
     } else {
         log_failure(procedures, op);

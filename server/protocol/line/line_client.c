@@ -47,6 +47,7 @@ struct pl_line_client {
     struct pl_tls *tls;
     enum phase phase;
     bool is_held, is_closing;
+    bool is_shut; /* see pl_line_client_shut() */
 
     uint32_t address;              /* the index of the one in use */
     unsigned replacements;         /* of the options, when this connection was accepted */
@@ -624,7 +625,8 @@ static void watch_silence(struct pl_line_client *c)
         if (c->options.witness_bit != 0)
             atomic_fetch_or(c->options.silent, c->options.witness_bit);
         break_off(c, "it does not answer");
-    } else if (c->phase == READY && silent_ms >= ping_ms && now_ms(c) - c->pinged_ms >= ping_ms) {
+    } else if (c->phase == READY && !c->is_shut && silent_ms >= ping_ms &&
+               now_ms(c) - c->pinged_ms >= ping_ms) {
         c->pinged_ms = now_ms(c);
         pl_buf_append_format(pl_link_out(&c->link), "#%d PING\n", PING_TAG);
     }
@@ -680,6 +682,21 @@ void pl_line_client_move_on(struct pl_line_client *c)
 {
     if (is_ready(c) && c->options.addresses->count > 1)
         break_off(c, "it answers only with errors");
+}
+
+bool pl_line_client_shut(struct pl_line_client *c, uint32_t timeout_ms)
+{
+    if (is_ready(c))
+        flush(&c->link);
+    if (!is_ready(c) || pl_link_unsent(&c->link) > 0)
+        return false;
+    for (struct request *request = c->requests; request != NULL; request = request->next) {
+        request->began_ms = now_ms(c);
+        request->timeout_ms = timeout_ms;
+    }
+    c->is_shut = true;
+    pl_link_shut(&c->link);
+    return true;
 }
 
 void pl_line_client_close(struct pl_line_client *c)

@@ -101,6 +101,12 @@ uint32_t pl_line_client_address(const struct pl_line_client *client);
 /** If there is another address, give up this connection for it. */
 void pl_line_client_move_on(struct pl_line_client *client);
 
+/**
+ * Tell the server that no more requests will come, and give the open ones `timeout_ms` for their replies. The
+ * caller must send nothing more, and close the client afterwards. Returns false if some bytes are not sent yet.
+ */
+bool pl_line_client_shut(struct pl_line_client *client, uint32_t timeout_ms);
+
 /** Open requests fail with PL_ECLOSED, and then `closed` is called; both later. A running name lookup is waited for. */
 void pl_line_client_close(struct pl_line_client *client);
 

@@ -363,7 +363,7 @@ static bool is_at_wait(const struct pl_line_parser *p)
     return !pl_operation_is_eval(p->op) && pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("WAIT"));
 }
 
-/* The line's `word` gets the digits, which a node replaces by the time that is left. */
+/* The line's `word` gets the digits, so that a node can forward the call with the time that is left. */
 static int take_wait(struct pl_line_parser *p)
 {
     struct pl_bytes digits;

@@ -39,6 +39,14 @@ local MODULE = [[
       end,
       tagged = function(db, args) return db:count("Jobs/ByTag", { Tag = args.tag }) > 0 or db:wait() end,
       sleep = function(db, args) db:wait(args.time) return "old" end,
+      slow_count = function(db, args)
+        local count = db:count("Jobs", { Q = args.q })
+        for _ = 1, 300000 do end
+        if args.other then db:get("Jobs", { Q = args.other, N = 1 }) end
+        db:wait()
+        return count
+      end,
+      repeated = function(_, args) return string.rep(args.text, 2) end,
     } }]]
 
 local deployment, nodes, front, cache, db, clients
@@ -87,7 +95,8 @@ local function open(kind, ...)
   else
     deployment = deployments.open("server", { ["jobs.lua"] = MODULE }, ...)
     nodes = { deployment.node }
-    cache = kind == "cache" and server.start_cache(deployment.folder .. "/cache.log", deployment.node)
+    cache = kind == "cache" and server.start_cache(deployment.folder .. "/cache.log", deployment.node,
+      "--max-in-flight", "16")
     front = cache or deployment.node
   end
   db = assert(perilune.connect { front.address, timeout_ms = 120000, silence_ms = 120000 })
@@ -142,6 +151,39 @@ for _, way in ipairs { "server #threads", "cache #long", "follower #long", "ring
       assert(db:put("Jobs", { Q = "once", N = 3 }))
       assert.are.equal("OK 3", client:reply())
       assert.are.equal("OK 3", client:ask 'CALL take {"q":"once"} WAIT 600000 TOKEN "once"')
+    end)
+
+    it("answers every copy of a call as soon as one has committed their token", function()
+      local client = park('CALL take {"q":"copies"} TOKEN "copies"', 3)
+      assert(db:put("Jobs", { Q = "copies", N = 4 }))
+      for _ = 1, 3 do assert.are.equal("#t OK 4", client:reply()) end
+      client = park 'CALL peek {"q":"copies"} TOKEN "empty"'
+      assert.are.equal("OK null", connect():ask 'CALL peek {"q":"copies"} TOKEN "empty"')
+      assert.are.equal("OK null", client:reply())
+    end)
+
+    it("does not fail with a conflict while it only reads data that keeps changing", function()
+      local writer, client = connect(), connect()
+      assert.are.equal("OK", writer:ask 'PUT Jobs {"Q":"busy","N":1}')
+      client:send 'CALL slow_count {"q":"busy"} WAIT 1000'
+      client:send 'CALL slow_count {"q":"busy","other":"x"} WAIT 500'
+      client:send 'PUT Jobs {"Q":"counted","N":1}'
+      repeat
+        for _ = 1, 20 do assert.are.equal("OK", writer:ask 'UPDATE Jobs {"Q":"busy","N":1} ADD V 1') end
+      until db:get("Jobs", { Q = "counted", N = 1 })
+      assert.are.same({ "OK 1", "OK 1" }, { client:reply(), (client:reply()) })
+    end)
+
+    it("does not count towards --max-in-flight", function()
+      local count = kind == "cache" and 30 or 1100 -- a cache needs a connection for each, and has a lower limit here
+      local client = park('CALL peek {"q":"crowd"}', count)
+      client:send '#p PUT Jobs {"Q":"crowd","N":1}'
+      local replies = {}
+      for _ = 0, count do
+        local reply = client:reply()
+        replies[reply] = (replies[reply] or 0) + 1
+      end
+      assert.are.same({ ["#p OK"] = 1, ["#t OK 1"] = count }, replies)
     end)
 
     it("commits only its last run, even inside pcall", function()
@@ -241,6 +283,34 @@ describe("a server with waiting calls #direct", function()
     server.execute("kill " .. front.pid)
     assert.matches("^ERR ServiceUnavailable the server is stopping.*nothing was done", client:reply())
     function front.stop() return select(3, front.pipe:close()) end
+  end)
+
+  it("reports that they have done nothing when its cache stops #long", function()
+    open "cache"
+    local client = park "CALL sleep"
+    assert.are.equal(0, cache:stop())
+    cache = nil
+    assert.matches("^ERR ServiceUnavailable the server is stopping.*nothing was done", client:reply())
+  end)
+
+  it("warns of a time in 1970, and explains a light userdata", function()
+    open "server"
+    local client = connect()
+    assert.are.equal('OK "old"', client:ask 'CALL sleep {"time":1700000000} WAIT 600000')
+    assert.are.equal('OK "old"', client:ask 'CALL sleep {"time":0} WAIT 600000')
+    assert.not_matches("1970", front:read_log())
+    assert.are.equal('OK "old"', client:ask 'CALL sleep {"time":5} WAIT 600000')
+    eventually("it warns", function() return front:read_log():find "jobs.lua:%d+: db:wait takes a time.* 1970" end)
+    assert.matches("got light userdata%): the value is null %(perilune.null%)$",
+      client:ask 'CALL repeated {"text":null}')
+  end)
+
+  it("slows down a client that sends more of them than fit, but never stops it", function()
+    open("server", "--client-memory-mb", "16", "--io-threads", "1", "--max-in-flight", "50")
+    local client = connect()
+    client:send(('#t CALL take {"q":"none"} WAIT 1\n'):rep(1999) .. '#t CALL take {"q":"none"} WAIT 1')
+    for _ = 1, 2000 do assert.are.equal("#t OK", client:reply()) end
+    assert.are.equal("#p OK", park("CALL sleep", 480):ask "#p PING":sub(1, 5))
   end)
 
   it("ends those that new access keys do not allow", function()
