@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/records/stream.h"
@@ -564,7 +565,8 @@ static void a_read_waits_for_what_it_saw(void)
 /* What it saw may not last: then it has seen nothing. */
 static void a_read_of_what_was_lost_fails(void)
 {
-    struct pl_operation put, get, refused;
+    struct pl_commit nothing = { .reads = pl_str("") };
+    struct pl_operation put, get, refused, call;
     struct rig r;
 
     start(&r);
@@ -573,6 +575,9 @@ static void a_read_of_what_was_lost_fails(void)
     submit(&r, &refused,
            "TRANSACT [{\"check\":\"Things\",\"key\":{\"P\":\"p\",\"S\":\"1\"},"
            "\"if\":\"attribute_not_exists(P)\"}]");
+    pl_operation_init(&call, PL_OP_CALL);
+    call.plan.commit = &nothing;
+    pl_shard_submit(r.shard, &call);
     pl_shard_turn(r.shard);
     pl_shard_end_sync(r.shard, PL_EIO, &r.why);
     pl_shard_apply(r.shard);
@@ -580,6 +585,8 @@ static void a_read_of_what_was_lost_fails(void)
     CHECK(put.reply.rc == PL_EUNSURE);
     CHECK(get.reply.rc == PL_EREADONLY);
     CHECK(refused.reply.rc == PL_EREADONLY && refused.reply.why == NULL);
+    CHECK(call.reply.rc == PL_EREADONLY);
+    pl_operation_deinit(&call);
     pl_operation_deinit(&put);
     pl_operation_deinit(&get);
     pl_operation_deinit(&refused);
