@@ -67,6 +67,9 @@ enum pl_key_kind {
 
     PL_KIND_MIGRATION = 36, /* which items have passed a migration, under its id */
     PL_KIND_UNIQUE = 40,    /* how many entries of a unique index have a value, under the index's id */
+
+    /* the additions that a trigger has stored for a record, under the trigger's id */
+    PL_KIND_ADDITION_MARK = 45,
 };
 
 struct pl_key {

@@ -988,6 +988,22 @@ return {
     end,
   },
   {
+    name = "addition_marks", format = 4, scripts = "addition_marks", -- of a dead letter, and of a stream record
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "1", "--trigger-time-ms", "120000")
+      tell(stage, 'PUT Orders {"Id":"fails"}\nPUT Orders {"Id":"waits"}')
+      await(stage, 'GET Totals {"Id":"all"}', '"Orders":2')
+      tell(stage, 'UPDATE Totals {"Id":"all"} REMOVE LastOrder')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + HOUR_MS)
+      all(say, 'PUT Totals {"Id":"open"}\nPUT Orders {"Id":"later"}')
+      say.await('GET Totals {"Id":"later"}', "later")
+      all(say, 'DEADLETTERS Orders/count REPLAY ALL\nGET Totals {"Id":"all"}')
+    end,
+  },
+  {
     name = "history_gap", format = 4, -- a write by a clock that was an hour ahead
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

@@ -10,8 +10,8 @@ enum { FORMAT = 1, HEAD_BYTES = 1 + 4 + 8 + 2, ID_AT = 3, SEQUENCE_AT = 7 };
 
 /* ---- as stored -------------------------------------------------------------------------------------- */
 
-static struct pl_bytes make_key(uint8_t key[PL_DEAD_LETTER_KEY_BYTES], uint16_t partition,
-                                uint32_t trigger_id, uint64_t sequence)
+struct pl_bytes pl_dead_letter_key(uint8_t key[PL_DEAD_LETTER_KEY_BYTES], uint16_t partition,
+                                   uint32_t trigger_id, uint64_t sequence)
 {
     pl_put_be16(key, partition);
     key[2] = PL_KIND_TRIGGER;
@@ -44,7 +44,7 @@ void pl_dead_letter_put(struct pl_buf *change, uint32_t trigger_id, const struct
 
     pl_buf_clear(scratch);
     pl_dead_letter_encode(letter, scratch);
-    pl_change_put(change, make_key(key, letter->partition, trigger_id, letter->sequence),
+    pl_change_put(change, pl_dead_letter_key(key, letter->partition, trigger_id, letter->sequence),
                   pl_buf_view(scratch));
 }
 
@@ -52,7 +52,7 @@ void pl_dead_letter_delete(struct pl_buf *change, uint32_t trigger_id, uint16_t 
 {
     uint8_t key[PL_DEAD_LETTER_KEY_BYTES];
 
-    pl_change_delete(change, make_key(key, partition, trigger_id, sequence));
+    pl_change_delete(change, pl_dead_letter_key(key, partition, trigger_id, sequence));
 }
 
 int pl_dead_letter_read(struct pl_bytes key, struct pl_bytes value, struct pl_dead_letter *out)
@@ -137,7 +137,7 @@ static int find_in(struct pl_snapshot *snapshot, uint32_t trigger_id, uint16_t p
     struct pl_bytes key, value;
     int rc;
 
-    make_key(first, partition, trigger_id, sequence == 0 ? 1 : sequence);
+    pl_dead_letter_key(first, partition, trigger_id, sequence == 0 ? 1 : sequence);
     rc = pl_snapshot_seek_in(snapshot, pl_bytes(first, sizeof first), PL_KEY_KIND_BYTES, &key, &value);
     if (rc != 0)
         return rc;

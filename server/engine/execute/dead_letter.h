@@ -31,6 +31,9 @@ enum {
     PL_DEAD_LETTERS_PAGE_DEFAULT = 100
 };
 
+struct pl_bytes pl_dead_letter_key(uint8_t key[PL_DEAD_LETTER_KEY_BYTES], uint16_t partition,
+                                   uint32_t trigger_id, uint64_t sequence);
+
 /** Append the value alone. */
 void pl_dead_letter_encode(const struct pl_dead_letter *letter, struct pl_buf *out);
 

@@ -90,6 +90,8 @@ static void sweep_record(struct pl_buf *change, enum pl_key_kind kind, struct pl
 /* The next kind of records under the same id; 0: there is none. */
 static enum pl_key_kind next_kind(enum pl_key_kind kind)
 {
+    if (kind == PL_KIND_TRIGGER)
+        return PL_KIND_ADDITION_MARK;
     if (kind == PL_KIND_LOCAL_INDEX)
         return PL_KIND_UNIQUE;
     if (kind == PL_KIND_UNIQUE || kind == PL_KIND_GLOBAL_INDEX)

@@ -1,4 +1,5 @@
 add_library(pl_engine_records STATIC
+  addition_mark.c
   backlog.c
   bucket.c
   change.c

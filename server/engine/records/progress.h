@@ -63,7 +63,7 @@ void pl_progress_put(struct pl_buf *change, uint16_t partition, uint32_t trigger
  * happens or nothing.
  *
  * PL_ENOTFOUND: the trigger no longer exists. PL_EINUSE: the slot does not stand at `from`, because somebody
- * else has moved it, or a dead letter is gone. Otherwise a child's failure, with its sentence.
+ * else has moved it, a dead letter is gone, or a mark exists. Otherwise a child's failure, with its sentence.
  */
 struct pl_progress_update {
     uint32_t table_id, trigger_id;
@@ -76,6 +76,8 @@ struct pl_progress_update {
     bool
         needs_retry; /* the first effect deletes a retry (engine/execute/retry.h), which must still be there */
     bool only_deletes; /* so the effects need no disk space */
+    bool only_creates; /* the effects store marks (addition_mark.h), none of which may be there yet */
+    struct pl_bytes needed_key; /* of a dead letter that must still be there; empty: none */
 };
 
 /** Is the update allowed, as of the newest change? 0, PL_ENOTFOUND, PL_EINUSE, or a failure of the store. */

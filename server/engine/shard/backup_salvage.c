@@ -235,8 +235,10 @@ static void report_other_records(const struct pl_shard *shard, const struct pl_t
     report_if_affected(shard, table, PL_KIND_VERSION, table->versions_id,
                        "the timestamps that its regions compare");
     for (uint32_t i = 0; i < table->trigger_count; i++)
-        report_if_affected(shard, table, PL_KIND_TRIGGER, table->triggers[i].id,
-                           "a trigger's progress or dead letters");
+        if (is_affected(shard, PL_KIND_TRIGGER, table->triggers[i].id) ||
+            is_affected(shard, PL_KIND_ADDITION_MARK, table->triggers[i].id))
+            pl_buf_append_format(begin_line(shard, table),
+                                 "may have lost a trigger's progress or dead letters\n");
     for (uint32_t i = 0; i < table->migration_count; i++)
         report_if_affected(shard, table, PL_KIND_MIGRATION, table->migrations[i].id,
                            "a migration's progress");

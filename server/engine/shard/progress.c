@@ -30,8 +30,8 @@ static int check_size(const struct pl_buf *change)
     return rc == 0 && change->len > PL_JOURNAL_PAYLOAD_MAX ? PL_ELIMIT : rc;
 }
 
-/* While a node may be too old for the mark, the trigger runs without it. */
-static int allow_mark(struct pl_shard *shard, const struct pl_operation *op)
+/* While a node may be too old for the flag, the trigger runs without it. */
+static int allow_flag(struct pl_shard *shard, const struct pl_operation *op)
 {
     struct pl_reason unused = { 0 };
     int rc;
@@ -47,7 +47,7 @@ int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
     int rc = check_room(shard, op);
 
     if (rc == 0)
-        rc = allow_mark(shard, op);
+        rc = allow_flag(shard, op);
     return rc != 0 ? rc
                    : pl_progress_update_check(op->asked.progress_update, op->plan.partition,
                                               pl_shard_catalog(shard)->tables, &shard->evaluator.view);

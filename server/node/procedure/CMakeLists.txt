@@ -1,4 +1,6 @@
 add_library(pl_node_procedure STATIC
+  additions.c
+  autocommit.c
   call.c
   fetch.c
   guesses.c

@@ -3,7 +3,6 @@
 
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
-#include "model/expr/sum.h"
 #include "node/procedure/migrated.h"
 
 enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 200, CONTENTION_MS_MAX = 3000 };
@@ -30,7 +29,7 @@ static bool is_temporary(const struct pl_operation *request, int rc)
            (!is_batch && (cause == PL_EOVERLOAD || cause == PL_ECONFLICT));
 }
 
-static void unprepare(struct pl_operation *op)
+void pl_repeat_unprepare(struct pl_operation *op)
 {
     pl_table_unref(op->plan.table);
     pl_buf_clear(&op->key_bytes);
@@ -38,7 +37,16 @@ static void unprepare(struct pl_operation *op)
     op->reply = (struct pl_reply){ 0 };
     op->asked.run = (struct pl_asked_run){ 0 };
     for (uint32_t i = 0; i < op->child_count; i++)
-        unprepare(&op->children[i]);
+        pl_repeat_unprepare(&op->children[i]);
+}
+
+bool pl_repeat_prepare_again(struct pl_executor *executor, struct pl_operation *request, int rc,
+                             uint32_t *paused_ms)
+{
+    if (!is_temporary(request, rc) || !take_pause(executor, paused_ms))
+        return false;
+    pl_repeat_unprepare(request);
+    return true;
 }
 
 static int complete_part(struct pl_executor *executor, struct pl_operation *batch, struct pl_operation *part,
@@ -46,7 +54,7 @@ static int complete_part(struct pl_executor *executor, struct pl_operation *batc
 {
     int rc;
 
-    unprepare(part);
+    pl_repeat_unprepare(part);
     part->parent = NULL;
     rc = pl_repeat_request(executor, part, paused_ms);
     part->parent = batch;
@@ -61,10 +69,8 @@ int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request
 {
     int rc = pl_migrate_and_run(executor, request);
 
-    while (is_temporary(request, rc) && take_pause(executor, paused_ms)) {
-        unprepare(request);
+    while (pl_repeat_prepare_again(executor, request, rc, paused_ms))
         rc = pl_migrate_and_run(executor, request);
-    }
     for (uint32_t i = 0; i < request->child_count && rc == 0; i++)
         if (request->children[i].reply.rc == PL_ETHROUGHPUT)
             rc = complete_part(executor, request, &request->children[i], paused_ms);
@@ -89,46 +95,4 @@ int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, 
         pl_executor_run(executor, commit);
     }
     return commit->reply.rc;
-}
-
-/* Nothing is known of a named condition, so it is no guard. Neither is a transaction's check, whose item stays as it is. */
-static bool fails_second_time(const struct pl_operation *write)
-{
-    const struct pl_condition *condition = write->plan.condition;
-
-    if (condition == NULL)
-        return false;
-    switch (write->name) {
-    case PL_OP_PUT:
-        return !pl_condition_test(condition, &write->asked.item);
-    case PL_OP_DELETE:
-        return !pl_condition_test(condition, NULL);
-    case PL_OP_UPDATE:
-        return pl_update_is_guarded(write->plan.update, &write->asked.item, condition);
-    default:
-        return false;
-    }
-}
-
-bool pl_repeat_would_add(struct pl_operation *request)
-{
-    bool adds = false, is_guarded = false;
-    uint32_t count;
-    const struct pl_operation *parts = pl_request_parts(request, &count);
-
-    if (request->name != PL_OP_UPDATE &&
-        (request->name != PL_OP_TRANSACT_WRITE || request->asked.token.data != NULL))
-        return false;
-    for (uint32_t i = 0; i < count && !is_guarded; i++) {
-        struct pl_operation parsed;
-        int rc;
-
-        pl_operation_init(&parsed, parts[i].name);
-        parsed.asked = parts[i].asked;
-        rc = pl_operation_parse(&parsed);
-        adds = adds || rc == PL_ENOMEM || (rc == 0 && pl_update_accumulates(parsed.plan.update));
-        is_guarded = rc == 0 && fails_second_time(&parsed);
-        pl_operation_deinit(&parsed);
-    }
-    return adds && !is_guarded;
 }

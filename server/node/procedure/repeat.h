@@ -18,7 +18,11 @@ int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request
 int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, bool has_added,
                      uint32_t *paused_ms);
 
-/** Whether a second run of this unprepared request would add or append again, because no condition or token prevents it. */
-bool pl_repeat_would_add(struct pl_operation *request);
+/** Forget the plan and the reply of a request, so that it can run again. */
+void pl_repeat_unprepare(struct pl_operation *op);
+
+/** The request has ended with `rc`. True: that was temporary, a pause has passed, and it is ready to run again. */
+bool pl_repeat_prepare_again(struct pl_executor *executor, struct pl_operation *request, int rc,
+                             uint32_t *paused_ms);
 
 #endif

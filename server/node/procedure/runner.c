@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-#include "node/procedure/runner.h"
+#include "node/procedure/runner_internal.h"
 
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/wait.h"
 #include "engine/records/place.h"
-#include "model/expr/sum.h"
 #include "model/vector/hits.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/guesses.h"
@@ -168,28 +167,6 @@ static int settle(struct pl_runner *runner, struct pl_operation *request, const 
 
 /* ---- writes ----------------------------------------------------------------------------------------- */
 
-static void note_autocommit(struct pl_runner *runner, int rc, bool adds)
-{
-    if (rc != 0 && rc != PL_EUNSURE)
-        return;
-    runner->has_written = true;
-    runner->has_added = runner->has_added || adds;
-}
-
-static int flush(struct pl_runner *runner, bool will_add)
-{
-    uint32_t count = runner->buffer.count;
-    bool adds = false;
-
-    for (uint32_t i = 0; i < count && !adds && !runner->has_added; i++)
-        adds = pl_update_accumulates(runner->buffer.writes[i].plan.update);
-    if (count > 0 || will_add)
-        runner->failure = runner->options.flush(runner->options.state, adds || will_add, &runner->why);
-    if (count > 0)
-        note_autocommit(runner, runner->failure, adds);
-    return runner->failure;
-}
-
 static int make_room(struct pl_runner *runner, struct pl_operation *request, const struct pl_operation *write,
                      const struct pl_item *image)
 {
@@ -198,7 +175,7 @@ static int make_room(struct pl_runner *runner, struct pl_operation *request, con
     if (runner->options.flush != NULL)
         return has_room && pl_write_buffer_find(&runner->buffer, &write->plan.place, NULL) == 0
                    ? 0
-                   : flush(runner, false);
+                   : pl_runner_flush(runner);
     if (has_room ||
         (!runner->options.can_split && pl_write_buffer_can_combine(&runner->buffer, write, image)))
         return 0;
@@ -226,8 +203,8 @@ static int combine_updates(struct pl_runner *runner, struct pl_arena *arena, str
     return rc;
 }
 
-static int buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_operation *write,
-                        const struct pl_item *image, struct pl_call_site site)
+static int add_to_buffer(struct pl_runner *runner, struct pl_operation *request, struct pl_operation *write,
+                         const struct pl_item *image, struct pl_call_site site)
 {
     struct pl_arena *arena = runner->options.arena != NULL ? runner->options.arena : &runner->arena;
     int rc = make_room(runner, request, write, image);
@@ -259,7 +236,7 @@ static bool creates_nothing(const struct pl_operation *write, struct pl_item ima
     return write->name == PL_OP_UPDATE && image.bytes.data == NULL && write->plan.table->global != NULL;
 }
 
-static int run_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+int pl_runner_buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
     struct pl_item images[PL_TRANSACTION_CHILDREN_MAX];
     bool is_blind = pl_write_is_blind(request);
@@ -279,7 +256,7 @@ static int run_write(struct pl_runner *runner, struct pl_operation *request, str
     }
     for (uint32_t i = 0; i < count && rc == 0; i++)
         if (parts[i].name != PL_OP_CONDITION_CHECK && (is_blind || !creates_nothing(&parts[i], images[i])))
-            rc = buffer_write(runner, request, &parts[i], is_blind ? NULL : &images[i], site);
+            rc = add_to_buffer(runner, request, &parts[i], is_blind ? NULL : &images[i], site);
     return rc;
 }
 
@@ -498,24 +475,10 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
 
 /* ---- requests --------------------------------------------------------------------------------------- */
 
-static int run_by_itself(struct pl_runner *runner, struct pl_operation *request)
-{
-    bool adds = !runner->has_added && pl_repeat_would_add(request);
-    int rc = flush(runner, adds);
-
-    if (rc != 0)
-        return rc;
-    pl_request_set_actor(request, runner->options.actor, runner->options.cascade_depth);
-    rc = pl_repeat_request(runner->executor, request, &runner->paused_ms);
-    if (pl_operation_kind(request->name) == PL_OPERATION_WRITE)
-        note_autocommit(runner, rc, adds);
-    return rc;
-}
-
 static int dispatch(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
     if (runner->options.flush != NULL && !pl_write_is_blind(request) && request->name != PL_OP_CALL)
-        return run_by_itself(runner, request);
+        return pl_runner_run_alone(runner, request, site);
     switch (request->name) {
     case PL_OP_GET:
         return run_get(runner, request);
@@ -531,7 +494,8 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
     case PL_OP_DELETE:
     case PL_OP_BATCH_WRITE:
     case PL_OP_TRANSACT_WRITE:
-        return run_write(runner, request, site);
+        return runner->options.additions != NULL ? pl_runner_buffer_write_once(runner, request, site)
+                                                 : pl_runner_buffer_write(runner, request, site);
     default:
         pl_operation_refuse(
             request, PL_EINVALID, "%s",

@@ -4,6 +4,7 @@
 
 #include "engine/execute/commit.h"
 #include "engine/script/bind_db.h"
+#include "node/procedure/additions.h"
 #include "node/procedure/executor.h"
 #include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
@@ -45,9 +46,14 @@ struct pl_runner_options {
     /*
      * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit
      * and name different items. Any other request calls this to commit them, and then runs by itself (repeat.h).
-     * `adds`: these writes, or that request, are the run's first to add or append. Then there may be no writes.
+     * `adds`: these writes, or that request, have the run's first addition without a mark. Then there may be no writes.
      */
     int (*flush)(void *state, bool adds, struct pl_reason *why);
+    /* Needed in autocommit mode, and in any run of a record that has marks (autocommit.c). Otherwise NULL. */
+    struct pl_additions *additions;
+    const struct pl_clock *clock; /* for the times of marks */
+    /* In autocommit mode: store or remove `additions->wanted`, in one change with the buffered writes. */
+    int (*change_marks)(void *state, bool stores, struct pl_reason *why);
     /* Gets the message of an invalid request whose error the function may overlook. May be NULL. */
     void (*warn)(void *state, const char *message);
     void *state;
@@ -61,7 +67,7 @@ struct pl_runner {
     bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
     bool has_dry_run;   /* the run has made one */
     bool has_written;   /* in autocommit mode: a write is committed, or may be */
-    bool has_added;     /* such a write adds or appends, and a second run would repeat that */
+    bool has_added;     /* such a write has an addition without a mark, which a second run would repeat */
 
     /* Private. */
     struct pl_arena arena;           /* of the buffered writes, unless the options have one */

@@ -12,6 +12,7 @@ add_library(pl_node_stream STATIC
   trigger_deliver.c
   trigger_failure.c
   trigger_lambda.c
+  trigger_marks.c
   trigger_read.c
   trigger_retry.c
   trigger_run.c

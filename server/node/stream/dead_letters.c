@@ -143,7 +143,8 @@ static int purge(struct work *work)
             rc = commit(work, &last, count);
             count = 0;
         }
-        pl_trigger_delete_dead_letter(effects, work->source, &work->letter);
+        if (rc == 0)
+            rc = pl_trigger_delete_dead_letter(work->context, work->source, &work->letter);
         last = work->letter;
         count++;
         if (work->alone)

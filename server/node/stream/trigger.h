@@ -89,6 +89,7 @@ struct pl_trigger_context {
     struct pl_script_log *script_log; /* why functions fail, and what they wait for */
     /* Its scratch memory. */
     struct pl_buf effects, scratch;
+    struct pl_additions additions; /* of the current run */
 };
 
 void pl_trigger_context_deinit(struct pl_trigger_context *context);
@@ -109,6 +110,7 @@ struct pl_trigger_lane {
     uint8_t parallel;     /* the slots of the partition, which may be those of an earlier definition */
     bool is_for_retries;  /* it is no slot, but runs the partition's retries (engine/execute/retry.h) */
     bool has_found_retry; /* it has stored or seen one; the schedule resets this */
+    bool may_have_marks;  /* false: none of the records that it has yet to pass has marks of additions */
     bool replaces_slots;  /* for pl_trigger_load() */
     uint32_t epoch;       /* in which the group owns the partition. In any other, the lane does nothing */
     bool loaded;          /* it knows its checkpoint */
@@ -157,9 +159,9 @@ int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigge
 /** True if the run of this dead letter has stored additions, which a replay would repeat. */
 bool pl_trigger_is_partly_applied(const struct pl_dead_letter *letter);
 
-/** Append to `effects` the removal of the dead letter. */
-void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigger_source *source,
-                                   const struct pl_dead_letter *letter);
+/** Append to `context->effects` the removal of the dead letter and of its marks. PL_EIO, PL_ECORRUPT, PL_ENOMEM. */
+int pl_trigger_delete_dead_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                                  const struct pl_dead_letter *letter);
 /** Make the change of `context->effects`, on dead letters of one partition. PL_EINUSE: one of them is gone. */
 int pl_trigger_change(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       uint16_t partition, struct pl_reason *why);

@@ -171,6 +171,7 @@ static void start_lane(const struct pl_trigger_context *context, const struct pl
         at->lane.partly_applied = checkpoint->sequence + 1;
     else
         at->lane.failing_since_ms = checkpoint->failing_since_ms;
+    at->may_have_marks = true;
     at->loaded = true;
 }
 

@@ -70,11 +70,15 @@ bool pl_trigger_is_partly_applied(const struct pl_dead_letter *letter)
     return pl_bytes_has_prefix(letter->error, pl_str(PL_LANE_PARTLY_APPLIED));
 }
 
-void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigger_source *source,
-                                   const struct pl_dead_letter *letter)
+int pl_trigger_delete_dead_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                                  const struct pl_dead_letter *letter)
 {
-    pl_dead_letter_delete(effects, source->trigger.id, letter->partition, letter->sequence);
-    pl_change_count(effects, letter->partition, source->trigger.id, -1, -(int64_t)letter->record.len);
+    struct pl_marked_record record = { letter->partition, source->trigger.id, letter->sequence };
+
+    pl_dead_letter_delete(&context->effects, source->trigger.id, letter->partition, letter->sequence);
+    pl_change_count(&context->effects, letter->partition, source->trigger.id, -1,
+                    -(int64_t)letter->record.len);
+    return pl_trigger_delete_marks(context, record);
 }
 
 int pl_trigger_change(struct pl_trigger_context *context, const struct pl_trigger_source *source,
@@ -108,8 +112,9 @@ static int try_replay(struct pl_trigger_run *run, const struct pl_dead_letter *l
         return pl_runner_rollback(&context->runner, PL_EREJECTED, why);
     }
     pl_buf_clear(&context->effects);
-    pl_trigger_delete_dead_letter(&context->effects, run->source, letter);
-    rc = pl_trigger_change(context, run->source, letter->partition, why);
+    rc = pl_trigger_delete_dead_letter(context, run->source, letter);
+    if (rc == 0)
+        rc = pl_trigger_change(context, run->source, letter->partition, why);
     pl_runner_end(&context->runner);
     return rc;
 }
@@ -117,9 +122,11 @@ static int try_replay(struct pl_trigger_run *run, const struct pl_dead_letter *l
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why)
 {
-    struct pl_trigger_run run = {
-        .context = context, .source = source, .letter = letter, .partition = letter->partition
-    };
+    struct pl_trigger_run run = { .context = context,
+                                  .source = source,
+                                  .letter = letter,
+                                  .partition = letter->partition,
+                                  .has_marks = !source->trigger.deliver };
     struct pl_lane_record record = { .value = letter->record };
     int rc = pl_dead_letter_record(letter, source->table->stream_id, &record.record);
 
@@ -133,7 +140,7 @@ int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigge
     if (rc == 0)
         return 0;
     pl_script_redact(context->script, why);
-    if (pl_trigger_is_partly_applied(letter) || (run.autocommit && context->runner.has_added)) {
+    if (pl_trigger_is_partly_applied(letter) || pl_trigger_run_is_partly_applied(&run, rc)) {
         struct pl_reason cause = *why;
 
         pl_reason_set(why, rc, PL_LANE_PARTLY_APPLIED "%s", pl_reason_text(&cause, rc));

@@ -7,7 +7,7 @@
 #include "node/stream/trigger.h"
 
 /**
- * What the files of a trigger's step share. No other file includes this.
+ * What the files of a trigger's step share. Only they and their tests include this.
  *
  *     trigger.c              chooses the step, and keeps the lanes within their memory
  *     trigger_read.c         copies records from the stream
@@ -15,6 +15,7 @@
  *     trigger_failure.c      what follows an error, and the log
  *     trigger_window.c       the step of a `run` trigger
  *     trigger_run.c          one run of its Lua function, and the fallback to autocommit mode
+ *     trigger_marks.c        remembers the additions of a run in autocommit mode
  *     trigger_deliver.c      the step of a `deliver` trigger, such as a webhook
  *     trigger_lambda.c       the step of a `lambda` trigger
  *     trigger_retry.c        the retries of an unordered `deliver` trigger
@@ -123,7 +124,8 @@ struct pl_trigger_run {
     uint32_t lone_conflicts;          /* those of them that had a single record */
     struct pl_trigger_commit *commit; /* not NULL: the run may leave its commit there */
     bool autocommit;
-    bool is_marked;         /* by pl_trigger_mark() */
+    bool is_flagged;        /* by pl_trigger_flag_record() */
+    bool has_marks;         /* it has a single record, and that may have marks of additions */
     bool has_rejoin_record; /* the last window had a record that is from a rejoin */
 };
 
@@ -151,11 +153,31 @@ bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_re
 int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
                            struct pl_buf *keys, struct pl_script_record *out);
 
+/* ---- the additions of `run` triggers ---------------------------------------------------------------- */
+
 /**
- * Commit the buffered writes of a run in autocommit mode, and mark its record as partly applied, in the checkpoint or the dead
- * letter. So the record does not run again if this node stops, or loses the partition, before the run has ended.
+ * Commit the buffered writes of a run in autocommit mode, and flag its record as partly applied, in the checkpoint or
+ * the dead letter. So the record does not run again if this node stops, or loses the partition, before the run ends.
  */
-int pl_trigger_mark(struct pl_trigger_run *run, struct pl_reason *why);
+int pl_trigger_flag_record(struct pl_trigger_run *run, struct pl_reason *why);
+
+/** Set `run->has_marks`, and shorten the lane's window so that a record with marks runs alone. */
+int pl_trigger_find_marks(struct pl_trigger_run *run);
+
+/** Prepare `context->additions` for a call of the function. */
+int pl_trigger_load_marks(struct pl_trigger_run *run);
+
+/** The runner's callback `change_marks`. `state` is the run. */
+int pl_trigger_change_marks(void *state, bool stores, struct pl_reason *why);
+
+/** Append the removal of all marks of the record to `context->effects`. */
+int pl_trigger_delete_marks(struct pl_trigger_context *context, struct pl_marked_record record);
+
+/** pl_trigger_finish_records() for a run that has marks, which the same change removes. */
+int pl_trigger_finish_marked(struct pl_trigger_run *run, struct pl_reason *why);
+
+/** True if the run has failed with `rc` after an addition that a retry would store again. */
+bool pl_trigger_run_is_partly_applied(const struct pl_trigger_run *run, int rc);
 
 /* ---- `deliver` and `lambda` triggers ---------------------------------------------------------------- */
 

@@ -60,7 +60,7 @@ static int flush(void *state, bool adds, struct pl_reason *why)
     struct pl_trigger_run *run = state;
     struct pl_progress_update progress_update = pl_trigger_progress_update(run->source);
 
-    return adds ? pl_trigger_mark(run, why)
+    return adds ? pl_trigger_flag_record(run, why)
                 : pl_trigger_move(run->context, run->partition, &progress_update, why);
 }
 
@@ -144,6 +144,7 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
 {
     struct pl_script_record *shown = calloc(record_count, sizeof *shown);
     struct pl_runner *runner = &run->context->runner;
+    bool counts_additions = run->autocommit || run->has_marks;
     struct pl_runner_options options = { .arena = run->commit != NULL ? &run->commit->op.arena : NULL,
                                          .actor = PL_ACTOR_TRIGGER,
                                          .cascade_depth = depth_of(records, record_count),
@@ -154,6 +155,9 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                          .scans_own_writes = !run->source->trigger.atomic,
                                          .can_split = record_count > 1,
                                          .flush = run->autocommit ? flush : NULL,
+                                         .additions = counts_additions ? &run->context->additions : NULL,
+                                         .clock = &run->context->clock,
+                                         .change_marks = pl_trigger_change_marks,
                                          .warn = warn,
                                          .state = run };
     struct pl_db_callbacks db = pl_runner_begin(runner, &options);
@@ -165,6 +169,8 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                        .count = record_count,
                                        .source = { run->context->database_id, run->source->table->stream_id,
                                                    run->partition } };
+    if (rc == 0 && counts_additions)
+        rc = pl_trigger_load_marks(run);
     if (rc == 0)
         rc = pl_runner_outcome(runner, call_function(run, batch, &db, why), why);
     run->has_rejoin_record = has_rejoin_record(records, record_count);
@@ -191,6 +197,12 @@ bool pl_trigger_run_did_not_fit(struct pl_trigger_run *run, int rc)
     if (run->source->stats != NULL)
         atomic_fetch_add_explicit(&run->source->stats->conflicts, 1, memory_order_relaxed);
     return true;
+}
+
+bool pl_trigger_run_is_partly_applied(const struct pl_trigger_run *run, int rc)
+{
+    return (run->autocommit && run->context->runner.has_added) ||
+           (run->has_marks && rc == PL_EREJECTED && run->context->additions.would_repeat);
 }
 
 bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_reason *why)

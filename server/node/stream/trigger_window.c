@@ -12,46 +12,31 @@
 enum { SAME_WINDOW_CONFLICTS_MAX = 4 };
 enum { BEHIND_MS = 30 }; /* the age of its next record from which a lane does not wait for its commit */
 
-/* The checkpoint moves to just before the record, and thereby names it. */
-static int mark_checkpoint(struct pl_trigger_run *run, struct pl_reason *why)
+/* If a mark has stopped the run, the earlier failure is what the operator has to fix. So the error names both. */
+static void fail_partly(struct pl_trigger_run *run, int rc, struct pl_reason *why)
 {
     struct pl_lane *lane = &run->lane->lane;
-    struct pl_progress_update mark =
-        pl_trigger_lane_update(run->source, run->lane, lane->records[lane->first].record.sequence - 1);
-    int rc;
+    struct pl_reason error;
 
-    mark.to.failing_since_ms = PL_PROGRESS_PARTLY_APPLIED;
-    rc = pl_trigger_move(run->context, run->partition, &mark, why);
-    if (rc == 0)
-        lane->saved = lane->position = mark.to.sequence;
-    return rc;
+    pl_script_redact(run->context->script, why);
+    if (run->context->additions.would_repeat && lane->attempts > 0)
+        pl_reason_set(&error, rc, "%s. The attempt before this one failed: %s", why->text,
+                      pl_lane_error(lane));
+    else
+        pl_reason_set(&error, rc, "%s", pl_reason_text(why, rc));
+    pl_lane_failed_partly(lane, error.text);
+    if (run->source->stats != NULL)
+        pl_trigger_count(&run->source->stats->failures, 1);
+    pl_trigger_log(run->context, run->source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
 }
 
-int pl_trigger_mark(struct pl_trigger_run *run, struct pl_reason *why)
-{
-    int rc = run->lane != NULL ? mark_checkpoint(run, why)
-                               : pl_trigger_keep_dead_letter(run->context, run->source, run->letter,
-                                                             PL_LANE_INTERRUPTED, why);
-
-    run->is_marked = run->is_marked || rc == 0;
-    return rc;
-}
-
-/* The run's earlier writes are stored. A retry is safe only if none of them adds. */
+/* The run's earlier writes are stored. All additions among them have marks, so a retry is safe. */
 static void fail_in_autocommit(struct pl_trigger_run *run, int rc, struct pl_reason *why)
 {
     struct pl_trigger_context *context = run->context;
     struct pl_trigger_lane *at = run->lane;
 
-    if (context->runner.has_added) {
-        pl_script_redact(context->script, why);
-        pl_lane_failed_partly(&at->lane, pl_reason_text(why, rc));
-        if (run->source->stats != NULL)
-            pl_trigger_count(&run->source->stats->failures, 1);
-        pl_trigger_log(context, run->source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
-        return;
-    }
-    if (run->is_marked)
+    if (run->is_flagged)
         (void)pl_trigger_save_position(context, run->source, at, NULL); /* the addition itself has failed */
     pl_trigger_fail(context, run->source, at, rc, true, why);
     if (context->runner.has_written && at->lane.lost == 0)
@@ -116,6 +101,8 @@ static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bo
         pl_runner_end(runner);
         pl_lane_shorten(lane, good);
         return 0;
+    } else if (run->has_marks) {
+        rc = pl_trigger_finish_marked(run, why);
     } else if (may_leave_commit(run)) {
         rc = leave_commit(run, at, why);
     } else {
@@ -148,6 +135,8 @@ static bool end_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, u
     did_not_fit = size > 1 && pl_trigger_run_did_not_fit(run, rc);
     if (did_not_fit)
         at->window_max = may_win_next_run(run, rc) ? at->window_max : size / 2;
+    else if (rc != 0 && pl_trigger_run_is_partly_applied(run, rc))
+        fail_partly(run, rc, why);
     else if (rc != 0 && run->autocommit)
         fail_in_autocommit(run, rc, why);
     else if (rc != 0)
@@ -177,11 +166,15 @@ static bool run_window(struct pl_trigger_context *context, const struct pl_trigg
                                   .partition = at->partition,
                                   .conflicts = at->conflicts,
                                   .history = at->history };
+    int rc = at->may_have_marks ? pl_trigger_find_marks(&run) : 0;
     uint32_t size = pl_lane_end(&at->lane) - at->lane.first;
     struct pl_reason why;
     bool named = false;
-    int rc;
 
+    if (rc != 0) {
+        pl_trigger_pause(context, source, at, rc, NULL);
+        return false;
+    }
     if (at->window_max != 0 && size > at->window_max) {
         size = at->window_max;
         pl_lane_shorten(&at->lane, at->lane.first + size);

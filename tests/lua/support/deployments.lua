@@ -1,4 +1,5 @@
 --- The same `db` in three ways: embedded, on one server, and on a ring of three groups.
+-- A spec can also ask for the kind "cluster", which has three nodes and no ring.
 local cluster = require "cluster"
 local perilune = require "perilune"
 local polling = require "polling"
@@ -16,7 +17,8 @@ local TIME_MS = 120000 -- for a function, so that a slow machine fails no test
 ---@field db table
 ---@field folder? string has the servers' logs
 ---@field node? table the server that `db` is connected to
----@field nodes? table those of a ring, by name
+---@field nodes? table those of a cluster or ring, by name
+---@field start function opens the embedded database, or starts the server or the named node
 local Deployment = {}
 Deployment.__index = Deployment
 
@@ -35,7 +37,25 @@ local function start_ring(...)
   return folder, nodes
 end
 
----@param kind string one of KINDS
+---@param self deployment
+---@param flags string[]
+local function start_cluster(self, flags)
+  self.folder, self.nodes = cluster.open()
+  self.start = function(name) cluster.start(name, flags) end
+  cluster.start("n1", { "--name", "n1", "--bootstrap-expect", "1", "--partitions", "4", table.unpack(flags) })
+  for _, name in ipairs { "n2", "n3" } do
+    cluster.start(name, { "--name", name, "--join", self.nodes.n1.peer, table.unpack(flags) })
+  end
+  cluster.wait_for_list "any one node may fail"
+end
+
+---@param self deployment
+local function connect(self)
+  self.node = self.nodes and self.nodes.n1 or self.node
+  self.db = assert(perilune.connect { self.node.address, timeout_ms = 5 * TIME_MS, silence_ms = TIME_MS })
+end
+
+---@param kind string one of KINDS, or "cluster"
 ---@param modules table<string, string> texts by file name
 ---@param ... string more flags for the servers
 ---@return deployment
@@ -43,23 +63,47 @@ function deployments.open(kind, modules, ...)
   local self = setmetatable({ kind = kind, scripts = scratch.scripts(modules) }, Deployment)
   local flags = { "--scripts", self.scripts, "--trigger-time-ms", tostring(TIME_MS), "--script-time-ms", "1000", ... }
   if kind == "embedded" then
-    self.db = scratch.open { scripts = self.scripts, script_time_ms = 1000, trigger_time_ms = TIME_MS }
+    local options = { scripts = self.scripts, script_time_ms = 1000, trigger_time_ms = TIME_MS }
+    self.start = function() self.db = scratch.open(options) end -- which keeps the path in `options`
+    self.start()
     return self
   elseif kind == "server" then
     self.folder = scratch.directory()
-    self.node = assert(server.start(self.folder .. "/log", "--data", self.folder .. "/data", table.unpack(flags)))
+    self.start = function()
+      self.node = assert(server.start(self.folder .. "/log", "--data", self.folder .. "/data", table.unpack(flags)))
+    end
+    self.start()
+  elseif kind == "cluster" then
+    start_cluster(self, flags)
   else
     self.folder, self.nodes = start_ring(table.unpack(flags))
-    self.node = self.nodes.n1
+    self.start = ring.start
   end
-  self.db = assert(perilune.connect { self.node.address, timeout_ms = 5 * TIME_MS, silence_ms = TIME_MS })
+  connect(self)
   return self
+end
+
+--- Kill the server, or each node in turn, and start it again. An embedded database is closed and opened. `db` is new.
+function Deployment:crash()
+  self.db:close()
+  if self.kind == "embedded" then return self.start() end
+  if self.kind == "server" then
+    self.node:kill()
+    self.start()
+  end
+  for _, name in ipairs(self.nodes and { "n1", "n2", "n3" } or {}) do
+    cluster.kill(name)
+    self.start(name)
+    cluster.wait_until_safe(name)
+  end
+  connect(self)
 end
 
 function Deployment:close()
   if self.node then self.db:close() end
   local code = self.kind == "server" and self.node:stop() or 0
   if self.kind == "ring" then ring.close() end
+  if self.kind == "cluster" then cluster.close() end
   scratch.clean()
   assert(code == 0, "the server did not stop cleanly")
 end

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_PROCEDURE_ADDITIONS_H
+#define PL_NODE_PROCEDURE_ADDITIONS_H
+
+#include "engine/records/addition_mark.h"
+#include "model/transaction.h"
+
+/**
+ * Recognizes the additions that an earlier attempt at the same stream record has stored.
+ *
+ * An *addition* is an update that adds to a number or appends to a list. No condition proves that it is refused the
+ * second time, because other writers can come between two attempts. So a run in autocommit mode stores a *mark* for
+ * each addition that it makes, and a later attempt learns those marks before it begins.
+ *
+ * An addition is known by its table, its key, and its number among the run's additions to that item, refused ones
+ * included. Its values do not count, because they can differ in a retry. A retry can also take another branch, which
+ * shifts the numbers. So a second id counts only the additions from the same line of the source, and an addition is
+ * marked if either id is.
+ *
+ * Ids are hashes of 64 bits. A collision can only make a needless dead letter.
+ */
+enum { PL_ADDITION_MARKS_MAX = 100000 }; /* of one record */
+
+struct pl_additions {
+    /* How many more marks the record may get. Further additions count as unconditional. */
+    uint32_t room;
+    bool has_earlier;  /* marks were learned */
+    bool would_repeat; /* the run was stopped because it would have stored a marked addition */
+    /* The marks that the last request would need, for those of its additions that have none. */
+    struct pl_addition_mark wanted[PL_TRANSACTION_CHILDREN_MAX];
+    uint32_t wanted_count;
+    uint64_t excused_ns; /* spent on marks, and not yet added to the time limit of a run */
+
+    /* Private: a hash table of the learned ids, and of the run's counts. The run's time limit bounds it. */
+    struct pl_addition_entry *entries;
+    size_t entry_count, capacity;
+};
+
+/** What a request means for a retry of its run. */
+struct pl_addition_check {
+    bool adds;
+    /* It has a token, or a condition that is meant to fail the second time. So it is worth a retry, and gets marks. */
+    bool is_guarded;
+    /* An earlier attempt has stored one of its additions, and no token stops a repeat. It must not be stored. */
+    bool is_marked;
+};
+
+/** Forget everything, and free the memory. The result is ready for a run that may make no marks. */
+void pl_additions_clear(struct pl_additions *additions);
+
+/** Learn a mark of an earlier attempt. `state` is the additions, as for pl_addition_marks_each(). PL_ENOMEM. */
+int pl_additions_learn(void *state, const struct pl_addition_mark *mark);
+
+/** Count the additions of an unprepared request. Call it once for each request of the run, in order. PL_ENOMEM. */
+int pl_additions_check(struct pl_additions *additions, struct pl_operation *request, struct pl_call_site site,
+                       int64_t now_ms, struct pl_addition_check *out);
+
+#endif

@@ -1,0 +1,1 @@
+return { table = "Totals", partition_key = "Id:S" }

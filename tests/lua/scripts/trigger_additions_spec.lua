@@ -1,0 +1,266 @@
+--- Generated triggers store no addition twice, whatever their conditions, their failures and other writers do.
+-- Each addition of each record has a counter of its own, so a repeat shows as a 2. PL_SEED repeats a run's programs.
+local deployments = require "deployments"
+local ring = require "ring"
+local server = require "server"
+
+local SEED = tonumber(os.getenv "PL_SEED") or os.time()
+local ROUNDS = os.getenv "PL_QUICK" and 2 or 8 -- each has one record for each trigger
+local GATES = 2 -- a record fails at each of them, until the test opens it
+local RETRIES = { -1, -1, -1, 0, -1, 1 } -- of the triggers. Those with a limit go on as dead letters
+
+-- ---- programs -------------------------------------------------------------------------------------------
+
+-- In these texts, KEY is an item's key and NAME a counter. Each text is an expression that is true if it has added.
+local function update(expression, condition)
+  return ('db:update("Out", KEY, %q, { condition = %q })'):format(expression, condition)
+end
+
+local function transact(other, options)
+  return ('db:transact({ { update = "Out", key = KEY, expression = "ADD NAME 1" }, %s }, { %s })')
+    :format(other, options)
+end
+
+-- Nothing makes these guards hold again.
+local LASTING = {
+  update("ADD NAME 1", "attribute_not_exists(NAME)"),
+  update("SET NAME = list_append(if_not_exists(NAME, []), [1])", "NOT contains(NAME, 1)"),
+  update("ADD NAME 1 SET Seen_NAME = true", "attribute_not_exists(Seen_NAME)"),
+  transact('{ put = "Out", item = { Id = "receipt NAME" }, condition = "attribute_not_exists(Id)" }', ""),
+  transact("", 'token = "NAME"'),
+}
+
+-- These look like guards. But they hold again after another writer, or even without one.
+local WEAK = {
+  update('ADD NAME 1 SET Last = "NAME"', 'Last <> "NAME"'),
+  update('ADD NAME 1 SET Phase = "active"', 'Phase <> "banned"'),
+  update("SET NAME = if_not_exists(NAME, 0) + 1, Busy = true", "attribute_not_exists(Busy)"),
+  update("SET NAME = list_append(if_not_exists(NAME, []), [1]), Busy = true", "attribute_not_exists(Busy)"),
+  'db:update("Out", KEY, "ADD NAME 1 SET Last = :id", { condition = "Last <> :id", returns = "ALL_NEW",'
+    .. " values = { id = tostring(math.random(1 << 60)) } })",
+  transact('{ put = "Out", item = { Id = "lock" }, condition = "attribute_not_exists(Id)" }', ""),
+  transact("", "token = tostring(math.random(1 << 60))"),
+}
+
+local UNGUARDED = {
+  'db:update("Out", KEY, "ADD NAME 1")',
+  update("ADD NAME 1", "attribute_not_exists(NAME) OR NAME < 9"),
+  update("ADD NAME 1", "@always"),
+  transact("", ""),
+}
+
+local PADDING = 'for i = 1, 101 do db:delete("Out", { Id = "none" .. i }) end' -- too much for a transaction
+
+local function pick(list) return list[math.random(#list)] end
+
+--- The function for one record. `counters` has each counter's item. The first trigger gets only lasting guards, and the
+--- second begins with a weak one.
+local function generate(round, trigger)
+  local is_lasting = trigger == 1 or trigger > 2 and math.random(4) == 1
+  local program = { id = round, counters = {}, is_lasting = is_lasting }
+  local lines, count = {}, 0
+
+  local function addition(kinds)
+    count = count + 1
+    local name = ("C%d_%d_%d"):format(round, trigger, count)
+    local item = ("%d %s %d"):format(round, is_lasting and trigger or "shared", math.random(2))
+    kinds = kinds or is_lasting and LASTING or pick { LASTING, LASTING, WEAK, WEAK, WEAK, WEAK, WEAK, UNGUARDED }
+    program.counters[name] = item
+    return (pick(kinds):gsub("NAME", name):gsub("KEY", ("{ Id = %q }"):format(item)))
+  end
+
+  -- A branch changes which additions a retry makes.
+  local function statement()
+    if is_lasting or math.random(4) > 1 then return "local _ = " .. addition() end
+    return ("if %s%s then\n  local _ = %s\nend"):format(pick { "", "not " }, addition(), addition())
+  end
+
+  if trigger == 2 then lines[1] = "local _ = " .. addition { WEAK[2] } end
+  for gate = 1, GATES + 1 do
+    for _ = 1, trigger == 2 and gate == 1 and 0 or math.random(3) do lines[#lines + 1] = statement() end
+    local is_open = ("level(db) >= %d"):format(round * 10 + gate)
+    if gate == 1 then -- with the second form, a retry can fit into a transaction
+      local padding = pick { PADDING, ("if not (%s) then %s end"):format(is_open, PADDING) }
+      table.insert(lines, math.random(#lines + 1), padding)
+    end
+    if gate <= GATES then lines[#lines + 1] = ('assert(%s, "closed")'):format(is_open) end
+  end
+  program.text = ("function(db)\n%s\nend"):format(table.concat(lines, "\n"))
+  return program
+end
+
+local function module_of(trigger, programs, parallel)
+  local texts = {}
+  for round, program in ipairs(programs) do texts[round] = program.text end
+  return ([[
+    local function level(db) return db:get("Out", { Id = "gate" }, { consistent = true }).Level end
+    local programs = { %s }
+    return { table = "Orders%d", partition_key = "Id:N", stream = "keys_only", triggers = { t = {
+      retries = %d, parallel = %d, run = function(records, db)
+        for _, record in ipairs(records) do programs[record.keys.Id](db) end
+      end } } }]]):format(table.concat(texts, ",\n"), trigger, RETRIES[trigger], parallel)
+end
+
+local OUT = [[return { table = "Out", partition_key = "Id:S", conditions = { always = function() return true end } }]]
+
+-- ---- running them ---------------------------------------------------------------------------------------
+
+local at, programs
+
+local function modules(parallel)
+  local texts = { ["out.lua"] = OUT }
+  for trigger in ipairs(RETRIES) do
+    texts[("orders%d.lua"):format(trigger)] = module_of(trigger, programs[trigger], parallel)
+  end
+  return texts
+end
+
+--- Call a method of `db` until no failover interrupts it.
+local function ask(method, ...)
+  local args = table.pack(...)
+  return table.unpack(at:await(method, function()
+    local result, why = at.db[method](at.db, table.unpack(args, 1, args.n))
+    return why == nil and { result }
+  end))
+end
+
+local function stats(trigger) return ask("stats", "Orders" .. trigger).triggers.t end
+
+local function wait_for_attempts()
+  for trigger in ipairs(RETRIES) do
+    at:await("an attempt has ended", function()
+      local now = stats(trigger)
+      return now.lag_records == 0 or now.waiting > 0
+    end)
+  end
+end
+
+-- A lane that waits may not have seen the open gate yet.
+local function wait_for_retries()
+  local failures = {}
+  for trigger in ipairs(RETRIES) do failures[trigger] = stats(trigger).failures end
+  for trigger in ipairs(RETRIES) do
+    at:await("a retry has ended", function()
+      local now = stats(trigger)
+      return now.lag_records == 0 or now.failures ~= failures[trigger]
+    end)
+    ask("replay_dead_letters", ("Orders%d/t"):format(trigger))
+  end
+end
+
+local function interfere(round)
+  for item = 1, 2 do
+    if math.random(4) > 1 then
+      ask("update", "Out", { Id = ("%d shared %d"):format(round, item) }, 'SET Last = "other" REMOVE Busy')
+    end
+  end
+  if math.random(4) > 1 then ask("delete", "Out", { Id = "lock" }) end
+end
+
+local function disturb(round, gate)
+  if gate == 1 then
+    at:crash()
+  elseif at.kind == "ring" then
+    ring.must("n1", "RING GROUPS " .. (round % 4 == 0 and 3 or 2)) -- partitions move during the retries
+  else
+    at:reload(modules(math.random(5)))
+  end
+end
+
+local function play(round, has_faults)
+  ask("put", "Out", { Id = "gate", Level = round * 10 })
+  for trigger in ipairs(RETRIES) do ask("put", "Orders" .. trigger, { Id = round }) end
+  if has_faults and round > 2 then at:crash() end -- in the middle of the first runs
+  wait_for_attempts()
+  for gate = 1, GATES do
+    interfere(round)
+    if has_faults then disturb(round, gate) end
+    ask("put", "Out", { Id = "gate", Level = round * 10 + gate })
+    wait_for_retries()
+  end
+  for trigger in ipairs(RETRIES) do
+    at:await("the record is passed", function() return stats(trigger).lag_records == 0 end)
+    ask("replay_dead_letters", ("Orders%d/t"):format(trigger))
+  end
+end
+
+--- Returns the error of the record's dead letter, if it has one.
+local function check(trigger, program, keeps_retries)
+  local failure
+  for _, letter in ipairs(ask("dead_letters", ("Orders%d/t"):format(trigger)).items) do
+    if letter.keys.Id == program.id then failure = letter.error end
+  end
+  local context = ("\n%s\n%s"):format(failure or "it is no dead letter", program.text)
+  for name, item in pairs(program.counters) do
+    local value = (ask("get", "Out", { Id = item }, { consistent = true }) or {})[name] or 0
+    local times = type(value) == "number" and value or #value
+    assert(times <= 1, ("%s was stored %d times%s"):format(name, times, context))
+    assert(times == 1 or failure or not program.is_lasting, name .. " is missing" .. context)
+  end
+  assert(not failure or failure:find "^partly applied" and not keeps_retries, "a needless dead letter" .. context)
+  return failure
+end
+
+for _, kind in ipairs { "embedded", "server", "cluster", "ring" } do
+  describe(("generated triggers (%s) #direct"):format(kind), function()
+    it("store no addition twice, and keep their retries with lasting guards, with seed " .. SEED, function()
+      math.randomseed(SEED)
+      programs = {}
+      for trigger in ipairs(RETRIES) do
+        programs[trigger] = {}
+        for round = 1, ROUNDS do programs[trigger][round] = generate(round, trigger) end
+      end
+      at = deployments.open(kind, modules(1))
+      finally(function() at:close() end)
+      for round = 1, ROUNDS do
+        local has_faults = round % 2 == 0
+        -- Across groups, a fault can come between a mark and its addition.
+        local is_exact = kind ~= "ring" or not has_faults
+        play(round, has_faults)
+        for trigger in ipairs(RETRIES) do
+          local program = programs[trigger][round]
+          local failure = check(trigger, program, program.is_lasting and is_exact)
+          if trigger == 2 then assert.matches("an earlier attempt has stored this addition", failure) end
+        end
+      end
+    end)
+  end)
+end
+
+-- ---- other releases -------------------------------------------------------------------------------------
+
+describe("a data directory with marks of additions #direct", function()
+  local ORDERS = ([[return { table = "Orders", partition_key = "Id:N", stream = "keys_only", triggers = { t = {
+    run = function(_, db)
+      db:update("Out", { Id = "sum" }, "ADD N 1", { condition = "attribute_not_exists(N)" })
+      %s
+      assert(db:get("Out", { Id = "open" }), "closed")
+    end } } }]]):format(PADDING)
+  local data
+
+  before_each(function()
+    at = deployments.open("server", { ["out.lua"] = OUT, ["orders.lua"] = ORDERS })
+    data = at.folder .. "/data"
+    ask("put", "Orders", { Id = 1 })
+    at:await("it has failed", function() return stats("").failures > 0 end)
+  end)
+  after_each(function() at:close() end)
+
+  it("has enabled no feature", function()
+    assert.are.equal(1, ask("get", "Out", { Id = "sum" }).N)
+    assert.are.equal("", (server.execute(("grep ^feature %s/format"):format(data))))
+  end)
+
+  it("can go back to the previous release", function()
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then return pending "it needs PL_PREVIOUS" end
+    assert.are.equal(0, at.node:stop())
+    local said, code = server.execute(("%s check %s"):format(server.quote(previous), data))
+    at.node = assert(server.start_by(("echo $$; exec %s serve --listen %s --http off --data %s --scripts %s 2>>%s/log")
+      :format(server.quote(previous), at.node.address, data, at.scripts, at.folder)))
+    assert.are.equal(0, code, said)
+    ask("put", "Out", { Id = "open" })
+    at:await("it is passed", function() return stats("").lag_records == 0 end)
+    assert.are.equal(1, ask("get", "Out", { Id = "sum" }).N)
+  end)
+end)
