@@ -11,6 +11,7 @@ add_library(pl_storage_store STATIC
   guard.c
   leaf_filler.c
   leaf_packer.c
+  leaf_put.c
   leaf_search.c
   memtable.c
   merge.c

@@ -2,6 +2,7 @@
 #include "storage/store/leaf_filler.h"
 
 #include "base/fields.h"
+#include "storage/store/leaf_put.h"
 #include "storage/store/store_internal.h"
 
 static struct pl_bytes view_of(MDB_val val)
@@ -19,9 +20,11 @@ static MDB_val take_val(struct pl_fields *in)
 static int write_taken(const struct pl_leaf_filler *filler, struct pl_txn *txn, bool deletes)
 {
     struct pl_fields in = { .rest = pl_buf_view(&filler->taken) };
-    int rc = 0;
+    MDB_cursor *cursor = NULL;
+    int rc;
 
     pl_txn_close_cursor(txn);
+    rc = deletes ? 0 : mdb_cursor_open(txn->mdb, txn->store->dbi, &cursor);
     while (in.rest.len > 0 && rc == 0) {
         MDB_val key = take_val(&in), value = take_val(&in);
 
@@ -30,8 +33,10 @@ static int write_taken(const struct pl_leaf_filler *filler, struct pl_txn *txn, 
         else if (pl_write_check_put(txn, view_of(key), value.mv_size) != 0)
             rc = MDB_CORRUPTED;
         else
-            rc = mdb_put(txn->mdb, txn->store->dbi, &key, &value, 0);
+            rc = pl_leaf_put(txn->store, cursor, &key, &value, 0);
     }
+    if (cursor != NULL)
+        mdb_cursor_close(cursor);
     return rc == 0 ? 0 : pl_txn_write_failed(txn, rc == MDB_NOTFOUND ? MDB_CORRUPTED : rc);
 }
 

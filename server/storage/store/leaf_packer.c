@@ -2,6 +2,7 @@
 #include "storage/store/leaf_packer.h"
 
 #include "base/fields.h"
+#include "storage/store/leaf_put.h"
 #include "storage/store/page.h"
 #include "storage/store/store_internal.h"
 
@@ -39,7 +40,7 @@ static MDB_val val_of(struct pl_bytes bytes)
 
 static int64_t room_of(const struct pl_store *store)
 {
-    return (int64_t)store->page_bytes - PL_PAGE_HEADER_BYTES;
+    return (int64_t)store->page_bytes - PL_PAGE_HEADER_BYTES - pl_leaf_put_margin_bytes(store);
 }
 
 static int64_t count_leaves(const struct pl_txn *txn)
@@ -92,8 +93,9 @@ static int copy_records(void *arg)
  */
 static int put_placeholder(const struct packing *packing, MDB_val key)
 {
-    MDB_val value = { .mv_size = (size_t)room_of(packing->store) / 2 - NODE_BYTES - key.mv_size };
-    int rc = mdb_cursor_put(packing->cursor, &key, &value, MDB_RESERVE);
+    MDB_val value = { .mv_size = (packing->store->page_bytes - PL_PAGE_HEADER_BYTES) / 2 - NODE_BYTES -
+                                 key.mv_size };
+    int rc = pl_leaf_put(packing->store, packing->cursor, &key, &value, MDB_RESERVE);
 
     if (rc == 0)
         memset(value.mv_data, 0, value.mv_size);
@@ -123,7 +125,7 @@ static int run_pass(const struct packing *packing, enum pass pass)
         if (pass == DELETE_RECORDS)
             rc = delete_record(packing, key);
         else if (pass == PUT_RECORDS)
-            rc = mdb_cursor_put(packing->cursor, &key, &value, 0);
+            rc = pl_leaf_put(packing->store, packing->cursor, &key, &value, 0);
         else if (lay_out(&layout, packing->store, key, value))
             rc = put_placeholder(packing, key);
     }

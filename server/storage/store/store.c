@@ -6,6 +6,7 @@
 #include "base/owner.h"
 #include "storage/disk/xxh3.h"
 #include "storage/store/compression.h"
+#include "storage/store/leaf_put.h"
 #include "storage/store/runs.h"
 
 #include <errno.h>
@@ -688,7 +689,7 @@ static int reserve(struct pl_txn *txn, MDB_val *key, MDB_val *value)
 
     if (txn->putting == NULL)
         rc = mdb_cursor_open(txn->mdb, txn->store->dbi, &txn->putting);
-    return rc != 0 ? rc : mdb_cursor_put(txn->putting, key, value, MDB_RESERVE);
+    return rc != 0 ? rc : pl_leaf_put(txn->store, txn->putting, key, value, MDB_RESERVE);
 }
 
 static int put(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)

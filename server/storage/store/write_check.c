@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/write_check.h"
 
+#include "storage/store/leaf_put.h"
 #include "storage/store/page.h"
 #include "storage/store/store_internal.h"
 
@@ -228,7 +229,7 @@ static void estimate_fill(const struct write *write, int64_t old_bytes)
     check->written_key_len = write->key.len;
     if (check->used_bytes > 0)
         check->used_bytes += write->node_bytes - old_bytes;
-    if (check->used_bytes > write->tree->page_bytes - PL_PAGE_HEADER_BYTES)
+    if (check->used_bytes > check->used_bytes_max)
         check->used_bytes = 0; /* it is split */
 }
 
@@ -336,7 +337,10 @@ void pl_write_check_begin(struct pl_txn *txn)
     bool is_on =
         pl_guard_run(find_tree, txn) == 0 && txn->tree.depth > 0 && txn->tree.depth <= PL_TREE_DEPTH_MAX;
 
-    txn->store->write_check = (struct pl_write_check){ .is_on = is_on };
+    txn->store->write_check =
+        (struct pl_write_check){ .is_on = is_on,
+                                 .used_bytes_max = txn->store->page_bytes - PL_PAGE_HEADER_BYTES -
+                                                   pl_leaf_put_margin_bytes(txn->store) };
 }
 
 /* A value gets pages of its own unless two such nodes fit into a leaf. */

@@ -38,7 +38,8 @@ struct pl_write_check {
     char written_key[PL_STORE_KEY_MAX];
     size_t written_key_len;
     const uint8_t *written_leaf;
-    int64_t used_bytes; /* of the leaf by now; 0: unknown */
+    int64_t used_bytes;     /* of the leaf by now; 0: unknown */
+    int64_t used_bytes_max; /* with more, it may have been split */
     enum { PL_NEIGHBOURS_UNKNOWN, PL_NEIGHBOURS_SOUND, PL_NEIGHBOURS_DAMAGED } neighbours;
 
     const uint8_t *written_parent; /* the branch above that leaf; NULL: none */

@@ -33,6 +33,7 @@ target_link_options(store_space_test PRIVATE -Wl,--wrap=mdb_version,--wrap=mdb_r
 pl_unit_test(flush_test pl_storage_store)
 target_link_options(flush_test PRIVATE -Wl,--wrap=pl_txn_commit)
 pl_unit_test(store_damage_test pl_storage_store fault_disk)
+pl_unit_test(large_pages_test pl_storage_store fault_disk)
 pl_unit_test(compression_test pl_storage_store fault_disk)
 target_link_options(compression_test PRIVATE ${FAILING_ALLOCATION})
 pl_unit_test(datadir_test pl_storage_disk fault_disk)
