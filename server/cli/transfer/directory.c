@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/transfer/directory.h"
 
+#include "base/feature.h"
 #include "cli/transfer/progress.h"
 #include "daemon/io_thread.h"
 #include "daemon/line/connection.h"
@@ -29,22 +30,20 @@ struct pl_directory {
 };
 
 /* A directory is made only where modules define the tables to import into. */
-static int look(struct pl_directory *directory, const struct pl_directory_options *options, bool *member,
-                struct pl_reason *why)
+static int look(struct pl_directory *directory, const struct pl_directory_options *options,
+                struct pl_datadir_facts *facts, struct pl_reason *why)
 {
-    struct pl_datadir_facts facts = { 0 };
-    int rc = pl_datadir_look(&directory->system, options->path, &facts, why);
+    int rc = pl_datadir_look(&directory->system, options->path, facts, why);
 
-    *member = facts.node != 0;
     if (rc == PL_ENOTFOUND)
         return options->scripts != NULL
                    ? 0
                    : pl_reason_set(why, rc, "there is no data directory at %s", options->path);
-    if (rc == 0 && *member && options->writes)
+    if (rc == 0 && facts->node != 0 && options->writes)
         return pl_reason_set(
             why, PL_EINVALID,
             "%s belongs to node %s of a cluster: write through a running node, with --connect", options->path,
-            facts.name);
+            facts->name);
     return rc;
 }
 
@@ -65,13 +64,15 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
                                        .clock = pl_clock_system(),
                                        .random = pl_random_system(),
                                        .disk = &directory->disk };
-    bool member;
+    struct pl_datadir_facts facts = { 0 };
     int rc;
 
     directory->system = pl_disk_system();
     directory->disk = options.read_only ? pl_disk_read_only(&directory->system) : directory->system;
-    rc = look(directory, given, &member, why);
-    options.cluster = member ? &without_links : NULL;
+    rc = look(directory, given, &facts, why);
+    options.cluster = facts.node != 0 ? &without_links : NULL;
+    /* A directory does not record the server's setting, only that compression was once turned on. */
+    options.settings.compress = given->writes && (facts.features & PL_FEATURE_COMPRESSION) != 0;
     /* Loading modules changes the tables as a reload does, so its warnings are shown. Later failures come as replies. */
     directory->logger =
         (struct pl_logger){ .out = given->scripts != NULL ? stderr : NULL, .least = PL_LOG_WARN };
