@@ -5,9 +5,11 @@ add_library(pl_storage_store STATIC
   compression.c
   deleted_ranges.c
   dictionaries.c
+  dictionary_files.c
   discards.c
   filter.c
   flush.c
+  flush_spans.c
   guard.c
   leaf_filler.c
   leaf_packer.c

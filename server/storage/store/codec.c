@@ -23,6 +23,11 @@ static size_t head_len_of(struct pl_bytes key)
     return key.data[PL_STORE_KIND_AT] == KIND_HISTORY ? HISTORY_HEAD_BYTES : 0;
 }
 
+bool pl_codec_takes_value(struct pl_bytes key, struct pl_bytes value)
+{
+    return value.len >= head_len_of(key) + PLAIN_BYTES_MIN && value.len <= PL_STORE_VALUE_MAX;
+}
+
 /* ---- compressing. Both libraries give 0 here if the result does not fit, or memory is lacking ---- */
 
 static size_t compress_lz4(struct pl_dictionary *dictionary, struct pl_bytes plain, char *to, size_t capacity)
@@ -67,7 +72,7 @@ struct pl_bytes pl_encode(struct pl_encoder *encoder, struct pl_dictionary *dict
     struct pl_bytes plain;
     char *to;
 
-    if (value.len < head_len + PLAIN_BYTES_MIN || value.len > PL_STORE_VALUE_MAX)
+    if (!pl_codec_takes_value(key, value))
         return value;
     plain = pl_bytes(value.data + head_len, value.len - head_len);
     pl_buf_clear(out);

@@ -16,6 +16,9 @@
 /** True if values under this key may be compressed. */
 bool pl_codec_takes(struct pl_bytes key);
 
+/** True if the plain value under such a key is neither too short nor too long for that. */
+bool pl_codec_takes_value(struct pl_bytes key, struct pl_bytes value);
+
 /** True if the stored value needs a dictionary. */
 bool pl_codec_find_dictionary(struct pl_bytes key, struct pl_bytes stored, struct pl_dictionary_id *out);
 

@@ -15,7 +15,10 @@ struct pl_compression_options {
     uint64_t retrain_bytes; /* see training.h; 0: 64 MiB */
 };
 
-/** Call it once, before the first flush or snapshot, on each store that may have compressed values. PL_ENOMEM. */
+/**
+ * Call it once, before the first flush or snapshot, on each store that may have compressed values. It verifies the
+ * dictionaries, and writes the files that they lack. Damage only shows in pl_store_is_corrupt(). PL_ENOMEM.
+ */
 int pl_compression_open(struct pl_store *store, const struct pl_compression_options *options);
 
 /* ---- within the store. All of these allow a store without compression ---- */
@@ -25,11 +28,12 @@ void pl_compression_close(struct pl_store *store);
 /** NULL without compression. */
 struct pl_dictionary_cache *pl_compression_cache(const struct pl_store *store);
 
-/**
- * Before a flush's first transaction. It may commit one of its own. `table` is NULL when a flush goes on after a pause. Only PL_EIO is a
- * failure: other trouble just costs space.
- */
+/** Any thread: as pl_dictionaries_verify(). A file that is damaged or missing is no failure: the next flush replaces it. */
+int pl_compression_verify(struct pl_txn *txn);
+
+/** Before a flush's first transaction. It may commit some of its own. Only PL_EIO is a failure: other trouble just costs space. */
 int pl_compression_begin_flush(struct pl_store *store, const struct pl_memtable *table);
+/** After its last stage. A flush that is given up may leave this out. */
 void pl_compression_end_flush(struct pl_store *store);
 
 /** Between those two: the value to store, as a view that lasts until the next call. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/dictionaries.h"
 
+#include "storage/store/dictionary_files.h"
 #include "storage/store/page.h"
 #include "storage/store/store_internal.h"
 
@@ -24,6 +25,30 @@ struct pl_dictionary_id pl_dictionary_id_of(struct pl_bytes key, uint32_t number
     memcpy(id.keyspace, key.data + PL_STORE_KIND_AT, sizeof id.keyspace);
     pl_put_be32(id.number, number);
     return id;
+}
+
+struct pl_dictionary_id pl_dictionaries_id_at(struct pl_bytes list, size_t i)
+{
+    struct pl_dictionary_id id;
+
+    memcpy(&id, list.data + i * sizeof id, sizeof id);
+    return id;
+}
+
+int pl_dictionary_compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct pl_dictionary_id));
+}
+
+bool pl_dictionaries_have(struct pl_bytes list, struct pl_dictionary_id id)
+{
+    return list.len > 0 &&
+           bsearch(&id, list.data, list.len / sizeof id, sizeof id, pl_dictionary_compare_ids) != NULL;
+}
+
+bool pl_dictionaries_own_key(struct pl_bytes key)
+{
+    return pl_bytes_has_prefix(key, pl_str(PREFIX));
 }
 
 /* ---- in the tree ---- */
@@ -130,41 +155,57 @@ int pl_dictionaries_verify(struct pl_txn *txn)
 
 int pl_dictionary_rescue(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value)
 {
-    if (key.len != ID_AT + sizeof(struct pl_dictionary_id) || !pl_bytes_has_prefix(key, pl_str(PREFIX)))
+    if (key.len != ID_AT + sizeof(struct pl_dictionary_id) || !pl_dictionaries_own_key(key))
         return 0;
     return write_both(txn, name_of(CONTENT, key.data + ID_AT, key.len - ID_AT), value);
 }
 
 /* ---- in memory ---- */
 
-static int load(struct pl_txn *txn, struct pl_dictionary_id id, struct pl_dictionary **out)
+static int new_dictionary(struct pl_dictionary_id id, struct pl_bytes content, struct pl_dictionary **out)
 {
-    struct pl_dictionary *dictionary;
-    struct pl_bytes content;
-    int rc = pl_dictionary_read(txn, id, &content);
+    struct pl_dictionary *dictionary = malloc(sizeof *dictionary + content.len);
 
-    if (rc != 0)
-        return rc;
-    dictionary = malloc(sizeof *dictionary + content.len);
     if (dictionary == NULL)
         return PL_ENOMEM;
     *dictionary = (struct pl_dictionary){ .references = 1, .id = id, .len = content.len };
     memcpy(dictionary->content, content.data, content.len);
-    dictionary->zstd_decoder = ZSTD_createDDict(dictionary->content, content.len);
+    *out = dictionary;
+    return 0;
+}
+
+int pl_dictionary_load(struct pl_txn *txn, struct pl_dictionary_id id, struct pl_dictionary **out)
+{
+    const struct pl_piece_folder *folder = pl_dictionary_files_folder(txn->store);
+    struct pl_buf room = { 0 };
+    struct pl_bytes content;
+    int rc = pl_dictionary_read(txn, id, &content);
+
+    /* Whoever asks has found the id in the tree, so the dictionary must be there too. */
+    if (rc != 0 && folder != NULL) {
+        (void)pl_store_note_read(txn->store, rc == PL_ENOTFOUND ? PL_ECORRUPT : rc);
+        rc = pl_dictionary_file_read(folder, id, &room, &content);
+    }
+    if (rc == 0)
+        rc = new_dictionary(id, content, out);
+    pl_buf_deinit(&room);
+    return rc;
+}
+
+static int load_for_reads(struct pl_txn *txn, struct pl_dictionary_id id, struct pl_dictionary **out)
+{
+    struct pl_dictionary *dictionary = NULL;
+    int rc = pl_dictionary_load(txn, id, &dictionary);
+
+    if (rc != 0)
+        return rc;
+    dictionary->zstd_decoder = ZSTD_createDDict(dictionary->content, dictionary->len);
     if (dictionary->zstd_decoder == NULL) {
         free(dictionary);
         return PL_ENOMEM;
     }
     *out = dictionary;
     return 0;
-}
-
-static void free_encoders(struct pl_dictionary *dictionary)
-{
-    ZSTD_freeCDict(dictionary->zstd_encoder);
-    LZ4_freeStream(dictionary->lz4_encoder);
-    dictionary->zstd_encoder = NULL;
-    dictionary->lz4_encoder = NULL;
 }
 
 static struct pl_dictionary *ref(struct pl_dictionary *dictionary)
@@ -177,7 +218,8 @@ void pl_dictionary_unref(struct pl_dictionary *dictionary)
 {
     if (dictionary == NULL || atomic_fetch_sub(&dictionary->references, 1) > 1)
         return;
-    free_encoders(dictionary);
+    ZSTD_freeCDict(dictionary->zstd_encoder);
+    LZ4_freeStream(dictionary->lz4_encoder);
     ZSTD_freeDDict(dictionary->zstd_decoder);
     free(dictionary);
 }
@@ -218,7 +260,7 @@ int pl_dictionary_cache_get(struct pl_dictionary_cache *cache, struct pl_txn *tx
         *out = found;
         return 0;
     }
-    rc = txn == NULL ? PL_ENOTFOUND : load(txn, id, out);
+    rc = txn == NULL ? PL_ENOTFOUND : load_for_reads(txn, id, out);
     if (rc != 0)
         return rc;
     pthread_mutex_lock(&cache->lock);
@@ -228,13 +270,4 @@ int pl_dictionary_cache_get(struct pl_dictionary_cache *cache, struct pl_txn *tx
     pthread_mutex_unlock(&cache->lock);
     pl_dictionary_unref(evicted);
     return 0;
-}
-
-void pl_dictionary_cache_free_encoders(struct pl_dictionary_cache *cache)
-{
-    pthread_mutex_lock(&cache->lock);
-    for (int i = 0; i < PL_DICTIONARIES_CACHED; i++)
-        if (cache->slots[i] != NULL)
-            free_encoders(cache->slots[i]);
-    pthread_mutex_unlock(&cache->lock);
 }

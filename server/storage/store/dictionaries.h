@@ -11,7 +11,7 @@
 
 /**
  * The dictionaries of compressed values (codec.h). They are among the store's own records, so each transaction sees those that its
- * values need. A lost dictionary would cost a table, so all these records exist twice:
+ * values need. A lost dictionary would cost a table, so it also has a file (dictionary_files.h), and all these records exist twice:
  *
  *     FF FF "dictionary" ▸ copy u8 ▸ 00 ▸ u8        padding of more than a page, so that no leaf has records of both copies
  *                                  ▸ 01             the list of all ids, in ascending order
@@ -29,6 +29,14 @@ struct pl_dictionary_id {
 
 /** `key` has a span (discards.h). */
 struct pl_dictionary_id pl_dictionary_id_of(struct pl_bytes key, uint32_t number);
+
+/** Of a list of ids. */
+struct pl_dictionary_id pl_dictionaries_id_at(struct pl_bytes list, size_t i);
+bool pl_dictionaries_have(struct pl_bytes list, struct pl_dictionary_id id);
+int pl_dictionary_compare_ids(const void *a, const void *b);
+
+/** True for the keys of all these records. */
+bool pl_dictionaries_own_key(struct pl_bytes key);
 
 /* ---- in the tree. Reads give views, and fail only if both copies do. Writes fail as pl_txn_put() ---- */
 
@@ -52,15 +60,18 @@ int pl_dictionary_rescue(struct pl_txn *txn, struct pl_bytes key, struct pl_byte
 struct pl_dictionary {
     atomic_uint references;
     struct pl_dictionary_id id;
-    ZSTD_DDict *zstd_decoder;
-    /* The writing thread makes these two when it first needs them. */
+    ZSTD_DDict *zstd_decoder; /* only those of the cache have one */
+    /* A flush makes these two when it first needs them. */
     ZSTD_CDict *zstd_encoder;
     LZ4_stream_t *lz4_encoder;
     size_t len;
     char content[];
 };
 
-/** The dictionaries that were loaded last. Any thread. */
+/** Copy it from the tree, or else from its file. The caller gets one reference. PL_ENOTFOUND, PL_ECORRUPT, PL_ENOMEM. */
+int pl_dictionary_load(struct pl_txn *txn, struct pl_dictionary_id id, struct pl_dictionary **out);
+
+/** The dictionaries that reads have loaded last. Any thread. */
 struct pl_dictionary_cache {
     pthread_mutex_t lock;
     struct pl_dictionary *slots[PL_DICTIONARIES_CACHED];
@@ -74,9 +85,6 @@ void pl_dictionary_cache_deinit(struct pl_dictionary_cache *cache);
 int pl_dictionary_cache_get(struct pl_dictionary_cache *cache, struct pl_txn *txn, struct pl_dictionary_id id,
                             struct pl_dictionary **out);
 void pl_dictionary_unref(struct pl_dictionary *dictionary); /* NULL is allowed */
-
-/** On the writing thread: free what only a flush needs. */
-void pl_dictionary_cache_free_encoders(struct pl_dictionary_cache *cache);
 
 static inline bool pl_dictionary_has_id(const struct pl_dictionary *dictionary, struct pl_dictionary_id id)
 {

@@ -295,7 +295,7 @@ static int write_all(void *arg)
 {
     struct flush *flush = arg;
     bool is_first = flush->progress->phase == PL_FLUSH_UNDECIDED;
-    int rc = pl_compression_begin_flush(flush->store, is_first ? flush->table : NULL);
+    int rc = is_first ? pl_compression_begin_flush(flush->store, flush->table) : 0;
 
     if (rc != 0)
         return rc;
@@ -331,7 +331,8 @@ static int flush_all(struct flush flush)
     pl_store_grow_ahead(store, PAGE_BYTES_PER_TABLE_BYTE * pl_memtable_size_bytes(table));
     pl_write_behind_init(&flush.behind, store);
     rc = pl_store_guard_write(store, write_all, &flush);
-    pl_compression_end_flush(store);
+    if (rc == 0 && flush.progress->next == NULL)
+        pl_compression_end_flush(store);
     if (rc == 0 && flush.run.runs != NULL)
         pl_run_gaps_note_flush(&store->runs->gaps, store->runs->current, table);
     pl_leaf_packer_deinit(&flush.packer);

@@ -341,6 +341,7 @@ static int verify_store(struct recovery *r)
 
     if (rc != 0)
         return rc;
+    pl_store_verifier_forgive_dictionaries(verifier); /* pl_compression_open() notes their damage */
     rc = pl_store_verifier_step(verifier, pl_datadir_is_copy(r->dir) ? UINT64_MAX : pages, r->why);
     pl_store_verifier_close(verifier);
     return rc;

@@ -2,6 +2,7 @@
 #include "storage/store/rescue.h"
 
 #include "storage/store/codec.h"
+#include "storage/store/dictionary_files.h"
 #include "storage/store/leaf_search.h"
 #include "storage/store/run_list.h"
 #include "storage/store/store_internal.h"
@@ -300,10 +301,29 @@ static int lose_span(struct copy *copy, uint64_t span)
                                              pl_bytes(pl_span_start(span + 1, to).data, PL_SPAN_BYTES) });
 }
 
-/* Delete the values whose dictionary has lost both its copies. */
-static int delete_undecodable(struct copy *copy)
+/* PL_ENOTFOUND: neither the copy has it, nor its file. */
+static int restore_dictionary(struct copy *copy, const struct pl_piece_folder *folder,
+                              struct pl_dictionary_id id)
 {
-    struct pl_dictionary_id id, intact = { 0 };
+    struct pl_buf room = { 0 };
+    struct pl_bytes content;
+    int rc = pl_dictionary_read(copy->txn, id, &content);
+
+    if (rc != PL_ENOTFOUND)
+        return rc;
+    rc = pl_dictionary_file_read(folder, id, &room, &content);
+    if (rc == 0)
+        rc = pl_dictionary_write(copy->txn, id, content);
+    else if (rc == PL_ECORRUPT)
+        rc = PL_ENOTFOUND;
+    pl_buf_deinit(&room);
+    return rc;
+}
+
+/* Delete the values whose dictionary has lost all its copies. */
+static int delete_undecodable(struct copy *copy, const struct pl_piece_folder *folder)
+{
+    struct pl_dictionary_id id, intact = { 0 }, lost = { 0 };
     uint64_t lost_span = PL_SPAN_NONE;
     struct pl_bytes value;
     int rc = 0;
@@ -312,11 +332,12 @@ static int delete_undecodable(struct copy *copy)
     while (rc == 0 && (rc = pass_key(copy, &value)) == 0) {
         if (!pl_codec_find_dictionary(passed_key(copy), value, &id) || memcmp(&id, &intact, sizeof id) == 0)
             continue;
-        rc = pl_dictionary_read(copy->txn, id, &value);
+        rc = memcmp(&id, &lost, sizeof id) == 0 ? PL_ENOTFOUND : restore_dictionary(copy, folder, id);
         if (rc != PL_ENOTFOUND) {
             intact = id;
             continue;
         }
+        lost = id;
         rc = pl_span_of(passed_key(copy)) == lost_span ? 0 : lose_span(copy, pl_span_of(passed_key(copy)));
         lost_span = pl_span_of(passed_key(copy));
         if (rc == 0)
@@ -330,6 +351,7 @@ static int delete_undecodable(struct copy *copy)
 int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_checkpoint_facts *facts,
                    const struct pl_store_run_options *options, struct pl_store *to, struct pl_reason *why)
 {
+    const struct pl_piece_folder folder = { options->disk, path, pl_filter_hash(options->identity) };
     struct copy copy = { .rescue = rescue, .store = to };
     int rc = pl_txn_begin(to, &copy.txn);
 
@@ -343,11 +365,10 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     if (rc == 0)
         rc = close_gap(&copy, pl_str(PL_RUN_LIST_KEY));
     if (rc == 0 && copy.list != NULL)
-        rc = copy_runs(&copy,
-                       &(struct pl_piece_folder){ options->disk, path, pl_filter_hash(options->identity) });
+        rc = copy_runs(&copy, &folder);
     pl_run_list_free(copy.list, NULL);
     if (rc == 0 && copy.may_lack_dictionaries && options->may_be_compressed)
-        rc = delete_undecodable(&copy);
+        rc = delete_undecodable(&copy, &folder);
     if (rc == 0)
         rc = pl_txn_put_identity(copy.txn, options->identity);
     if (rc == 0)

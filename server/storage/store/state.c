@@ -463,7 +463,7 @@ int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *wh
 
 int pl_snapshot_verify_dictionaries(struct pl_snapshot *snapshot)
 {
-    return snapshot->decoder.cache == NULL ? 0 : pl_dictionaries_verify(snapshot->txn);
+    return pl_compression_verify(snapshot->txn);
 }
 
 /* ---- the walk --------------------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/store/dictionaries.h"
 #include "storage/store/discards.h"
 #include "storage/store/page.h"
 #include "storage/store/store.h"
@@ -61,7 +62,8 @@ struct pl_store_verifier {
     const struct pl_store_visitor *visitor; /* may be NULL */
     int visitor_rc;
     struct pl_discards discards; /* their markers come before their keyspaces */
-    bool has_skipped_damage;     /* within those, so the totals cannot agree */
+    bool forgives_dictionaries;
+    bool has_skipped_damage; /* so the totals cannot agree */
 };
 
 /* ---- saying what is wrong ---- */
@@ -87,12 +89,23 @@ static bool is_discarded(const struct pl_store_verifier *verifier)
            pl_discards_have(&verifier->discards, pl_span_of(level->low));
 }
 
+/* `key` is that of the damaged record. If it is empty, the whole current page is damaged. */
+static bool is_spare(const struct pl_store_verifier *verifier, struct pl_bytes key)
+{
+    const struct level *level = &verifier->levels[verifier->depth - 1];
+
+    return verifier->forgives_dictionaries &&
+           (pl_dictionaries_own_key(key) ||
+            (level->has_low && level->has_high && pl_dictionaries_own_key(level->low) &&
+             pl_dictionaries_own_key(level->high)));
+}
+
 /* Damage is no failure where nobody reads or writes any more, and nowhere with a visitor. */
-static int forgive(struct pl_store_verifier *verifier, int rc)
+static int forgive_record(struct pl_store_verifier *verifier, struct pl_bytes key, int rc)
 {
     if (verifier->visitor_rc != 0 || (rc != PL_ECORRUPT && rc != PL_EIO))
         return rc;
-    if (is_discarded(verifier)) {
+    if (is_discarded(verifier) || is_spare(verifier, key)) {
         verifier->has_skipped_damage = true;
         return pl_reason_set(verifier->why, 0, "%s", "");
     }
@@ -101,6 +114,16 @@ static int forgive(struct pl_store_verifier *verifier, int rc)
     if (verifier->phase == MAIN_TREE)
         verifier->visitor->damage(verifier->visitor->arg, pl_reason_text(verifier->why, rc));
     return 0;
+}
+
+static int forgive(struct pl_store_verifier *verifier, int rc)
+{
+    return forgive_record(verifier, pl_str(""), rc);
+}
+
+void pl_store_verifier_forgive_dictionaries(struct pl_store_verifier *verifier)
+{
+    verifier->forgives_dictionaries = true;
 }
 
 /* ---- pages ---- */
@@ -413,7 +436,7 @@ static int check_leaf(struct pl_store_verifier *verifier, struct level *level, u
     verifier->counted.leaf_pages++;
     verifier->report.leaf_pages++;
     for (uint32_t i = 0; i < count; i++) {
-        int rc = forgive(verifier, check_value(verifier, level, i));
+        int rc = forgive_record(verifier, key_of(level, i), check_value(verifier, level, i));
 
         if (rc != 0)
             return rc;

@@ -46,6 +46,9 @@ int pl_store_verifier_open(const struct pl_disk *disk, const char *path,
                            const struct pl_checkpoint_facts *facts, struct pl_store_verifier **out,
                            struct pl_reason *why);
 
+/** From now on, damage that can only affect dictionaries (dictionaries.h) is no failure, because they have other copies. */
+void pl_store_verifier_forgive_dictionaries(struct pl_store_verifier *verifier);
+
 /**
  * Verify up to `pages` more pages (a leaf's long values count with it). PL_ECORRUPT: damage; `why` says where
  * and what. After a failure it cannot go on.

@@ -148,6 +148,32 @@ describe("a compressed store #direct", function()
     assert.are.equal(items, at:items "Docs")
   end)
 
+  it("starts and loses nothing when the tree has lost both copies of its dictionaries", function()
+    local items = fill()
+    at:stop()
+    at:run "mkdir aside && mv data/data/*-dictionary-* aside" -- as 0.3.0 has left it
+    serve "data"
+    at:stop()
+    at:run "for each in aside/*; do cmp $each data/data/${each#aside/} || exit; done"
+    at:run "mv data/data/*-dictionary-* aside"
+    store.spoil(at.folder .. "/data", "\x37\xa4\x30\xec", true) -- how a dictionary begins
+    at:run "mv aside/* data/data && perilune backup --salvage --data data saved && perilune restore saved restored"
+    at:fails "perilune check data"
+    serve "data"
+    assert.are.equal(items, at:items "Docs")
+    assert.are.equal("OK", client:ask("%s", put(KEYS + 1)))
+    assert.matches('"damaged":true', client:ask "STATS")
+    serve "restored"
+    assert.are.equal(items, at:items "Docs")
+  end)
+
+  it("stays compressed in an import into its directory", function()
+    at:stop()
+    at:write("more.jsonl", ('{"P":1,"K":1,"Text":"%s"}\n'):format(("only once "):rep(500)))
+    at:run "perilune import --data data Docs more.jsonl"
+    at:fails("grep -c 'only once only once only once' data/data/0.mdb", "0")
+  end)
+
   it("does not keep what long reads have decompressed #long", function()
     local function peak_mb()
       return tonumber(at:run(("cat /proc/%s/status"):format(at.server.pid)):match "VmHWM:%s*(%d+)") // 1024

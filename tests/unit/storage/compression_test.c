@@ -177,6 +177,66 @@ static void a_table_that_grows_slowly_gets_a_dictionary_once_it_is_large(void)
     end(r);
 }
 
+static void put_into_table(uint32_t table, uint16_t partition, uint32_t n, struct pl_bytes value)
+{
+    char key[TEXT_KEY_BYTES];
+    struct pl_bytes view = text_key(0, key);
+
+    pl_put_be16(key, partition);
+    pl_put_be64(key + 3, (uint64_t)table << 32 | n);
+    CHECK(pl_state_set(r->state, view, value, false) == 0);
+}
+
+static struct pl_bytes words(uint32_t seed, size_t len)
+{
+    static char value[1 << 16];
+    uint64_t random = seed;
+
+    for (size_t at = 0; at < len; at += 8) {
+        uint64_t word = test_random(&random) % 200;
+
+        pl_put_le64(value + at, test_random(&word));
+    }
+    value[0] = 1;
+    return pl_bytes(value, len);
+}
+
+/* The tables differ in the size of their values, and in the partitions that have them. */
+static void each_table_gets_its_dictionary_with_its_128th_kibibyte(void)
+{
+    uint32_t tables = test_count(12, 70);
+
+    begin_empty(0);
+    for (uint32_t table = 0; table < tables; table++) {
+        size_t len = (size_t)64 << table % 11, count = (128 << 10) / len;
+
+        for (uint32_t n = 0; n < count; n++)
+            put_into_table(table, table % 2 * n % PARTITIONS, n, words(n, n == 0 ? len - 32 : len));
+        for (uint32_t n = 0; n < 100; n++)
+            put_into_table(table, 0, 1000000 + n, words(n, 24)); /* too short to count */
+    }
+    flush(r);
+    CHECK(count_dictionaries() == 0);
+    for (uint32_t table = 0; table < tables; table++)
+        put_into_table(table, 1, 2000000, words(table, 32));
+    flush(r);
+    CHECK_MSG(count_dictionaries() == tables, "%zu", count_dictionaries());
+    end(r);
+}
+
+/* Returns the number of the store's dictionary files, and applies `change` to each unless it is NULL. */
+static size_t each_file(int (*change)(const char *path))
+{
+    glob_t found = { 0 };
+    size_t count =
+        glob(scratch_path(r->folder, "0.mdb-dictionary-*"), 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+
+    for (size_t i = 0; i < count && change != NULL; i++)
+        CHECK(change(found.gl_pathv[i]) == 0);
+    globfree(&found);
+    return count;
+}
+
 static void a_dictionary_stays_until_its_last_record_and_reader_are_gone(void)
 {
     struct pl_snapshot *old;
@@ -193,7 +253,7 @@ static void a_dictionary_stays_until_its_last_record_and_reader_are_gone(void)
     write_range(0, RECORDS, true);
     flush(r);
     flush(r);
-    CHECK(count_dictionaries() == 0 && count_failures(old, &before, 0) == 0);
+    CHECK(count_dictionaries() == 0 && each_file(NULL) == 0 && count_failures(old, &before, 0) == 0);
     pl_snapshot_close(old);
     end(r);
 }
@@ -275,6 +335,7 @@ static void no_single_destroyed_page_costs_the_table(void)
     begin_with_items();
     len = pl_store_page_bytes(r->store);
     close_store(r);
+    CHECK(each_file(unlink) == 1); /* the tree's copies must do */
     for (size_t number = 2; swap_page(number, page, len); number++) {
         CHECK_MSG(salvage() < (int)len / 40, "page %zu", number);
         CHECK(swap_page(number, page, len));
@@ -291,26 +352,89 @@ static void spoil_next_copy(void)
     const char *found = memmem(file, len > 0 ? (size_t)len : 0, "\x37\xa4\x30\xec", 4);
 
     CHECK(found != NULL && pwrite(fd, "?", 1, found - file) == 1 && close(fd) == 0);
-    restart(true);
 }
 
-static void a_damaged_dictionary_is_reported_and_costs_values_only_with_its_copy(void)
+static int spoil_file(const char *path)
+{
+    return truncate(path, 1000);
+}
+
+/* Returns how many values can be neither read nor salvaged. */
+static int count_losses(void)
+{
+    struct pl_snapshot *snapshot = take_snapshot(r->state);
+    int lost = count_failures(snapshot, &r->model, PL_ECORRUPT);
+
+    CHECK(pl_snapshot_verify_dictionaries(snapshot) == PL_ECORRUPT && pl_store_is_corrupt(r->store));
+    pl_snapshot_close(snapshot);
+    CHECK(salvage() == lost);
+    return lost;
+}
+
+static void a_damaged_dictionary_is_reported_and_costs_values_only_with_both_other_copies(void)
 {
     begin_with_items();
-    for (int spoiled = 1; spoiled <= 2; spoiled++) {
-        struct pl_snapshot *snapshot;
-        int lost;
+    spoil_next_copy();
+    restart(true);
+    CHECK(pl_store_is_corrupt(r->store) && each_file(spoil_file) == 1 && count_losses() == 0);
+    restart(true); /* which writes the file again */
+    spoil_next_copy();
+    restart(true);
+    write_range(0, 50, false);
+    flush(r);
+    CHECK(count_losses() == 0);
+    each_file(spoil_file);
+    restart(true);
+    CHECK(count_losses() > SPAN_RECORDS);
+    end(r);
+}
 
-        spoil_next_copy();
-        write_range(0, 50, false);
-        flush(r);
-        snapshot = take_snapshot(r->state);
-        lost = count_failures(snapshot, &r->model, PL_ECORRUPT);
-        CHECK(pl_snapshot_verify_dictionaries(snapshot) == PL_ECORRUPT && pl_store_is_corrupt(r->store));
-        pl_snapshot_close(snapshot);
-        CHECK_MSG(spoiled == 1 ? lost == 0 : lost > SPAN_RECORDS, "%d", lost);
-        CHECK(salvage() == lost);
-    }
+static int copy_to_unknown_id(const char *path)
+{
+    return link(path, scratch_path(r->folder, "0.mdb-dictionary-100000000700000009"));
+}
+
+/* An older release leaves a store without files, or with those of dictionaries that it has deleted. */
+static void files_that_are_missing_damaged_or_left_over_are_repaired(void)
+{
+    begin_with_items();
+    CHECK(each_file(copy_to_unknown_id) == 1 && each_file(NULL) == 2);
+    restart(false);
+    CHECK(each_file(unlink) == 1);
+    restart(false);
+    CHECK(each_file(spoil_file) == 1);
+    expect_model(); /* which notices it, as a scrub does */
+    write_record(0, false);
+    flush(r);
+    CHECK(!pl_store_is_corrupt(r->store));
+    spoil_next_copy();
+    spoil_next_copy();
+    restart(false);
+    CHECK(count_losses() == 0);
+    end(r);
+}
+
+static int refuse_open(void *state, const char *path, int flags, struct pl_file **file, struct pl_reason *why)
+{
+    (void)state, (void)path, (void)flags, (void)file;
+    return pl_reason_set(why, PL_EIO, "refused");
+}
+
+static void a_dictionary_is_not_used_until_its_file_is_written(void)
+{
+    struct pl_disk disk;
+
+    begin_empty(0);
+    disk = r->fault.disk;
+    r->fault.disk.open = refuse_open;
+    write_items();
+    flush(r);
+    r->fault.disk = disk;
+    CHECK(count_dictionaries() == 0);
+    write_items();
+    flush(r);
+    CHECK(count_dictionaries() == 1 && each_file(NULL) == 1);
+    expect_model();
     end(r);
 }
 
@@ -370,10 +494,13 @@ int main(void)
 {
     RUN(random_writes_restarts_and_merges_keep_every_value);
     RUN(a_table_that_grows_slowly_gets_a_dictionary_once_it_is_large);
+    RUN(each_table_gets_its_dictionary_with_its_128th_kibibyte);
     RUN(a_dictionary_stays_until_its_last_record_and_reader_are_gone);
     RUN(more_tables_than_the_cache_holds_keep_their_values);
     RUN(no_single_destroyed_page_costs_the_table);
-    RUN(a_damaged_dictionary_is_reported_and_costs_values_only_with_its_copy);
+    RUN(a_damaged_dictionary_is_reported_and_costs_values_only_with_both_other_copies);
+    RUN(files_that_are_missing_damaged_or_left_over_are_repaired);
+    RUN(a_dictionary_is_not_used_until_its_file_is_written);
     RUN(a_cut_or_changed_frame_stays_within_its_buffers);
     RUN(a_lack_of_memory_loses_nothing);
     return test_summary();
