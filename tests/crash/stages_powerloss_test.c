@@ -22,7 +22,8 @@
 #include "protocol/line/line.h"
 #include "storage/disk/backup_block.h"
 #include "storage/disk/datadir_flush.h"
-#include "storage/store/dictionaries.h"
+#include "storage/store/codec.h"
+#include "storage/store/store_verifier.h"
 
 #include <sys/stat.h>
 
@@ -156,6 +157,14 @@ static void write_round(struct rig *r, int round)
     write_batch(r, round, ITEMS / 2, ITEMS / 2);
 }
 
+static void change_catalog(struct rig *r, int round)
+{
+    char definition[64];
+
+    snprintf(definition, sizeof definition, "{\"table\":\"Table%d\",\"partition_key\":\"P:S\"}", round);
+    CHECK(schema(r, PL_OP_CREATE, "", definition) == 0);
+}
+
 static void note_round(void)
 {
     if (pl_record_note != NULL)
@@ -192,6 +201,7 @@ static void work_alone(void)
     open_rig(r);
     CHECK(schema(r, PL_OP_CREATE, "", indexed_things) == 0);
     for (int round = 1; round <= ROUNDS; round++) {
+        change_catalog(r, round);
         write_round(r, round);
         note_round();
         flush_stages(r, round % 2 == 0 ? 2 : TURNS_MAX);
@@ -243,6 +253,7 @@ static void work_in_pair(void)
         bool falls_behind = is_role("transfer") && round == 3;
         uint64_t answers = pair.answers;
 
+        change_catalog(leader, round);
         /* Only writes that change their items fill a segment of the log. */
         for (int i = 0; i < (falls_behind ? 5 : 1); i++)
             write_round(leader, round - i % 2);
@@ -385,9 +396,62 @@ static void back_up_offline(const struct rig *r)
 }
 
 struct coverage {
-    uint64_t partial_images, stages;
-    uint64_t txn_id; /* of the newest stage */
+    uint64_t partial_images, stages, compared_catalogs;
+    uint64_t txn_id;                              /* of the newest stage */
+    uint64_t complete_position, complete_catalog; /* of the last complete checkpoint that an image had */
 };
+
+struct contents {
+    uint64_t catalog;             /* a checksum */
+    struct pl_buf needed, stored; /* the ids of dictionaries */
+};
+
+static int add_to_contents(void *arg, struct pl_bytes key, struct pl_bytes value)
+{
+    struct contents *contents = arg;
+    struct pl_dictionary_id id;
+
+    if (pl_dictionaries_own_key(key))
+        pl_buf_append(&contents->stored, key.data + key.len - sizeof id, sizeof id);
+    else if (key.data[PL_STORE_KIND_AT] == PL_KIND_CATALOG)
+        contents->catalog ^= pl_store_checksum(key, value);
+    else if (pl_codec_find_dictionary(key, value, &id))
+        pl_buf_append(&contents->needed, &id, sizeof id);
+    return 0;
+}
+
+static void refuse_damage(void *arg, const char *sentence)
+{
+    (void)arg;
+    CHECK_MSG(false, "%s", sentence);
+}
+
+/*
+ * The replay overwrites all that an unfinished flush has stored, and so hides most of its mistakes. But a start loads the
+ * catalog before that, and a salvage may have no journal. So the checkpoint's store is checked by itself.
+ */
+static void check_store(struct rig *r, const struct pl_checkpoint_facts *facts, struct coverage *coverage)
+{
+    const size_t id_bytes = sizeof(struct pl_dictionary_id);
+    struct contents contents = { 0 };
+
+    CHECK(pl_store_visit_file(&r->disk, scratch_path(r->path, "data/0.mdb"), facts,
+                              &(struct pl_store_visitor){ add_to_contents, refuse_damage, &contents },
+                              NULL) == 0);
+    for (size_t at = 0; at < contents.needed.len; at += id_bytes)
+        CHECK_MSG(contents.stored.len > 0 && memmem(contents.stored.data, contents.stored.len,
+                                                    contents.needed.data + at, id_bytes) != NULL,
+                  "%s", "a value was committed before its dictionary");
+    pl_buf_deinit(&contents.needed);
+    pl_buf_deinit(&contents.stored);
+    if (!facts->is_partial) {
+        coverage->complete_position = facts->replay_from;
+        coverage->complete_catalog = contents.catalog;
+    } else if (facts->replay_from == coverage->complete_position) {
+        CHECK_MSG(contents.catalog == coverage->complete_catalog, "%s", "a stage has changed the catalog");
+        coverage->compared_catalogs++;
+    }
+}
 
 /* A member has no leader here, and too little memory for its backlog. The second start follows a clean stop. */
 static int check_image(void *arg, const struct powerloss_image *image)
@@ -398,6 +462,8 @@ static int check_image(void *arg, const struct powerloss_image *image)
     bool may_be_copying = is_role("transfer") && image->note_count == 2;
 
     coverage->partial_images += facts.is_partial;
+    if (facts.page_bytes != 0)
+        check_store(r, &facts, coverage);
     CHECK_MSG(is_marked(r) || !facts.is_partial, "%s", image->name);
     if (facts.is_partial && facts.txn_id > coverage->txn_id && !may_be_copying) {
         coverage->txn_id = facts.txn_id;
@@ -451,7 +517,7 @@ static void lose_power(const char *name)
     printf("%s: %llu moments, %llu images, %llu of them within a flush, and backups of %llu stages\n", name,
            (unsigned long long)report.moments, (unsigned long long)report.images,
            (unsigned long long)coverage.partial_images, (unsigned long long)coverage.stages);
-    CHECK(coverage.stages >= STAGES_MIN);
+    CHECK(coverage.stages >= STAGES_MIN && coverage.compared_catalogs >= STAGES_MIN);
 }
 
 /* ---- online backups and archives ---- */
