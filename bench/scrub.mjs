@@ -1,4 +1,4 @@
-// Measures what the scrub costs the clients of three nodes: node bench/scrub.mjs [--quick] [DIRECTORY]
+// Measures what the scrub costs the clients of three nodes, or of a single server: node bench/scrub.mjs [--quick] [--single] [DIRECTORY]
 //
 // The nodes scrub at the usual rate for some seconds, rest for as long, and begin again. Short runs of load follow each other all
 // the time. A pair is the runs of one scrub and those of the rest before it, so both meet the same processes and nearly the same machine.
@@ -10,12 +10,13 @@ import { measurePairs } from "./support/pairs.mjs";
 /** @typedef {{ rate: number, share: number }} Run requests a second, and the scrub's share of a core on all nodes together */
 
 const quick = process.argv.includes("--quick");
+const isSingle = process.argv.includes("--single");
 const directory = `${process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench"}/scrub`;
 const [KEYS, REST_S, PAIRS] = [40000, 3, quick ? 1 : 31];
 const TARGET = 0.97;
 const LOOK_MS = 1000; // a scrub that is due begins within this time
 const CYCLE_MS_MAX = 60000;
-const NAMES = ["n1", "n2", "n3"];
+const NAMES = isSingle ? ["n1"] : ["n1", "n2", "n3"];
 const nodes = new Nodes(directory, ["--scripts", "bench/tables", "--log-level", "error", "--scrub-every-s", String(REST_S)]);
 
 /** @param {number[]} numbers */
@@ -85,10 +86,10 @@ async function compare(leader, operation) {
 }
 
 try {
-  for (const name of NAMES) await nodes.start(name);
-  const leader = await nodes.settled();
+  for (const name of NAMES) await nodes.start(name, { options: isSingle ? ["--peer", "off"] : [] });
+  const leader = isSingle ? "n1" : await nodes.settled();
   await load(leader, "--load", "--operation", "put", "--pipeline", "64");
-  console.log(`requests per second at the leader of three nodes, 64 x 16; medians of ${PAIRS} pairs`);
+  console.log(`requests per second at ${isSingle ? "a single server" : "the leader of three nodes"}, 64 x 16; medians of ${PAIRS} pairs`);
   for (const operation of ["get", "put"]) await compare(leader, operation);
 } finally {
   await nodes.remove();
