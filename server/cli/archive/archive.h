@@ -38,7 +38,7 @@ struct pl_archive_pruned {
 #define PL_ARCHIVE_KEPT_MORE                                                                                 \
     "a pause of more than a day between two commits counts as one day, because a clock may have jumped"
 
-/** Prune the current timeline. `pruned` begins as zeroes. PL_EDENIED: the credentials may not delete, and nothing has changed. */
+/** Prune the current timeline. `pruned` begins as zeroes. PL_EDENIED: the credentials may not delete or upload. */
 int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
                               struct pl_archive_pruned *pruned, struct pl_reason *why);
 

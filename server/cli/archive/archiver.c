@@ -40,11 +40,13 @@ struct archiver {
     struct pl_progress_meter meter; /* of an unfinished base */
     enum mode mode;
     char forked_timeline[PL_TIMELINE_NAME_MAX]; /* which must not be continued */
-    bool is_probed, is_connected, has_worked, is_finished, has_key_failed;
+    bool is_probed, is_connected, has_worked, is_finished, is_hopeless, has_key_failed;
     uint64_t others_interval_ms; /* of the archiver that has written the newest commit; 0: unknown */
     bool yields;        /* it stands by only to learn whether another archiver is alive, and ends if so */
     uint64_t silent_ms; /* of that one, at the last look */
     uint64_t goal_ms;   /* the time that --once or a stop must make restorable; 0: not known yet */
+    uint64_t unreadable_head,
+        unreadable_since_ms;   /* the newest commit, while only earlier ones can be read */
     uint64_t failing_since_ms; /* 0: the last step has succeeded */
     struct pl_reason failure;  /* the last one that was logged */
 };
@@ -140,6 +142,7 @@ static int activate(struct archiver *a, const struct info *info, const char *lab
         c->verified = (struct pl_archive_commit_base){ 0 };
         a->goal_ms = 0;
     }
+    a->unreadable_head = 0;
     c->origin = describe_origin(a);
     if (c->skips_reports) {
         c->origin.storage = c->head.origin.storage;
@@ -281,6 +284,36 @@ static int attach_to_commits(struct archiver *a, const struct info *info, uint64
     return activate(a, info, info->label);
 }
 
+/*
+ * Reading the newest commit has failed with `failure`. If that commit is lost, read the newest intact one into `head`,
+ * or zero that. An error of the storage counts as a loss only if it lasts, and an earlier commit can be read. Otherwise
+ * an outage or a wrong permission would end the timeline.
+ */
+static int pass_lost_head(struct archiver *a, int failure, struct pl_reason *why)
+{
+    struct pl_timeline *timeline = a->timeline;
+    struct pl_reason ignored = { { 0 } };
+    uint64_t last = timeline->failed_commit, now_ms = pl_progress_now_ms();
+    bool is_damaged = timeline->bad_commit != 0;
+    int rc;
+
+    if (last == 0 || (is_damaged && failure != PL_ECORRUPT && !pl_timeline_has_damaged_header(timeline)))
+        return failure;
+    rc = pl_timeline_read_intact(timeline, last, &a->collector.head, is_damaged ? why : &ignored);
+    if (is_damaged) {
+        if (rc == PL_ENOTFOUND)
+            pl_archive_commit_deinit(&a->collector.head);
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    }
+    if (rc != 0 || a->unreadable_head != last) {
+        a->unreadable_head = rc == 0 ? last : 0;
+        a->unreadable_since_ms = now_ms;
+    }
+    if (rc != 0)
+        return failure;
+    return now_ms - a->unreadable_since_ms >= pl_maintainer_patience_ms(a->options) ? 0 : PL_EIO;
+}
+
 /* The database is asked first, so the repository must have at least the commit that it names. */
 static int attach(struct archiver *a, struct pl_reason *why)
 {
@@ -298,12 +331,10 @@ static int attach(struct archiver *a, struct pl_reason *why)
     rc = info.timeline[0] == '\0' ? PL_ENOTFOUND : pl_timeline_read_head(a->timeline, head, why);
     if (rc == PL_ENOTFOUND)
         return attach_without_commits(a, &info, why);
-    last = rc == 0 ? head->number : a->timeline->bad_commit;
-    if (rc != 0 && last != 0 && (rc == PL_ECORRUPT || pl_timeline_has_damaged_header(a->timeline)))
-        rc = pl_timeline_read_intact(a->timeline, head, why);
-    if (rc == PL_ENOTFOUND)
-        pl_archive_commit_deinit(head);
-    return rc != 0 && rc != PL_ENOTFOUND ? rc : attach_to_commits(a, &info, last, why);
+    last = rc == 0 ? head->number : a->timeline->failed_commit;
+    if (rc != 0)
+        rc = pass_lost_head(a, rc, why);
+    return rc != 0 ? rc : attach_to_commits(a, &info, last, why);
 }
 
 /* ---- steps ------------------------------------------------------------------------------------------ */
@@ -351,12 +382,29 @@ static void show_progress(struct archiver *a)
     (void)pl_progress_show(&a->meter, base->bytes >> 20, NULL); /* the main loop looks for a signal */
 }
 
+/* The archiver is about to end with success. If the storage has lost a base, the new one is read back first. */
+static int try_to_finish(struct archiver *a, struct pl_reason *why)
+{
+    const struct pl_collector *c = &a->collector;
+
+    a->is_hopeless = !pl_collector_is_whole(&c->head) && pl_progress_now_ms() < c->base_paused_until_ms;
+    if (a->is_hopeless)
+        return pl_reason_set(why, PL_EIO,
+                             "no write is protected, because the new base cannot be read either");
+    if (!has_caught_up(a))
+        return 0;
+    a->is_finished = !c->needs_proof;
+    return a->is_finished ? 0 : pl_maintainer_verify_now(&a->maintainer, why);
+}
+
 static int run_round(struct archiver *a, struct pl_reason *why)
 {
     struct pl_collector *c = &a->collector;
     int rc = pl_collector_run_round(c, why);
 
     show_progress(a);
+    if (rc <= 0 && !is_ending(a))
+        pl_maintainer_step(&a->maintainer); /* a full storage fails each round until it is pruned */
     if (rc == 0 && c->skipped_rc != 0) {
         pl_archive_source_leave_node(&a->source);
         *why = c->skipped_why;
@@ -364,9 +412,9 @@ static int run_round(struct archiver *a, struct pl_reason *why)
     }
     if (rc == 0) {
         a->has_worked = true;
-        a->is_finished = is_ending(a) && has_caught_up(a);
-        if (!is_ending(a))
-            pl_maintainer_step(&a->maintainer);
+        if (is_ending(a))
+            return try_to_finish(a, why);
+        pl_maintainer_sample(&a->maintainer);
         return 0;
     }
     if (rc == PL_ARCHIVE_IS_FORKED)
@@ -398,10 +446,22 @@ static void reload_key(struct archiver *a)
     a->has_key_failed = rc != 0;
 }
 
+/* This starts the lag of a database without an archive. It may be down or too old for that, which stops nothing. */
+static void announce(struct archiver *a)
+{
+    struct pl_reason ignored = { { 0 } };
+
+    if (pl_archive_source_connect(&a->source, &ignored) == 0)
+        (void)pl_archive_source_ask(&a->source, &ignored, "ANNOUNCE");
+}
+
 static int step(struct archiver *a, struct pl_reason *why)
 {
-    int rc = a->is_probed ? 0 : pl_repository_probe(a->timeline->repository, why);
+    int rc;
 
+    if (a->mode == DETACHED && !is_ending(a))
+        announce(a);
+    rc = a->is_probed ? 0 : pl_repository_probe(a->timeline->repository, why);
     a->is_probed = rc == 0;
     if (rc == 0)
         rc = pl_archive_source_connect(&a->source, why);
@@ -426,7 +486,7 @@ static int step(struct archiver *a, struct pl_reason *why)
 /* Wrong settings end the process at its start. Later, the same errors are more likely an outage, such as an expired token. */
 static bool is_final(const struct archiver *a, int rc)
 {
-    if (rc == PL_EINUSE ||
+    if (rc == PL_EINUSE || a->is_hopeless ||
         (a->options->runs_once && pl_progress_now_ms() - a->failing_since_ms >= PATIENCE_MS))
         return true;
     return !a->has_worked && (rc == PL_ECONFIG || rc == PL_EINVALID || rc == PL_EDENIED || rc == PL_EAUTH ||

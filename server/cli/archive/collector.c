@@ -13,6 +13,7 @@
 enum {
     COMMIT_BYTES = 8 << 20,
     IDLE_COMMIT_MS = 5 * 60 * 1000,
+    EXPIRY_WARNING_INTERVAL_MS = 3600 * 1000,
     LOG_REPLIES_MAX = 16, /* of one group in a round, so that a backlog does not hold back the others */
     PAGING_MS = 1000,     /* in a round */
     /* A large log causes an early base. These keep a small, busy database from making one all the time. */
@@ -83,7 +84,8 @@ static int skip_on_failure(struct pl_collector *c, int rc, const struct pl_reaso
 /* The database may then release its log up to the cursors of `head`. `next` has no change that `head` lacks. */
 static int report(struct pl_collector *c, struct pl_reason *why)
 {
-    uint64_t through_ms = has_intact_base(&c->next) ? restorable_ms(&c->next) : PL_ARCHIVE_NOTHING_MS;
+    uint64_t through_ms =
+        has_intact_base(&c->next) && !c->needs_proof ? restorable_ms(&c->next) : PL_ARCHIVE_NOTHING_MS;
 
     if (c->skips_reports)
         return 0;
@@ -123,6 +125,19 @@ static void note_new_base(struct pl_collector *c)
     pl_log(c->logger, PL_LOG_INFO, "archived a base", "%s, restorable from %s", size, from);
 }
 
+/* Even a rule that leaves enough days deletes the archive of a lost database, which no longer gets new bases. */
+static void warn_of_expiry(struct pl_collector *c)
+{
+    const char *expiration = c->timeline->repository->expiration;
+
+    if (expiration[0] == '\0' || pl_progress_now_ms() < c->expiry_warning_due_ms)
+        return;
+    c->expiry_warning_due_ms = pl_progress_now_ms() + EXPIRY_WARNING_INTERVAL_MS;
+    pl_log(c->logger, PL_LOG_WARN, "a lifecycle rule will delete the archive",
+           "restrict the bucket's rule to noncurrent versions. Commit %" PRIu64 " has %s", c->next.number,
+           expiration);
+}
+
 static int commit(struct pl_collector *c, struct pl_reason *why)
 {
     int rc = pl_buf_status(&c->pieces);
@@ -132,6 +147,7 @@ static int commit(struct pl_collector *c, struct pl_reason *why)
     if (rc != 0)
         return rc == PL_EEXISTS ? follow_winner(c, why) : rc;
     note_new_base(c);
+    warn_of_expiry(c);
     c->needs_commit = false;
     c->committed_ms = pl_progress_now_ms();
     rc = pl_archive_commit_copy(&c->next, &c->head);
@@ -179,7 +195,7 @@ static bool is_base_due(const struct pl_collector *c)
     const struct pl_archive_commit_base *newest = pl_archive_commit_newest_base(next);
     uint64_t now_ms = wall_ms(), age_ms;
 
-    if (next->unfinished.id != 0)
+    if (next->unfinished.id != 0 || (newest != NULL && pl_progress_now_ms() < c->base_paused_until_ms))
         return false;
     if (!pl_collector_is_whole(next) || c->needs_base ||
         c->head.number - newest->usable_commit >= commits_per_base(c, newest))
@@ -200,8 +216,54 @@ static void abandon_base(struct pl_collector *c)
     c->has_backlog = true;
 }
 
+const struct pl_archive_commit_base *pl_collector_sound_base(const struct pl_collector *c)
+{
+    const struct pl_archive_commit_base *base = pl_archive_commit_newest_base(&c->head);
+
+    if (!has_intact_base(&c->head) || (c->verified.id == base->id && c->verified.damaged_commit != 0))
+        return NULL;
+    return base;
+}
+
+static bool is_sound_base(const struct pl_collector *c, uint64_t base_id)
+{
+    const struct pl_archive_commit_base *base = pl_collector_sound_base(c);
+
+    return base != NULL && base->id == base_id;
+}
+
+void pl_collector_take_proof(struct pl_collector *c, uint64_t base_id)
+{
+    if (!is_sound_base(c, base_id))
+        return;
+    c->has_backlog |= c->needs_proof; /* only the next round tells the database */
+    c->needs_proof = false;
+    c->lost_base_count = 0;
+    c->base_paused_until_ms = 0;
+}
+
+/* The first lost base is replaced at once. */
+static void pause_bases(struct pl_collector *c)
+{
+    uint64_t pause_ms = PL_COLLECTOR_PATIENCE_INTERVALS * c->options->interval_ms;
+
+    if (++c->lost_base_count == 1)
+        return;
+    for (uint32_t i = 2; i < c->lost_base_count && pause_ms < c->options->base_interval_ms; i++)
+        pause_ms *= 2;
+    if (pause_ms > c->options->base_interval_ms)
+        pause_ms = c->options->base_interval_ms;
+    c->base_paused_until_ms = pl_progress_now_ms() + pause_ms;
+    pl_log(c->logger, PL_LOG_ERROR, "the new base is lost too",
+           "no write is protected, and the next base waits for %" PRIu64 " s", pause_ms / 1000);
+}
+
 void pl_collector_take_verdict(struct pl_collector *c, uint64_t base_id, uint64_t damaged_commit)
 {
+    if (damaged_commit == 0)
+        pl_collector_take_proof(c, base_id);
+    else if (is_sound_base(c, base_id))
+        pause_bases(c);
     c->has_backlog |= damaged_commit != 0; /* only the next round tells the database */
     if (base_id >= c->verified.id)
         c->verified = (struct pl_archive_commit_base){ .id = base_id,
@@ -520,8 +582,12 @@ int pl_collector_run_round(struct pl_collector *c, struct pl_reason *why)
     c->has_backlog = false;
     c->skipped_rc = 0;
     apply_verdict(c);
+    c->needs_proof |= c->next.base_count > 0 && !has_intact_base(&c->next);
+    /* The database learns of a loss at once, because the storage may refuse the commit that records it. */
+    rc = has_intact_base(&c->head) && !has_intact_base(&c->next) ? report(c, why) : 0;
     skips_base = c->is_stopping && pl_collector_is_whole(&c->next);
-    rc = !skips_base && is_base_due(c) ? begin_base(c, why) : 0;
+    if (rc == 0 && !skips_base && is_base_due(c))
+        rc = begin_base(c, why);
     if (rc == 0)
         rc = read_logs(c, false, why);
     if (rc == 0 && !skips_base)

@@ -16,6 +16,9 @@
  */
 enum { PL_COLLECTOR_LABEL_MAX = 200 };
 
+/** A commit counts as lost when reading it has failed for so many intervals, whatever the error. */
+enum { PL_COLLECTOR_PATIENCE_INTERVALS = 120 };
+
 /** Set the members before `head`, and zero the rest. */
 struct pl_collector {
     const struct pl_archive_options *options;
@@ -32,11 +35,20 @@ struct pl_collector {
     struct pl_archive_commit
         head; /* the newest commit; the caller sets it, and then calls pl_collector_rewind() */
     struct pl_archive_commit next;
-    struct pl_buf pieces;  /* of `next` */
-    bool has_changes;      /* they have more than stamps */
-    uint64_t committed_ms; /* monotonic */
+    struct pl_buf pieces;           /* of `next` */
+    bool has_changes;               /* they have more than stamps */
+    uint64_t committed_ms;          /* monotonic */
+    uint64_t expiry_warning_due_ms; /* monotonic */
     struct pl_archive_commit_base
         verified; /* its `id`, `verified_ms` and `damaged_commit`, which outlast a rewind */
+
+    /*
+     * The storage may lose the next base too. So after a loss, no write counts as protected until a base was read
+     * back, and each further base waits twice as long as the one before it.
+     */
+    bool needs_proof;
+    uint32_t lost_base_count;      /* since a base was last read back */
+    uint64_t base_paused_until_ms; /* monotonic */
 
     /* The result of the last round. */
     bool has_backlog;
@@ -50,6 +62,12 @@ void pl_collector_deinit(struct pl_collector *collector);
 
 /** True if a restore of `commit` has all the log that was read. */
 bool pl_collector_is_whole(const struct pl_archive_commit *commit);
+
+/** The newest base, unless one of its commits is known to be lost. Otherwise NULL. */
+const struct pl_archive_commit_base *pl_collector_sound_base(const struct pl_collector *collector);
+
+/** All commits of a base were read. If it is the newest, the writes count as protected. */
+void pl_collector_take_proof(struct pl_collector *collector, uint64_t base_id);
 
 /** The commits of a base were read. If `damaged_commit` is not 0, the next round records that, and begins a new base. */
 void pl_collector_take_verdict(struct pl_collector *collector, uint64_t base_id, uint64_t damaged_commit);

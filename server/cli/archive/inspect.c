@@ -66,22 +66,16 @@ static int end_base_before(struct pl_timeline *timeline, struct pl_archive_commi
 {
     struct pl_archive_commit last = { 0 };
     const struct pl_archive_commit_base *then;
-    int rc;
+    int rc = pl_timeline_read_intact(timeline, lost, &last, why);
 
-    do
-        rc = pl_timeline_read(timeline, --lost, &last, why);
-    while (timeline->bad_commit != 0 && lost > base->usable_commit);
     then = rc == 0 ? pl_archive_commit_find_base(&last, base->id) : NULL;
-    if (then != NULL && then->until_ms < base->until_ms)
-        base->until_ms = then->until_ms;
+    if (then == NULL || then->until_ms < base->until_ms)
+        base->until_ms = then == NULL ? 0 : then->until_ms;
     pl_archive_commit_deinit(&last);
-    if (timeline->bad_commit == 0)
-        return rc;
-    base->until_ms = 0;
-    return 0;
+    return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-/* Take the commits that an archiver has found damaged out of `objects`, unless they were repaired since. */
+/* Take the commits that an archiver could not read out of `objects`, unless they were repaired since. */
 static int drop_damaged(struct pl_timeline *timeline, const struct pl_archive_commit *head,
                         struct pl_timeline_objects *objects, struct pl_reason *why)
 {
@@ -94,10 +88,10 @@ static int drop_damaged(struct pl_timeline *timeline, const struct pl_archive_co
         if (head->bases[i].damaged_commit == 0)
             continue;
         rc = pl_timeline_read(timeline, head->bases[i].damaged_commit, &commit, why);
-        if (timeline->bad_commit == 0)
+        if (timeline->failed_commit == 0)
             continue;
         for (size_t j = 0; j < objects->count; j++)
-            if (objects->each[j].number != timeline->bad_commit)
+            if (objects->each[j].number != timeline->failed_commit)
                 objects->each[kept++] = objects->each[j];
         objects->count = kept;
         rc = 0;
@@ -257,7 +251,8 @@ static int print_timeline(const struct pl_archive_options *options, struct pl_ti
 
     if (rc == 0)
         return print_head(options, timeline, head, true, why);
-    if (timeline->bad_commit != 0 && pl_timeline_read_intact(timeline, head, &ignored) == 0)
+    if (timeline->failed_commit != 0 &&
+        pl_timeline_read_intact(timeline, timeline->failed_commit, head, &ignored) == 0)
         (void)print_head(options, timeline, head, false, &ignored);
     return rc;
 }

@@ -8,6 +8,8 @@
 /*
  *     choose the oldest base to keep ─▸ verify the two newest ─▸ commit the new beginning ─▸ delete what is before it
  *
+ * A storage that is full refuses that commit, so the last two steps then change places.
+ *
  * Ages are counted back from the newest commit, both by the database's stamps and by the storage's clock. So one wrong clock
  * deletes nothing early, and an archive whose database is lost does not age at all. With a folder, both may be the same clock.
  * If that jumps forward, it leaves a pause between two commits, so a pause counts for at most PAUSE_MS_MAX.
@@ -118,6 +120,48 @@ static int delete_before(struct pl_timeline *timeline, const struct pl_timeline_
     return rc;
 }
 
+/* A full storage may answer like one that is down, so this does not wait for it. */
+static int try_commit_beginning(struct pl_timeline *timeline, struct pl_archive_commit *head,
+                                struct pl_archive_commit_base oldest)
+{
+    struct pl_repository_options options = *timeline->options;
+    struct pl_reason ignored = { { 0 } };
+    struct pl_timeline impatient;
+    int rc;
+
+    options.retry_ms = 0;
+    rc = pl_timeline_reopen(timeline, &options, &impatient, &ignored);
+    if (rc == 0)
+        rc = commit_beginning(&impatient, head, oldest, &ignored);
+    pl_timeline_close(&impatient);
+    return rc;
+}
+
+static int prune_before(struct pl_timeline *timeline, const struct pl_timeline_objects *objects,
+                        struct pl_archive_commit *head, struct pl_archive_commit_base oldest,
+                        bool shows_progress, uint64_t *deleted_count, struct pl_reason *why)
+{
+    struct pl_reason failure = { { 0 } };
+    bool is_committed;
+    int rc =
+        pl_timeline_delete(timeline, 0, why); /* there is no commit 0, so this only tests the permission */
+
+    if (rc == 0)
+        rc = verify_newest(timeline, head, shows_progress, why);
+    if (rc != 0)
+        return rc;
+    is_committed = try_commit_beginning(timeline, head, oldest) == 0;
+    rc = delete_before(timeline, objects, oldest.first_commit, shows_progress, deleted_count, why);
+    if (rc != 0 || is_committed)
+        return rc;
+    rc = commit_beginning(timeline, head, oldest, &failure);
+    if (rc == 0)
+        return 0;
+    return pl_reason_set(why, rc,
+                         "deleted %" PRIu64 " commits, which count as missing until a prune can upload: %s",
+                         *deleted_count, pl_reason_text(&failure, rc));
+}
+
 int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bool shows_progress,
                               struct pl_archive_pruned *pruned, struct pl_reason *why)
 {
@@ -132,15 +176,9 @@ int pl_archive_prune_timeline(struct pl_timeline *timeline, uint64_t keep_ms, bo
         oldest = choose_oldest(&head, &objects, keep_ms, PAUSE_MS_MAX);
         pruned->has_kept_more = oldest != choose_oldest(&head, &objects, keep_ms, INT64_MAX);
     }
-    if (oldest != NULL) {
-        rc = pl_timeline_delete(timeline, 0,
-                                why); /* there is no commit 0, so this only tests the permission */
-        if (rc == 0)
-            rc = verify_newest(timeline, &head, shows_progress, why);
-        if (rc == 0)
-            rc = commit_beginning(timeline, &head, *oldest, why);
-    }
-    if (rc == 0)
+    if (oldest != NULL)
+        rc = prune_before(timeline, &objects, &head, *oldest, shows_progress, &pruned->deleted_count, why);
+    else if (rc == 0)
         rc = delete_before(timeline, &objects, head.first_kept, shows_progress, &pruned->deleted_count, why);
     pl_archive_commit_deinit(&head);
     free(objects.each);

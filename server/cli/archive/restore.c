@@ -64,15 +64,16 @@ static int choose_by_time(struct restore *restore, struct pl_reason *why)
     return 0;
 }
 
-/* An earlier commit may take the place of a damaged newest one only if it has the requested time. */
+/* An earlier commit may take the place of an unreadable newest one only if it has the requested time. */
 static int read_head(struct restore *restore, struct pl_reason *why)
 {
     int64_t at_ms = restore->options->transfer.at_ms;
     struct pl_reason ignored = { { 0 } };
     int rc = pl_timeline_read_head(restore->timeline, &restore->head, why);
 
-    if (restore->timeline->bad_commit == 0 || at_ms == PL_TRANSFER_LATEST ||
-        pl_timeline_read_intact(restore->timeline, &restore->head, &ignored) != 0 ||
+    if (restore->timeline->failed_commit == 0 || at_ms == PL_TRANSFER_LATEST ||
+        pl_timeline_read_intact(restore->timeline, restore->timeline->failed_commit, &restore->head,
+                                &ignored) != 0 ||
         restore->head.base_count == 0 ||
         pl_archive_commit_newest_base(&restore->head)->until_ms < (uint64_t)at_ms)
         return rc;

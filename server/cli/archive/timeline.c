@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { NUMBER_DIGITS = 20, WRONG_KEYS_MAX = 16 };
+enum { NUMBER_DIGITS = 20, SINGLE_STEPS = 4 };
 
 /* The file has the form of a cluster's secret, and the reader's errors call it that. */
 static int read_key(const char *path, struct pl_secrets *out, struct pl_reason *why)
@@ -84,6 +84,16 @@ int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_op
     if (rc == 0 && key_path != NULL)
         rc = read_key(key_path, &timeline->secrets, why);
     return rc != 0 ? rc : pl_repository_open(options, &timeline->repository, why);
+}
+
+int pl_timeline_reopen(const struct pl_timeline *timeline, const struct pl_repository_options *options,
+                       struct pl_timeline *out, struct pl_reason *why)
+{
+    *out = (struct pl_timeline){ .options = options,
+                                 .key_path = timeline->key_path,
+                                 .secrets = timeline->secrets };
+    memcpy(out->name, timeline->name, sizeof out->name);
+    return pl_repository_open(options, &out->repository, why);
 }
 
 void pl_timeline_close(struct pl_timeline *timeline)
@@ -277,6 +287,7 @@ static int note_result(struct pl_timeline *timeline, uint64_t number, bool was_f
     bool is_bad =
         was_fetched ? rc == PL_ECORRUPT || rc == PL_ECONFIG || rc == PL_EFORMAT : rc == PL_ENOTFOUND;
 
+    timeline->failed_commit = rc < 0 && rc != PL_ECANCELLED ? number : 0;
     timeline->bad_commit = is_bad ? number : 0;
     return rc;
 }
@@ -298,7 +309,7 @@ int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit
     struct pl_timeline_objects objects;
     int rc = pl_timeline_list_objects(timeline, &objects, why);
 
-    timeline->bad_commit = 0;
+    timeline->failed_commit = timeline->bad_commit = 0;
     if (rc == 0)
         rc = pl_timeline_read(timeline, objects.each[objects.count - 1].number, out, why);
     free(objects.each);
@@ -313,20 +324,49 @@ bool pl_timeline_has_damaged_header(struct pl_timeline *timeline)
     return pl_envelope_has_damaged_header(secrets_of(timeline), name, &timeline->sealed);
 }
 
-/* A wrong key file must not cause a download of the whole archive. */
-int pl_timeline_read_intact(struct pl_timeline *timeline, struct pl_archive_commit *out,
+/*
+ * A wrong key or a failing storage can affect thousands of commits, which must not all be tried. So after a few such
+ * failures the steps double, and a binary search then goes forward again.
+ */
+static int search_intact(struct pl_timeline *timeline, const struct pl_timeline_objects *objects,
+                         struct pl_archive_commit *out, struct pl_reason *why)
+{
+    size_t first = 0, end = objects->count; /* the objects that may still be the result */
+    size_t step = 1, failure_count = 0;
+
+    while (first < end) {
+        size_t i = first > 0 ? first + (end - first) / 2 : end - (step < end ? step : end);
+        int rc = pl_timeline_read(timeline, objects->each[i].number, out, why);
+
+        if (rc == PL_ECANCELLED || rc == PL_ENOMEM)
+            return rc;
+        if (rc == 0)
+            first = i + 1;
+        else
+            end = i;
+        if (rc != 0 && rc != PL_ECORRUPT && ++failure_count >= SINGLE_STEPS)
+            step *= 2;
+    }
+    return first > 0 ? 0 : PL_ENOTFOUND;
+}
+
+int pl_timeline_read_intact(struct pl_timeline *timeline, uint64_t end, struct pl_archive_commit *out,
                             struct pl_reason *why)
 {
+    struct pl_repository_options options = *timeline->options;
     struct pl_timeline_objects objects;
-    int wrong_count = 0, rc = pl_timeline_list_objects(timeline, &objects, why);
+    struct pl_timeline impatient;
+    int rc = pl_timeline_list_objects(timeline, &objects, why);
 
-    for (size_t i = objects.count; i > 0 && wrong_count < WRONG_KEYS_MAX; i--) {
-        rc = pl_timeline_read(timeline, objects.each[i - 1].number, out, why);
-        if (timeline->bad_commit == 0)
-            break;
-        wrong_count += rc != PL_ECORRUPT;
-        rc = PL_ENOTFOUND;
-    }
+    if (rc != 0)
+        return rc;
+    while (objects.count > 0 && objects.each[objects.count - 1].number >= end)
+        objects.count--;
+    options.retry_ms = 0;
+    rc = pl_timeline_reopen(timeline, &options, &impatient, why);
+    if (rc == 0)
+        rc = search_intact(&impatient, &objects, out, why);
+    pl_timeline_close(&impatient);
     free(objects.each);
     return rc;
 }
@@ -401,7 +441,7 @@ int pl_timeline_walk(struct pl_timeline *timeline, const struct pl_timeline_walk
     int rc = pl_object_read_ahead_open(timeline->options, &series, &ahead, why);
 
     meter.unit = "commits";
-    timeline->bad_commit = 0;
+    timeline->failed_commit = timeline->bad_commit = 0;
     for (uint64_t number = walk->first; rc == 0 && number <= walk->last; number++) {
         rc = pl_object_read_ahead_take(ahead, &timeline->sealed, why);
         rc =

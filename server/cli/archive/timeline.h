@@ -26,8 +26,10 @@ struct pl_timeline {
     uint32_t key_changes;            /* since it was opened */
     struct pl_secrets secrets;
     struct pl_buf sealed, content;
-    uint64_t
-        bad_commit; /* at which the last read or walk has failed, if the object itself is missing or unreadable; otherwise 0 */
+    /* The commit that the last read or walk could not read, whatever the error. 0: it has not failed at a commit. */
+    uint64_t failed_commit;
+    /* The same, but only if the storage has lost the object or returns wrong bytes, so that waiting cannot help. */
+    uint64_t bad_commit;
 };
 
 struct pl_timeline_names {
@@ -47,6 +49,13 @@ struct pl_timeline_objects {
 int pl_timeline_open(struct pl_timeline *timeline, const struct pl_repository_options *options,
                      const char *key_path, struct pl_reason *why);
 void pl_timeline_close(struct pl_timeline *timeline);
+
+/**
+ * Open another access to the current timeline, with the same keys, because their file may be unreadable now. `options`
+ * are kept. Close `out` after a failure too.
+ */
+int pl_timeline_reopen(const struct pl_timeline *timeline, const struct pl_repository_options *options,
+                       struct pl_timeline *out, struct pl_reason *why);
 
 /** Read the key file again. After a failure the old keys stay. A read that finds an unknown key does this too. */
 int pl_timeline_reload_key(struct pl_timeline *timeline, struct pl_reason *why);
@@ -80,8 +89,11 @@ int pl_timeline_read(struct pl_timeline *timeline, uint64_t number, struct pl_ar
 /** Read the commit with the highest number. PL_ENOTFOUND: there is none. */
 int pl_timeline_read_head(struct pl_timeline *timeline, struct pl_archive_commit *out, struct pl_reason *why);
 
-/** After that has failed with a `bad_commit`: read the newest commit that is intact. PL_ENOTFOUND: there is none. */
-int pl_timeline_read_intact(struct pl_timeline *timeline, struct pl_archive_commit *out,
+/**
+ * Read the newest intact commit before the number `end`. It does not wait long for one that fails, and may overlook
+ * an intact commit among many that fail. PL_ENOTFOUND: it has found none.
+ */
+int pl_timeline_read_intact(struct pl_timeline *timeline, uint64_t end, struct pl_archive_commit *out,
                             struct pl_reason *why);
 
 /** PL_EEXISTS: another process has taken the number. After other failures the commit may or may not exist. */

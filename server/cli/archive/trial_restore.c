@@ -74,7 +74,8 @@ int pl_archive_trial_restore(const struct pl_archive_options *options, struct pl
     int rc, verify_rc = pl_archive_verify(options, timeline, why);
 
     /* After damage it matters all the more whether the newest state still restores. */
-    if (verify_rc != 0 && verify_rc != PL_ECORRUPT && verify_rc != PL_ENOTFOUND)
+    if (verify_rc != 0 && verify_rc != PL_ECORRUPT && verify_rc != PL_ENOTFOUND &&
+        timeline->failed_commit == 0)
         return verify_rc;
     rc = options->timeline != NULL ? try_timeline(options, timeline, options->timeline, &failure)
                                    : try_all(options, timeline, &failure);

@@ -16,6 +16,8 @@
 struct pl_repository {
     const struct pl_repository_methods *methods;
     const char *destination;
+    /* When and by which lifecycle rule the storage will delete the last upload, in its own words. Empty: it will not. */
+    char expiration[200];
 };
 
 enum { PL_REPOSITORY_OBJECT_BYTES_MAX = 128 << 20, PL_REPOSITORY_NAME_MAX = 64 };

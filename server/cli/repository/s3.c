@@ -92,8 +92,12 @@ static int check_upload(struct pl_s3_client *client, const struct pl_s3_call *ca
 {
     const struct pl_http_client *http = &client->http;
     struct pl_s3_call read_back = { "GET", call->name, "", .timeout_ms = call->timeout_ms };
+    struct pl_repository *repository = &pl_container_of(client, struct s3, client)->repository;
+    struct pl_bytes expiration = pl_aws_reply_header(http, "x-amz-expiration");
     int rc;
 
+    snprintf(repository->expiration, sizeof repository->expiration, "%.*s", (int)expiration.len,
+             expiration.data);
     if (is_error_page(http))
         return refuse_reply(http, why);
     if (has_etag(http, call->state) || (is_encrypted_by_kms(http) && http->body.len == 0))

@@ -21,6 +21,7 @@ static const struct {
     [PL_ARCHIVE_LOG] = { "LOG", " group cursor" },
     [PL_ARCHIVE_DONE] = { "DONE", " group destination number cursor through_ms" },
     [PL_ARCHIVE_OFF] = { "OFF", " [group]" },
+    [PL_ARCHIVE_ANNOUNCE] = { "ANNOUNCE", "" },
 };
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
@@ -105,7 +106,7 @@ static void take_arguments(struct pl_fields *in, struct pl_archive_request *requ
     enum pl_archive_action action = request->action;
 
     request->is_for_all = action == PL_ARCHIVE_OFF && !pl_fields_remain(in);
-    if (action == PL_ARCHIVE_INFO || request->is_for_all)
+    if (action == PL_ARCHIVE_INFO || action == PL_ARCHIVE_ANNOUNCE || request->is_for_all)
         return;
     request->group = (uint16_t)take_number(in, UINT16_MAX);
     if (action == PL_ARCHIVE_START || action == PL_ARCHIVE_DONE)

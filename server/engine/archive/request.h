@@ -13,6 +13,7 @@ enum pl_archive_action {
     PL_ARCHIVE_LOG,
     PL_ARCHIVE_DONE,
     PL_ARCHIVE_OFF,
+    PL_ARCHIVE_ANNOUNCE,
 };
 
 /** A LOG that the leader answers with `trimmed` is asked again in the last two ways (daemon/archive/replicas.h). */

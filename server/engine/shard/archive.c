@@ -201,6 +201,7 @@ static int stop(struct pl_shard *shard, struct pl_archive_call *call, struct pl_
     struct pl_buf change = { 0 };
     int rc;
 
+    shard->awaits_archiver = false;
     if (!shard->is_stamping && (pl_shard_features(shard) & PL_FEATURE_ARCHIVE) == 0)
         return 0;
     if (shard->is_stamping)
@@ -287,6 +288,10 @@ static int begin(struct pl_shard *shard, struct pl_archive_call *call, struct pl
 
     if (rc != 0 || action == PL_ARCHIVE_INFO)
         return rc;
+    if (action == PL_ARCHIVE_ANNOUNCE) {
+        shard->awaits_archiver = call->reply.destination[0] == '\0';
+        return 0;
+    }
     if (action == PL_ARCHIVE_START)
         return start(shard, call, why);
     if (action == PL_ARCHIVE_OFF)

@@ -7,8 +7,8 @@
 
 /**
  * A leader's answer to one request of the archiver. The shard keeps nothing between two steps, so a call may be dropped at any time.
- * Each request but INFO ends with a stamp, and is answered when that is synced and applied. So a reply shows nothing that could
- * still be lost, and the log of an idle group reaches the present.
+ * Each request but INFO and ANNOUNCE ends with a stamp, and is answered when that is synced and applied. So a reply
+ * shows nothing that could still be lost, and the log of an idle group reaches the present.
  *
  *     step ─▸ (read_page ─▸ step) ─▸ the stamp ┄▸ step ─▸ the reply
  *

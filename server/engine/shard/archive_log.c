@@ -8,11 +8,12 @@
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
 #include "engine/shard/state_receiver.h"
 
 #include <errno.h>
 
-enum { WATCH_MS = 250, RESTORED_WARNING_MS = 10000 };
+enum { WATCH_MS = 250, WARNING_LAG_MS = 10000 };
 
 static bool find_progress(struct pl_shard *shard, struct pl_archive_progress *out);
 
@@ -308,7 +309,10 @@ void pl_shard_watch_archive(struct pl_shard *shard, uint64_t now_ns)
     if (stored.kind == ARCHIVED)
         stats->archive_kept_bytes =
             pl_journal_end(shard->files.journal) - position_of(shard, stored.progress.cursor);
-    if (stored.progress.heard_ms == 0 && !is_restored(shard, &stored)) {
+    /* Only the leader would learn of ARCHIVE OFF. The archiver repeats its announcement at the next one. */
+    if (stored.kind == ARCHIVED || !pl_shard_leads(shard))
+        shard->awaits_archiver = false;
+    if (stored.progress.heard_ms == 0 && !is_restored(shard, &stored) && !shard->awaits_archiver) {
         shard->archive_lag = (struct pl_archive_lag){ 0 };
         return;
     }
@@ -319,8 +323,12 @@ void pl_shard_watch_archive(struct pl_shard *shard, uint64_t now_ns)
                                           .stamp_ms = stored.stamp_ms,
                                           .through_ms = stored.progress.through_ms,
                                           .heard_ms = stored.progress.heard_ms });
-    if (is_restored(shard, &stored) && old_lag_ms < RESTORED_WARNING_MS &&
-        stats->archive_lag_ms >= RESTORED_WARNING_MS)
+    if (old_lag_ms >= WARNING_LAG_MS || stats->archive_lag_ms < WARNING_LAG_MS)
+        return;
+    if (shard->awaits_archiver)
+        pl_log(shard->options.logger, PL_LOG_WARN, "the archive has not started", "%s",
+               "an archiver has announced itself: read its log, or stop it and send ARCHIVE OFF");
+    else if (is_restored(shard, &stored))
         pl_log(shard->options.logger, PL_LOG_WARN, "the restored database is not archived", "%s",
                "its original had an archive: start an archiver, or send ARCHIVE OFF");
 }

@@ -70,6 +70,7 @@ struct pl_shard {
     struct pl_stamper stamper;
     uint64_t archive_watched_ns; /* archive_log.h */
     struct pl_archive_lag archive_lag;
+    bool awaits_archiver;                   /* it has led since an ARCHIVE ANNOUNCE, and has no archive yet */
     struct pl_turn_queue *queue;            /* turn.h */
     struct pl_pipeline *pipeline;           /* pipeline.h */
     struct pl_applier *applier;             /* applier.h */

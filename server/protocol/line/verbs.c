@@ -266,7 +266,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "ARCHIVE", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_ARCHIVE }, .permission = PL_PERMISSION_ADMIN,
         .flags = PL_VERB_STAYS_ON_NODE, /* its handler finds the group's leader */
         .grammar = "ARCHIVE INFO | START group destination | PAGE group [after] | LOG group cursor | "
-                   "DONE group destination number cursor through_ms | OFF [group]",
+                   "DONE group destination number cursor through_ms | OFF [group] | ANNOUNCE",
         .summary = "read the log for a continuous archive, or turn that off; used by perilune archive",
         .example = "ARCHIVE INFO",
     },

@@ -374,6 +374,20 @@ describe("an archive #direct", function()
 
   local seed = tonumber(os.getenv "PL_SEED") or os.time()
 
+  --- A reply of the mock bucket that is not the object, with a random status, body and headers.
+  local function random_reply()
+    local function any(list) return list[math.random(#list)] end
+    local function word()
+      local letters = {}
+      for i = 1, math.random(12) do letters[i] = string.char(math.random(97, 122)) end
+      return table.concat(letters)
+    end
+    local code = any { word(), word(), "AccessDenied", "InvalidObjectState", "SlowDownRead", "KMS.DisabledException" }
+    local body = any { "", word(), "<html>" .. word(), ("<Error><Code>%s</Code></Error>"):format(code), "{}" }
+    local status = any { math.random(200, 599), math.random(400, 416), math.random(500, 511) }
+    return ('({ status: %d, body: %q, headers: { %s } })'):format(status, body, any { "", '"x-amz-request-id": "1"' })
+  end
+
   --- `root` comes before the names of the archive and its mirror. Each of `refusals` is a reply of the mock bucket.
   local function mix_faults(root, refusals)
     local archiver, history = nil, {}
@@ -467,6 +481,29 @@ describe("an archive #direct", function()
     end
 
     math.randomseed(seed)
+    for _, requests in ipairs(root == "" and {} or { "commit == %d", "commit == %d", "commit", 'kind == "LIST"' }) do
+      local reply = random_reply()
+      table.insert(faults, { ("reads of `%s` that get %s"):format(requests, reply), function()
+        kill()
+        archiver = store:start(at.server.address, "--verify-interval 500ms --interval 20ms")
+        heal()
+        -- The newest base needs both its own last commit and all later ones.
+        local victim = last_commit()
+        heal()
+        at:write("rule", ('kind != "PUT" && %s && %s'):format(requests:format(victim), reply))
+        put()
+        eventually("an alert fires, or all is restorable, after " .. reply, function()
+          local count, said = count_restored "--s3-retry 1ms"
+          return count == #written_ms or lag_ms() > MONTH_S * 1000, said
+        end, function() return store:log() end)
+        return function()
+          at:write("rule", "")
+          heal()
+          eventually("the alert ends", function() return lag_ms() < 60000 end, function() return store:log() end)
+          kill()
+        end
+      end })
+    end
     heal()
     while #faults > 0 do
       local name, fault = table.unpack(table.remove(faults, math.random(#faults)))
@@ -482,7 +519,7 @@ describe("an archive #direct", function()
           return now ~= lag and now
         end)
       end
-      local count, said = count_restored()
+      local count, said = count_restored "--s3-retry 1ms"
       assert(count == #written_ms or written_ms[count + 1] >= asked_ms - lag,
         ("%d of %d writes, with a lag of %d ms, after %s\n%s%s")
           :format(count, #written_ms, lag, table.concat(history, ", "), said, store:log()))
