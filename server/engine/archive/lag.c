@@ -27,7 +27,8 @@ uint64_t pl_archive_lag_update(struct pl_archive_lag *lag, const struct pl_archi
 
     if (is_first && now->heard_ms > now->wall_ms + SKEW_MS)
         lag->complete_ms = now->monotonic_ms - now->wall_ms;
-    else if (is_first || (now->through_ms != lag->through_ms && now->stamp_ms <= now->wall_ms + SKEW_MS))
+    else if (is_first || now->through_ms < lag->through_ms ||
+             (has_advanced && now->stamp_ms <= now->wall_ms + SKEW_MS))
         lag->complete_ms = now->monotonic_ms - stored_ms;
     else if (has_reached_marker)
         lag->complete_ms = lag->marked_ms;

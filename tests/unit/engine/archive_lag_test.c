@@ -74,6 +74,19 @@ static void a_backlog_shows_while_the_stamps_are_ahead(void)
     }
 }
 
+static void it_keeps_growing_after_a_lost_base_while_the_stamps_are_ahead(void)
+{
+    struct pl_archive_lag_reading now = { 1, NOW_MS, NOW_MS + DAY_MS, NOW_MS + DAY_MS, NOW_MS };
+    struct pl_archive_lag lag = { 0 };
+
+    (void)after(&lag, &now, 0);
+    now.through_ms = 1;
+    CHECK(after(&lag, &now, 0) == NOW_MS + DAY_MS - 1);
+    CHECK(after(&lag, &now, 500) == NOW_MS + DAY_MS + 499);
+    now.through_ms = now.stamp_ms;
+    CHECK(after(&lag, &now, 0) <= 500);
+}
+
 int main(void)
 {
     RUN(the_lag_grows_although_the_clock_is_set_back);
@@ -81,5 +94,6 @@ int main(void)
     RUN(a_start_with_the_clock_set_back_does_not_hide_the_lag);
     RUN(a_smaller_step_back_before_a_start_hides_only_its_own_length);
     RUN(a_backlog_shows_while_the_stamps_are_ahead);
+    RUN(it_keeps_growing_after_a_lost_base_while_the_stamps_are_ahead);
     return test_summary();
 }
