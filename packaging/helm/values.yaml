@@ -1,7 +1,9 @@
 # docs/operate/kubernetes.md explains these values. Some defaults are in comments, so that the chart can tell a forgotten value from a chosen one.
 
-# The image of the Containerfile, with its tag. It is required.
+# The image of the Containerfile. It is required.
 image: ""
+# A tag that takes the place of the one in `image`, if that has any.
+imageTag: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -53,11 +55,18 @@ archive:
   flags: [] # for the archiver, such as [--keep-days, "30"]
   resources: {}
 
-# Restores archive.url if all volumes are empty.
+# Restores an archive if all volumes are empty.
 restore:
   enabled: false
   at: latest
+  commit: 0 # instead of `at`: the state as of this commit
   timeline: ""
+  # The archive to restore. Each of these four defaults to the value of the same name under `archive`.
+  url: ""
+  keySecret: ""
+  storageSecret: ""
+  # storageFlags: []
+  unencrypted: false # that archive has no key
 
 cache:
   replicas: 0
@@ -73,8 +82,19 @@ service:
   type: ClusterIP
   annotations: {}
 
+# Limits who can connect to the pods. The lists hold peers of a NetworkPolicy, and an empty list admits nobody.
+networkPolicy:
+  enabled: false
+  # clients: [{ podSelector: {} }] # reach the ports 7890 and 8000; by default, the pods of this namespace
+  # monitors: [{ namespaceSelector: {} }] # reach the admin port 9890; by default, the pods of all namespaces
+
 serviceAccountAnnotations: {}
+
+# These apply to all pods, including those of the hooks and of `helm test`.
+podLabels: {}
 podAnnotations: {}
+priorityClassName: ""
+extraEnv: [] # variables for each container, such as [{ name: TZ, value: UTC }]
 podSecurityContext:
   runAsNonRoot: true
   fsGroup: 999
@@ -82,6 +102,9 @@ podSecurityContext:
   seccompProfile: { type: RuntimeDefault }
 nodeSelector: {}
 tolerations: []
+
+# Only for the nodes' pods.
 affinity: {}
+
 clusterDomain: cluster.local
 fullnameOverride: ""

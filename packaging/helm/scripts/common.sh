@@ -4,7 +4,7 @@ set -euo pipefail
 shopt -s nullglob
 
 # shellcheck disable=SC2034
-pods=api/v1/namespaces/$NAMESPACE/pods
+pods=api/v1/namespaces/${NAMESPACE:-}/pods
 
 fail() {
   echo "$*" >&2
@@ -43,6 +43,13 @@ admin_page() {
 
 is_ready() {
   admin_page "$1" 'readyz?own-replicas' --fail >/dev/null
+}
+
+# Sets any_address to the wildcard of the pod's own address family, and makes a server or cache listen there.
+listen_everywhere() {
+  any_address=0.0.0.0
+  [[ ${POD_IP:-} != *:* ]] || any_address='[::]'
+  export PERILUNE_LISTEN=$any_address:7890 PERILUNE_HTTP=$any_address:8000 PERILUNE_ADMIN=$any_address:9890
 }
 
 # unpack_modules FROM TO: a ConfigMap has no folders, so its file lib.money.lua stands for lib/money.lua.

@@ -1,9 +1,36 @@
+{{/* With --reuse-values, the values that an older chart did not have are missing, and do not get their defaults. */}}
+
 {{- define "perilune.name" -}}
 {{- .Values.fullnameOverride | default (contains "perilune" .Release.Name | ternary .Release.Name (print .Release.Name "-perilune")) -}}
 {{- end }}
 
 {{- define "perilune.service" -}}
 {{ include "perilune.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "perilune.image" -}}
+{{- $tag := .Values.imageTag | default "" }}
+{{- if $tag -}}
+{{ regexReplaceAll ":[^/]*$" .Values.image "" }}:{{ kindIs "string" $tag | ternary $tag (int64 $tag) }}
+{{- else -}}
+{{ .Values.image }}
+{{- end }}
+{{- end }}
+
+{{/* The archive that a restore reads, as JSON. Its keySecret is empty if it has no key. */}}
+{{- define "perilune.restoreSource" -}}
+{{- $restore := .Values.restore }}
+{{- $source := dict "storageFlags" (hasKey $restore "storageFlags" | ternary $restore.storageFlags .Values.archive.storageFlags | default list) }}
+{{- range list "url" "keySecret" "storageSecret" }}
+  {{- $_ := set $source . (get $restore . | default (get $.Values.archive .)) }}
+{{- end }}
+{{- set $source "keySecret" (empty $restore.unencrypted | ternary $source.keySecret "") | toJson }}
+{{- end }}
+
+{{/* Takes a size such as 1.5Gi. Kubernetes stores that as 1536Mi, so only the bytes can be compared. */}}
+{{- define "perilune.bytes" -}}
+{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 }}
+{{- mulf (regexFind "^[0-9.]+" .) (regexFind "[A-Za-z]*$" . | get $units) | ceil | int64 }}
 {{- end }}
 
 {{- define "perilune.nodes" -}}
@@ -26,6 +53,13 @@
 {{/* Takes the root and a component. The result belongs between braces. */}}
 {{- define "perilune.labels" -}}
 app.kubernetes.io/name: perilune, app.kubernetes.io/instance: {{ include "perilune.name" (first .) | quote }}, app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{/* A pod's labels and annotations. Takes the root, the chart's own labels as above, and its own annotations. */}}
+{{- define "perilune.podMetadata" -}}
+{{- $values := (first .).Values -}}
+labels: { {{ index . 1 }}{{ range $name, $value := $values.podLabels }}, {{ quote $name }}: {{ quote $value }}{{ end }} }
+annotations: {{ merge (last .) ($values.podAnnotations | default dict) | toJson }}
 {{- end }}
 
 {{- define "perilune.modulesChecksum" -}}
@@ -61,7 +95,7 @@ serviceAccountName: {{ $owner }}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
-{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- with get (first $).Values $field }}
 {{ $field }}: {{ toJson . }}
 {{- end }}
@@ -94,7 +128,7 @@ volumes:
 
 {{/* What all containers share. It ends with the list of mounts. None has a subPath, whose file would never be updated. */}}
 {{- define "perilune.container" -}}
-image: {{ quote .Values.image }}
+image: {{ include "perilune.image" . | quote }}
 imagePullPolicy: {{ .Values.imagePullPolicy }}
 securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
 terminationMessagePolicy: FallbackToLogsOnError
@@ -108,6 +142,19 @@ volumeMounts:
   {{- range $i, $secret := .Values.secrets }}
   - { name: secret-{{ $i }}, mountPath: /secrets/{{ $secret }} }
   {{- end }}
+{{- end }}
+
+{{- define "perilune.extraEnv" -}}
+{{- range .Values.extraEnv }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* The archiver's arguments for scripts/archive, one on each line. */}}
+{{- define "perilune.archiveEnv" -}}
+{{- $archive := .Values.archive }}
+{{- $words := concat (list $archive.url "--key-file" "/archive/key" "--connect" (print (include "perilune.service" .) ":7890")) ($archive.storageFlags | default list) ($archive.flags | default list) -}}
+- { name: ARCHIVE_ARGUMENTS, value: {{ empty $archive.enabled | ternary "" (join "\n" $words) | toJson }} }
 {{- end }}
 
 {{- define "perilune.accessEnv" -}}
@@ -134,7 +181,13 @@ readinessProbe: { httpGet: { path: "/readyz?own-replicas", port: admin }, period
 livenessProbe: { httpGet: { path: /livez, port: admin }, timeoutSeconds: 10, failureThreshold: 6 }
 lifecycle: { preStop: { sleep: { seconds: 5 } } }
 env:
-  - { name: PERILUNE_ADMIN, value: "0.0.0.0:9890" }
+  - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
   - { name: PERILUNE_WATCH_SECRETS, value: "yes" }
   {{- include "perilune.accessEnv" . | nindent 2 }}
+{{- end }}
+
+{{/* The cache's flags as variables. It takes the nodes' region and account. */}}
+{{- define "perilune.cacheSettings" -}}
+{{- $inherited := pick (.Values.settings | default dict) "region" "account" }}
+{{- include "perilune.settings" (mergeOverwrite $inherited (.Values.cache.settings | default dict)) }}
 {{- end }}

@@ -1,10 +1,11 @@
 {{/* The nodes' pod template. It has neither their number, nor the modules or keys, so changing those restarts nothing. */}}
 {{- define "perilune.node" -}}
 {{- $name := include "perilune.name" . }}
-{{- $labels := include "perilune.labels" (list . "node") -}}
+{{- $source := include "perilune.restoreSource" . | fromJson }}
+{{- $labels := include "perilune.labels" (list . "node") }}
+{{- $podLabels := printf "%s, perilune/mode: %s, perilune/serving: \"true\"" $labels (include "perilune.mode" .) -}}
 metadata:
-  labels: { {{ $labels }}, perilune/mode: {{ include "perilune.mode" . }}, perilune/serving: "true" }
-  annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" "perilune") (.Values.podAnnotations | default dict) | toJson }}
+  {{- include "perilune.podMetadata" (list . $podLabels (dict "kubectl.kubernetes.io/default-container" "perilune")) | nindent 2 }}
 spec:
   terminationGracePeriodSeconds: 120
   {{- with .Values.affinity }}
@@ -18,8 +19,8 @@ spec:
     {{- include "perilune.apiVolume" . | nindent 4 }}
     - { name: modules, configMap: { name: {{ $name }}-modules } }
     - { name: cluster, secret: { secretName: {{ .Values.clusterSecret | default (print $name "-cluster") | quote }}, defaultMode: 0440 } }
-    {{- if .Values.restore.enabled }}
-    - { name: archive, secret: { secretName: {{ quote .Values.archive.keySecret }}, defaultMode: 0440 } }
+    {{- if and .Values.restore.enabled $source.keySecret }}
+    - { name: archive, secret: { secretName: {{ quote $source.keySecret }}, defaultMode: 0440 } }
     {{- end }}
   initContainers:
     - name: prepare
@@ -32,17 +33,21 @@ spec:
         - { name: MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
         - { name: ZONE_LABEL, value: {{ .Values.zones.label | default "" | quote }} }
         - { name: ZONE_NAMES, value: {{ join " " .Values.zones.names | quote }} }
+        {{- include "perilune.extraEnv" . | indent 8 }}
     {{- if .Values.restore.enabled }}
     - name: restore
-      command: {{ concat (list "/chart/restore") (.Values.archive.storageFlags | default list) | toJson }}
+      command: {{ concat (list "/chart/restore") $source.storageFlags | toJson }}
       resources: {{ toJson .Values.resources }}
       {{- include "perilune.container" . | nindent 6 }}
         - { name: api, mountPath: /api }
+        {{- if $source.keySecret }}
         - { name: archive, mountPath: /archive }
+        {{- end }}
         - { name: data, mountPath: /var/lib/perilune }
-      envFrom: [{ secretRef: { name: {{ quote .Values.archive.storageSecret }} } }, { configMapRef: { name: {{ $name }}-restore } }]
+      envFrom: [{ secretRef: { name: {{ quote $source.storageSecret }} } }, { configMapRef: { name: {{ $name }}-restore } }]
       env:
         {{- include "perilune.scriptEnv" . | nindent 8 }}
+        {{- include "perilune.extraEnv" . | indent 8 }}
     {{- end }}
   containers:
     - name: perilune
@@ -55,4 +60,5 @@ spec:
       {{- include "perilune.server" . | nindent 6 }}
         {{- include "perilune.scriptEnv" . | nindent 8 }}
         {{- include "perilune.settings" .Values.settings | indent 8 }}
+        {{- include "perilune.extraEnv" . | indent 8 }}
 {{- end }}

@@ -8,12 +8,13 @@ spec:
   replicas: {{ .Values.cache.replicas }}
   selector: { matchLabels: { {{ $labels }} } }
   template:
-    metadata: { labels: { {{ $labels }} }, annotations: {{ toJson .Values.podAnnotations }} }
+    metadata:
+      {{- include "perilune.podMetadata" (list . $labels dict) | nindent 6 }}
     spec:
       {{- include "perilune.pod" (list . false) | nindent 6 }}
       containers:
         - name: cache
-          args: [cache]
+          command: [/chart/cache]
           resources: {{ toJson .Values.cache.resources }}
           {{- include "perilune.container" . | nindent 10 }}
           {{- include "perilune.server" . | nindent 10 }}
@@ -23,8 +24,8 @@ spec:
             {{- if .Values.tls.secret }}
             - { name: PERILUNE_ORIGIN_CA, value: /tls/ca.crt }
             {{- end }}
-            {{- $inherited := pick (.Values.settings | default dict) "region" "account" }}
-            {{- include "perilune.settings" (mergeOverwrite $inherited (.Values.cache.settings | default dict)) | indent 12 }}
+            {{- include "perilune.cacheSettings" . | indent 12 }}
+            {{- include "perilune.extraEnv" . | indent 12 }}
 ---
 apiVersion: v1
 kind: Service

@@ -11,12 +11,35 @@
   {{- end }}
 {{- end }}
 
-{{- if or .Values.archive.enabled .Values.restore.enabled }}
-  {{- range list "url" "keySecret" "storageSecret" }}
-    {{- if not (get $.Values.archive .) }}
-      {{- fail (printf "the archive and a restore need archive.%s" .) }}
-    {{- end }}
+{{- $taken := splitList " " "ARCHIVE ARCHIVE_ARGUMENTS AT COMMIT DOMAIN HAS_ARCHIVE HAS_CACHE HAS_MODULES KEYS MACHINE MODE MODULES NAME NAMESPACE NODES POD POD_IP SERVICE TEMPLATE TIMELINE UNENCRYPTED ZONE_LABEL ZONE_NAMES" }}
+{{- range .Values.extraEnv }}
+  {{- if hasPrefix "PERILUNE_" .name }}
+    {{- fail (printf "extraEnv: %s is a setting, so put it into settings or cache.settings" .name) }}
+  {{- else if has .name $taken }}
+    {{- fail (printf "extraEnv: the chart or an earlier entry already sets %s" .name) }}
   {{- end }}
+  {{- $taken = append $taken .name }}
+{{- end }}
+
+{{- range $label, $_ := .Values.podLabels }}
+  {{- if regexMatch "^(app\\.kubernetes\\.io/(name|instance|component)$|perilune/)" $label }}
+    {{- fail (printf "podLabels: the chart decides %s" $label) }}
+  {{- end }}
+{{- end }}
+
+{{- if and .Values.imageTag (contains "@" .Values.image) }}
+  {{- fail "imageTag has no effect on an image with a digest: remove one of them" }}
+{{- end }}
+
+{{- $source := include "perilune.restoreSource" . | fromJson }}
+{{- range list "url" "keySecret" "storageSecret" }}
+  {{- $isRestored := and $.Values.restore.enabled (not (and (eq . "keySecret") $.Values.restore.unencrypted)) }}
+  {{- if or (and $.Values.archive.enabled (not (get $.Values.archive .))) (and $isRestored (not (get $source .))) }}
+    {{- fail (printf "the archive and a restore need archive.%s" .) }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.restore.commit (ne .Values.restore.at "latest") }}
+  {{- fail "use either restore.at or restore.commit" }}
 {{- end }}
 
 {{- range $id, $permissions := .Values.keys }}
@@ -28,7 +51,15 @@
 {{- /* A pod would wait for a missing Secret forever. Every namespace has this ConfigMap, but `helm template` can look nothing up. */}}
 {{- if lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt" }}
   {{- $needed := list (list .Values.keysSecret "keys") (list .Values.clusterSecret "secret") (list .Values.tls.secret "tls.crt" "tls.key" "ca.crt") }}
-  {{- if or .Values.archive.enabled .Values.restore.enabled }}
+  {{- if .Values.restore.enabled }}
+    {{- $needed = concat $needed (list (list $source.keySecret "key") (list $source.storageSecret)) }}
+  {{- end }}
+  {{- range .Values.extraEnv }}
+    {{- with (.valueFrom).secretKeyRef }}
+      {{- $needed = append $needed (list (empty .optional | ternary .name "") .key) }}
+    {{- end }}
+  {{- end }}
+  {{- if .Values.archive.enabled }}
     {{- $needed = concat $needed (list (list .Values.archive.keySecret "key") (list .Values.archive.storageSecret)) }}
   {{- end }}
   {{- range .Values.secrets }}
@@ -46,6 +77,17 @@
         {{- end }}
       {{- end }}
     {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $volume := (first .spec.volumeClaimTemplates).spec }}
+  {{- $size := $volume.resources.requests.storage }}
+  {{- if ne (include "perilune.bytes" $size) (include "perilune.bytes" $.Values.storage.size) }}
+    {{- fail (printf "Kubernetes cannot change storage.size: keep it at %s, and enlarge each volume's claim instead" $size) }}
+  {{- end }}
+  {{- if ne ($volume.storageClassName | default "") ($.Values.storage.class | default "") }}
+    {{- fail (printf "Kubernetes cannot change storage.class: keep it at %q" ($volume.storageClassName | default "")) }}
   {{- end }}
 {{- end }}
 

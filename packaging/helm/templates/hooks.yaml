@@ -3,7 +3,18 @@
 {{- $labels := include "perilune.labels" (list . "hook") }}
 {{- $events := dict "before-change" "pre-install,pre-upgrade,pre-rollback" "after-change" "post-upgrade,post-rollback" }}
 {{- $deletion := "helm.sh/hook-delete-policy: 'before-hook-creation,hook-succeeded'" }}
-{{- $metadata := printf "labels: { %s }, annotations: { helm.sh/hook: '%s', %s }" $labels (values $events | sortAlpha | join ",") $deletion -}}
+{{- $metadata := printf "labels: { %s }, annotations: { helm.sh/hook: '%s', %s }" $labels (values $events | sortAlpha | join ",") $deletion }}
+
+{{- /* The objects that Kubernetes may refuse for their values, by their resource and name. The first hook tries them. */}}
+{{- $objects := dict }}
+{{- range list "nodes" "archive" "cache" "network" }}
+  {{- range include (printf "%s/%s.yaml" $.Template.BasePath .) $ | splitList "\n---\n" }}
+    {{- $object := fromYaml . }}
+    {{- with get (dict "StatefulSet" "statefulsets" "Deployment" "deployments" "Service" "services" "NetworkPolicy" "networkpolicies") ($object.kind | default "") }}
+      {{- $_ := set $objects . (get $objects . | default dict | merge (dict $object.metadata.name $object)) }}
+    {{- end }}
+  {{- end }}
+{{- end -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: {{ $name }}-hook, {{ $metadata }} }
@@ -15,6 +26,9 @@ rules:
   - { apiGroups: [apps], resources: [statefulsets], verbs: [list], resourceNames: [{{ $name }}] }
   - { apiGroups: [""], resources: [pods], verbs: [list] }
   - { apiGroups: [""], resources: [pods], verbs: [patch, delete], resourceNames: [{{ range until 128 }}{{ $name }}-{{ . }}, {{ end }}] }
+  {{- range $resource, $named := $objects }}
+  - { apiGroups: [{{ (values $named | first).apiVersion | dir | trimAll "." | quote }}], resources: [{{ $resource }}], verbs: [update], resourceNames: {{ keys $named | sortAlpha | toJson }} }
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -28,6 +42,14 @@ metadata: { name: {{ $name }}-hook-scripts, {{ $metadata }} }
 data:
   {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}
   {{- include "perilune.modules" . | nindent 2 }}
+  {{- range $resource, $named := $objects }}
+  {{- range $objectName, $object := $named }}
+  {{ $resource }}.{{ $objectName }}.json: {{ toJson $object | toJson }}
+  {{- end }}
+  {{- end }}
+  {{- if .Values.cache.replicas }}
+  cache.env: "{{ range include "perilune.cacheSettings" . | fromYamlArray }}{{ printf "%s=%s\n" .name .value | toJson | trimAll "\"" }}{{ end }}"
+  {{- end }}
 {{- range $script, $when := $events }}
 {{- with $ }}
 ---
@@ -40,7 +62,8 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    metadata: { labels: { {{ $labels }} } }
+    metadata:
+      {{- include "perilune.podMetadata" (list . $labels dict) | nindent 6 }}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 1
@@ -58,8 +81,10 @@ spec:
             - { name: TEMPLATE, value: {{ include "perilune.node" . | sha256sum | quote }} }
             - { name: MODULES, value: {{ include "perilune.modulesChecksum" . | quote }} }
             - { name: KEYS, value: "{{ range $id, $permissions := .Values.keys }}{{ with $permissions }}{{ $id }} {{ . }}\n{{ end }}{{ end }}" }
+            {{- include "perilune.archiveEnv" . | nindent 12 }}
             {{- include "perilune.scriptEnv" . | nindent 12 }}
             {{- include "perilune.accessEnv" . | nindent 12 }}
             {{- include "perilune.settings" .Values.settings | indent 12 }}
+            {{- include "perilune.extraEnv" . | indent 12 }}
 {{- end }}
 {{- end }}

@@ -18,10 +18,18 @@ spec:
 {{- $own := printf "{job=~\"%s(-cache)?\"" $job }}
 {{- $rules := .Files.Get "alerts.yml" | fromYaml }}
 {{- range $rules.groups }}
+  {{- $kept := list }}
   {{- range .rules }}
     {{- $expression := regexReplaceAll "\\b(perilune|process)_\\w+" .expr (print "${0}" $own "}") | replace (print $own "}{") (print $own ",") }}
     {{- $_ := set . "expr" (replace "job=\"perilune\"" (printf "job=%q" $job) $expression) }}
+    {{- /* An AlertmanagerConfig routes by this label, which a sum over the nodes drops. */}}
+    {{- $_ = set .labels "namespace" $.Release.Namespace }}
+    {{- $_ = set .annotations "description" (replace "journalctl -u perilune-archive" (printf "kubectl logs deployment/%s-archiver" $name) .annotations.description) }}
+    {{- if not (and $.Values.archive.enabled (eq .alert "PeriluneBackupOld")) }}
+      {{- $kept = append $kept . }}
+    {{- end }}
   {{- end }}
+  {{- $_ := set . "rules" $kept }}
 {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -2,6 +2,7 @@
 local lfs = require "lfs"
 local markdown = require "markdown"
 local server = require "server"
+local workbench = require "workbench"
 
 local HELM, PROMTOOL = "build/helm/bin/helm", "build/debian-prometheus/usr/bin/promtool" -- where ./dev puts them
 local EVERYTHING = "--set tls.secret=t,cache.replicas=2,monitoring.enabled=true,archive.enabled=true," ..
@@ -31,6 +32,12 @@ describe("the Helm chart #long", function()
   local function pod_template(flags)
     return assert(render("-s templates/nodes.yaml " .. flags):match "\n  template:.-volumeClaimTemplates")
   end
+
+  local function render_rules(flags)
+    return render("-n shop -s templates/monitoring.yaml " .. flags):match "\n(  groups:.-\n)%f[%S\0]"
+  end
+
+  local function count_of(text, pattern) return select(2, text:gsub(pattern, "")) end
 
   local function write(name, text)
     assert(assert(io.open(folder .. "/" .. name, "w")):write(text)):close()
@@ -82,11 +89,73 @@ describe("the Helm chart #long", function()
   end)
 
   it("has all alerts, each for the series of its own release", function()
-    local rules = render("-n shop -s templates/monitoring.yaml " .. EVERYTHING):match "\n(  groups:.-\n)%f[%S\0]"
+    local rules = render_rules "--set monitoring.enabled=true,cache.replicas=1"
     local _, count = markdown.read("packaging/monitoring/alerts.yml"):gsub("%- alert:", "")
     assert.matches("SUCCESS: " .. count .. " rules", (server.execute(PROMTOOL .. " check rules " .. write("r", rules))))
     assert.matches('absent(up{job="shop/db-perilune"})', rules, 1, true)
     for expression in rules:gmatch "expr:(.-)labels:" do assert.matches('job=~?"shop/db%-perilune', expression) end
+    assert.are.equal(count, count_of(rules, "\n +namespace: shop\n"))
+  end)
+
+  it("leaves out only the alert for backups if there is an archive", function()
+    local rules = render_rules(EVERYTHING)
+    assert.not_matches("PeriluneBackupOld", rules)
+    assert.are.equal(count_of(render_rules "--set monitoring.enabled=true", "alert:") - 1, count_of(rules, "alert:"))
+  end)
+
+  it("gives every pod and container the usual values, and no selector or volume", function()
+    local all = render(EVERYTHING .. ",networkPolicy.enabled=true,podLabels.team=shop,podAnnotations.mesh=out," ..
+      "priorityClassName=high,extraEnv[0].name=TZ,extraEnv[0].value=UTC,image=registry:5000/db:1,imageTag=2")
+    local pods, containers = count_of(all, "\n +serviceAccountName:"), count_of(all, "\n +imagePullPolicy:")
+    assert.are.same({ 6, 8 }, { pods, containers })
+    for _, pattern in ipairs { '"team": "shop"', '"mesh":"out"', 'priorityClassName: "high"' } do
+      assert.are.equal(pods, count_of(all, pattern), pattern)
+    end
+    for _, pattern in ipairs { '{"name":"TZ","value":"UTC"}', 'image: "registry:5000/db:2"' } do
+      assert.are.equal(containers, count_of(all, pattern), pattern)
+    end
+    assert.matches('image: "registry:5000/db:2.1"', render "--set image=registry:5000/db,imageTag=2.1", 1, true)
+  end)
+
+  it("has a NetworkPolicy only on request, in which an empty list admits nobody", function()
+    assert.not_matches("kind: NetworkPolicy", render "")
+    local flags = "-s templates/network.yaml --set networkPolicy.enabled=true"
+    assert.matches("port: 8000.*port: 9890", render(flags))
+    assert.not_matches("port: 8000", render(flags .. " --set-json 'networkPolicy.clients=[]'"))
+  end)
+
+  it("restores from another archive than its own", function()
+    local flags = EVERYTHING .. ",restore.url=s3://live/p,restore.keySecret=live-key,restore.storageSecret=live"
+    local archiver, source = render("-s templates/archive.yaml " .. flags):match "(kind: Deployment.*)", render(flags)
+    assert.matches('"s3://b/p\\n', archiver)
+    assert.not_matches("live", archiver:match "^(.-)\n%-%-%-" or archiver)
+    assert.matches('ARCHIVE: "s3://live/p"', source, 1, true)
+    assert.matches('secretName: "live%-key".*name: "live"', pod_template(flags))
+    assert.not_matches("name: archive", pod_template(flags .. ",restore.unencrypted=true"))
+  end)
+
+  it("renders the values of its previous release, which --reuse-values keeps", function()
+    render(EVERYTHING .. ",imageTag=null,networkPolicy=null,podLabels=null,priorityClassName=null,extraEnv=null," ..
+      "restore.commit=null,restore.url=null,restore.keySecret=null,restore.storageSecret=null,restore.unencrypted=null")
+  end)
+
+  it("has an archiver that is ready once it has reached its archive, and passes on its signal and status", function()
+    local at = workbench.open()
+    finally(function() at:close() end)
+    at:run(([[mkdir chart && for name in admin archive archiver; do
+      sed "s#/tmp/#$PWD/#; s#/chart/#$PWD/chart/#; s/ --user admin//" %s/packaging/helm/scripts/$name >chart/$name
+      done; chmod +x chart/*]]):format(lfs.currentdir()))
+    at:write("try", ([[
+      export ARCHIVE_ARGUMENTS=$'disk/archive\n--unencrypted\n--connect\n%s'
+      chart/archiver 2>archiver.log &
+      until grep -q 'cannot archive' archiver.log; do sleep 0.1; done
+      [ -e ready ] || echo waits
+      mkdir disk
+      until [ -e ready ]; do sleep 0.1; done
+      kill $! && wait $! && tail -1 archiver.log
+      ARCHIVE_ARGUMENTS=nonsense chart/archiver || echo "status $?"
+      [ -e ready ] || echo unready]]):format(at.server.address))
+    assert.matches("^waits\narchived up to.*needs either.*status 2\nunready", (at:execute "timeout 100 bash try"))
   end)
 
   for value, complaint in pairs {
@@ -98,6 +167,9 @@ describe("the Helm chart #long", function()
     ["archive.enabled=true"] = "archive.url", ["archive.url=/tmp/a"] = "url", ["restore.enabled=true"] = "archive.url",
     ["restore.at=yesterday"] = "restore", ["fullnameOverride=" .. ("a"):rep(49)] = "48 characters",
     ["keysSecret=a,keys.app="] = "keys.app has no effect", ["keysSecret=a,keys.b=read=T"] = "keys.b has no effect",
+    ["podLabels.perilune/serving=no"] = "decides perilune/serving", ["extraEnv[0].name=MODE"] = "already sets MODE",
+    ["extraEnv[0].name=PERILUNE_DATA"] = "is a setting", ["image=i@sha256:0,imageTag=2"] = "digest",
+    ["restore.commit=3,restore.at=10m"] = "either restore.at", ["imageTag=a:b"] = "imageTag",
   } do
     it("refuses " .. value, function()
       local said, code = helm("template db", "--set " .. server.quote(value))
