@@ -67,7 +67,10 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has a damaged store or journal"
-          description: The node rebuilds its replicas as soon as the others can spare it. Check its disk.
+          description: >-
+            Check its disk. A node of a cluster rebuilds its replicas as soon as the others can spare it.
+            A single server cannot repair itself, and may not start again: send `CHECK` to find the damage,
+            and make a backup or drop the damaged table before you stop it.
 
       - alert: PeriluneDiskFull
         expr: max without (group) (perilune_full) == 1
