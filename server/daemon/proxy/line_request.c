@@ -5,9 +5,8 @@
 #include "daemon/proxy/line_read.h"
 #include "daemon/proxy/tables.h"
 #include "daemon/proxy/writes.h"
+#include "model/json/writer.h"
 #include "protocol/line/line_authorize.h"
-
-#include <inttypes.h>
 
 /* A request that the origin answers. It lives in the operation's arena. */
 struct passage {
@@ -223,15 +222,15 @@ bool pl_line_request_pass(struct pl_request *request)
 
 static bool stats(struct pl_request *request)
 {
-    struct pl_buf *json = &request->answer;
+    struct pl_json_writer w = { .out = &request->answer };
     struct pl_cache_metrics metrics;
 
     pl_cache_measure(thread_of(request)->proxy->cache, pl_proxy_now_ns(), &metrics);
-#define PL_STATS_MEMBER(name, grows, description)                                                            \
-    pl_buf_append_format(json, "%c\"" #name "\":%" PRIu64, json->len == 0 ? '{' : ',', metrics.name);
+    pl_json_begin_object(&w, NULL);
+#define PL_STATS_MEMBER(name, grows, description) pl_json_put_uint(&w, #name, metrics.name);
     PL_CACHE_METRIC_MAP(PL_STATS_MEMBER)
 #undef PL_STATS_MEMBER
-    pl_buf_append_byte(json, '}');
+    pl_json_end_object(&w);
     return true;
 }
 
