@@ -1,12 +1,17 @@
 add_library(pl_cli_copy STATIC
+  advice.c
   command.c
   compare.c
+  conclusion.c
   copy.c
+  definition.c
   endpoint.c
   follow.c
   items.c
   progress_file.c
   report.c
+  sample.c
   schema.c
-  workers.c)
+  workers.c
+  write.c)
 target_link_libraries(pl_cli_copy PUBLIC pl_cli_aws pl_cli_transfer)

@@ -2,6 +2,7 @@
 #include "cli/copy/command.h"
 
 #include "cli/client/flag.h"
+#include "cli/copy/advice.h"
 #include "cli/copy/copy.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
@@ -184,6 +185,20 @@ static int init_endpoint(struct pl_copy *copy, int side, const char *const *valu
                                    flags[side == PL_COPY_STREAMS ? FROM_STREAMS : first].name, failure.text);
 }
 
+/* A proxy's URL can have a password, which no message may show. */
+static void write_lasting_flags(const char *const *values, struct pl_buf *out)
+{
+    for (int row = 0; row < FLAG_COUNT; row++) {
+        if (values[row] == NULL || (row >= PROGRESS && row != SEGMENTS && row != RATE))
+            continue;
+        pl_copy_append_word(out, flags[row].name);
+        if ((row == FROM + PROXY || row == TO + PROXY) && strchr(values[row], '@') != NULL)
+            pl_buf_append_bytes(out, pl_str(" \"$PROXY_URL\""));
+        else
+            pl_copy_append_word(out, values[row]);
+    }
+}
+
 static int read_arguments(struct pl_copy *copy, int count, char **args, struct pl_reason *why)
 {
     struct pl_flag_reader reader = { .flags = flags, .count = count, .args = args };
@@ -205,6 +220,7 @@ static int read_arguments(struct pl_copy *copy, int count, char **args, struct p
         rc = read_options(values, &copy->options, why);
     for (int side = 0; side < PL_COPY_ENDPOINT_COUNT && rc == 0; side++)
         rc = init_endpoint(copy, side, values, why);
+    write_lasting_flags(values, &copy->lasting_flags);
     return rc;
 }
 
@@ -223,6 +239,7 @@ int pl_copy_main(int count, char **args)
     }
     for (int side = 0; side < PL_COPY_ENDPOINT_COUNT; side++)
         pl_copy_endpoint_deinit(&copy.endpoints[side]);
+    pl_buf_deinit(&copy.lasting_flags);
     free(copy.tables);
     return code;
 }

@@ -3,7 +3,9 @@
 
 #include "cli/copy/items.h"
 #include "cli/copy/report.h"
+#include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
+#include "cli/copy/write.h"
 #include "cli/format/cancel.h"
 #include "model/json/json.h"
 
@@ -14,20 +16,47 @@ enum {
     CLOCK_ERROR_MS = 1000,
     RECHECK_PAUSE_MS = 500,
     LIVE_RECHECKS = 4,
+    SUSPECTS_MAX = 20000,
 };
 
 /* ---- one item --------------------------------------------------------------------------------------- */
 
-static bool is_expired(const struct pl_copy_table *table, int side, struct pl_item item)
+/* 0: it has none. */
+static int64_t expiry_of(const struct pl_copy_table *table, int side, struct pl_item item)
 {
-    int64_t now_s = (pl_copy_source_now_ms(table->copy) + CLOCK_ERROR_MS) / 1000, at_s;
     struct pl_number number;
     struct pl_value value;
+    int64_t at_s;
 
     if (!pl_item_find(item, pl_str(table->sides[side].ttl_attribute), &value) || value.type != PL_TYPE_N)
-        return false;
+        return 0;
     pl_value_number(value, &number);
-    return pl_number_floor_int64(&number, &at_s) && at_s <= now_s && at_s >= now_s - EXPIRY_AGE_MAX_S;
+    return pl_number_floor_int64(&number, &at_s) ? at_s : 0;
+}
+
+static bool is_expired(const struct pl_copy_table *table, int side, struct pl_item item)
+{
+    int64_t now_s = (pl_copy_source_now_ms(table->copy) + CLOCK_ERROR_MS) / 1000,
+            at_s = expiry_of(table, side, item);
+
+    return at_s <= now_s && at_s >= now_s - EXPIRY_AGE_MAX_S;
+}
+
+struct pl_copy_digest pl_copy_digest_of(const struct pl_copy_table *table, struct pl_bytes json)
+{
+    struct pl_copy_digest digest = { 0 };
+    struct pl_arena scratch = { 0 };
+    struct pl_buf buffer = { 0 };
+    struct pl_item item = { .bytes = json };
+
+    if (json.len == 0)
+        return digest;
+    if (pl_json_read_item(json, PL_JSON_TYPED, &scratch, &buffer, &item, NULL) == 0)
+        digest.expiry_s = expiry_of(table, PL_COPY_SOURCE, item);
+    digest.hash = XXH3_64bits(item.bytes.data, item.bytes.len) | 1;
+    pl_buf_deinit(&buffer);
+    pl_arena_deinit(&scratch);
+    return digest;
 }
 
 struct comparison {
@@ -69,6 +98,11 @@ static struct comparison compare(const struct pl_copy_table *table, const struct
     return result;
 }
 
+const char *pl_copy_compare_row(const struct pl_copy_table *table, const struct pl_copy_row *row)
+{
+    return compare(table, row).difference;
+}
+
 /* ---- the first look --------------------------------------------------------------------------------- */
 
 static int suspect(struct pl_copy_table *table, const struct pl_copy_row *row,
@@ -83,11 +117,13 @@ static int suspect(struct pl_copy_table *table, const struct pl_copy_row *row,
                : pl_copy_rows_add(&table->suspects, &kept);
 }
 
+/* The rows come from a scan, so they have the items of one side. */
 static int find_suspects(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
                          struct pl_reason *why)
 {
-    bool is_of_target = table->phase == PL_COPY_SCANNING_TARGET;
+    bool is_of_target = rows[0].items[PL_COPY_SOURCE].len == 0;
     int rc = pl_copy_items_look_up(table, is_of_target ? PL_COPY_SOURCE : PL_COPY_TARGET, rows, count, why);
+    size_t equal_count = 0;
 
     for (size_t i = 0; i < count && rc == 0; i++) {
         struct comparison result;
@@ -97,12 +133,14 @@ static int find_suspects(struct pl_copy_table *table, struct pl_copy_row *rows, 
         result = compare(table, &rows[i]);
         if (result.difference != NULL)
             rc = suspect(table, &rows[i], result.hashes);
+        else
+            rows[equal_count++] = rows[i];
     }
-    return rc;
+    return rc == 0 && table->copy->options.writes ? pl_copy_sample_add(table, rows, equal_count) : rc;
 }
 
-int pl_copy_compare_scanned(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
-                            struct pl_reason *why)
+static int look_at_scanned(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
+                           struct pl_reason *why)
 {
     return pl_copy_items_slice(table, rows, count, find_suspects, why);
 }
@@ -155,8 +193,11 @@ static int replace(struct pl_copy_table *table, struct pl_copy_row *rows, size_t
     for (size_t i = 0; i < count && rc == 0; i++) {
         const char *difference = compare(table, &rows[i]).difference;
 
-        if (difference == NULL)
+        if (difference == NULL) {
+            rc = pl_copy_sample_add(table, &rows[i], 1);
             continue;
+        }
+        rows[i].lacks_removal = false; /* a repair deletes all that the source lacks */
         if (prints)
             rc = pl_copy_report_difference(table, &rows[i], difference, why);
         if (rc == 0 && rows[i].items[PL_COPY_TARGET].len > 0)
@@ -165,7 +206,7 @@ static int replace(struct pl_copy_table *table, struct pl_copy_row *rows, size_t
     }
     if (rc == 0)
         rc = pl_copy_report_sync(table, why);
-    return rc != 0 ? rc : pl_copy_items_write(table, rows, different_count, why);
+    return rc != 0 ? rc : pl_copy_write(table, rows, different_count, why);
 }
 
 static int repair(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count, struct pl_reason *why)
@@ -191,16 +232,41 @@ static int consume_suspects(struct pl_copy_table *table, pl_copy_rows_fn consume
 }
 
 /* If the source has a stream, another command may be following it, and gets time to catch up. */
-int pl_copy_compare_suspects(struct pl_copy_table *table, struct pl_reason *why)
+static int report_suspects(struct pl_copy_table *table, struct pl_reason *why)
 {
     uint64_t last = pl_copy_schema_has_stream(table) ? LIVE_RECHECKS : 1;
     int rc = 0;
 
-    if (table->copy->options.writes)
-        return consume_suspects(table, repair, why);
     for (uint64_t i = 1; i <= last && table->suspects.count > 0 && rc == 0; i++) {
         pl_cancel_sleep(i * RECHECK_PAUSE_MS);
         rc = consume_suspects(table, i < last ? keep_different : report_different, why);
+    }
+    return rc;
+}
+
+/* A report pauses before it reads suspects again, so it gathers many. A repair must be complete when its position is saved. */
+int pl_copy_compare_pages(struct pl_copy_table *table, enum pl_copy_side side, bool repairs,
+                          struct pl_reason *why)
+{
+    int rc = pl_copy_items_scan(table, side, look_at_scanned, why);
+
+    if (rc == 0 && repairs)
+        return consume_suspects(table, repair, why);
+    if (rc == 0 && (pl_copy_items_are_scanned(table) || table->suspects.count >= SUSPECTS_MAX))
+        return report_suspects(table, why);
+    return rc;
+}
+
+int pl_copy_compare_all(struct pl_copy_table *table, struct pl_reason *why)
+{
+    uint64_t known_count = table->different_count;
+    int rc = 0;
+
+    for (int side = 0; side < PL_COPY_SIDE_COUNT && rc == 0 && table->different_count == known_count;
+         side++) {
+        while (rc == 0 && !pl_copy_items_are_scanned(table))
+            rc = pl_copy_compare_pages(table, side, false, why);
+        pl_copy_items_rewind(table);
     }
     return rc;
 }

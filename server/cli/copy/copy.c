@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/copy/copy.h"
 
+#include "cli/copy/advice.h"
 #include "cli/copy/compare.h"
+#include "cli/copy/conclusion.h"
+#include "cli/copy/definition.h"
 #include "cli/copy/follow.h"
 #include "cli/copy/items.h"
 #include "cli/copy/progress_file.h"
 #include "cli/copy/report.h"
+#include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
+#include "cli/copy/write.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
 
@@ -17,7 +22,6 @@ enum {
     POLL_INTERVAL_MS = 250,
     INDEXING_INTERVAL_MS = 1000,
     SCAN_LAG_MAX_MS = 60000, /* beyond it the scan waits, because records expire and items do not */
-    SUSPECTS_MAX = 20000,
 };
 
 typedef int (*table_fn)(struct pl_copy_table *table, struct pl_reason *why);
@@ -70,10 +74,7 @@ static void enter(struct pl_copy_table *table, enum pl_copy_phase phase)
 {
     table->phase = phase;
     table->copy->has_unsaved_progress = true;
-    for (size_t i = 0; i < table->segment_count; i++) {
-        pl_buf_clear(&table->segments[i].last_key);
-        table->segments[i].is_finished = false;
-    }
+    pl_copy_items_rewind(table);
 }
 
 static enum pl_copy_phase phase_after_creation(const struct pl_copy_table *table)
@@ -101,6 +102,8 @@ static int plan(struct pl_copy_table *table, struct pl_reason *why)
 
 static int create(struct pl_copy_table *table, struct pl_reason *why)
 {
+    if (!table->creates_target)
+        pl_copy_definition_compare(table);
     if (table->phase != PL_COPY_CREATING)
         return 0;
     enter(table, phase_after_creation(table));
@@ -134,71 +137,100 @@ static int write_scanned(struct pl_copy_table *table, struct pl_copy_row *rows, 
                          struct pl_reason *why)
 {
     if (table->copy->options.rate == 0)
-        return pl_copy_items_write(table, rows, count, why);
-    return pl_copy_items_slice(table, rows, count, pl_copy_items_write, why);
+        return pl_copy_write(table, rows, count, why);
+    return pl_copy_items_slice(table, rows, count, pl_copy_write, why);
 }
 
 static int scan(struct pl_copy_table *table, struct pl_reason *why)
 {
     const struct pl_copy_options *options = &table->copy->options;
     enum pl_copy_side side = table->phase == PL_COPY_SCANNING_SOURCE ? PL_COPY_SOURCE : PL_COPY_TARGET;
-    int rc =
-        pl_copy_items_scan(table, side, options->compares ? pl_copy_compare_scanned : write_scanned, why);
-    bool is_finished = true;
+    int rc = options->compares ? pl_copy_compare_pages(table, side, options->writes, why)
+                               : pl_copy_items_scan(table, side, write_scanned, why);
 
     table->copy->has_backlog = table->copy->has_unsaved_progress = true;
-    for (size_t i = 0; i < table->segment_count; i++)
-        is_finished &= table->segments[i].is_finished;
-    /* --verify pauses before it reads suspects again, so it gathers many. A repair must be complete when its position is saved. */
-    if (rc == 0 && (is_finished || options->writes || table->suspects.count >= SUSPECTS_MAX))
-        rc = pl_copy_compare_suspects(table, why);
-    if (rc == 0 && is_finished)
+    if (rc == 0 && pl_copy_items_are_scanned(table))
         enter(table,
               options->compares && side == PL_COPY_SOURCE ? PL_COPY_SCANNING_TARGET : PL_COPY_INDEXING);
     return rc;
 }
 
+/* A cut-over disables the stream only after the message below. An earlier end is an accident, which hides changes. */
+static int begin_following(struct pl_copy_table *table, struct pl_reason *why)
+{
+    const struct pl_copy_options *options = &table->copy->options;
+    int rc = options->follows ? pl_copy_schema_describe_both(table, why) : 0;
+
+    enter(table, PL_COPY_FOLLOWING);
+    if (rc != 0 || !options->follows)
+        return rc;
+    pl_copy_definition_compare(table);
+    if (options->scans && pl_copy_follow_has_stream_ended(table))
+        pl_copy_demand_comparison(table, "the stream was disabled before the scan was complete");
+    else
+        pl_progress_note("%s: %sfollowing the stream", table->sides[PL_COPY_SOURCE].name,
+                         options->scans ? "the scan is complete; " : "");
+    return 0;
+}
+
+static bool has_index_to_add(const struct pl_copy_table *table)
+{
+    return table->creates_target && (table->is_adding_index || pl_copy_schema_lacks_index(table));
+}
+
+/* A target that refuses an index which came after the scan may have got a module since. It then keeps its definition. */
 static int add_indexes(struct pl_copy_table *table, struct pl_reason *why)
 {
     bool is_complete = true;
     int rc = table->creates_target ? pl_copy_schema_add_index(table, &is_complete, why) : 0;
 
     table->next_indexing_ms = pl_progress_now_ms() + INDEXING_INTERVAL_MS;
-    if (rc != 0 || !is_complete)
-        return rc;
-    enter(table, PL_COPY_FOLLOWING);
-    if (table->copy->options.follows)
-        pl_progress_note("%s: %sfollowing the stream", table->sides[PL_COPY_SOURCE].name,
-                         table->copy->options.scans ? "the scan is complete; " : "");
-    return 0;
+    table->is_adding_index = !is_complete;
+    if (table->phase == PL_COPY_FOLLOWING && (rc == PL_EREJECTED || rc == PL_EDENIED)) {
+        pl_progress_note("%s: warning: %s", table->sides[PL_COPY_SOURCE].name, why->text);
+        table->creates_target = false;
+        return 0;
+    }
+    return rc == 0 && is_complete && table->phase == PL_COPY_INDEXING ? begin_following(table, why) : rc;
 }
 
-/* The descriptions show whether these are still the tables with which the copy began. */
+/* The check describes both sides again, so it can also find a new index. */
 static int finish(struct pl_copy_table *table, struct pl_reason *why)
 {
-    int rc = pl_copy_follow_resolve_doubts(table, why);
+    int rc = pl_copy_sample_check(table, why);
 
     if (rc == 0)
-        rc = pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
+        rc = pl_copy_follow_resolve_doubts(table, why);
+    if (rc != 0 || has_index_to_add(table))
+        return rc;
+    pl_copy_sample_give_up(table);
     enter(table, PL_COPY_FINISHED);
     table->lag_ms = 0;
-    return rc != 0 ? rc : pl_copy_schema_describe(table, PL_COPY_TARGET, why);
+    return 0;
 }
 
 static int advance(struct pl_copy_table *table, struct pl_reason *why)
 {
-    bool follows = table->copy->options.follows, is_loading = table->phase < PL_COPY_FOLLOWING;
-    int rc = follows && table->phase != PL_COPY_FINISHED ? pl_copy_follow_step(table, why) : 0;
+    bool follows = pl_copy_follows(table), is_loading = table->phase < PL_COPY_FOLLOWING;
+    int rc = pl_copy_sample_is_check_due(table) ? pl_copy_sample_check(table, why) : 0;
 
+    if (rc != 0 || table->phase == PL_COPY_FINISHED)
+        return rc;
+    if (follows)
+        rc = pl_copy_follow_step(table, why);
     table->has_gap = rc == PL_ETRIMMED;
     if (rc == 0 && table->phase < PL_COPY_INDEXING && table->lag_ms <= SCAN_LAG_MAX_MS)
         rc = scan(table, why);
-    if (rc == 0 && table->phase == PL_COPY_INDEXING && pl_progress_now_ms() >= table->next_indexing_ms)
+    if (rc == 0 &&
+        (table->phase == PL_COPY_INDEXING ||
+         (table->phase == PL_COPY_FOLLOWING && has_index_to_add(table))) &&
+        pl_progress_now_ms() >= table->next_indexing_ms)
         rc = add_indexes(table, why);
-    if (rc == 0 && table->phase == PL_COPY_FOLLOWING && (!follows || pl_copy_follow_is_finished(table)))
-        rc = finish(table, why);
-    if (is_loading)
+    if (is_loading || has_index_to_add(table))
         table->copy->active_ms = pl_progress_now_ms();
+    if (rc == 0 && table->phase == PL_COPY_FOLLOWING && !has_index_to_add(table) &&
+        (!follows || pl_copy_follow_is_finished(table)))
+        rc = finish(table, why);
     return rc;
 }
 
@@ -223,8 +255,11 @@ static int run_rounds(struct pl_copy *copy, struct pl_reason *why)
         uint64_t begun_ms = pl_progress_now_ms(), spent_ms;
         int rc;
 
-        for (size_t i = 0; i < copy->table_count && is_quiet_at(copy, begun_ms); i++)
-            copy->tables[i].next_listing_ms = 0; /* the last round must not miss a new shard */
+        /* The last round must not miss a new shard, or a restore. */
+        for (size_t i = 0; i < copy->table_count && is_quiet_at(copy, begun_ms); i++) {
+            copy->tables[i].next_listing_ms = 0;
+            copy->tables[i].wants_check |= copy->tables[i].phase != PL_COPY_FINISHED;
+        }
         copy->has_backlog = false;
         rc = for_each_table(copy, advance, why);
         if (rc == 0 && is_quiet_at(copy, begun_ms))
@@ -245,18 +280,49 @@ static int run_rounds(struct pl_copy *copy, struct pl_reason *why)
 
 /* ---- the end ---------------------------------------------------------------------------------------- */
 
-static void report_failure(const struct pl_copy *copy, int rc, bool has_begun, const struct pl_reason *why)
+static int conclude(struct pl_copy *copy, struct pl_reason *why)
+{
+    int rc = for_each_table(copy, pl_copy_conclude, why);
+
+    copy->has_ended = true;
+    return rc != 0 ? rc : pl_copy_progress_save(copy, why);
+}
+
+static int describe_source(struct pl_copy_table *table, struct pl_reason *why)
+{
+    return pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
+}
+
+/* A deleted source can also look like a gap. A repair from its successor would empty the target. */
+static bool has_lost_source(struct pl_copy *copy, int failure)
+{
+    bool is_possible = failure == PL_EMISMATCH || failure == PL_ENOTFOUND || failure == PL_ETRIMMED;
+    int rc = is_possible ? for_each_table(copy, describe_source, NULL) : 0;
+
+    return rc == PL_EMISMATCH || rc == PL_ENOTFOUND;
+}
+
+static void report_failure(struct pl_copy *copy, int rc, bool has_begun, const struct pl_reason *why)
 {
     pl_progress_note("perilune copy: %s", rc == PL_ECANCELLED ? "interrupted" : pl_reason_text(why, rc));
-    if (rc == PL_ETRIMMED)
+    if (rc != PL_ETRIMMED && (!has_begun || !copy->options.writes))
+        return;
+    if (has_lost_source(copy, rc)) {
+        pl_progress_note(
+            "The copy is incomplete, and cannot be resumed. The target may now have the only copy of the "
+            "source's items, so keep it as it is.");
+    } else if (rc == PL_ETRIMMED) {
         pl_progress_note("The copy has a gap, so the target may lack changes. Run it again with --follow "
                          "--repair%s, which compares all items. " PL_COPY_REPAIR_WARNING ".",
                          copy->options.scans ? "" : " and without --no-scan");
-    else if (has_begun && copy->options.progress_path != NULL && rc != PL_EMISMATCH && rc != PL_ENOTFOUND)
+        pl_copy_advise_repair(copy, NULL, true);
+    } else if (copy->options.progress_path != NULL && rc != PL_EMISMATCH && rc != PL_ENOTFOUND) {
         pl_progress_note("The copy is incomplete. The same command resumes it.");
-    else if (has_begun && copy->options.writes)
+    } else {
         pl_progress_note("The copy is incomplete, and cannot be resumed. Copy to an empty table, or add "
                          "--repair. " PL_COPY_REPAIR_WARNING ".");
+        pl_copy_advise_repair(copy, NULL, false);
+    }
 }
 
 static void deinit_table(struct pl_copy_table *table)
@@ -267,6 +333,8 @@ static void deinit_table(struct pl_copy_table *table)
         pl_buf_deinit(&table->segments[i].last_key);
     for (size_t i = 0; i < table->shard_count; i++)
         pl_buf_deinit(&table->shards[i].iterator);
+    for (size_t i = 0; i < PL_COPY_SAMPLE_SLOTS; i++)
+        pl_buf_deinit(&table->sample[i].key);
     free(table->shards);
     pl_copy_rows_deinit(&table->suspects);
     pl_copy_rows_deinit(&table->in_doubt);
@@ -281,12 +349,14 @@ bool pl_copy_run(struct pl_copy *copy)
 
     if (has_begun)
         rc = run_rounds(copy, &why);
+    if (rc == 0)
+        rc = conclude(copy, &why);
     if (rc != 0)
         report_failure(copy, rc, has_begun, &why);
-    for (size_t i = 0; i < copy->table_count; i++) {
+    for (size_t i = 0; i < copy->table_count; i++)
         is_complete &= rc == 0 && pl_copy_report_result(&copy->tables[i]);
+    for (size_t i = 0; i < copy->table_count; i++)
         deinit_table(&copy->tables[i]);
-    }
     pl_copy_progress_close(copy);
     pl_copy_workers_deinit(&copy->workers);
     return is_complete;

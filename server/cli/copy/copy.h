@@ -20,13 +20,17 @@
  *
  * A write that has failed without a clear refusal is *in doubt*: it may still arrive, after a newer one. So its key is refreshed
  * once more later.
+ *
+ * Exit code 0 means that the target has every change that the command was asked to copy. write.h guards each write, sample.h
+ * notices a restored side, and conclusion.h compares all items if anything is in question.
  */
 
 enum {
     PL_COPY_SEGMENTS_MAX = PL_COPY_WORKERS_MAX,
     PL_COPY_ID_MAX = 1100,
     PL_COPY_NAME_MAX = 256,
-    PL_COPY_SHARD_TEXT_MAX = 128
+    PL_COPY_SHARD_TEXT_MAX = 128,
+    PL_COPY_SAMPLE_SLOTS = 128
 };
 
 #define PL_COPY_REPAIR_WARNING "Use --repair only on a target that no application writes"
@@ -40,10 +44,12 @@ struct pl_copy_options {
 
 /** Items stay the JSON text that their endpoint has sent, so a copy changes no digit. */
 struct pl_copy_row {
-    struct pl_bytes key;                       /* JSON. A scan that only copies leaves it empty */
+    struct pl_bytes key;                       /* JSON */
     struct pl_bytes canonical_key;             /* equal for all spellings of the key */
     struct pl_bytes items[PL_COPY_SIDE_COUNT]; /* empty: absent, or not read */
     uint64_t hashes[PL_COPY_SIDE_COUNT];       /* of the items, when they were first seen to differ */
+    bool lacks_removal; /* nothing shows that the source has deleted it, so its absence deletes nothing */
+    bool is_refused;    /* the target has not stored it as it was written */
 };
 
 /** Zeroed memory is an empty list. */
@@ -51,6 +57,26 @@ struct pl_copy_rows {
     struct pl_copy_row *all;
     size_t count, capacity;
     struct pl_arena arena; /* of the keys, and of scanned items */
+};
+
+/** What is remembered of an item. Zeroes stand for an absent one. */
+struct pl_copy_digest {
+    uint64_t hash;    /* equal for all spellings of the item */
+    int64_t expiry_s; /* by the source's time to live; 0: none */
+};
+
+/** A slot of the sample: see sample.h. */
+struct pl_copy_sampled {
+    struct pl_buf key; /* JSON; empty: the slot is free */
+    uint64_t key_hash;
+    struct pl_copy_digest digest;
+    bool is_unexplained; /* not saved */
+};
+
+/** A record that was read. A stream that has it no longer, although it is not trimmed, was restored. */
+struct pl_copy_anchor {
+    char sequence[PL_COPY_SHARD_TEXT_MAX]; /* empty: none */
+    uint64_t hash;                         /* of its key and time */
 };
 
 struct pl_copy_segment {
@@ -64,6 +90,7 @@ struct pl_copy_shard {
         [PL_COPY_SHARD_TEXT_MAX]; /* of the last record if `has_record`, or else where the shard starts */
     bool has_record, is_finished;
     bool is_before_start; /* all of its records so far are older than the copy */
+    struct pl_copy_anchor anchor;
 
     /* These are not saved. */
     struct pl_buf iterator; /* a JSON string; empty: none */
@@ -98,19 +125,31 @@ struct pl_copy_table {
     /* The position, which the progress file keeps. Its times are by the source's clock. */
     enum pl_copy_phase phase;
     bool creates_target, has_gap;
+    bool must_compare; /* only a comparison of all items can show that the copy is complete */
     struct pl_copy_segment segments[PL_COPY_SEGMENTS_MAX];
     size_t segment_count;
-    char stream_arn[PL_COPY_ID_MAX];
+    char stream_arn[PL_COPY_ID_MAX]; /* empty: no stream is followed */
     struct pl_copy_shard *shards;
     size_t shard_count;
     int64_t started_ms, followed_ms;
     uint64_t scanned_count, changed_count, rejected_count, different_count;
+    uint64_t unrepaired_count;    /* items that differed when --repair read them back */
     struct pl_copy_rows in_doubt; /* keys, which may repeat */
+    struct pl_copy_sampled sample[PL_COPY_SAMPLE_SLOTS];
+
+    /* The checks of the sample. */
+    bool wants_check;
+    bool may_have_unsaved_writes; /* an earlier run has not reached its end, and no check has followed */
+    bool has_changed_unseen;      /* items differ through changes that the copy was not asked for */
+    uint64_t checked_outage_count, checked_ms;
+    uint64_t remaining_count; /* items that the last comparison has not found equal */
+    uint64_t warnings_hash;   /* of the differences between the definitions that were last printed */
 
     uint64_t doubted_ms;                        /* monotonic: when `in_doubt` last grew */
     uint64_t next_listing_ms, next_indexing_ms; /* monotonic */
-    bool is_stream_disabled, has_skipped_records;
-    int64_t lag_ms;
+    bool is_stream_disabled, has_skipped_records, is_adding_index;
+    int64_t lag_ms;               /* of the last round */
+    int64_t copying_since_ms;     /* the time of the oldest record whose key is being copied; 0: none */
     struct pl_copy_rows suspects; /* keys that have differed once, and will be read again */
     uint64_t unsettled_count;     /* items that kept changing on both sides */
     FILE *rejected, *replaced;    /* NULL until they get a line */
@@ -121,12 +160,14 @@ struct pl_copy {
     struct pl_copy_endpoint endpoints[PL_COPY_ENDPOINT_COUNT];
     struct pl_copy_table *tables;
     size_t table_count;
-    pthread_mutex_t lock; /* among workers, for each table's rejected rows and keys in doubt */
+    struct pl_buf lasting_flags; /* those that an advised command repeats, as words of a shell */
+    pthread_mutex_t lock;        /* among workers, for each table's rejected rows and keys in doubt */
 
     struct pl_copy_workers workers;
     cJSON *progress;
     FILE *progress_lock;
     bool has_unsaved_progress;
+    bool has_ended;                 /* nothing more will be written */
     bool has_backlog;               /* the next round begins without a pause */
     int64_t source_clock_offset_ms; /* from the monotonic clock */
     uint64_t active_ms;             /* monotonic: when --until-quiet began to count */
@@ -138,6 +179,11 @@ struct pl_copy {
  * printed. True: everything is copied, or equal.
  */
 bool pl_copy_run(struct pl_copy *copy);
+
+static inline bool pl_copy_follows(const struct pl_copy_table *table)
+{
+    return table->stream_arn[0] != '\0';
+}
 
 /** The main thread's connection to an endpoint. */
 static inline struct pl_copy_client *pl_copy_client_of(const struct pl_copy_table *table,

@@ -257,6 +257,16 @@ static int read_response(struct pl_copy_client *client, struct pl_reason *why)
     return rc == 0 ? 0 : pl_reason_set(why, PL_EIO, "the response is not DynamoDB's JSON");
 }
 
+/* A server that restarts between two calls makes none of them fail, but it cannot keep their connection. */
+static bool has_lost_connection(struct pl_copy_client *client)
+{
+    const struct pl_kept_sockets *kept = &client->http.kept;
+    uint64_t before = client->socket_inode;
+
+    client->socket_inode = kept->count > 0 ? kept->each[kept->count - 1].inode : 0;
+    return before != 0 && before != client->socket_inode;
+}
+
 /* Whether a large response has hit the limit of its size or that of its time, a smaller one helps. */
 static int call_once(void *state, struct pl_reason *why)
 {
@@ -270,6 +280,8 @@ static int call_once(void *state, struct pl_reason *why)
     if (rc == 0)
         rc = read_response(client, why);
     client->is_in_doubt |= rc == PL_EIO;
+    if (has_lost_connection(client) || rc == PL_EIO)
+        client->endpoint->outage_count++;
     return rc;
 }
 

@@ -22,6 +22,9 @@ struct pl_copy_endpoint {
     char url[PL_AWS_HOST_MAX + sizeof "https:///"];
     bool is_for_streams;
     const char *missing_region_flag; /* NULL, unless nothing has named the region */
+
+    /* Failed tries and lost connections. After each, another server may be answering. */
+    _Atomic uint64_t outage_count;
 };
 
 /** Reads the credentials, and sends nothing. Deinit it after a failure too. PL_ECONFIG. */
@@ -42,6 +45,7 @@ struct pl_copy_client {
     const char *operation; /* of the current call */
     struct pl_aws_client aws;
     struct pl_http_client http;
+    uint64_t socket_inode; /* of the connection that the last try has left open; 0: none */
     struct pl_arena arena; /* emptied by each call */
     struct {
         struct pl_bytes name, json;

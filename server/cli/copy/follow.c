@@ -5,12 +5,15 @@
 #include "cli/client/json_member.h"
 #include "cli/copy/compare.h"
 #include "cli/copy/items.h"
+#include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
+#include "cli/copy/write.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
+#include <xxhash.h>
 
 enum {
     LISTING_INTERVAL_MS = 10000,
@@ -22,6 +25,7 @@ enum {
     DOUBT_MS = 2 * 60000, /* how long a write in doubt gets to arrive */
     DOUBT_MS_MIN = 5000,  /* the same, when the copy must wait for it */
     DOUBTS_MAX = 10000,
+    EXPLANATION_MS = 30000, /* how long the record of a change gets to appear, once the copy has caught up */
 };
 
 /* ---- listing shards --------------------------------------------------------------------------------- */
@@ -137,10 +141,18 @@ static const char *latest_arn(const struct pl_copy_table *table)
     return pl_json_get_text(table->sides[PL_COPY_SOURCE].description, "LatestStreamArn", table->stream_arn);
 }
 
+bool pl_copy_follow_has_stream_ended(const struct pl_copy_table *table)
+{
+    return !pl_copy_schema_has_stream(table) || strcmp(latest_arn(table), table->stream_arn) != 0;
+}
+
 int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why)
 {
     int rc;
 
+    /* A failed cut-over is repaired with the command that it had. */
+    if (table->copy->options.compares && !pl_copy_schema_has_stream(table) && latest_arn(table)[0] != '\0')
+        return 0;
     if (!pl_copy_schema_has_stream(table) || latest_arn(table)[0] == '\0')
         return pl_reason_set(why, PL_EINVALID,
                              "--follow needs a stream on the source. Enable one with: aws dynamodb "
@@ -183,6 +195,7 @@ struct page {
     struct pl_copy_shard *shard;
     struct pl_copy_rows keys;
     int64_t oldest_ms; /* the time of its first record; 0: it has none */
+    struct pl_copy_anchor last;
     size_t bytes;
     bool has_skipped_records;
 };
@@ -216,7 +229,7 @@ static int get_iterator(const struct pl_copy_table *table, struct pl_copy_shard 
     return shard->iterator.len > 0 ? 0 : pl_copy_client_malformed(client, "ShardIterator", why);
 }
 
-static int get_records(const struct pl_copy_table *table, struct pl_copy_shard *shard,
+static int get_records(const struct pl_copy_table *table, struct pl_copy_shard *shard, bool wants_one,
                        struct pl_copy_client *client, struct pl_reason *why)
 {
     int rc = PL_EMOVED;
@@ -224,8 +237,8 @@ static int get_records(const struct pl_copy_table *table, struct pl_copy_shard *
     for (int i = 0; i < ITERATOR_TRIES_MAX && (rc == PL_EMOVED || shard->starts_at_horizon); i++) {
         rc = shard->iterator.len > 0 ? 0 : get_iterator(table, shard, client, why);
         if (rc == 0) {
-            pl_buf_append_format(&client->request, "{\"ShardIterator\":%.*s}", (int)shard->iterator.len,
-                                 shard->iterator.data);
+            pl_buf_append_format(&client->request, "{\"ShardIterator\":%.*s%s}", (int)shard->iterator.len,
+                                 shard->iterator.data, wants_one ? ",\"Limit\":1" : "");
             rc = pl_copy_client_call(client, "GetRecords", why);
         }
         pl_buf_deinit(&shard->iterator);
@@ -234,25 +247,22 @@ static int get_records(const struct pl_copy_table *table, struct pl_copy_shard *
     return rc;
 }
 
-/* A record without a plausible time counts as new, so it is never skipped. */
-static int64_t time_of(struct pl_bytes seconds, int64_t now_ms)
+/* 0: it is no number. */
+static double time_of(struct pl_bytes seconds)
 {
     char text[64] = "";
-    double ms;
 
     if (seconds.len > 0 && seconds.len < sizeof text)
         memcpy(text, seconds.data, seconds.len);
-    ms = strtod(text, NULL) * 1000;
-    return ms >= 1 && ms < (double)now_ms ? (int64_t)ms : now_ms;
+    return strtod(text, NULL) * 1000;
 }
 
-static int read_record(const struct pl_copy_table *table, struct page *page, struct pl_bytes record,
-                       struct pl_copy_client *client, struct pl_reason *why)
+/* Sets `page->last`, the row's key, and the record's time in milliseconds. */
+static int parse_record(const struct pl_copy_table *table, struct page *page, struct pl_bytes record,
+                        struct pl_copy_client *client, struct pl_copy_row *row, double *at_ms,
+                        struct pl_reason *why)
 {
-    struct pl_bytes change = pl_json_member_find(record, "dynamodb", &client->arena), keys, sequence;
-    struct pl_copy_shard *shard = page->shard;
-    struct pl_copy_row row = { 0 };
-    int64_t at_ms;
+    struct pl_bytes change = pl_json_member_find(record, "dynamodb", &client->arena), keys, sequence, event;
     int rc;
 
     if (change.len == 0)
@@ -260,12 +270,37 @@ static int read_record(const struct pl_copy_table *table, struct page *page, str
     keys = pl_json_member_find(change, "Keys", &client->arena);
     sequence = pl_json_member_find(change, "SequenceNumber", &client->arena);
     if (keys.len == 0 || !pl_bytes_has_prefix(sequence, pl_str("\"")) ||
-        sequence.len > sizeof shard->sequence)
+        sequence.len > sizeof page->last.sequence)
         return pl_copy_client_malformed(client, "Records", why);
-    snprintf(shard->sequence, sizeof shard->sequence, "%.*s", (int)sequence.len - 2, sequence.data + 1);
+    rc = pl_copy_row_set_key(row, table, keys, &page->keys.arena, why);
+    if (rc != 0)
+        return rc;
+    event = pl_json_member_find(record, "eventName", &client->arena);
+    row->lacks_removal =
+        pl_bytes_equal(event, pl_str("\"INSERT\"")) || pl_bytes_equal(event, pl_str("\"MODIFY\""));
+    *at_ms = time_of(pl_json_member_find(change, "ApproximateCreationDateTime", &client->arena));
+    snprintf(page->last.sequence, sizeof page->last.sequence, "%.*s", (int)sequence.len - 2,
+             sequence.data + 1);
+    page->last.hash = XXH3_64bits_withSeed(row->canonical_key.data, row->canonical_key.len,
+                                           XXH3_64bits(at_ms, sizeof *at_ms));
+    return 0;
+}
+
+static int read_record(const struct pl_copy_table *table, struct page *page, struct pl_bytes record,
+                       struct pl_copy_client *client, struct pl_reason *why)
+{
+    int64_t now_ms = pl_copy_source_now_ms(table->copy), at_ms;
+    struct pl_copy_shard *shard = page->shard;
+    struct pl_copy_row row = { 0 };
+    double stated_ms = 0;
+    int rc = parse_record(table, page, record, client, &row, &stated_ms, why);
+
+    if (rc != 0)
+        return rc;
+    memcpy(shard->sequence, page->last.sequence, sizeof shard->sequence);
     shard->has_record = true;
-    at_ms = time_of(pl_json_member_find(change, "ApproximateCreationDateTime", &client->arena),
-                    pl_copy_source_now_ms(table->copy));
+    /* A record without a plausible time counts as new, so it is never skipped. */
+    at_ms = stated_ms >= 1 && stated_ms < (double)now_ms ? (int64_t)stated_ms : now_ms;
     if (page->oldest_ms == 0)
         page->oldest_ms = at_ms;
     if (shard->is_before_start && at_ms < table->started_ms - START_MARGIN_MS) {
@@ -273,8 +308,7 @@ static int read_record(const struct pl_copy_table *table, struct page *page, str
         return 0;
     }
     shard->is_before_start = shard->may_be_trimmed = false;
-    rc = pl_copy_row_set_key(&row, table, keys, &page->keys.arena, why);
-    return rc != 0 ? rc : pl_copy_rows_add(&page->keys, &row);
+    return pl_copy_rows_add(&page->keys, &row);
 }
 
 /* Only a missing NextShardIterator ends a shard. That last page can have records, and an empty page proves nothing. */
@@ -285,7 +319,7 @@ static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, 
     struct pl_copy_shard *shard = page->shard;
     struct pl_copy_client *client = &worker->clients[PL_COPY_STREAMS];
     struct pl_bytes records, record;
-    int rc = get_records(reading->table, shard, client, why);
+    int rc = get_records(reading->table, shard, false, client, why);
 
     if (rc == PL_ENOTFOUND && shard->may_be_trimmed && shard->is_closed) {
         shard->is_finished = true;
@@ -294,6 +328,8 @@ static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, 
     if (rc == PL_ETRIMMED || rc == PL_ENOTFOUND)
         return pl_reason_set(why, PL_ETRIMMED, "the shard %s was %s before it was read", shard->id,
                              rc == PL_ETRIMMED ? "trimmed" : "deleted");
+    if (rc == PL_EREJECTED)
+        return PL_ETRIMMED; /* the position is not in this stream, as after a restore */
     if (rc != 0)
         return rc;
     records = pl_copy_client_member(client, "Records");
@@ -310,6 +346,55 @@ static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, 
     return rc != 0 ? rc : pl_buf_status(&shard->iterator);
 }
 
+/* ---- reading anchors again --------------------------------------------------------------------------- */
+
+/* Leaves the record at the shard's anchor in `page->last`. An empty page proves nothing, so it reads several. */
+static int read_anchor(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct reading *reading = state;
+    struct page *page = &reading->pages[index];
+    struct pl_copy_client *client = &worker->clients[PL_COPY_STREAMS];
+    struct pl_copy_shard probe = { 0 };
+    int rc = 0;
+
+    memcpy(probe.id, page->shard->id, sizeof probe.id);
+    memcpy(probe.sequence, page->shard->anchor.sequence, sizeof probe.sequence);
+    for (int i = 0; i < ITERATOR_TRIES_MAX && rc == 0 && (i == 0 || probe.iterator.len > 0); i++) {
+        struct pl_bytes records, record;
+
+        rc = get_records(reading->table, &probe, true, client, why);
+        records = pl_copy_client_member(client, "Records");
+        if (rc == 0 && pl_copy_take_element(&records, &record))
+            rc = parse_record(reading->table, page, record, client, &(struct pl_copy_row){ 0 },
+                              &(double){ 0 }, why);
+        else if (rc == 0)
+            pl_buf_append_bytes(&probe.iterator, pl_copy_client_member(client, "NextShardIterator"));
+    }
+    pl_buf_deinit(&probe.iterator);
+    if (rc == PL_ETRIMMED || rc == PL_ENOTFOUND)
+        page->last = page->shard->anchor; /* if that is a gap, reading the shard finds it */
+    return rc == PL_ETRIMMED || rc == PL_ENOTFOUND || rc == PL_EREJECTED ? 0 : rc;
+}
+
+int pl_copy_follow_find_last_records(struct pl_copy_table *table, bool *out, struct pl_reason *why)
+{
+    struct pl_copy *copy = table->copy;
+    struct reading reading = { .table = table };
+    int rc;
+
+    for (size_t i = table->shard_count; i-- > 0 && reading.count < SHARDS_AT_ONCE;)
+        if (table->shards[i].anchor.sequence[0] != '\0')
+            reading.pages[reading.count++].shard = &table->shards[i];
+    rc = pl_copy_workers_run(&copy->workers, (size_t)2 * copy->options.segment_count, reading.count,
+                             read_anchor, &reading, why);
+    *out = true;
+    for (struct page *page = reading.pages; page < reading.pages + reading.count; page++) {
+        *out &= page->last.hash == page->shard->anchor.hash;
+        pl_copy_rows_deinit(&page->keys);
+    }
+    return rc;
+}
+
 /* ---- refreshing keys -------------------------------------------------------------------------------- */
 
 static int refresh(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count, struct pl_reason *why)
@@ -321,7 +406,7 @@ static int refresh(struct pl_copy_table *table, struct pl_copy_row *rows, size_t
     if (table->copy->options.compares && table->phase < PL_COPY_INDEXING)
         return pl_copy_compare_refresh(table, rows, count, why);
     rc = pl_copy_items_look_up(table, PL_COPY_SOURCE, rows, count, why);
-    return rc != 0 ? rc : pl_copy_items_write(table, rows, count, why);
+    return rc != 0 ? rc : pl_copy_write(table, rows, count, why);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -338,9 +423,12 @@ static int refresh_distinct(struct pl_copy_table *table, struct pl_copy_rows *ke
     if (keys->count == 0)
         return 0;
     qsort(keys->all, keys->count, sizeof *keys->all, compare_keys);
-    for (size_t i = 1; i < keys->count; i++)
+    for (size_t i = 1; i < keys->count; i++) {
         if (compare_keys(&keys->all[count - 1], &keys->all[i]) != 0)
             keys->all[count++] = keys->all[i];
+        else
+            keys->all[count - 1].lacks_removal &= keys->all[i].lacks_removal;
+    }
     return pl_copy_items_slice(table, keys->all, count, refresh, why);
 }
 
@@ -367,6 +455,10 @@ int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason 
                      table->sides[PL_COPY_SOURCE].name);
     if (age_ms < DOUBT_MS_MIN)
         pl_cancel_sleep(DOUBT_MS_MIN - age_ms);
+    /* These keys have no record that shows a delete. That is safe only while the source does not look restored. */
+    pl_copy_sample_give_up(table);
+    for (size_t i = 0; i < keys.count; i++)
+        keys.all[i].lacks_removal = table->must_compare;
     table->in_doubt = (struct pl_copy_rows){ 0 };
     table->copy->has_unsaved_progress = true;
     rc = refresh_distinct(table, &keys, why);
@@ -383,6 +475,25 @@ static void note_skipped_records(struct pl_copy_table *table)
     table->has_skipped_records = true;
 }
 
+static int64_t oldest_of(const struct reading *reading)
+{
+    int64_t oldest_ms = 0;
+
+    for (const struct page *page = reading->pages; page < reading->pages + reading->count; page++)
+        if (page->oldest_ms != 0 && (oldest_ms == 0 || page->oldest_ms < oldest_ms))
+            oldest_ms = page->oldest_ms;
+    return oldest_ms;
+}
+
+/* After an outage the old anchors stay until they are checked, because the new records may be of a restored stream. */
+static void move_anchors(struct reading *reading)
+{
+    for (struct page *page = reading->pages; page < reading->pages + reading->count; page++)
+        if (page->last.sequence[0] != '\0' &&
+            (page->shard->anchor.sequence[0] == '\0' || !pl_copy_sample_is_check_due(reading->table)))
+            page->shard->anchor = page->last;
+}
+
 /* Raises `*lag_ms` to the age of the oldest record. */
 static int follow_shards(struct reading *reading, int64_t *lag_ms, struct pl_reason *why)
 {
@@ -390,11 +501,16 @@ static int follow_shards(struct reading *reading, int64_t *lag_ms, struct pl_rea
     int rc = pl_copy_workers_run(&copy->workers, (size_t)2 * copy->options.segment_count, reading->count,
                                  read_shard, reading, why);
 
+    move_anchors(reading);
+    reading->table->copying_since_ms = oldest_of(reading);
     if (rc == 0)
         rc = refresh_pages(reading, why);
+    reading->table->copying_since_ms = 0;
     for (struct page *page = reading->pages; page < reading->pages + reading->count; page++) {
         if (page->oldest_ms != 0)
             *lag_ms = MAX(*lag_ms, pl_copy_source_now_ms(copy) - page->oldest_ms);
+        else if (page->shard->is_closed && !page->shard->is_finished)
+            *lag_ms = MAX(*lag_ms, reading->table->lag_ms); /* an empty page does not end a backlog */
         if (page->oldest_ms != 0 || page->shard->is_closed || page->shard->is_finished) {
             copy->active_ms = pl_progress_now_ms();
             copy->has_unsaved_progress = true;
@@ -423,8 +539,11 @@ int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why)
         rc = follow_shards(&reading, &lag_ms, why);
     }
     table->lag_ms = lag_ms;
+    if (rc == 0 && lag_ms < EXPLANATION_MS / 2 && pl_progress_now_ms() - table->checked_ms > EXPLANATION_MS)
+        pl_copy_sample_give_up(table);
     if (rc == 0 &&
-        (table->in_doubt.count >= DOUBTS_MAX || pl_progress_now_ms() - table->doubted_ms >= DOUBT_MS))
+        (table->in_doubt.count >= DOUBTS_MAX ||
+         (pl_progress_now_ms() - table->doubted_ms >= DOUBT_MS && !pl_copy_sample_has_unexplained(table))))
         rc = pl_copy_follow_resolve_doubts(table, why);
     return rc;
 }

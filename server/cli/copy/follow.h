@@ -6,7 +6,7 @@
 
 /** --follow: reads the source's stream. No shard waits for its parent, because a record only names a key. */
 
-/** Choose the stream and the positions of a new copy, before its scan. */
+/** Choose the stream and the positions of a new copy, before its scan. A repair does without a stream that has ended. */
 int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why);
 
 /**
@@ -17,6 +17,12 @@ int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why);
 
 /** Refresh the keys in doubt, and forget them. First waits until the last such write is a few seconds old. */
 int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason *why);
+
+/** Read the anchors of the newest shards again. `*out` becomes false if one is gone, although it was not trimmed. */
+int pl_copy_follow_find_last_records(struct pl_copy_table *table, bool *out, struct pl_reason *why);
+
+/** True if the last description of the source shows that the copy's stream takes no more records. */
+bool pl_copy_follow_has_stream_ended(const struct pl_copy_table *table);
 
 /** True when the stream is disabled, and each shard was read to its end. */
 bool pl_copy_follow_is_finished(const struct pl_copy_table *table);

@@ -3,7 +3,6 @@
 
 #include "cli/client/json_member.h"
 #include "cli/copy/report.h"
-#include "cli/copy/schema.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
 #include "model/json/json.h"
@@ -164,8 +163,7 @@ static int read_page(const struct scan *scan, const struct pl_copy_client *clien
     if (items.data == NULL)
         return PL_ENOMEM;
     while (rc == 0 && pl_copy_take_element(&items, &row.items[scan->side])) {
-        if (scan->table->copy->options.compares)
-            rc = pl_copy_row_set_key(&row, scan->table, row.items[scan->side], &page->arena, why);
+        rc = pl_copy_row_set_key(&row, scan->table, row.items[scan->side], &page->arena, why);
         if (rc == 0)
             rc = pl_copy_rows_add(page, &row);
     }
@@ -230,6 +228,22 @@ int pl_copy_items_scan(struct pl_copy_table *table, enum pl_copy_side side, pl_c
     for (size_t i = 0; i < table->segment_count; i++)
         pl_copy_rows_deinit(&scan.pages[i]);
     return rc;
+}
+
+void pl_copy_items_rewind(struct pl_copy_table *table)
+{
+    for (size_t i = 0; i < table->segment_count; i++) {
+        pl_buf_clear(&table->segments[i].last_key);
+        table->segments[i].is_finished = false;
+    }
+}
+
+bool pl_copy_items_are_scanned(const struct pl_copy_table *table)
+{
+    for (size_t i = 0; i < table->segment_count; i++)
+        if (!table->segments[i].is_finished)
+            return false;
+    return true;
 }
 
 /* ---- BatchGetItem ----------------------------------------------------------------------------------- */
@@ -372,8 +386,8 @@ static int send_writes(struct pl_copy_client *client, const char *name, const st
 }
 
 /* One refused item fails its whole batch, so the batch is halved until that item is alone. So is a very large batch. */
-static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client,
-                      const struct pl_copy_row *rows, size_t count, struct pl_reason *why)
+static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client, struct pl_copy_row *rows,
+                      size_t count, struct pl_reason *why)
 {
     size_t bytes = 0, half = count / 2;
     int rc = PL_EREJECTED;
@@ -386,12 +400,9 @@ static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client
         return rc;
     if (count == 1) {
         struct pl_reason refusal = *why;
-        struct pl_copy_row row = rows[0];
 
-        rc = row.key.len > 0
-                 ? 0
-                 : pl_copy_row_set_key(&row, table, row.items[PL_COPY_SOURCE], &client->arena, why);
-        return rc != 0 ? rc : pl_copy_report_rejected(table, &row, refusal.text, why);
+        rows[0].is_refused = true;
+        return pl_copy_report_rejected(table, &rows[0], refusal.text, why);
     }
     rc = write_rows(table, client, rows, half, why);
     return rc != 0 ? rc : write_rows(table, client, rows + half, count - half, why);
@@ -415,17 +426,17 @@ int pl_copy_items_doubt(struct pl_copy_table *table, struct pl_bytes item, struc
 static int write_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
 {
     const struct batches *all = state;
-    const struct pl_copy_row *rows = all->rows + index * WRITES_MAX;
+    struct pl_copy_row *rows = all->rows + index * WRITES_MAX;
     struct pl_copy_client *client = &worker->clients[all->side];
     size_t count = MIN(all->count - index * WRITES_MAX, WRITES_MAX);
     int rc;
 
     client->is_in_doubt = false;
     rc = write_rows(all->table, client, rows, count, why);
-    if (!client->is_in_doubt || !all->table->copy->options.follows)
+    if (!client->is_in_doubt || !pl_copy_follows(all->table))
         return rc;
     for (const struct pl_copy_row *row = rows; row < rows + count && rc == 0; row++)
-        rc = pl_copy_items_doubt(all->table, row->key.len > 0 ? row->key : row->items[PL_COPY_SOURCE], why);
+        rc = pl_copy_items_doubt(all->table, row->key, why);
     return rc;
 }
 
@@ -433,11 +444,7 @@ int pl_copy_items_write(struct pl_copy_table *table, struct pl_copy_row *rows, s
                         struct pl_reason *why)
 {
     struct pl_copy_workers *workers = &table->copy->workers;
-    /* The rows were read by the table's name. An item that a new table of that name lacks was not deleted. */
-    int rc = count == 0 ? 0 : pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
 
-    if (rc != 0)
-        return rc;
     return pl_copy_workers_run(workers, workers->count, howmany(count, WRITES_MAX), write_batch,
                                &(struct batches){ table, PL_COPY_TARGET, rows, count }, why);
 }

@@ -29,6 +29,10 @@ typedef int (*pl_copy_rows_fn)(struct pl_copy_table *table, struct pl_copy_row *
 int pl_copy_items_scan(struct pl_copy_table *table, enum pl_copy_side side, pl_copy_rows_fn consume,
                        struct pl_reason *why);
 
+/** Put all segments back to their beginning. */
+void pl_copy_items_rewind(struct pl_copy_table *table);
+bool pl_copy_items_are_scanned(const struct pl_copy_table *table);
+
 /** Pass the rows to `consume` in slices whose items fit into memory, no faster than --rate. */
 int pl_copy_items_slice(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
                         pl_copy_rows_fn consume, struct pl_reason *why);
@@ -37,7 +41,10 @@ int pl_copy_items_slice(struct pl_copy_table *table, struct pl_copy_row *rows, s
 int pl_copy_items_look_up(struct pl_copy_table *table, enum pl_copy_side side, struct pl_copy_row *rows,
                           size_t count, struct pl_reason *why);
 
-/** Put each row's source item into the target, or delete its key if it has none. A refused row is reported, and is no failure. */
+/**
+ * Put each row's source item into the target, or delete its key if it has none. A refused row is marked and reported, and is no
+ * failure. Only pl_copy_write() calls this.
+ */
 int pl_copy_items_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
                         struct pl_reason *why);
 

@@ -5,9 +5,12 @@
 #include "cli/copy/follow.h"
 #include "cli/copy/items.h"
 #include "cli/copy/report.h"
+#include "cli/copy/sample.h"
 #include "cli/format/output.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
 #include <sys/file.h>
 
 enum { FORMAT = 1, FILE_BYTES_MAX = 256 << 20 };
@@ -94,6 +97,28 @@ static uint64_t natural(const cJSON *object, const char *name)
     return number > 0 && number < 0x1p53 ? (uint64_t)number : 0;
 }
 
+/* A hash is text, because JSON's numbers have only 53 bits. */
+static uint64_t read_hash(const cJSON *object, const char *name)
+{
+    return strtoull(pl_json_get_text(object, name, ""), NULL, 16);
+}
+
+static int read_sampled(struct pl_copy_table *table, const cJSON *saved, struct pl_reason *why)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_copy_row row = { 0 };
+    struct pl_copy_sampled *slot = NULL;
+    int rc = pl_copy_row_set_key(&row, table, pl_str(pl_json_get_text(saved, "key", "")), &arena, why);
+
+    if (rc == 0)
+        slot = pl_copy_sample_claim(table, &row);
+    if (slot != NULL)
+        slot->digest =
+            (struct pl_copy_digest){ read_hash(saved, "hash"), (int64_t)natural(saved, "expiry_s") };
+    pl_arena_deinit(&arena);
+    return rc == 0 && slot == NULL ? PL_ENOMEM : rc;
+}
+
 static int read_lists(struct pl_copy_table *table, const cJSON *segments, const cJSON *shards)
 {
     const cJSON *each;
@@ -117,6 +142,9 @@ static int read_lists(struct pl_copy_table *table, const cJSON *segments, const 
         shard->has_record = is_set(each, "has_record");
         shard->is_finished = is_set(each, "finished");
         shard->is_before_start = is_set(each, "before_start");
+        pl_text_fill(shard->anchor.sequence, sizeof shard->anchor.sequence,
+                     pl_json_get_text(each, "anchor", ""));
+        shard->anchor.hash = read_hash(each, "anchor_hash");
     }
     return 0;
 }
@@ -124,6 +152,7 @@ static int read_lists(struct pl_copy_table *table, const cJSON *segments, const 
 static int read_position(struct pl_copy_table *table, const cJSON *saved, struct pl_reason *why)
 {
     const cJSON *segments = pl_json_get(saved, "segments"), *in_doubt = pl_json_get(saved, "in_doubt"), *key;
+    const cJSON *sample = pl_json_get(saved, "sample");
 
     while (table->phase < PL_COPY_FINISHED && !has_text(saved, "phase", phases[table->phase]))
         table->phase++;
@@ -137,12 +166,27 @@ static int read_position(struct pl_copy_table *table, const cJSON *saved, struct
     table->changed_count = natural(saved, "changed");
     table->rejected_count = natural(saved, "rejected");
     table->different_count = natural(saved, "different");
+    table->unrepaired_count = natural(saved, "unrepaired");
+    table->must_compare = is_set(saved, "must_compare");
+    table->may_have_unsaved_writes = !is_set(saved, "ended");
+    table->wants_check = true;
+    cJSON_ArrayForEach(key, sample)
+    {
+        if (read_sampled(table, key, why) != 0)
+            return invalid(table->copy, why);
+    }
     cJSON_ArrayForEach(key, in_doubt)
     {
         if (!cJSON_IsString(key) || pl_copy_items_doubt(table, pl_str(key->valuestring), why) != 0)
             return invalid(table->copy, why);
     }
     return read_lists(table, segments, pl_json_get(saved, "shards"));
+}
+
+static bool needs_repair(const cJSON *saved)
+{
+    return is_set(saved, "gap") || is_set(saved, "must_compare") || natural(saved, "rejected") > 0 ||
+           natural(saved, "unrepaired") > 0;
 }
 
 int pl_copy_progress_resume(struct pl_copy_table *table, struct pl_reason *why)
@@ -162,7 +206,7 @@ int pl_copy_progress_resume(struct pl_copy_table *table, struct pl_reason *why)
                              "--to, or start a new copy with another progress file",
                              options->progress_path);
     table->creates_target = is_set(saved, "creates_target");
-    if (options->compares && (!has_same_mode || is_set(saved, "gap") || natural(saved, "rejected") > 0))
+    if (options->compares && (!has_same_mode || needs_repair(saved)))
         return PL_ENOTFOUND;
     if (!has_same_mode)
         return pl_reason_set(
@@ -175,6 +219,30 @@ int pl_copy_progress_resume(struct pl_copy_table *table, struct pl_reason *why)
 }
 
 /* ---- writing ---------------------------------------------------------------------------------------- */
+
+static void write_hash(cJSON *object, const char *name, uint64_t hash)
+{
+    char text[2 * sizeof hash + 1];
+
+    snprintf(text, sizeof text, "%" PRIx64, hash);
+    pl_json_add_text(object, name, text);
+}
+
+static void write_sample(cJSON *sample, const struct pl_copy_table *table)
+{
+    for (const struct pl_copy_sampled *slot = table->sample; slot < table->sample + PL_COPY_SAMPLE_SLOTS;
+         slot++) {
+        cJSON *saved;
+
+        if (slot->key.len == 0)
+            continue;
+        saved = pl_json_add_object(sample, NULL);
+        pl_json_add_bytes(saved, "key", pl_buf_view(&slot->key));
+        write_hash(saved, "hash", slot->digest.hash);
+        if (slot->digest.expiry_s > 0)
+            pl_json_add_number(saved, "expiry_s", (double)slot->digest.expiry_s);
+    }
+}
 
 static void write_lists(cJSON *saved, const struct pl_copy_table *table)
 {
@@ -198,6 +266,8 @@ static void write_lists(cJSON *saved, const struct pl_copy_table *table)
         pl_json_add_if_true(shard, "has_record", table->shards[i].has_record);
         pl_json_add_if_true(shard, "finished", table->shards[i].is_finished);
         pl_json_add_if_true(shard, "before_start", table->shards[i].is_before_start);
+        pl_json_add_text(shard, "anchor", table->shards[i].anchor.sequence);
+        write_hash(shard, "anchor_hash", table->shards[i].anchor.hash);
     }
 }
 
@@ -207,8 +277,10 @@ static void write_position(cJSON *saved, const struct pl_copy_table *table)
     pl_json_add_text(saved, "target_id", table->sides[PL_COPY_TARGET].id);
     pl_json_add_text(saved, "mode", mode_of(&table->copy->options));
     pl_json_add_text(saved, "phase", phases[table->phase]);
-    pl_json_add_if_true(saved, "creates_target", table->creates_target && table->phase <= PL_COPY_INDEXING);
+    pl_json_add_if_true(saved, "creates_target", table->creates_target);
     pl_json_add_if_true(saved, "gap", table->has_gap);
+    pl_json_add_if_true(saved, "must_compare", table->must_compare);
+    pl_json_add_if_true(saved, "ended", table->copy->has_ended);
     pl_json_add_text(saved, "stream_arn", table->stream_arn);
     pl_json_add_number(saved, "started_ms", (double)table->started_ms);
     pl_json_add_number(saved, "followed_ms", (double)table->followed_ms);
@@ -216,7 +288,9 @@ static void write_position(cJSON *saved, const struct pl_copy_table *table)
     pl_json_add_number(saved, "changed", (double)table->changed_count);
     pl_json_add_number(saved, "rejected", (double)table->rejected_count);
     pl_json_add_number(saved, "different", (double)table->different_count);
+    pl_json_add_number(saved, "unrepaired", (double)table->unrepaired_count);
     write_lists(saved, table);
+    write_sample(pl_json_add_array(saved, "sample"), table);
 }
 
 int pl_copy_progress_save(struct pl_copy *copy, struct pl_reason *why)

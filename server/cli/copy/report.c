@@ -3,6 +3,8 @@
 
 #include "base/folder.h"
 #include "base/text.h"
+#include "cli/copy/advice.h"
+#include "cli/copy/schema.h"
 #include "cli/transfer/progress.h"
 #include "model/json/json.h"
 
@@ -89,6 +91,13 @@ int pl_copy_report_replaced(struct pl_copy_table *table, const struct pl_copy_ro
     return save_row(table, PL_COPY_TARGET, row, reason, why);
 }
 
+void pl_copy_report_unrepaired(struct pl_copy_table *table, const struct pl_copy_row *row)
+{
+    if (table->unrepaired_count++ < SHOWN_REJECTIONS_MAX)
+        pl_progress_note("%s: %.*s still differs after it was written", table->sides[PL_COPY_SOURCE].name,
+                         (int)row->key.len, row->key.data);
+}
+
 int pl_copy_report_sync(struct pl_copy_table *table, struct pl_reason *why)
 {
     if ((table->rejected != NULL && fdatasync(fileno(table->rejected)) != 0) ||
@@ -159,6 +168,8 @@ void pl_copy_report_progress(struct pl_copy *copy)
         changed += table->changed_count;
         rejected += table->rejected_count;
         lag_ms = MAX(lag_ms, table->lag_ms);
+        if (table->copying_since_ms != 0)
+            lag_ms = MAX(lag_ms, pl_copy_source_now_ms(copy) - table->copying_since_ms);
     }
     if (is_terminal)
         print_bar(copy);
@@ -176,14 +187,18 @@ static bool report_comparison(const struct pl_copy_table *table)
         pl_progress_note("%s: warning: both sides have the same table ID. Unless one was restored from a "
                          "backup of the other, the table was compared with itself",
                          name);
-    if (table->different_count > 0)
+    if (table->different_count > 0) {
         pl_progress_note("%s: if no copy is still catching up, add --repair to correct the "
                          "target. " PL_COPY_REPAIR_WARNING,
                          name);
-    if (table->unsettled_count > 0)
+        pl_copy_advise_repair(table->copy, table, true);
+    }
+    if (table->unsettled_count > 0) {
         pl_progress_note("%s: %" PRIu64 " of the items kept changing on both sides, and could not be "
                          "compared. Verify again when the writers have stopped",
                          name, table->unsettled_count);
+        pl_copy_advise_verify(table);
+    }
     return table->different_count == 0 && table->unsettled_count == 0;
 }
 
@@ -206,5 +221,18 @@ bool pl_copy_report_result(const struct pl_copy_table *table)
         pl_progress_note("%s: the target has refused the writes in %s.rejected. Remove the cause, and run "
                          "the command again with --repair. " PL_COPY_REPAIR_WARNING,
                          name, target);
-    return table->rejected_count == 0;
+    if (table->unrepaired_count > 0)
+        pl_progress_note("%s: %" PRIu64
+                         " of the repaired items still differ. Stop what changes them in the target, such as "
+                         "before_write or a trigger, and repair again",
+                         name, table->unrepaired_count);
+    if (table->remaining_count > 0)
+        pl_progress_note("%s: the copy is not complete, because at least %" PRIu64
+                         " of the items differ. If the source is right, add "
+                         "--repair. " PL_COPY_REPAIR_WARNING,
+                         name, table->remaining_count);
+    if (table->rejected_count == 0 && table->unrepaired_count == 0 && table->remaining_count == 0)
+        return true;
+    pl_copy_advise_repair(table->copy, table, true);
+    return false;
 }

@@ -15,6 +15,8 @@ int pl_copy_report_rejected(struct pl_copy_table *table, const struct pl_copy_ro
 /** Save the row's target item. */
 int pl_copy_report_replaced(struct pl_copy_table *table, const struct pl_copy_row *row, const char *reason,
                             struct pl_reason *why);
+/** Count a row that differs although --repair has just written it. */
+void pl_copy_report_unrepaired(struct pl_copy_table *table, const struct pl_copy_row *row);
 /** Make both files durable. */
 int pl_copy_report_sync(struct pl_copy_table *table, struct pl_reason *why);
 void pl_copy_report_close(struct pl_copy_table *table);

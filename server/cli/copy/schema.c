@@ -20,8 +20,7 @@ static bool has_text(const cJSON *object, const char *member, const char *text)
     return strcmp(pl_json_get_text(object, member, ""), text) == 0;
 }
 
-/* The element of `object[list]` whose `member` is `text`, or NULL. */
-static const cJSON *find(const cJSON *object, const char *list, const char *member, const char *text)
+const cJSON *pl_copy_schema_find(const cJSON *object, const char *list, const char *member, const char *text)
 {
     const cJSON *elements = pl_json_get(object, list), *element;
 
@@ -33,11 +32,15 @@ static const cJSON *find(const cJSON *object, const char *list, const char *memb
     return NULL;
 }
 
-/* The definition of the attribute that an element of a key schema names, or NULL. */
-static const cJSON *definition_of(const cJSON *table, const cJSON *element)
+const cJSON *pl_copy_schema_attribute(const cJSON *table, const cJSON *element)
 {
-    return find(table, "AttributeDefinitions", "AttributeName",
-                pl_json_get_text(element, "AttributeName", ""));
+    return pl_copy_schema_find(table, "AttributeDefinitions", "AttributeName",
+                               pl_json_get_text(element, "AttributeName", ""));
+}
+
+bool pl_copy_schema_is_deleting(const cJSON *described)
+{
+    return has_text(described, "IndexStatus", "DELETING") || has_text(described, "TableStatus", "DELETING");
 }
 
 /* ---- describing ------------------------------------------------------------------------------------- */
@@ -65,6 +68,12 @@ int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side,
     cJSON *response;
     int rc = pl_copy_client_call_tree(client, "DescribeTable", request_for(table, side), &response, why);
 
+    /* A table that is being deleted may already have lost items. */
+    if (rc == 0 && pl_copy_schema_is_deleting(pl_json_get(response, "Table"))) {
+        cJSON_Delete(response);
+        return pl_reason_set(why, PL_EMISMATCH, "the table %s at %s is being deleted", schema->name,
+                             client->endpoint->aws.host);
+    }
     if (rc == PL_ENOTFOUND)
         return pl_reason_set(why, rc, "there is no table %s at %s", schema->name, client->endpoint->aws.host);
     if (rc != 0)
@@ -72,7 +81,7 @@ int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side,
     cJSON_Delete(schema->description);
     schema->description = cJSON_DetachItemFromObjectCaseSensitive(response, "Table");
     cJSON_Delete(response);
-    if (find(schema->description, "KeySchema", "KeyType", "HASH") == NULL)
+    if (pl_copy_schema_find(schema->description, "KeySchema", "KeyType", "HASH") == NULL)
         return pl_copy_client_malformed(client, "KeySchema", why);
     if (side == PL_COPY_SOURCE)
         table->copy->source_clock_offset_ms =
@@ -88,11 +97,25 @@ int pl_copy_schema_describe_ttl(struct pl_copy_table *table, enum pl_copy_side s
                                       request_for(table, side), &response, why);
     const cJSON *ttl = pl_json_get(response, "TimeToLiveDescription");
 
+    if (rc == 0)
+        schema->ttl_attribute[0] = '\0';
     if (has_text(ttl, "TimeToLiveStatus", "ENABLED") || has_text(ttl, "TimeToLiveStatus", "ENABLING"))
         pl_text_fill(schema->ttl_attribute, sizeof schema->ttl_attribute,
                      pl_json_get_text(ttl, "AttributeName", ""));
     cJSON_Delete(response);
     return rc == PL_EUNKNOWN ? 0 : rc;
+}
+
+int pl_copy_schema_describe_both(struct pl_copy_table *table, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (int side = 0; side < PL_COPY_SIDE_COUNT && rc == 0; side++) {
+        rc = pl_copy_schema_describe(table, side, why);
+        if (rc == 0)
+            rc = pl_copy_schema_describe_ttl(table, side, why);
+    }
+    return rc;
 }
 
 int64_t pl_copy_source_now_ms(const struct pl_copy *copy)
@@ -115,7 +138,8 @@ static bool has_same_key(const struct pl_copy_table *table, const char *key_type
     for (int side = 0; side < PL_COPY_SIDE_COUNT; side++) {
         const cJSON *description = table->sides[side].description;
 
-        keys[side] = definition_of(description, find(description, "KeySchema", "KeyType", key_type));
+        keys[side] = pl_copy_schema_attribute(
+            description, pl_copy_schema_find(description, "KeySchema", "KeyType", key_type));
     }
     return keys[0] == keys[1] || cJSON_Compare(keys[0], keys[1], true);
 }
@@ -178,11 +202,12 @@ static void define_attributes(cJSON *request, const cJSON *source, const cJSON *
 
     cJSON_ArrayForEach(element, schema)
     {
-        if (definition_of(request, element) != NULL || definition_of(source, element) == NULL)
+        if (pl_copy_schema_attribute(request, element) != NULL ||
+            pl_copy_schema_attribute(source, element) == NULL)
             continue;
         if (definitions == NULL)
             definitions = pl_json_add_array(request, "AttributeDefinitions");
-        pl_json_add(definitions, NULL, cJSON_Duplicate(definition_of(source, element), true));
+        pl_json_add(definitions, NULL, cJSON_Duplicate(pl_copy_schema_attribute(source, element), true));
     }
 }
 
@@ -293,35 +318,56 @@ static int create_index(struct pl_copy_table *table, const char *list, const cha
     rc =
         pl_copy_client_call_tree(pl_copy_client_of(table, PL_COPY_TARGET), "UpdateTable", request, NULL, why);
     if (rc == PL_EREJECTED && pl_copy_schema_describe(table, PL_COPY_TARGET, NULL) == 0 &&
-        find(table->sides[PL_COPY_TARGET].description, list, "IndexName",
-             pl_json_get_text(index, "IndexName", "")) != NULL)
+        pl_copy_schema_find(table->sides[PL_COPY_TARGET].description, list, "IndexName",
+                            pl_json_get_text(index, "IndexName", "")) != NULL)
         return 0;
     return rc == PL_EINUSE ? 0 : rc;
 }
 
+static const struct {
+    const char *list, *updates;
+} addable_kinds[] = { { "GlobalSecondaryIndexes", "GlobalSecondaryIndexUpdates" },
+                      { "VectorIndexes", "VectorIndexUpdates" } };
+enum { ADDABLE_KIND_COUNT = sizeof addable_kinds / sizeof addable_kinds[0] };
+
+/* An index in the source's `list` that the target lacks, or NULL. */
+static const cJSON *find_missing_index(const struct pl_copy_table *table, const char *list)
+{
+    const cJSON *indexes = pl_json_get(table->sides[PL_COPY_SOURCE].description, list), *index;
+
+    cJSON_ArrayForEach(index, indexes)
+    {
+        if (!pl_copy_schema_is_deleting(index) &&
+            pl_copy_schema_find(table->sides[PL_COPY_TARGET].description, list, "IndexName",
+                                pl_json_get_text(index, "IndexName", "")) == NULL)
+            return index;
+    }
+    return NULL;
+}
+
+bool pl_copy_schema_lacks_index(const struct pl_copy_table *table)
+{
+    for (size_t i = 0; i < ADDABLE_KIND_COUNT; i++)
+        if (find_missing_index(table, addable_kinds[i].list) != NULL)
+            return true;
+    return false;
+}
+
 int pl_copy_schema_add_index(struct pl_copy_table *table, bool *is_complete, struct pl_reason *why)
 {
-    static const struct {
-        const char *list, *updates;
-    } kinds[] = { { "GlobalSecondaryIndexes", "GlobalSecondaryIndexUpdates" },
-                  { "VectorIndexes", "VectorIndexUpdates" } };
     int rc = pl_copy_schema_describe(table, PL_COPY_TARGET, why);
     const cJSON *target = table->sides[PL_COPY_TARGET].description;
 
     *is_complete = false;
     if (rc != 0 || has_text(target, "TableStatus", "UPDATING"))
         return rc;
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        const cJSON *indexes = pl_json_get(table->sides[PL_COPY_SOURCE].description, kinds[i].list), *index;
+    for (size_t i = 0; i < ADDABLE_KIND_COUNT; i++) {
+        const cJSON *index = find_missing_index(table, addable_kinds[i].list);
 
-        if (find(target, kinds[i].list, "IndexStatus", "CREATING") != NULL)
+        if (pl_copy_schema_find(target, addable_kinds[i].list, "IndexStatus", "CREATING") != NULL)
             return 0;
-        cJSON_ArrayForEach(index, indexes)
-        {
-            if (!has_text(index, "IndexStatus", "DELETING") &&
-                find(target, kinds[i].list, "IndexName", pl_json_get_text(index, "IndexName", "")) == NULL)
-                return create_index(table, kinds[i].list, kinds[i].updates, index, why);
-        }
+        if (index != NULL)
+            return create_index(table, addable_kinds[i].list, addable_kinds[i].updates, index, why);
     }
     *is_complete = true;
     return 0;

@@ -6,9 +6,23 @@
 
 /** The definitions of the source and the target. For the main thread. */
 
-/** Read a table's description and ID. PL_ENOTFOUND. PL_EMISMATCH: it was created again since it was last described. */
+/** The element of `object[list]` whose `member` is `text`, or NULL. */
+const cJSON *pl_copy_schema_find(const cJSON *object, const char *list, const char *member, const char *text);
+
+/** The definition in a table's description of the attribute that an element of a key schema names, or NULL. */
+const cJSON *pl_copy_schema_attribute(const cJSON *table, const cJSON *element);
+
+/** For the description of a table or of an index. */
+bool pl_copy_schema_is_deleting(const cJSON *described);
+
+/**
+ * Read a table's description and ID. PL_ENOTFOUND. PL_EMISMATCH: it is being deleted, or was created again since it was last
+ * described.
+ */
 int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side, struct pl_reason *why);
 int pl_copy_schema_describe_ttl(struct pl_copy_table *table, enum pl_copy_side side, struct pl_reason *why);
+/** Both of those, for both sides. */
+int pl_copy_schema_describe_both(struct pl_copy_table *table, struct pl_reason *why);
 
 /** The time by the source's clock, as its last description gave it. It can be a second behind. */
 int64_t pl_copy_source_now_ms(const struct pl_copy *copy);
@@ -21,6 +35,9 @@ int pl_copy_schema_check_empty(const struct pl_copy_table *table, struct pl_reas
 
 /** Create the target on demand, with the source's local indexes and time to live, and wait for it. It can be repeated. */
 int pl_copy_schema_create(struct pl_copy_table *table, struct pl_reason *why);
+
+/** True if the source has a global or vector index that the target lacks. */
+bool pl_copy_schema_lacks_index(const struct pl_copy_table *table);
 
 /**
  * Begin the next global or vector index that the target lacks, unless it is busy. `*is_complete`: all are active.

@@ -270,6 +270,41 @@ static void write_projection(struct pl_buf *out, const struct pl_index *index)
     pl_buf_append_bytes(out, index->name_count > 0 ? pl_str("]}") : pl_str("}"));
 }
 
+/*
+ * Names the fields of a definition that the API cannot express, so that `perilune copy` can say that it leaves them
+ * behind. SDKs ignore the member. NULL stands for a field that is not set.
+ */
+static void write_own_fields(struct pl_buf *out, const char *const *fields, size_t count)
+{
+    bool first = true;
+
+    for (size_t i = 0; i < count; i++) {
+        if (fields[i] == NULL)
+            continue;
+        write_text(out, first ? ",\"PeriluneFields\":[" : ",", pl_str(fields[i]));
+        first = false;
+    }
+    pl_buf_append(out, "]", !first);
+}
+
+static void write_own_index_fields(struct pl_buf *out, const struct pl_index *index)
+{
+    const char *fields[] = { index->is_unique ? "unique" : NULL,
+                             index->projection == PL_PROJECT_FUNCTION ? "project" : NULL };
+
+    write_own_fields(out, fields, sizeof fields / sizeof fields[0]);
+}
+
+static void write_own_table_fields(struct pl_buf *out, const struct pl_table *table)
+{
+    const char *fields[] = { table->attributes.count > 0 ? "attributes" : NULL,
+                             table->has_before_write ? "before_write" : NULL,
+                             table->condition_count > 0 ? "conditions" : NULL,
+                             table->trigger_count > 0 ? "triggers" : NULL };
+
+    write_own_fields(out, fields, sizeof fields / sizeof fields[0]);
+}
+
 static void write_index_state(const struct description *d, const struct pl_index *index)
 {
     bool is_new = index->state == PL_INDEX_BACKFILLING || d->state == PL_DYNAMO_TABLE_CREATING ||
@@ -310,6 +345,7 @@ static void write_index(const struct description *d, uint32_t i)
     pl_buf_append_bytes(d->out, pl_str("/index/"));
     pl_buf_append_bytes(d->out, index->name);
     pl_buf_append_byte(d->out, '"');
+    write_own_index_fields(d->out, index);
     if (!pl_index_is_local(index))
         write_index_state(d, index);
     if (index->global) {
@@ -576,6 +612,7 @@ static void write_whole(const struct description *d)
     write_billing(d);
     if (!deleting) {
         write_indexes(d);
+        write_own_table_fields(out, d->table);
         write_stream(d);
         write_sse(d);
         write_class(out, d->metadata, "TableClassSummary");

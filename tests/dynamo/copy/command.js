@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import * as sdk from "@aws-sdk/client-dynamodb";
 import { BINARY } from "../lib/server.js";
 import { eventually } from "../lib/wait.js";
@@ -22,6 +22,10 @@ export const readLines = (name) => jsonLines(readFileSync(join(folder, name), "u
 /** Start the command in `folder`, without the AWS credentials of whoever runs the test. */
 export const start = (from, to, words, variables) =>
   launch(resolve(COMMAND), ["copy", "--from", from.endpoint, "--to", to.endpoint, ...words.split(" ")], variables);
+
+/** Run a line as a user who pastes it would. */
+export const runInShell = (line, variables) =>
+  launch("sh", ["-c", `exec ${line}`], { PATH: `${dirname(resolve(COMMAND))}:${process.env.PATH}`, ...variables });
 
 function launch(program, words, variables) {
   const inherited = Object.entries(process.env).filter(([name]) => !/^AWS_|_proxy$/i.test(name));
@@ -42,6 +46,11 @@ function launch(program, words, variables) {
       assert.doesNotMatch(command.err, /Sanitizer/);
       return command;
     },
+    ended: ended.then(([code]) => code),
+    signal: (name) => child.kill(name),
+    /** The last command that a message has advised, or nothing. */
+    advice: () => command.err.match(/(?<=^ {2})perilune copy .*$/gm)?.at(-1),
+    followAdvice: () => runInShell(command.advice() ?? assert.fail(`there is no advice in: ${command.err}`)),
     kill: () => (child.kill("SIGKILL"), command.exits(null)),
     interrupt: () => (child.kill("SIGINT"), command.exits(1, /interrupted/)),
   };

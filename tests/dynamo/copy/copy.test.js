@@ -126,11 +126,12 @@ test("follows during the scan, and a stale page leaves no old item and no stub",
     async Scan(input, forward) {
       const page = await forward({ ...input, Limit: 2 }), [changed, deleted] = page.Items;
       await put(source, "Raced", [{ ...changed, ...NEW }]);
-      await (deleted ? call(source, "DeleteItem", { TableName: "Raced", Key: deleted }) : disableStream(source, "Raced"));
+      if (deleted) await call(source, "DeleteItem", { TableName: "Raced", Key: deleted });
+      else await disableStream(source, "Raced").then(() => delete proxy.script.Scan);
       return page;
     },
   });
-  await start(proxy, target, "--follow --segments 1 Raced").exits(0);
+  await start(proxy, target, "--follow --segments 1 Raced").exits(0, /the items are equal/);
   await assertEqual("Raced");
   assert.match(proxy.calls.map(({ operation }) => operation).join(), /Scan.*BatchGetItem.*Scan/);
 });
@@ -147,7 +148,8 @@ test("skips old records by the source's clock, and scans only when the lag is sm
     },
   });
   await start(proxy, target, "--follow --until-quiet 1 Late").exits(0, /scanned=3 changed=2[^]*still enabled/);
-  assert.doesNotMatch(proxy.calls.map(({ operation }) => operation).join(), /Scan.*BatchGetItem/);
+  const operations = proxy.calls.map(({ operation }) => operation);
+  assert.equal(operations.slice(0, operations.indexOf("Scan")).filter((name) => name === "BatchGetItem").length, 2);
 });
 
 test("reads split shards through late children, deleted parents, empty pages, last pages and expired iterators", async (t) => {

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/copy/write.h"
+
+#include "cli/copy/compare.h"
+#include "cli/copy/items.h"
+#include "cli/copy/report.h"
+#include "cli/copy/sample.h"
+#include "cli/copy/schema.h"
+
+/*
+ * An item can be absent because the source was restored to a time before it. If it was deleted instead, that record is
+ * still to come, unless the stream has ended.
+ */
+static size_t drop_unproven_deletes(const struct pl_copy_table *table, struct pl_copy_row *rows, size_t count)
+{
+    size_t kept_count = 0;
+
+    if (!pl_copy_schema_has_stream(table))
+        return count;
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].items[PL_COPY_SOURCE].len > 0 || !rows[i].lacks_removal)
+            rows[kept_count++] = rows[i];
+    return kept_count;
+}
+
+static int read_back(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
+                     struct pl_reason *why)
+{
+    int rc = pl_copy_items_look_up(table, PL_COPY_TARGET, rows, count, why);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (rows[i].is_refused || pl_copy_compare_row(table, &rows[i]) == NULL)
+            continue;
+        rows[i].is_refused = true;
+        pl_copy_report_unrepaired(table, &rows[i]);
+    }
+    return rc;
+}
+
+/* The rows were read by the table's name, and the description shows that this name still meant the same table. */
+int pl_copy_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count, struct pl_reason *why)
+{
+    int rc = count == 0 ? 0 : pl_copy_schema_describe(table, PL_COPY_SOURCE, why);
+
+    if (rc != 0)
+        return rc;
+    count = drop_unproven_deletes(table, rows, count);
+    rc = pl_copy_items_write(table, rows, count, why);
+    if (rc == 0 && table->copy->options.compares)
+        rc = read_back(table, rows, count, why);
+    return rc != 0 ? rc : pl_copy_sample_add(table, rows, count);
+}
