@@ -226,7 +226,7 @@ static int start(struct server *server, char *const *environment)
 {
     int rc = pl_client_tls_open(&server->tls, &server->logger);
 
-    pl_config_log_unused(&server->config, PL_MODE_CACHE, &server->logger);
+    (void)pl_config_log_unused(&server->config, NULL, &server->logger);
     if (rc == 0)
         rc = pl_frontend_load_keys(&server->front);
     if (rc == 0)

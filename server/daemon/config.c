@@ -4,6 +4,7 @@
 #include "base/config_file.h"
 #include "base/text.h"
 #include "daemon/http/web_origin.h"
+#include "daemon/membership/roster.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -637,6 +638,23 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
 
 /* --- settings without an effect --- */
 
+/* 0: it is not known yet. */
+static enum pl_modes find_mode(const struct pl_config *config, struct pl_cluster *cluster)
+{
+    struct pl_roster roster;
+
+    if (config->is_cache)
+        return PL_MODE_CACHE;
+    if (config->server.in_memory)
+        return PL_MODE_MEMORY;
+    if (cluster == NULL)
+        return config->local.imitates_local ? PL_MODE_LOCAL : PL_MODE_SINGLE;
+    pl_cluster_roster(cluster, &roster);
+    if (roster.each[0].status.has_ring)
+        return PL_MODE_RING;
+    return roster.standing.whole ? PL_MODE_CLUSTER : 0;
+}
+
 static const char *describe_mode(enum pl_modes mode)
 {
     switch (mode) {
@@ -676,10 +694,14 @@ static void log_names(const struct pl_logger *logger, enum pl_log_level level, e
 }
 
 /* Both commands share an environment on purpose, as in the container image. So a skipped setting is no warning. */
-void pl_config_log_unused(const struct pl_config *config, enum pl_modes mode, const struct pl_logger *logger)
+bool pl_config_log_unused(const struct pl_config *config, struct pl_cluster *cluster,
+                          const struct pl_logger *logger)
 {
+    enum pl_modes mode = find_mode(config, cluster);
     struct pl_buf chosen = { 0 }, skipped = { 0 };
 
+    if (mode == 0)
+        return false;
     for (int i = 0; i < PL_CONFIG_COUNT; i++) {
         if (config->is_skipped[i])
             add_name(&skipped, i);
@@ -688,6 +710,7 @@ void pl_config_log_unused(const struct pl_config *config, enum pl_modes mode, co
     }
     log_names(logger, PL_LOG_WARN, mode, &chosen);
     log_names(logger, PL_LOG_INFO, mode, &skipped);
+    return true;
 }
 
 /* --- printing --- */

@@ -80,8 +80,12 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
 int pl_config_read_local(struct pl_config *config, struct pl_local_mode mode, int arg_count,
                          char *const *args, char *const *environment, struct pl_reason *why);
 
-/** Log the settings that were made, but have no effect in this one mode. */
-void pl_config_log_unused(const struct pl_config *config, enum pl_modes mode, const struct pl_logger *logger);
+/**
+ * Log the settings that were made, but have no effect in this mode. `cluster` may be NULL. False: call it again later, because
+ * a node that is still joining does not know whether its cluster has a ring.
+ */
+bool pl_config_log_unused(const struct pl_config *config, struct pl_cluster *cluster,
+                          const struct pl_logger *logger);
 
 /**
  * Print every setting, its value and its source, as a file that can be read back. For access keys only the

@@ -575,31 +575,6 @@ static void look_after_replica(struct server *server)
         consider_rebuild(server);
 }
 
-/* 0: a node that is still joining does not know whether its cluster has a ring. */
-static enum pl_modes find_mode(struct server *server)
-{
-    struct pl_roster roster;
-
-    if (server->config->server.in_memory)
-        return PL_MODE_MEMORY;
-    if (server->cluster == NULL)
-        return server->local != NULL ? PL_MODE_LOCAL : PL_MODE_SINGLE;
-    pl_cluster_roster(server->cluster, &roster);
-    if (roster.each[0].status.has_ring)
-        return PL_MODE_RING;
-    return roster.standing.whole ? PL_MODE_CLUSTER : 0;
-}
-
-static void log_unused_settings(struct server *server)
-{
-    enum pl_modes mode = server->has_logged_unused ? 0 : find_mode(server);
-
-    if (mode == 0)
-        return;
-    server->has_logged_unused = true;
-    pl_config_log_unused(server->config, mode, &server->logger);
-}
-
 static void watched(uv_timer_t *timer)
 {
     struct server *server = timer->data;
@@ -615,7 +590,8 @@ static void watched(uv_timer_t *timer)
     pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);
     look_after_replica(server);
-    log_unused_settings(server);
+    if (!server->has_logged_unused)
+        server->has_logged_unused = pl_config_log_unused(server->config, server->cluster, &server->logger);
     reload_saved_modules(server);
     look_after_node(server);
 }
@@ -782,8 +758,7 @@ static int serve(struct server *server, FILE *out)
         pl_client_tls_reload_if_changed(server->front.tls, &server->logger);
         reload_keys(server);
         show_at_admin_port(server);
-        if (server->cluster == NULL)
-            log_unused_settings(server);
+        server->has_logged_unused = pl_config_log_unused(server->config, server->cluster, &server->logger);
         print_start(server, start_ns, out);
         pl_process_notify_ready("running");
         if (server->config->local.exits_with_stdin)
