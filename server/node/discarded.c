@@ -7,10 +7,11 @@
 
 enum { COUNT_MAX = 100000, COUNT_MS_MAX = 200 }; /* writes wait while this counts */
 
-static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
+static int count_records(struct pl_host *host, struct pl_snapshot *snapshot,
                          const struct pl_ownership *ownership, const struct pl_trigger_source *source,
                          struct pl_lag *lag)
 {
+    struct pl_node *node = host->node;
     uint64_t deadline_ns = pl_clock_monotonic_ns(&node->options.clock) + COUNT_MS_MAX * UINT64_C(1000000);
     int rc = 0;
 
@@ -19,7 +20,7 @@ static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
 
         if (pl_ownership_epoch(ownership, partition) == 0)
             continue;
-        rc = pl_slot_positions_get(snapshot, (uint16_t)partition, source->trigger.id, &positions);
+        rc = pl_triggers_find_positions(host->triggers, snapshot, source, (uint16_t)partition, &positions);
         if (rc == 0)
             rc = pl_lag_add(snapshot, source, (uint16_t)partition, &positions, lag);
         if (lag->records == COUNT_MAX || pl_clock_monotonic_ns(&node->options.clock) > deadline_ns)
@@ -38,7 +39,7 @@ static struct pl_trigger_loss count_loss(struct pl_host *host, const struct pl_t
 
     if (pl_snapshot_open(host->replica->state, &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0 &&
         pl_ownership_read(snapshot, host->group, &ownership) == 0) {
-        loss.is_incomplete = count_records(host->node, snapshot, &ownership, source, &lag) != 0;
+        loss.is_incomplete = count_records(host, snapshot, &ownership, source, &lag) != 0;
         loss.records = lag.records;
         loss.has_other_groups = !pl_ownership_is_complete(&ownership);
         if (removed)
@@ -68,17 +69,40 @@ struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table 
     return count_loss(host, &source, kept == NULL);
 }
 
-void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *logger,
-                         const struct pl_table *table, const struct pl_trigger *trigger,
-                         const struct pl_trigger *kept)
+static void log_loss(struct pl_trigger_loss loss, const struct pl_logger *logger,
+                     const struct pl_table *table, const struct pl_trigger *trigger, const char *cause)
 {
     if (loss.is_incomplete || loss.records > 0 || loss.dead_letters > 0)
         pl_log(logger, PL_LOG_WARN, "discarded a trigger's backlog",
                "table %.*s, trigger %.*s %s: %s%llu unhandled records and %llu dead letters",
-               (int)table->name.len, table->name.data, (int)trigger->name.len, trigger->name.data,
-               kept == NULL ? "was removed or renamed" : "listens to fewer events",
+               (int)table->name.len, table->name.data, (int)trigger->name.len, trigger->name.data, cause,
                loss.is_incomplete ? "at least " : "", (unsigned long long)loss.records,
                (unsigned long long)loss.dead_letters);
+}
+
+void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *logger,
+                         const struct pl_table *table, const struct pl_trigger *trigger,
+                         const struct pl_trigger *kept)
+{
+    log_loss(loss, logger, table, trigger,
+             kept == NULL ? "was removed or renamed" : "listens to fewer events");
+}
+
+/* The records of writes that wait for their commit are in no snapshot yet. They may belong to any table. */
+static bool has_unapplied_records(const struct pl_sequences *sequences)
+{
+    for (uint32_t p = 0; p < sequences->partition_count; p++)
+        if (sequences->at[p].drawn > pl_sequences_applied(sequences, (uint16_t)p))
+            return true;
+    return false;
+}
+
+static void log_dropped(struct pl_host *host, struct pl_table *table, const struct pl_trigger *trigger)
+{
+    struct pl_trigger_loss loss = pl_host_count_loss(host, table, trigger, NULL);
+
+    loss.is_incomplete |= table->stream_id != 0 && has_unapplied_records(host->replica->sequences);
+    log_loss(loss, host->node->options.logger, table, trigger, "was dropped with its table");
 }
 
 void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
@@ -86,14 +110,18 @@ void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
 {
     for (uint32_t i = 0; i < before->count; i++) {
         struct pl_table *table = before->tables[i];
-        const struct pl_table *changed = pl_tables_find(after, table->name);
+        const struct pl_table *changed =
+            table->trigger_count == 0 ? table : pl_tables_find(after, table->name);
 
-        for (uint32_t j = 0; j < table->trigger_count; j++) {
+        for (uint32_t j = 0; changed != table && j < table->trigger_count; j++) {
             const struct pl_trigger *trigger = &table->triggers[j],
                                     *kept = pl_table_trigger_by_id(changed, trigger->id);
 
-            pl_trigger_loss_log(pl_host_count_loss(host, table, trigger, kept), host->node->options.logger,
-                                table, trigger, kept);
+            if (changed == NULL)
+                log_dropped(host, table, trigger);
+            else
+                pl_trigger_loss_log(pl_host_count_loss(host, table, trigger, kept),
+                                    host->node->options.logger, table, trigger, kept);
         }
     }
 }

@@ -7,7 +7,7 @@
 /** What a trigger loses in this group's partitions. */
 struct pl_trigger_loss {
     uint64_t records, dead_letters;
-    bool is_incomplete;    /* counting took too long or failed, so these are lower bounds */
+    bool is_incomplete;    /* counting has failed, or has not seen all records, so these are lower bounds */
     bool has_other_groups; /* which may lose more */
 };
 
@@ -22,9 +22,10 @@ void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *lo
 
 /**
  * Log how many unhandled records and dead letters each trigger loses when the tables change from `before` to
- * `after`: by being removed or renamed, or by no longer listening to an event. In a ring, each group counts its own partitions.
+ * `after`: by being removed or renamed, by no longer listening to an event, or because its table is dropped. In a ring,
+ * each group counts its own partitions.
  *
- * Call it on the shard's thread before its next turn, which may begin to delete them.
+ * Call it on the shard's thread before the cleanup can begin to delete them.
  */
 void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
                            const struct pl_tables *after);

@@ -34,16 +34,19 @@ static void shard_invalidated(void *state)
 /* A further group learns of a RELOAD from the catalog, and loads the modules only afterwards. */
 static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
 {
-    struct pl_tables *before = host->compared;
     bool leads = pl_lease_term(pl_shard_lease(shard)) != 0;
 
     pl_triggers_await_modules(host->triggers, !pl_shard_has_modules(shard));
     if (leads && pl_triggers_are_defined(host->triggers))
         (void)pl_host_start_triggers(host); /* the next turn tries again */
-    host->compared = leads ? pl_shard_newest_tables(shard) : NULL;
-    if (before != NULL && host->compared != NULL && before != host->compared)
-        pl_host_log_discarded(host, before, host->compared);
-    pl_tables_unref(before);
+}
+
+static void tables_changed(void *state, const struct pl_tables *before, const struct pl_tables *after)
+{
+    struct pl_host *host = state;
+
+    if (host->replica != NULL)
+        pl_host_log_discarded(host, before, after);
 }
 
 /* The newest tables are not the reload's if that was lost with the lead, but then the catalog has other modules too. */
@@ -154,7 +157,6 @@ static void free_host(struct pl_host *host)
     pl_reload_gate_deinit(&host->reload_gate);
     pl_buf_deinit(&host->defined);
     pl_buf_deinit(&host->defined_procedures);
-    pl_tables_unref(host->compared);
     pthread_mutex_destroy(&host->start_lock);
     pthread_mutex_destroy(&host->lock);
     free(host);
@@ -263,6 +265,8 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
     };
     int rc;
 
+    options.shard.table_observer.changed = tables_changed;
+    options.shard.table_observer.state = host;
     if (node->options.cluster != NULL)
         options.shard.limiters = &node->limiters;
     if (host->group != PL_META_GROUP) {

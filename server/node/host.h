@@ -28,7 +28,6 @@ struct pl_host {
     struct pl_attachment_source attachments; /* of the workers */
     pthread_mutex_t start_lock;              /* held while the workers of those two are started */
     atomic_bool may_start;                   /* they are neither started nor stopped */
-    struct pl_tables *compared;              /* see pl_host_log_discarded(); the shard's thread */
     pthread_mutex_t lock;                    /* of the next two */
     struct pl_replica_report report;         /* in a ring: as of the last few turns */
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */

@@ -3,7 +3,6 @@
 
 #include "engine/script/pack.h"
 #include "model/json/tree.h"
-#include "node/discarded.h"
 #include "node/internal.h"
 #include "node/script_folder.h"
 
@@ -135,17 +134,10 @@ void pl_scripts_switch(struct pl_scripts *scripts, struct pl_host *host)
 int pl_scripts_install(struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
                        struct pl_operation *op)
 {
-    struct pl_tables *before = pl_shard_newest_tables(shard);
     int rc = pl_shard_load(shard, scripts->script, pl_buf_view(&scripts->packed), op);
 
-    if (rc == 0) {
-        struct pl_tables *after = pl_shard_newest_tables(shard);
-
+    if (rc == 0)
         pl_scripts_switch(scripts, host);
-        pl_host_log_discarded(host, before, after);
-        pl_tables_unref(after);
-    }
-    pl_tables_unref(before);
     return rc;
 }
 

@@ -39,7 +39,7 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
 /** The shard has taken `script`: give the rest to its workers. */
 void pl_scripts_switch(struct pl_scripts *scripts, struct pl_host *host);
 
-/** On the shard's thread: pl_shard_load(), and if that succeeds, pl_scripts_switch(). Logs what triggers lose by it. */
+/** On the shard's thread: pl_shard_load(), and if that succeeds, pl_scripts_switch(). */
 int pl_scripts_install(struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
                        struct pl_operation *op);
 

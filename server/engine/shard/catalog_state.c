@@ -82,14 +82,16 @@ bool pl_shard_tables_are_taken(const struct pl_shard *shard)
 
 /* ---- changing ----------------------------------------------------------------------------------------- */
 
-/* Only a table with an attached module can have triggers without a stream. */
+/* Only a table with an attached module can have triggers without a stream. A restored one gets them when it is complete. */
 static void log_missing_streams(struct pl_shard *shard, const struct pl_tables *next)
 {
     for (uint32_t i = 0; i < next->count; i++) {
-        const struct pl_table *table = next->tables[i];
+        const struct pl_table *table = next->tables[i], *old;
 
-        if (table->trigger_count > 0 && table->stream_id == 0 &&
-            pl_tables_find_id(shard->catalog_state->newest.tables, table->id) == NULL)
+        if (table->trigger_count == 0 || table->stream_id != 0)
+            continue;
+        old = pl_tables_find_id(shard->catalog_state->newest.tables, table->id);
+        if (old == NULL || old->origin.fill_id != 0)
             pl_log(shard->options.logger, PL_LOG_WARN, "an attached module waits",
                    "table %.*s: its triggers need a stream", (int)table->name.len, table->name.data);
     }
@@ -122,6 +124,9 @@ int pl_shard_adopt_catalog(struct pl_shard *shard, int rc, struct pl_catalog *ne
         pl_shard_log_recovery(shard, next);
         log_missing_streams(shard, next->tables);
     }
+    if (shard->options.table_observer.changed != NULL)
+        shard->options.table_observer.changed(shard->options.table_observer.state, state->newest.tables,
+                                              next->tables);
     pl_catalog_deinit(&state->newest);
     state->newest = *next;
     state->batch = pl_shard_attach_tables(shard, next->tables);

@@ -102,6 +102,12 @@ struct pl_shard_options {
     struct pl_vote_check vote_check; /* zeroes: it allows all */
 
     struct pl_feature_check feature_check; /* zeroes: all nodes run this release */
+
+    /* Told of each change that this shard makes to its tables, before any of their data is deleted. Zeroes: nobody is. */
+    struct {
+        void (*changed)(void *state, const struct pl_tables *before, const struct pl_tables *after);
+        void *state;
+    } table_observer;
 };
 
 /** Recover the shard's files and its state in memory. Waits for the disk. */

@@ -659,8 +659,12 @@ int pl_triggers_open(struct pl_triggers *triggers)
                                            .deliveries_max = (uint32_t)pool->settings->task_threads,
                                            .rest_ns = pool->threads ? ROUND_NS : 0,
                                            .save_ns = pool->threads ? SAVE_MS * PL_MS_NS : 0 };
-    int rc = pl_schedule_new(&options, &triggers->schedule);
+    int rc;
 
+    /* The shard's thread runs already, and may call pl_triggers_find_positions(). */
+    pthread_mutex_lock(&triggers->lock);
+    rc = pl_schedule_new(&options, &triggers->schedule);
+    pthread_mutex_unlock(&triggers->lock);
     triggers->sequences = replica->sequences;
     return rc != 0 || replica->lease == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
 }
@@ -749,15 +753,18 @@ bool pl_triggers_skip_time(struct pl_triggers *triggers, uint64_t time_ns)
 
 /* ---- figures ---------------------------------------------------------------------------------------- */
 
-static int find_positions(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
-                          const struct pl_trigger_source *source, uint16_t partition,
-                          struct pl_slot_positions *positions)
+int pl_triggers_find_positions(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
+                               const struct pl_trigger_source *source, uint16_t partition,
+                               struct pl_slot_positions *positions)
 {
-    bool known;
+    bool known = false;
 
-    pthread_mutex_lock(&triggers->lock);
-    known = pl_schedule_positions(triggers->schedule, source->trigger.id, partition, positions);
-    pthread_mutex_unlock(&triggers->lock);
+    if (triggers != NULL) {
+        pthread_mutex_lock(&triggers->lock);
+        known = triggers->schedule != NULL &&
+                pl_schedule_positions(triggers->schedule, source->trigger.id, partition, positions);
+        pthread_mutex_unlock(&triggers->lock);
+    }
     return known ? 0 : pl_slot_positions_get(snapshot, partition, source->trigger.id, positions);
 }
 
@@ -771,7 +778,7 @@ static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
     for (uint32_t p = span.first; rc == 0 && p <= span.last; p++) {
         if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
             continue;
-        rc = find_positions(triggers, snapshot, source, (uint16_t)p, &positions);
+        rc = pl_triggers_find_positions(triggers, snapshot, source, (uint16_t)p, &positions);
         if (rc == 0 &&
             source->trigger
                 .is_unordered) { /* the snapshot must have the retries of all records that are passed */

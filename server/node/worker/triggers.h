@@ -67,6 +67,14 @@ uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms);
 int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
                       struct pl_span span, struct pl_snapshot *snapshot, struct cJSON *json);
 
+/**
+ * How far the trigger has come in a partition, which can be beyond its checkpoints in `snapshot`. Any thread. `triggers`
+ * may be NULL. PL_ECORRUPT, PL_EIO.
+ */
+int pl_triggers_find_positions(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
+                               const struct pl_trigger_source *source, uint16_t partition,
+                               struct pl_slot_positions *positions);
+
 /* For tasks.h, whose workers run the lanes of `deliver` triggers. Any thread. */
 
 /** Fill in the context of an attached worker, except for `script` and `task`. PL_ENOMEM, PL_EIO. */
