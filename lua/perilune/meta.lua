@@ -525,6 +525,7 @@ function database:tail(table, options) end
 ---@field ordered? boolean            with deliver: if false, later records do not wait for one that has failed
 ---@field lambda? string              instead of run: the URL that invokes a Lambda handler
 ---@field partial? boolean            with lambda: the handler may return batchItemFailures
+---@field wait_for_handler? boolean   with lambda: a call that has not reached the handler uses up no retry
 ---@field concurrency? integer        with lambda: the most calls at once. 1 by default
 ---@field paused? boolean
 ---@field filter? fun(record: table): boolean

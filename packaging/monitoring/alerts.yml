@@ -225,6 +225,14 @@ groups:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has an old or large backlog"
           description: The backlog takes disk space until the trigger has handled it. Resume, fix or remove the trigger.
 
+      - alert: PeriluneWebhookFailing
+        expr: max by (job, table, trigger) (perilune_trigger_failing_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Every delivery of trigger {{ $labels.trigger }} of {{ $labels.table }} has failed for {{ $value | humanizeDuration }}"
+          description: STATS of the table has the error. Fix the receiver, or pause the trigger before its records become dead letters.
+
       - alert: PeriluneTriggerInvalidRequests
         expr: sum by (job, table, trigger) (increase(perilune_trigger_invalid_requests_total[15m])) > 0
         labels: { severity: warning }

@@ -105,6 +105,8 @@ static int take_function(const struct pl_definition_reader *l, const struct pl_d
         return rc;
     if (pl_json_get(json, "partial") != NULL || pl_json_get(json, "concurrency") != NULL)
         return pl_definition_wrong(l, at, "partial and concurrency are only for a trigger with lambda");
+    if (pl_json_get(json, "wait_for_handler") != NULL)
+        return pl_definition_wrong(l, at, "wait_for_handler is only for a trigger with lambda");
     if (deliver && pl_json_get(json, "run") != NULL)
         return pl_definition_wrong(l, &function, "a trigger has either run or deliver, not both");
     if (deliver && trigger->atomic)
@@ -123,7 +125,8 @@ static int take_lambda(const struct pl_definition_reader *l, const struct pl_def
                        const cJSON *json, struct pl_trigger *trigger)
 {
     struct pl_definition_place lambda = { .outer = at, .name = "lambda" },
-                               partial = { .outer = at, .name = "partial" };
+                               partial = { .outer = at, .name = "partial" },
+                               wait = { .outer = at, .name = "wait_for_handler" };
     const char *url = pl_json_get_text(json, "lambda", "");
     int64_t concurrency = 1;
     int rc;
@@ -142,6 +145,9 @@ static int take_lambda(const struct pl_definition_reader *l, const struct pl_def
     trigger->is_lambda = trigger->deliver = true;
     rc = pl_definition_take_integer(l, at, json, "concurrency", 1, PL_LAMBDA_CONCURRENCY_MAX, &concurrency);
     trigger->concurrency = (uint8_t)concurrency;
+    trigger->names_wait = pl_json_get(json, wait.name) != NULL;
+    if (rc == 0)
+        rc = pl_definition_take_bool(l, &wait, pl_json_get(json, wait.name), &trigger->waits_for_handler);
     return rc != 0 ? rc
                    : pl_definition_take_bool(l, &partial, pl_json_get(json, "partial"), &trigger->partial);
 }
@@ -193,11 +199,11 @@ static int take_regions(const struct pl_definition_reader *l, const struct pl_de
 static int take_trigger(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
 {
-    static const char *const known[] = {
-        "on",     "batch",   "batch_window_ms", "retries", "max_age_s", "max_age", "parallel",
-        "filter", "run",     "deliver",         "paused",  "atomic",    "from",    "region",
-        "lambda", "partial", "concurrency",     "ordered", NULL
-    };
+    static const char *const known[] = { "on",          "batch",   "batch_window_ms",  "retries",
+                                         "max_age_s",   "max_age", "parallel",         "filter",
+                                         "run",         "deliver", "paused",           "atomic",
+                                         "from",        "region",  "lambda",           "partial",
+                                         "concurrency", "ordered", "wait_for_handler", NULL };
     struct pl_definition_place paused = { .outer = at, .name = "paused" },
                                filter = { .outer = at, .name = "filter" };
     int rc;

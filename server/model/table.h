@@ -154,7 +154,10 @@ struct pl_trigger {
 
     /* For `lambda`, which is a kind of `deliver`. */
     bool is_lambda;
-    bool partial;        /* the handler may name the records that have failed */
+    bool partial;           /* the handler may name the records that have failed */
+    bool waits_for_handler; /* a call that has not reached the handler is no attempt */
+    bool
+        names_wait; /* only in a module's definition: it has that field, which 0.3.0 refuses with any value */
     uint8_t concurrency; /* the most calls at once from one node */
     struct pl_bytes url; /* followed by a NUL. It may be a secret, so only a module's own definition has it */
 

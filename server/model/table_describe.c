@@ -143,6 +143,7 @@ static void add_trigger(cJSON *json, const struct pl_trigger *trigger)
         add_function(json, pl_str("filter"));
     pl_json_add_if_true(json, "lambda", trigger->is_lambda);
     pl_json_add_if_true(json, "partial", trigger->partial);
+    pl_json_add_if_true(json, "wait_for_handler", trigger->waits_for_handler);
     if (trigger->is_lambda)
         pl_json_add_number(json, "concurrency", trigger->concurrency);
     else

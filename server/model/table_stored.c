@@ -37,6 +37,7 @@
  * for each filter: type u8 ▸ name.
  *
  * PL_FEATURE_ATTACH adds 64 to the format. A trigger with the flag 128 (PL_FEATURE_LAMBDA) ends with: partial u8 ▸ concurrency u8.
+ * With PL_FEATURE_DEFINITIONS_3, `partial` has 2 more if the trigger waits for its handler.
  *
  * With PL_FEATURE_DEFINITIONS_2, a unique index has the kind 3, and ends with has_duplicates u8. The names of an index with a
  * function are its inputs. The highest bit of a trigger's `parallel` means is_unordered.
@@ -64,6 +65,7 @@ enum {
     ATOMIC = 64,
     LAMBDA = 128
 };
+enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
 enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX };
 #define UNORDERED (UINT32_C(1) << 31)
 
@@ -133,6 +135,9 @@ pl_feature_set pl_table_features(const struct pl_table *table)
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
             features |= PL_FEATURE_TASKS | (table->triggers[i].is_lambda ? PL_FEATURE_LAMBDA : 0);
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        if (table->triggers[i].waits_for_handler || table->triggers[i].names_wait)
+            features |= PL_FEATURE_DEFINITIONS_3;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].version != 0)
             features |= PL_FEATURE_INDEX_VERSIONS;
@@ -273,7 +278,8 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u64(out, (uint64_t)trigger->max_age_s);
     put_u32(out, trigger->parallel | (trigger->is_unordered ? UNORDERED : 0));
     if (trigger->is_lambda) {
-        pl_buf_append_byte(out, trigger->partial);
+        pl_buf_append_byte(out, (trigger->partial ? PARTIAL : 0) |
+                                    (trigger->waits_for_handler ? WAITS_FOR_HANDLER : 0));
         pl_buf_append_byte(out, trigger->concurrency);
     }
 }
@@ -627,7 +633,9 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->is_lambda = (flags & LAMBDA) != 0;
     if (!trigger->is_lambda)
         return;
-    trigger->partial = take_u8(d, 1);
+    flags = take_u8(d, PARTIAL | WAITS_FOR_HANDLER);
+    trigger->partial = (flags & PARTIAL) != 0;
+    trigger->waits_for_handler = (flags & WAITS_FOR_HANDLER) != 0;
     trigger->concurrency = take_u8(d, PL_LAMBDA_CONCURRENCY_MAX);
     if (!trigger->deliver || trigger->concurrency == 0)
         fail(d, PL_ECORRUPT);

@@ -122,6 +122,7 @@ struct pl_host;
     X(trimmed, COUNTER, TRIGGER, ALWAYS, "Always 0: records are kept until a trigger handles them.")         \
     X(paused, FLAG, TRIGGER, ALWAYS, "1 if the trigger is paused.")                                          \
     X(waiting, GAUGE, TRIGGER, ALWAYS, "Slots that wait to retry.")                                          \
+    X(failing_ms, GAUGE, TRIGGER, ALWAYS, "Time for which every delivery has failed.")                       \
     X(dead_letters, GAUGE, TRIGGER, ALWAYS, "Stored dead letters.")                                          \
     X(lag_records, GAUGE, TRIGGER, ALWAYS, "Unprocessed records.")                                           \
     X(lag_ms, GAUGE, TRIGGER, ALWAYS, "Age of the oldest unprocessed record.")                               \

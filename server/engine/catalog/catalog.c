@@ -3,6 +3,7 @@
 
 #include "base/fields.h"
 #include "engine/catalog/schema_region.h"
+#include "engine/execute/retry.h"
 #include "engine/records/change.h"
 #include "engine/records/stream.h"
 #include "engine/script/pack.h"
@@ -381,12 +382,20 @@ static int restore_table_record(struct pl_bytes value, struct pl_catalog_restore
     return pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
 }
 
+/* A record that a trigger has yet to handle is in the stream, or stored as a retry. */
+static int restore_unhandled_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)
+{
+    int rc = pl_stream_restore_record(key, value, out);
+
+    return rc != 0 ? rc : pl_retry_restore_record(key, value, out);
+}
+
 int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_catalog_restore *restore,
                               struct pl_buf *out)
 {
     if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0)
         return restore->has_global_tables && (restore->features & PL_FEATURE_HISTORY_GAPS) != 0
-                   ? pl_stream_restore_record(key, value, out)
+                   ? restore_unhandled_record(key, value, out)
                    : 0;
     if (value.data[0] == RECORD_TABLE)
         return restore_table_record(value, restore, out);

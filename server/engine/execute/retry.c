@@ -40,6 +40,29 @@ int pl_retry_read(struct pl_bytes key, struct pl_bytes value, struct pl_retry *o
     return 0;
 }
 
+int pl_retry_record(const struct pl_retry *retry, uint32_t stream_id, struct pl_stream_record *out)
+{
+    uint8_t key[PL_STREAM_KEY_BYTES];
+
+    return pl_stream_record_read(
+        pl_stream_key(key, retry->letter.partition, stream_id, retry->letter.sequence), retry->letter.record,
+        out);
+}
+
+int pl_retry_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)
+{
+    uint8_t stream_key[PL_STREAM_KEY_BYTES];
+    struct pl_retry retry;
+
+    if (pl_retry_read(key, value, &retry) != 0 || key.data[2] != PL_KIND_TRIGGER ||
+        (uint8_t)key.data[DUE_AT - 1] != SLOT)
+        return 0;
+    pl_buf_append(out, value.data, value.len - retry.letter.record.len);
+    return pl_stream_restore_record(
+        pl_stream_key(stream_key, retry.letter.partition, 0, retry.letter.sequence), retry.letter.record,
+        out);
+}
+
 int pl_retry_next(struct pl_snapshot *snapshot, uint32_t trigger_id, struct pl_retry *retry)
 {
     uint8_t after[KEY_BYTES + 1] = { 0 };

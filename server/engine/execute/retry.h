@@ -23,6 +23,12 @@ void pl_retry_delete(struct pl_buf *change, uint32_t trigger_id, const struct pl
 /** PL_ECORRUPT if the bytes are no retry. The result has views into them. */
 int pl_retry_read(struct pl_bytes key, struct pl_bytes value, struct pl_retry *out);
 
+/** The record that it keeps. Unlike that of a dead letter, it may be `is_from_rejoin`. PL_ECORRUPT. */
+int pl_retry_record(const struct pl_retry *retry, uint32_t stream_id, struct pl_stream_record *out);
+
+/** As pl_stream_restore_record(), if this is a retry of such a record. */
+int pl_retry_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out);
+
 /**
  * Replace `*retry` by the next one in its partition, or by the first if it has nothing but the partition. The snapshot must be renewed,
  * and have no other walk. PL_ENOTFOUND, PL_ECORRUPT, PL_EIO.

@@ -25,6 +25,7 @@ static const struct rule {
     { "records", OF_GROUP },
     { "failures", OF_GROUP },
     { "waiting", OF_GROUP },
+    { "failing_ms", OF_GROUP, LARGEST },
     { "trimmed", OF_GROUP },
     { "conflicts", OF_GROUP },
     { "autocommit_runs", OF_GROUP },

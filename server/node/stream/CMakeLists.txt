@@ -1,5 +1,6 @@
 add_library(pl_node_stream STATIC
   dead_letters.c
+  failure_streak.c
   feed.c
   lag.c
   lane.c

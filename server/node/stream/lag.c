@@ -33,14 +33,19 @@ static int estimate_rest(const struct pl_stream_walk *walk, uint64_t first, uint
 }
 
 /* They do not count for the age, because one receiver that is down does not mean that the trigger is behind. */
-static int count_retries(struct pl_snapshot *snapshot, uint32_t trigger_id, uint16_t partition,
-                         struct pl_lag *lag)
+static int count_retries(struct pl_snapshot *snapshot, const struct pl_trigger_source *source,
+                         uint16_t partition, struct pl_lag *lag)
 {
     struct pl_retry retry = { .letter.partition = partition };
+    struct pl_stream_record record;
     int rc = 0;
 
-    while (lag->records < lag->records_max && (rc = pl_retry_next(snapshot, trigger_id, &retry)) == 0)
-        lag->records++;
+    while (rc == 0 && lag->records < lag->records_max) {
+        rc = pl_retry_next(snapshot, source->trigger.id, &retry);
+        if (rc == 0)
+            rc = pl_retry_record(&retry, source->table->stream_id, &record);
+        lag->records += rc == 0 && pl_backlog_wants(source->table->global, &source->trigger, &record);
+    }
     return rc;
 }
 
@@ -65,6 +70,6 @@ int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *sou
     if (rc == 0)
         rc = estimate_rest(&walk, first, record.sequence, lag->records - before, lag);
     if (rc == PL_ENOTFOUND)
-        rc = count_retries(snapshot, source->trigger.id, partition, lag);
+        rc = count_retries(snapshot, source, partition, lag);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }

@@ -346,13 +346,21 @@ void pl_lane_wait(struct pl_lane *lane, uint64_t now_ns)
     lane->due_ns = now_ns + PL_LANE_PAUSE_FIRST_MS * NS_PER_MS;
 }
 
-bool pl_lane_is_exhausted(const struct pl_lane *lane, const struct pl_stream_record *record,
-                          uint32_t attempts, int64_t since_ms, int64_t wall_ms, int64_t retention_ms)
+void pl_lane_resume(struct pl_lane *lane, uint32_t attempts, int64_t since_ms, struct pl_bytes error)
+{
+    lane->attempts = attempts;
+    lane->failing_since_ms = since_ms;
+    pl_reason_set(keep_error(lane), 0, "%.*s", (int)error.len, error.data);
+}
+
+/* This is only asked after a failure, so a record that has waited for longer than the retention gets another attempt. */
+static bool is_exhausted(const struct pl_lane *lane, const struct pl_stream_record *record, int64_t wall_ms,
+                         int64_t retention_ms)
 {
     int64_t retries = lane->rules->retries;
 
-    return (retries >= 0 && attempts > retries) || is_too_old(lane, record, wall_ms) ||
-           pl_trusted_clock_age_ms(lane->trust, since_ms, wall_ms) >= retention_ms;
+    return (retries >= 0 && lane->attempts > retries) || is_too_old(lane, record, wall_ms) ||
+           pl_trusted_clock_age_ms(lane->trust, lane->failing_since_ms, wall_ms) >= retention_ms;
 }
 
 static void fail_alone(struct pl_lane *lane, const struct pl_reason *why, uint64_t now_ns, int64_t wall_ms,
@@ -364,7 +372,7 @@ static void fail_alone(struct pl_lane *lane, const struct pl_reason *why, uint64
     if (lane->failing_since_ms == 0)
         lane->failing_since_ms = wall_ms;
     pl_reason_set(keep_error(lane), 0, "%s", why->text);
-    if (pl_lane_is_exhausted(lane, record, lane->attempts, lane->failing_since_ms, wall_ms, retention_ms) ||
+    if (is_exhausted(lane, record, wall_ms, retention_ms) ||
         (record->origin.is_from_rejoin && strcmp(why->text, PL_STREAM_REJOIN_ERROR) == 0))
         lane->lost = 1;
     else

@@ -134,9 +134,8 @@ void pl_lane_wait(struct pl_lane *lane, uint64_t now_ns);
 size_t pl_lane_held_bytes(const struct pl_lane *lane);
 /** The pause that follows `pauses` earlier ones in a row. */
 uint64_t pl_lane_pause_ns(uint32_t pauses, uint64_t chance);
-/** True if a record that has failed `attempts` times, the first time at `since_ms`, must not run again. */
-bool pl_lane_is_exhausted(const struct pl_lane *lane, const struct pl_stream_record *record,
-                          uint32_t attempts, int64_t since_ms, int64_t wall_ms, int64_t retention_ms);
+/** The only record that the lane holds has failed `attempts` times before: first at `since_ms`, and last with `error`. */
+void pl_lane_resume(struct pl_lane *lane, uint32_t attempts, int64_t since_ms, struct pl_bytes error);
 /** The function is not the cause (no room, no memory, throttled): do the same again after a pause. */
 void pl_lane_troubled(struct pl_lane *lane, uint64_t now_ns, uint64_t chance);
 

@@ -697,7 +697,8 @@ bool pl_schedule_positions(struct pl_schedule *schedule, uint32_t trigger_id, ui
     return true;
 }
 
-bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struct pl_schedule_report *out)
+bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, uint64_t now_ns,
+                        struct pl_schedule_report *out)
 {
     struct pl_schedule_entry *entry = find(schedule, trigger_id);
 
@@ -712,5 +713,6 @@ bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struc
                                         .dead_letters = atomic_load(&entry->stats.dead_letters) };
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)
         out->waiting += count_paused(&entry->places[p]);
+    out->failing_ms = pl_failure_streak_ms(&entry->stats.failed_deliveries, out->waiting > 0, now_ns);
     return true;
 }

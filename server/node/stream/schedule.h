@@ -91,9 +91,11 @@ struct pl_schedule_report {
     uint64_t runs, records, failures, dead_letters, conflicts, autocommit_runs,
         invalid_requests; /* since the start */
     uint64_t waiting;     /* lanes that pause after a failure */
+    uint64_t failing_ms;  /* for which every delivery has failed */
     int64_t oldest_ms;    /* the time of the oldest record that is held and not done; 0: there is none */
 };
-bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struct pl_schedule_report *out);
+bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, uint64_t now_ns,
+                        struct pl_schedule_report *out);
 /**
  * The position of each slot: all its records up to there are done. False: not known, because no step was done
  * there yet.

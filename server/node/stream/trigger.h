@@ -8,6 +8,7 @@
 #include "engine/records/progress.h"
 #include "engine/script/script.h"
 #include "node/procedure/runner.h"
+#include "node/stream/failure_streak.h"
 #include "node/stream/lane.h"
 
 #include <stdatomic.h>
@@ -27,6 +28,7 @@
 /** What a trigger has done since the server started. */
 struct pl_trigger_stats {
     atomic_uint_fast64_t runs, records, failures, dead_letters, conflicts, autocommit_runs, invalid_requests;
+    struct pl_failure_streak failed_deliveries; /* begins again when the trigger is changed */
 };
 
 /**

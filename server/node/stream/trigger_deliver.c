@@ -33,6 +33,15 @@ static int call_deliver(struct pl_task *task, struct pl_table_script *script, st
     return task->met_backfill ? PL_EOVERLOAD : rc;
 }
 
+void pl_trigger_note_delivery(const struct pl_trigger_context *context,
+                              const struct pl_trigger_source *source, int rc)
+{
+    if (rc == 0)
+        pl_failure_streak_end(&source->stats->failed_deliveries);
+    else if (pl_trigger_is_failure(rc))
+        pl_failure_streak_add(&source->stats->failed_deliveries, pl_trigger_now_ns(context));
+}
+
 int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                        const struct pl_stream_record *record, bool *delivered, struct pl_reason *why)
 {
@@ -52,6 +61,8 @@ int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigg
     rc = call_deliver(context->task, script, source->trigger.name, (uint8_t)(record->cascade_depth + 1),
                       &batch, why);
     *delivered = batch.handled > 0;
+    if (rc != 0 || *delivered)
+        pl_trigger_note_delivery(context, source, rc);
     atomic_fetch_add_explicit(&source->stats->runs, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&source->stats->records, batch.handled, memory_order_relaxed);
     return rc;

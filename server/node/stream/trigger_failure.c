@@ -82,6 +82,15 @@ static void note_retry(struct pl_trigger_context *context, const struct pl_trigg
         (void)pl_trigger_save_position(context, source, at, NULL);
 }
 
+void pl_trigger_count_attempt(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                              struct pl_lane *lane, int rc, bool first, struct pl_reason *why)
+{
+    pl_script_redact(context->script, why); /* it may be stored in a dead letter */
+    pl_trigger_log(context, source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
+    pl_lane_failed(lane, first, why, pl_trigger_now_ns(context), pl_trigger_trusted_ms(context),
+                   source->retention_ms, pl_random_next(&context->random));
+}
+
 void pl_trigger_fail(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                      struct pl_trigger_lane *at, int rc, bool first, struct pl_reason *why)
 {
@@ -90,10 +99,7 @@ void pl_trigger_fail(struct pl_trigger_context *context, const struct pl_trigger
     } else if (pl_runner_is_transient(rc) || context->is_ending(context->state)) {
         pl_trigger_pause(context, source, at, rc, why);
     } else {
-        pl_script_redact(context->script, why); /* it may be stored in a dead letter */
-        pl_trigger_log(context, source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
-        pl_lane_failed(&at->lane, first, why, pl_trigger_now_ns(context), pl_trigger_trusted_ms(context),
-                       source->retention_ms, pl_random_next(&context->random));
+        pl_trigger_count_attempt(context, source, &at->lane, rc, first, why);
         if (at->lane.attempts > 0 && at->lane.lost == 0)
             note_retry(context, source, at);
     }

@@ -106,6 +106,10 @@ void pl_trigger_log_wait(struct pl_trigger_context *context, const struct pl_tri
 void pl_trigger_pause(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       struct pl_trigger_lane *at, int rc, const struct pl_reason *why);
 
+/** The function has failed on the window of `lane`. Log that, and let the lane decide whether to try again. */
+void pl_trigger_count_attempt(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                              struct pl_lane *lane, int rc, bool first, struct pl_reason *why);
+
 /** The lane's window has failed with `rc`, of any kind. `first`: its first record is known to be the cause. */
 void pl_trigger_fail(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                      struct pl_trigger_lane *at, int rc, bool first, struct pl_reason *why);
@@ -181,6 +185,10 @@ bool pl_trigger_run_is_partly_applied(const struct pl_trigger_run *run, int rc);
 
 /* ---- `deliver` and `lambda` triggers ---------------------------------------------------------------- */
 
+/** A delivery or a call of a handler has ended with `rc`. Extend or end the trigger's streak of failures. */
+void pl_trigger_note_delivery(const struct pl_trigger_context *context,
+                              const struct pl_trigger_source *source, int rc);
+
 /** Deliver the lane's first record, and move the checkpoint behind it. */
 void pl_trigger_step_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                              struct pl_trigger_lane *at);
@@ -200,10 +208,6 @@ int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigg
 /** Run the partition's first retry, if it is due. After 0, `*step` is as pl_trigger_step() returns it. A failure is not the function's. */
 int pl_trigger_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                      struct pl_trigger_lane *at, enum pl_lane_step *step, struct pl_reason *why);
-
-/** Append the effect that stores a retry of `letter`, which is due after the pause for its attempts, to `context->effects`. */
-void pl_trigger_put_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                          const struct pl_dead_letter *letter);
 
 /** The outcome of pl_trigger_invoke(), also after a failure. */
 struct pl_trigger_invocation {

@@ -190,7 +190,10 @@ static int send_event(const struct batch *batch, struct pl_trigger_invocation *o
             batch->context, batch->source, PL_LOG_WARN, "a script has a likely mistake",
             "the handler's batchItemFailures are not retried, because the trigger lacks partial = true");
     pl_buf_deinit(&result.failed_items);
-    return rc;
+    /* A handler that has accepted some of the records works. */
+    pl_trigger_note_delivery(batch->context, batch->source, out->done_count > 0 ? 0 : rc);
+    /* As in an outage of the database, the lane keeps its window and its attempts, and soon tries again. */
+    return result.has_missed_handler && batch->trigger->waits_for_handler ? PL_ECLOSED : rc;
 }
 
 int pl_trigger_invoke(struct pl_trigger_context *context, const struct pl_trigger_source *source,

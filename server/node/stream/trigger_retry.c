@@ -7,44 +7,47 @@
 /*
  * Retries of an unordered `deliver` trigger. A record whose delivery has failed is stored as a retry
  * (engine/execute/retry.h), so that its lane can continue. One more lane for each partition delivers the retries.
+ *
+ * Nothing here decides whether a record is sent, retried or given up. A retry that is due is put into a pl_lane of its
+ * own, in the state in which its last failure has left it. That lane then decides as it does for an ordered trigger.
  */
 
-/* One step. It deletes the retry, and in the same change may store a later one or a dead letter. */
-struct attempt {
-    struct pl_trigger_context *context;
-    const struct pl_trigger_source *source;
-    struct pl_trigger_lane *at;
-    struct pl_retry retry;
-    struct pl_stream_record record;
-    struct pl_buf record_bytes;
-    struct pl_reason error; /* of the last delivery */
-};
-
-void pl_trigger_put_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                          const struct pl_dead_letter *letter)
+/* The lane's first record and its failures. `failed_ms` is the time of the first one. */
+static struct pl_dead_letter describe_first(const struct pl_trigger_context *context,
+                                            const struct pl_lane *lane)
 {
-    uint64_t pause_ms = pl_lane_pause_ns(letter->attempts - 1, pl_random_next(&context->random)) / PL_MS_NS;
+    const struct pl_lane_record *first = &lane->records[lane->first];
 
-    pl_retry_put(&context->effects, source->trigger.id,
-                 &(struct pl_retry){ pl_trigger_wall_ms(context) + (int64_t)pause_ms, *letter });
+    return (struct pl_dead_letter){
+        .partition = first->record.partition,
+        .sequence = first->record.sequence,
+        .attempts = lane->attempts,
+        .failed_ms = lane->failing_since_ms != 0 ? lane->failing_since_ms : pl_trigger_wall_ms(context),
+        .error = pl_str(pl_lane_error(lane)),
+        .record = first->value,
+    };
+}
+
+/* Append the effect that stores the lane's first record as a retry. */
+static void put_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                      const struct pl_lane *lane)
+{
+    uint64_t pause_ms = pl_lane_pause_ns(lane->attempts - 1, pl_random_next(&context->random)) / PL_MS_NS;
+
+    pl_retry_put(
+        &context->effects, source->trigger.id,
+        &(struct pl_retry){ pl_trigger_wall_ms(context) + (int64_t)pause_ms, describe_first(context, lane) });
 }
 
 void pl_trigger_set_aside(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                           struct pl_trigger_lane *at)
 {
     struct pl_lane *lane = &at->lane;
-    struct pl_dead_letter letter = { .partition = at->partition,
-                                     .sequence = lane->records[lane->first].record.sequence,
-                                     .attempts = lane->attempts,
-                                     .failed_ms = lane->failing_since_ms != 0 ? lane->failing_since_ms
-                                                                              : pl_trigger_wall_ms(context),
-                                     .error = pl_str(pl_lane_error(lane)),
-                                     .record = lane->records[lane->first].value };
     uint64_t to = pl_lane_sequence(lane, lane->first + 1);
     int rc;
 
     pl_buf_clear(&context->effects);
-    pl_trigger_put_retry(context, source, &letter);
+    put_retry(context, source, lane);
     rc = pl_buf_status(&context->effects) != 0 ? PL_ENOMEM
                                                : pl_trigger_move_lane(context, source, at, to, NULL);
     at->has_found_retry = true;
@@ -54,37 +57,32 @@ void pl_trigger_set_aside(struct pl_trigger_context *context, const struct pl_tr
         at->loaded = false;
 }
 
-/* It is copied, so that no snapshot is held during the delivery. */
+/* ---- one retry -------------------------------------------------------------------------------------- */
+
+/* One step. It deletes the retry, and in the same change may store a later one or a dead letter. */
+struct attempt {
+    struct pl_trigger_context *context;
+    const struct pl_trigger_source *source;
+    struct pl_retry retry; /* only its key stays valid after read_first() */
+    struct pl_lane lane;   /* holds a copy of the record, so that no snapshot is held during the delivery */
+};
+
 static int read_first(struct attempt *a)
 {
-    struct pl_dead_letter *letter = &a->retry.letter;
+    const struct pl_dead_letter *letter = &a->retry.letter;
+    struct pl_stream_record record;
     int rc = pl_snapshot_renew(a->context->snapshot);
 
     if (rc == 0)
         rc = pl_retry_next(a->context->snapshot, a->source->trigger.id, &a->retry);
-    if (rc == 0) {
-        pl_reason_set(&a->error, 0, "%.*s", (int)letter->error.len, letter->error.data);
-        pl_buf_append_bytes(&a->record_bytes, letter->record);
-        letter->error = pl_str(a->error.text);
-        letter->record = pl_buf_view(&a->record_bytes);
-        rc = pl_buf_status(&a->record_bytes);
-    }
-    pl_snapshot_reset(a->context->snapshot);
     if (rc == 0)
-        rc = pl_trigger_check_owner(a->context, a->at);
-    return rc != 0 ? rc : pl_dead_letter_record(letter, a->source->table->stream_id, &a->record);
-}
-
-/* A reload may have replaced `deliver` by a function that expects its records in order. */
-static bool is_hopeless(const struct attempt *a)
-{
-    const struct pl_trigger *trigger = &a->source->trigger;
-    struct pl_lane lane = { .rules = trigger, .trust = a->context->trust };
-
-    return !trigger->deliver || trigger->is_lambda ||
-           pl_lane_is_exhausted(&lane, &a->record, a->retry.letter.attempts, a->retry.letter.failed_ms,
-                                pl_trusted_clock_is_in_doubt(lane.trust) ? 0 : pl_trigger_wall_ms(a->context),
-                                a->source->retention_ms);
+        rc = pl_retry_record(&a->retry, a->source->table->stream_id, &record);
+    if (rc == 0)
+        rc = pl_lane_hold(&a->lane, &record, letter->record, 0);
+    if (rc == 0)
+        pl_lane_resume(&a->lane, letter->attempts, letter->failed_ms, letter->error);
+    pl_snapshot_reset(a->context->snapshot);
+    return rc;
 }
 
 static void begin_change(const struct attempt *a)
@@ -102,13 +100,26 @@ static int commit_change(const struct attempt *a, bool only_deletes, struct pl_r
     update.effects = pl_buf_view(&a->context->effects);
     update.needs_retry = true;
     update.only_deletes = only_deletes;
-    return pl_trigger_move(a->context, a->at->partition, &update, why);
+    return pl_trigger_move(a->context, a->retry.letter.partition, &update, why);
+}
+
+static int finish(const struct attempt *a, struct pl_reason *why)
+{
+    begin_change(a);
+    return commit_change(a, true, why);
+}
+
+static int postpone(const struct attempt *a, struct pl_reason *why)
+{
+    begin_change(a);
+    put_retry(a->context, a->source, &a->lane);
+    return commit_change(a, false, why);
 }
 
 static int give_up(const struct attempt *a, struct pl_reason *why)
 {
     struct pl_trigger_context *context = a->context;
-    struct pl_dead_letter letter = a->retry.letter;
+    struct pl_dead_letter letter = describe_first(context, &a->lane);
     int rc;
 
     letter.failed_ms = pl_trigger_wall_ms(context);
@@ -120,59 +131,65 @@ static int give_up(const struct attempt *a, struct pl_reason *why)
     if (rc != 0)
         return rc;
     pl_trigger_log(context, a->source, PL_LOG_ERROR, "a trigger gave up: its record is a dead letter",
-                   a->error.text);
-    atomic_fetch_add(&a->source->stats->dead_letters, 1);
+                   pl_lane_error(&a->lane));
+    pl_trigger_count(&a->source->stats->dead_letters, 1);
     return 0;
-}
-
-static void note_failure(struct attempt *a, int rc, struct pl_reason *why)
-{
-    pl_script_redact(a->context->script, why);
-    pl_reason_set(&a->error, rc, "%s", pl_reason_text(why, rc));
-    why->text[0] = '\0';
-    a->retry.letter.error = pl_str(a->error.text);
-    a->retry.letter.attempts++;
-    pl_trigger_log(a->context, a->source, PL_LOG_ERROR, "a trigger failed", a->error.text);
-    atomic_fetch_add(&a->source->stats->failures, 1);
 }
 
 static int deliver(struct attempt *a, struct pl_reason *why)
 {
     bool unused;
-    int rc = pl_trigger_deliver(a->context, a->source, &a->record, &unused, why);
+    int rc = pl_trigger_deliver(a->context, a->source, &a->lane.records[0].record, &unused, why);
 
-    begin_change(a);
     if (rc == 0)
-        return commit_change(a, true, why);
+        return finish(a, why);
     if (!pl_trigger_is_failure(rc) || a->context->is_ending(a->context->state))
         return rc;
-    note_failure(a, rc, why);
-    if (is_hopeless(a))
+    pl_trigger_count_attempt(a->context, a->source, &a->lane, rc, true, why);
+    pl_trigger_count(&a->source->stats->failures, 1);
+    why->text[0] = '\0';
+    return a->lane.lost > 0 ? give_up(a, why) : postpone(a, why);
+}
+
+static int take_due(struct attempt *a, struct pl_reason *why)
+{
+    const struct pl_trigger *trigger = &a->source->trigger;
+
+    if (!pl_backlog_wants(a->source->table->global, trigger, &a->lane.records[0].record))
+        return finish(a, why);
+    /* A reload may have replaced `deliver` by a function that expects its records in order. */
+    if (!trigger->deliver || trigger->is_lambda)
         return give_up(a, why);
-    pl_trigger_put_retry(a->context, a->source, &a->retry.letter);
-    return commit_change(a, false, why);
+    if (pl_lane_next(&a->lane, 0, pl_trigger_now_ns(a->context), pl_trigger_trusted_ms(a->context)) !=
+        PL_LANE_RUN)
+        return give_up(a, why);
+    return deliver(a, why);
 }
 
 int pl_trigger_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                      struct pl_trigger_lane *at, enum pl_lane_step *step, struct pl_reason *why)
 {
-    struct attempt a = {
-        .context = context, .source = source, .at = at, .retry.letter.partition = at->partition
-    };
-    int rc = read_first(&a);
-    int64_t wait_ms = a.retry.due_ms - pl_trigger_wall_ms(context);
+    struct attempt a = { .context = context, .source = source, .retry.letter.partition = at->partition };
+    int64_t wait_ms;
+    int rc;
 
+    pl_lane_init(&a.lane, &source->trigger, 0);
+    a.lane.trust = context->trust;
+    rc = read_first(&a);
+    if (rc == 0)
+        rc = pl_trigger_check_owner(context, at);
+    wait_ms = a.retry.due_ms - pl_trigger_wall_ms(context);
     *step = PL_LANE_RUN;
     if (rc == PL_ENOTFOUND) {
         *step = PL_LANE_IDLE;
         rc = 0;
     } else if (rc == 0 && wait_ms > 0 &&
-               wait_ms <= PL_LANE_PAUSE_MAX_MS) { /* a longer wait comes from a wrong clock */
+               wait_ms <= PL_LANE_PAUSE_MAX_MS) { /* a longer wait is a wrong clock's */
         *step = PL_LANE_WAIT;
-        at->lane.due_ns = pl_clock_monotonic_ns(&context->clock) + (uint64_t)wait_ms * PL_MS_NS;
+        at->lane.due_ns = pl_trigger_now_ns(context) + (uint64_t)wait_ms * PL_MS_NS;
     } else if (rc == 0) {
-        rc = is_hopeless(&a) ? give_up(&a, why) : deliver(&a, why);
+        rc = take_due(&a, why);
     }
-    pl_buf_deinit(&a.record_bytes);
+    pl_lane_deinit(&a.lane);
     return rc;
 }

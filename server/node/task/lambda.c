@@ -100,6 +100,15 @@ static int post(struct pl_task *task, struct pl_bytes url, struct pl_bytes event
     return 0;
 }
 
+/*
+ * An emulator answers 404 for a function that it lacks, and a gateway 503 while it has no server. A 502 or 504 may mean
+ * that a record has crashed or stalled the handler.
+ */
+static bool has_missed_handler(const struct pl_http_client *client)
+{
+    return client->was_not_sent || client->status == 404 || client->status == 503;
+}
+
 /* ---- the result ------------------------------------------------------------------------------------- */
 
 static bool has_error_header(const struct pl_http_client *client)
@@ -205,5 +214,6 @@ int pl_lambda_invoke(struct pl_task *task, struct pl_bytes url, uint32_t concurr
     if (rc == 0)
         rc = post(task, url, event, why);
     leave_queue(&caller);
+    out->has_missed_handler = rc == PL_EREJECTED && has_missed_handler(&task->client);
     return rc != 0 ? rc : read_result(&task->client, out, why);
 }

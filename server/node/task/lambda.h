@@ -4,11 +4,12 @@
 
 #include "node/task/task.h"
 
-/** What a handler's result says in `batchItemFailures`. */
+/** The outcome of a call. The first two fields are from the handler's `batchItemFailures`. */
 struct pl_lambda_result {
     struct pl_buf
         failed_items; /* the itemIdentifier of each element, or nothing if it has none, and then a NUL */
     bool has_no_list; /* the member is neither a list nor null */
+    bool has_missed_handler; /* the call has failed before the handler could get it */
 };
 
 /**

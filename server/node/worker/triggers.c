@@ -813,12 +813,14 @@ static void add_work(struct pl_triggers *triggers, const struct pl_trigger_sourc
     struct pl_schedule_report report = { 0 }; /* of a trigger that was declared a moment ago */
 
     pthread_mutex_lock(&triggers->lock);
-    (void)pl_schedule_report(triggers->schedule, source->trigger.id, &report);
+    (void)pl_schedule_report(triggers->schedule, source->trigger.id,
+                             pl_clock_monotonic_ns(&triggers->pool.options.clock), &report);
     pthread_mutex_unlock(&triggers->lock);
     pl_json_add_number(json, "runs", report.runs);
     pl_json_add_number(json, "records", report.records);
     pl_json_add_number(json, "failures", report.failures);
     pl_json_add_number(json, "waiting", report.waiting);
+    pl_json_add_number(json, "failing_ms", report.failing_ms);
     pl_json_add_number(json, "trimmed", 0);
     pl_json_add_number(json, "conflicts", report.conflicts);
     pl_json_add_number(json, "autocommit_runs", report.autocommit_runs);

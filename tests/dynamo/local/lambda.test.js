@@ -27,6 +27,7 @@ const scripts = folderWith({
   "whole.lua": moduleOf("Whole", "retries = 0"),
   "partial.lua": moduleOf("Partial", "retries = 0, partial = true"),
   "filtered.lua": moduleOf("Filtered", 'retries = 0, filter = function(r) assert(r.keys.n ~= 3, "three"); return r.keys.n ~= 1 end'),
+  "patient.lua": moduleOf("Patient", "retries = 0, wait_for_handler = true"),
   "barred.lua": moduleOf("Barred", "retries = 0", "localhost"),
 });
 const server = await startLocal("-inMemory", "-sharedDb", "--listen", "127.0.0.1:0", "--scripts", scripts, "--script-hosts", "127.0.0.1", "--partitions", "1",
@@ -110,6 +111,29 @@ test("continues at the lowest partial failure, but only with `partial`", async (
 test("uses up no retry on a busy handler", async () => {
   await write("Whole", 1, (_, response) => void (response.statusCode = events.length === 1 ? 429 : 200));
   assert.deepEqual([batches(), await deadLetters("Whole")], [["0", "0"], []]);
+});
+
+test("with `wait_for_handler`, uses up no retry on a call that has not reached the handler", async () => {
+  const statuses = [503, 404];
+  await write("Patient", 2, (_, response) => void (response.statusCode = statuses.shift() ?? 200));
+  assert.deepEqual([batches(), await deadLetters("Patient")], [["01", "01", "01"], []]);
+  assert.equal((await must(server, "DESCRIBE Patient")).triggers.t.wait_for_handler, true);
+
+  const { port } = handler.address(), stats = async () => (await must(server, "STATS Patient")).triggers.t;
+  handler.close().closeAllConnections();
+  await once(handler, "close");
+  for (let n = 2; n < 5; n++) await must(server, `PUT Patient {"n":${n}}`);
+  await until(async () => (await stats()).failing_ms > 500);
+  await once(handler.listen(port, "127.0.0.1"), "listening");
+  await until(async () => (await stats()).lag_records === 0);
+  assert.deepEqual([batches().slice(3).join(""), await deadLetters("Patient"), (await stats()).failing_ms], ["234", [], 0]);
+
+  for (const fail of [(response) => void (response.statusCode = 502), (response) => void response.destroy()]) {
+    await write("Patient", 1, (_, response) => fail(response));
+    assert.equal((await deadLetters("Patient")).length, 1);
+  }
+  await write("Whole", 1, (_, response) => void (response.statusCode = 503));
+  assert.equal((await deadLetters("Whole")).length, 1);
 });
 
 test("leaves out what the filter rejects or fails on", async () => {

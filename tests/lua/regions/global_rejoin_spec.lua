@@ -191,6 +191,26 @@ describe("triggers that had run after the backup from which their region rejoins
     expect("Hooks", 2)
   end)
 
+  it("do not deliver again what an unordered webhook was retrying in the backup", function()
+    local path = folder .. "/tables/users.lua"
+    assert(io.open(path, "w")):write((modules.users:gsub("deliver =", "ordered = false, %0"))):close()
+    for _, region in ipairs { "us", "eu" } do says(ask(region, "RELOAD"), "OK") end
+    sign_up "pending"
+    wait_for("us", "STATS Users", '"waiting":1,')
+    assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
+    cluster.stop "us"
+    server.remove(folder .. "/us")
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/backup", folder .. "/us")))
+    assert(regions.start_node "us")
+    cluster.wait_until("the record is a dead letter", function()
+      local _, letters = ask("us", "DEADLETTERS Users/hook")
+      return letters[1] and letters[1]:find "may have handled this change before", letters[1]
+    end)
+    wait_for("us", 'PUT Hooks {"Name":"ready"}', "OK")
+    says(ask("us", "DEADLETTERS Users/hook REPLAY ALL"), "OK")
+    expect("Hooks", 2)
+  end)
+
   it("fill local tables again, and keep what could happen twice as dead letters", function()
     assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
     sign_up "greeted"

@@ -84,6 +84,8 @@ describe("an attached module", function()
       [trigger 'lambda = "http://127.0.0.1/", run = print'] = "has no run",
       [trigger 'lambda = "http://127.0.0.1/", concurrency = 0'] = "triggers.t.concurrency: expected",
       [trigger "run = print, partial = true"] = "only for a trigger with lambda",
+      [trigger "deliver = print, wait_for_handler = true"] = "wait_for_handler is only for a trigger with lambda",
+      [trigger 'lambda = "http://127.0.0.1/", wait_for_handler = 1'] = "triggers.t.wait_for_handler: expected true",
       [trigger 'run = print, on = { "conflict" }'] = "conflicts need a module that defines",
     } do
       scratch.write_scripts(scripts, { ["orders.lua"] = ('return { table = "Orders", %s }'):format(fields) })

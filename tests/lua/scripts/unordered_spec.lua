@@ -1,4 +1,5 @@
 --- Webhooks with `ordered = false`, on a clock of the test. server/webhooks_spec.lua has real receivers.
+local eventually = require "eventually"
 local scratch = require "scratch"
 
 describe("an unordered webhook", function()
@@ -66,7 +67,7 @@ describe("an unordered webhook", function()
   for limit, case in pairs {
     retries = { { retries = 2 }, 60, 3 },
     max_age_s = { { max_age_s = 100 }, 60, 2 },
-    ["the retention"] = { {}, 50000, 2 },
+    ["the retention"] = { {}, 50000, 3 },
   } do
     it("gives up at the limit of " .. limit, function()
       begin(case[1])
@@ -75,6 +76,37 @@ describe("an unordered webhook", function()
       assert.are.same({ 1, 0, { 1, 1, case[3] } }, { stats.dead_letters, stats.lag_records, attempts() })
     end)
   end
+
+  it("tries a record again after a pause that was longer than the retention", function()
+    begin {}
+    assert(define { ordered = false, paused = true })
+    pass(100000)
+    down = {}
+    assert(define { ordered = false })
+    assert.are.same({ 0, { 2, 3, 1 } }, { pass(1).dead_letters, sent })
+  end)
+
+  it("drops the retries of an event that it no longer listens to", function()
+    begin {}
+    assert(db:delete("Events", { No = 1 }))
+    assert.are.equal(2, pass(0).lag_records)
+    assert(define { ordered = false, on = { "remove" } })
+    assert.are.equal(1, db:stats("Events").triggers.send.lag_records)
+    down = {}
+    local stats = pass(60)
+    assert.are.same({ { 2, 3, 1 }, 0, 0, 0 }, { sent, stats.lag_records, stats.waiting, stats.dead_letters })
+  end)
+
+  it("reports for how long every delivery has failed", function()
+    local function failing_ms() return db:stats("Events").triggers.send.failing_ms end
+    down = { true, true, true }
+    begin { filter = function(record) return record.keys.No ~= 4 end }
+    eventually("the failures have lasted a moment", function() return failing_ms() > 0 end)
+    assert(db:put("Events", { No = 4 }))
+    assert.is_true(pass(0).failing_ms > 0)
+    assert(db:put("Events", { No = 5 }))
+    assert.are.same({ 0, 3 }, { pass(0).failing_ms, pass(0).lag_records })
+  end)
 
   it("keeps its retries as dead letters if it loses deliver", function()
     begin {}

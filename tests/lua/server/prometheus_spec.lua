@@ -63,6 +63,30 @@ describe("the alert for a trigger's backlog #long #direct", function()
   end)
 end)
 
+-- Down has failed from the start. Back has a success after eight minutes.
+local FAILING_TEST = [[
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'perilune_trigger_failing_seconds{job="p",table="Down",trigger="t"}', values: 0+60x12 }
+      - { series: 'perilune_trigger_failing_seconds{job="p",table="Back",trigger="t"}', values: 0+60x8 0+60x3 }
+    promql_expr_test:
+      - expr: count by (table) (ALERTS{alertname="PeriluneWebhookFailing",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{table="Down"}', value: 1 }]
+]]
+
+describe("the alert for a failing webhook #long #direct", function()
+  it("fires only if no delivery has succeeded for ten minutes", function()
+    local folder = server.new_folder()
+    finally(function() server.remove(folder) end)
+    write(folder .. "/alerts.yml", markdown.read(RULES))
+    write(folder .. "/test.yml", FAILING_TEST)
+    promtool(("test rules %s/test.yml"):format(folder))
+  end)
+end)
+
 describe("Prometheus #long #direct", function()
   local scripts, folder, nodes, address, other_region
 

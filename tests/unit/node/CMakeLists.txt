@@ -32,6 +32,7 @@ target_link_options(node_threads_test PRIVATE -Wl,--wrap=pl_state_set_many,--wra
 pl_unit_test(lua_binding_test perilune_binding)
 target_link_options(lua_binding_test PRIVATE ${FAILING_ALLOCATION})
 target_compile_definitions(lua_binding_test PRIVATE TEST_PROGRAM="${CMAKE_CURRENT_SOURCE_DIR}/lua_binding_test.lua")
+pl_unit_test(failure_streak_test pl_node_stream)
 pl_unit_test(lane_test pl_node_stream)
 pl_unit_test(embed_test pl_node_embed pl_protocol_line fault_disk)
 target_link_options(embed_test PRIVATE -Wl,--wrap=pl_clock_system)
