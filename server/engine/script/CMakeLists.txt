@@ -47,6 +47,7 @@ add_library(pl_engine_script STATIC
   sentence.c
   settings.c
   source.c
-  spelling.c)
+  spelling.c
+  variables.c)
 target_link_libraries(pl_engine_script PUBLIC pl_model ${CMAKE_DL_LIBS} PkgConfig::LUA PkgConfig::NETTLE
   Threads::Threads PRIVATE PkgConfig::UTF8PROC)

@@ -1,52 +1,32 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/baseline.h"
 
-#include <lauxlib.h>
+#include "engine/script/environment.h"
+
 #include <limits.h>
 #include <math.h>
-#include <stdbool.h>
 
 /*
- * One Lua array holds the saved values, and so keeps them from being collected. Each object has a range of it:
+ * A baseline is one Lua array. Each table and function has a range of it, which follows the number of its values:
  *
- *     a table      itself, its metatable, key, value, key, value ...
- *     a function   itself, upvalue, upvalue ...
+ *     a table      count, itself, its metatable, key, value, key, value ...
+ *     a function   count, itself, upvalue, upvalue ...
  */
-struct object {
-    int first, count; /* its range */
-    int parent;       /* towards the root of its component, which is its own parent */
-    int next;         /* the objects of a component form a circular list */
-    int size;         /* of a root: the values of its component */
+struct range {
+    int first, count;
 };
 
-/* A userdata in the registry. */
-struct baseline {
-    bool is_joined;
-    int object_count, value_count;
-    struct object objects[]; /* by number, from REGISTRY on */
-};
-
-enum { LIBRARY = 0, REGISTRY = 1 }; /* numbers of objects. All parts of the library have the same */
-enum { SAVED_VALUES = 1, ROOTS };   /* the baseline's user values. ROOTS maps references to numbers */
-
-/* Stack indexes. NUMBERS maps objects, and the IDs of upvalues, to numbers. FOUND lists the objects by number. */
-enum { BASELINE = 1, VALUES, NUMBERS, FOUND };
-
-static const char baseline_key, library_key; /* in the registry */
-
-static struct baseline *push_baseline(lua_State *L)
-{
-    lua_rawgetp(L, LUA_REGISTRYINDEX, &baseline_key);
-    return lua_touserdata(L, -1);
-}
+static const char
+    library_key; /* in the registry: the library's tables and functions, as the keys of a table */
 
 /* ---- the values of one object ----------------------------------------------------------------------- */
 
 /* A visitor gets each value on top of the stack, and pops it. */
 struct visit {
     void (*visitor)(lua_State *L, struct visit *visit);
-    int position, end; /* in VALUES */
-    bool differs;
+    int baseline;      /* its index in the stack */
+    int position, end; /* in the baseline */
+    bool is_stopped;
 };
 
 static void visit_top(lua_State *L, struct visit *visit)
@@ -66,11 +46,11 @@ static void visit_values(lua_State *L, struct visit *visit)
         if (!lua_getmetatable(L, object))
             lua_pushnil(L);
         visit_top(L, visit);
-        for (lua_pushnil(L); !visit->differs && lua_next(L, object) != 0; visit_top(L, visit)) {
+        for (lua_pushnil(L); !visit->is_stopped && lua_next(L, object) != 0; visit_top(L, visit)) {
             lua_pushvalue(L, -2);
             visit_top(L, visit);
         }
-    } else {
+    } else if (lua_isfunction(L, object)) {
         for (int i = 1; lua_getupvalue(L, object, i) != NULL; i++)
             visit_top(L, visit);
     }
@@ -79,299 +59,204 @@ static void visit_values(lua_State *L, struct visit *visit)
 
 static void store(lua_State *L, struct visit *visit)
 {
-    lua_rawseti(L, VALUES, visit->position);
-}
-
-/* Store the values of the object on top, and pop it. */
-static void save_object(lua_State *L, struct object *object)
-{
-    struct visit visit = { .visitor = store, .position = object->first };
-
-    visit_values(L, &visit);
-    object->count = visit.position - object->first;
-}
-
-/* ---- finding the objects ---------------------------------------------------------------------------- */
-
-/* The number of the value on top, or -1 if it has none. Pops it. */
-static int take_number(lua_State *L)
-{
-    int number = lua_rawget(L, NUMBERS) == LUA_TNIL ? -1 : (int)lua_tointeger(L, -1);
-
-    lua_pop(L, 1);
-    return number;
-}
-
-/* Pops the value. */
-static void give_number(lua_State *L, int number)
-{
-    lua_pushinteger(L, number);
-    lua_rawset(L, NUMBERS);
-}
-
-/* Here `end` is the number of objects so far. */
-static void discover(lua_State *L, struct visit *visit)
-{
-    if (visit->position == INT_MAX / 2)
-        luaL_error(L, "the modules have too many values");
-    if (lua_istable(L, -1) || lua_isfunction(L, -1)) {
-        lua_pushvalue(L, -1);
-        if (take_number(L) < 0) {
-            lua_pushvalue(L, -1);
-            give_number(L, ++visit->end);
-            lua_rawseti(L, FOUND, visit->end);
-            return;
-        }
-    }
-    lua_pop(L, 1);
-}
-
-/* Push FOUND, with the registry and all objects without a number that it leads to. Returns the number of their values. */
-static int find_objects(lua_State *L)
-{
-    struct visit visit = { .visitor = discover };
-
-    lua_newtable(L);
-    lua_pushvalue(L, LUA_REGISTRYINDEX);
-    discover(L, &visit);
-    for (int number = REGISTRY; number <= visit.end; number++) {
-        lua_rawgeti(L, FOUND, number);
-        visit_values(L, &visit);
-    }
-    return visit.position;
-}
-
-void pl_baseline_begin(lua_State *L)
-{
-    lua_settop(L, VALUES);
-    lua_newtable(L);
-    find_objects(L);
-    lua_newtable(L);
-    lua_replace(L, NUMBERS);
-    for (int number = REGISTRY + 1; lua_rawgeti(L, FOUND, number) != LUA_TNIL; number++)
-        give_number(L, LIBRARY);
-    lua_settop(L, NUMBERS);
-    lua_rawsetp(L, LUA_REGISTRYINDEX, &library_key);
-}
-
-/* ---- components ------------------------------------------------------------------------------------- */
-
-static int find_root(struct object *objects, int number)
-{
-    for (; objects[number].parent != number; number = objects[number].parent)
-        objects[number].parent = objects[objects[number].parent].parent;
-    return number;
-}
-
-static void join(struct object *objects, int one, int other)
-{
-    struct object *a = &objects[find_root(objects, one)], *b = &objects[find_root(objects, other)];
-    int next = a->next;
-
-    if (a == b)
-        return;
-    b->parent = a->parent;
-    a->size += b->size;
-    a->next = b->next;
-    b->next = next;
-}
-
-static void join_by_values(lua_State *L, struct object *objects, int number)
-{
-    for (int i = 1; i < objects[number].count; i++) {
-        int other;
-
-        lua_rawgeti(L, VALUES, objects[number].first + i);
-        other = take_number(L);
-        if (other > REGISTRY)
-            join(objects, number, other);
-    }
-}
-
-static void join_by_upvalues(lua_State *L, struct object *objects, int number)
-{
-    bool is_function = lua_rawgeti(L, FOUND, number) == LUA_TFUNCTION;
-
-    for (int i = 1; is_function && i < objects[number].count; i++) {
-        int other;
-
-        lua_pushlightuserdata(L, lua_upvalueid(L, -1, i));
-        lua_pushvalue(L, -1);
-        other = take_number(L);
-        if (other > REGISTRY)
-            join(objects, number, other);
-        give_number(L, number);
-    }
-    lua_pop(L, 1);
-}
-
-static void push_roots(lua_State *L, struct object *objects)
-{
-    int roots = lua_gettop(L) + 1;
-
-    lua_newtable(L);
-    for (lua_pushnil(L); lua_next(L, LUA_REGISTRYINDEX) != 0;) {
-        int number = take_number(L);
-
-        if (number > REGISTRY && lua_isinteger(L, -1)) {
-            lua_pushinteger(L, find_root(objects, number));
-            lua_rawseti(L, roots, lua_tointeger(L, -2));
-        }
-    }
+    lua_rawseti(L, visit->baseline, visit->position);
 }
 
 /* ---- saving ----------------------------------------------------------------------------------------- */
 
-/* Fill BASELINE and VALUES for the objects in FOUND. The registry does not have the baseline yet, so it gains two values. */
-static struct baseline *make_baseline(lua_State *L, int value_count)
-{
-    size_t count = lua_rawlen(L, FOUND);
-    struct baseline *baseline =
-        lua_newuserdatauv(L, sizeof *baseline + (count + 1) * sizeof baseline->objects[0], ROOTS);
+/* `library` and `found` are stack indexes of tables. Both have objects as keys, and `found` also lists them in order. */
+struct search {
+    struct visit visit;
+    int library, found;
+    int found_count;
+};
 
-    *baseline = (struct baseline){ .object_count = (int)count };
-    lua_copy(L, -1, BASELINE);
-    lua_rawsetp(L, LUA_REGISTRYINDEX, &baseline_key);
-    lua_createtable(L, value_count + 2, 0);
-    lua_copy(L, -1, VALUES);
-    lua_setiuservalue(L, BASELINE, SAVED_VALUES);
-    return baseline;
+static bool is_key_of(lua_State *L, int table)
+{
+    bool is_key;
+
+    lua_pushvalue(L, -1);
+    is_key = lua_rawget(L, table) != LUA_TNIL;
+    lua_pop(L, 1);
+    return is_key;
 }
 
-void pl_baseline_save(lua_State *L)
+/* Add the value on top of the stack to those that are found, and leave it there. */
+static void add_found(lua_State *L, struct search *search)
 {
-    struct baseline *baseline;
+    lua_pushvalue(L, -1);
+    lua_pushboolean(L, true);
+    lua_rawset(L, search->found);
+    lua_pushvalue(L, -1);
+    lua_rawseti(L, search->found, ++search->found_count);
+}
 
-    lua_settop(L, VALUES);
-    lua_rawgetp(L, LUA_REGISTRYINDEX, &library_key);
-    lua_pushnil(L);
+static void store_and_follow(lua_State *L, struct visit *visit)
+{
+    struct search *search = (struct search *)visit;
+
+    if ((lua_istable(L, -1) || lua_isfunction(L, -1)) && !is_key_of(L, search->library) &&
+        !is_key_of(L, search->found))
+        add_found(L, search);
+    visit->is_stopped = visit->position > visit->end;
+    store(L, visit);
+}
+
+/* With the root and then the library on top of the stack, push `found` and the baseline. Returns as pl_baseline_save(). */
+static uint32_t search_from_root(lua_State *L, uint32_t values_max)
+{
+    int library = lua_gettop(L);
+    struct search search = { .visit = { .visitor = store_and_follow,
+                                        .baseline = library + 2,
+                                        .position = 1,
+                                        .end = values_max < INT_MAX / 2 ? (int)values_max : INT_MAX / 2 },
+                             .library = library,
+                             .found = library + 1 };
+
+    lua_newtable(L);
+    lua_newtable(L);
+    lua_pushvalue(L, library - 1);
+    add_found(L, &search);
+    lua_pop(L, 1);
+    for (int i = 1; i <= search.found_count && !search.visit.is_stopped; i++) {
+        int head = search.visit.position++;
+
+        lua_rawgeti(L, search.found, i);
+        visit_values(L, &search.visit);
+        lua_pushinteger(L, search.visit.position - head - 1);
+        lua_rawseti(L, search.visit.baseline, head);
+    }
+    return search.visit.is_stopped ? 0 : (uint32_t)search.visit.position - 1;
+}
+
+static void push_library(lua_State *L)
+{
+    int top = lua_gettop(L);
+
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &library_key) == LUA_TTABLE)
+        return;
+    pl_environment_push_template(L);
+    lua_newtable(L);
+    search_from_root(L, UINT32_MAX);
+    lua_copy(L, -2, top + 1);
+    lua_settop(L, top + 1);
+    lua_pushvalue(L, -1);
     lua_rawsetp(L, LUA_REGISTRYINDEX, &library_key);
-    baseline = make_baseline(L, find_objects(L));
-    for (int number = REGISTRY; number <= baseline->object_count; number++) {
-        struct object *object = &baseline->objects[number];
-
-        *object = (struct object){ .first = baseline->value_count + 1, .parent = number, .next = number };
-        lua_rawgeti(L, FOUND, number);
-        save_object(L, object);
-        object->size = object->count;
-        baseline->value_count += object->count;
-    }
-    for (int number = REGISTRY + 1; number <= baseline->object_count; number++) {
-        join_by_values(L, baseline->objects, number);
-        join_by_upvalues(L, baseline->objects, number);
-    }
-    push_roots(L, baseline->objects);
-    lua_setiuservalue(L, BASELINE, ROOTS);
 }
 
-/* ---- restoring -------------------------------------------------------------------------------------- */
+uint32_t pl_baseline_save(lua_State *L, uint32_t values_max)
+{
+    int root = lua_gettop(L);
+    uint32_t count;
 
-/* A script can tell 1 from 1.0, and 0.0 from -0.0. */
+    push_library(L);
+    count = search_from_root(L, values_max);
+    if (count == 0)
+        lua_pushnil(L);
+    lua_replace(L, root);
+    lua_settop(L, root);
+    return count;
+}
+
+/* ---- comparing -------------------------------------------------------------------------------------- */
+
+/* Go on to the next object of the baseline on top of the stack. A zeroed range is before the first. */
+static bool advance(lua_State *L, struct range *range)
+{
+    int head = range->first == 0 ? 1 : range->first + range->count;
+
+    lua_rawgeti(L, -1, head);
+    *range = (struct range){ .first = head + 1, .count = (int)lua_tointeger(L, -1) };
+    lua_pop(L, 1);
+    return range->count > 0;
+}
+
+/* A script can tell 1 from 1.0, and 0.0 from -0.0. NaN is not equal to itself, but has not changed. */
 static bool are_same_numbers(lua_State *L)
 {
+    lua_Number saved, present;
+
+    if (lua_type(L, -2) != LUA_TNUMBER || lua_isinteger(L, -1) != lua_isinteger(L, -2))
+        return false;
     if (lua_isinteger(L, -1))
-        return lua_isinteger(L, -2);
-    return !lua_isinteger(L, -2) && !signbit(lua_tonumber(L, -1)) == !signbit(lua_tonumber(L, -2));
+        return lua_rawequal(L, -1, -2);
+    saved = lua_tonumber(L, -1);
+    present = lua_tonumber(L, -2);
+    return (saved == present || (isnan(saved) && isnan(present))) && !signbit(saved) == !signbit(present);
 }
 
 static void compare(lua_State *L, struct visit *visit)
 {
-    bool is_number = lua_rawgeti(L, VALUES, visit->position) == LUA_TNUMBER;
+    bool is_number = lua_rawgeti(L, visit->baseline, visit->position) == LUA_TNUMBER;
 
-    if (visit->position >= visit->end || !lua_rawequal(L, -1, -2) || (is_number && !are_same_numbers(L)))
-        visit->differs = true;
+    if (visit->position >= visit->end || !(is_number ? are_same_numbers(L) : lua_rawequal(L, -1, -2)))
+        visit->is_stopped = true;
     lua_pop(L, 2);
 }
 
-static bool has_changed(lua_State *L, const struct object *object)
+static bool has_changed(lua_State *L, struct range range)
 {
     struct visit visit = { .visitor = compare,
-                           .position = object->first,
-                           .end = object->first + object->count };
+                           .baseline = lua_gettop(L),
+                           .position = range.first,
+                           .end = range.first + range.count };
 
-    lua_rawgeti(L, VALUES, object->first);
+    lua_rawgeti(L, visit.baseline, range.first);
     visit_values(L, &visit);
-    return visit.differs || visit.position != visit.end;
+    return visit.is_stopped || visit.position != visit.end;
 }
 
-static void restore_table(lua_State *L, const struct object *object)
+bool pl_baseline_differs(lua_State *L)
 {
-    int table = lua_gettop(L);
+    for (struct range range = { 0 }; advance(L, &range);)
+        if (has_changed(L, range))
+            return true;
+    return false;
+}
+
+/* ---- restoring -------------------------------------------------------------------------------------- */
+
+/* The baseline is below the table on top of the stack. */
+static void restore_table(lua_State *L, struct range range)
+{
+    int table = lua_gettop(L), baseline = table - 1;
 
     for (lua_pushnil(L); lua_next(L, table) != 0; lua_rawset(L, table)) {
         lua_copy(L, -2, -1);
         lua_pushnil(L);
     }
-    lua_rawgeti(L, VALUES, object->first + 1);
+    lua_rawgeti(L, baseline, range.first + 1);
     lua_setmetatable(L, table);
-    for (int i = 2; i < object->count; i += 2) {
-        lua_rawgeti(L, VALUES, object->first + i);
-        lua_rawgeti(L, VALUES, object->first + i + 1);
+    for (int i = 2; i < range.count; i += 2) {
+        lua_rawgeti(L, baseline, range.first + i);
+        lua_rawgeti(L, baseline, range.first + i + 1);
         lua_rawset(L, table);
     }
 }
 
-static void restore_upvalues(lua_State *L, const struct object *object)
+/* The baseline is below the function on top of the stack. */
+static void restore_upvalues(lua_State *L, struct range range)
 {
-    for (int i = 1; i < object->count; i++) {
-        lua_rawgeti(L, VALUES, object->first + i);
+    for (int i = 1; i < range.count; i++) {
+        lua_rawgeti(L, -2, range.first + i);
         lua_setupvalue(L, -2, i);
     }
 }
 
-static void restore_object(lua_State *L, struct object *object)
+static void restore_object(lua_State *L, struct range range)
 {
-    if (!has_changed(L, object))
-        return;
-    if (lua_rawgeti(L, VALUES, object->first) == LUA_TTABLE)
-        restore_table(L, object);
+    struct visit visit = { .visitor = store, .baseline = lua_gettop(L), .position = range.first };
+
+    if (lua_rawgeti(L, visit.baseline, range.first) == LUA_TTABLE)
+        restore_table(L, range);
     else
-        restore_upvalues(L, object);
-    save_object(L, object); /* a table's keys may be in another order now */
+        restore_upvalues(L, range);
+    visit_values(L, &visit); /* a table's keys may be in another order now */
 }
 
-/* The root of the function's component, or 0 for all components. The baseline is on top of the stack. */
-static int root_of(lua_State *L, const struct baseline *baseline, int function)
+void pl_baseline_restore(lua_State *L)
 {
-    int root;
-
-    lua_getiuservalue(L, -1, ROOTS);
-    lua_rawgeti(L, -1, function);
-    root = (int)lua_tointeger(L, -1);
-    lua_pop(L, 2);
-    return baseline->is_joined ? 0 : root;
-}
-
-void pl_baseline_restore(lua_State *L, int function)
-{
-    struct baseline *baseline;
-    int root, number;
-
-    lua_settop(L, 0);
-    baseline = push_baseline(L);
-    root = number = root_of(L, baseline, function);
-    lua_getiuservalue(L, BASELINE, SAVED_VALUES);
-    do {
-        number = root != 0 ? baseline->objects[number].next : number + 1;
-        restore_object(L, &baseline->objects[number]);
-    } while (number != (root != 0 ? root : baseline->object_count));
-    baseline->is_joined = false;
-}
-
-size_t pl_baseline_size(lua_State *L, int function)
-{
-    const struct baseline *baseline = push_baseline(L);
-    int root = root_of(L, baseline, function);
-
-    lua_pop(L, 1);
-    return (size_t)(root != 0 ? baseline->objects[root].size : baseline->value_count);
-}
-
-void pl_baseline_join_all(lua_State *L)
-{
-    struct baseline *baseline = push_baseline(L);
-
-    if (baseline != NULL)
-        baseline->is_joined = true;
-    lua_pop(L, 1);
+    for (struct range range = { 0 }; advance(L, &range);)
+        if (has_changed(L, range))
+            restore_object(L, range);
 }

@@ -3,34 +3,27 @@
 #define PL_ENGINE_SCRIPT_BASELINE_H
 
 #include <lua.h>
+#include <stdbool.h>
+#include <stdint.h>
 
 /**
- * A baseline is a copy of what a sandbox's tables and upvalues held when its modules had been loaded. Restoring it has the effect
- * of loading the modules again, and takes a fraction of the time. It is stored in the Lua state, and ends with it.
+ * A baseline is a copy of what some tables and upvalues of a sandbox held at one moment. It covers all that can be
+ * reached from one value, except the library, which scripts cannot change. It is a Lua value, and keeps what it covers
+ * from being collected. variables.h says when baselines are saved and restored.
  *
- * Tables and functions that refer to each other, or share an upvalue, form a *component*. A function can change nothing outside
- * of its component, so only that is restored. It would not be enough to restore what the function can reach: another function
- * may have a flag which says that their common cache is full.
- *
- * `function` is a function's reference in the registry. The functions that may raise use the whole stack of the running C function.
+ * These functions run no code of a script. They raise only for lack of memory, and need 16 free slots of the stack.
  */
-
-/** Call this before the first module runs. What exists by then is the library, which scripts cannot change. May raise. */
-void pl_baseline_begin(lua_State *L);
-
-/** Call this when all modules have run. May raise. */
-void pl_baseline_save(lua_State *L);
 
 /**
- * A script has reached beyond its component, or has changed the registry, as require() does. So the next restore covers all
- * components, and the registry. Does nothing without a baseline. Needs one slot of the stack.
+ * Replace the value on top of the stack by its baseline, and return the number of saved values. If those would be more
+ * than `values_max`, replace it by nil, and return 0.
  */
-void pl_baseline_join_all(lua_State *L);
+uint32_t pl_baseline_save(lua_State *L, uint32_t values_max);
 
-/** The number of values that pl_baseline_restore() would compare. */
-size_t pl_baseline_size(lua_State *L, int function);
+/** Whether anything has changed that the baseline on top of the stack covers. */
+bool pl_baseline_differs(lua_State *L);
 
-/** Runs no code of a script. It raises only for lack of memory, and the state must then be discarded. */
-void pl_baseline_restore(lua_State *L, int function);
+/** Put back the values of the baseline on top of the stack. If that raises, the state must be discarded. */
+void pl_baseline_restore(lua_State *L);
 
 #endif

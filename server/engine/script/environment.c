@@ -159,6 +159,7 @@ static int refuse_change(lua_State *L)
 
 static int64_t wall_seconds(lua_State *L)
 {
+    pl_sandbox_note_draw(L, PL_DRAW_CLOCK);
     return pl_clock_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))) / 1000;
 }
 
@@ -196,6 +197,7 @@ static int os_date(lua_State *L)
 
 static int os_clock(lua_State *L)
 {
+    pl_sandbox_note_draw(L, PL_DRAW_CLOCK);
     lua_pushnumber(L, (lua_Number)pl_clock_monotonic_ns(pl_sandbox_clock(pl_sandbox_of(L))) / 1e9);
     return 1;
 }
@@ -315,6 +317,13 @@ static void seed_random(lua_State *L, int math)
     lua_call(L, 2, 0);
 }
 
+/* Lua's own function is the second upvalue, and finds its generator in the first. */
+static int math_random(lua_State *L)
+{
+    pl_sandbox_note_draw(L, PL_DRAW_RANDOM);
+    return lua_tocfunction(L, lua_upvalueindex(2))(L);
+}
+
 static int call_with_floats(lua_State *L)
 {
     for (int arg = lua_gettop(L); arg > 0; arg--)
@@ -324,8 +333,8 @@ static int call_with_floats(lua_State *L)
 
 static void add_math(lua_State *L, int template)
 {
-    static const char *const names[] = { "huge",   "max",       "maxinteger", "min", "mininteger", "pi",
-                                         "random", "tointeger", "type",       "ult", NULL };
+    static const char *const names[] = { "huge", "max",       "maxinteger", "min", "mininteger",
+                                         "pi",   "tointeger", "type",       "ult", NULL };
     static const char *const of_floats[] = { "abs", "acos", "asin",  "atan", "ceil", "cos",
                                              "deg", "exp",  "floor", "fmod", "log",  "modf",
                                              "rad", "sin",  "sqrt",  "tan",  NULL };
@@ -334,6 +343,11 @@ static void add_math(lua_State *L, int template)
     seed_random(L, stock);
     lua_newtable(L);
     copy_fields(L, stock, stock + 1, names);
+    lua_getfield(L, stock, "random");
+    lua_getupvalue(L, -1, 1);
+    lua_insert(L, -2);
+    lua_pushcclosure(L, math_random, 2);
+    lua_setfield(L, -2, "random");
     for (const char *const *name = of_floats; *name != NULL; name++) {
         lua_getfield(L, stock, *name);
         lua_pushcclosure(L, call_with_floats, 1);
@@ -433,11 +447,16 @@ void pl_environment_add_require(lua_State *L, const struct pl_lua_files *files)
     lua_pop(L, 1);
 }
 
+void pl_environment_push_template(lua_State *L)
+{
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &template_key);
+}
+
 void pl_environment_push(lua_State *L)
 {
     int template, fresh;
 
-    lua_rawgetp(L, LUA_REGISTRYINDEX, &template_key);
+    pl_environment_push_template(L);
     template = lua_gettop(L);
     lua_newtable(L);
     fresh = template + 1;

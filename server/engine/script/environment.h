@@ -25,4 +25,7 @@ void pl_environment_add_require(lua_State *L, const struct pl_lua_files *files);
 /** Push a new table of globals. May raise. */
 void pl_environment_push(lua_State *L);
 
+/** Push the table that each file's globals are copied from. The caller must not change it. */
+void pl_environment_push_template(lua_State *L);
+
 #endif

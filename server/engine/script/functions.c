@@ -101,9 +101,10 @@ static int run(struct call *call, lua_CFunction body)
         return run_closure(call, body);
     f->loan->writer = call->writer;
     rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
+    if (call->routine != NULL)
+        call->routine->work = pl_sandbox_work(f->sandbox);
     if (rc == PL_ESCRIPT)
         explain_failure(call);
-    pl_sandbox_roll_back(f->sandbox, call->function);
     return rc != 0 ? rc : call->rc;
 }
 

@@ -79,6 +79,7 @@ struct pl_routine_call {
     struct pl_buf *buf;           /* receives the result's bytes */
     struct pl_run_budget *budget; /* may be NULL */
     struct pl_value result;       /* out: `whole` is empty if it returned nothing */
+    uint64_t work;                /* out: what its Lua code has done, in the units of a budget */
     bool has_wrong_args;          /* out: they do not have the declared types, so it has not run */
 
     /* A job. */

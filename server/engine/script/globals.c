@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/globals.h"
 
-#include "engine/script/baseline.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
+#include "engine/script/variables.h"
 
 #include <lauxlib.h>
 
@@ -22,7 +22,7 @@
 /* In the registry, under these addresses. */
 static const char added_key;   /* table of globals ─▸ its file, until it is frozen */
 static const char changed_key; /* variables ─▸ saved values, if this call has assigned one */
-static const char exposed_key; /* table of globals ─▸ saved values; absent before the first freeze */
+static const char exposed_key; /* table of globals ─▸ saved values */
 static const char hidden_key;  /* in the metatable of hidden globals: their saved values */
 static const char counts_key;  /* those saved values ─▸ their number */
 
@@ -296,7 +296,7 @@ void pl_globals_reveal(lua_State *L, int index)
     if (!pl_globals_are_hidden(L, index))
         return;
     luaL_checkstack(L, 12, NULL);
-    pl_baseline_join_all(L);
+    pl_variables_demand_load(L);
     top = lua_gettop(L);
     metatable = top + 1;
     variables = top + 2;
@@ -343,10 +343,22 @@ void pl_globals_freeze(lua_State *L)
     lua_settop(L, top);
 }
 
-bool pl_globals_are_frozen(lua_State *L)
+/* Remove the key on top of the stack from the registry's table, and replace it by the value that it had. */
+static void take_entry(lua_State *L, const char *table_key)
 {
-    bool are_frozen = lua_rawgetp(L, LUA_REGISTRYINDEX, &exposed_key) == LUA_TTABLE;
+    push_registry_table(L, table_key);
+    lua_pushvalue(L, -2);
+    lua_rawget(L, -2);
+    lua_rotate(L, -3, -1); /* table, value, key */
+    lua_pushnil(L);
+    lua_rawset(L, -4);
+    lua_remove(L, -2);
+}
 
+void pl_globals_remove(lua_State *L)
+{
+    take_entry(L, &exposed_key);
+    if (!lua_isnil(L, -1))
+        take_entry(L, &counts_key);
     lua_pop(L, 1);
-    return are_frozen;
 }

@@ -23,7 +23,7 @@ bool pl_globals_are_hidden(lua_State *L, int index);
 /** If it is, make it an ordinary table. Call this before a script walks a table or sets its metatable. `index` is positive. */
 void pl_globals_reveal(lua_State *L, int index);
 
-/** True once pl_globals_freeze() has been called. */
-bool pl_globals_are_frozen(lua_State *L);
+/** The file of the frozen table of globals on top of the stack is unloaded. Pops the table. */
+void pl_globals_remove(lua_State *L);
 
 #endif

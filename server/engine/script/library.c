@@ -51,6 +51,7 @@ static int64_t wall_ms(lua_State *L)
 
 static int now(lua_State *L)
 {
+    pl_sandbox_note_draw(L, PL_DRAW_CLOCK);
     lua_pushnumber(L, (lua_Number)wall_ms(L) / 1000);
     return 1;
 }
@@ -63,6 +64,7 @@ static int random_bytes(lua_State *L)
     char *to;
 
     luaL_argcheck(L, count >= 0 && count <= INT32_MAX, 1, "number of bytes out of range");
+    pl_sandbox_note_draw(L, PL_DRAW_RANDOM);
     to = luaL_buffinitsize(L, &out, len);
     for (size_t at = 0; at < len;) {
         ssize_t got = getrandom(to + at, slice_at(L, pl_bytes(to, len), at).len, 0);
@@ -100,6 +102,7 @@ static int id(lua_State *L)
     unsigned long long bits = pl_random_next(&random);
     char text[sizeof "00000000-0000-7000-8000-000000000000"];
 
+    pl_sandbox_note_draw(L, PL_DRAW_RANDOM);
     snprintf(text, sizeof text, "%08llx-%04llx-7%03llx-%04llx-%012llx", ms >> 16 & 0xFFFFFFFF, ms & 0xFFFF,
              stamp & 0xFFF, 0x8000 | bits >> 50, bits & 0xFFFFFFFFFFFF);
     lua_pushstring(L, text);

@@ -5,6 +5,7 @@
 #include "engine/script/require.h"
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
+#include "engine/script/variables.h"
 
 #include <cjson/cJSON.h>
 #include <lauxlib.h>
@@ -302,7 +303,7 @@ static void push_field(lua_State *L, int index, struct pl_bytes name)
 static int take_function(lua_State *L)
 {
     if (lua_isfunction(L, -1))
-        return luaL_ref(L, pl_sandbox_of(L) != NULL ? LUA_REGISTRYINDEX : lua_upvalueindex(1));
+        return pl_sandbox_of(L) != NULL ? pl_variables_ref(L) : luaL_ref(L, lua_upvalueindex(1));
     lua_pop(L, 1);
     return LUA_NOREF;
 }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/require.h"
 
-#include "engine/script/baseline.h"
 #include "engine/script/environment.h"
 #include "engine/script/globals.h"
 #include "engine/script/lint.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
+#include "engine/script/variables.h"
 
 #include <lauxlib.h>
 #include <limits.h>
@@ -22,7 +22,7 @@ struct running {
     const struct running *outer;
 };
 
-/* A userdata in the registry. The registry also has each file's result, under the file's address. */
+/* A userdata in the registry. */
 struct loader {
     const struct pl_lua_files *files;
     const struct running *running;
@@ -124,11 +124,11 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
 {
     struct loader *loader = loader_of(L);
     struct running running = { .file = file, .outer = loader->running };
+    unsigned outer_draws, draws;
     int status;
 
-    if (lua_rawgetp(L, LUA_REGISTRYINDEX, file) != LUA_TNIL)
+    if (pl_variables_push_result(L, file))
         return;
-    lua_pop(L, 1);
     refuse_cycle(L, loader->running, file);
     push_chunk(L, file);
     if (name != NULL) {
@@ -136,15 +136,18 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
         lua_pushstring(L, file->name);
     }
     loader->running = &running;
+    outer_draws = pl_sandbox_swap_draws(L, 0);
     status = lua_pcall(L, name != NULL ? 2 : 0, 1, 0);
+    draws = pl_sandbox_swap_draws(L, outer_draws);
     loader->running = running.outer;
-    lua_insert(L, -2);
-    if (status == LUA_OK)
+    if (status == LUA_OK) {
+        lua_pushvalue(L, -2);
         pl_globals_add(L, file);
-    else
-        lua_pop(L, 1);
+    } else {
+        pl_sandbox_swap_draws(L, outer_draws | draws); /* the outer file may go on with its error */
+    }
     /* A function has required it, after the modules were loaded. Even if it has failed, the files that it required stay. */
-    if (pl_globals_are_frozen(L) && running.outer == NULL)
+    if (!pl_variables_are_loading(L) && running.outer == NULL)
         pl_globals_freeze(L);
     if (status != LUA_OK)
         lua_error(L);
@@ -154,8 +157,8 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
         lua_pop(L, 1);
         lua_pushboolean(L, 1);
     }
-    lua_pushvalue(L, -1);
-    lua_rawsetp(L, LUA_REGISTRYINDEX, file);
+    pl_variables_add_file(L, file, draws);
+    lua_remove(L, -2);
 }
 
 void pl_require_file(lua_State *L, const struct pl_lua_file *file)
@@ -195,7 +198,7 @@ static int require(lua_State *L)
     }
     if (file == NULL)
         return refuse_name(L, name);
-    pl_baseline_join_all(L);
+    pl_variables_note_require(L, file);
     push_result(L, file, name.data);
     return 1;
 }

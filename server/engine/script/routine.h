@@ -25,6 +25,10 @@ struct pl_routine {
     uint32_t line;
     int function; /* a reference in the registry of the module's Lua state */
     const struct pl_program_definition *definition; /* not NULL: the reference is that one's (program.h) */
+
+    /* Only script.c uses these. */
+    uint32_t module_index;
+    int64_t undo_credit; /* what the script may still spend on preparing to undo its runs (variables.h) */
 };
 
 /** The routines of one module. Zeroed memory is an empty list; the owner frees `all` and `arena`. */

@@ -18,8 +18,9 @@ struct pl_run_budget {
     uint32_t
         grace_ms; /* more time, once, from when the run is first found late: it may only have been preempted */
     bool is_abandoned; /* the caller may set this too, during a request that it then aborts */
-    uint32_t
-        deferred_values; /* of an abandoned run: the size of a rollback that was too large for this thread */
+
+    /* Of an abandoned run: the cost of resetting its variables (variables.h), if that was too high for this thread. */
+    uint32_t deferred_values;
 };
 
 enum {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox.h"
 
-#include "engine/script/baseline.h"
 #include "engine/script/bind_refusal.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/free_lists.h"
@@ -28,13 +27,16 @@ enum ending { RUNNING, OUT_OF_TIME, OUT_OF_INSTRUCTIONS, OUT_OF_MEMORY, STARVED,
 enum {
     TICK_INSTRUCTIONS = 100,
     CREDIT_BYTES = 1 << 20,      /* bytes that may be moved or allocated between two looks at the clock */
-    BIG_BLOCK_BYTES = 64 * 1024, /* comparing two of them takes microseconds: run the hook more often */
+    BIG_BLOCK_BYTES = 64 * 1024, /* comparing two such strings takes microseconds: run the hook more often */
     HUGE_BLOCK_BYTES = 1 << 20,  /* comparing two takes milliseconds: run the hook at each instruction */
     CPU_CLOCK_AFTER_NS = 500000, /* reading it takes a system call, which short calls should not pay for */
     RESERVE_FRACTION = 16,
     BLOCK_FRACTION = 4,
-    BUDGETED_ROLLBACK_VALUES_MAX = 8192, /* less work than a budget allows the run itself */
+    LARGE_BLOCK_BYTES = 16 * 1024,
 };
+
+/* Of a large block. One that pl_sandbox_maintain() has allocated is exempt from the limit on memory. */
+enum block_kind { PLAIN, STRING, EXEMPT };
 
 struct pl_sandbox {
     lua_State *L;
@@ -47,18 +49,20 @@ struct pl_sandbox {
     size_t reserved_bytes;  /* the part of them that is outside Lua */
     size_t published_bytes; /* its part of `total_bytes` */
     size_t peak_bytes;
-    bool pressed;        /* over the limit, using the reserve: collect at the next instruction */
-    bool refused;        /* the last request for more memory got NULL */
-    bool capped;         /* some request of this call got NULL */
-    uint32_t big_blocks; /* blocks in use that are so large that one instruction takes long */
-    uint32_t huge_blocks;
+    bool pressed;    /* over the limit, using the reserve: collect at the next instruction */
+    bool refused;    /* the last request for more memory got NULL */
+    bool capped;     /* some request of this call got NULL */
+    int big_strings; /* those that are so long that one instruction can take long */
+    int huge_strings;
     bool worn;
     size_t own_bytes; /* bytes held when everything was loaded; 0: not yet */
 
-    bool has_baseline;
-    size_t baseline_bytes; /* part of `total_bytes`, but not of `used_bytes` */
+    bool is_maintained;  /* pl_sandbox_maintain() is running */
+    size_t exempt_bytes; /* of exempt blocks: part of `total_bytes`, but not of `used_bytes` */
+
     bool was_interrupted;
-    int rollback_function; /* the reference of the function whose rollback is due; 0: none */
+    unsigned draws;
+    uint64_t work; /* of the call, without its instructions */
 
     enum ending ending;
     bool running, will_restart;
@@ -85,10 +89,12 @@ static _Atomic size_t total_bytes;
 /* Small changes wait, so that threads seldom write the sum. */
 static void publish(struct pl_sandbox *s)
 {
-    if (s->used_bytes / BIG_BLOCK_BYTES == s->published_bytes / BIG_BLOCK_BYTES)
+    size_t bytes = s->used_bytes + s->exempt_bytes;
+
+    if (bytes / BIG_BLOCK_BYTES == s->published_bytes / BIG_BLOCK_BYTES)
         return;
-    atomic_fetch_add_explicit(&total_bytes, s->used_bytes - s->published_bytes, memory_order_relaxed);
-    s->published_bytes = s->used_bytes;
+    atomic_fetch_add_explicit(&total_bytes, bytes - s->published_bytes, memory_order_relaxed);
+    s->published_bytes = bytes;
 }
 
 size_t pl_sandbox_total_bytes(void)
@@ -170,6 +176,7 @@ static void spend(struct pl_sandbox *s, size_t bytes)
 {
     if (!s->running)
         return;
+    s->work += bytes;
     spend_budget(s, bytes);
     s->credit_bytes -= bytes > CREDIT_BYTES ? CREDIT_BYTES : (int64_t)bytes;
     if (s->credit_bytes <= 0)
@@ -191,24 +198,23 @@ static void *refuse(struct pl_sandbox *s)
 
 static int tick_for(const struct pl_sandbox *s)
 {
-    if (s->pressed || s->huge_blocks > 0)
+    if (s->pressed || s->huge_strings > 0)
         return 1;
-    return s->big_blocks > 0 ? TICK_INSTRUCTIONS / 10 : TICK_INSTRUCTIONS;
+    return s->big_strings > 0 ? TICK_INSTRUCTIONS / 10 : TICK_INSTRUCTIONS;
 }
 
 static bool may_have(const struct pl_sandbox *s, size_t more, size_t block)
 {
     size_t limit = s->limits.memory_bytes;
 
-    return block <= pl_sandbox_block_max(s) && more <= limit + limit / RESERVE_FRACTION - s->used_bytes;
+    return (block <= pl_sandbox_block_max(s) && s->used_bytes + more <= limit + limit / RESERVE_FRACTION) ||
+           s->is_maintained;
 }
 
 static inline void account(struct pl_sandbox *s, size_t old_size, size_t new_size)
 {
     s->used_bytes += new_size;
     s->used_bytes -= old_size;
-    s->big_blocks += (uint32_t)(new_size >= BIG_BLOCK_BYTES) - (uint32_t)(old_size >= BIG_BLOCK_BYTES);
-    s->huge_blocks += (uint32_t)(new_size >= HUGE_BLOCK_BYTES) - (uint32_t)(old_size >= HUGE_BLOCK_BYTES);
     if (new_size <= old_size)
         return;
     s->refused = false;
@@ -223,22 +229,71 @@ static inline void account(struct pl_sandbox *s, size_t old_size, size_t new_siz
     spend(s, new_size - old_size);
 }
 
+static enum block_kind kind_of_new(const struct pl_sandbox *s, const void *block, size_t type)
+{
+    if (s->is_maintained)
+        return EXEMPT;
+    return block == NULL && type == LUA_TSTRING ? STRING : PLAIN;
+}
+
+/* `step` is 1 for a block that is added, and -1 for one that goes. Returns its size if that counts as used, or else 0. */
+static size_t count_large(struct pl_sandbox *s, enum block_kind kind, size_t size, int step)
+{
+    if (kind == EXEMPT) {
+        s->exempt_bytes += (size_t)step * size;
+        return 0;
+    }
+    if (kind == STRING) {
+        s->big_strings += size >= BIG_BLOCK_BYTES ? step : 0;
+        s->huge_strings += size >= HUGE_BLOCK_BYTES ? step : 0;
+    }
+    return size;
+}
+
+/* For a change in which at least one of the two blocks is large, and so has its kind in a further byte at its end. */
+static void *change_large(struct pl_sandbox *s, char *block, size_t old_size, size_t new_size,
+                          enum block_kind kind)
+{
+    bool was_large = old_size >= LARGE_BLOCK_BYTES, is_large = new_size >= LARGE_BLOCK_BYTES;
+    enum block_kind old_kind = was_large ? (enum block_kind)block[old_size] : PLAIN;
+    char *moved = NULL;
+
+    if (new_size == 0)
+        pl_free_lists_put(&s->free_lists, block, old_size + 1);
+    else if (block == NULL)
+        moved = pl_free_lists_take(&s->free_lists, new_size + 1);
+    else
+        moved = pl_free_lists_resize(&s->free_lists, block, old_size + was_large, new_size + is_large);
+    if (moved == NULL && new_size > old_size)
+        return NULL;
+    if (moved == NULL && new_size > 0)
+        moved = block;
+    if (is_large)
+        moved[new_size] = (char)kind;
+    old_size = count_large(s, old_kind, old_size, -1);
+    account(s, old_size, count_large(s, is_large ? kind : PLAIN, new_size, 1));
+    return moved;
+}
+
 static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
 {
     struct pl_sandbox *s = ud;
+    size_t type = old_size;
     void *moved;
 
     if (block == NULL && new_size == 0)
         return NULL; /* Lua also frees the parts that a table does not have */
     if (block == NULL)
-        old_size = 0; /* here Lua passes the kind of the new object, not a size */
+        old_size = 0; /* here Lua passes the type of the new object, not a size */
+    if (new_size > old_size && !may_have(s, new_size - old_size, new_size))
+        return refuse(s);
+    if (old_size >= LARGE_BLOCK_BYTES || new_size >= LARGE_BLOCK_BYTES)
+        return change_large(s, block, old_size, new_size, kind_of_new(s, block, type));
     if (new_size == 0) {
         pl_free_lists_put(&s->free_lists, block, old_size);
         account(s, old_size, 0);
         return NULL;
     }
-    if (new_size > old_size && !may_have(s, new_size - old_size, new_size))
-        return refuse(s);
     moved = block == NULL ? pl_free_lists_take(&s->free_lists, new_size)
                           : pl_free_lists_resize(&s->free_lists, block, old_size, new_size);
     if (moved == NULL && new_size > old_size)
@@ -359,7 +414,7 @@ void pl_sandbox_free(struct pl_sandbox *s)
         return;
     lua_close(s->L);
     pl_free_lists_clear(&s->free_lists);
-    atomic_fetch_sub_explicit(&total_bytes, s->published_bytes + s->baseline_bytes, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&total_bytes, s->published_bytes, memory_order_relaxed);
     free(s);
 }
 
@@ -415,6 +470,7 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
                      (s->limits.counts_cpu_time ? CPU_CLOCK_AFTER_NS : (uint64_t)time_ms * 1000000u);
     s->instructions_left = s->limits.instructions;
     s->credit_bytes = CREDIT_BYTES;
+    s->work = 0;
     s->running = true;
     set_tick(s, tick_for(s));
 }
@@ -442,14 +498,30 @@ void pl_sandbox_defer(lua_State *L, lua_CFunction cleanup)
     pl_sandbox_of(L)->cleanup = cleanup;
 }
 
-/* Run a function of the server. A failure exhausts the sandbox. Lua's stack must have room for the function. */
-static void maintain(struct pl_sandbox *s, lua_CFunction function)
+/* A failure exhausts the sandbox. Lua's stack must have room for two values. */
+static void run_protected(struct pl_sandbox *s, lua_CFunction function, void *arg)
 {
     lua_pushcfunction(s->L, function);
-    if (lua_pcall(s->L, 0, 0, 0) == LUA_OK)
+    lua_pushlightuserdata(s->L, arg);
+    if (lua_pcall(s->L, 1, 0, 0) == LUA_OK)
         return;
     lua_pop(s->L, 1);
     s->worn = true;
+}
+
+bool pl_sandbox_maintain(struct pl_sandbox *s, lua_CFunction function, void *arg)
+{
+    bool was_running = s->running;
+
+    if (s->worn)
+        return false;
+    s->running = false;
+    s->is_maintained = true;
+    run_protected(s, function, arg);
+    s->is_maintained = false;
+    s->running = was_running;
+    publish(s);
+    return !s->worn;
 }
 
 static void run_cleanup(struct pl_sandbox *s)
@@ -457,7 +529,7 @@ static void run_cleanup(struct pl_sandbox *s)
     lua_CFunction cleanup = s->cleanup;
 
     s->cleanup = NULL;
-    maintain(s, cleanup);
+    run_protected(s, cleanup, NULL);
 }
 
 void pl_sandbox_clean_up(lua_State *L)
@@ -511,67 +583,36 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
     return rc;
 }
 
-static int save_baseline(lua_State *L)
-{
-    pl_baseline_save(L);
-    return 0;
-}
-
-/* The baseline's blocks stay until the state is closed. They are taken out of the counts, so that they limit and slow no script. */
-int pl_sandbox_save_baseline(struct pl_sandbox *s)
-{
-    const struct pl_sandbox before = *s;
-
-    s->limits.memory_bytes = SIZE_MAX / 2;
-    maintain(s, save_baseline);
-    lua_gc(s->L, LUA_GCCOLLECT);
-    s->limits = before.limits;
-    if (s->worn)
-        return PL_ENOMEM;
-    s->has_baseline = true;
-    s->baseline_bytes = s->used_bytes > before.used_bytes ? s->used_bytes - before.used_bytes : 0;
-    s->used_bytes -= s->baseline_bytes;
-    s->peak_bytes = before.peak_bytes;
-    s->big_blocks = before.big_blocks;
-    s->huge_blocks = before.huge_blocks;
-    atomic_fetch_add_explicit(&total_bytes, s->baseline_bytes, memory_order_relaxed);
-    return 0;
-}
-
-static int restore_baseline(lua_State *L)
-{
-    pl_baseline_restore(L, pl_sandbox_of(L)->rollback_function);
-    return 0;
-}
-
-void pl_sandbox_finish_rollback(struct pl_sandbox *s)
-{
-    if (s->rollback_function != 0)
-        maintain(s, restore_baseline);
-    s->rollback_function = 0;
-}
-
-void pl_sandbox_roll_back(struct pl_sandbox *s, int function)
-{
-    size_t values;
-
-    if (!s->was_interrupted)
-        return;
-    if (!s->has_baseline)
-        s->worn = true;
-    if (s->worn)
-        return;
-    s->rollback_function = function;
-    values = pl_baseline_size(s->L, function);
-    if (s->budget != NULL && values > BUDGETED_ROLLBACK_VALUES_MAX)
-        s->budget->deferred_values = (uint32_t)values;
-    else
-        pl_sandbox_finish_rollback(s);
-}
-
 bool pl_sandbox_was_interrupted(const struct pl_sandbox *s)
 {
     return s->was_interrupted;
+}
+
+void pl_sandbox_clear_interruption(struct pl_sandbox *s)
+{
+    s->was_interrupted = false;
+}
+
+uint64_t pl_sandbox_work(const struct pl_sandbox *s)
+{
+    return s->work + (s->limits.instructions - s->instructions_left) * PL_WORK_OF_INSTRUCTION;
+}
+
+void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw)
+{
+    struct pl_sandbox *s = pl_sandbox_of(L);
+
+    if (s != NULL)
+        s->draws |= draw;
+}
+
+unsigned pl_sandbox_swap_draws(lua_State *L, unsigned draws)
+{
+    struct pl_sandbox *s = pl_sandbox_of(L);
+    unsigned former = s->draws;
+
+    s->draws = draws;
+    return former;
 }
 
 struct pl_sandbox *pl_sandbox_of(lua_State *L)
@@ -595,8 +636,12 @@ bool pl_sandbox_spend(lua_State *L, size_t work)
 {
     struct pl_sandbox *s = pl_sandbox_of(L);
 
-    if (s == NULL || s->budget == NULL || !s->running)
+    if (s == NULL || !s->running)
         return true;
+    if (s->budget == NULL) {
+        s->work += work;
+        return true;
+    }
     spend(s, work);
     return s->ending == RUNNING;
 }
@@ -691,7 +736,7 @@ const struct pl_script_limits *pl_sandbox_limits(const struct pl_sandbox *s)
 
 bool pl_sandbox_is_exhausted(const struct pl_sandbox *s)
 {
-    return s->worn || s->rollback_function != 0;
+    return s->worn;
 }
 
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *s)

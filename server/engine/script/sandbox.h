@@ -18,7 +18,7 @@
  * Three parts watch a call. When one sees that a limit is exceeded, it lets the hook run at every instruction
  * from then on. So a pcall in the script cannot prevent the end:
  *
- *     the hook       every 100 instructions (10 or 1 while big blocks are about)
+ *     the hook       every 100 instructions (10 or 1 while very long strings exist)
  *     the allocator  every megabyte handed out, and whenever memory runs short
  *     pl_sandbox_charge()  every megabyte that a C function moves or compares
  *
@@ -70,24 +70,33 @@ const struct pl_script_limits *pl_sandbox_limits(const struct pl_sandbox *sandbo
 void pl_sandbox_loaded(struct pl_sandbox *sandbox);
 
 /**
- * Save a baseline (baseline.h), after pl_baseline_begin() and pl_sandbox_loaded(). Its memory does not count towards the limit.
- * After PL_ENOMEM the sandbox must be freed.
+ * Run a function of the server with `arg` as a light userdata, between calls or inside a C function that a script has called.
+ * No limit applies, and the large blocks that it allocates never count towards the limit on memory. If it raises, this
+ * returns false, and the sandbox is exhausted.
  */
-int pl_sandbox_save_baseline(struct pl_sandbox *sandbox);
+bool pl_sandbox_maintain(struct pl_sandbox *sandbox, lua_CFunction function, void *arg);
 
 /**
- * Call this after each call of a module's function, with the function's reference in the registry. If the server has interrupted
- * the call, it may have left a cache half filled, so the baseline is restored. A sandbox without one is exhausted instead. With a
- * budget, a large rollback is deferred, and the sandbox is exhausted until pl_sandbox_finish_rollback().
+ * True if the last call was ended by a limit, by a lack of memory or by pl_sandbox_abort(), or was abandoned. It may have left a
+ * cache half filled (variables.h). It stays true until pl_sandbox_clear_interruption() or the next call.
  */
-void pl_sandbox_roll_back(struct pl_sandbox *sandbox, int function);
-void pl_sandbox_finish_rollback(struct pl_sandbox *sandbox);
-
-/** True if the last call was ended by a limit, by a lack of memory or by pl_sandbox_abort(), or was abandoned. */
 bool pl_sandbox_was_interrupted(const struct pl_sandbox *sandbox);
+void pl_sandbox_clear_interruption(struct pl_sandbox *sandbox);
 
-/** True when a call ran out of memory, has kept half of it, or has not been rolled back: no other call may use the state. */
+/** True when a call ran out of memory or has kept half of it: no other call may use the state. */
 bool pl_sandbox_is_exhausted(const struct pl_sandbox *sandbox);
+
+/** What the last call has done, in the units of a budget, even if it had none. */
+uint64_t pl_sandbox_work(const struct pl_sandbox *sandbox);
+
+/** What makes two runs of the same code differ. */
+enum pl_sandbox_draw { PL_DRAW_RANDOM = 1, PL_DRAW_CLOCK = 2 };
+
+/** The running code has drawn a random value or read a clock. Does nothing in the state of an embedding program. */
+void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw);
+
+/** Replace the set of noted draws, and return the former one. `L` belongs to a sandbox. */
+unsigned pl_sandbox_swap_draws(lua_State *L, unsigned draws);
 
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *sandbox);
 /** The sum over all sandboxes of this process, exact to about a megabyte for each. Any thread may ask. */
@@ -106,7 +115,7 @@ struct pl_sandbox *pl_sandbox_of(lua_State *L);
  */
 void pl_sandbox_charge(lua_State *L, size_t bytes);
 
-/** Count work only if the call has a budget. False: the call is being ended, so stop that work. Never raises. */
+/** Count work that ends the call only if it has a budget. False: the call is being ended, so stop that work. Never raises. */
 bool pl_sandbox_spend(lua_State *L, size_t work);
 
 /** Like pl_sandbox_charge(), around a step that may take much longer than `bytes` suggests. It always looks at the clock. */

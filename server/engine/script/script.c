@@ -2,7 +2,6 @@
 #include "engine/script/script.h"
 
 #include "base/feature.h"
-#include "engine/script/baseline.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/environment.h"
 #include "engine/script/globals.h"
@@ -11,6 +10,7 @@
 #include "engine/script/sandbox.h"
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
+#include "engine/script/variables.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -18,6 +18,13 @@
 
 /* For files that have kept their limit once. Many threads may then load them at the same time. */
 enum { LATE_LOAD_TIME_MS = 30000 };
+
+/* In values (variables.h). */
+enum {
+    BUDGETED_COST_MAX = 8192, /* less work than a budget allows the run itself */
+    UNDO_CREDIT_MIN = 2048,   /* a cheaper reset is not worth avoiding */
+    UNDO_GAIN_MIN = 8,        /* a reset must cost so many times the values that an undo saves */
+};
 
 /* A file, the table that it defines, and its functions in the present state. */
 struct pl_table_script {
@@ -32,13 +39,15 @@ struct pl_script {
     struct pl_script_limits limits;
     struct pl_clock clock;
     struct pl_script_log *log;
-    struct pl_log_outlet outlet; /* of the state; closed while texts run that have run before */
-    struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
-    bool wants_baseline;         /* a call was interrupted. Until then, no state pays for a baseline */
-    bool is_lazy;                /* it has only the texts */
-    bool has_scout_failed;       /* to load. Only a reload tries again */
-    struct pl_script *scout;     /* see pl_script_scout() */
-    struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
+    struct pl_log_outlet outlet;    /* of the state; closed while texts run that have run before */
+    struct pl_sandbox *sandbox;     /* NULL: it was replaced, but the new one could not be made yet */
+    struct pl_variables *variables; /* of the sandbox */
+    bool is_reset_due;              /* of the variables of the function that has run last */
+    bool is_scout;                  /* its results are only hints, so an interrupted run needs no reset */
+    bool is_lazy;                   /* it has only the texts */
+    bool has_scout_failed;          /* to load. Only a reload tries again */
+    struct pl_script *scout;        /* see pl_script_scout() */
+    struct pl_db db;                /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
     uint32_t
         file_count; /* of top-level files and parts of a program, each of which has an element in `tables` */
@@ -51,8 +60,7 @@ static int open_environment(lua_State *L)
 
     pl_environment_open(L, &script->outlet);
     pl_environment_add_require(L, &script->files);
-    if (script->wants_baseline)
-        pl_baseline_begin(L);
+    pl_variables_open(L, script->variables);
     return 0;
 }
 
@@ -62,11 +70,24 @@ static int freeze_globals(lua_State *L)
     return 0;
 }
 
+static int run_file(struct pl_table_script *table, struct pl_reason *why)
+{
+    struct pl_script *script = table->script;
+    int rc;
+
+    pl_variables_enter(script->variables, table->file);
+    rc = pl_module_run(&table->module, script->sandbox, table->file, why);
+    pl_variables_note_load(script->variables, pl_sandbox_work(script->sandbox));
+    for (uint32_t i = 0; i < table->module.routines.count; i++)
+        table->module.routines.all[i].module_index = (uint32_t)(table - script->tables);
+    return rc;
+}
+
 static int run_module(struct pl_table_script *table, struct pl_reason *why)
 {
     struct pl_sandbox *sandbox = table->script->sandbox;
     struct pl_module *module = &table->module;
-    int rc = table->definition != NULL ? 0 : pl_module_run(module, sandbox, table->file, why);
+    int rc = table->definition != NULL ? 0 : run_file(table, why);
 
     if (rc != 0 || module->table == NULL)
         return rc;
@@ -109,7 +130,16 @@ static int refuse_double(struct pl_table_script *file, struct pl_reason *why)
 static void drop_state(struct pl_script *script)
 {
     pl_sandbox_free(script->sandbox);
+    pl_variables_free(script->variables);
     script->sandbox = NULL;
+    script->variables = NULL;
+    script->is_reset_due = false;
+}
+
+static int finish_loading(struct pl_script *script, struct pl_reason *why)
+{
+    pl_variables_loaded(script->variables);
+    return pl_sandbox_call(script->sandbox, UINT32_MAX, freeze_globals, NULL, why);
 }
 
 /* A state with the functions of all files, from the texts. On failure there is none. */
@@ -117,8 +147,13 @@ static int make_state(struct pl_script *script, struct pl_reason *why)
 {
     int rc = pl_sandbox_new(&script->limits, script->clock, &script->sandbox);
 
-    if (rc != 0)
+    if (rc == 0 &&
+        (script->variables = pl_variables_new(script->sandbox, &script->files, script->log)) == NULL)
+        rc = PL_ENOMEM;
+    if (rc != 0) {
+        drop_state(script);
         return pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
+    }
     rc = pl_sandbox_call(script->sandbox, pl_sandbox_limits(script->sandbox)->load_time_ms, open_environment,
                          script, why);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++) {
@@ -127,11 +162,9 @@ static int make_state(struct pl_script *script, struct pl_reason *why)
             rc = refuse_double(&script->tables[i], why);
     }
     if (rc == 0)
-        rc = pl_sandbox_call(script->sandbox, UINT32_MAX, freeze_globals, NULL, why);
+        rc = finish_loading(script, why);
     if (rc == 0)
         pl_sandbox_loaded(script->sandbox);
-    if (rc == 0 && script->wants_baseline)
-        rc = pl_sandbox_save_baseline(script->sandbox);
     if (rc != 0) {
         drop_state(script);
         return rc;
@@ -405,28 +438,58 @@ pl_feature_set pl_script_features(const struct pl_script *script)
 
 bool pl_script_needs_refresh(const struct pl_script *script)
 {
-    return script->sandbox == NULL || pl_sandbox_is_exhausted(script->sandbox);
+    return script->sandbox == NULL || script->is_reset_due || pl_sandbox_is_exhausted(script->sandbox) ||
+           pl_sandbox_was_interrupted(script->sandbox);
+}
+
+/* Run the files of the current component again. After a failure the whole state must be replaced. */
+static bool load_component(struct pl_script *script)
+{
+    struct pl_reason why;
+    int rc = 0;
+
+    script->outlet.log = NULL;
+    pl_variables_unload(script->variables);
+    for (struct pl_table_script *table = script->tables; table < script->tables + script->file_count; table++)
+        if (rc == 0 && table->definition == NULL && pl_variables_is_current(script->variables, table->file))
+            rc = pl_sandbox_is_exhausted(script->sandbox) ? PL_ENOMEM : run_module(table, &why);
+    script->outlet.log = script->log;
+    return rc == 0 && finish_loading(script, &why) == 0 && pl_variables_save(script->variables);
+}
+
+static bool reset_variables(struct pl_script *script)
+{
+    script->is_reset_due = false;
+    pl_sandbox_clear_interruption(script->sandbox);
+    return pl_variables_restore(script->variables) || load_component(script);
 }
 
 int pl_script_refresh(struct pl_script *script, struct pl_reason *why)
 {
-    struct pl_reason inner = { 0 };
+    struct pl_reason inner;
     int rc;
 
     if (!pl_script_needs_refresh(script))
         return 0;
-    if (script->sandbox != NULL) {
-        script->wants_baseline |= pl_sandbox_was_interrupted(script->sandbox);
-        pl_sandbox_finish_rollback(script->sandbox);
-        if (!pl_sandbox_is_exhausted(script->sandbox))
-            return 0;
-    }
+    if (script->sandbox != NULL && !pl_sandbox_is_exhausted(script->sandbox) && reset_variables(script))
+        return 0;
+    inner.text[0] = '\0';
     drop_state(script);
     script->outlet.log = NULL;
     rc = make_state(script, &inner);
     if (rc == 0)
         return 0;
     return pl_reason_set(why, rc == PL_ENOMEM ? rc : PL_ESCRIPT, "%s", pl_reason_text(&inner, rc));
+}
+
+/* Call this before each function of the module. */
+static int enter(struct pl_table_script *table, struct pl_reason *why)
+{
+    int rc = pl_script_refresh(table->script, why);
+
+    if (rc == 0 && table->definition == NULL)
+        pl_variables_enter(table->script->variables, table->file);
+    return rc;
 }
 
 /* Log the failure of a function for its author too, because otherwise only a client sees it. */
@@ -447,7 +510,7 @@ int pl_script_before_write(struct pl_table_script *table, struct pl_write_contex
                            const struct pl_item *old, const struct pl_item *new, struct pl_arena *arena,
                            struct pl_buf *buf, struct pl_item *out, bool *unchanged, struct pl_reason *why)
 {
-    int rc = pl_script_refresh(table->script, why);
+    int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
@@ -459,7 +522,7 @@ int pl_script_condition(struct pl_table_script *table, uint32_t i, const struct 
                         const struct pl_item *new, const struct pl_value *args, bool *holds,
                         struct pl_reason *why)
 {
-    int rc = pl_script_refresh(table->script, why);
+    int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
@@ -484,7 +547,7 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
                       struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
                       enum pl_projected *kind, struct pl_reason *why)
 {
-    int rc = pl_script_refresh(table->script, why);
+    int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
@@ -499,7 +562,7 @@ int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const
 {
     const struct pl_module *module = &table->module;
     uint32_t i = module->table->migration_count;
-    int rc = pl_script_refresh(table->script, why);
+    int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
@@ -513,7 +576,7 @@ int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const
 int pl_script_trigger(struct pl_table_script *table, uint32_t i, struct pl_script_batch *batch,
                       const struct pl_db_callbacks *callbacks, struct pl_reason *why)
 {
-    int rc = pl_script_refresh(table->script, why);
+    int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
@@ -539,19 +602,69 @@ int pl_script_trigger_named(struct pl_table_script *table, struct pl_bytes name,
                          (int)definition->name.len, definition->name.data, (int)name.len, name.data);
 }
 
+/* A thread with a budget leaves a load, or a large baseline, to the next refresh. Returns the cost of the reset. */
+static uint32_t begin_reset(struct pl_script *script, struct pl_run_budget *budget)
+{
+    uint32_t cost = pl_variables_restore_cost(script->variables);
+
+    if (budget == NULL || cost <= BUDGETED_COST_MAX) {
+        if (pl_variables_restore(script->variables))
+            return cost;
+        cost = pl_variables_have_drawn(script->variables) ? pl_variables_load_cost(script->variables) : 0;
+    } else if (pl_variables_have_drawn(script->variables)) {
+        cost = pl_variables_load_cost(script->variables);
+    }
+    script->is_reset_due = true;
+    if (budget != NULL)
+        budget->deferred_values = cost;
+    return cost;
+}
+
+/*
+ * Each interruption lets a procedure spend as much on undoing its later runs as one reset costs. So it never pays much
+ * more than with resets alone. The run of a job has effects that stay, and is never undone.
+ */
+static int run_routine(struct pl_script *script, struct pl_routine *routine, struct pl_routine_call *call,
+                       struct pl_reason *why)
+{
+    struct pl_variables *variables = script->variables;
+    bool may_undo = routine->undo_credit >= UNDO_CREDIT_MIN && routine->kind == PL_ROUTINE_PROCEDURE;
+    uint32_t values_max = (uint32_t)routine->undo_credit / UNDO_GAIN_MIN, cost = 0;
+    bool is_interrupted, is_saved;
+    int rc;
+
+    if (may_undo)
+        pl_variables_prepare_undo(variables, routine->function,
+                                  call->budget == NULL || values_max < BUDGETED_COST_MAX ? values_max
+                                                                                         : BUDGETED_COST_MAX);
+    rc = pl_functions_routine(script->sandbox, script->log, routine, &script->db, call, why);
+    is_interrupted =
+        pl_sandbox_was_interrupted(script->sandbox) && routine->definition == NULL && !script->is_scout;
+    pl_sandbox_clear_interruption(script->sandbox);
+    is_saved = may_undo && pl_variables_finish_undo(variables, is_interrupted, &cost);
+    routine->undo_credit = may_undo && !is_saved ? 0 : routine->undo_credit - cost;
+    if (is_interrupted && !is_saved)
+        routine->undo_credit = begin_reset(script, call->budget);
+    else if (is_interrupted)
+        routine->undo_credit = pl_variables_have_drawn(variables) ? pl_variables_load_cost(variables)
+                                                                  : pl_variables_restore_cost(variables);
+    return rc;
+}
+
 int pl_script_call_routine(struct pl_script *script, const struct pl_routine *routine,
                            struct pl_routine_call *call, const struct pl_db_callbacks *callbacks,
                            struct pl_reason *why)
 {
     struct pl_buf held = { 0 };
-    int rc = pl_script_refresh(script, why);
+    int rc = routine->definition != NULL ? pl_script_refresh(script, why)
+                                         : enter(&script->tables[routine->module_index], why);
 
     if (rc != 0)
         return rc;
     script->db.callbacks = callbacks;
     script->outlet.held = call->budget != NULL ? &held : NULL;
     pl_sandbox_set_budget(script->sandbox, call->budget);
-    rc = pl_functions_routine(script->sandbox, script->log, routine, &script->db, call, why);
+    rc = run_routine(script, (struct pl_routine *)routine, call, why); /* it belongs to the script */
     pl_sandbox_set_budget(script->sandbox, NULL);
     script->outlet.held = NULL;
     if (call->budget != NULL && !call->budget->is_abandoned)
@@ -622,7 +735,7 @@ static int load_scout(struct pl_script *script, struct pl_reason *why)
     made = copy(script, script->limits, script->clock);
     if (made != NULL) {
         made->log = NULL;
-        made->wants_baseline = true;
+        made->is_scout = true;
         made->limits.load_time_ms = LATE_LOAD_TIME_MS;
     }
     return load(made, &script->scout, why);
@@ -639,6 +752,20 @@ struct pl_script *pl_script_scout(struct pl_script *script, bool may_load)
                            pl_reason_text(&why, rc));
     }
     return script->scout == NULL || pl_script_needs_refresh(script->scout) ? NULL : script->scout;
+}
+
+uint32_t pl_script_reset_scout(struct pl_script *script, struct pl_bytes procedure)
+{
+    struct pl_script *scout = script->scout;
+    const struct pl_routine *routine = scout == NULL || pl_script_needs_refresh(scout)
+                                           ? NULL
+                                           : pl_script_find_routine(scout, PL_ROUTINE_PROCEDURE, procedure);
+    struct pl_run_budget budget = { 0 };
+
+    if (routine == NULL || routine->definition != NULL)
+        return 0;
+    pl_variables_enter(scout->variables, scout->tables[routine->module_index].file);
+    return begin_reset(scout, &budget);
 }
 
 size_t pl_script_used_bytes(const struct pl_script *script)

@@ -145,7 +145,7 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
                            struct pl_routine_call *call, const struct pl_db_callbacks *callbacks,
                            struct pl_reason *why);
 
-/** True if the next call would first roll the state back or make it again, which can take as long as loading the modules. */
+/** True if the next call would first reset variables or make the state again, which can take as long as loading the modules. */
 bool pl_script_needs_refresh(const struct pl_script *script);
 /** Do that now, if it is due. PL_ESCRIPT, PL_ENOMEM. */
 int pl_script_refresh(struct pl_script *script, struct pl_reason *why);
@@ -170,9 +170,15 @@ bool pl_script_finish_clone(struct pl_script **script);
 
 /**
  * A clone without a log, for scouting runs. It belongs to `script`. With `may_load` it is loaded or refreshed if that is due.
- * NULL: it is not ready.
+ * NULL: it is not ready. Its variables keep whatever its runs leave in them, even interrupted ones.
  */
 struct pl_script *pl_script_scout(struct pl_script *script, bool may_load);
+
+/**
+ * Make the variables of a procedure in that clone as after a load. If that takes long, the clone is not ready until it is
+ * refreshed. Returns the cost in values (variables.h).
+ */
+uint32_t pl_script_reset_scout(struct pl_script *script, struct pl_bytes procedure);
 
 /** Bytes the Lua state holds, for STATS. */
 size_t pl_script_used_bytes(const struct pl_script *script);

@@ -62,6 +62,81 @@ describe("an interrupted run", function()
     end
   end)
 
+  for what, prefix in pairs { ["random bytes"] = "perilune.hex(perilune.random(8))", ["an id"] = "perilune.id()",
+    ["a random number"] = "math.random(1 << 62)", ["a library's random number"] = "require('lib.draw')()",
+    ["a file that has failed"] = "select(2, pcall(require, 'lib.failing')):match '%d+$'" } do
+    it("repeats no id whose prefix is " .. what, function()
+      open { ["lib/draw.lua"] = "return function() return math.random(1 << 62) end",
+        ["lib/failing.lua"] = "error(tostring(math.random(1 << 62)))",
+        ["m.lua"] = module("local prefix, count = " .. prefix .. ", 0", "count = count + 1",
+          "count = count + 1 return prefix .. '-' .. count"),
+        ["other.lua"] = "local n = 0 return { procedures = { count = function() n = n + 1 return n end } }" }
+      local seen = {}
+      for round = 1, 40 do
+        local id = assert(db:call "look")
+        assert.is_nil(seen[id])
+        seen[id] = true
+        interrupt()
+        assert.are.equal(round, db:call "count")
+      end
+    end)
+  end
+
+  it("of a trigger repeats no id that it has stored", function()
+    open { ["copies.lua"] = 'return { table = "Copies", partition_key = "Id:S" }', ["t.lua"] = [[
+      local prefix, count = perilune.id(), 0
+      return { table = "Things", partition_key = "N:N", stream = "keys_only", triggers = { copy = {
+        run = function(_, db)
+          for _ = 1, 150 do count = count + 1 db:put("Copies", { Id = prefix .. count }) end
+        end } } }]] }
+    for n = 1, 4 do
+      assert(db:put("Things", { N = n }))
+      db:run_due()
+      assert.are.equal(150 * n, db:count "Copies")
+    end
+  end)
+
+  it("is undone beside a large table, also in the files that it has required", function()
+    local spoil = "n = n + 100 require('lib.box').n = 2 require('lib.late').n = 2"
+    local look = "n = n + 1 return { n, require('lib.box').n, require('lib.box').loads }"
+    open { ["m.lua"] = module("local n = 0 local box = require 'lib.box' require 'lib.large'", spoil, look),
+      ["lib/large.lua"] = "local t = {} for i = 1, 20000 do t[i] = i end return t",
+      ["lib/box.lua"] = "return { n = 1, loads = 0 }",
+      ["lib/late.lua"] = "local box = require 'lib.box' box.loads = box.loads + 1 return { n = 1 }" }
+    for _ = 1, 2 do interrupt() end
+    for n = 1, 4 do
+      assert.are.same({ n, 1, 0 }, db:call "look")
+      interrupt()
+    end
+  end)
+
+  it("leaves nothing in a function that a later module has replaced in its table", function()
+    open { ["m.lua"] = module("local t = { 1 }", "t[1] = 2", "return t[1]"),
+      ["n.lua"] = "require('m').procedures = nil return { procedures = {} }" }
+    for _ = 1, 3 do
+      interrupt()
+      assert.are.equal(1, db:call "look")
+    end
+  end)
+
+  it("needs no more memory after each load", function()
+    open({ ["m.lua"] = module("local n, t = perilune.id(), {} for i = 1, 5000 do t[i] = { i } end count = 1",
+      "n = t for _ in pairs(_G) do end", "return type(n)") }, { script_memory_bytes = 4 << 20 })
+    for _ = 1, 60 do interrupt() end
+    assert.are.equal("string", db:call "look")
+  end)
+
+  it("gets one warning for a module that has read the clock while it loaded #direct", function()
+    for reading, warnings in pairs { ["os.time()"] = 1, ["perilune.now()"] = 1, ["os.date()"] = 1, ["perilune.id()"] = 0 } do
+      local folder = scratch.scripts { ["orders.lua"] = module("local at = " .. reading, "at = 0", "return at") }
+      local node = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder))
+      for _ = 1, 6 do node:shell("-c", "CALL spoil") end
+      node:shell("-c", "CALL look")
+      assert.are.equal(0, node:stop())
+      assert.are.equal(warnings, (select(2, node:read_log():gsub("orders.lua:1: this file reads the clock", ""))))
+    end
+  end)
+
   it("is rolled back in a module that fills most of its memory", function()
     open({ ["m.lua"] = module("local t = {} for i = 1, 30000 do t[i] = { i } end", "t[9][1] = 0",
       "return t[9][1] + #('x'):rep(100000)") }, { script_memory_bytes = 4 << 20 })
