@@ -88,6 +88,7 @@ static int call_function(struct pl_operation *op, struct pl_script *script,
     rc = pl_operation_is_eval(op) ? pl_eval(eval, op->asked.lua_source, &arguments, db, &op->reply.text, why)
                                   : call_named(op, script, &arguments, db, why);
     pl_procedure_call_of(op)->has_wrong_args = arguments.has_wrong_args;
+    pl_procedure_call_of(op)->work = arguments.work;
     if (rc != 0)
         return rc;
     bytes = pl_arena_copy(&op->arena, arguments.result.whole);

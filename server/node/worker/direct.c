@@ -142,7 +142,7 @@ static int run_script(struct pl_direct *direct, struct pl_operation *op, struct 
     int rc = pl_procedure_run(op, script, NULL, &direct->runner, &direct->scratch);
 
     if (!direct->executor.budget.is_abandoned)
-        pl_prefetch_end(&direct->executor.prefetch, direct->runner.reads.item_count);
+        pl_prefetch_end(&direct->executor.prefetch, &direct->runner.reads);
     pl_runner_end(&direct->runner);
     if (direct->executor.budget.is_abandoned)
         return abandon(direct, op);
@@ -155,22 +155,22 @@ static int run_script(struct pl_direct *direct, struct pl_operation *op, struct 
     return 0;
 }
 
-/* 0: the real run can follow at once. A scouting run has as much budget as that. */
+/* 0: the real run can follow at once. A scouting run has at most as much budget as that. */
 static int scout(struct pl_direct *direct, struct pl_operation *op, struct pl_script *script,
                  const struct pl_direct_view *view)
 {
     struct pl_run_budget budget = direct->executor.budget;
-    struct pl_scout_source source = { .script = pl_script_scout(script, false),
-                                      .tables = view->tables,
+    struct pl_scout_source source = { .tables = view->tables,
                                       .snapshot = view->data->snapshot,
                                       .budget = &budget };
     bool is_due;
 
+    pl_prefetch_prepare_scout(&direct->executor.prefetch, script);
+    source.script = pl_script_scout(script, false);
     direct->wants_scout = source.script == NULL;
     if (direct->wants_scout)
         return send_to_worker(op);
     is_due = pl_prefetch_scout(&direct->executor.prefetch, &source);
-    pl_profile_note_rollback(profile_of(direct, op), budget.deferred_values);
     if (budget.work_left >= 0)
         return is_due ? PL_ECONFLICT : 0;
     pl_remote_reads_clear(op->plan.commit->remote);

@@ -10,7 +10,7 @@
  * comes back from the shard with PL_ECONFLICT and `needs_worker`.
  *
  * Direct runs have a Lua state of their own. A run that its budget has ended may have stopped in the middle of anything, such as
- * filling a cache in an upvalue. So a worker then makes that state again, and until it has done so, all calls run on workers.
+ * filling a cache in an upvalue. If resetting its variables takes long, a worker does that, and until it has done so, all calls run on workers.
  */
 struct pl_direct;
 

@@ -18,9 +18,17 @@ enum {
     MISSES_MAX = 8, /* a worker makes so many reads one by one */
     PAUSED_MISSES_MAX = 128,
 
-    /* A scouting run that reads much more than the real one has followed a wrong guess, or has filled a cache. */
+    /* A scouting run that works much more than the real one has followed a wrong guess, or has filled a cache. */
     WASTE_FACTOR = 4,
-    WASTE_ITEMS_MIN = 128,
+    PAUSE_RUNS_MAX = 4096,
+
+    /* In the units of engine/script/run_budget.h. */
+    SCOUT_FACTOR = 2,         /* times the work of the costliest real run, */
+    SCOUT_WORK_MIN = 1 << 20, /* plus this, which covers about a hundred gets */
+    KNOWN_WORK_MAX = 1 << 30,
+    WORK_OF_MISS = 1 << 20, /* a round trip */
+    RESET_CREDIT_MAX = 1 << 30,
+    VAIN_RESET_FACTOR = 32,
 };
 
 void pl_prefetch_deinit(struct pl_prefetch *prefetch)
@@ -59,11 +67,24 @@ static atomic_int *next_score(const struct pl_prefetch *prefetch)
     return score_of(prefetch, reads == NULL ? 0 : reads->rounds);
 }
 
-static void penalize(atomic_int *score)
+/* A pause lasts for at least `pause_runs`. */
+static void penalize(atomic_int *score, uint64_t pause_runs)
 {
     int left = atomic_load(score) - WASTE_PENALTY;
+    int pause = pause_runs < PAUSE_RUNS_MAX ? -(int)pause_runs : -PAUSE_RUNS_MAX;
 
-    atomic_store(score, left > 0 ? left : PAUSE_SCORE);
+    atomic_store(score, left > 0 ? left : pause < PAUSE_SCORE ? pause : PAUSE_SCORE);
+}
+
+static uint64_t costliest_work(const struct pl_prefetch *prefetch)
+{
+    return (uint64_t)atomic_load(&prefetch->scores->work[profile_of(prefetch)]);
+}
+
+void pl_prefetch_scores_forget_work(struct pl_prefetch_scores *scores)
+{
+    for (uint32_t i = 0; i < PL_PREFETCH_PROFILES; i++)
+        atomic_store(&scores->work[i], 0);
 }
 
 /* ---- before the real run ------------------------------------------------------------------------------ */
@@ -118,6 +139,51 @@ static struct pl_remote_reads *open_reads(struct pl_prefetch *prefetch, const st
     return reads->catalog_version == tables->catalog_version ? reads : NULL;
 }
 
+/* After a reset the next run fills its caches again, which takes about the work of the costliest real run. */
+void pl_prefetch_prepare_scout(struct pl_prefetch *prefetch, struct pl_script *script)
+{
+    int32_t *credit = &prefetch->reset_credits[profile_of(prefetch)];
+    int64_t left = *credit - (int64_t)costliest_work(prefetch);
+
+    if (*credit <= 0 || left < 0)
+        return;
+    left -= (int64_t)pl_script_reset_scout(script, prefetch->call->asked.procedure) * PL_WORK_OF_INSTRUCTION;
+    *credit = left > -RESET_CREDIT_MAX ? (int32_t)left : -RESET_CREDIT_MAX;
+    prefetch->has_reset = true;
+}
+
+/*
+ * A real run that misses have interrupted may be longer than any before it. Then each new read earns the scouting run twice the
+ * work that the real one has done for a read. A loop that reads nothing new still ends early.
+ */
+static void run_within_budget(struct pl_prefetch *prefetch, struct pl_remote_reads *reads,
+                              struct pl_scout_source source)
+{
+    struct pl_run_budget *budget = source.budget;
+    bool is_eval = pl_operation_is_eval(prefetch->call);
+    uint64_t interrupted = prefetch->is_interrupted ? pl_procedure_call_of(prefetch->call)->work : 0;
+    uint64_t known = is_eval ? reads->scouted_work : costliest_work(prefetch), spent;
+    int64_t most = budget->work_left,
+            allowed = SCOUT_WORK_MIN + SCOUT_FACTOR * (int64_t)(known > interrupted ? known : interrupted);
+
+    if (allowed < most) {
+        budget->work_left = allowed;
+        source.extra_work_max = (uint64_t)(most - allowed);
+        if (known == 0 || reads->was_cut_short)
+            source.work_per_read =
+                SCOUT_FACTOR * interrupted / (1 + prefetch->misses + prefetch->used_answers);
+    }
+    spent = pl_scout_run(&prefetch->scout, prefetch->call, &source);
+    reads->follows_reset |= prefetch->has_reset;
+    prefetch->has_reset = false;
+    reads->was_cut_short = budget->work_left < 0;
+    reads->scouted_rounds = reads->rounds + 1;
+    if (spent > reads->scouted_work)
+        reads->scouted_work = spent;
+    if (allowed < most)
+        budget->work_left = 0;
+}
+
 bool pl_prefetch_scout(struct pl_prefetch *prefetch, const struct pl_scout_source *source)
 {
     struct pl_remote_reads *reads = open_reads(prefetch, source->tables);
@@ -127,7 +193,7 @@ bool pl_prefetch_scout(struct pl_prefetch *prefetch, const struct pl_scout_sourc
         pl_prefetch_begin(prefetch, NULL);
         return false;
     }
-    pl_scout_run(&prefetch->scout, prefetch->call, source);
+    run_within_budget(prefetch, reads, *source);
     atomic_fetch_add(&prefetch->counts->scouting_runs, 1);
     reads->is_due = reads->wanted != NULL;
     reads->is_complete = !reads->is_due;
@@ -199,6 +265,18 @@ bool pl_prefetch_answer_query(struct pl_prefetch *prefetch, const struct pl_tabl
     return true;
 }
 
+/* A miss speaks for a reset, unless one has just failed to prevent it. */
+static void weigh_reset(struct pl_prefetch *prefetch, const struct pl_remote_reads *reads)
+{
+    int32_t *credit = &prefetch->reset_credits[profile_of(prefetch)];
+    uint64_t debt = VAIN_RESET_FACTOR * costliest_work(prefetch);
+
+    if (reads->follows_reset)
+        *credit = debt < RESET_CREDIT_MAX ? -(int32_t)debt : -RESET_CREDIT_MAX;
+    else if (*credit < RESET_CREDIT_MAX)
+        *credit += WORK_OF_MISS;
+}
+
 void pl_prefetch_miss(struct pl_prefetch *prefetch, const struct pl_tables *tables,
                       const struct pl_operation *part)
 {
@@ -210,29 +288,52 @@ void pl_prefetch_miss(struct pl_prefetch *prefetch, const struct pl_tables *tabl
     if (reads != NULL && part->name != PL_OP_QUERY &&
         pl_remote_reads_find(reads, &part->plan.place, false) != NULL)
         return; /* its group would not answer it */
+    if (reads != NULL)
+        weigh_reset(prefetch, reads);
     if (prefetch->misses++ == 0 && atomic_load(score) <= 0)
         atomic_fetch_add(score, atomic_load(score) < 0 ? 1 : FULL_SCORE);
     if (prefetch->misses > (atomic_load(score) < 0 ? PAUSED_MISSES_MAX : MISSES_MAX))
         prefetch->is_interrupted = true;
 }
 
-void pl_prefetch_end(struct pl_prefetch *prefetch, uint32_t item_count)
+/* Measured as a scouting run would spend it. */
+static uint64_t note_real_work(const struct pl_prefetch *prefetch, const struct pl_read_set *read_set)
+{
+    uint64_t work = pl_procedure_call_of(prefetch->call)->work + read_set->size_bytes +
+                    (read_set->item_count + prefetch->used_rows) * PL_WORK_OF_REQUEST;
+
+    if (work > costliest_work(prefetch))
+        atomic_store(&prefetch->scores->work[profile_of(prefetch)],
+                     work < KNOWN_WORK_MAX ? (int)work : KNOWN_WORK_MAX);
+    return work;
+}
+
+/* A round pays if the real run has used it, and scouting has not done much more work. The greater the waste, the longer a pause. */
+static void score_rounds(const struct pl_prefetch *prefetch, const struct pl_remote_reads *reads,
+                         uint64_t real_work)
+{
+    uint64_t fair_work = SCOUT_WORK_MIN + WASTE_FACTOR * real_work;
+    bool is_wasteful = reads->scouted_work > fair_work;
+    uint64_t pause_runs = FULL_SCORE * reads->scouted_work / fair_work;
+
+    for (uint32_t round = 0; round < (is_wasteful ? reads->scouted_rounds : reads->rounds); round++)
+        if (round < prefetch->used_rounds && !is_wasteful)
+            atomic_store(score_of(prefetch, round), FULL_SCORE);
+        else
+            penalize(score_of(prefetch, round), pause_runs);
+}
+
+void pl_prefetch_end(struct pl_prefetch *prefetch, const struct pl_read_set *read_set)
 {
     struct pl_remote_reads *reads = reads_of(prefetch);
-    bool is_wasteful;
+    uint64_t real_work = prefetch->call == NULL ? 0 : note_real_work(prefetch, read_set);
 
     if (reads == NULL)
         return;
     atomic_fetch_add(&prefetch->scout.options->relay->read_count, prefetch->used_answers);
     atomic_fetch_add(&prefetch->counts->fetched_reads, prefetch->used_answers);
-    is_wasteful =
-        reads->scouted_items >
-        WASTE_ITEMS_MIN + WASTE_FACTOR * (prefetch->used_rows + prefetch->used_answers + item_count);
-    for (uint32_t round = 0; round < reads->rounds && !reads->has_failed; round++)
-        if (round < prefetch->used_rounds && !is_wasteful)
-            atomic_store(score_of(prefetch, round), FULL_SCORE);
-        else
-            penalize(score_of(prefetch, round));
+    if (!reads->has_failed)
+        score_rounds(prefetch, reads, real_work);
     if (prefetch->call->plan.commit->wait != NULL && prefetch->call->plan.commit->wait->is_wanted)
         pl_remote_reads_clear(reads); /* the next run must see what the call has waited for */
 }

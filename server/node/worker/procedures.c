@@ -96,6 +96,7 @@ void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scr
 {
     pl_workers_switch(&procedures->pool, scripts);
     atomic_fetch_add(&procedures->counts->waits.reloads, 1);
+    pl_prefetch_scores_forget_work(&procedures->scores);
     if (procedures->direct != NULL)
         pl_direct_forget(procedures->direct);
 }
@@ -123,13 +124,16 @@ static bool scout(struct worker *worker, struct pl_operation *op, struct pl_scri
     struct pl_router *router = pl_attachment_router(worker->base->attachment);
     struct pl_run_budget budget = { .work_left = SCOUT_WORK_MAX, .time_ms = SCOUT_TIME_MS };
     struct pl_scout_source source = {
-        .script = script == NULL || pl_operation_is_eval(op) ? NULL : pl_script_scout(script, true),
         .eval = &worker->procedures->eval,
         .snapshot = pl_router_keep_snapshot(router, false),
         .budget = &budget,
     };
     bool is_due = false;
 
+    if (script != NULL && !pl_operation_is_eval(op)) {
+        pl_prefetch_prepare_scout(&worker->prefetch, script);
+        source.script = pl_script_scout(script, true);
+    }
     source.tables = pl_router_tables(router);
     if (pl_snapshot_renew(source.snapshot) == 0)
         is_due = pl_prefetch_scout(&worker->prefetch, &source);
@@ -153,7 +157,7 @@ static int scout_or_run(struct worker *worker, struct pl_operation *op)
 
         worker->base->executor.guesses = NULL;
         if (!worker->prefetch.is_interrupted) {
-            pl_prefetch_end(&worker->prefetch, worker->runner.reads.item_count);
+            pl_prefetch_end(&worker->prefetch, &worker->runner.reads);
             return rc;
         }
         pl_runner_end(&worker->runner);

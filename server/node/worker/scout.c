@@ -7,7 +7,12 @@
 #include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
 
-enum { FIRST_PAGE_ITEMS = 128, ROLLBACK_VALUES_PER_ITEM = 256 };
+enum {
+    FIRST_PAGE_ITEMS = 128,
+    RECENT_READS = 64,
+    REPEATS_FREE = 4,
+    REPEATS_PER_READ = 4, /* each further read allows so many repeats of earlier ones */
+};
 
 struct run {
     struct pl_scout *scout;
@@ -15,7 +20,10 @@ struct run {
     uint32_t partition_count;
     struct pl_remote_reads *reads;
     struct pl_buf request; /* of the current query */
-    uint64_t item_count;
+    const struct pl_scout_source *source;
+    uint64_t extra_work;
+    uint64_t recent_reads[RECENT_READS]; /* hashes of keys and queries */
+    int64_t repeats_left;
     bool may_wait, is_aborted;
 };
 
@@ -32,6 +40,28 @@ bool pl_scout_is_remote(const struct pl_scout *scout, uint16_t partition)
     return pl_routing_table_route(replica->routing, partition, 0).group != replica->group;
 }
 
+/* A stored item may be read again and again. A guess or a query may be the condition of a loop that never ends here. */
+static void note_read(struct run *run, struct pl_bytes key, bool may_repeat)
+{
+    uint64_t hash = pl_key_hash(key), *recent = &run->recent_reads[hash % RECENT_READS];
+
+    if (*recent != hash)
+        run->repeats_left += REPEATS_PER_READ;
+    else if (!may_repeat)
+        run->is_aborted |= --run->repeats_left < 0;
+    *recent = hash;
+}
+
+static void extend_budget(struct run *run)
+{
+    const struct pl_scout_source *source = run->source;
+
+    if (source->budget->work_left < 0 || run->extra_work + source->work_per_read > source->extra_work_max)
+        return;
+    run->extra_work += source->work_per_read;
+    source->budget->work_left += (int64_t)source->work_per_read;
+}
+
 /* NULL: there is no answer yet. */
 static const struct pl_item *want(struct run *run, const struct pl_operation *part,
                                   const struct pl_place *place, uint16_t partition)
@@ -39,8 +69,10 @@ static const struct pl_item *want(struct run *run, const struct pl_operation *pa
     bool is_query = part->name == PL_OP_QUERY;
     const struct pl_remote_read *read = pl_remote_reads_find(run->reads, place, is_query);
 
-    if (read == NULL && pl_remote_reads_allow(part->plan.table))
+    if (read == NULL && pl_remote_reads_allow(part->plan.table)) {
         run->is_aborted |= !pl_remote_reads_add(run->reads, place, is_query, partition);
+        extend_budget(run);
+    }
     return read != NULL && read->is_answered ? &read->answer : NULL;
 }
 
@@ -54,6 +86,7 @@ static struct pl_item read_item(struct run *run, struct pl_operation *part, stru
         known = want(run, part, &part->plan.place, part->plan.partition);
     else if (pl_peek_item(&scout->peek, &part->plan.place, &item) == 0)
         known = &item;
+    note_read(run, part->plan.place.key, known != NULL && part->name == PL_OP_GET);
     if (known != NULL) {
         pl_guesses_note(&scout->guesses, site, part->plan.table->name, *known);
         return *known;
@@ -80,7 +113,6 @@ static int read_items(struct run *run, struct pl_operation *request, struct pl_c
     struct pl_operation *parts = pl_request_parts(request, &count);
     int rc = prepare(run, request);
 
-    run->item_count += count;
     if (!pl_run_budget_spend(run->scout->peek.overlay.budget,
                              (uint64_t)request->child_count * PL_WORK_OF_REQUEST))
         return PL_EOVERLOAD;
@@ -107,6 +139,7 @@ static int read_rows(struct run *run, struct pl_operation *query)
     pl_wire_write_request(query, &run->request);
     if (pl_buf_status(&run->request) != 0 || prepare(run, query) != 0)
         return PL_EINVALID;
+    note_read(run, pl_buf_view(&run->request), false);
     partition = pl_read_span(query, run->partition_count).first;
     if (query->asked.walk.select == PL_SELECT_COUNT &&
         (query->plan.index == NULL || !query->plan.index->global))
@@ -147,7 +180,6 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
 
     pl_snapshot_release_values(run->scout->peek.context.snapshot);
     request->reply.rc = dispatch(run, request, site);
-    run->item_count += request->reply.scanned;
     run->is_aborted |= request->reply.rc != 0;
     return request->reply.rc;
 }
@@ -184,7 +216,6 @@ static void call_function(struct run *run, const struct pl_operation *call,
     struct pl_reason why = { 0 };
     struct pl_bytes printed;
 
-    source->budget->is_abandoned = true; /* for the rollback: a cached guess would mislead all later runs */
     if (pl_operation_is_eval(call))
         (void)pl_eval(source->eval, call->asked.lua_source, &arguments, &db, &printed, &why);
     else if (routine != NULL)
@@ -193,21 +224,22 @@ static void call_function(struct run *run, const struct pl_operation *call,
     pl_buf_deinit(&result);
 }
 
-void pl_scout_run(struct pl_scout *scout, const struct pl_operation *call,
-                  const struct pl_scout_source *source)
+uint64_t pl_scout_run(struct pl_scout *scout, const struct pl_operation *call,
+                      const struct pl_scout_source *source)
 {
     struct run run = { .scout = scout,
                        .tables = source->tables,
                        .partition_count = scout->options->attachments->partition_count,
                        .reads = call->plan.commit->remote,
+                       .source = source,
+                       .repeats_left = REPEATS_FREE,
                        .may_wait = call->plan.commit->wait != NULL };
+    int64_t work = source->budget->work_left;
 
     if (pl_peek_begin(&scout->peek, source->snapshot, run.partition_count, scout->options->clock,
                       source->budget) != 0)
-        return;
+        return 0;
     call_function(&run, call, source);
     pl_buf_deinit(&run.request);
-    run.item_count += source->budget->deferred_values / ROLLBACK_VALUES_PER_ITEM;
-    if (run.item_count > run.reads->scouted_items)
-        run.reads->scouted_items = run.item_count;
+    return (uint64_t)(work - source->budget->work_left) + run.extra_work;
 }

@@ -12,8 +12,10 @@
  * A *scouting run* calls a procedure only to learn what it will read from other groups. It sees this group's data, and what was
  * fetched for the call so far. For any other item it gets a guess, and any other query is empty.
  *
- * Its only effect is on the call's remote reads. It has its own Lua state, which has no log and is rolled back after each run.
+ * Its only effect is on the call's remote reads. It has its own Lua state, which has no log, and may keep guesses in its variables.
  * It has no runner or executor, so its writes go nowhere and run no hooks. Its result and its errors are dropped.
+ *
+ * A loop may end only with real data, or only after its own writes. So a scouting run ends when it keeps repeating its reads.
  *
  * Zeroed memory with `options` is ready. It belongs to one thread.
  */
@@ -30,6 +32,8 @@ struct pl_scout_source {
     const struct pl_tables *tables;
     struct pl_snapshot *snapshot; /* renewed */
     struct pl_run_budget *budget;
+    uint64_t work_per_read;  /* each new read of another group adds so much to the budget, */
+    uint64_t extra_work_max; /* up to this sum */
 };
 
 void pl_scout_deinit(struct pl_scout *scout);
@@ -37,8 +41,8 @@ void pl_scout_deinit(struct pl_scout *scout);
 /** Whether another group has the partition, as far as this node knows. */
 bool pl_scout_is_remote(const struct pl_scout *scout, uint16_t partition);
 
-/** Add to the remote reads of the call, which must have some. */
-void pl_scout_run(struct pl_scout *scout, const struct pl_operation *call,
-                  const struct pl_scout_source *source);
+/** Add to the remote reads of the call, which must have some. Returns the work that it has spent. */
+uint64_t pl_scout_run(struct pl_scout *scout, const struct pl_operation *call,
+                      const struct pl_scout_source *source);
 
 #endif

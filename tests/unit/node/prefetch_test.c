@@ -217,6 +217,14 @@ static void a_scouting_run_ends_with_its_budget(void)
     CHECK(scout(GET "for _ = 1, 10000000 do end " QUERY) && reads()->count == 1);
 }
 
+static void a_scouting_run_ends_when_it_keeps_repeating_a_read(void)
+{
+    begin();
+    CHECK(scout("for _ = 1, 20 do " GET "end " QUERY) && reads()->count == 1 && fetch() == 1);
+    CHECK(scout("for _ = 1, 20 do " GET "end " QUERY) && reads()->count == 2 && fetch() == 1);
+    CHECK(!scout("for _ = 1, 20 do " QUERY "end db:get('Items', { P = 2 })") && reads()->count == 2);
+}
+
 static void there_is_no_fourth_round(void)
 {
     begin();
@@ -359,6 +367,7 @@ int main(void)
     RUN(a_guess_is_no_answer);
     RUN(what_a_scouting_run_prints_or_returns_is_not_in_the_reply);
     RUN(a_scouting_run_ends_with_its_budget);
+    RUN(a_scouting_run_ends_when_it_keeps_repeating_a_read);
     RUN(there_is_no_fourth_round);
     RUN(nothing_is_fetched_after_three_conflicts);
     RUN(a_retry_begins_by_scouting_unless_most_calls_conflict);
