@@ -12,3 +12,11 @@ set_target_properties(process PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CM
 add_library(wire MODULE support/wire.c)
 target_include_directories(wire PRIVATE ${LUA_INCLUDE_DIRS})
 set_target_properties(wire PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+# Preloaded into programs of any build, sanitized or not, so it has no sanitizer itself.
+add_library(instructions MODULE support/instructions.c)
+target_include_directories(instructions PRIVATE ${LUA_INCLUDE_DIRS})
+target_compile_options(instructions PRIVATE -fno-sanitize=all)
+target_link_options(instructions PRIVATE -fno-sanitize=all)
+set_target_properties(instructions PROPERTIES PREFIX "")
+add_dependencies(wire instructions)

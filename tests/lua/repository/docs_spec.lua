@@ -440,7 +440,9 @@ describe("the program and its pages agree about", function()
 
   it("flags and their defaults", function()
     local listed = {}
-    for i, row in ipairs(markdown.rows(markdown.read("docs/reference/flags.md"))) do listed[i] = assert(flag_in(row)[1]) end
+    for i, row in ipairs(markdown.rows(markdown.read("docs/reference/flags.md"))) do
+      listed[i] = assert(flag_in(row)[1])
+    end
     agree(listed, flags_of "serve")
   end)
 
@@ -536,7 +538,8 @@ describe("the program and its pages agree about", function()
     ["a table"] = { "docs/build/tables.md", '{"partition_key":"Id:S","nope":1}' },
     ["an index"] = { "docs/build/tables.md", '{"partition_key":"Id:S","indexes":{"ByX":{"nope":1}}}' },
     ["throughput"] = { "docs/build/tables.md", '{"partition_key":"Id:S","throughput":{"nope":1}}' },
-    ["a trigger"] = { "docs/build/triggers.md", '{"partition_key":"Id:S","stream":"new_image","triggers":{"t":{"nope":1}}}' },
+    ["a trigger"] = { "docs/build/triggers.md",
+      '{"partition_key":"Id:S","stream":"new_image","triggers":{"t":{"nope":1}}}' },
   } do
     it("the fields of " .. what, function()
       local known = assert(ask("CREATE Tries " .. where[2]):match("known here are ([^\n]+)"))
@@ -554,7 +557,8 @@ describe("the program and its pages agree about", function()
     table_agrees("docs/reference/errors.md", "Error codes", codes)
 
     local of_client = missing(codes, all(server.execute "cat lua/perilune/client/*.lua", '"(%u%a+Exception)"'))
-    agree(all(markdown.section(markdown.read "docs/reference/errors.md", "Codes of the Lua client"), "`(%a+)`"), of_client)
+    local section = markdown.section(markdown.read "docs/reference/errors.md", "Codes of the Lua client")
+    agree(all(section, "`(%a+)`"), of_client)
   end)
 
   it("the operations of DynamoDB's API", function()

@@ -1,10 +1,16 @@
 --- Random procedures give the results and the data of a model, however the server runs them.
 local deployments = require "deployments"
+local instruction_count = require "instruction_count"
 local programs = require "programs"
 local scratch = require "scratch"
+local server = require "server"
 
 local SEED = tonumber(os.getenv "PL_SEED") or os.time()
-local COUNT = tonumber(os.getenv "PL_ROUNDS") or os.getenv "PL_QUICK" and 12 or 30
+local COUNT = tonumber(os.getenv "PL_ROUNDS") or programs.TRAIT_COUNT * (os.getenv "PL_QUICK" and 1 or 3)
+
+-- No way may take more instructions than so many times those of the embedded run, plus this constant. That is
+-- what the three scouting runs of a call may spend in loops that read nothing.
+local COST_FACTOR, COST_CONSTANT = 10, 60000
 
 local WAYS = {
   { name = "embedded", kind = "embedded", interruptions = { "failure", "wait" } },
@@ -14,18 +20,7 @@ local WAYS = {
   { name = "on the workers of several groups #long", kind = "ring", interruptions = { "failure" }, on_worker = true },
 }
 
-math.randomseed(SEED)
-local files = {}
-for id = 0, COUNT do
-  for name, text in pairs(id == 0 and programs.TABLES or programs.generate(id)) do files[name] = text end
-end
-
-local function fill(deployment)
-  for p, size in ipairs(programs.SIZES) do
-    deployment:fill("Rows", size, function(n) return programs.row(p, n) end)
-  end
-  deployment:fill("Few", programs.FEW, programs.model():scan())
-end
+local files = programs.generate_all(SEED, COUNT)
 
 local function count_fetched(deployment)
   local count = 0
@@ -38,6 +33,7 @@ end
 local function check_program(db, way, id, interruptions)
   local name, model, epoch = "p" .. id, programs.model(), 0
   for row in db:query("Out", { P = id }, { consistent = true }) do model:put("Out", row) end
+  model.id_count = db:count("Ids", { P = id }, { consistent = true })
   local function call(how, at)
     if way.is_direct then assert(db:call(name, { warm = true })) end
     local result, why, code = db:call(name, { epoch = epoch, how = how, at = at, on_worker = way.on_worker },
@@ -58,15 +54,56 @@ local function check_program(db, way, id, interruptions)
   end
   assert.are.same(scratch.list(model:query("Out", { P = id })),
     scratch.list(db:query("Out", { P = id }, { consistent = true })))
+  assert.are.equal(model.id_count, db:count("Ids", { P = id }, { consistent = true }),
+    "ids have repeated in\n" .. files[name .. ".lua"])
+end
+
+local embedded_costs
+
+--- By program: the instructions of its first embedded call, and of a later one.
+local function measure_embedded()
+  local said, code = server.execute(("env %s $PL_LUA tests/lua/support/embedded_costs.lua %d %d")
+    :format(instruction_count.environment(scratch.directory() .. "/count"), SEED, COUNT))
+  assert(code == 0, said)
+  local costs = {}
+  for first, later in said:gmatch "(%d+)\t(%d+)\n" do
+    costs[#costs + 1] = { first = tonumber(first), later = tonumber(later) }
+    assert(tonumber(later) > 0, "no instructions were counted")
+  end
+  return costs
+end
+
+--- The ways of running the program that take too many instructions. A wait may empty its caches.
+local function find_costly(db, way, id, count_path)
+  local name, costly = "p" .. id, {}
+  local function check(what, embedded, args, options)
+    local _, cost = instruction_count.of(count_path, function()
+      if way.is_direct then assert(db:call(name, { warm = true })) end
+      assert(db:call("other" .. id))
+      assert(db:call(name, args, options))
+    end)
+    if cost <= COST_FACTOR * embedded + COST_CONSTANT then return end
+    costly[#costly + 1] = ("%s takes %d instructions, and embedded %d:\n%s")
+      :format(what, cost, embedded, files[name .. ".lua"])
+  end
+  check("a call", embedded_costs[id].later, { epoch = 0, on_worker = way.on_worker })
+  if not programs.reaches_much(id) then
+    check("a call that waits", embedded_costs[id].first,
+      { epoch = 0, how = "wait", at = select(2, programs.run(files, id, programs.model())), on_worker = way.on_worker },
+      { wait_ms = 3 })
+  end
+  return table.concat(costly, "\n")
 end
 
 for _, way in ipairs(WAYS) do
   describe(("a generated procedure with seed %d that runs %s #direct"):format(SEED, way.name), function()
-    local deployment
+    local deployment, count_path
     lazy_setup(function()
       -- With one worker, the next call meets the Lua state of the interrupted one.
+      count_path = scratch.directory() .. "/count"
+      deployments.environment = instruction_count.environment(count_path)
       deployment = deployments.open(way.kind, files, "--trigger-threads", "1")
-      fill(deployment)
+      programs.fill(deployment)
     end)
     lazy_teardown(function() deployment:close() end)
 
@@ -80,6 +117,14 @@ for _, way in ipairs(WAYS) do
       if way.kind ~= "server" then return end
       local counts = assert(deployment.db:stats()).procedures
       assert.are.equal(way.is_direct or false, counts.direct_runs > 0 and counts.abandoned_runs > 0)
+    end)
+
+    if way.kind == "embedded" then return end
+    it("takes at most ten times the instructions of the embedded run", function()
+      embedded_costs = embedded_costs or measure_embedded()
+      local costly = ""
+      for id = 1, COUNT do costly = costly .. find_costly(deployment.db, way, id, count_path) end
+      assert(costly == "", costly)
     end)
   end)
 end

@@ -127,7 +127,8 @@ describe("an interrupted run", function()
   end)
 
   it("gets one warning for a module that has read the clock while it loaded #direct", function()
-    for reading, warnings in pairs { ["os.time()"] = 1, ["perilune.now()"] = 1, ["os.date()"] = 1, ["perilune.id()"] = 0 } do
+    for _, reading in ipairs { "os.time()", "perilune.now()", "os.date()", "perilune.id()" } do
+      local warnings = reading == "perilune.id()" and 0 or 1
       local folder = scratch.scripts { ["orders.lua"] = module("local at = " .. reading, "at = 0", "return at") }
       local node = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder))
       for _ = 1, 6 do node:shell("-c", "CALL spoil") end

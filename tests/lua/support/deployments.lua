@@ -9,6 +9,9 @@ local server = require "server"
 
 local deployments = { KINDS = { "embedded", "server", "ring" } }
 
+---@type string? arguments of `env` for the servers that are started from now on
+deployments.environment = nil
+
 local TIME_MS = 120000 -- for a function, so that a slow machine fails no test
 
 ---@class deployment
@@ -27,6 +30,7 @@ Deployment.__index = Deployment
 ---@return table nodes
 local function start_ring(...)
   local folder, nodes = ring.open("--voters", "3", "--partitions", "8", ...)
+  ring.environment = deployments.environment or ""
   ring.start_in_zones(3)
   ring.wait_for_balance("n1", 3)
   ring.must("n1", "RING GROUPS 3")
@@ -69,9 +73,10 @@ function deployments.open(kind, modules, ...)
     return self
   elseif kind == "server" then
     self.folder = scratch.directory()
-    self.start = function()
-      self.node = assert(server.start(self.folder .. "/log", "--data", self.folder .. "/data", table.unpack(flags)))
-    end
+    local words = { self.folder .. "/log", "--data", self.folder .. "/data", table.unpack(flags) }
+    local start = deployments.environment and server.start_with or server.start
+    if deployments.environment then table.insert(words, 1, deployments.environment) end
+    self.start = function() self.node = assert(start(table.unpack(words))) end
     self.start()
   elseif kind == "cluster" then
     start_cluster(self, flags)

@@ -2,6 +2,7 @@
 --
 -- A program reads the table Rows, which never changes, and writes its own partition of Out. Its file keeps caches of
 -- Rows, which each new `args.epoch` fills again. It counts its steps, and lets the server interrupt it at `args.at`.
+-- Each program also has one of the TRAITS, which a server that runs it speculatively could get wrong or make costly.
 local programs = {}
 
 --- The number of rows in each partition of Rows. An iterator's first page has 128.
@@ -13,6 +14,7 @@ function programs.row(p, n) return { P = p, N = n, V = (p * 31 + n * 17) % 10 } 
 programs.TABLES = {
   ["rows.lua"] = 'return { table = "Rows", partition_key = "P:N", sort_key = "N:N" }',
   ["out.lua"] = 'return { table = "Out", partition_key = "P:N", sort_key = "N:N" }',
+  ["ids.lua"] = 'return { table = "Ids", partition_key = "P:N", sort_key = "Id:S" }',
   ["few.lua"] = 'return { table = "Few", partition_key = "N:N" }', -- a copy of the partition SMALL, for scans
 }
 programs.FEW = programs.SIZES[SMALL]
@@ -38,7 +40,7 @@ return { procedures = { p$ID = function(db, args)
   $BODY
   step()
   return sum, args.counts_steps and steps or nil
-end } }]]
+end, other$ID = function() return $OTHER end } }]]
 
 -- Each puts rows into the table `into`.
 local FILLS = {
@@ -96,6 +98,39 @@ local BLOCKS = {
   'local key = { P = 2 } for row in db:query("Rows", key, { page_size = 2 }) do key.P = 1 mix(row.V) $BLOCK end',
 }
 
+local LARGE = "{} for n = 1, 100000 do large[n] = n % 7 end"
+local NEW_ID = 'for _ = 1, 2 do count = count + 1 db:put("Ids", { P = $ID, Id = prefix .. "-" .. count }) step() end'
+
+-- `locals` are top-level, `code` follows reads that a ring scouts, and `other` is the result of a second procedure.
+local TRAITS = {
+  { locals = "local prefix, count = perilune.hex(perilune.random(8)), 0", code = NEW_ID },
+  { locals = "local large = " .. LARGE, code = "mix(large[sum % 100 + 1])", reaches_much = true },
+  { code = 'for p = 5, 7 do step() while db:get("Rows", { P = p, N = 1 }).P ~= p do end end' },
+  { locals = "local large", reaches_much = true,
+    code = ("if not large then large = %s end mix(large[9])"):format(LARGE) },
+  { locals = "local prefix, count = math.random(1 << 62), 0 local large = " .. LARGE, code = NEW_ID, other = "#large" },
+  { code = [[while true do
+      local row = db:query("Out", { P = $ID })()
+      if not row then break end
+      db:delete("Out", { P = $ID, N = row.N })
+    end
+    step() db:put("Out", { P = $ID, N = 1, V = sum })]] },
+  { locals = "local large = " .. LARGE, other = "#large" },
+  { code = 'for p = 5, 7 do local n = 0 repeat n = n + 1 until db:get("Rows", { P = p, N = n }).N == p end' },
+  { locals = "local prefix = perilune.id()", other = "prefix",
+    code = "local count = shared.count or 0 shared.count = count + 2 " .. NEW_ID },
+  { code = 'for p = 5, 7 do local found = db:get("Rows", { P = p, N = 1 }).P while found ~= p do end end' },
+  { locals = "local calls = 0 local large = " .. LARGE, code = "calls = calls + 1 step()", other = "#large" },
+  { locals = "local prefix, count, large = perilune.id(), 0", reaches_much = true,
+    code = ("if not large then large = %s end %s"):format(LARGE, NEW_ID) },
+}
+programs.TRAIT_COUNT = #TRAITS
+
+local function trait_of(id) return TRAITS[(id - 1) % #TRAITS + 1] end
+
+--- Whether the program's procedure uses a large table, which the server must compare after an interruption.
+function programs.reaches_much(id) return trait_of(id).reaches_much end
+
 local function one_of(list) return list[math.random(#list)] end
 
 --- The files of a random program, by name. Its procedure is "p" .. id.
@@ -124,15 +159,19 @@ function programs.generate(id)
       return word == "ID" and id or math.random(SMALL)
     end))
   end
-  local body = block(0)
+  local trait = trait_of(id)
+  local body = expand(("%s do %s end\n  "):format(STATEMENTS[2], trait.code or ""), 1) .. block(0)
+  locals[#locals + 1] = trait.locals
   return {
-    [("p%d.lua"):format(id)] = MODULE:gsub("%$(%u+)", { ID = id, BODY = body, LOCALS = table.concat(locals, "\n") }),
+    [("p%d.lua"):format(id)] = MODULE:gsub("%$(%u+)",
+      { ID = id, BODY = body, LOCALS = table.concat(locals, "\n"), OTHER = trait.other or "1" }),
     [("lib/shared_%d.lua"):format(id)] = "return {}",
     [("lib/late_%d.lua"):format(id)] = "return {}",
   }
 end
 
--- The methods of `db` that the programs use. It stores only the values V of one partition of Out, by N.
+-- The methods of `db` that the programs use. It stores only the values V of one partition of Out, by N,
+-- and counts the puts into Ids.
 local Model = {}
 Model.__index = Model
 
@@ -160,21 +199,43 @@ end
 
 function Model:scan() return self:query("Rows", { P = SMALL }) end
 function Model.count(_, _, key) return programs.SIZES[key.P] end
-function Model:put(_, item) self.out[item.N] = item.V end
 function Model:delete(_, key) self.out[key.N] = nil end
 function Model:update(_, key, changes) self.out[key.N] = (self.out[key.N] or 0) + changes.add.V end
 
-function programs.model() return setmetatable({ out = {} }, Model) end
+function Model:put(name, item)
+  if name == "Ids" then self.id_count = self.id_count + 1 else self.out[item.N] = item.V end
+end
+
+function programs.model() return setmetatable({ out = {}, id_count = 0 }, Model) end
 
 --- Run a program in plain Lua, with empty caches. Returns its result, and its number of steps.
 function programs.run(files, id, model)
   local libraries = {}
-  local globals = setmetatable({ require = function(name)
+  local globals = setmetatable({ perilune = require "perilune", require = function(name)
     libraries[name] = libraries[name] or {}
     return libraries[name]
   end }, { __index = _G })
   local module = assert(load(files[("p%d.lua"):format(id)], "=program", "t", globals))()
   return module.procedures["p" .. id](model, { epoch = 1, counts_steps = true })
+end
+
+--- Fill the tables that the programs read.
+---@param deployment deployment
+function programs.fill(deployment)
+  for p, size in ipairs(programs.SIZES) do
+    deployment:fill("Rows", size, function(n) return programs.row(p, n) end)
+  end
+  deployment:fill("Few", programs.FEW, programs.model():scan())
+end
+
+--- The files of the programs from 1 to `count`, and of their tables.
+function programs.generate_all(seed, count)
+  local files = {}
+  math.randomseed(seed)
+  for id = 0, count do
+    for name, text in pairs(id == 0 and programs.TABLES or programs.generate(id)) do files[name] = text end
+  end
+  return files
 end
 
 return programs

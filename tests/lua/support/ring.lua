@@ -21,6 +21,9 @@ ring.keeps_default = {}
 ---@type string the client that ring.start_writers() starts. ring.open() resets it
 ring.writer = nil
 
+---@type string further arguments of `env` for all nodes. ring.open() resets it
+ring.environment = ""
+
 --- Begin anew. A node has the `surroundings` of the file NAME.clock in the folder, if that exists.
 ---@param ... string words for all nodes
 ---@return string folder
@@ -28,9 +31,11 @@ ring.writer = nil
 function ring.open(...)
   common, words_of, writers, written, ring.programs = { "--io-threads", "1", ... }, {}, {}, {}, {}
   ring.writer, ring.keeps_default, sets_groups = "ring_writer", {}, {}
+  ring.environment = ""
   folder, nodes = cluster.open(function(name, line)
     local flags = line:sub(#server.quote(server.program) + 1)
     local environment, disk = surroundings.environment(("%s/%s.clock"):format(folder, name)), ring.disks[name]
+    environment = environment .. " " .. ring.environment
     local command = ("exec env %s %s%s"):format(environment, server.quote(ring.programs[name] or server.program), flags)
     return disk and "exec " .. disk:command(("%s --data %s/%s"):format(command, disk.path, name)) or command
   end)

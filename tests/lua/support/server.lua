@@ -275,6 +275,12 @@ function server.start(log_path, ...)
   return start("", log_path, ...)
 end
 
+--- Start one server with these arguments of `env`.
+---@param environment string
+---@param log_path string
+---@param ... string
+function server.start_with(environment, log_path, ...) return start("exec env " .. environment, log_path, ...) end
+
 --- The process that has the directory of `--data`, runs the scripts and counts the writes: this one, or its leader.
 ---@return table
 function server:leader()
