@@ -111,6 +111,17 @@ local function look_at_nulls(say)
   ]])
 end
 
+-- CHECK puts the records of the features into the store, and RAW writes them again, into the journal.
+local function write_upper_features(stage)
+  stage:serve(BEGIN_MS, "--partitions", "2")
+  tell(stage, 'PUT Orders {"Id":"a"}\nCHECK\nPUT Orders {"Id":"b"} RAW')
+end
+
+local function look_at_upper_features(say)
+  say.at(BEGIN_MS + MINUTE_MS)
+  all(say, "DESCRIBE Orders\nSCAN Orders\nRELOAD CHECK\ncheck")
+end
+
 local function look_at_filled(say)
   say.at(BEGIN_MS + MINUTE_MS)
   say.await("COUNT Things CONSISTENT", '"count":8,')
@@ -1271,6 +1282,25 @@ return {
         say(('PUT Users {"Org":"o","Id":3,"Mail":"%s","Name":"ŁÓDŹ"}'):format(mail))
       end
       all(say, "SCAN Users/ByTerm\nDESCRIBE Users\nDESCRIBE Twins")
+    end,
+  },
+  {
+    name = "upper_features", format = 4, scripts = "upper_features", -- definitions-3, the first feature above bit 31
+    make = function(stage)
+      write_upper_features(stage)
+      stage:kill()
+    end,
+    ask = look_at_upper_features,
+  },
+  {
+    name = "backup_upper_features", format = 4, scripts = "upper_features",
+    make = function(stage)
+      write_upper_features(stage)
+      tell(stage, "backup")
+    end,
+    ask = function(say)
+      say "restore"
+      look_at_upper_features(say)
     end,
   },
   {

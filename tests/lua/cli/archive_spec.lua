@@ -482,6 +482,12 @@ describe("an archive in a folder #direct", function()
     assert.are.equal('{"Id":1,"In":"base"}\n{"Id":3,"In":"log"}', store:restored "Things")
   end)
 
+  it("restores an archive whose chunks have a feature above bit 31", function()
+    at:write("key", "this-key-only-protects-a-sample-for-the-tests\n")
+    at:run(("cp -r %s/tests/formats/archive_upper_features archive"):format(lfs.currentdir()))
+    assert.are.equal('{"Id":"base"}\n{"Id":"log"}', store:restored "Orders")
+  end)
+
   it("explains a wrong table, commit or S3 setting", function()
     for flags, sentence in pairs {
       ["--table x"] = "a table's name has 3 to 255",

@@ -12,43 +12,54 @@ local TOO_NEW = "format 4"
 
 if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
 
--- The first release with clusters has none of the features of MODULES, and the newest release has them all.
+-- The first release with clusters has no features.
 local HAS_FEATURES = not release.is_before(PREVIOUS, "0.1-rings")
 local it_with_features = HAS_FEATURES and it or function() end
 local it_without_features = HAS_FEATURES and function() end or it
 
--- For each feature, a module that uses it.
-local MODULES = {
-  ["global-tables"] = [[return { table = "Everywhere", partition_key = "P:S", regions = { "us-east-1", "eu" } }]],
-  ["index-versions"] = [[return { table = "Versioned", partition_key = "P:S",
-    indexes = { ByV = { partition_key = "V:S", version = 1, project = function() end } } }]],
-  library = [[return { table = "Ids", partition_key = "P:S",
-    before_write = function(_, new) return require("perilune").id() and new end }]],
-  procedures = "return { procedures = { one = function() return 1 end } }",
-  ["standard-lua"] = [[local _ENV = nil; return { table = "Plain", partition_key = "P:S" }]],
-  tasks = [[return { table = "Held", partition_key = "P:S", stream = "keys_only",
-    triggers = { held = { paused = true, run = function() end } } }]],
+-- Modules that each use one feature, by the first release that has all those features.
+local MODULES_SINCE = {
+  ["0.1-console"] = {
+    ["global-tables"] = [[return { table = "Everywhere", partition_key = "P:S", regions = { "us-east-1", "eu" } }]],
+    ["index-versions"] = [[return { table = "Versioned", partition_key = "P:S",
+      indexes = { ByV = { partition_key = "V:S", version = 1, project = function() end } } }]],
+    library = [[return { table = "Ids", partition_key = "P:S",
+      before_write = function(_, new) return require("perilune").id() and new end }]],
+    procedures = "return { procedures = { one = function() return 1 end } }",
+    tasks = [[return { table = "Held", partition_key = "P:S", stream = "keys_only",
+      triggers = { held = { paused = true, run = function() end } } }]],
+    ["standard-lua"] = [[local _ENV = nil; return { table = "Plain", partition_key = "P:S" }]],
+  },
+  ["0.2.0"] = {
+    ["declared-types"] = [[return { table = "Typed", partition_key = "P:S", attributes = { Tags = "L" } }]],
+    ["library-2"] = [[local perilune = require "perilune"
+      return { procedures = { lower = function() return perilune.lower "A" end } }]],
+    ["raw-migrations"] = [[return { table = "Migrated", partition_key = "P:S",
+      migrations = { { name = "keep", raw = true, run = function() end } } }]],
+  },
+  ["0.3.0"] = {
+    ["definitions-2"] = [[return { table = "Seats", partition_key = "P:S", sort_key = "K:N",
+      indexes = { ByNo = { sort_key = "No:N", unique = false } } }]],
+    ["library-3"] = [[return { procedures = { terms = function() return perilune.terms "A" end } }]],
+  },
 }
 
--- The same for the features of 0.2.0.
-local NEW_MODULES = {
-  ["declared-types"] = [[return { table = "Typed", partition_key = "P:S", attributes = { Tags = "L" } }]],
-  ["library-2"] = [[local perilune = require "perilune"
-    return { procedures = { lower = function() return perilune.lower "A" end } }]],
-  ["raw-migrations"] = [[return { table = "Migrated", partition_key = "P:S",
-    migrations = { { name = "keep", raw = true, run = function() end } } }]],
+-- And those of the release in development.
+local UNRELEASED_MODULES = {
+  ["definitions-3"] = [[return { table = "Hooked", partition_key = "P:S", stream = "new_image",
+    triggers = { mail = { lambda = "http://127.0.0.1:1/", paused = true, wait_for_handler = true } } }]],
 }
 
--- And for those of 0.3.0.
-local NEWEST_MODULES = {
-  ["definitions-2"] = [[return { table = "Seats", partition_key = "P:S", sort_key = "K:N",
-    indexes = { ByNo = { sort_key = "No:N", unique = false } } }]],
-  ["library-3"] = [[return { procedures = { terms = function() return perilune.terms "A" end } }]],
-}
-local LACKED_MODULES = not release.is_before(PREVIOUS, "0.2.0") and NEWEST_MODULES or HAS_FEATURES and NEW_MODULES or
-  MODULES
-local it_with_lacked_modules = server.execute(server.quote(PREVIOUS) .. " version"):find " 0%.[12]%." and it or
-  function() end
+-- The modules that the previous release can run, and those of the first later release that has any.
+local SHARED_MODULES, LACKED_MODULES = {}, nil
+for _, since in ipairs(release.all) do
+  if release.is_before(PREVIOUS, since.name) then
+    LACKED_MODULES = LACKED_MODULES or MODULES_SINCE[since.name]
+  else
+    for feature, text in pairs(MODULES_SINCE[since.name] or {}) do SHARED_MODULES[feature] = text end
+  end
+end
+LACKED_MODULES = LACKED_MODULES or UNRELEASED_MODULES
 
 -- With a rate of 1, a rebuild stops after about 150 items.
 local function write_marks(folder, mark, rate)
@@ -161,7 +172,7 @@ describe("a cluster of the previous release #long", function()
 
   local function write_module(feature)
     local file <close> = assert(io.open(("%s/scripts/%s.lua"):format(folder, feature), "w"))
-    file:write(MODULES[feature] or NEW_MODULES[feature] or NEWEST_MODULES[feature])
+    file:write(SHARED_MODULES[feature] or LACKED_MODULES[feature])
   end
 
   local function wait_for_feature(name, feature)
@@ -205,14 +216,11 @@ describe("a cluster of the previous release #long", function()
   it_with_features("enables the features that both releases have, and can still go back", function()
     restart("n1", true)
     cluster.lead "n1"
-    local also_shared = release.is_before(PREVIOUS, "0.2.0") and {} or NEW_MODULES
-    for feature in pairs(MODULES) do write_module(feature) end
-    for feature in pairs(also_shared) do write_module(feature) end
+    for feature in pairs(SHARED_MODULES) do write_module(feature) end
     assert.are.equal("OK\n", (nodes.n1:shell("-c", "RELOAD")))
     cluster.must 'PUT Things {"P":"raw"} RAW'
     for _, name in ipairs(NAMES) do
-      for feature in pairs(MODULES) do wait_for_feature(name, feature) end
-      for feature in pairs(also_shared) do wait_for_feature(name, feature) end
+      for feature in pairs(SHARED_MODULES) do wait_for_feature(name, feature) end
       wait_for_feature(name, "raw-writes")
     end
     restart("n1", false)
@@ -285,7 +293,7 @@ describe("a cluster of the previous release #long", function()
     wait_for_feature("n4", "raw-writes")
   end)
 
-  it_with_lacked_modules("refuses modules that an older node could not run, whichever node leads", function()
+  it("refuses modules that an older node could not run, whichever node leads", function()
     restart("n1", true)
     restart("n2", true)
     for _, leader in ipairs { "n1", "n3" } do
