@@ -1,4 +1,5 @@
---- Every recipe of docs/build/recipes.md works in a large table with a long partition. Their code is taken from the page.
+--- Every recipe of docs/build/recipes.md works in a large table with a long partition.
+--- Their code is taken from the page.
 --- The full size is PL_ITEMS=100000, of which 5,000 share a partition key.
 local deployments = require "deployments"
 local markdown = require "markdown"

@@ -88,7 +88,7 @@ describe("each correction of an old test", function()
     local page = UPGRADING:gsub("%s+", " ")
     local rest = list:gsub("\nfile: +%S+\ntest: [^\n]+\nreason: +([^\n]+)\nsuccessor: +(%S+): ([^\n]+)",
       function(reason, path, name)
-        assert(reason:find "^Only the test" or page:find(reason, 1, true), "docs/operate/upgrading.md lacks: " .. reason)
+        assert(reason:find "^Only the test" or page:find(reason, 1, true), "the page on upgrading lacks: " .. reason)
         assert(markdown.read(path):find(name, 1, true), ("%s has no test %q"):format(path, name))
         return ""
       end)
