@@ -22,9 +22,10 @@
  *     reads carry both, and a replica that is behind them refuses, so a client reads its own writes.
  *
  * Refusals. The routing table may be out of date, so a group may answer PL_EMOVED, or have no leader. Nothing was done
- * then, and the leg is aimed again with the newest routes and tables. While a partition moves, the tries alternate
- * between its old and its new group. From the second refusal on, they pause in between. The leg gives up after twice
- * the time that a request waits for a leader. A write whose outcome is unknown (PL_EUNSURE) is never aimed again.
+ * then. After PL_EMOVED the leg is aimed again with the newest routes and tables. Without a leader, that happens only if
+ * another group could take it. While a partition moves, the tries alternate between its old and its new group. From the
+ * second refusal on, they pause in between. The leg gives up after twice the time that a request waits for a leader
+ * (daemon/README.md). A write whose outcome is unknown (PL_EUNSURE) is never aimed again.
  *
  * Calls. Which items a procedure will use is not known before it runs. A call without a token goes to the group of the
  * key that key_predictor.h expects, or else to any group. A wrong guess only costs time.

@@ -19,8 +19,9 @@
  *
  * An attempt is *interrupted* when it cannot stay parked, as after a reload or an election (model/call_wait.h). It
  * has then done nothing, and the path continues at step 2. If the outcome is unknown, because the leader has failed,
- * only a call with a token can be repeated safely. When the client leaves or the server stops, the attempt is
- * *withdrawn*, which makes its shard interrupt it. No further attempt follows.
+ * only a call with a token can be repeated safely. That happens at most three times in a row, and then the client
+ * gets PL_EUNSURE. When the client leaves or the server stops, the attempt is *withdrawn*, which makes its shard
+ * interrupt it. No further attempt follows.
  *
  * Parked calls do not count towards --max-in-flight. But this node is not told when an attempt is parked, so it
  * normally counts none of the calls with WAIT. Only when they use much of their memory does it count the young ones.

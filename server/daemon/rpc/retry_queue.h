@@ -14,7 +14,8 @@
  *          └▸ nobody leads in time ─▸ failed: PL_ENOTLEADER
  *
  * After a refusal or a loss its queue sends nothing until all that is open is back. Only then is it known what may be repeated:
- * nothing that a later write has overtaken. These are the decisions alone; rpc_client.h has the clock, node_link.h the socket.
+ * nothing that a later write has overtaken. Such a request fails with PL_ECLOSED, or with PL_EUNSURE if it may have written.
+ * Each leg has its own queue. These are the decisions alone; rpc_client.h has the clock, node_link.h the socket.
  */
 struct pl_forward;
 

@@ -26,8 +26,10 @@
  *
  * Two more things end the state `parked`:
  *
- *  - A *sweep* visits all calls, about ten times a second. It wakes those whose time is over. It interrupts those
- *    whose client has left or that must poll, and all after a reload, an election, a move or a change of tables.
+ *  - A *sweep* visits all calls, about ten times a second. It wakes those whose time is over. In their next run
+ *    db:wait() returns, so the code after it answers. The sweep interrupts those whose client has left or that must
+ *    poll, and all after a reload, an election, a move or a change of tables. A call *must poll* if it has read another
+ *    group, or has made a read that cannot be validated. It is interrupted after a second.
  *  - When another copy of the call commits its token, the call goes back to `arrived`, and so is woken by step 2.
  */
 #include "engine/shard/parked_calls.h"
