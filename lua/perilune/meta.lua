@@ -230,7 +230,7 @@ local database = {}
 ---@field names? table<string, string>           { n = "attribute" } for #n
 ---@field values? table<string, perilune.value>  { v = value } for :v
 ---@field returns? "NONE"|"ALL_OLD"|"UPDATED_OLD"|"ALL_NEW"|"UPDATED_NEW"
----@field on_failure? "ALL_OLD"       a condition that fails gives the item as fourth result
+---@field on_failure? "ALL_OLD"|"DUPLICATE" the fourth result: the item that failed a condition, or a refused value
 ---@field capacity? perilune.capacity
 
 ---@class perilune.changes            each name is one top-level attribute
@@ -413,7 +413,7 @@ function database:transact(items, options) end
 ---Call a procedure. A repeated token returns the first result, and writes nothing.
 ---@param name string
 ---@param args? perilune.item
----@param options? { token?: string, wait_ms?: integer }  `wait_ms`: for how long `db:wait` may wait
+---@param options? { token?: string, wait_ms?: integer, on_failure?: "DUPLICATE" }  `wait_ms` is for `db:wait`
 ---@return any result  true if the procedure returned nothing; nil if it failed
 ---@return string? message
 ---@return string? code

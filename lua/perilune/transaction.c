@@ -2,6 +2,7 @@
 #include "database.h"
 
 #include "engine/script/bind_refusal.h"
+#include "engine/script/bind_value.h"
 #include "engine/script/call.h"
 
 #include <lauxlib.h>
@@ -26,6 +27,7 @@ static int call_function(lua_State *L, struct pl_reason *why)
 
 int pl_database_transact(lua_State *L)
 {
+    struct pl_item duplicate = { 0 };
     struct pl_reason why;
     int rc = PL_ECONFLICT;
 
@@ -42,11 +44,17 @@ int pl_database_transact(lua_State *L)
             rc = PL_ENOMEM;
         }
         /* The clock is not called here, because its error would leave the transaction open. */
-        rc = pl_perilune_end_transaction(pl_database_check_still_open(L, DB), rc, &why);
+        rc = pl_perilune_end_transaction(pl_database_check_still_open(L, DB), rc, &duplicate, &why);
     }
     /* Without a message from the engine, the error is the function's own, and is raised again. */
     if (rc == PL_ESCRIPT && why.text[0] == '\0')
         return lua_error(L);
+    if (rc != 0 && duplicate.bytes.len > 0) {
+        int count = pl_call_fail(L, rc, &why);
+
+        pl_item_push_copy(L, duplicate);
+        return count + 1;
+    }
     if (rc != 0)
         return pl_call_fail(L, rc, &why);
     if (!lua_isnone(L, RESULT))

@@ -113,3 +113,22 @@ int pl_operation_parse(struct pl_operation *op)
         rc = pl_projection_parse(&op->asked.params, op->asked.projection_text, &op->plan.projection, why);
     return rc != 0 ? rc : pl_expr_check_used(&op->asked.params, why);
 }
+
+const struct pl_item *pl_operation_duplicate(const struct pl_operation *op)
+{
+    if (op->reply.rc != PL_EREJECTED)
+        return NULL;
+    for (uint32_t i = 0; op->name == PL_OP_BATCH_WRITE && i < op->child_count; i++)
+        if (op->children[i].reply.rc == PL_EREJECTED)
+            return op->children[i].reply.duplicate;
+    return op->reply.duplicate;
+}
+
+void pl_operation_set_duplicate(struct pl_operation *op, const struct pl_item *duplicate)
+{
+    struct pl_item *copy = duplicate == NULL ? NULL : pl_arena_alloc(&op->arena, sizeof *copy);
+
+    if (copy != NULL)
+        *copy = (struct pl_item){ pl_arena_copy(&op->arena, duplicate->bytes), duplicate->size_bytes };
+    op->reply.duplicate = copy != NULL && copy->bytes.data != NULL ? copy : NULL;
+}

@@ -185,7 +185,11 @@ struct pl_asked {
     bool
         is_fill; /* for a cache: it reads the newest state, global indexes too, at the price of an eventual read */
     bool deferrable;
-    bool unvalidated; /* in a function transaction: the read does not join the read set */
+    union {
+        bool unvalidated; /* in a function transaction: the read does not join the read set */
+        bool
+            shows_duplicate; /* PUT, UPDATE, CALL: the sender wants `reply.duplicate`. Older nodes ignore it */
+    };
     /* Reads that are sent to another group. The first two apply to consistent reads in any case. */
     bool needs_lease;     /* only the leader may answer */
     bool waits_for_locks; /* on its item or partition key; this implies the lease */
@@ -360,7 +364,8 @@ struct pl_reply {
     uint32_t unprocessed; /* BATCH_*: children that were left out, with rc PL_ETHROUGHPUT: to be sent again */
     /* Of an EVAL, also one that has failed, `text` has the lines that it has printed. Of a SEARCH it has the hits (vector/hits.h). */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */
-    const struct pl_value *result; /* CALL; NULL: the procedure returned nothing */
+    const struct pl_item *duplicate; /* see pl_operation_duplicate() */
+    const struct pl_value *result;   /* CALL; NULL: the procedure returned nothing */
     union {
         uint64_t position; /* RECORDS: of the last record given, or the one that was asked for */
         uint64_t stamp_ms; /* LOCATE_TOKEN: for struct pl_token_home */
@@ -527,5 +532,17 @@ static inline bool pl_operation_is_eval(const struct pl_operation *op)
 {
     return op->name == PL_OP_CALL && op->asked.lua_source.data != NULL;
 }
+
+/** How the message begins with which a unique index refuses a write. Programs match it. */
+#define PL_DUPLICATE_REFUSAL "the unique index "
+
+/**
+ * What a unique index has refused in `op`, or in the first such child of a batch: {table, index, key}, where `key` has the
+ * index's key attributes. NULL: `op` has no such failure, or a node of an older release has evaluated it.
+ */
+const struct pl_item *pl_operation_duplicate(const struct pl_operation *op);
+
+/** Copy `duplicate`, which may be NULL, into the reply. Without memory the reply has none. */
+void pl_operation_set_duplicate(struct pl_operation *op, const struct pl_item *duplicate);
 
 #endif

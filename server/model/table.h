@@ -88,7 +88,7 @@ struct pl_index {
     struct pl_throughput throughput;  /* global only */
     struct pl_allowances *allowances; /* as a table's; NULL for a local one */
 
-    /* For PL_PROJECT_FUNCTION, and rebuilds also for vectors. A rebuild replaces the entries in place, so the index stays readable. */
+    /* A rebuild replaces the entries in place, so the index stays readable. See pl_index_may_have_build(). */
     uint32_t version;    /* the module's; 0: none, and any change of its code rebuilds the index */
     uint32_t rebuild_id; /* of the latest rebuild, drawn like a keyspace's id; 0: there was none */
     bool is_rebuilding;  /* some entries may still come from an earlier function */
@@ -110,11 +110,34 @@ const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *in
 /** True if the item has a null in an optional key, vector or filter of the index. */
 bool pl_index_skips_null(const struct pl_index *index, struct pl_item item);
 
+/**
+ * A *refill* rebuilds a local index in place while it cannot be read, as after a change of its projection. Until then each
+ * entry may be of any earlier projection, computed or not. A unique index keeps the counts of its values that way.
+ */
+static inline bool pl_index_is_refilling(const struct pl_index *index)
+{
+    return index->state == PL_INDEX_BACKFILLING && index->is_rebuilding && pl_index_is_local(index);
+}
+
+/** True for a unique index that has counted the values of all items. */
+static inline bool pl_index_has_all_counts(const struct pl_index *index)
+{
+    return index->is_unique && (index->state == PL_INDEX_ACTIVE || pl_index_is_refilling(index));
+}
+
+/** True if `index` replaces the unique index `old`, which may be NULL, and accepts duplicates until it is filled. */
+static inline bool pl_index_pauses_unique(const struct pl_index *old, const struct pl_index *index)
+{
+    return old != NULL && pl_index_has_all_counts(old) && index->is_unique && old->id != index->id;
+}
+
 /** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
 static inline uint32_t pl_index_fill_id(const struct pl_index *index)
 {
     if (index->has_duplicates)
         return 0;
+    if (pl_index_is_refilling(index))
+        return index->rebuild_id;
     return index->state == PL_INDEX_BACKFILLING ? index->id : index->is_rebuilding ? index->rebuild_id : 0;
 }
 
@@ -122,6 +145,12 @@ static inline uint32_t pl_index_fill_id(const struct pl_index *index)
 static inline bool pl_index_has_build(const struct pl_index *index)
 {
     return index->version != 0 || index->rebuild_id != 0;
+}
+
+/** Only a computed index has a version. Vector indexes are rebuilt too, and local ones are refilled. */
+static inline bool pl_index_may_have_build(const struct pl_index *index)
+{
+    return index->projection == PL_PROJECT_FUNCTION || (!index->global && index->version == 0);
 }
 
 enum pl_stream_view {

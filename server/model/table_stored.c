@@ -144,6 +144,9 @@ pl_feature_set pl_table_features(const struct pl_table *table)
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].vector != NULL)
             features |= PL_FEATURE_VECTORS | (table->indexes[i].rebuild_id != 0 ? PL_FEATURE_INDEX_SKIPS : 0);
+    for (const struct pl_index *index = table->indexes; index < table->indexes + table->index_count; index++)
+        if (pl_index_is_local(index) && index->projection != PL_PROJECT_FUNCTION && index->rebuild_id != 0)
+            features |= PL_FEATURE_DEFINITIONS_3;
     return features;
 }
 
@@ -679,8 +682,7 @@ static void take_builds(struct decoder *d, struct pl_table *table)
         index->version = take_u32(d);
         index->rebuild_id = take_u32(d);
         index->is_rebuilding = take_u8(d, index->rebuild_id != 0);
-        if (pl_index_has_build(index) && index->projection != PL_PROJECT_FUNCTION &&
-            (index->vector == NULL || index->version != 0))
+        if (pl_index_has_build(index) && !pl_index_may_have_build(index))
             fail(d, PL_ECORRUPT);
     }
     if (!has_builds(table))

@@ -34,9 +34,11 @@ static int check_expiry(struct pl_shard *shard, void *due_ms)
 }
 
 /* Triggers are last, because the others give them records. */
-static const char *find_work(struct pl_host *host, int64_t due_ms)
+static const char *find_work(struct pl_host *host, const struct pl_advance *advance)
 {
-    if (host->tasks != NULL && !pl_tasks_have_run_jobs(host->tasks, due_ms))
+    int64_t due_ms = advance->due_ms;
+
+    if (host->tasks != NULL && !advance->holds_jobs && !pl_tasks_have_run_jobs(host->tasks, due_ms))
         return "a job";
     if (pl_driver_call(host->replica->driver, check_expiry, &due_ms) != 0)
         return "expiry";
@@ -58,26 +60,45 @@ static int begin(struct pl_node *node, struct pl_advance *advance, struct pl_rea
     return 0;
 }
 
-int pl_node_advance(struct pl_node *node, struct pl_advance *advance, struct pl_reason *why)
+static int move(struct pl_node *node, struct pl_advance *advance)
 {
-    int rc = advance->due_ms == 0 ? begin(node, advance, why) : 0;
-    const char *work;
+    int rc = move_clock(node, advance->time_ms);
 
     if (rc != 0)
         return rc;
-    while ((work = find_work(node->host, advance->due_ms)) == NULL) {
-        if (advance->has_moved)
+    advance->has_moved = true;
+    advance->due_ms = pl_node_wall_ms(node) + 1; /* an item expires only after its time */
+    if (node->host->triggers != NULL)
+        (void)pl_triggers_skip_time(node->host->triggers, (uint64_t)advance->time_ms * PL_MS_NS);
+    return 0;
+}
+
+int pl_node_advance(struct pl_node *node, struct pl_advance *advance, struct pl_reason *why)
+{
+    struct pl_tasks *tasks = node->host->tasks;
+    int rc = advance->due_ms == 0 ? begin(node, advance, why) : 0;
+    const char *work = NULL;
+
+    while (rc == 0 && (work = find_work(node->host, advance)) == NULL) {
+        if (advance->holds_jobs) {
+            pl_node_end_advance(node, advance);
+        } else if (advance->has_moved) {
             return 0;
-        rc = move_clock(node, advance->time_ms);
-        if (rc != 0)
-            return rc;
-        advance->has_moved = true;
-        advance->due_ms = pl_node_wall_ms(node) + 1; /* an item expires only after its time */
-        if (node->host->triggers != NULL)
-            (void)pl_triggers_skip_time(node->host->triggers, (uint64_t)advance->time_ms * PL_MS_NS);
+        } else if (tasks == NULL || pl_tasks_hold_jobs(tasks)) {
+            advance->holds_jobs = tasks != NULL;
+            rc = move(node, advance);
+        }
     }
-    return pl_reason_set(why, PL_EINUSE, "%s is still running, and the clock has %s", work,
-                         advance->has_moved ? "moved" : "not moved");
+    return rc != 0 ? rc
+                   : pl_reason_set(why, PL_EINUSE, "%s is still running, and the clock has %s", work,
+                                   advance->has_moved ? "moved" : "not moved");
+}
+
+void pl_node_end_advance(struct pl_node *node, struct pl_advance *advance)
+{
+    if (advance->holds_jobs)
+        pl_tasks_release_jobs(node->host->tasks);
+    advance->holds_jobs = false;
 }
 
 int64_t pl_node_advanced_ms(const struct pl_node *node)

@@ -55,6 +55,8 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
             continue;
         add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
         add_flag(r, "readable", index->state == PL_INDEX_ACTIVE);
+        if (pl_index_pauses_unique(old, index))
+            add_flag(r, "unique_pauses", true);
     }
     for (uint32_t i = 0; i < before->index_count; i++)
         if (pl_table_index(after, before->indexes[i].name) == NULL)

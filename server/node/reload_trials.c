@@ -76,6 +76,8 @@ static void add_indexes(const struct report *r, cJSON *to, struct pl_trial *tria
         pl_json_add_if_true(at, "keys_change",
                             index->state == PL_INDEX_ACTIVE &&
                                 (trial->migration.rekeyed_indexes >> i & 1) != 0);
+        pl_json_add_if_true(at, "unique_pauses", found->pauses_unique);
+        add_finding(r, at, "duplicates", &found->duplicates);
         add_finding(r, at, "dropped", &found->dropped);
         add_finding(r, at, "left_out", &found->left_out);
         add_finding(r, at, "refuse_updates", &found->refuse_updates);

@@ -1304,6 +1304,24 @@ return {
     end,
   },
   {
+    name = "refill", format = 4, scripts = "unique", -- a refilled index, and the record of current terms
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Seats {"partition_key":"P:S","sort_key":"K:N","indexes":{"ByV":{"sort_key":"V:N","unique":true}}}
+        PUT Seats {"P":"p","K":1,"V":1,"Name":"a"}
+        ALTER Seats {"indexes":{"ByV":{"project":"keys_only"}}}
+      ]])
+      await(stage, "SCAN Seats/ByV", '"count":1')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS)
+      say 'PUT Seats {"P":"p","K":2,"V":1}'
+      all(say, "SCAN Seats/ByV\nDESCRIBE Seats\nDESCRIBE Users")
+    end,
+  },
+  {
     name = "null_left_out", format = 4, scripts = "index_lists", -- by a release without index-skips
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

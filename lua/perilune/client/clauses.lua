@@ -93,7 +93,7 @@ end
 ---@return string
 function clauses.condition(options)
   local condition = options.condition
-  if not condition then return "" end
+  if not condition then return options.on_failure == "DUPLICATE" and " ELSE DUPLICATE" or "" end
   if not condition:find "^@." then
     condition = syntax.expression(condition, "ConditionExpression")
   elseif not syntax.is_word(condition) then

@@ -70,7 +70,7 @@ local duration = integer(1, 600000)
 local RULES = {
   condition = text, args = anything, names = any_table, values = any_table, token = text,
   returns = one_of("NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"),
-  on_failure = one_of "ALL_OLD",
+  on_failure = one_of("ALL_OLD", "DUPLICATE"),
   capacity = of_type("table", "a table to add to"),
 
   project = projection, filter = text, where = where, consistent = flag, descending = flag, unvalidated = flag,

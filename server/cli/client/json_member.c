@@ -28,3 +28,25 @@ struct pl_bytes pl_json_member_find(struct pl_bytes json, const char *wanted, st
     }
     return found;
 }
+
+bool pl_json_element_take(struct pl_bytes *array, struct pl_bytes *out)
+{
+    struct pl_arena scratch = { 0 };
+    struct pl_json_reader r;
+    const char *start;
+    bool has_element;
+
+    if (array->len == 0 || (array->data[0] != '[' && array->data[0] != ','))
+        return false;
+    pl_json_reader_init(&r, pl_bytes(array->data + 1, array->len - 1), &scratch);
+    pl_json_peek(&r);
+    start = r.at;
+    has_element = pl_json_skip(&r, NULL) == 0;
+    if (has_element) {
+        *out = pl_bytes(start, (size_t)(r.at - start));
+        pl_json_peek(&r);
+        *array = pl_bytes(r.at, (size_t)(r.end - r.at));
+    }
+    pl_arena_deinit(&scratch);
+    return has_element;
+}

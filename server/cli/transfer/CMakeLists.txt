@@ -8,10 +8,12 @@ add_library(pl_cli_transfer STATIC
   export_order.c
   import.c
   import_state.c
+  import_swaps.c
   loader.c
   preview.c
   progress.c
   restore.c
   restore_table.c
-  restore_time.c)
+  restore_time.c
+  swaps.c)
 target_link_libraries(pl_cli_transfer PUBLIC pl_daemon pl_cli_format pl_cli_client)

@@ -3,6 +3,7 @@
 #include "cli/transfer/backup_reader.h"
 #include "cli/transfer/export_order.h"
 #include "cli/transfer/import_state.h"
+#include "cli/transfer/import_swaps.h"
 #include "cli/transfer/loader.h"
 #include "cli/transfer/preview.h"
 #include "cli/transfer/progress.h"
@@ -25,6 +26,7 @@ struct importer {
     struct pl_preview preview;
     uint64_t skip_count; /* rows that an earlier attempt has done */
     struct pl_loader loader;
+    struct pl_import_swaps swaps;
     struct pl_import_state state;
     struct pl_progress_meter meter;
 };
@@ -80,7 +82,8 @@ static uint64_t put_count(const struct importer *importer)
     const struct pl_import_state *state = &importer->state;
     uint64_t skipped_count = importer->transfer->keeps_existing ? state->replaced_count : 0;
 
-    return state->row_count - state->rejected_count - state->deleted_count - skipped_count;
+    return state->row_count - state->rejected_count - state->deleted_count - state->deferred_count -
+           skipped_count;
 }
 
 static void check_index_keys(struct importer *importer, const struct pl_row *row)
@@ -164,6 +167,8 @@ static int row_read(void *state, const struct pl_row *read, struct pl_reason *wh
     if (importer->state.header.len == 0)
         pl_buf_append_bytes(&importer->state.header, row->header);
     rc = pl_loader_add(&importer->loader, row, why);
+    if (rc == 0 && pl_swaps_are_full(&importer->swaps.swaps))
+        rc = pl_import_swaps_flush(&importer->swaps, pl_loader_flush(&importer->loader, why), why);
     /* An overlong row is reported at once, because skipping the rest of it can take long. */
     return rc == 0 && row->is_truncated ? pl_loader_flush(&importer->loader, why) : rc;
 }
@@ -171,7 +176,7 @@ static int row_read(void *state, const struct pl_row *read, struct pl_reason *wh
 static int row_done(void *state, const struct pl_row *row, struct pl_reason *why)
 {
     struct importer *importer = state;
-    int rc = pl_import_state_add(&importer->state, row, why);
+    int rc = pl_import_swaps_add(&importer->swaps, row, why);
 
     return rc != 0 ? rc : pl_progress_show(&importer->meter, put_count(importer), why);
 }
@@ -219,12 +224,16 @@ static int load_rows(struct importer *importer, struct pl_database *db, struct p
     };
     if (transfer->keeps_existing)
         importer->loader.absent_key = importer->table->keys.partition->name;
+    else
+        importer->loader.keeps_items = pl_table_has_unique_index(importer->table);
+    importer->swaps = (struct pl_import_swaps){ db, importer->table, &importer->state, transfer->is_raw };
     rc = read_file(importer, why);
     if (rc == 0)
         rc = pl_loader_flush(&importer->loader, why);
     else if (!importer->loader.failed && rc != PL_ECANCELLED)
         (void)pl_loader_flush(&importer->loader, &ignored); /* the rows before a file's damage count */
     pl_loader_deinit(&importer->loader);
+    rc = pl_import_swaps_flush(&importer->swaps, rc, why);
     if (rc == 0 && importer->period.to_ms != 0 && (!transfer->keeps_existing || importer->was_empty))
         pl_export_order_record(importer->table, &importer->period);
     return pl_import_state_close(&importer->state, rc, why);

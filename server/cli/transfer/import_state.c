@@ -259,7 +259,7 @@ static bool write_progress(const struct pl_import_state *state)
 static void save_progress(struct pl_import_state *state)
 {
     state->saved_ms = pl_progress_now_ms();
-    if (state->progress_path[0] == '\0' || write_progress(state))
+    if (state->progress_path[0] == '\0' || state->deferred_count > 0 || write_progress(state))
         return;
     pl_progress_note("cannot write %s: %s. To be able to resume, choose another file with --progress",
                      state->progress_path, strerror(errno));
@@ -279,6 +279,22 @@ int pl_import_state_add(struct pl_import_state *state, const struct pl_row *row,
     if (pl_progress_now_ms() - state->saved_ms >= SAVE_MS)
         save_progress(state);
     return 0;
+}
+
+void pl_import_state_defer(struct pl_import_state *state)
+{
+    state->row_count++;
+    state->deferred_count++;
+}
+
+int pl_import_state_add_deferred(struct pl_import_state *state, const struct pl_row *row,
+                                 struct pl_reason *why)
+{
+    int rc = row->kind == PL_ROW_REJECTED ? reject(state, row, why) : 0;
+
+    state->replaced_count += row->has_replaced;
+    state->deferred_count -= rc == 0;
+    return rc;
 }
 
 int pl_import_state_close(struct pl_import_state *state, int rc, struct pl_reason *why)

@@ -12,7 +12,8 @@
  */
 struct pl_import_state {
     uint64_t row_count, rejected_count, deleted_count, replaced_count;
-    struct pl_buf header; /* of a CSV file; the caller sets it, and it is kept with each rejected row */
+    uint64_t deferred_count; /* of `row_count`: rows whose outcome is not known yet */
+    struct pl_buf header;    /* of a CSV file; the caller sets it, and it is kept with each rejected row */
     char rejected_path[PATH_MAX];
     char progress_path[PATH_MAX]; /* empty: none is kept */
 
@@ -27,6 +28,14 @@ int pl_import_state_open(struct pl_import_state *state, const struct pl_transfer
 
 /** Count the next row. Progress is saved a few times a second. */
 int pl_import_state_add(struct pl_import_state *state, const struct pl_row *row, struct pl_reason *why);
+
+/**
+ * Count the next row, and later its outcome. No progress is saved in between, so that an import which is killed
+ * meanwhile reads the row again.
+ */
+void pl_import_state_defer(struct pl_import_state *state);
+int pl_import_state_add_deferred(struct pl_import_state *state, const struct pl_row *row,
+                                 struct pl_reason *why);
 
 /** If `rc` is 0 the import is at its end, and its progress is removed. Otherwise that is saved. Returns the first failure. */
 int pl_import_state_close(struct pl_import_state *state, int rc, struct pl_reason *why);

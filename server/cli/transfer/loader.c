@@ -8,10 +8,10 @@ enum { WINDOW_MAX = 4096, QUEUE_BYTES_MAX = 4 << 20, SEND_BYTES = 64 << 10 };
 /* What the first successful attempt to put a row has found. */
 enum outcome { UNKNOWN, CREATED, REPLACED };
 
-/* In the queue it is followed by the file's name, the row's text, and the request or else the reason. */
+/* In the queue it is followed by the file's name, the row's text, its item, and the request or else the reason. */
 struct entry {
     uint64_t line;
-    size_t file_bytes, text_bytes, request_bytes;
+    size_t file_bytes, text_bytes, item_bytes, request_bytes;
     int kind;
     uint8_t outcome;
     bool is_truncated;
@@ -22,6 +22,8 @@ static int enqueue(struct pl_loader *loader, const struct pl_row *row)
     struct entry entry = { .line = row->line,
                            .file_bytes = strlen(row->file) + 1,
                            .text_bytes = row->text.len,
+                           .item_bytes =
+                               loader->keeps_items && row->kind != PL_ROW_REJECTED ? row->item.bytes.len : 0,
                            .kind = row->kind,
                            .is_truncated = row->is_truncated };
     struct pl_buf *queue = &loader->queue;
@@ -30,6 +32,7 @@ static int enqueue(struct pl_loader *loader, const struct pl_row *row)
     pl_buf_append(queue, &entry, sizeof entry);
     pl_buf_append(queue, row->file, entry.file_bytes);
     pl_buf_append_bytes(queue, row->text);
+    pl_buf_append(queue, row->item.bytes.data, entry.item_bytes);
     request_start = queue->len;
     if (row->kind == PL_ROW_REJECTED) {
         pl_buf_append(queue, row->reason, strlen(row->reason) + 1);
@@ -61,8 +64,9 @@ static size_t read_entry(const struct pl_loader *loader, size_t offset, struct p
     struct entry entry;
 
     memcpy(&entry, loader->queue.data + offset, sizeof entry);
-    *request = pl_bytes(file + entry.file_bytes + entry.text_bytes, entry.request_bytes);
+    *request = pl_bytes(file + entry.file_bytes + entry.text_bytes + entry.item_bytes, entry.request_bytes);
     *row = (struct pl_row){ .kind = entry.kind,
+                            .item.bytes = pl_bytes(request->data - entry.item_bytes, entry.item_bytes),
                             .reason = request->data,
                             .file = file,
                             .line = entry.line,

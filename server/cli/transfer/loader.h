@@ -19,10 +19,11 @@
 struct pl_loader {
     struct pl_database *db;
     const char *table;
-    /** A row was written or is rejected; it has no `item` and no `header`. Called in the order of the rows. */
+    /** A row was written or is rejected; it has no `header`, and an `item` only with `keeps_items`. Called in the order of the rows. */
     int (*done)(void *state, const struct pl_row *row, struct pl_reason *why);
     void *state;
     bool is_raw; /* skip before_write and triggers */
+    bool keeps_items;
     /* The name of the partition key, if existing items are to stay. `has_replaced` then means that the row was skipped. */
     struct pl_bytes absent_key;
 

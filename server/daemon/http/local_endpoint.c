@@ -287,6 +287,7 @@ static bool answer_if_advanced(struct wait *wait, bool is_over)
 
     if (rc == PL_EINUSE && !is_over)
         return false;
+    pl_node_end_advance(node_of(x), &wait->advance);
     if (rc == 0) {
         pl_buf_clear(body);
         pl_buf_append_format(body, "{\"now\":%.3f}", (double)wait->advance.due_ms / 1000);

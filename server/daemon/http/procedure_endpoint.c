@@ -67,7 +67,7 @@ static void answer(struct pl_exchange *x, unsigned status)
 }
 
 static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes code,
-                         struct pl_bytes message)
+                         struct pl_bytes message, struct pl_bytes duplicate)
 {
     struct pl_buf *body = &x->call.dynamo.body;
 
@@ -75,13 +75,15 @@ static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes
     pl_json_write_string(body, code);
     pl_buf_append_bytes(body, pl_str(",\"message\":"));
     pl_json_write_string(body, message);
+    if (duplicate.len > 0)
+        pl_buf_append_format(body, ",\"duplicate\":%.*s", (int)duplicate.len, duplicate.data);
     pl_buf_append_byte(body, '}');
     answer(x, status);
 }
 
 static void refuse(struct pl_exchange *x, unsigned status, int rc, const char *message)
 {
-    answer_error(x, status, pl_str(pl_error_code(rc)), pl_str(message));
+    answer_error(x, status, pl_str(pl_error_code(rc)), pl_str(message), pl_str(""));
 }
 
 void pl_procedure_endpoint_fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
@@ -134,7 +136,7 @@ static bool verify_signature(struct pl_exchange *x)
 
     if (pl_exchange_verify(x, &refusal))
         return true;
-    answer_error(x, 401, pl_str(refusal.type), pl_str(refusal.sentence));
+    answer_error(x, 401, pl_str(refusal.type), pl_str(refusal.sentence), pl_str(""));
     return false;
 }
 
@@ -290,13 +292,46 @@ struct running_call {
     struct pl_exchange *exchange;
 };
 
-static void answer_reply(struct pl_exchange *x, struct pl_reply_line reply)
+#define ASKS_FOR_DUPLICATE " ELSE DUPLICATE"
+
+static void run(struct pl_exchange *x, struct pl_bytes line);
+
+/* A leader of an older release refuses that clause. After a syntax error nothing was done. */
+static bool repeats_without_clause(struct pl_exchange *x, struct pl_reply_line reply)
 {
+    struct pl_buf *line = &x->rpc_request;
+    size_t len = strlen(ASKS_FOR_DUPLICATE);
+
+    if (!pl_reply_line_has_code(&reply, PL_ESYNTAX) || line->len < len ||
+        memcmp(line->data + line->len - len, ASKS_FOR_DUPLICATE, len) != 0)
+        return false;
+    line->len -= len;
+    run(x, pl_buf_view(line));
+    return true;
+}
+
+/* Of a refused call, only the duplicate is a row. */
+static struct pl_bytes duplicate_of(struct pl_bytes lines)
+{
+    const char *end = lines.len == 0 ? NULL : memchr(lines.data, '\n', lines.len);
+    struct pl_reply_line first =
+        pl_reply_line_read(end == NULL ? lines : pl_bytes(lines.data, (size_t)(end - lines.data)));
+
+    return first.kind == PL_REPLY_ROW ? first.text : pl_str("");
+}
+
+static void answer_reply(struct pl_exchange *x, struct pl_bytes lines)
+{
+    struct pl_reply_line reply = pl_reply_line_read_last(lines);
+
+    if (repeats_without_clause(x, reply))
+        return;
     if (reply.kind == PL_REPLY_OK) {
         pl_buf_append_bytes(&x->call.dynamo.body, reply.text.len > 0 ? reply.text : pl_str("null"));
         answer(x, 200);
     } else if (reply.kind == PL_REPLY_ERR) {
-        answer_error(x, status_of(reply.code), reply.code, reply.message);
+        answer_error(x, status_of(reply.code), reply.code, reply.message,
+                     pl_reply_line_has_code(&reply, PL_EREJECTED) ? duplicate_of(lines) : pl_str(""));
     } else {
         pl_procedure_endpoint_fail(x, PL_EUNSURE, NULL);
     }
@@ -315,7 +350,7 @@ static void called(struct pl_line_call *call)
     else if (pl_buf_status(&reply) != 0)
         pl_procedure_endpoint_fail(x, PL_EUNSURE, NULL);
     else
-        answer_reply(x, pl_reply_line_read_last(pl_buf_view(&reply)));
+        answer_reply(x, pl_buf_view(&reply));
     pl_buf_deinit(&reply);
 }
 
@@ -367,6 +402,8 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     } else if (loop_of(x)->options.local != NULL && inject_fault(x)) {
         pl_procedure_endpoint_fail(x, op->reply.rc, op->reply.why);
     } else {
+        if (line->len + strlen(ASKS_FOR_DUPLICATE) <= bytes_max)
+            pl_buf_append_bytes(line, pl_str(ASKS_FOR_DUPLICATE));
         run(x, pl_buf_view(line));
     }
 }

@@ -68,6 +68,20 @@ static bool is_build_key(struct pl_bytes key)
     return key.len == BUILD_KEY_BYTES && memcmp(key.data, build_key(first, 0).data, KEY_BYTES + 1) == 0;
 }
 
+static struct pl_bytes terms_key(uint8_t key[BUILD_KEY_BYTES], uint32_t table_id)
+{
+    build_key(key, table_id);
+    key[KEY_BYTES] = 5;
+    return pl_bytes(key, BUILD_KEY_BYTES);
+}
+
+static bool is_terms_key(struct pl_bytes key)
+{
+    uint8_t first[BUILD_KEY_BYTES];
+
+    return key.len == BUILD_KEY_BYTES && memcmp(key.data, terms_key(first, 0).data, KEY_BYTES + 1) == 0;
+}
+
 bool pl_catalog_is_of_cluster(struct pl_bytes key)
 {
     return pl_bytes_equal(key, pl_catalog_modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key()) ||
@@ -109,6 +123,7 @@ int pl_catalog_copy(const struct pl_catalog *catalog, struct pl_catalog *out)
         return PL_ENOMEM;
     }
     copy.tables = pl_tables_ref(catalog->tables);
+    copy.may_refill = false;
     *out = copy;
     return 0;
 }
@@ -152,16 +167,40 @@ static int add_code(struct pl_catalog *catalog, struct pl_table *table, uint64_t
     return 0;
 }
 
+static struct pl_code *find_code(const struct pl_catalog *catalog, uint32_t table_id)
+{
+    for (uint32_t i = 0; i < catalog->code_count; i++)
+        if (catalog->codes[i].table_id == table_id)
+            return &catalog->codes[i];
+    return NULL;
+}
+
 /* No other thread has seen `table` yet. */
 static int remember_code(struct pl_catalog *catalog, struct pl_table *table, uint64_t hash)
 {
-    for (uint32_t i = 0; i < catalog->code_count; i++) {
-        if (catalog->codes[i].table_id == table->id) {
-            catalog->codes[i].hash = table->code_hash = hash;
-            return 0;
-        }
-    }
-    return add_code(catalog, table, hash);
+    struct pl_code *code = find_code(catalog, table->id);
+
+    if (code == NULL)
+        return add_code(catalog, table, hash);
+    code->hash = table->code_hash = hash;
+    return 0;
+}
+
+bool pl_catalog_has_current_terms(const struct pl_catalog *catalog, uint32_t table_id)
+{
+    const struct pl_code *code = find_code(catalog, table_id);
+
+    return code != NULL && code->has_current_terms;
+}
+
+/* An older release may have dropped the table. */
+static int remember_terms(struct pl_catalog *catalog, uint32_t table_id)
+{
+    struct pl_code *code = find_code(catalog, table_id);
+
+    if (code != NULL)
+        code->has_current_terms = true;
+    return 0;
 }
 
 static int remember_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_kind kind)
@@ -298,8 +337,7 @@ static int load_build(struct pl_catalog *catalog, uint32_t index_id, struct pl_b
         index->version = pl_fields_take_u32(&in);
         index->rebuild_id = pl_fields_take_u32(&in);
         index->is_rebuilding = pl_fields_take(&in, 1, index->rebuild_id != 0) == 1;
-        if (in.failed || in.rest.len > 0 ||
-            (index->projection != PL_PROJECT_FUNCTION && (index->vector == NULL || index->version != 0)))
+        if (in.failed || in.rest.len > 0 || !pl_index_may_have_build(index))
             return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of index %u cannot be read",
                                  index_id);
         return remember_code(catalog, table, code_hash);
@@ -328,6 +366,8 @@ int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, stru
                               : pl_reason_set(why, PL_ECORRUPT, "the catalog's version cannot be read");
     if (is_build_key(key))
         return load_build(catalog, pl_get_be32(key.data + KEY_BYTES + 1), value, why);
+    if (is_terms_key(key))
+        return remember_terms(catalog, pl_get_be32(key.data + KEY_BYTES + 1));
     if (key.len == KEY_BYTES)
         rc = load_record(catalog, pl_get_be32(key.data + 3), value);
     else
@@ -485,6 +525,22 @@ int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, s
     pl_buf_append_bytes(change, packed);
     pl_change_end_put(change, begun);
     return pl_buf_status(change);
+}
+
+int pl_catalog_set_current_terms(struct pl_catalog *catalog, uint32_t table_id, struct pl_buf *change)
+{
+    uint8_t key[BUILD_KEY_BYTES];
+
+    pl_change_put(change, terms_key(key, table_id), pl_bytes("\1", 1));
+    return pl_buf_status(change) != 0 ? PL_ENOMEM : remember_terms(catalog, table_id);
+}
+
+void pl_catalog_discard_terms(const struct pl_catalog *catalog, uint32_t table_id, struct pl_buf *change)
+{
+    uint8_t key[BUILD_KEY_BYTES];
+
+    if (pl_catalog_has_current_terms(catalog, table_id))
+        pl_change_delete(change, terms_key(key, table_id));
 }
 
 int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change)

@@ -31,10 +31,16 @@
  * So a rebuild needs no feature. An older release sees an active index, and maintains it correctly. During a rebuild the
  * table's own record has a wrong code hash, so such a release replaces the index when it next defines the table.
  *
- * The last record has the upper half of the features (base/feature_set.h), once that is not empty:
+ * The next record has the upper half of the features (base/feature_set.h), once that is not empty:
  *
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 04
  *     value   upper half u32
+ *
+ * A table has one more record if its computed indexes have, or are getting, the results of today's perilune.terms. Older
+ * releases ignore it:
+ *
+ *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 05 ▸ table id u32
+ *     value   01
  *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
@@ -55,11 +61,14 @@ struct pl_catalog {
     struct pl_code {
         uint32_t table_id;
         uint64_t hash; /* of the text of the module that the table's index functions came from */
+        bool has_current_terms;
     } * codes;
     uint32_t code_count;
     uint64_t modules_hash;   /* pl_pack_hash(); 0: it has no such record */
     size_t modules_bytes;    /* of the packed set */
     pl_feature_set features; /* enabled; pl_shard_adopt_catalog() enables those that were added to a copy */
+    /* Not stored, and false in each copy. Its owner sets it if PL_FEATURE_DEFINITIONS_3 can be enabled now. */
+    bool may_refill;
 };
 
 /** Part of the name of a table that `perilune restore --table` is filling. ALTER can rename only such a table. */
@@ -104,6 +113,8 @@ void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool
 /** The hash of the module whose functions the table uses; 0 when there never was one. */
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id);
 
+bool pl_catalog_has_current_terms(const struct pl_catalog *catalog, uint32_t table_id);
+
 /** Is it a record that only a cluster has? A one-node directory must not get it. */
 bool pl_catalog_is_of_cluster(struct pl_bytes key);
 
@@ -131,6 +142,9 @@ int pl_catalog_add_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_
 int pl_catalog_discard_index(struct pl_catalog *catalog, const struct pl_index *index, struct pl_buf *change);
 void pl_catalog_remove_garbage(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change);
 int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, struct pl_buf *change);
+
+int pl_catalog_set_current_terms(struct pl_catalog *catalog, uint32_t table_id, struct pl_buf *change);
+void pl_catalog_discard_terms(const struct pl_catalog *catalog, uint32_t table_id, struct pl_buf *change);
 
 int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change);
 

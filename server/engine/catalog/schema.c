@@ -208,7 +208,8 @@ static bool same_function(const struct pl_index *old, const struct pl_index *new
     if (old->input_count != new->input_count || !same_names(old->inputs, new->inputs, old->input_count))
         return false;
     return new->projection != PL_PROJECT_FUNCTION ||
-           (old->version == new->version && (same_code || new->version != 0));
+           (pl_bytes_equal(old->name, new->name) && old->version == new->version &&
+            (same_code || new->version != 0));
 }
 
 /* A vector index may have left out items with a null in a filter that now becomes optional. */
@@ -462,6 +463,29 @@ static int carry_over_metadata(const struct pl_table *current, struct pl_table *
     return table->dynamodb.data != NULL ? 0 : PL_ENOMEM;
 }
 
+/* True if `index` can go on refusing duplicates with the counts of `old`. */
+static bool continues_rule(const struct pl_index *old, const struct pl_index *index)
+{
+    return old != NULL && pl_index_has_all_counts(old) && index->is_unique &&
+           same_keys(&old->keys, &index->keys);
+}
+
+/* The index of the same name. A unique index with a new name takes over one with its keys that would be discarded. */
+static const struct pl_index *find_predecessor(const struct pl_table *current, const struct pl_table *table,
+                                               const struct pl_index *index)
+{
+    const struct pl_index *old = pl_table_index(current, index->name);
+
+    for (uint32_t i = 0; old == NULL && i < current->index_count; i++) {
+        const struct pl_index *other = &current->indexes[i];
+
+        if (continues_rule(other, index) && pl_table_index(table, other->name) == NULL &&
+            !is_kept(other, table))
+            old = other;
+    }
+    return old;
+}
+
 /* An index that cannot be read yet has nothing to lose, so with another function it starts again. */
 static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *old, struct pl_index *index,
                              bool same_code, bool has_all_items, struct pl_buf *change)
@@ -477,6 +501,12 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
         index->is_rebuilding = old->is_rebuilding;
     } else if (is_alike && old->state == PL_INDEX_ACTIVE) {
         index->id = old->id;
+        index->rebuild_id = pl_catalog_draw_id(catalog, change);
+        index->is_rebuilding = true;
+    } else if (catalog->may_refill && continues_rule(old, index)) {
+        catalog->features |= PL_FEATURE_DEFINITIONS_3;
+        index->id = old->id;
+        index->state = PL_INDEX_BACKFILLING;
         index->rebuild_id = pl_catalog_draw_id(catalog, change);
         index->is_rebuilding = true;
     } else {
@@ -532,7 +562,9 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     table->created_ms = current->created_ms;
     table->changed_ms = current->changed_ms;
     for (uint32_t i = 0; i < table->index_count; i++)
-        carry_over_index(catalog, pl_table_index(current, table->indexes[i].name), &table->indexes[i],
+        table->indexes[i].id = 0; /* so that is_kept() sees only what was carried over */
+    for (uint32_t i = 0; i < table->index_count; i++)
+        carry_over_index(catalog, find_predecessor(current, table, &table->indexes[i]), &table->indexes[i],
                          same_code, ends_restore, change);
     carry_over_expiry(catalog, current, table, change);
     carry_over_collections(catalog, current, table, change);
@@ -588,6 +620,7 @@ int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, 
 {
     int rc = 0;
 
+    pl_catalog_discard_terms(catalog, table->id, change);
     if (table->versions_id != 0)
         rc = pl_catalog_add_garbage(catalog, table->versions_id, PL_KIND_VERSION, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
@@ -626,7 +659,7 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
     for (uint32_t i = 0; i < copy->index_count; i++) {
         if (copy->indexes[i].has_duplicates)
             continue;
-        if (copy->indexes[i].id == id)
+        if (pl_index_fill_id(&copy->indexes[i]) == id)
             copy->indexes[i].state = PL_INDEX_ACTIVE;
         if (copy->indexes[i].rebuild_id == id)
             copy->indexes[i].is_rebuilding = false;
@@ -711,4 +744,27 @@ int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct p
     }
     pl_tables_unref(before);
     return rc;
+}
+
+int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table *table,
+                               uint32_t first_new_id, struct pl_buf *change)
+{
+    struct pl_table *copy;
+    bool is_changed = false;
+    int rc = pl_table_copy(table, &copy);
+
+    if (rc != 0)
+        return rc;
+    for (struct pl_index *index = copy->indexes; index < copy->indexes + copy->index_count; index++) {
+        if (index->projection != PL_PROJECT_FUNCTION || index->id >= first_new_id ||
+            index->rebuild_id >= first_new_id)
+            continue;
+        index->rebuild_id = pl_catalog_draw_id(catalog, change);
+        index->is_rebuilding = is_changed = true;
+    }
+    copy->version++;
+    if (is_changed)
+        rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, copy->id), change);
+    pl_table_unref(copy);
+    return rc != 0 ? rc : is_changed;
 }

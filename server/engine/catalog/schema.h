@@ -7,7 +7,8 @@
 /**
  * Creates, alters and drops tables: compares a definition with the present table. An altered table keeps its
  * id and its data. An index whose keys or projection change becomes a new index, which is filled in the
- * background, and the old one becomes garbage. If only its function changes, it is rebuilt in place.
+ * background, and the old one becomes garbage. If only its function changes, it is rebuilt in place. A unique
+ * index that keeps its keys is refilled in place (pl_index_is_refilling()), so that it never accepts a duplicate.
  *
  * All functions work on a copy of the catalog and append effects to `change`. After a failure the caller
  * frees both.
@@ -52,6 +53,13 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
  * too, but keep their entries. PL_ENOMEM.
  */
 int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct pl_buf *change);
+
+/**
+ * Rebuild the table's computed indexes, except those whose backfill or rebuild has an id from `first_new_id` on. Returns 1
+ * if there are any, which may free `table`. PL_ENOMEM.
+ */
+int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table *table,
+                               uint32_t first_new_id, struct pl_buf *change);
 
 /** Apply ALTER's patch (RFC 7396: null removes) to the table's definition. `out` has one reference. */
 int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct pl_table **out,

@@ -166,8 +166,6 @@ static bool mentions_region(const struct pl_table *table, struct pl_bytes region
 
 static int check_no_unique_index(const struct pl_table *table, struct pl_reason *why)
 {
-    if (table->region_count == 0 && table->global == NULL)
-        return 0;
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].is_unique)
             return pl_reason_set(why, PL_EINVALID,
@@ -177,13 +175,21 @@ static int check_no_unique_index(const struct pl_table *table, struct pl_reason 
     return 0;
 }
 
+int pl_schema_check_may_be_global(const struct pl_table *table, struct pl_reason *why)
+{
+    if (pl_schema_check_migrated(table, "become global yet", why) != 0)
+        return PL_EINVALID;
+    return check_no_unique_index(table, why);
+}
+
 int pl_schema_check_regions(const struct pl_tables *before, const struct pl_tables *after,
                             struct pl_bytes own, const char *list, struct pl_reason *why)
 {
     int rc = 0;
 
     for (uint32_t t = 0; t < after->count && rc == 0; t++)
-        rc = check_no_unique_index(after->tables[t], why);
+        if (after->tables[t]->region_count > 0 || after->tables[t]->global != NULL)
+            rc = check_no_unique_index(after->tables[t], why);
     for (uint32_t t = 0; list != NULL && t < after->count && rc == 0; t++) {
         const struct pl_table *table = after->tables[t], *old = pl_tables_find(before, table->name);
 

@@ -41,4 +41,7 @@ int pl_schema_check_region_name(struct pl_bytes place, struct pl_bytes name, str
 int pl_schema_check_regions(const struct pl_tables *before, const struct pl_tables *after,
                             struct pl_bytes own, const char *list, struct pl_reason *why);
 
+/** PL_EINVALID if the table would be refused as a global one. */
+int pl_schema_check_may_be_global(const struct pl_table *table, struct pl_reason *why);
+
 #endif

@@ -2,6 +2,7 @@
 #include "engine/execute/computed_entries.h"
 
 #include "engine/execute/item_mistakes.h"
+#include "engine/script/bind_item.h"
 #include "engine/script/sentence.h"
 #include "model/json/json.h"
 
@@ -140,6 +141,7 @@ struct job {
     const struct pl_index_work *work;
     const struct pl_index *index;
     const struct pl_item *item;
+    struct pl_hidden_reads *hidden; /* NULL: the function sees the whole item */
     struct pl_reason *why;
 
     enum pl_projected kind;
@@ -180,8 +182,8 @@ static int call_function(struct job *job)
         return pl_reason_set(job->why, PL_ESCRIPT,
                              "indexes.%.*s: the loaded module has no project function for it",
                              NAME(job->index->name));
-    rc = pl_script_project(work->script, (uint32_t)(defined - definition->indexes), job->item, work->arena,
-                           &job->result_bytes, &job->result, &job->kind, job->why);
+    rc = pl_script_project(work->script, (uint32_t)(defined - definition->indexes), job->item, job->hidden,
+                           work->arena, &job->result_bytes, &job->result, &job->kind, job->why);
     if (rc == 0 && job->kind == PL_PROJECTED_LIST && work->gate != NULL)
         return work->gate->enable(work->gate, PL_FEATURE_INDEX_LISTS, job->why);
     return rc == PL_EINVALID ? refuse_list(job) : rc;
@@ -378,12 +380,17 @@ static void look_for_mistake(struct job *job, const struct pl_computed_entries *
 }
 
 static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
-                   bool has_skipped, struct pl_computed_entries *out, struct pl_reason *why)
+                   struct pl_hidden_reads *hidden, bool has_skipped, struct pl_computed_entries *out,
+                   struct pl_reason *why)
 {
     struct attribute keys[4 * PL_KEY_COMPONENTS_MAX];
-    struct job job = {
-        .work = work, .index = index, .item = item, .why = why, .keys = keys, .has_skipped = has_skipped
-    };
+    struct job job = { .work = work,
+                       .index = index,
+                       .item = item,
+                       .hidden = hidden,
+                       .why = why,
+                       .keys = keys,
+                       .has_skipped = has_skipped };
     int rc = get_result(&job);
 
     if (rc == 0 && job.kind != PL_PROJECTED_NOTHING)
@@ -449,13 +456,13 @@ static int keep_inputs(const struct pl_table *table, const struct pl_index *inde
 
 /* A function that handles nulls keeps its results, because it gets the item without them only after a failure. */
 static int compute_with_nulls(const struct pl_index_work *work, const struct pl_index *index,
-                              const struct pl_item *item, struct pl_computed_entries *out,
-                              struct pl_reason *why)
+                              const struct pl_item *item, struct pl_hidden_reads *hidden,
+                              struct pl_computed_entries *out, struct pl_reason *why)
 {
     size_t results_len = work->results != NULL ? work->results->len : 0;
     struct pl_item without_nulls = *item;
     struct pl_buf bytes = { 0 };
-    int rc = compute(work, index, item, false, out, why), dropped;
+    int rc = compute(work, index, item, hidden, false, out, why), dropped;
 
     if (rc != PL_ESCRIPT)
         return rc;
@@ -465,22 +472,35 @@ static int compute_with_nulls(const struct pl_index_work *work, const struct pl_
             work->results->len = results_len;
         if (why != NULL)
             why->text[0] = '\0';
-        rc = compute(work, index, &without_nulls, true, out, why);
+        rc = compute(work, index, &without_nulls, hidden, true, out, why);
     }
     pl_buf_deinit(&bytes);
     return dropped < 0 ? dropped : rc;
 }
 
+/* A function that fails without the attribute gets the warning too, because its error does not name the cause. */
+static int compute_from_inputs(const struct pl_index_work *work, const struct pl_index *index,
+                               struct pl_item item, struct pl_computed_entries *out, struct pl_reason *why)
+{
+    struct pl_hidden_reads hidden = { .whole = item };
+    struct pl_item inputs = item;
+    struct pl_buf bytes = { 0 };
+    struct pl_reason text;
+    int rc = keep_inputs(work->table, index, &bytes, &inputs);
+
+    if (rc == 0)
+        rc = compute_with_nulls(work, index, &inputs, &hidden, out, why);
+    if (work->warn != NULL && (out->count == 0 || hidden.first[0] != '\0') &&
+        pl_item_mistake_in_inputs(work->table, index, item, hidden.first, &text))
+        work->warn(work, index, item, &text);
+    pl_buf_deinit(&bytes);
+    return rc;
+}
+
 int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
                            const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
 {
-    struct pl_item inputs = *item;
-    struct pl_buf bytes = { 0 };
-    int rc = index->input_count == 0 ? 0 : keep_inputs(work->table, index, &bytes, &inputs);
-
     *out = (struct pl_computed_entries){ 0 };
-    if (rc == 0)
-        rc = compute_with_nulls(work, index, &inputs, out, why);
-    pl_buf_deinit(&bytes);
-    return rc;
+    return index->input_count == 0 ? compute_with_nulls(work, index, item, NULL, out, why)
+                                   : compute_from_inputs(work, index, *item, out, why);
 }

@@ -238,6 +238,29 @@ static int replace_entry(struct update *u, struct pl_computed_entry *old, const 
     return rc == 1 ? store(u, &place, item) : rc;
 }
 
+/* In a refill, an item without a record may still have the entry of a projection that was no function. */
+static int recall_plain_entry(struct update *u, struct pl_item item)
+{
+    struct pl_computed_entry *entry = pl_arena_zalloc(u->work->arena, 1, sizeof *entry);
+    struct pl_place place;
+    int rc;
+
+    if (entry == NULL)
+        return PL_ENOMEM;
+    entry->item = item;
+    rc = pl_computed_entry_encode(u->work, u->index, entry, NULL);
+    if (rc == 0)
+        rc = pl_computed_entry_place(u->work, u->index, &u->old, entry, &place);
+    if (rc == 0)
+        rc = pl_place_get(&place, u->work->view, &entry->item);
+    if (rc != 0)
+        return rc == PL_ENOTFOUND || pl_index_cannot_take(rc) ? 0 : rc;
+    u->old.all = entry;
+    u->old.count = 1;
+    u->is_record_stale = true;
+    return 0;
+}
+
 static int replace_entries(struct update *u)
 {
     uint32_t i = 0, j = 0;
@@ -312,6 +335,8 @@ int pl_computed_index_update(const struct pl_index_work *work, const struct pl_i
     rc = after != NULL ? compute(&u, after, why) : 0;
     if (rc == 0 && before != NULL)
         rc = pl_computed_index_recall(work, index, *before, &u.old);
+    if (rc == 0 && before != NULL && u.old.count == 0 && pl_index_is_refilling(index))
+        rc = recall_plain_entry(&u, *before);
     if (rc == 0)
         rc = replace_entries(&u);
     if (rc != 0 || index->global)
@@ -319,4 +344,19 @@ int pl_computed_index_update(const struct pl_index_work *work, const struct pl_i
     local->before += u.old.count > 0 ? u.old.all[0].item.size_bytes : 0;
     local->after += u.new.count > 0 ? u.new.all[0].item.size_bytes : 0;
     return 0;
+}
+
+int pl_computed_index_release(const struct pl_index_work *work, const struct pl_index *index,
+                              struct pl_item like, struct pl_index_entry *out)
+{
+    struct update u = { .work = work, .index = index };
+    int rc = pl_computed_index_recall(work, index, like, &u.old);
+
+    if (rc != 0 || u.old.count == 0)
+        return rc != 0 ? rc : PL_ENOTFOUND;
+    rc = pl_computed_entry_place(work, index, &u.old, u.old.all, &out->place);
+    if (rc == 0)
+        rc = read_entry(&u, &out->place, u.old.all);
+    out->item = u.old.all->item;
+    return rc != 0 ? rc : remember(&u);
 }

@@ -32,4 +32,11 @@ int pl_computed_index_update(const struct pl_index_work *work, const struct pl_i
                              const struct pl_item *before, const struct pl_item *after,
                              struct pl_index_local_bytes *local, struct pl_reason *why);
 
+/**
+ * For the refill of a local index that no longer has a function: find the entry that a function has made for the item,
+ * and add the effect that deletes its record. The entry itself stays. PL_ENOTFOUND: there is no record.
+ */
+int pl_computed_index_release(const struct pl_index_work *work, const struct pl_index *index,
+                              struct pl_item like, struct pl_index_entry *out);
+
 #endif

@@ -332,7 +332,7 @@ static int check_unique(struct write *w)
         return 0;
     if (pl_buf_status(&e->change) != 0)
         return PL_ENOMEM;
-    return pl_unique_check(w->table, pl_buf_view(&e->change), &e->view, NULL, &e->why);
+    return pl_unique_check(w->table, pl_buf_view(&e->change), &e->view, NULL, w->op, &e->why);
 }
 
 /* ---- the effects ------------------------------------------------------------------------------------ */
@@ -732,6 +732,7 @@ int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const s
     pl_buf_clear(&evaluator->change);
     evaluator->why.text[0] = '\0';
     op->reply.rc = 0;
+    op->reply.duplicate = NULL;
     rc = tell_cost(&w, judge(&w));
     if (rc == 0)
         return 0;

@@ -254,9 +254,12 @@ static int stored_entry(const struct pl_index_work *work, const struct pl_index 
 {
     struct pl_reason unheard;
     bool has_null = index->vector != NULL && pl_vector_has_null_filter(index, *item);
-    int rc = has_null ? pl_vector_entry_of(work, index, *item, true, out, &unheard)
-                      : pl_index_entry_of(work, index, item, out, &unheard);
+    int rc = pl_index_is_refilling(index) ? pl_computed_index_release(work, index, *item, out) : PL_ENOTFOUND;
 
+    if (rc != PL_ENOTFOUND)
+        return rc;
+    rc = has_null ? pl_vector_entry_of(work, index, *item, true, out, &unheard)
+                  : pl_index_entry_of(work, index, item, out, &unheard);
     if (rc == PL_EINVALID)
         return PL_ENOTFOUND; /* written before the index existed, which could not take it when it was filled */
     /* While an index is being filled, an entry may still be missing: only what is stored counts. */
@@ -374,6 +377,8 @@ static int update_plain(const struct pl_index_work *work, const struct pl_index 
         *work->lacks_entry = true;
     if ((has == PL_EINVALID || has == PL_EOVERLOAD) && pl_index_leaves_out(work, has))
         has = PL_ENOTFOUND;
+    if (has != 0 && has != PL_ENOTFOUND)
+        return has;
     if (has == 0 && stays(work, index, before, after)) {
         old = new;
         had = entry_item(work, index, before, &old.item, why);
@@ -382,8 +387,6 @@ static int update_plain(const struct pl_index_work *work, const struct pl_index 
     }
     if (had != 0 && had != PL_ENOTFOUND)
         return had;
-    if (has != 0 && has != PL_ENOTFOUND)
-        return has;
     if (had == 0 && pl_index_is_local(index))
         local->before += old.item.size_bytes;
     if (has == 0 && pl_index_is_local(index))

@@ -142,6 +142,37 @@ bool pl_item_mistake_in_index(const struct pl_table *table, const struct pl_inde
     return false;
 }
 
+static bool lists_input(const struct pl_index *index, struct pl_bytes name)
+{
+    for (uint32_t i = 0; i < index->input_count; i++)
+        if (pl_bytes_equal(index->inputs[i], name))
+            return true;
+    return false;
+}
+
+bool pl_item_mistake_in_inputs(const struct pl_table *table, const struct pl_index *index,
+                               struct pl_item item, const char *hidden, struct pl_reason *out)
+{
+    struct pl_bytes other;
+    struct pl_value value;
+
+    if (hidden[0] != '\0') {
+        pl_reason_set(out, 0,
+                      "index %.*s/%.*s: project reads %s, and gets nil because from lacks it: add it there",
+                      NAME(table->name), NAME(index->name), hidden);
+        return true;
+    }
+    for (const struct pl_bytes *input = index->inputs; input < index->inputs + index->input_count; input++) {
+        if (pl_item_find(item, *input, &value) || !find_other_spelling(item, *input, &other) ||
+            lists_input(index, other))
+            continue;
+        pl_reason_set(out, 0, "index %.*s/%.*s: from names %.*s, but the item has %.*s: check the spelling",
+                      NAME(table->name), NAME(index->name), NAME(*input), NAME(other));
+        return true;
+    }
+    return false;
+}
+
 void pl_item_mistake_note_entry(const struct pl_index *index)
 {
     if (atomic_load_explicit(&index->keyless_items, memory_order_relaxed) != UINT_MAX)

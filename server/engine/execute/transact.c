@@ -167,7 +167,7 @@ static int check_unique(const struct pl_transact *transact, struct pl_evaluator 
         memcpy(&write, writes->data + at, sizeof write);
         rc = pl_unique_check(write.child->plan.table,
                              pl_bytes(transact->change.data + write.offset, write.len), evaluator->view.under,
-                             &evaluator->view, &evaluator->why);
+                             &evaluator->view, write.child, &evaluator->why);
         if (rc == 0)
             continue;
         if (rc != PL_EREJECTED)

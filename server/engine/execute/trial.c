@@ -2,6 +2,7 @@
 #include "engine/execute/trial.h"
 
 #include "engine/execute/computed_index.h"
+#include "engine/execute/unique.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
@@ -30,7 +31,8 @@ int pl_trial_init(struct pl_trial *trial, const struct pl_table *before, const s
         const struct pl_index *new = &after->indexes[i], *old = pl_table_index(before, new->name);
 
         /* An edited function gets the next writes, even if its version prevents a rebuild. */
-        if (old == NULL || old->id != new->id || (new->projection == PL_PROJECT_FUNCTION &&before != after))
+        if (old == NULL || old->id != new->id || old->rebuild_id != new->rebuild_id ||
+            (new->projection == PL_PROJECT_FUNCTION &&before != after))
             trial->indexes[i].is_tried = has_work = true;
     }
     return has_work;
@@ -69,8 +71,8 @@ static struct pl_index_work index_work(struct pl_trial *trial, const struct pl_t
                                    .arena = &trial->scratch };
 }
 
-/* 0 if the item has an entry in the present index of that name. */
-static int find_old_entry(const struct visit *v, struct pl_bytes name)
+/* The place of the item's first entry in the present index of that name. PL_ENOTFOUND: it has none. */
+static int find_old_entry(const struct visit *v, struct pl_bytes name, struct pl_place *out)
 {
     struct pl_index_work work = index_work(v->trial, v->trial->before, v->trial->old_module);
     const struct pl_index *index = pl_table_index(work.table, name);
@@ -83,10 +85,56 @@ static int find_old_entry(const struct visit *v, struct pl_bytes name)
         return PL_ENOTFOUND;
     if (index->projection != PL_PROJECT_FUNCTION || !v->is_own) {
         rc = pl_index_entry_of(&work, index, &v->old, &entry, &unused);
+        if (rc == 0)
+            *out = entry.place;
         return pl_index_cannot_take(rc) ? PL_ENOTFOUND : rc;
     }
     rc = pl_computed_index_recall(&work, index, v->old, &stored);
-    return rc == 0 && stored.count == 0 ? PL_ENOTFOUND : rc;
+    if (rc != 0 || stored.count == 0)
+        return rc != 0 ? rc : PL_ENOTFOUND;
+    return pl_computed_entry_place(&work, index, &stored, stored.all, out);
+}
+
+struct pl_trial_value {
+    struct pl_trial_value *next;
+    struct pl_key key;
+};
+
+static int find_duplicate(const struct visit *v, const struct pl_index *index, const struct pl_place *entry,
+                          struct pl_index_trial *found)
+{
+    struct pl_trial_value *value = pl_arena_alloc(&v->trial->arena, sizeof *value);
+    struct pl_reason why;
+    int rc = value == NULL ? PL_ENOMEM : pl_unique_key(index, entry, &value->key);
+
+    if (rc != 0)
+        return rc;
+    for (const struct pl_trial_value *other = found->values; other != NULL; other = other->next) {
+        if (!pl_bytes_equal(pl_key_view(&other->key), pl_key_view(&value->key)))
+            continue;
+        pl_reason_set(&why, 0, "the unique index %.*s would have several items with this %.*s and %.*s",
+                      NAME(index->name), NAME(index->keys.partition[0].name), NAME(index->keys.sort[0].name));
+        count(v, &found->duplicates, &why);
+        return 0;
+    }
+    value->next = found->values;
+    found->values = value;
+    return 0;
+}
+
+/* A rebuild counts an item's new value only when it reaches the item. A migration's writes are checked like any others. */
+static int try_unique(const struct visit *v, const struct pl_index *index, const struct pl_place *entry,
+                      struct pl_index_trial *found)
+{
+    const struct pl_index *old = pl_table_index(v->trial->before, index->name);
+    struct pl_place old_entry;
+    int rc = find_duplicate(v, index, entry, found);
+
+    if (rc != 0 || old == NULL || old->id != index->id || !pl_bytes_equal(v->old.bytes, v->new.bytes))
+        return rc;
+    rc = find_old_entry(v, index->name, &old_entry);
+    found->pauses_unique |= rc == PL_ENOTFOUND || (rc == 0 && !pl_place_equal(&old_entry, entry));
+    return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
 static void explain_absence(const struct pl_index *index, struct pl_item item, struct pl_reason *out)
@@ -132,7 +180,9 @@ static int try_index(const struct visit *v, const struct pl_index *index, struct
     else if (rc != 0)
         explain_absence(index, v->new, &why);
     found->indexed += rc == 0;
-    if (rc != 0 && (rc = find_old_entry(v, index->name)) == 0)
+    if (rc == 0 && index->is_unique)
+        return try_unique(v, index, &entry.place, found);
+    if (rc != 0 && (rc = find_old_entry(v, index->name, &entry.place)) == 0)
         count(v, &found->dropped, &why);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }

@@ -21,6 +21,9 @@ struct pl_index_trial {
         left_out; /* the index cannot take the item, or misses an entry through a likely mistake */
     struct pl_trial_finding dropped; /* the item has an entry now, and would have none */
     struct pl_trial_finding refuse_updates;
+    struct pl_trial_finding duplicates; /* an earlier item of the sample has its value in a unique index */
+    bool pauses_unique; /* the index keeps the counts of its values, but an item gets another value */
+    struct pl_trial_value *values; /* private: those of the sample so far */
 };
 
 struct pl_type_trial {

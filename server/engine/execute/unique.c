@@ -3,6 +3,7 @@
 
 #include "engine/execute/lock_table.h"
 #include "engine/records/change.h"
+#include "model/record.h"
 
 #include <xxhash.h>
 
@@ -95,25 +96,83 @@ bool pl_unique_is_in(struct pl_bytes change)
     return take_count(&change, &unused);
 }
 
-/* The message does not name the other item, because a client that may only write must not learn of it. */
-static int refuse(const struct pl_table *table, uint32_t index_id, struct pl_reason *why)
+/* An entry that `change` stores, and that has the value of the count at `key`. */
+static bool find_entry(const struct pl_index *index, struct pl_bytes change, struct pl_bytes key,
+                       struct pl_item *out)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    struct pl_effect effect;
+    struct pl_key value;
+
+    while (pl_change_take(&change, &effect) == 1) {
+        if (effect.kind != PL_EFFECT_PUT || effect.key.data[KIND_AT] != PL_KIND_LOCAL_INDEX ||
+            pl_get_be32(effect.key.data + ID_AT) != index->id || pl_record_open(effect.value, &cursor) != 0)
+            continue;
+        while (pl_record_next(&cursor, &entry)) {
+            *out = entry.item;
+            if (pl_unique_key(index, &(struct pl_place){ effect.key, entry.full_key }, &value) == 0 &&
+                pl_bytes_equal(pl_key_view(&value), key))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void describe(const struct pl_table *table, const struct pl_index *index, struct pl_item entry,
+                     struct pl_operation *op)
+{
+    struct pl_buf bytes = { 0 };
+    struct pl_item duplicate;
+    struct pl_bytes name;
+    struct pl_value value;
+    struct pl_builder b;
+
+    pl_builder_init(&b, &bytes, &op->arena);
+    pl_builder_begin_item(&b);
+    pl_builder_name(&b, pl_str("table"));
+    pl_builder_string(&b, table->name);
+    pl_builder_name(&b, pl_str("index"));
+    pl_builder_string(&b, index->name);
+    pl_builder_name(&b, pl_str("key"));
+    pl_builder_begin_map(&b);
+    while (pl_attribute_take(&entry.bytes, &name, &value)) {
+        if (!pl_key_schema_has(&index->keys, name))
+            continue;
+        pl_builder_name(&b, name);
+        pl_builder_value(&b, value);
+    }
+    pl_builder_end(&b);
+    pl_builder_end(&b);
+    if (pl_builder_finish_item(&b, &duplicate, NULL) == 0)
+        pl_operation_set_duplicate(op, &duplicate);
+    pl_buf_deinit(&bytes);
+}
+
+/* The reply does not name the other item, because a client that may only write must not learn of it. */
+static int refuse(const struct pl_table *table, struct pl_bytes change, struct pl_bytes key,
+                  struct pl_operation *op, struct pl_reason *why)
 {
     const struct pl_index *index = table->indexes;
+    struct pl_item entry;
 
-    while (index->id != index_id)
+    while (index->id != pl_get_be32(key.data + ID_AT))
         index++;
+    if (find_entry(index, change, key, &entry))
+        describe(table, index, entry, op);
     return pl_reason_set(
-        why, PL_EREJECTED, "the unique index %.*s already has an item with this %.*s and %.*s",
+        why, PL_EREJECTED, PL_DUPLICATE_REFUSAL "%.*s already has an item with this %.*s and %.*s",
         NAME(index->name), NAME(index->keys.partition[0].name), NAME(index->keys.sort[0].name));
 }
 
 int pl_unique_check(const struct pl_table *table, struct pl_bytes change, const struct pl_write_view *before,
-                    const struct pl_write_view *after, struct pl_reason *why)
+                    const struct pl_write_view *after, struct pl_operation *op, struct pl_reason *why)
 {
     struct pl_effect effect;
+    struct pl_bytes rest = change;
     int rc = 0;
 
-    while (rc == 0 && take_count(&change, &effect)) {
+    while (rc == 0 && take_count(&rest, &effect)) {
         uint64_t old_count = 0, count = pl_get_le64(effect.value.data);
 
         if (count == 1)
@@ -122,7 +181,7 @@ int pl_unique_check(const struct pl_table *table, struct pl_bytes change, const 
         if (rc == 0 && after != NULL)
             rc = pl_unique_get(after, effect.key, &count);
         if (rc == 0 && count > 1 && count > old_count)
-            rc = refuse(table, pl_get_be32(effect.key.data + ID_AT), why);
+            rc = refuse(table, change, effect.key, op, why);
     }
     return rc;
 }

@@ -3,7 +3,7 @@
 #define PL_ENGINE_EXECUTE_UNIQUE_H
 
 #include "engine/records/write_view.h"
-#include "model/table.h"
+#include "model/operation.h"
 
 struct pl_lock_table;
 
@@ -32,9 +32,10 @@ int pl_unique_count(const struct pl_write_view *view, const struct pl_index *ind
 /**
  * PL_EREJECTED if the `change` of one write to `table` adds a duplicate. `before` is the state without the write. In a transaction it
  * is the state without all its writes, and `after` the state with them. Otherwise `after` is NULL.
+ * The reply of `op`, which is that write, gets the `duplicate`.
  */
 int pl_unique_check(const struct pl_table *table, struct pl_bytes change, const struct pl_write_view *before,
-                    const struct pl_write_view *after, struct pl_reason *why);
+                    const struct pl_write_view *after, struct pl_operation *op, struct pl_reason *why);
 
 /** True if `change` stores a count. */
 bool pl_unique_is_in(struct pl_bytes change);

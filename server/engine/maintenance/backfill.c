@@ -169,7 +169,7 @@ static void tell_left_out(const struct pl_backfill *job, const struct pl_table *
 static int fill_index(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
                       struct pl_item item)
 {
-    bool is_rebuild = index->state == PL_INDEX_ACTIVE && index->vector == NULL, is_left_out;
+    bool is_rebuild = pl_index_fill_id(index) != index->id && index->vector == NULL, is_left_out;
     struct pl_reason why;
     int rc;
 

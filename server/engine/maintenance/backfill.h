@@ -17,6 +17,7 @@
  *
  * A rebuild is the same walk over a readable index whose function has changed. It replaces each item's entry as a write of
  * that item would, so the index never has two entries for an item, and an entry that stays the same is not written.
+ * A refill (pl_index_is_refilling()) is a rebuild too.
  *
  * A restore (restore.h) is run as a backfill too, and goes before the others.
  *

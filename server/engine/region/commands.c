@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/commands.h"
 
+#include "engine/catalog/schema_region.h"
 #include "engine/region/confirm.h"
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
@@ -12,8 +13,10 @@ struct command {
     struct pl_region_view view; /* of the region that asks */
     bool has_begun;             /* an earlier attempt has sent its request, or blocked the table */
     bool is_forced, drops, always_stores;
-    bool has_token;            /* it has renewed the token */
-    bool has_founded;          /* it has made the table global */
+    bool has_token;   /* it has renewed the token */
+    bool has_founded; /* it has made the table global */
+    bool has_added_stream;
+    struct pl_reason refusal;  /* of the newcomer, while the table is made local again; empty: none */
     uint32_t refusals;         /* of its request */
     uint32_t doubts;           /* attempts in which another region has not confirmed the token */
     uint64_t token_at_address; /* of the region that asks; 0: unknown */
@@ -42,6 +45,22 @@ static struct command *take_view(struct pl_flow *flow)
     return NULL;
 }
 
+/* A region counts the items here before it asks this one to join. It also learns why that would be refused. */
+static void put_obstacle(struct pl_flow *flow)
+{
+    struct pl_reason why;
+    int rc = 0;
+
+    if (!pl_message_flag(&flow->request, "count") || has_incarnation(flow->table))
+        return;
+    if (pl_regions_index(flow->regions, flow->region) == PL_REGION_UNKNOWN)
+        rc = pl_region_refuse_unlisted(flow, flow->region, &why);
+    else if (flow->table != NULL)
+        rc = pl_schema_check_may_be_global(flow->table, &why);
+    if (rc != 0)
+        pl_message_put_text(&flow->out, "obstacle", pl_str(why.text));
+}
+
 static void answer_view(struct pl_flow *flow)
 {
     const struct command *command = flow->state;
@@ -54,6 +73,7 @@ static void answer_view(struct pl_flow *flow)
         pl_message_put_number(&flow->out, "your_token", command->token_at_address);
     if (flow->partitions != NULL)
         pl_message_put_number(&flow->out, "items", pl_flow_items(flow));
+    put_obstacle(flow);
     pl_flow_reply(flow);
 }
 
@@ -340,10 +360,30 @@ static bool renews_token(struct pl_flow *flow)
     return true;
 }
 
+/* The newcomer has refused after all. Unless another region has joined meanwhile, the table becomes what it was. */
+static void undo_founding(struct pl_flow *flow)
+{
+    struct command *command = flow->state;
+
+    if (!has_incarnation(flow->table) || pl_global_has_others(flow->table->global))
+        pl_flow_refuse(flow, PL_EINVALID, &command->refusal);
+    else if (command->has_added_stream && flow->table->stream != PL_STREAM_OFF)
+        pl_flow_change(flow, PL_REGION_SET, flow->table->global, pl_str("{\"stream\":null}"), pl_flow_begin);
+    else if (command->has_founded)
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), undo_founding);
+    else
+        pl_flow_refuse(flow, PL_EINVALID, &command->refusal);
+}
+
 static void joined(struct pl_flow *flow)
 {
+    struct command *command = flow->state;
+
     if (must_repeat(flow))
         pl_flow_retry(flow);
+    else if (flow->calls->rc == PL_EINVALID &&
+             pl_flow_explain(flow->calls, flow->words[0], &command->refusal) != 0)
+        undo_founding(flow);
     else
         store_reply(flow, pl_flow_end);
 }
@@ -359,6 +399,7 @@ static void invite(struct pl_flow *flow)
     /* The stream comes first, so that the newcomer has it from its first write on. */
     if (flow->words[1].len > 0 && flow->table->stream == PL_STREAM_OFF &&
         !pl_table_is_defined_by_module(flow->table)) {
+        command->has_added_stream = true;
         pl_flow_change(flow, PL_REGION_SET, flow->table->global,
                        pl_str("{\"stream\":\"new_and_old_images\"}"), pl_flow_begin);
         return;
@@ -467,6 +508,8 @@ static void check_and_invite(struct pl_flow *flow)
             flow->table->is_attached ? ", and create the table there" : "");
     if (rc == 0 && global != NULL)
         rc = check_others(flow, &why);
+    if (rc == 0 && view.obstacle.len > 0)
+        rc = pl_reason_set(&why, PL_EINVALID, "%.*s", (int)view.obstacle.len, view.obstacle.data);
     ((struct command *)flow->state)->has_founded |= global == NULL;
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
@@ -520,7 +563,9 @@ void pl_region_serve_add(struct pl_flow *flow)
         return;
     index = pl_regions_index(flow->regions, flow->words[0]);
     is_listed = pl_region_find_live(flow->table->global, flow->words[0]) != NULL;
-    if (flow->words[1].len > 0 && !pl_region_is_word(flow->words[1], "STREAM"))
+    if (command->refusal.text[0] != '\0')
+        undo_founding(flow);
+    else if (flow->words[1].len > 0 && !pl_region_is_word(flow->words[1], "STREAM"))
         pl_flow_fail(flow, PL_ESYNTAX, "expected REGION ADD table region [STREAM]");
     else if (index == PL_REGION_UNKNOWN)
         pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);

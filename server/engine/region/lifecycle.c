@@ -50,6 +50,12 @@ void pl_region_block(struct pl_flow *flow, pl_flow_step *step)
     pl_flow_store(flow, &(struct pl_global){ PL_GLOBAL_JOINING }, step);
 }
 
+int pl_region_refuse_unlisted(const struct pl_flow *flow, struct pl_bytes region, struct pl_reason *why)
+{
+    return pl_reason_set(why, PL_EINVALID, "%.*s is in %.*s, which is not in --regions of %.*s",
+                         PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->regions->options.name));
+}
+
 /* `global` has the list of the others, and no own incarnation yet. */
 static int check_newcomer(const struct pl_flow *flow, const struct pl_global *global, struct pl_reason *why)
 {
@@ -67,9 +73,7 @@ static int check_newcomer(const struct pl_flow *flow, const struct pl_global *gl
                                  PL_SHOWN(flow->name), PL_SHOWN(other->region), PL_SHOWN(flow->name),
                                  PL_SHOWN(other->region));
         if (index == PL_REGION_UNKNOWN)
-            return pl_reason_set(why, PL_EINVALID, "%.*s is in %.*s, which is not in --regions of %.*s",
-                                 PL_SHOWN(flow->name), PL_SHOWN(other->region),
-                                 PL_SHOWN(regions->options.name));
+            return pl_region_refuse_unlisted(flow, other->region, why);
     }
     if (count >= PL_REGIONS_MAX)
         return pl_reason_set(why, PL_EINVALID, "a global table has at most %d regions", PL_REGIONS_MAX);

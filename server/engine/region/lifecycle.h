@@ -66,4 +66,7 @@ bool pl_region_refuses_source(struct pl_flow *flow);
 void pl_region_detach(struct pl_regions *regions, const struct pl_table *table, struct pl_bytes witness,
                       uint64_t other, struct pl_arc arc);
 
+/** Explain that this region cannot join the table, because it has no address of `region`. Returns PL_EINVALID. */
+int pl_region_refuse_unlisted(const struct pl_flow *flow, struct pl_bytes region, struct pl_reason *why);
+
 #endif

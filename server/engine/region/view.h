@@ -16,8 +16,9 @@ struct pl_region_view {
     uint64_t definition_hash, code_hash; /* the second is 0 if a spare has answered */
     struct pl_bytes settings, stamps;    /* only in a reply to a region with other settings */
     uint64_t token;                      /* see identity.h; 0: it has none */
-    uint64_t your_token; /* in a reply: the one that it has just seen at the asker's address */
-    uint64_t items;      /* only if they were asked for */
+    uint64_t your_token;      /* in a reply: the one that it has just seen at the asker's address */
+    struct pl_bytes obstacle; /* only with the items: why the table cannot join; empty: nothing is known */
+    uint64_t items;           /* only if they were asked for */
 };
 
 /** Append the members for the flow's table, which may be NULL. */

@@ -117,6 +117,21 @@ static struct pl_item_view *check_self(lua_State *L, const char *type)
     return check_view(L, 1, type);
 }
 
+static void note_hidden_read(struct pl_hidden_reads *hidden, struct pl_bytes name)
+{
+    enum { SEARCHES_MAX = 32 };
+    struct pl_value unused;
+
+    if (hidden->first[0] != '\0' || hidden->searches >= SEARCHES_MAX)
+        return;
+    hidden->searches++;
+    if (!pl_item_find(hidden->whole, name, &unused))
+        return;
+    name = pl_bytes_shortened(name, sizeof hidden->first - 1);
+    memcpy(hidden->first, name.data, name.len);
+    hidden->first[name.len] = '\0';
+}
+
 /* item.name in Lua: the attribute's value, or nil when there is none. */
 static int map_index(lua_State *L)
 {
@@ -133,6 +148,8 @@ static int map_index(lua_State *L)
     if (pl_map_find(view->value.payload, name, &value)) {
         pl_value_push(L, view->loan, value);
     } else {
+        if (view->hidden != NULL)
+            note_hidden_read(view->hidden, name);
         pl_spelling_check_view(L, view->value.payload);
         lua_pushnil(L);
     }

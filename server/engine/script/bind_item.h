@@ -35,6 +35,14 @@ void pl_value_push(lua_State *L, struct pl_loan *loan, struct pl_value value);
 /** Push an element of a set of `type` (SS, NS, BS), as the set stores it. */
 void pl_element_push(lua_State *L, enum pl_type type, struct pl_bytes element);
 
+/** Notes that a function has asked its item for an attribute that only the whole item has. */
+struct pl_hidden_reads {
+    struct pl_item whole;
+    uint32_t
+        searches;    /* of `whole`. They are limited, because they do not count toward the function's time */
+    char first[256]; /* the name, cut if it is longer; empty: it has asked for none */
+};
+
 /** The value behind a view. `value.type` is M for items, and `whole` is empty then. */
 struct pl_item_view {
     struct pl_loan *loan;
@@ -43,7 +51,8 @@ struct pl_item_view {
     uint32_t size_bytes; /* of an item; 0 for a value inside an item */
     uint32_t count;      /* elements of a list; counted when first needed */
     bool counted;
-    uint32_t next_offset; /* in a map: of the entry that next() returned last */
+    uint32_t next_offset;           /* in a map: of the entry that next() returned last */
+    struct pl_hidden_reads *hidden; /* NULL unless the item is a part of another */
 };
 
 /** The view at `index`, NULL when the value there is no view. It may no longer be valid: see pl_item_view_is_over(). */

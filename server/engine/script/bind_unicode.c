@@ -11,7 +11,8 @@ enum {
     SLICE_BYTES = 256,
     SLICE_BYTES_MAX = 512,            /* utf8proc takes quadratic time to order a run of combining marks */
     POINTS_MAX = 7 * SLICE_BYTES_MAX, /* a character decomposes into at most 6 code points for each byte */
-    COST_PER_BYTE = 64,               /* for the time limit, compared with copying */
+    SEPARATED_BYTES_MAX = 2 * (SLICE_BYTES_MAX + 4), /* with a space after each character */
+    COST_PER_BYTE = 64,                              /* for the time limit, compared with copying */
     CAPITAL_SIGMA = 0x3A3,
     FINAL_SIGMA = 0x3C2,
     TERMS_MAX = 1000,
@@ -203,15 +204,62 @@ static int32_t plain_letter(int32_t c)
     return c;
 }
 
+/* NFKC turns some symbols into letters, which must not become a part of the word beside them. */
+enum sign {
+    NO_SIGN,
+    ENCLOSED,     /* one letter, such as Ⓐ. Several in a row make a word */
+    ABBREVIATION, /* several letters, such as № or ㎏, which make a word of their own */
+    TRADEMARK,    /* raised letters, such as ™, which make no word, as ® does not */
+};
+
+static enum sign sign_of(int32_t c)
+{
+    int32_t first;
+
+    if (c < 0x80 || !has_category(c, UTF8PROC_CATEGORY_SM, UTF8PROC_CATEGORY_SO) ||
+        utf8proc_get_property(c)->decomp_type == 0)
+        return NO_SIGN;
+    if (utf8proc_decompose_char(c, &first, 1, UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT, NULL) == 1)
+        return ENCLOSED;
+    return utf8proc_get_property(c)->decomp_type == UTF8PROC_DECOMP_TYPE_SUPER ? TRADEMARK : ABBREVIATION;
+}
+
+/* Copy the slice to `out`, with a space wherever a sign ends a word. The result is a view of `out`. */
+static struct pl_bytes separate_signs(const struct slice *slice, char out[SEPARATED_BYTES_MAX])
+{
+    size_t len = 0, step;
+    enum sign last = NO_SIGN;
+    int32_t c;
+
+    for (size_t at = 0; at <= slice->text.len; at += step) {
+        enum sign sign;
+
+        step = decode(slice->text, at, &c);
+        sign = sign_of(step > 0 ? c : slice->next);
+        if (at > 0 && (sign != last || sign > ENCLOSED) && !is_attached(c))
+            out[len++] = ' ';
+        if (step == 0)
+            break;
+        if (sign != TRADEMARK) {
+            memcpy(out + len, slice->text.data + at, step);
+            len += step;
+        }
+        last = at > 0 && is_attached(c) ? last : sign;
+    }
+    return pl_bytes(out, len);
+}
+
 /* Here `follows_letter` means a Latin or Greek one. In other scripts, marks are vowels or make other letters. */
 static void add_folded(luaL_Buffer *out, struct slice *slice)
 {
     const utf8proc_option_t composed = UTF8PROC_STABLE | UTF8PROC_COMPOSE;
     int32_t points[POINTS_MAX + 1];
+    char separated[SEPARATED_BYTES_MAX];
+    struct pl_bytes text = separate_signs(slice, separated);
     utf8proc_ssize_t kept = 0;
     utf8proc_ssize_t count =
-        utf8proc_decompose((const uint8_t *)slice->text.data, (utf8proc_ssize_t)slice->text.len, points,
-                           POINTS_MAX, composed | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE);
+        utf8proc_decompose((const uint8_t *)text.data, (utf8proc_ssize_t)text.len, points, POINTS_MAX,
+                           composed | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE);
 
     PL_ASSERT(count >= 0 && count <= POINTS_MAX);
     for (utf8proc_ssize_t i = 0; i < count; i++) {

@@ -111,6 +111,10 @@ int pl_call_fail_reply(lua_State *L, struct pl_call *call, int rc)
     if (!call->lost && call->op->reply.has_item) {
         pl_item_push_copy(L, call->op->reply.item);
         count++;
+    } else if (!call->lost && !call->op->asked.return_old_on_failure &&
+               pl_operation_duplicate(call->op) != NULL) {
+        pl_item_push_copy(L, *pl_operation_duplicate(call->op));
+        count++;
     }
     pl_call_end(call);
     return count;

@@ -314,11 +314,13 @@ static enum pl_select take_select(lua_State *L)
     return (enum pl_select)(PL_SELECT_ALL + take_choice(L, "select", words));
 }
 
-static void check_on_failure(lua_State *L)
+/* Only a client of a server has to ask for the duplicate. */
+static bool asks_for_old_item(lua_State *L, const struct pl_operation *op)
 {
-    static const char *const words[] = { "ALL_OLD", NULL };
+    static const char *const words[] = { "ALL_OLD", "DUPLICATE", NULL };
+    bool has_old = op->name != PL_OP_CALL;
 
-    take_choice(L, "on_failure", words);
+    return take_choice(L, "on_failure", has_old ? words : words + 1) == 0 && has_old;
 }
 
 /* The value is on top of the stack. */
@@ -339,8 +341,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.returns = take_returns(L);
         break;
     case PL_LUA_ON_FAILURE:
-        check_on_failure(L);
-        op->asked.return_old_on_failure = true;
+        op->asked.return_old_on_failure = asks_for_old_item(L, op);
         break;
     case PL_LUA_PROJECT:
         return lua_istable(L, -1) ? take_name_list(L, call)

@@ -161,6 +161,10 @@ static void push_reason(lua_State *L, const struct pl_reply *reply)
         return;
     lua_pushstring(L, pl_exceeded_name_limit(reply->rc, pl_reply_sentence(reply), &room));
     lua_setfield(L, -2, "message");
+    if (reply->rc == PL_EREJECTED && reply->duplicate != NULL) {
+        pl_item_push_copy(L, *reply->duplicate);
+        lua_setfield(L, -2, "duplicate");
+    }
     if (!reply->has_item)
         return;
     pl_item_push_copy(L, reply->item);
@@ -291,7 +295,8 @@ static int call_or_eval(lua_State *L, bool is_eval)
     rc = is_eval ? pl_call_text(L, 2, call, "source", &call->op->asked.lua_source)
                  : pl_call_text(L, 2, call, "procedure's name", &call->op->asked.procedure);
     if (rc == 0)
-        rc = pl_options_read(L, 4, PL_LUA_BIT(TOKEN) | (is_eval ? 0 : PL_LUA_BIT(WAIT_MS)), call);
+        rc = pl_options_read(
+            L, 4, PL_LUA_BIT(TOKEN) | (is_eval ? 0 : PL_LUA_BIT(WAIT_MS) | PL_LUA_BIT(ON_FAILURE)), call);
     if (rc == 0 && !lua_isnil(L, 3))
         rc = pl_call_item(L, 3, call, call->op, &call->op->asked.item);
     if (rc == 0)

@@ -71,6 +71,7 @@ static int prepare_file(struct pl_arena *arena, const struct pl_script_file *fro
         return file->problem != NULL ? 0 : PL_ENOMEM;
     }
     file->imports = pl_imports_scan(file->text, NULL, NULL);
+    file->may_use_terms = file->imports.names_terms;
     return 0;
 }
 
@@ -115,6 +116,7 @@ static void follow_requires(struct search *search, uint32_t module)
         if (i == module || !(reaches_all || search->reached[i]))
             continue;
         all[i].is_required = true;
+        all[module].may_use_terms |= all[i].imports.names_terms;
         all[module].code_hash =
             XXH3_64bits_withSeed(all[i].name, strlen(all[i].name), all[module].code_hash) ^ all[i].text_hash;
     }

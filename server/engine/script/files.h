@@ -20,8 +20,9 @@ struct pl_lua_file {
     struct pl_bytes text;
     const char *problem; /* why it cannot run, or NULL. That is an error only when the file is used. */
     struct pl_imports imports;
-    bool is_top_level; /* a module, unless it only serves other files */
-    bool is_required;  /* a module may require it, directly or not */
+    bool is_top_level;  /* a module, unless it only serves other files */
+    bool is_required;   /* a module may require it, directly or not */
+    bool may_use_terms; /* it names perilune.terms, or a file that it may require does */
     uint64_t text_hash;
     uint64_t
         code_hash; /* of a top-level file, with all that it may require; `text_hash` if that is nothing */

@@ -27,6 +27,7 @@ struct call {
     const struct pl_value *args;
     const char *writer;        /* of before_write */
     bool allows_list, is_list; /* of a projection */
+    struct pl_hidden_reads *hidden;
 
     struct pl_script_batch *batch; /* of a trigger */
     int filter;                    /* its filter, or LUA_NOREF */
@@ -355,6 +356,8 @@ static int project_body(lua_State *L)
     lua_settop(L, 0);
     push_function(L, call, call->function);
     push_item(L, call, call->new);
+    if (call->hidden != NULL && call->functions->definition == NULL)
+        pl_item_view_test(L, -1)->hidden = call->hidden;
     lua_call(L, 1, 1);
     if (!lua_toboolean(L, 1))
         call->same = true;
@@ -368,12 +371,14 @@ static int project_body(lua_State *L)
 }
 
 int pl_functions_project(const struct pl_functions *functions, uint32_t i, bool allows_list,
-                         const struct pl_item *item, struct pl_arena *arena, struct pl_buf *buf,
-                         struct pl_item *out, enum pl_projected *kind, struct pl_reason *why)
+                         const struct pl_item *item, struct pl_hidden_reads *hidden, struct pl_arena *arena,
+                         struct pl_buf *buf, struct pl_item *out, enum pl_projected *kind,
+                         struct pl_reason *why)
 {
     struct call call = { .functions = functions,
                          .what = "project",
                          .allows_list = allows_list,
+                         .hidden = hidden,
                          .function = i < functions->project_count ? functions->projects[i] : LUA_NOREF,
                          .new = item,
                          .arena = arena,

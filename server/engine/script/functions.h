@@ -57,6 +57,8 @@ struct pl_write_context {
     bool has_called_refuse; /* out */
 };
 
+struct pl_hidden_reads;
+
 /** What a `project` function has returned. The numbers are stored in locks. */
 enum pl_projected {
     PL_PROJECTED_NOTHING,
@@ -115,8 +117,9 @@ int pl_functions_condition(const struct pl_functions *functions, uint32_t i, con
                            const struct pl_item *new, const struct pl_value *args, bool *holds,
                            struct pl_reason *why);
 int pl_functions_project(const struct pl_functions *functions, uint32_t i, bool allows_list,
-                         const struct pl_item *item, struct pl_arena *arena, struct pl_buf *buf,
-                         struct pl_item *out, enum pl_projected *kind, struct pl_reason *why);
+                         const struct pl_item *item, struct pl_hidden_reads *hidden, struct pl_arena *arena,
+                         struct pl_buf *buf, struct pl_item *out, enum pl_projected *kind,
+                         struct pl_reason *why);
 /** `function` is a reference from pl_module.migrations. */
 int pl_functions_migrate(const struct pl_functions *functions, int function, const struct pl_item *item,
                          struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,

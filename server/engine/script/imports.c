@@ -154,15 +154,17 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
                                   .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0,
                                   .uses_library_3 = (features & PL_FEATURE_LIBRARY_3) != 0 };
     struct window w = { .text = text };
+    bool has_own_require = false;
     struct pl_bytes name;
 
     while (slide(&w)) {
-        imports.uses_standard_lua |= is(w.token, "_ENV");
-        if (!is(w.token, "require"))
+        imports.uses_standard_lua |= is(w.token, "_ENV") && !has_own_require;
+        imports.names_terms |=
+            (is(w.token, "terms") && is(w.before[0], ".")) || (unquote(w.token, &name) && is(name, "terms"));
+        if (!is(w.token, "require") || has_own_require)
             continue;
-        if (redefines_require(&w))
-            break;
-        if (!reads_variable(&w))
+        has_own_require = redefines_require(&w);
+        if (has_own_require || !reads_variable(&w))
             continue;
         imports.needs_feature = true;
         if (!literal_argument(&w, &name)) {

@@ -209,6 +209,7 @@ static void examine_table(lua_State *L, struct pl_program_definition *definition
         /* The functions may have changed, and a needless rebuild is better than a stale index. */
         definition->file.code_hash = pl_random_next(&random);
     }
+    definition->file.may_use_terms = true; /* there is no text that could show otherwise */
     definition->module.table->module = pl_str(PL_PROGRAM_MODULE);
 }
 

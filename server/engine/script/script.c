@@ -390,6 +390,11 @@ uint64_t pl_table_script_hash(const struct pl_table_script *table)
     return table->file->code_hash;
 }
 
+bool pl_table_script_may_use_terms(const struct pl_table_script *table)
+{
+    return table->file->may_use_terms;
+}
+
 uint32_t pl_table_script_line(const struct pl_table_script *table, const char *field)
 {
     return pl_source_line_of_field(table->file->text, pl_str(field));
@@ -544,15 +549,15 @@ int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes nam
 }
 
 int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
-                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
-                      enum pl_projected *kind, struct pl_reason *why)
+                      struct pl_hidden_reads *hidden, struct pl_arena *arena, struct pl_buf *buf,
+                      struct pl_item *out, enum pl_projected *kind, struct pl_reason *why)
 {
     int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
-    rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, arena, buf,
-                              out, kind, why);
+    rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, hidden,
+                              arena, buf, out, kind, why);
     return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
 }
 

@@ -54,6 +54,8 @@ const struct pl_table *pl_table_script_definition(const struct pl_table_script *
 
 /** The hash of their file's text, and of the files that it may require. The catalog stores it with the table. */
 uint64_t pl_table_script_hash(const struct pl_table_script *table);
+/** False if the module surely does not call perilune.terms. */
+bool pl_table_script_may_use_terms(const struct pl_table_script *table);
 
 /** The line of their file that sets `field`, for error messages. */
 uint32_t pl_table_script_line(const struct pl_table_script *table, const char *field);
@@ -103,11 +105,11 @@ int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes nam
 
 /**
  * indexes[i].project(item), `i` counting pl_table.indexes. `*kind` says what `out` is. Only the function of a global index
- * may return a list. PL_EINVALID: the list is far beyond the limits of an index.
+ * may return a list. PL_EINVALID: the list is far beyond the limits of an index. `hidden` (bind_item.h) may be NULL.
  */
 int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
-                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
-                      enum pl_projected *kind, struct pl_reason *why);
+                      struct pl_hidden_reads *hidden, struct pl_arena *arena, struct pl_buf *buf,
+                      struct pl_item *out, enum pl_projected *kind, struct pl_reason *why);
 
 /** run(item) of the migration `name`. When it returns nothing or the item itself, `*is_kept` is true. A refusal is PL_ESCRIPT too. */
 int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *item,

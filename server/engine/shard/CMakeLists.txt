@@ -24,6 +24,7 @@ add_library(pl_engine_shard STATIC
   heads.c
   health.c
   history_gaps.c
+  index_changes.c
   leadership.c
   maintain.c
   memory.c

@@ -44,6 +44,7 @@ int pl_shard_explain_commit(struct pl_operation *op, int rc, bool out_of_time)
             rc == PL_ELIMIT || out_of_time || (refused->plan.is_final && refused->reply.rc != PL_EREJECTED);
     if (rc != PL_ECANCELLED)
         return rc;
+    pl_operation_set_duplicate(op, pl_operation_duplicate(refused));
     return pl_commit_explain(refused, refused->asked.site, refused->reply.rc, pl_operation_why(op));
 }
 

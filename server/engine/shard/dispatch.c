@@ -16,7 +16,9 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/direct.h"
+#include "engine/shard/features.h"
 #include "engine/shard/health.h"
+#include "engine/shard/index_changes.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
@@ -143,10 +145,12 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
                         struct pl_buf *change)
 {
     struct pl_writer writer = pl_shard_writer(shard);
-    int rc = op->name == PL_OP_RECOVER
-                 ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
-                 : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
+    int rc;
 
+    next->may_refill = pl_shard_is_upgraded(shard);
+    rc = op->name == PL_OP_RECOVER
+             ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
+             : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
     if (rc == 0)
         rc = pl_schema_attach_waiting(next, writer.script, pl_clock_wall_ms(writer.clock), change,
                                       pl_operation_why(op));
@@ -157,6 +161,8 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
     if (rc == 0 && shard->options.has_regions)
         rc = pl_schema_await_regions(next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
                                      change);
+    if (rc == 0)
+        pl_shard_log_paused_rules(shard, shard->options.logger, next->tables);
     return rc;
 }
 

@@ -28,6 +28,11 @@ int pl_shard_check_features(const struct pl_shard *shard, pl_feature_set feature
     return shard->is_meta ? check_nodes(shard, features, why) : 0;
 }
 
+bool pl_shard_is_upgraded(const struct pl_shard *shard)
+{
+    return check_nodes(shard, PL_FEATURE_DEFINITIONS_3, &(struct pl_reason){ 0 }) == 0;
+}
+
 /* These end the way back to older releases although nobody has asked for them, so the operator is warned. */
 enum { AUTOMATIC_FEATURES = PL_FEATURE_TRIGGER_BACKLOG | PL_FEATURE_HISTORY_GAPS | PL_FEATURE_SHARED_LOCKS };
 

@@ -49,4 +49,7 @@ int pl_shard_write_features(struct pl_shard *shard, pl_feature_set features, str
 /** At a start, before the state is made: enable compression if the settings ask for it, or the store may have used it. PL_ENOMEM. */
 int pl_shard_open_compression(struct pl_shard *shard);
 
+/** In the meta group: true if all nodes are known to run release 0.4.0 or a later one. It enables nothing. */
+bool pl_shard_is_upgraded(const struct pl_shard *shard);
+
 #endif

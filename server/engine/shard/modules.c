@@ -12,6 +12,7 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
+#include "engine/shard/index_changes.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
@@ -171,6 +172,7 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
 {
     int rc = check_jobs(shard, script, logger, why);
 
+    next->may_refill = pl_shard_is_upgraded(shard);
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
         const struct pl_table *definition = pl_script_definition(script, i);
         const struct pl_table_script *module = pl_script_table(script, definition->name);
@@ -183,6 +185,8 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
             next->features |=
                 features_of_migrations(shard, definition, pl_tables_find(next->tables, definition->name));
     }
+    if (rc == 0)
+        rc = pl_shard_renew_terms(shard, script, logger, next, change);
     return rc != 0 ? rc
                    : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                              shard->options.settings.region, shard->options.settings.regions,
@@ -293,6 +297,7 @@ static void log_doubts(struct pl_shard *shard, struct pl_script *script, const s
 {
     for (uint32_t i = 0; i < pl_script_table_count(script); i++)
         log_waiting(logger, pl_script_definition(script, i), next);
+    pl_shard_log_paused_rules(shard, logger, next);
     for (uint32_t i = 0; i < next->count; i++) {
         log_takeover(shard, logger, next->tables[i]);
         log_kept_indexes(shard, script, logger, next->tables[i]);

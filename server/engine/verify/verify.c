@@ -272,7 +272,7 @@ static int check_entry_item(struct walk *walk, struct pl_bytes key, const struct
     struct pl_item item;
     int rc = find_item(walk, entry->item, &item);
 
-    if (rc == 0 && !has_no_function(walk->index))
+    if (rc == 0 && !has_no_function(walk->index) && !pl_index_is_refilling(walk->index))
         return check_is_remembered(walk, (struct pl_place){ key, entry->full_key }, entry->item);
     if (rc != PL_ENOTFOUND)
         return rc;

@@ -35,6 +35,7 @@ struct pl_perilune {
     struct pl_perilune_call *spare; /* one that ended, with its memory */
     struct pl_runner runner;
     struct pl_db_callbacks transaction; /* zeroes: none is open */
+    char duplicate[8192];               /* of the last commit: the longest keys and names take half of it */
 
     /*
      * The outcome of a reload or a check. It is kept here, because a call that finds no room continues in a
@@ -551,7 +552,16 @@ const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *
     return db != NULL && db->transaction.run != NULL ? &db->transaction : NULL;
 }
 
-int pl_perilune_end_transaction(struct pl_perilune *db, int rc, struct pl_reason *why)
+static struct pl_item keep_duplicate(struct pl_perilune *db, struct pl_item duplicate)
+{
+    if (duplicate.bytes.len > sizeof db->duplicate)
+        return (struct pl_item){ 0 };
+    duplicate.bytes.data = memcpy(db->duplicate, duplicate.bytes.data, duplicate.bytes.len);
+    return duplicate;
+}
+
+int pl_perilune_end_transaction(struct pl_perilune *db, int rc, struct pl_item *duplicate,
+                                struct pl_reason *why)
 {
     struct pl_operation commit;
 
@@ -561,6 +571,8 @@ int pl_perilune_end_transaction(struct pl_perilune *db, int rc, struct pl_reason
         return pl_runner_rollback(&db->runner, rc, why);
     pl_operation_init(&commit, PL_OP_COMMIT);
     rc = pl_runner_commit(&db->runner, &commit, why);
+    if (pl_operation_duplicate(&commit) != NULL)
+        *duplicate = keep_duplicate(db, *pl_operation_duplicate(&commit));
     pl_operation_deinit(&commit);
     pl_perilune_run_triggers(db);
     return rc;

@@ -101,9 +101,11 @@ int pl_perilune_begin_transaction(struct pl_perilune *db, uint32_t conflicts);
 const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *db);
 /**
  * Commit, or roll back if `rc`, the function's result, is an error. Returns the outcome, with its message in
- * `why`. After PL_ECONFLICT the function may run again.
+ * `why`. After PL_ECONFLICT the function may run again. If a unique index has refused the commit, `*duplicate` becomes
+ * pl_operation_duplicate(), which is good until the next commit.
  */
-int pl_perilune_end_transaction(struct pl_perilune *db, int rc, struct pl_reason *why);
+int pl_perilune_end_transaction(struct pl_perilune *db, int rc, struct pl_item *duplicate,
+                                struct pl_reason *why);
 
 /**
  * A table's stream, record by record. It begins at `from` ("oldest", "latest" or a position) and reads up to

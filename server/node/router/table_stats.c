@@ -176,6 +176,7 @@ static void add_index(cJSON *to, const struct pl_index *index, struct pl_counter
     cJSON *at = pl_json_add_named_object(to, index->name);
 
     add_counts(at, counters, span, index->id);
+    pl_json_add_if_true(at, "has_duplicates", index->has_duplicates);
     add_left_out(at, left_out, index->id);
     add_throughput(at, index->allowances, clock);
     if (index->global)

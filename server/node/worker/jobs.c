@@ -189,7 +189,7 @@ uint64_t pl_jobs_dispatch(struct pl_jobs *jobs, uint64_t term, int64_t now_ms)
     struct pl_job_entry *entry;
 
     pthread_mutex_lock(&jobs->lock);
-    entry = find_earliest(jobs, term, now_ms);
+    entry = jobs->holds > 0 ? NULL : find_earliest(jobs, term, now_ms);
     if (entry == NULL || entry->next_ms > now_ms) {
         uint64_t wait_ms = entry == NULL ? UINT64_MAX : (uint64_t)(entry->next_ms - now_ms);
 
@@ -210,6 +210,25 @@ void pl_jobs_replan(struct pl_jobs *jobs)
     pthread_mutex_lock(&jobs->lock);
     for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
         entry->planned = false;
+    pthread_mutex_unlock(&jobs->lock);
+}
+
+bool pl_jobs_hold(struct pl_jobs *jobs)
+{
+    bool is_idle = true;
+
+    pthread_mutex_lock(&jobs->lock);
+    for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
+        is_idle = is_idle && !entry->busy;
+    jobs->holds += is_idle;
+    pthread_mutex_unlock(&jobs->lock);
+    return is_idle;
+}
+
+void pl_jobs_release(struct pl_jobs *jobs)
+{
+    pthread_mutex_lock(&jobs->lock);
+    jobs->holds--;
     pthread_mutex_unlock(&jobs->lock);
 }
 

@@ -15,6 +15,7 @@ struct pl_jobs {
     struct pl_task_pool *pool;
     pthread_mutex_t lock; /* protects the entries */
     struct pl_job_entry *first;
+    uint32_t holds;
 };
 
 void pl_jobs_init(struct pl_jobs *jobs, struct pl_task_pool *pool);
@@ -45,6 +46,10 @@ int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, struct cJSON *json);
 
 /** Let each job read its record again. */
 void pl_jobs_replan(struct pl_jobs *jobs);
+
+/** Start no scheduled step until pl_jobs_release(). False: a job is running, and nothing is held. */
+bool pl_jobs_hold(struct pl_jobs *jobs);
+void pl_jobs_release(struct pl_jobs *jobs);
 
 /** True if no job is running, and none is due at `wall_ms`. */
 bool pl_jobs_have_run(struct pl_jobs *jobs, int64_t wall_ms);

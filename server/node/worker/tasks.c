@@ -297,6 +297,17 @@ void pl_tasks_replan_jobs(struct pl_tasks *tasks)
     pl_jobs_replan(&tasks->jobs);
 }
 
+bool pl_tasks_hold_jobs(struct pl_tasks *tasks)
+{
+    return pl_jobs_hold(&tasks->jobs);
+}
+
+void pl_tasks_release_jobs(struct pl_tasks *tasks)
+{
+    pl_jobs_release(&tasks->jobs);
+    wake_dispatcher(tasks);
+}
+
 bool pl_tasks_have_run_jobs(struct pl_tasks *tasks, int64_t wall_ms)
 {
     wake_dispatcher(tasks);

@@ -59,4 +59,8 @@ int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json);
 void pl_tasks_replan_jobs(struct pl_tasks *tasks);
 bool pl_tasks_have_run_jobs(struct pl_tasks *tasks, int64_t wall_ms);
 
+/** pl_jobs_hold() and pl_jobs_release(). */
+bool pl_tasks_hold_jobs(struct pl_tasks *tasks);
+void pl_tasks_release_jobs(struct pl_tasks *tasks);
+
 #endif

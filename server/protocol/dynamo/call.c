@@ -94,6 +94,7 @@ void pl_dynamo_operation(struct pl_dynamo_request *request, enum pl_operation_na
     pl_operation_reset(&request->op, name);
     request->op.done = done;
     request->op.owner = owner;
+    request->op.asked.shows_duplicate = name == PL_OP_PUT || name == PL_OP_UPDATE;
 }
 
 struct pl_dynamo_request *pl_dynamo_request_of(struct pl_operation *op)

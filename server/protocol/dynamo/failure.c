@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/dynamo/failure.h"
 
-#include "model/json/json.h"
+#include "model/json/writer.h"
 #include "protocol/dynamo/description.h"
 #include "protocol/dynamo/wording.h"
 
@@ -85,6 +85,23 @@ static void write_throttling(struct pl_dynamo_request *request)
     pl_buf_append_bytes(out, pl_str("\"}]"));
 }
 
+void pl_dynamo_duplicate_write(struct pl_buf *out, const struct pl_operation *op)
+{
+    const struct pl_item *duplicate = pl_operation_duplicate(op);
+    struct pl_json_writer w = { .out = out, .needs_comma = true };
+    struct pl_value table, index, key;
+
+    if (duplicate == NULL || !pl_item_find(*duplicate, pl_str("table"), &table) || table.type != PL_TYPE_S ||
+        !pl_item_find(*duplicate, pl_str("index"), &index) || index.type != PL_TYPE_S ||
+        !pl_item_find(*duplicate, pl_str("key"), &key) || key.type != PL_TYPE_M)
+        return;
+    pl_json_begin_object(&w, "Duplicate");
+    pl_json_put_bytes(&w, "TableName", table.payload);
+    pl_json_put_bytes(&w, "IndexName", index.payload);
+    pl_json_put_item(&w, "Key", PL_JSON_TYPED, (struct pl_item){ .bytes = key.payload });
+    pl_json_end_object(&w);
+}
+
 static void write_body(struct pl_dynamo_request *request, const char *type, size_t known, int rc)
 {
     struct pl_buf *out = &request->body;
@@ -99,6 +116,8 @@ static void write_body(struct pl_dynamo_request *request, const char *type, size
         pl_buf_append_bytes(out, pl_str(",\"Item\":"));
         pl_json_write_item(out, PL_JSON_TYPED, request->op.reply.item);
     }
+    if (rc == PL_EREJECTED)
+        pl_dynamo_duplicate_write(out, &request->op);
     if (rc == PL_ETHROUGHPUT)
         write_throttling(request);
     pl_buf_append_bytes(out, request->more);

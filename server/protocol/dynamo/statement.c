@@ -165,6 +165,7 @@ void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
 
     if (s->partiql.verb == PL_PARTIQL_CALL) {
         op->name = PL_OP_CALL;
+        op->asked.shows_duplicate = true;
         op->asked.procedure = s->partiql.procedure;
         op->asked.item = s->partiql.item;
         op->asked.report = PL_CAPACITY_NONE;
@@ -172,6 +173,7 @@ void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
     }
     op->name = names[s->partiql.verb];
     op->asked.failure_costs_old = true;
+    op->asked.shows_duplicate = op->name == PL_OP_PUT || op->name == PL_OP_UPDATE;
     op->asked.table_name = s->partiql.table;
     op->asked.item = s->target.item;
     op->asked.returns = s->partiql.returns;

@@ -4,6 +4,7 @@
 #include "model/transaction.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/consumed.h"
+#include "protocol/dynamo/failure.h"
 #include "protocol/dynamo/params.h"
 #include "protocol/dynamo/statement.h"
 
@@ -372,6 +373,7 @@ void pl_dynamo_reason_write(struct pl_buf *out, const struct pl_dynamo_request *
         pl_buf_append_bytes(out, pl_str(",\"Item\":"));
         pl_json_write_item(out, PL_JSON_TYPED, reply->item);
     }
+    pl_dynamo_duplicate_write(out, op);
     pl_buf_append_byte(out, '}');
 }
 

@@ -130,13 +130,15 @@ static int take_returns(struct pl_line_parser *p)
 
 static int take_else(struct pl_line_parser *p)
 {
-    static const char *const words[] = { "ALL_OLD", NULL };
+    static const char *const words[] = { "ALL_OLD", "DUPLICATE", NULL };
     uint32_t choice;
     int rc;
 
     rc = take_choice(p, "ALL_OLD after ELSE", words, &choice);
-    if (rc == 0)
+    if (rc == 0 && choice == 0)
         p->op->asked.return_old_on_failure = true;
+    else if (rc == 0)
+        p->op->asked.shows_duplicate = true;
     return rc;
 }
 

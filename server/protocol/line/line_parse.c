@@ -324,6 +324,11 @@ static int take_definition(struct pl_line_parser *p)
 /* The clauses of a batch apply to each of its reads and writes. In a transaction each member has its own. */
 static void tell_children(struct pl_operation *op)
 {
+    for (uint32_t i = 0;
+         op->name == PL_OP_TRANSACT_WRITE && op->asked.actor == PL_ACTOR_RAW && i < op->child_count; i++) {
+        op->children[i].asked.actor = PL_ACTOR_RAW;
+        op->children[i].features = op->features;
+    }
     if (op->name != PL_OP_BATCH_GET && op->name != PL_OP_BATCH_WRITE)
         return;
     for (uint32_t i = 0; i < op->child_count; i++) {
@@ -638,9 +643,11 @@ static int finish(struct pl_line_parser *p)
         return rc;
     if (p->batch_write && (p->seen & ~(UINT32_C(1) << PL_CLAUSE_CAPACITY)) != 0)
         return pl_reason_set(p->why, PL_ESYNTAX, "BATCH WRITE takes no clause but CAPACITY");
-    if (has(p, PL_CLAUSE_ELSE) && !has(p, PL_CLAUSE_IF))
+    if (op->asked.return_old_on_failure && !has(p, PL_CLAUSE_IF))
         return pl_reason_set(p->why, PL_ESYNTAX,
                              "ELSE ALL_OLD needs an IF: it shows the item that a condition refused");
+    if (op->name == PL_OP_TRANSACT_GET && has(p, PL_CLAUSE_RAW))
+        return pl_reason_set(p->why, PL_ESYNTAX, "a TRANSACT that reads does not take RAW");
     if (op->name == PL_OP_QUERY && !has(p, PL_CLAUSE_WHERE))
         return pl_line_expected(p, "WHERE and a key condition");
     op->asked.walk.descending = has(p, PL_CLAUSE_DESC);

@@ -386,17 +386,36 @@ static int take_wait(struct pl_line_parser *p)
     return 0;
 }
 
+static bool is_at_else(const struct pl_line_parser *p)
+{
+    return !pl_operation_is_eval(p->op) && pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("ELSE"));
+}
+
+static int take_call_else(struct pl_line_parser *p)
+{
+    if (!is_at_else(p))
+        return 0;
+    p->at = pl_line_skip_space(p->at + strlen("ELSE"), p->end);
+    p->op->asked.shows_duplicate = pl_line_take_keyword(p, "DUPLICATE");
+    return p->op->asked.shows_duplicate ? 0 : pl_line_expected(p, "DUPLICATE after ELSE");
+}
+
 static int take_arguments(struct pl_line_parser *p)
 {
     int rc = 0;
 
-    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) && !is_at_wait(p))
+    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) &&
+        !is_at_wait(p) && !is_at_else(p))
         rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
     if (rc == 0)
         rc = take_wait(p);
     if (rc == 0)
         rc = take_token(p);
-    return rc != 0 ? rc : take_wait(p);
+    if (rc == 0)
+        rc = take_wait(p);
+    if (rc == 0)
+        rc = take_call_else(p);
+    return rc != 0 ? rc : take_wait(p); /* the Lua client appends the time that is left */
 }
 
 int pl_line_take_eval(struct pl_line_parser *p)

@@ -248,8 +248,10 @@ static void write_end(struct pl_buf *out, struct pl_bytes tag, const struct pl_o
 
 /* --- transactions --- */
 
-static void write_reason(struct pl_buf *out, const struct pl_reply *reply)
+static void write_reason(struct pl_buf *out, const struct pl_operation *child)
 {
+    const struct pl_reply *reply = &child->reply;
+
     pl_buf_append_bytes(out, pl_str("{\"code\":"));
     pl_json_write_string(out, pl_transaction_reason_code(reply->rc));
     if (reply->rc != 0) {
@@ -262,6 +264,10 @@ static void write_reason(struct pl_buf *out, const struct pl_reply *reply)
         pl_buf_append_bytes(out, pl_str(",\"item\":"));
         pl_json_write_item(out, PL_JSON_PLAIN, reply->item);
     }
+    if (pl_operation_duplicate(child) != NULL) {
+        pl_buf_append_bytes(out, pl_str(",\"duplicate\":"));
+        pl_json_write_item(out, PL_JSON_PLAIN, *pl_operation_duplicate(child));
+    }
     pl_buf_append_byte(out, '}');
 }
 
@@ -271,7 +277,7 @@ static void write_cancellation(struct pl_buf *out, struct pl_bytes tag, const st
     for (uint32_t i = 0; i < op->child_count; i++) {
         if (i > 0)
             pl_buf_append_byte(out, ',');
-        write_reason(out, &op->children[i].reply);
+        write_reason(out, &op->children[i]);
     }
     pl_buf_append_bytes(out, pl_str("]}"));
     end(out);
@@ -338,6 +344,8 @@ void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct p
     if (reply->rc != 0) {
         if (reply->has_item)
             pl_line_write_row(out, tag, op, reply->item);
+        else if (op->asked.shows_duplicate && pl_operation_duplicate(op) != NULL)
+            pl_line_write_row(out, tag, op, *pl_operation_duplicate(op));
         pl_line_write_error(out, tag, reply->rc, reply->why);
         return;
     }

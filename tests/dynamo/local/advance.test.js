@@ -18,7 +18,11 @@ const scripts = folderWith({
   "slow.lua": table("Slow", `batch_window_ms = 300000, run = function(_, db) ${note("batches")} end`),
   "hooks.lua": table("Hooks", `ordered = false, retries = 12, deliver = function(_, db) ${note("tries")} error "down" end`),
   "notes.lua": `return { table = "Notes", partition_key = "p:S", recovery_days = 1,
-    jobs = { hourly = { cron = "${(new Date().getUTCMinutes() + 30) % 60} * * * *", run = function(db) ${note("runs")} end } },
+    jobs = { hourly = { cron = "${(new Date().getUTCMinutes() + 30) % 60} * * * *", run = function(db) ${note("runs")} end },
+      look = { cron = "${(new Date().getUTCMinutes() + 30) % 60} * * * *", run = function(db)
+        local seen = { timersSeen = db:count("Timers"), firedSeen = (db:get("Notes", { p = "n" }) or {}).fired or 0 }
+        db:update("Notes", { p = "n" }, { set = seen })
+      end } },
     procedures = {
       put = function(db, args) for i = 1, args.count or 1 do db:put(args.table, { p = "k" .. i, at = args.ttl and perilune.now() + args.ttl }) end end,
       notes = function(db) return db:get("Notes", { p = "n" }) or {} end } }`,
@@ -41,6 +45,12 @@ describe("advance()", () => {
       assert.deepEqual([await noted("fired"), await noted("runs")], [100, 2]);
       await reset();
     }
+  });
+
+  it("runs a job only after the items have expired, and their triggers have run", async () => {
+    await call("put", { table: "Timers", count: 100, ttl: 60 });
+    await advance(2 * HOUR);
+    assert.deepEqual([await noted("timersSeen"), await noted("firedSeen")], [0, 100]);
   });
 
   it("ends batch windows and the pauses before retries", async () => {

@@ -66,6 +66,15 @@ describe("mistakes with global tables", function()
     expect(0, "1 item, the same in eu and us", "us", "verify", "Split")
   end)
 
+  it("a refused add leaves the table as it was", function()
+    local INDEXED = '{"partition_key":"P:S","sort_key":"K:N","indexes":{"ByV":{"sort_key":"V:N","unique":%s}}}'
+    must("us", "CREATE Refused " .. INDEXED, false)
+    must("eu", "CREATE Refused " .. INDEXED, true)
+    local before = must("us", "DESCRIBE Refused")
+    says(ask("us", "REGION ADD Refused eu STREAM"), "cannot have both a unique index and regions")
+    assert.are.equal(before, must("us", "DESCRIBE Refused"))
+  end)
+
   it("an unknown name in regions is refused", function()
     write_file("us.tables/typo.lua", 'return { table = "Typo", partition_key = "P:S", regions = { "us", "eu1" } }')
     for _, request in ipairs { "RELOAD CHECK", "RELOAD" } do

@@ -21,6 +21,9 @@ local MODULE = [[return { table = "Users", partition_key = "Org:N", sort_key = "
         db:put("Users", b)
       end
     end
+  end,
+  take = function(db, args)
+    for org = 6, 1, -1 do db:put("Users", { Org = org, Id = 2, Seat = args.seat }) end
   end } }]]
 local INDEX = 'indexes = { BySeat = { sort_key = "Seat:N", unique = true } },'
 local MIGRATION = [[migrations = { { name = "seat", run = function(user)
@@ -140,6 +143,7 @@ for _, node_count in ipairs { 1, 6 } do
         load((INDEX:gsub("BySeat", 'ById = { partition_key = "Id:N" }, %0')))
         assert.are.equal("duplicates", final_state())
         db:wait_for("STATS Users", ('"left_out":{"items":2,"first":%%[{"key":{"Id":1,"Org":%d}'):format(org))
+        db:wait_for("STATS Users", '"has_duplicates":true')
         db:wait_for("COUNT Users/ById", "^END")
         db:must("PUT Users %s", item(org, 2, 2))
       end
@@ -183,6 +187,51 @@ for _, node_count in ipairs { 1, 6 } do
         cluster.wait_until("the backfill ends", function() return race() and state() ~= "backfilling" end)
         if trial % 2 == 0 then assert.are.equal("active", state()) end
         if state() == "active" then assert.are.same({}, duplicates()) end
+      end
+    end)
+
+    it("accepts no duplicate while its projection changes, also twice in a row", function()
+      local function project(text) load((INDEX:gsub("unique = true", "%0, project = " .. text))) end
+      load(INDEX)
+      assert.are.equal("active", final_state())
+      assert.is_nil(store.each(db.client, 1, RESTING, function(i) return "PUT Users " .. item(-i, 101, i) end))
+      for _, projections in ipairs { { '"keys_only"' }, { "function() return { A = 1 } end", '{ "Name" }' },
+        { '"all"', "function() return { B = 1 } end" } } do
+        for _, text in ipairs(projections) do
+          project(text)
+          assert.are.equal(0, (race(function(i) return "PUT Users " .. item(-i, 102, i) end)))
+          assert.is_true(race() > 0)
+        end
+        cluster.wait_until("the refill ends", function() return race() and state() ~= "backfilling" end)
+        assert.are.same({ "active", {} }, { state(), duplicates() })
+        assert.matches('"ok":true', db:must "CHECK")
+      end
+    end)
+
+    it("gives the refused value at every node, to those who ask for it", function()
+      local DUPLICATE = '{"index":"BySeat","key":{"Org":1,"Seat":7},"table":"Users"}'
+      load(INDEX)
+      assert.are.equal("active", final_state())
+      db:must("PUT Users %s", item(1, 1, 7))
+      for i = 1, node_count do
+        local function rows(...) return select(2, clients[i]:send(...):reply()) end
+        assert.are.same({}, rows("PUT Users %s", item(1, 2, 7)))
+        assert.are.same({ DUPLICATE }, rows("PUT Users %s ELSE DUPLICATE", item(1, 2, 7)))
+        assert.are.same({}, rows 'CALL take {"seat":7}')
+        assert.are.same({ DUPLICATE }, rows 'CALL take {"seat":7} ELSE DUPLICATE')
+        assert.matches(DUPLICATE, rows("%s", transaction(item(2, 1, 7), item(3, 1, 7), item(1, 2, 7)))[1], 1, true)
+        local url = nodes["n" .. i].http
+        assert.matches('"duplicate":' .. DUPLICATE, server.execute(
+          ("curl -s %s/call/take -H 'Content-Type: application/json' -d '{\"seat\":7}'"):format(url)), 1, true)
+        local put = [[curl -s %s --aws-sigv4 aws:amz:us-east-1:dynamodb -u a:b \
+          -H 'X-Amz-Target: DynamoDB_20120810.PutItem' -H 'Content-Type: application/x-amz-json-1.0' \
+          -d '{"TableName":"Users","Item":{"Org":{"N":"1"},"Id":{"N":"2"},"Seat":{"N":"7"}}}']]
+        cluster.says(server.execute(put:format(url)),
+          '"Duplicate":{"TableName":"Users","IndexName":"BySeat","Key":{"Org":{"N":"1"},"Seat":{"N":"7"}}}')
+        local remote <close> = assert(require("perilune").connect(nodes["n" .. i].address))
+        local ASKS = { on_failure = "DUPLICATE" }
+        assert.are.same(json.decode(DUPLICATE), select(4, remote:put("Users", { Org = 1, Id = 2, Seat = 7 }, ASKS)))
+        assert.are.same(json.decode(DUPLICATE), select(4, remote:call("take", { seat = 7 }, ASKS)))
       end
     end)
 

@@ -11,8 +11,9 @@ describe("the log #direct", function()
     at:reload { [name .. ".lua"] = ('return { table = %q, partition_key = "Id:N", %s }'):format(name, fields or "") }
   end
 
-  local function computed(result)
-    return ('indexes = { ByTag = { partition_key = "Tag:S", project = function(item) return %s end } },'):format(result)
+  local function computed(result, input)
+    return ('indexes = { ByTag = { partition_key = "Tag:S", %s project = function(item) return %s end } },')
+      :format(input and ("from = { %q },"):format(input) or "", result)
   end
 
   --- Since the last call. The server logs before it replies.
@@ -41,6 +42,10 @@ describe("the log #direct", function()
     { computed '{ { Tag = "t" }, { Tag = ("t"):rep(3000) } }', 'too long %(item {"Id":1}' },
     { 'indexes = { Near = { vector = "V:L", dimensions = 1 } }', "vector is V:L, but the item has V" },
     { 'indexes = { ByCity = { partition_key = "Address.City:S" } }', "item has Address" },
+    { computed('item.V and { Tag = "t" }', "Address"), "project reads V, and gets nil because from lacks it" },
+    { computed('{ Tag = "t", Home = item.Address }', "V"), "project reads Address" },
+    { computed('perilune.copy(item).V and { Tag = "t" }', "v"), "from names v, but the item has V" },
+    { computed('item.V and { Tag = "t", Rare = item.Rare }', "V"), "^$" },
     { computed '{ Tag = item.Id == 2 and "t" or nil }', "^$", 120 },
   } do
     it(("matches %s for %s"):format(case[2], case[1]), function()

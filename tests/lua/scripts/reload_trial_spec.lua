@@ -32,6 +32,30 @@ for _, kind in ipairs { "embedded", "ring" } do
       end)
     end
 
+    it("has RELOAD CHECK find duplicates, and say when the rule of a unique index pauses", function()
+      local function unique(fields) return module("Staff", "indexes = { ByMail = { unique = true, ", fields, " } }") end
+      local function check(fields)
+        scratch.write_scripts(at.scripts, unique(fields))
+        local report = assert(db:check_reload())
+        for _, change in ipairs(report.changes) do
+          if change.kind == "index" then return change, report.samples[1].indexes.ByMail, report.warnings end
+        end
+      end
+      at:reload(unique 'sort_key = "Mail:S"')
+      at:fill("Staff", 2, function(i) return { P = "p", K = i, Mail = i == 1 and "a" or "A", Team = "t" } end)
+      local change, sample = check 'sort_key = "Mail:S", project = function() return { X = 1 } end'
+      assert.are.same({ indexed = 2 }, sample)
+      assert.is_nil(change.unique_pauses)
+      change, sample = check 'sort_key = "Mail:S", project = function(i) return { Mail = i.Mail:lower() } end'
+      assert.is_true(sample.unique_pauses and not change.unique_pauses)
+      assert.are.same({ items = 1, error = "the unique index ByMail would have several items with this P and Mail "
+        .. '(item {"K":2,"P":"p"})' }, sample.duplicates)
+      local keyed, _, warnings = check 'sort_key = "Team:S"'
+      assert.is_true(keyed.unique_pauses)
+      assert.are.equal("the rule of a unique index pauses", warnings[1].event)
+      scratch.write_scripts(at.scripts, unique 'sort_key = "Mail:S"')
+    end)
+
     describe("in RELOAD CHECK", function()
       local INDEXES = [[indexes = { ByTag = { partition_key = "Tag:S" }, Near = { vector = "V", dimensions = 2 },
         Made = { partition_key = "M:S", project = function(item) return { M = item.Tag } end } },]]

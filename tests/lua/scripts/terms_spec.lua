@@ -20,6 +20,20 @@ describe("perilune.terms", function()
     end
   end)
 
+  it("adds no letters of a sign to the word beside it", function()
+    for text, expected in pairs {
+      ["Star Wars™ LEGO® Fast℠food™\u{FE0F}x"] = "star wars lego fast food x",
+      ["Chanel№5 3㎏ AcmeⓇ ⓗⓔⓨ"] = "chanel no 5 3 kg acme r hey",
+    } do
+      assert.are.equal(expected, terms(text))
+    end
+    for len = 250, 260 do -- across the end of a slice
+      assert.are.equal("a no b", terms((" "):rep(len) .. "a№b"))
+      assert.are.equal("a b", terms((" "):rep(len) .. "a™b"))
+    end
+    assert.are.equal("rad s2", terms(("㎯"):rep(1000)))
+  end)
+
   it("gives at most 1,000 terms of 60 bytes, and refuses other bytes than UTF-8", function()
     local numbers = {}
     for i = 1, 1200 do numbers[i] = i end

@@ -113,6 +113,52 @@ describe("a unique index", function()
     is_taken(put(3, "B"))
   end)
 
+  it("gives the refused value as a fourth result, and in the reasons of a transaction", function()
+    local long = ("x"):rep(1000)
+    assert(db:create_table(users { indexes = UNIQUE }))
+    for _, mail in ipairs { "a", long } do
+      local expected = { table = "Users", index = "ByMail", key = { Org = "o", Mail = mail } }
+      assert(put(1, mail))
+      assert.are.same(expected, select(4, put(2, mail)))
+      assert.are.same(expected, select(4, db:update("Users", user(2), { set = { Mail = mail } })))
+      assert.are.same(expected, select(4, db:batch_write { Users = { put = { user(2, mail) } } }))
+      assert.are.same(expected, select(4, db:transact(function(tx) tx:put("Users", user(2, mail)) end)))
+      assert.are.same(expected, select(4, db:transact { { put = "Users", item = user(2, mail) } })[1].duplicate)
+      assert.are.equal(3, select("#", db:put("Users", user(2, mail), { on_failure = "ALL_OLD" })))
+    end
+  end)
+
+  it("refuses duplicates through every change that keeps its keys", function()
+    local COUNT, name = 600, "ByMail"
+    local function shout(item) return { Loud = item.Name and item.Name:upper() } end
+    local function define(project, from)
+      assert(db:define(users { indexes = { [name] = { sort_key = "Mail:S", unique = true, project = project,
+        from = from } } }))
+    end
+    define "keys_only"
+    for id = 1, COUNT do assert(db:put("Users", { Org = "o", Id = id, Mail = "m" .. id, Name = "n" })) end
+    for step, change in ipairs {
+      { { "Name" }, "Name" }, { shout, "Loud" }, { "all", "Name" }, { shout, "Loud", { "Name" } }, { "keys_only" },
+    } do
+      name = step == 4 and "ByAddress" or name
+      define(change[1], change[3])
+      local id = COUNT - step
+      assert.matches("unique index", (select(2, put(-1, "m" .. id))))
+      assert(db:update("Users", user(id), { set = { Mail = "moved" .. id } }) and put(-1, "m" .. id))
+      assert(db:delete("Users", user(-1)))
+      assert.are.equal(0, db:check().fault_count)
+      eventually("it is active", function()
+        db:run_due()
+        return db:describe("Users").index_state[name].state == "active"
+      end)
+      local entries = scratch.list(db:scan("Users/" .. name))
+      assert.are.equal(COUNT, #entries)
+      for _, entry in ipairs(entries) do
+        assert.are.same({ change[2] == "Name", change[2] == "Loud" }, { entry.Name ~= nil, entry.Loud ~= nil })
+      end
+    end
+  end)
+
   it("stops a migration that would make a duplicate", function()
     assert(db:define(users { indexes = UNIQUE }))
     assert(put(1, "a") and put(2, "b"))

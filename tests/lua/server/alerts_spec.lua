@@ -25,7 +25,12 @@ tests:
       - { series: 'perilune_archive_kept_bytes{job="healthy"}', values: 60000000x5 }
       - { series: 'perilune_trigger_invalid_requests_total{job="failing"}', values: 0 0 0 0 1 1 }
       - { series: 'perilune_trigger_invalid_requests_total{job="fixed"}', values: 0 1 1 1 1 1 }
+      - { series: 'perilune_index_has_duplicates{job="stopped"}', values: 0 0 0 1 1 1 }
+      - { series: 'perilune_index_has_duplicates{job="corrected"}', values: 1 1 1 0 0 0 }
     promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="PeriluneIndexHasDuplicates",alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{job="stopped"}', value: 1 }]
       - expr: count by (job) (ALERTS{alertname="PeriluneTriggerInvalidRequests",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{job="failing"}', value: 1 }]

@@ -347,7 +347,7 @@ static int write_once(struct fixture *f)
     if (rc == 0)
         rc = pl_script_condition(f->table, 0, NULL, &item, &args, &holds, &f->why);
     if (rc == 0)
-        rc = pl_script_project(f->table, 0, &item, &f->arena, &f->out, &entry, &kind, &f->why);
+        rc = pl_script_project(f->table, 0, &item, NULL, &f->arena, &f->out, &entry, &kind, &f->why);
     return rc;
 }
 

@@ -22,7 +22,7 @@ local ACTIONS = {
   get = options.accepting "names project get key",
 }
 local transact_options, eval_options = options.accepting "capacity token", options.accepting "token"
-local call_options = options.accepting "token wait_ms"
+local call_options = options.accepting "token wait_ms on_failure"
 
 ---@return string verb a key of ACTIONS
 local function verb_of(action, place)
@@ -63,7 +63,8 @@ local function encode_action(action, verb, place)
     set = optional_text(expression, "expression"),
     project = optional_text(projection, "project"),
     ["if"] = optional_text(action.condition, "condition"),
-    ["else"] = action.condition and optional_text(action.on_failure, "on_failure"),
+    ["else"] = action.condition and action.on_failure ~= "DUPLICATE" and optional_text(action.on_failure, "on_failure")
+      or nil,
     args = has_args and encode.value(action.args, "args") or nil,
     names = clauses.object(placeholders.names),
     values = clauses.object(placeholders.values),
@@ -76,6 +77,7 @@ local function decode_reasons(row)
   local reasons = {}
   for i, reason in ipairs(decode.list(decode.object(decode.json(row)).reasons)) do
     if decode.object(reason).item ~= nil then reason.item = decode.item(reason.item) end
+    if reason.duplicate ~= nil then reason.duplicate = decode.item(reason.duplicate) end
     reasons[i] = reason
   end
   return reasons
@@ -137,6 +139,8 @@ end
 function transactions.call(name, args, given)
   given = call_options(given)
   local request = call_request("CALL " .. syntax.name(name, "procedure's name"), args, given, call_results)
+  if given.on_failure == "ALL_OLD" then failure.misuse "on_failure: expected one of DUPLICATE; got ALL_OLD" end
+  if given.on_failure then request.line, request.detail = request.line .. " ELSE DUPLICATE", reply.item end
   request.wait_ms, request.sends_wait = given.wait_ms, (given.wait_ms or 0) > 0
   return request
 end

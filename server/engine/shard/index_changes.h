@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_SHARD_INDEX_CHANGES_H
+#define PL_ENGINE_SHARD_INDEX_CHANGES_H
+
+#include "engine/catalog/catalog.h"
+#include "engine/shard/shard.h"
+
+/** What the meta group does about its indexes beyond what a definition asks for. */
+
+/** Warn of each unique index that accepts duplicates for a while, if `next` replaces the shard's tables. */
+void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_logger *logger,
+                               const struct pl_tables *next);
+
+/**
+ * Release 0.4.0 has corrected perilune.terms. Rebuild in `next` the computed indexes of each module of `script` that may
+ * use it, unless the catalog says that this was done. It waits until no older node can write entries. PL_ENOMEM.
+ */
+int pl_shard_renew_terms(const struct pl_shard *shard, struct pl_script *script,
+                         const struct pl_logger *logger, struct pl_catalog *next, struct pl_buf *change);
+
+/** Do that for the loaded modules. Call it at each tick, because a cluster's upgrade ends without a reload. */
+void pl_shard_watch_terms(struct pl_shard *shard);
+
+#endif
