@@ -23,11 +23,13 @@ export function describe(name, ...rest) {
 
 const filtered = (register) => (name, ...rest) => {
   const fullName = [...suites, name].join(" ");
-  if (PL_LIST_TO) return appendFileSync(PL_LIST_TO, `${fullName}\n`);
-  return leftOut.has(fullName) ? register(name, { skip: true }, () => {}) : register(name, ...rest);
+  if (PL_LIST_TO) appendFileSync(PL_LIST_TO, `${fullName}\n`);
+  return PL_LIST_TO || leftOut.has(fullName) ? register(name, { skip: true }, () => {}) : register(name, ...rest);
 };
 const hook = (register) => (PL_LIST_TO ? () => {} : register);
 
 export const it = filtered(runner.it), test = filtered(runner.test);
-export const before = hook(runner.before), after = hook(runner.after);
+export const before = hook(runner.before);
+// A file may start its servers while it loads, and would not end without this hook.
+export const after = (...rest) => (PL_LIST_TO && suites.length > 0 ? undefined : runner.after(...rest));
 export const beforeEach = hook(runner.beforeEach), afterEach = hook(runner.afterEach);
