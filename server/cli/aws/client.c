@@ -89,7 +89,8 @@ static int try_once(struct pl_aws_client *client, const struct pl_aws_request *r
     pl_http_client_reset(client->http);
     pthread_mutex_lock(&endpoint->lock);
     rc = pl_aws_credentials_refresh(&endpoint->credentials, client->http, monotonic_ms(), why);
-    if (rc == 0 && memcmp(&client->signer.key, &endpoint->credentials.key, sizeof client->signer.key) != 0)
+    /* This also derives the signing key again, which depends on a region that a remedy may have changed. */
+    if (rc == 0)
         pl_sigv4_signer_use(&client->signer, &endpoint->credentials.key);
     pthread_mutex_unlock(&endpoint->lock);
     if (rc != 0)
