@@ -5,6 +5,7 @@ add_library(pl_cli_copy STATIC
   conclusion.c
   copy.c
   definition.c
+  duplicates.c
   endpoint.c
   follow.c
   items.c

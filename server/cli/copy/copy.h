@@ -3,6 +3,7 @@
 #define PL_CLI_COPY_COPY_H
 
 #include "cli/copy/workers.h"
+#include "cli/transfer/swaps.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -152,6 +153,7 @@ struct pl_copy_table {
     int64_t copying_since_ms;     /* the time of the oldest record whose key is being copied; 0: none */
     struct pl_copy_rows suspects; /* keys that have differed once, and will be read again */
     uint64_t unsettled_count;     /* items that kept changing on both sides */
+    struct pl_swaps duplicates;   /* the rows of the present write that a unique index has refused */
     FILE *rejected, *replaced;    /* NULL until they get a line */
 };
 

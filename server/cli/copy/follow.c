@@ -336,7 +336,7 @@ static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, 
     if (!pl_bytes_has_prefix(records, pl_str("[")))
         return pl_copy_client_malformed(client, "Records", why);
     page->bytes = records.len;
-    while (rc == 0 && pl_copy_take_element(&records, &record))
+    while (rc == 0 && pl_json_element_take(&records, &record))
         rc = read_record(reading->table, page, record, client, why);
     if (page->oldest_ms == 0 && !shard->is_closed)
         shard->may_be_trimmed = false;
@@ -364,7 +364,7 @@ static int read_anchor(void *state, size_t index, struct pl_copy_worker *worker,
 
         rc = get_records(reading->table, &probe, true, client, why);
         records = pl_copy_client_member(client, "Records");
-        if (rc == 0 && pl_copy_take_element(&records, &record))
+        if (rc == 0 && pl_json_element_take(&records, &record))
             rc = parse_record(reading->table, page, record, client, &(struct pl_copy_row){ 0 },
                               &(double){ 0 }, why);
         else if (rc == 0)

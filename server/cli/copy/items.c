@@ -2,6 +2,7 @@
 #include "cli/copy/items.h"
 
 #include "cli/client/json_member.h"
+#include "cli/copy/duplicates.h"
 #include "cli/copy/report.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
@@ -85,32 +86,11 @@ int pl_copy_row_set_key(struct pl_copy_row *row, const struct pl_copy_table *tab
     return rc;
 }
 
-bool pl_copy_take_element(struct pl_bytes *array, struct pl_bytes *out)
-{
-    struct pl_arena scratch = { 0 };
-    struct pl_json_reader r;
-    const char *start;
-
-    if (array->len == 0 || (array->data[0] != '[' && array->data[0] != ','))
-        return false;
-    pl_json_reader_init(&r, pl_bytes(array->data + 1, array->len - 1), &scratch);
-    pl_json_peek(&r);
-    start = r.at;
-    if (*start == ']')
-        return false;
-    PL_ASSERT(pl_json_skip(&r, NULL) == 0);
-    *out = pl_bytes(start, (size_t)(r.at - start));
-    pl_json_peek(&r);
-    *array = pl_bytes(r.at, (size_t)(r.end - r.at));
-    pl_arena_deinit(&scratch);
-    return true;
-}
-
 static bool has_elements(struct pl_bytes array)
 {
     struct pl_bytes first;
 
-    return pl_copy_take_element(&array, &first);
+    return pl_json_element_take(&array, &first);
 }
 
 /* Wait until the earlier items have had their time, and book the time of `count` more. */
@@ -162,7 +142,7 @@ static int read_page(const struct scan *scan, const struct pl_copy_client *clien
     items = pl_arena_copy(&page->arena, items);
     if (items.data == NULL)
         return PL_ENOMEM;
-    while (rc == 0 && pl_copy_take_element(&items, &row.items[scan->side])) {
+    while (rc == 0 && pl_json_element_take(&items, &row.items[scan->side])) {
         rc = pl_copy_row_set_key(&row, scan->table, row.items[scan->side], &page->arena, why);
         if (rc == 0)
             rc = pl_copy_rows_add(page, &row);
@@ -290,7 +270,7 @@ static int get_keys(const struct batches *batch, struct pl_bytes *keys, struct p
     /* An absent item gets deleted, so a response that does not mention the table must not count as an empty one. */
     if (!pl_bytes_has_prefix(items, pl_str("[")) && !has_elements(*keys))
         return pl_copy_client_malformed(client, "Responses", why);
-    while (rc == 0 && pl_copy_take_element(&items, &item))
+    while (rc == 0 && pl_json_element_take(&items, &item))
         rc = assign_item(batch, item, worker, why);
     return rc;
 }
@@ -402,7 +382,7 @@ static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client
         struct pl_reason refusal = *why;
 
         rows[0].is_refused = true;
-        return pl_copy_report_rejected(table, &rows[0], refusal.text, why);
+        return pl_copy_duplicates_reject(table, &rows[0], refusal.text, why);
     }
     rc = write_rows(table, client, rows, half, why);
     return rc != 0 ? rc : write_rows(table, client, rows + half, count - half, why);

@@ -15,9 +15,6 @@ void pl_copy_rows_deinit(struct pl_copy_rows *rows);
 int pl_copy_row_set_key(struct pl_copy_row *row, const struct pl_copy_table *table, struct pl_bytes item,
                         struct pl_arena *arena, struct pl_reason *why);
 
-/** Take the next element from the front of a JSON array that is known to be valid. False: none is left. */
-bool pl_copy_take_element(struct pl_bytes *array, struct pl_bytes *out);
-
 /** Add the key of `item`, the JSON of an item or a key, to the table's keys in doubt. */
 int pl_copy_items_doubt(struct pl_copy_table *table, struct pl_bytes item, struct pl_reason *why);
 

@@ -2,6 +2,7 @@
 #include "cli/copy/write.h"
 
 #include "cli/copy/compare.h"
+#include "cli/copy/duplicates.h"
 #include "cli/copy/items.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
@@ -45,7 +46,7 @@ int pl_copy_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t 
     if (rc != 0)
         return rc;
     count = drop_unproven_deletes(table, rows, count);
-    rc = pl_copy_items_write(table, rows, count, why);
+    rc = pl_copy_duplicates_write(table, rows, count, pl_copy_items_write(table, rows, count, why), why);
     if (rc == 0 && table->copy->options.compares)
         rc = read_back(table, rows, count, why);
     return rc != 0 ? rc : pl_copy_sample_add(table, rows, count);
