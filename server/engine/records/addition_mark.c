@@ -5,7 +5,7 @@
 #include "model/key.h"
 
 enum { SEQUENCE_AT = PL_KEY_SPACE_BYTES, ID_AT = SEQUENCE_AT + 8, KEY_BYTES = ID_AT + 8 };
-enum { FORMAT = 1, SITE_ID_AT = 1, TOKEN_ID_AT = 9, MADE_AT = 17, VALUE_BYTES = 25 };
+enum { FORMAT = 1, ITEM_ID_AT = 1, GUARD_ID_AT = 9, RECEIPT_ID_AT = 17, MADE_AT = 25, VALUE_BYTES = 33 };
 
 static struct pl_bytes make_key(uint8_t key[KEY_BYTES], struct pl_marked_record record, uint64_t id)
 {
@@ -22,8 +22,9 @@ void pl_addition_mark_put(struct pl_buf *change, struct pl_marked_record record,
 {
     uint8_t key[KEY_BYTES], value[VALUE_BYTES] = { FORMAT };
 
-    pl_put_le64(value + SITE_ID_AT, mark->site_id);
-    pl_put_le64(value + TOKEN_ID_AT, mark->token_id);
+    pl_put_le64(value + ITEM_ID_AT, mark->item_id);
+    pl_put_le64(value + GUARD_ID_AT, mark->guard_id);
+    pl_put_le64(value + RECEIPT_ID_AT, mark->receipt_id);
     pl_put_le64(value + MADE_AT, (uint64_t)mark->made_ms);
     pl_change_put(change, make_key(key, record, mark->id), pl_bytes(value, sizeof value));
 }
@@ -41,8 +42,9 @@ static int read_mark(struct pl_bytes key, struct pl_bytes value, struct pl_addit
     if (key.len != KEY_BYTES || value.len != VALUE_BYTES || value.data[0] != FORMAT)
         return PL_ECORRUPT;
     *out = (struct pl_addition_mark){ .id = pl_get_be64(key.data + ID_AT),
-                                      .site_id = pl_get_le64(value.data + SITE_ID_AT),
-                                      .token_id = pl_get_le64(value.data + TOKEN_ID_AT),
+                                      .item_id = pl_get_le64(value.data + ITEM_ID_AT),
+                                      .guard_id = pl_get_le64(value.data + GUARD_ID_AT),
+                                      .receipt_id = pl_get_le64(value.data + RECEIPT_ID_AT),
                                       .made_ms = (int64_t)pl_get_le64(value.data + MADE_AT) };
     return 0;
 }

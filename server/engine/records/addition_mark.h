@@ -9,13 +9,13 @@
  * It lies in the record's partition, and stays until the record is handled or its dead letter is deleted.
  *
  *     key     partition u16 ▸ ADDITION_MARK ▸ trigger id u32 ▸ sequence u64 ▸ id u64          (big-endian)
- *     value   01 ▸ id by call site u64 ▸ id by token u64 ▸ made at ms u64                     (little-endian)
+ *     value   01 ▸ item id u64 ▸ guard id u64 ▸ receipt id u64 ▸ made at ms u64               (little-endian)
  *
  * Marks need no feature. An older release stores, copies and moves them like any other keys, and never reads them.
  */
 struct pl_addition_mark {
-    uint64_t id, site_id;
-    uint64_t token_id; /* 0: its request had no token */
+    uint64_t id, item_id, guard_id;
+    uint64_t receipt_id; /* 0: its request had no receipt */
     int64_t made_ms;
 };
 

@@ -3,6 +3,7 @@
 #define PL_NODE_PROCEDURE_ADDITIONS_H
 
 #include "engine/records/addition_mark.h"
+#include "model/tables.h"
 #include "model/transaction.h"
 
 /**
@@ -12,12 +13,17 @@
  * second time, because other writers can come between two attempts. So a run in autocommit mode stores a *mark* for
  * each addition that it makes, and a later attempt learns those marks before it begins.
  *
- * An addition is known by its table, its key, and its number among the run's additions to that item, refused ones
- * included. Its values do not count, because they can differ in a retry. A retry can also take another branch, which
- * shifts the numbers. So a second id counts only the additions from the same line of the source, and an addition is
- * marked if either id is.
+ * A retry can take another path, and its values can differ. So neither its position nor its amounts identify an
+ * addition, and any addition to an item with marks is suspect. It is new only if the run has *met* all those marks, and
+ * it has neither the guard nor the receipt of one. Otherwise it counts as marked.
  *
- * Ids are hashes of 64 bits. A collision can only make a needless dead letter.
+ *     guard     The request's token. Without one, the paths that the addition changes, and the request's guarding
+ *               conditions with their keys and values.
+ *     receipt   The item that the request creates under attribute_not_exists, if there is exactly one.
+ *     met       The run has asked for an addition with the mark's guard or receipt, or has got that receipt by its key.
+ *               A query does not count, because it also finds receipts with random keys, which guard nothing.
+ *
+ * Ids are hashes of 64 bits.
  */
 enum { PL_ADDITION_MARKS_MAX = 100000 }; /* of one record */
 
@@ -31,9 +37,10 @@ struct pl_additions {
     uint32_t wanted_count;
     uint64_t excused_ns; /* spent on marks, and not yet added to the time limit of a run */
 
-    /* Private: a hash table of the learned ids, and of the run's counts. The run's time limit bounds it. */
+    /* Private: a hash table of the learned ids, and of the run's marks. The run's time limit bounds it. */
     struct pl_addition_entry *entries;
     size_t entry_count, capacity;
+    struct pl_buf earlier; /* private: the learned marks, in a list for each item */
 };
 
 /** What a request means for a retry of its run. */
@@ -41,7 +48,7 @@ struct pl_addition_check {
     bool adds;
     /* It has a token, or a condition that is meant to fail the second time. So it is worth a retry, and gets marks. */
     bool is_guarded;
-    /* An earlier attempt has stored one of its additions, and no token stops a repeat. It must not be stored. */
+    /* An earlier attempt may have stored one of its additions, and no token stops a repeat. It must not be stored. */
     bool is_marked;
 };
 
@@ -51,8 +58,14 @@ void pl_additions_clear(struct pl_additions *additions);
 /** Learn a mark of an earlier attempt. `state` is the additions, as for pl_addition_marks_each(). PL_ENOMEM. */
 int pl_additions_learn(void *state, const struct pl_addition_mark *mark);
 
-/** Count the additions of an unprepared request. Call it once for each request of the run, in order. PL_ENOMEM. */
-int pl_additions_check(struct pl_additions *additions, struct pl_operation *request, struct pl_call_site site,
-                       int64_t now_ms, struct pl_addition_check *out);
+/** Check an unprepared request. Call it once for each request of the run, in order. PL_ENOMEM. */
+int pl_additions_check(struct pl_additions *additions, const struct pl_tables *tables,
+                       struct pl_operation *request, int64_t now_ms, struct pl_addition_check *out);
+
+/** The marks in `wanted` have been stored, or removed again. */
+void pl_additions_note_marks(struct pl_additions *additions, bool are_stored);
+
+/** Look for receipts among the items that a successful request has got. */
+void pl_additions_note_reads(struct pl_additions *additions, struct pl_operation *request);
 
 #endif

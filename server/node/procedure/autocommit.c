@@ -130,7 +130,7 @@ static int store_marks(struct pl_runner *runner, struct pl_reason *why)
     int rc = runner->options.change_marks(runner->options.state, true, why);
 
     if (rc == 0)
-        additions->room -= additions->wanted_count;
+        pl_additions_note_marks(additions, true);
     return rc;
 }
 
@@ -180,7 +180,7 @@ static int send_after_marks(struct pl_runner *runner, struct pl_operation *reque
         return runner->failure;
     rc = send_request(runner, request, false);
     if (rc != 0 && !is_uncertain(rc) && runner->options.change_marks(runner->options.state, false, NULL) == 0)
-        additions->room += additions->wanted_count;
+        pl_additions_note_marks(additions, false);
     return rc;
 }
 
@@ -203,8 +203,8 @@ static int send_with_marks(struct pl_runner *runner, struct pl_operation *reques
 
 /* ---- requests --------------------------------------------------------------------------------------- */
 
-/* A record that is flagged needs no further marks. So only earlier marks are a reason to go on counting. */
-static int check_additions(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site,
+/* A record that is flagged needs no further marks. So only earlier marks are a reason to go on checking. */
+static int check_additions(struct pl_runner *runner, struct pl_operation *request,
                            struct pl_addition_check *out)
 {
     const struct pl_runner_options *options = &runner->options;
@@ -212,7 +212,8 @@ static int check_additions(struct pl_runner *runner, struct pl_operation *reques
     *out = (struct pl_addition_check){ 0 };
     if (runner->has_added && !options->additions->has_earlier)
         return 0;
-    return pl_additions_check(options->additions, request, site, pl_clock_wall_ms(options->clock), out);
+    return pl_additions_check(options->additions, runner->executor->tables(runner->executor), request,
+                              pl_clock_wall_ms(options->clock), out);
 }
 
 /*
@@ -235,7 +236,7 @@ int pl_runner_buffer_write_once(struct pl_runner *runner, struct pl_operation *r
                                 struct pl_call_site site)
 {
     struct pl_addition_check check;
-    int rc = check_additions(runner, request, site, &check);
+    int rc = check_additions(runner, request, &check);
 
     if (rc == 0 && !(check.is_marked && pl_write_is_blind(request)))
         rc = pl_runner_buffer_write(runner, request, site);
@@ -246,7 +247,7 @@ int pl_runner_run_alone(struct pl_runner *runner, struct pl_operation *request, 
 {
     const struct pl_additions *additions = runner->options.additions;
     struct pl_addition_check check;
-    int rc = check_additions(runner, request, site, &check);
+    int rc = check_additions(runner, request, &check);
     uint64_t began_ns;
     bool gets_marks;
 

@@ -579,6 +579,8 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     request->reply.rc = rc;
     if (rc == 0 && runner->executor->guesses != NULL)
         note_guesses(runner->executor->guesses, request, site);
+    if (rc == 0 && runner->options.additions != NULL)
+        pl_additions_note_reads(runner->options.additions, request);
     if (rc == 0)
         return 0;
     note_error(runner, request, rc, site);

@@ -227,6 +227,98 @@ for _, kind in ipairs { "embedded", "server", "cluster", "ring" } do
   end)
 end
 
+-- ---- retries that take another path ---------------------------------------------------------------------
+
+-- All additions of a shape come from one line, and go to one item. Its `run` fails unless `open` is true. Before the
+-- retry another writer changes `Last`.
+local SHAPE = [[
+  return { table = "OrdersNUMBER", partition_key = "Id:N", stream = "keys_only", triggers = { t = {
+    retries = -1, run = function(_, db)
+      local open = db:get("Out", { Id = "gate" }, { consistent = true })
+      local function random() return tostring(math.random(1 << 60)) end
+      local function receipt(line) return { Id = "receipt NUMBER " .. line } end
+      local function add(name, condition, id)
+        return db:update("Out", { Id = "NUMBER" }, "ADD " .. name .. " 1 SET Last = :id",
+          { condition = condition, values = { id = id or "o1" } })
+      end
+      local function book(line, key)
+        local item = { Id = (key or receipt(line)).Id, Nonce = random() }
+        return db:transact { { update = "Out", key = { Id = "NUMBER" }, expression = "ADD N 1" },
+          { put = "Out", item = item, condition = "attribute_not_exists(Id)" } }
+      end
+      local function each_line(handle)
+        for line = 1, 3 do
+          assert(line < 3 or open, "closed")
+          handle(line)
+        end
+      end
+      %s
+      %s
+      assert(open, "closed")
+    end } } }]]
+
+local SHAPES = {
+  { "skips a refused addition", total = 1, is_stopped = true, run = [[
+    if not open then add("Bonus", "attribute_exists(Vip) AND Last <> :id") end
+    add("N", "Last <> :id")]] },
+  { "begins with a further refused addition", total = 1, is_stopped = true, run = [[
+    if open then add("N", "attribute_exists(Vip) AND Last <> :id") end
+    add("N", "Last <> :id")]] },
+  { "does so, and changes the values of its guard", total = 1, is_stopped = true, run = [[
+    if open then add("N", "Last <> :id", "other") end
+    add("N", "Last <> :id", random())]] },
+  { "skips the lines whose receipts it gets", total = 3, run = [[
+    each_line(function(line)
+      if not db:get("Out", receipt(line), { consistent = true }) then book(line) end
+    end)]] },
+  { "skips the lines whose receipts it gets in a batch", total = 3, run = [[
+    local found = {}
+    for _, item in ipairs(db:batch_get({ Out = { receipt(1), receipt(2), receipt(3) } }, { consistent = true }).Out) do
+      found[item.Id] = true
+    end
+    each_line(function(line) if not found[receipt(line).Id] then book(line) end end)]] },
+  { "lets its receipts refuse the earlier lines", total = 3, run = "each_line(book)" },
+  { "lets other guards refuse them", total = 3, run = [[
+    each_line(function(line) add("N", "attribute_not_exists(Last) OR Last < :id", "p" .. line) end)]],
+    is_left_alone = true },
+  { "makes up new keys for its receipts", total = 2, is_stopped = true, run = [[
+    each_line(function(line) book(line, receipt(random())) end)]] },
+  { "finds only one of those receipts", total = 2, is_stopped = true, run = [[
+    if not db:get("Out", receipt(1), { consistent = true }) then book(1) end
+    book(2, receipt(random()))]] },
+  { "finds a receipt, and deletes it", total = 1, is_stopped = true, run = [[
+    if db:get("Out", receipt(1), { consistent = true }) then db:delete("Out", receipt(1)) end
+    book(1)]] },
+}
+
+for _, kind in ipairs { "embedded", "ring" } do
+  describe(("a retry (%s) #direct"):format(kind), function()
+    lazy_setup(function()
+      local texts = { ["out.lua"] = OUT }
+      for i, shape in ipairs(SHAPES) do
+        texts[("orders%d.lua"):format(i)] = SHAPE:format(PADDING, shape.run):gsub("NUMBER", i)
+      end
+      at = deployments.open(kind, texts)
+      for i in ipairs(SHAPES) do ask("put", "Orders" .. i, { Id = 1 }) end
+      for i, shape in ipairs(SHAPES) do
+        at:await("it has failed", function() return stats(i).failures > 0 end)
+        if not shape.is_left_alone then ask("update", "Out", { Id = tostring(i) }, 'SET Last = "other"') end
+      end
+      ask("put", "Out", { Id = "gate" })
+    end)
+    lazy_teardown(function() at:close() end)
+
+    for i, shape in ipairs(SHAPES) do
+      it(("%s if it %s"):format(shape.is_stopped and "adds nothing twice" or "succeeds", shape[1]), function()
+        at:await("the record is passed", function() return stats(i).lag_records == 0 end)
+        local letter = ask("dead_letters", ("Orders%d/t"):format(i)).items[1]
+        assert.are.equal(shape.total, ask("get", "Out", { Id = tostring(i) }, { consistent = true }).N)
+        assert.matches(shape.is_stopped and "^partly applied" or "^none$", letter and letter.error or "none")
+      end)
+    end
+  end)
+end
+
 -- ---- other releases -------------------------------------------------------------------------------------
 
 describe("a data directory with marks of additions #direct", function()
