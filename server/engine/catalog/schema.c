@@ -702,6 +702,18 @@ int pl_schema_stop_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_
     return PL_ENOTFOUND;
 }
 
+/* The index starts again with an empty keyspace. */
+static int restart_index(struct pl_catalog *catalog, struct pl_index *index, struct pl_buf *change)
+{
+    int rc = pl_catalog_discard_index(catalog, index, change);
+
+    index->id = pl_catalog_draw_id(catalog, change);
+    index->state = PL_INDEX_BACKFILLING;
+    index->rebuild_id = 0;
+    index->is_rebuilding = index->has_duplicates = false;
+    return rc;
+}
+
 static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, bool refills,
                            struct pl_buf *change)
 {
@@ -716,12 +728,8 @@ static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, b
             continue;
         is_changed = true;
         index->state = PL_INDEX_BACKFILLING;
-        if (index->global) {
-            rc = pl_catalog_discard_index(catalog, index, change);
-            index->id = pl_catalog_draw_id(catalog, change);
-            index->rebuild_id = 0;
-            index->is_rebuilding = false;
-        }
+        if (index->global)
+            rc = restart_index(catalog, index, change);
     }
     if (rc != 0 || !is_changed)
         return rc;
@@ -755,15 +763,23 @@ int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table
 
     if (rc != 0)
         return rc;
-    for (struct pl_index *index = copy->indexes; index < copy->indexes + copy->index_count; index++) {
+    for (uint32_t i = 0; i < copy->index_count && rc == 0; i++) {
+        struct pl_index *index = &copy->indexes[i];
+
         if (index->projection != PL_PROJECT_FUNCTION || index->id >= first_new_id ||
             index->rebuild_id >= first_new_id)
             continue;
-        index->rebuild_id = pl_catalog_draw_id(catalog, change);
-        index->is_rebuilding = is_changed = true;
+        is_changed = true;
+        /* With a rebuild, a first backfill would pass for a refill, which has counted the values of all items. */
+        if (index->is_unique && !pl_index_has_all_counts(index)) {
+            rc = restart_index(catalog, index, change);
+        } else {
+            index->rebuild_id = pl_catalog_draw_id(catalog, change);
+            index->is_rebuilding = true;
+        }
     }
     copy->version++;
-    if (is_changed)
+    if (rc == 0 && is_changed)
         rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, copy->id), change);
     pl_table_unref(copy);
     return rc != 0 ? rc : is_changed;

@@ -159,8 +159,41 @@ static void a_patch_has_at_most_10000_fields(void)
     end();
 }
 
+static struct pl_table *with_unique_index(enum pl_projection_kind projection)
+{
+    struct pl_table *table =
+        definition("{\"table\":\"Things\",\"partition_key\":\"p:S\",\"sort_key\":\"k:S\","
+                   "\"indexes\":{\"ByV\":{\"sort_key\":\"v:S\",\"unique\":true}}}");
+
+    table->indexes[0].projection = projection;
+    return table;
+}
+
+static void start_backfill(enum pl_projection_kind projection)
+{
+    start("{\"table\":\"Things\",\"partition_key\":\"p:S\",\"sort_key\":\"k:S\"}");
+    catalog.may_refill = true;
+    alter(with_unique_index(projection));
+}
+
+static void a_rebuild_does_not_turn_a_first_backfill_into_a_refill(void)
+{
+    uint32_t id;
+
+    start_backfill(PL_PROJECT_FUNCTION);
+    id = find()->indexes[0].id;
+    CHECK(pl_schema_rebuild_computed(&catalog, find(), catalog.next_id, &change) == 1);
+    CHECK(!pl_index_has_all_counts(&find()->indexes[0]));
+    CHECK(catalog.garbage_count == 1 && catalog.garbage[0].id == id);
+    CHECK(pl_schema_stop_fill(&catalog, pl_index_fill_id(&find()->indexes[0]), &change) == 0);
+    alter(with_unique_index(PL_PROJECT_FUNCTION)); /* as the next start does */
+    CHECK((catalog.features & PL_FEATURE_DEFINITIONS_3) == 0);
+    end();
+}
+
 int main(void)
 {
+    RUN(a_rebuild_does_not_turn_a_first_backfill_into_a_refill);
     RUN(a_patch_has_at_most_10000_fields);
     RUN(a_module_that_takes_over_a_table_leaves_its_notes);
     RUN(notes_change_by_patches);
