@@ -728,7 +728,8 @@ static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, b
             continue;
         is_changed = true;
         index->state = PL_INDEX_BACKFILLING;
-        if (index->global)
+        /* A replica may have missed a rebuild, and a backfill would keep the entries from before it. */
+        if (index->global || (pl_index_is_local(index) && index->rebuild_id != 0))
             rc = restart_index(catalog, index, change);
     }
     if (rc != 0 || !is_changed)

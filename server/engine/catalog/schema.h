@@ -49,8 +49,8 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
                        struct pl_buf *change);
 
 /**
- * Replace every global index with an empty one that is to be filled. With `refills`, local indexes and expiries are filled again
- * too, but keep their entries. PL_ENOMEM.
+ * Replace every global index with an empty one that is to be filled. With `refills`, local indexes and expiries are
+ * filled again too. They keep their entries, except for a local index that has ever been rebuilt. PL_ENOMEM.
  */
 int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct pl_buf *change);
 

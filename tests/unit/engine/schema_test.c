@@ -191,8 +191,33 @@ static void a_rebuild_does_not_turn_a_first_backfill_into_a_refill(void)
     end();
 }
 
+static void finish_fill(void)
+{
+    CHECK(pl_schema_activate(&catalog, find(), pl_index_fill_id(&find()->indexes[0]), &change) == 0);
+}
+
+static void a_backup_of_differing_catalogs_keeps_no_entries_of_a_refilled_index(void)
+{
+    uint32_t id;
+
+    start_backfill(PL_PROJECT_ALL);
+    id = find()->indexes[0].id;
+    finish_fill();
+    CHECK(pl_schema_rebuild_indexes(&catalog, true, &change) == 0);
+    finish_fill();
+    alter(with_unique_index(PL_PROJECT_FUNCTION));
+    finish_fill();
+    CHECK(pl_schema_rebuild_indexes(&catalog, false, &change) == 0);
+    CHECK(find()->indexes[0].id == id && find()->indexes[0].state == PL_INDEX_ACTIVE);
+    CHECK(pl_schema_rebuild_indexes(&catalog, true, &change) == 0);
+    CHECK(find()->indexes[0].id != id && pl_index_fill_id(&find()->indexes[0]) == find()->indexes[0].id);
+    CHECK(catalog.garbage_count == 1 && catalog.garbage[0].id == id);
+    end();
+}
+
 int main(void)
 {
+    RUN(a_backup_of_differing_catalogs_keeps_no_entries_of_a_refilled_index);
     RUN(a_rebuild_does_not_turn_a_first_backfill_into_a_refill);
     RUN(a_patch_has_at_most_10000_fields);
     RUN(a_module_that_takes_over_a_table_leaves_its_notes);
