@@ -71,11 +71,19 @@ static struct pl_index_work index_work(struct pl_trial *trial, const struct pl_t
                                    .arena = &trial->scratch };
 }
 
-/* The place of the item's first entry in the present index of that name. PL_ENOTFOUND: it has none. */
-static int find_old_entry(const struct visit *v, struct pl_bytes name, struct pl_place *out)
+/* The present index that `index` continues or replaces, or NULL. A unique index keeps its id under a new name. */
+static const struct pl_index *find_old_index(const struct pl_table *before, const struct pl_index *index)
+{
+    for (uint32_t i = 0; i < before->index_count; i++)
+        if (before->indexes[i].id == index->id)
+            return &before->indexes[i];
+    return pl_table_index(before, index->name);
+}
+
+/* The place of the item's first entry in a present index, which may be NULL. PL_ENOTFOUND: it has none. */
+static int find_old_entry(const struct visit *v, const struct pl_index *index, struct pl_place *out)
 {
     struct pl_index_work work = index_work(v->trial, v->trial->before, v->trial->old_module);
-    const struct pl_index *index = pl_table_index(work.table, name);
     struct pl_computed_entries stored;
     struct pl_index_entry entry;
     struct pl_reason unused;
@@ -126,13 +134,13 @@ static int find_duplicate(const struct visit *v, const struct pl_index *index, c
 static int try_unique(const struct visit *v, const struct pl_index *index, const struct pl_place *entry,
                       struct pl_index_trial *found)
 {
-    const struct pl_index *old = pl_table_index(v->trial->before, index->name);
+    const struct pl_index *old = find_old_index(v->trial->before, index);
     struct pl_place old_entry;
     int rc = find_duplicate(v, index, entry, found);
 
     if (rc != 0 || old == NULL || old->id != index->id || !pl_bytes_equal(v->old.bytes, v->new.bytes))
         return rc;
-    rc = find_old_entry(v, index->name, &old_entry);
+    rc = find_old_entry(v, old, &old_entry);
     found->pauses_unique |= rc == PL_ENOTFOUND || (rc == 0 && !pl_place_equal(&old_entry, entry));
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
@@ -182,7 +190,7 @@ static int try_index(const struct visit *v, const struct pl_index *index, struct
     found->indexed += rc == 0;
     if (rc == 0 && index->is_unique)
         return try_unique(v, index, &entry.place, found);
-    if (rc != 0 && (rc = find_old_entry(v, index->name, &entry.place)) == 0)
+    if (rc != 0 && (rc = find_old_entry(v, find_old_index(v->trial->before, index), &entry.place)) == 0)
         count(v, &found->dropped, &why);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }

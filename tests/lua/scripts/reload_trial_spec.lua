@@ -50,6 +50,11 @@ for _, kind in ipairs { "embedded", "ring" } do
       assert.is_true(sample.unique_pauses and not change.unique_pauses)
       assert.are.same({ items = 1, error = "the unique index ByMail would have several items with this P and Mail "
         .. '(item {"K":2,"P":"p"})' }, sample.duplicates)
+      for mail, pauses in pairs { ["i.Mail"] = false, ["i.Mail .. i.K"] = true } do
+        scratch.write_scripts(at.scripts, module("Staff", 'indexes = { Renamed = { unique = true, sort_key = "Mail:S",',
+          " project = function(i) return { Mail = ", mail, " } end } }"))
+        assert.are.equal(pauses, assert(db:check_reload()).samples[1].indexes.Renamed.unique_pauses or false)
+      end
       local keyed, _, warnings = check 'sort_key = "Team:S"'
       assert.is_true(keyed.unique_pauses)
       assert.are.equal("the rule of a unique index pauses", warnings[1].event)
