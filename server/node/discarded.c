@@ -30,10 +30,10 @@ static int count_records(struct pl_host *host, struct pl_snapshot *snapshot,
 }
 
 static struct pl_trigger_loss count_loss(struct pl_host *host, const struct pl_trigger_source *source,
-                                         bool removed)
+                                         const struct pl_trigger *kept)
 {
     struct pl_trigger_loss loss = { .is_incomplete = true };
-    struct pl_lag lag = { .records_max = COUNT_MAX };
+    struct pl_lag lag = { .records_max = COUNT_MAX, .kept = kept };
     struct pl_snapshot *snapshot = NULL;
     struct pl_ownership ownership;
 
@@ -42,12 +42,22 @@ static struct pl_trigger_loss count_loss(struct pl_host *host, const struct pl_t
         loss.is_incomplete = count_records(host, snapshot, &ownership, source, &lag) != 0;
         loss.records = lag.records;
         loss.has_other_groups = !pl_ownership_is_complete(&ownership);
-        if (removed)
+        if (kept == NULL)
             loss.dead_letters =
                 (uint64_t)pl_ownership_count(&ownership, host->replica->counters, source->trigger.id).items;
     }
     pl_snapshot_close(snapshot);
     return loss;
+}
+
+/* Leaves those events in `trigger` that `kept` lacks. False if there is none. */
+static bool subtract_events(struct pl_trigger *trigger, const struct pl_trigger *kept)
+{
+    trigger->on_insert &= !kept->on_insert;
+    trigger->on_modify &= !kept->on_modify;
+    trigger->on_remove &= !kept->on_remove;
+    trigger->on_conflict &= !kept->on_conflict;
+    return trigger->on_insert || trigger->on_modify || trigger->on_remove || trigger->on_conflict;
 }
 
 struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table *table,
@@ -56,17 +66,13 @@ struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table 
     struct pl_trigger_source source = pl_trigger_source_of(table, trigger, &host->node->options.settings);
 
     if (kept != NULL) {
-        struct pl_trigger *lost = &source.trigger,
-                          stays = pl_trigger_source_of(table, kept, &host->node->options.settings).trigger;
+        struct pl_trigger stays = pl_trigger_source_of(table, kept, &host->node->options.settings).trigger;
+        struct pl_trigger declared = *trigger; /* it decides about retries, wherever the trigger runs */
 
-        lost->on_insert &= !stays.on_insert;
-        lost->on_modify &= !stays.on_modify;
-        lost->on_remove &= !stays.on_remove;
-        lost->on_conflict &= !stays.on_conflict;
-        if (!lost->on_insert && !lost->on_modify && !lost->on_remove && !lost->on_conflict)
+        if (!subtract_events(&source.trigger, &stays) && !subtract_events(&declared, kept))
             return (struct pl_trigger_loss){ 0 };
     }
-    return count_loss(host, &source, kept == NULL);
+    return count_loss(host, &source, kept);
 }
 
 static void log_loss(struct pl_trigger_loss loss, const struct pl_logger *logger,

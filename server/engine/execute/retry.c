@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/retry.h"
 
+#include "engine/records/backlog.h"
 #include "engine/records/change.h"
 #include "engine/records/progress.h"
 
@@ -47,6 +48,15 @@ int pl_retry_record(const struct pl_retry *retry, uint32_t stream_id, struct pl_
     return pl_stream_record_read(
         pl_stream_key(key, retry->letter.partition, stream_id, retry->letter.sequence), retry->letter.record,
         out);
+}
+
+bool pl_retry_is_wanted(const struct pl_global *global, const struct pl_trigger *declared,
+                        const struct pl_stream_record *record)
+{
+    struct pl_trigger rules = *declared;
+
+    rules.created_ms = 0; /* it is set anew when the trigger comes back from another region */
+    return pl_backlog_wants(global, &rules, record);
 }
 
 int pl_retry_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)

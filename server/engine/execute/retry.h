@@ -26,6 +26,13 @@ int pl_retry_read(struct pl_bytes key, struct pl_bytes value, struct pl_retry *o
 /** The record that it keeps. Unlike that of a dead letter, it may be `is_from_rejoin`. PL_ECORRUPT. */
 int pl_retry_record(const struct pl_retry *retry, uint32_t stream_id, struct pl_stream_record *out);
 
+/**
+ * Does the trigger, as it is declared, still listen to a retry's record? Where it runs now does not matter, because no
+ * other region would deliver the record. `global` is the table's, and may be NULL.
+ */
+bool pl_retry_is_wanted(const struct pl_global *global, const struct pl_trigger *declared,
+                        const struct pl_stream_record *record);
+
 /** As pl_stream_restore_record(), if this is a retry of such a record. */
 int pl_retry_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out);
 

@@ -36,6 +36,8 @@ static int estimate_rest(const struct pl_stream_walk *walk, uint64_t first, uint
 static int count_retries(struct pl_snapshot *snapshot, const struct pl_trigger_source *source,
                          uint16_t partition, struct pl_lag *lag)
 {
+    const struct pl_trigger *declared = pl_table_trigger_by_id(source->table, source->trigger.id);
+    const struct pl_global *global = source->table->global;
     struct pl_retry retry = { .letter.partition = partition };
     struct pl_stream_record record;
     int rc = 0;
@@ -44,7 +46,8 @@ static int count_retries(struct pl_snapshot *snapshot, const struct pl_trigger_s
         rc = pl_retry_next(snapshot, source->trigger.id, &retry);
         if (rc == 0)
             rc = pl_retry_record(&retry, source->table->stream_id, &record);
-        lag->records += rc == 0 && pl_backlog_wants(source->table->global, &source->trigger, &record);
+        lag->records += rc == 0 && pl_retry_is_wanted(global, declared, &record) &&
+                        (lag->kept == NULL || !pl_retry_is_wanted(global, lag->kept, &record));
     }
     return rc;
 }

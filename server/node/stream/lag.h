@@ -11,6 +11,9 @@ struct pl_lag {
     uint64_t records_max; /* counting ends there */
     uint64_t estimated;   /* further records, judged by the sequence numbers that counting did not reach */
     int64_t oldest_ms;    /* the time of the oldest of them; 0: there is none */
+
+    /* If set, the retries that this later declaration of the trigger still wants are not counted. */
+    const struct pl_trigger *kept;
 };
 
 /**

@@ -137,18 +137,26 @@ static struct pl_schedule_entry *find(struct pl_schedule *schedule, uint32_t tri
     return entry;
 }
 
+static bool same_events(const struct pl_trigger *a, const struct pl_trigger *b)
+{
+    return a->on_insert == b->on_insert && a->on_modify == b->on_modify && a->on_remove == b->on_remove &&
+           a->on_conflict == b->on_conflict;
+}
+
+/* The declared events count too, because they decide about the retries of a trigger that has left this region. */
 static bool is_same(const struct pl_trigger_source *source, const struct pl_table *table,
                     const struct pl_trigger *b)
 {
     const struct pl_trigger *a = &source->trigger;
 
     return source->table->id == table->id && source->table->stream_id == table->stream_id &&
-           a->created_ms == b->created_ms && a->on_insert == b->on_insert && a->on_modify == b->on_modify &&
-           a->on_remove == b->on_remove && a->batch == b->batch && a->batch_window_ms == b->batch_window_ms &&
-           a->retries == b->retries && a->max_age_s == b->max_age_s && a->parallel == b->parallel &&
-           a->deliver == b->deliver && a->paused == b->paused && a->atomic == b->atomic &&
-           a->on_conflict == b->on_conflict && a->from_all == b->from_all && a->is_lambda == b->is_lambda &&
-           a->concurrency == b->concurrency && a->is_unordered == b->is_unordered;
+           a->created_ms == b->created_ms && same_events(a, b) &&
+           same_events(pl_table_trigger_by_id(source->table, a->id), pl_table_trigger_by_id(table, b->id)) &&
+           a->batch == b->batch && a->batch_window_ms == b->batch_window_ms && a->retries == b->retries &&
+           a->max_age_s == b->max_age_s && a->parallel == b->parallel && a->deliver == b->deliver &&
+           a->paused == b->paused && a->atomic == b->atomic && a->from_all == b->from_all &&
+           a->is_lambda == b->is_lambda && a->concurrency == b->concurrency &&
+           a->is_unordered == b->is_unordered;
 }
 
 static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)

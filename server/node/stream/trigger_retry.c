@@ -154,8 +154,10 @@ static int deliver(struct attempt *a, struct pl_reason *why)
 static int take_due(struct attempt *a, struct pl_reason *why)
 {
     const struct pl_trigger *trigger = &a->source->trigger;
+    const struct pl_table *table = a->source->table;
 
-    if (!pl_backlog_wants(a->source->table->global, trigger, &a->lane.records[0].record))
+    if (!pl_retry_is_wanted(table->global, pl_table_trigger_by_id(table, trigger->id),
+                            &a->lane.records[0].record))
         return finish(a, why);
     /* A reload may have replaced `deliver` by a function that expects its records in order. */
     if (!trigger->deliver || trigger->is_lambda)

@@ -179,6 +179,33 @@ describe("the triggers of a global table", function()
     says(must("us", 'GET Seen {"Trigger":"there","What":"ran"}'), "there")
   end)
 
+  it("keep their stored retries when they move to another region, and back", function()
+    local function move(region)
+      write_modules(scripts, { mail = ([[return { table = "Mail", partition_key = "Name:S", stream = "keys_only",
+        regions = { "us", "eu" }, triggers = { send = { ordered = false, region = "%s", deliver = function(r, db)
+          if not db:get("Seen", { Trigger = "open", What = r.keys.Name }) then return nil, "it is down" end
+          db:update("Seen", { Trigger = "send", What = r.keys.Name }, "ADD Times 1")
+        end } } }]]):format(region) })
+      for _, name in ipairs { "us", "eu" } do must(name, "RELOAD") end
+    end
+    local function deliver(key)
+      must("us", 'PUT Seen {"Trigger":"open","What":"%s"}', key)
+      regions.wait_for("us", ('GET Seen {"Trigger":"send","What":"%s"}'):format(key), '"Times":1')
+    end
+    move "us"
+    for _, key in ipairs { "a", "b" } do regions.wait_for("us", ('PUT Mail {"Name":"%s"}'):format(key), "OK") end
+    cluster.wait_until("both records are retried", function()
+      local stats = must("us", "STATS Mail")
+      return tonumber(stats:match '"failures":(%d+)' or 0) >= 4, stats
+    end)
+    move "eu"
+    deliver "a"
+    regions.wait_for("us", "STATS Mail", '"lag_records":1,')
+    move "us"
+    deliver "b"
+    assert.is_nil(cluster.logs():find "backlog[^\n]*table Mail")
+  end)
+
   it("keep replicating while the modules differ", function()
     write_modules(scripts, { people = MODULES.people:gsub('"us", "eu"', '"us"'):gsub(', region = "eu"', "") })
     must("us", "RELOAD")
