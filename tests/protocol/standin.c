@@ -705,6 +705,11 @@ int pl_node_advance(struct pl_node *node, struct pl_advance *advance, struct pl_
     return PL_EINVALID;
 }
 
+void pl_node_end_advance(struct pl_node *node, struct pl_advance *advance)
+{
+    (void)node, (void)advance;
+}
+
 int64_t pl_node_advanced_ms(const struct pl_node *node)
 {
     (void)node;
