@@ -3,7 +3,7 @@
 
 #include "base/feature.h"
 #include "engine/shard/modules.h"
-#include "model/json/json.h"
+#include "model/json/writer.h"
 #include "node/discarded.h"
 #include "node/reload_trials.h"
 
@@ -12,34 +12,26 @@ struct report {
     struct pl_shard *shard;
     struct pl_script *old_script, *new_script; /* the old one may be NULL */
     const struct pl_logger *logger;
-    struct pl_buf *out;
+    struct pl_json_writer json;
     bool has_changes;
 };
 
 /* ---- writing a change --------------------------------------------------------------------------------- */
 
-static void add_text(struct report *r, const char *field, struct pl_bytes text)
-{
-    pl_buf_append_format(r->out, ",\"%s\":", field);
-    pl_json_write_string(r->out, text);
-}
-
-static void add_flag(struct report *r, const char *field, bool value)
-{
-    pl_buf_append_format(r->out, ",\"%s\":%s", field, value ? "true" : "false");
-}
-
 /* The object stays open for more fields. `table` may be NULL, and `name` empty. */
 static void add_change(struct report *r, const char *action, const char *kind, const struct pl_table *table,
                        struct pl_bytes name)
 {
-    pl_buf_append_format(r->out, "%s{\"action\":\"%s\",\"kind\":\"%s\"", r->has_changes ? "}," : "", action,
-                         kind);
+    if (r->has_changes)
+        pl_json_end_object(&r->json);
     r->has_changes = true;
+    pl_json_begin_object(&r->json, NULL);
+    pl_json_put_text(&r->json, "action", action);
+    pl_json_put_text(&r->json, "kind", kind);
     if (table != NULL)
-        add_text(r, "table", table->name);
+        pl_json_put_bytes(&r->json, "table", table->name);
     if (name.len > 0)
-        add_text(r, "name", name);
+        pl_json_put_bytes(&r->json, "name", name);
 }
 
 /* ---- the parts of a table ----------------------------------------------------------------------------- */
@@ -54,9 +46,9 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
         if (old != NULL && old->id == index->id && old->rebuild_id == index->rebuild_id)
             continue;
         add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
-        add_flag(r, "readable", index->state == PL_INDEX_ACTIVE);
+        pl_json_put_bool(&r->json, "readable", index->state == PL_INDEX_ACTIVE);
         if (pl_index_pauses_unique(old, index))
-            add_flag(r, "unique_pauses", true);
+            pl_json_put_bool(&r->json, "unique_pauses", true);
     }
     for (uint32_t i = 0; i < before->index_count; i++)
         if (pl_table_index(after, before->indexes[i].name) == NULL)
@@ -94,10 +86,10 @@ static void add_loss(struct report *r, struct pl_table *table, const struct pl_t
     if (kept != NULL && loss.records == 0 && !is_incomplete)
         return;
     add_change(r, "discard", kept == NULL ? "trigger" : "backlog", table, trigger->name);
-    pl_buf_append_format(r->out, ",\"records\":%llu,\"dead_letters\":%llu", (unsigned long long)loss.records,
-                         (unsigned long long)loss.dead_letters);
+    pl_json_put_uint(&r->json, "records", loss.records);
+    pl_json_put_uint(&r->json, "dead_letters", loss.dead_letters);
     if (is_incomplete)
-        add_flag(r, "counts_incomplete", true);
+        pl_json_put_bool(&r->json, "counts_incomplete", true);
 }
 
 static void compare_triggers(struct report *r, struct pl_table *before, const struct pl_table *after)
@@ -117,7 +109,7 @@ static void compare_table(struct report *r, struct pl_table *before, const struc
     if (r->old_script != NULL && pl_script_table(r->old_script, after->name) != NULL &&
         pl_script_table(r->new_script, after->name) == NULL) {
         add_change(r, "discard", "module", after, after->module);
-        add_flag(r, "writable", !pl_table_needs_module(after));
+        pl_json_put_bool(&r->json, "writable", !pl_table_needs_module(after));
     }
     if (pl_script_table(r->new_script, after->name) == NULL)
         pl_host_warn_of_missing_module(r->host, r->logger, after);
@@ -164,7 +156,7 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
                         .old_script = pl_shard_script(shard),
                         .new_script = scripts->script,
                         .logger = &warnings->logger,
-                        .out = out };
+                        .json.out = out };
     struct pl_tables *before, *after;
     pl_feature_set features;
     int rc = pl_shard_preview_load(shard, scripts->script, pl_buf_view(&scripts->packed), r.logger, &after,
@@ -173,7 +165,8 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
     if (rc != 0)
         return rc;
     before = pl_shard_newest_tables(shard);
-    pl_buf_append_bytes(out, pl_str("{\"changes\":["));
+    pl_json_begin_object(&r.json, NULL);
+    pl_json_begin_array(&r.json, "changes");
     for (uint32_t i = 0; i < after->count; i++)
         compare_table(&r, pl_tables_find(before, after->tables[i]->name), after->tables[i]);
     for (enum pl_routine_kind kind = PL_ROUTINE_PROCEDURE; kind <= PL_ROUTINE_JOB; kind++) {
@@ -182,12 +175,14 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
     }
     for (; features != 0; features &= features - 1)
         add_change(&r, "enable", "feature", NULL, pl_str(pl_feature_word(features)));
-    pl_buf_append_bytes(out, pl_str(r.has_changes ? "}]" : "]"));
+    if (r.has_changes)
+        pl_json_end_object(&r.json);
+    pl_json_end_array(&r.json);
     if (r.has_changes || !pl_shard_has_same_modules(shard, pl_buf_view(&scripts->packed)))
         rc = pl_reload_warnings_write(warnings, out); /* before a trial logs its failure there */
     if (rc == 0)
         rc = pl_reload_trials_write(shard, r.new_script, before, after, samples, out);
-    pl_buf_append_byte(out, '}');
+    pl_json_end_object(&r.json);
     pl_tables_unref(before);
     pl_tables_unref(after);
     return rc != 0 ? rc : pl_buf_status(out);

@@ -6,7 +6,7 @@
 #include "cli/copy/report.h"
 #include "cli/format/cancel.h"
 #include "cli/transfer/progress.h"
-#include "model/json/json.h"
+#include "model/json/writer.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -49,17 +49,16 @@ static void write_key(struct pl_buf *out, const struct pl_copy_table *table, str
                       struct pl_arena *scratch)
 {
     const cJSON *schema = pl_json_get(table->sides[PL_COPY_SOURCE].description, "KeySchema"), *element;
+    struct pl_json_writer w = { .out = out };
 
+    pl_json_begin_object(&w, NULL);
     cJSON_ArrayForEach(element, schema)
     {
         const char *name = pl_json_get_text(element, "AttributeName", "");
 
-        pl_buf_append_byte(out, element == schema->child ? '{' : ',');
-        pl_json_write_string(out, pl_str(name));
-        pl_buf_append_byte(out, ':');
-        pl_buf_append_bytes(out, pl_json_member_find(item, name, scratch));
+        pl_json_put_raw(&w, name, pl_json_member_find(item, name, scratch));
     }
-    pl_buf_append_byte(out, '}');
+    pl_json_end_object(&w);
 }
 
 int pl_copy_row_set_key(struct pl_copy_row *row, const struct pl_copy_table *table, struct pl_bytes item,

@@ -2,7 +2,7 @@
 #include "cli/transfer/import_state.h"
 
 #include "cli/transfer/progress.h"
-#include "model/json/json.h"
+#include "model/json/writer.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -203,30 +203,33 @@ static bool open_rejected(struct pl_import_state *state)
     return ftruncate(fd, (off_t)state->rejected_bytes) == 0;
 }
 
-static void write_member(struct pl_buf *out, const char *name, struct pl_bytes text)
+/* Bytes that are no UTF-8 are written as a binary value, so that nothing of a row is lost. */
+static void put_text_or_binary(struct pl_json_writer *w, const char *name, struct pl_bytes text)
 {
-    pl_buf_append_format(out, ",\"%s\":", name);
     pl_json_write_value(
-        out, PL_JSON_PLAIN,
+        pl_json_begin_value(w, name), PL_JSON_PLAIN,
         (struct pl_value){ .type = pl_bytes_is_utf8(text) ? PL_TYPE_S : PL_TYPE_B, .payload = text });
 }
 
 static int reject(struct pl_import_state *state, const struct pl_row *row, struct pl_reason *why)
 {
     struct pl_buf *line = &state->line;
+    struct pl_json_writer w = { .out = line };
 
     if (state->rejected_count < REJECTIONS_SHOWN)
         pl_progress_note("%s:%" PRIu64 ": %s", row->file, row->line, row->reason);
     pl_buf_clear(line);
-    pl_buf_append_format(line, "{\"line\":%" PRIu64, row->line);
-    write_member(line, "reason", pl_str(row->reason));
-    write_member(line, "file", pl_str(row->file));
+    pl_json_begin_object(&w, NULL);
+    pl_json_put_uint(&w, "line", row->line);
+    put_text_or_binary(&w, "reason", pl_str(row->reason));
+    put_text_or_binary(&w, "file", pl_str(row->file));
     if (state->header.len > 0)
-        write_member(line, "header", pl_buf_view(&state->header));
-    write_member(line, "row", row->text);
+        put_text_or_binary(&w, "header", pl_buf_view(&state->header));
+    put_text_or_binary(&w, "row", row->text);
     if (row->is_truncated)
-        pl_buf_append_bytes(line, pl_str(",\"truncated\":true"));
-    pl_buf_append_bytes(line, pl_str("}\n"));
+        pl_json_put_bool(&w, "truncated", true);
+    pl_json_end_object(&w);
+    pl_buf_append_byte(line, '\n');
     if (pl_buf_status(line) != 0)
         return PL_ENOMEM;
     if ((state->rejected == NULL && !open_rejected(state)) ||

@@ -4,9 +4,9 @@
 #include "base/feature.h"
 #include "engine/archive/stamp.h"
 #include "model/base64.h"
-#include "model/json/json.h"
+#include "model/json/writer.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 
 /* The words of cursors and of places between pages. All others are base64. */
 #define NEW_GROUP  "new"
@@ -173,100 +173,115 @@ void pl_archive_reply_write_chunk(const struct pl_archive_reply *reply, struct p
 }
 
 /* Takes `bytes`. */
-static void write_base64(struct pl_buf *out, const char *name, struct pl_buf *bytes)
+static void write_base64(struct pl_json_writer *w, const char *name, struct pl_buf *bytes)
 {
-    pl_buf_append_format(out, ",\"%s\":\"", name);
+    struct pl_buf *out = pl_json_begin_value(w, name);
+
+    pl_buf_append_byte(out, '"');
     pl_base64_write(out, pl_buf_view(bytes));
     pl_buf_append_byte(out, '"');
     out->failed = out->failed || bytes->failed;
     pl_buf_deinit(bytes);
 }
 
-static void write_data(const struct pl_archive_reply *reply, struct pl_buf *out)
+static void write_data(const struct pl_archive_reply *reply, struct pl_json_writer *w)
 {
     struct pl_buf bytes = { 0 };
 
     pl_archive_reply_write_chunk(reply, &bytes);
-    write_base64(out, "data", &bytes);
+    write_base64(w, "data", &bytes);
 }
 
-static void write_cursor(const struct pl_archive_cursor *cursor, struct pl_buf *out)
+static void write_cursor(const struct pl_archive_cursor *cursor, struct pl_json_writer *w)
 {
     struct pl_buf bytes = { 0 };
 
     pl_archive_cursor_write(cursor, &bytes);
-    write_base64(out, "cursor", &bytes);
+    write_base64(w, "cursor", &bytes);
 }
 
-static void write_destination(const struct pl_archive_reply *reply, struct pl_buf *out)
+static void write_destination(const struct pl_archive_reply *reply, struct pl_json_writer *w)
 {
-    pl_buf_append_bytes(out, pl_str(",\"destination\":"));
     if (reply->destination[0] == '\0')
-        pl_buf_append_bytes(out, pl_str("null"));
+        pl_json_put_raw(w, "destination", pl_str("null"));
     else
-        pl_json_write_string(out, pl_str(reply->destination));
+        pl_json_write_string(pl_json_begin_value(w, "destination"), pl_str(reply->destination));
 }
 
-static void write_info(const struct pl_archive_reply *reply, struct pl_buf *out)
+static void write_info(const struct pl_archive_reply *reply, struct pl_json_writer *w)
 {
-    pl_buf_append_bytes(out, pl_str("{\"database\":\""));
+    char database[2 * sizeof reply->database + 1];
+
     for (size_t i = 0; i < sizeof reply->database; i++)
-        pl_buf_append_format(out, "%02x", reply->database[i]);
-    pl_buf_append_format(out, "\",\"format\":%d,\"partitions\":%u,\"features\":", PL_ARCHIVE_FORMAT,
-                         reply->chunk.partition_count);
-    pl_features_write_json(reply->chunk.features, out);
-    pl_buf_append_bytes(out, pl_str(",\"groups\":["));
+        snprintf(database + 2 * i, sizeof "ff", "%02x", reply->database[i]);
+    pl_json_put_text(w, "database", database);
+    pl_json_put_uint(w, "format", PL_ARCHIVE_FORMAT);
+    pl_json_put_uint(w, "partitions", reply->chunk.partition_count);
+    pl_features_write_json(reply->chunk.features, pl_json_begin_value(w, "features"));
+    pl_json_begin_array(w, "groups");
     for (size_t at = 0; at < reply->groups.len; at += 2)
-        pl_buf_append_format(out, "%s%u", at > 0 ? "," : "", pl_get_le16(reply->groups.data + at));
-    pl_buf_append_byte(out, ']');
-    write_destination(reply, out);
-    pl_buf_append_format(out, ",\"number\":%" PRIu64 ",\"silent_ms\":%" PRId64 "}", reply->number,
-                         reply->silent_ms);
+        pl_json_put_uint(w, NULL, pl_get_le16(reply->groups.data + at));
+    pl_json_end_array(w);
+    write_destination(reply, w);
+    pl_json_put_uint(w, "number", reply->number);
+    pl_json_put_int(w, "silent_ms", reply->silent_ms);
 }
 
-static void write_page(const struct pl_archive_reply *reply, struct pl_buf *out)
+static void write_page(const struct pl_archive_reply *reply, struct pl_json_writer *w)
 {
     struct pl_buf after = { 0 };
 
-    pl_buf_append_format(out, ",\"at_ms\":%" PRId64, reply->chunk.at_ms);
+    pl_json_put_int(w, "at_ms", reply->chunk.at_ms);
     if (reply->chunk.kind == PL_ARCHIVE_CHUNK_HEADS) {
-        pl_buf_append_bytes(out, pl_str(",\"next\":\"" FIRST_PAGE "\""));
-        write_cursor(&reply->chunk.cursor, out);
+        pl_json_put_text(w, "next", FIRST_PAGE);
+        write_cursor(&reply->chunk.cursor, w);
     } else if (reply->has_more) {
         pl_buf_append_bytes(&after, pl_key_view(&reply->after));
-        write_base64(out, "next", &after);
+        write_base64(w, "next", &after);
     } else {
-        pl_buf_append_bytes(out, pl_str(",\"next\":null"));
+        pl_json_put_raw(w, "next", pl_str("null"));
     }
-    write_data(reply, out);
+    write_data(reply, w);
 }
 
-static void write_log(const struct pl_archive_reply *reply, struct pl_buf *out)
+static void write_log(const struct pl_archive_reply *reply, struct pl_json_writer *w)
 {
-    write_cursor(&reply->cursor, out);
-    pl_buf_append_format(out, ",\"through_ms\":%" PRId64 ",\"more\":%s,\"has_writes\":%s", reply->through_ms,
-                         reply->has_more ? "true" : "false", reply->has_writes ? "true" : "false");
-    if (reply->unsure_to_ms != 0)
-        pl_buf_append_format(out, ",\"unsure\":[%" PRId64 ",%" PRId64 "]", reply->unsure_from_ms,
-                             reply->unsure_to_ms);
-    write_data(reply, out);
+    write_cursor(&reply->cursor, w);
+    pl_json_put_int(w, "through_ms", reply->through_ms);
+    pl_json_put_bool(w, "more", reply->has_more);
+    pl_json_put_bool(w, "has_writes", reply->has_writes);
+    if (reply->unsure_to_ms != 0) {
+        pl_json_begin_array(w, "unsure");
+        pl_json_put_int(w, NULL, reply->unsure_from_ms);
+        pl_json_put_int(w, NULL, reply->unsure_to_ms);
+        pl_json_end_array(w);
+    }
+    write_data(reply, w);
+}
+
+static void write_state(const struct pl_archive_request *request, const struct pl_archive_reply *reply,
+                        struct pl_json_writer *w)
+{
+    pl_json_put_text(w, "state", states[reply->state]);
+    if (reply->state == PL_ARCHIVE_IS_TAKEN)
+        write_destination(reply, w);
+    else if (reply->state == PL_ARCHIVE_IS_STALE)
+        pl_json_put_uint(w, "number", reply->number);
+    else if (reply->state == PL_ARCHIVE_IS_OK && request->action == PL_ARCHIVE_PAGE)
+        write_page(reply, w);
+    else if (reply->state == PL_ARCHIVE_IS_OK && request->action == PL_ARCHIVE_LOG)
+        write_log(reply, w);
 }
 
 void pl_archive_reply_write_json(const struct pl_archive_request *request,
                                  const struct pl_archive_reply *reply, struct pl_buf *out)
 {
-    if (request->action == PL_ARCHIVE_INFO) {
-        write_info(reply, out);
-        return;
-    }
-    pl_buf_append_format(out, "{\"state\":\"%s\"", states[reply->state]);
-    if (reply->state == PL_ARCHIVE_IS_TAKEN)
-        write_destination(reply, out);
-    else if (reply->state == PL_ARCHIVE_IS_STALE)
-        pl_buf_append_format(out, ",\"number\":%" PRIu64, reply->number);
-    else if (reply->state == PL_ARCHIVE_IS_OK && request->action == PL_ARCHIVE_PAGE)
-        write_page(reply, out);
-    else if (reply->state == PL_ARCHIVE_IS_OK && request->action == PL_ARCHIVE_LOG)
-        write_log(reply, out);
-    pl_buf_append_byte(out, '}');
+    struct pl_json_writer w = { .out = out };
+
+    pl_json_begin_object(&w, NULL);
+    if (request->action == PL_ARCHIVE_INFO)
+        write_info(reply, &w);
+    else
+        write_state(request, reply, &w);
+    pl_json_end_object(&w);
 }

@@ -6,7 +6,7 @@
 #include "node/procedure/repeat.h"
 
 /*
- * A trigger's run in autocommit mode, where each write commits by itself. If such a run fails, its earlier writes stay.
+ * A trigger's run in autocommit mode, where writes commit in batches. If such a run fails, its committed writes stay.
  * This file sees to it that a retry stores none of its additions (additions.h) again:
  *
  *     without a guard   The record is first flagged as partly applied, so it gets no retry.

@@ -4,6 +4,7 @@
 #include "model/vector/hits.h"
 #include "protocol/line/line_parser.h"
 
+#include "model/json/writer.h"
 static void write_tag(struct pl_buf *out, struct pl_bytes tag)
 {
     pl_buf_append_bytes(out, tag);
@@ -433,19 +434,25 @@ int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct p
 
 /* --- HELP --- */
 
-static void write_member(struct pl_buf *out, const char *before, const char *text)
+static void write_verb(struct pl_buf *out, const struct pl_verb *verb, bool has_details)
 {
-    pl_buf_append_bytes(out, pl_str(before));
-    pl_json_write_string(out, pl_str(text));
+    struct pl_json_writer w = { .out = out };
+
+    pl_json_begin_object(&w, NULL);
+    pl_json_put_text(&w, "verb", verb->word);
+    pl_json_put_text(&w, "does", verb->summary);
+    if (has_details) {
+        pl_json_put_text(&w, "grammar", verb->grammar);
+        pl_json_put_text(&w, "example", verb->example);
+    }
+    pl_json_end_object(&w);
 }
 
 static void write_all_verbs(struct pl_buf *out, struct pl_bytes tag)
 {
     for (int i = 0; i < PL_VERB_TOTAL; i++) {
         begin(out, tag, "ROW ");
-        write_member(out, "{\"verb\":", pl_verbs[i].word);
-        write_member(out, ",\"does\":", pl_verbs[i].summary);
-        pl_buf_append_byte(out, '}');
+        write_verb(out, &pl_verbs[i], false);
         end(out);
     }
     begin(out, tag, "END ");
@@ -472,11 +479,7 @@ void pl_line_write_help(struct pl_buf *out, const struct pl_line *line)
         return;
     }
     begin(out, line->tag, "OK ");
-    write_member(out, "{\"verb\":", verb->word);
-    write_member(out, ",\"does\":", verb->summary);
-    write_member(out, ",\"grammar\":", verb->grammar);
-    write_member(out, ",\"example\":", verb->example);
-    pl_buf_append_byte(out, '}');
+    write_verb(out, verb, true);
     end(out);
 }
 
