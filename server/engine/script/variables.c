@@ -393,7 +393,15 @@ bool pl_variables_have_drawn(struct pl_variables *variables)
     return false;
 }
 
-/* Sets the boolean that it is given. */
+static bool has_late_file(struct pl_variables *v)
+{
+    for (struct file *file = NULL; (file = next_current(v, file)) != NULL;)
+        if (file->is_late)
+            return true;
+    return false;
+}
+
+/* Sets the boolean that it is given. A late file counts as a change: it may have the counter for a drawn prefix. */
 static int restore_component(lua_State *L)
 {
     struct pl_variables *v = variables_of(L);
@@ -401,7 +409,7 @@ static int restore_component(lua_State *L)
     lua_rawgetp(L, LUA_REGISTRYINDEX, &root_of(v, v->entered)->baseline_values);
     if (!pl_variables_have_drawn(v))
         pl_baseline_restore(L);
-    else if (pl_baseline_differs(L))
+    else if (has_late_file(v) || pl_baseline_differs(L))
         return 0;
     for (struct file *file = NULL; (file = next_current(v, file)) != NULL;)
         if (file->is_late)

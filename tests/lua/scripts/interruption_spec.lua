@@ -82,6 +82,29 @@ describe("an interrupted run", function()
     end)
   end
 
+  -- So many calls lie between the interruptions that none of these is undone.
+  for what, case in pairs {
+    ["its counter in the module"] = { "local prefix, t = perilune.id(), { n = 0 }", "" },
+    ["its counter in a file that a function requires"] =
+      { "local prefix = perilune.id()", "local t = require 'lib.t'" },
+    ["its prefix in a file that a function requires"] = { "local t = { n = 0 }", "local prefix = require 'lib.id'" },
+  } do
+    it("that is rare repeats no id with " .. what, function()
+      open { ["lib/t.lua"] = "return { n = 0 }", ["lib/id.lua"] = "return perilune.id()",
+        ["m.lua"] = module(case[1], "", case[2] .. " t.n = t.n + 1 return prefix .. t.n")
+          :gsub("look = function%(%)", "look = function(db, args) if args.fails then pcall(db.get, db, 'No', {}) end") }
+      local seen = {}
+      for _ = 1, 5 do
+        for _ = 1, 200 do
+          local id = assert(db:call "look")
+          assert.is_nil(seen[id])
+          seen[id] = true
+        end
+        for _ = 1, 3 do assert.is_nil((db:call("look", { fails = true }))) end
+      end
+    end)
+  end
+
   it("of a trigger repeats no id that it has stored", function()
     open { ["copies.lua"] = 'return { table = "Copies", partition_key = "Id:S" }', ["t.lua"] = [[
       local prefix, count = perilune.id(), 0
