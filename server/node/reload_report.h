@@ -6,7 +6,7 @@
 #include "node/reload_warnings.h"
 
 /**
- * Append the reply of RELOAD CHECK: what pl_scripts_install() would do with the loaded `scripts`. docs/build/changing-tables.md lists the fields.
+ * Append the reply of RELOAD CHECK: what pl_scripts_install() would do with the loaded `scripts`. docs/reference/line-protocol.md lists the fields.
  *
  *     { "changes": [ { "action": "rebuild", "kind": "index", "table": "Links", "name": "ByDomain", "readable": true } ] }
  *

@@ -534,16 +534,15 @@ describe("the program and its pages agree about", function()
   end)
 
   -- A definition with a field that does not exist is told which do.
-  for what, where in pairs {
-    ["a table"] = { "docs/build/tables.md", '{"partition_key":"Id:S","nope":1}' },
-    ["an index"] = { "docs/build/tables.md", '{"partition_key":"Id:S","indexes":{"ByX":{"nope":1}}}' },
-    ["throughput"] = { "docs/build/tables.md", '{"partition_key":"Id:S","throughput":{"nope":1}}' },
-    ["a trigger"] = { "docs/build/triggers.md",
-      '{"partition_key":"Id:S","stream":"new_image","triggers":{"t":{"nope":1}}}' },
+  for what, definition in pairs {
+    ["a table"] = '{"partition_key":"Id:S","nope":1}',
+    ["an index"] = '{"partition_key":"Id:S","indexes":{"ByX":{"nope":1}}}',
+    ["throughput"] = '{"partition_key":"Id:S","throughput":{"nope":1}}',
+    ["a trigger"] = '{"partition_key":"Id:S","stream":"new_image","triggers":{"t":{"nope":1}}}',
   } do
     it("the fields of " .. what, function()
-      local known = assert(ask("CREATE Tries " .. where[2]):match("known here are ([^\n]+)"))
-      table_agrees(where[1], "Fields of " .. what, all(known, "[%w_]+"))
+      local known = assert(ask("CREATE Tries " .. definition):match("known here are ([^\n]+)"))
+      table_agrees("docs/reference/definitions.md", "Fields of " .. what, all(known, "[%w_]+"))
     end)
   end
 
