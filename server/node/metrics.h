@@ -7,7 +7,7 @@
 struct pl_host;
 
 /**
- * The one list of metrics. STATS (stats.c) and /metrics (exposition.c) both follow from it, and docs/operate/monitoring.md describes it.
+ * The one list of metrics. STATS (stats.c) and /metrics (exposition.c) both follow from it, and docs/reference/metrics.md describes it.
  *
  * X(field, kind, scope, where, help)
  *

@@ -24,7 +24,7 @@ async function freePort() {
 /** Serves the nodes in turn under /db/, and another site everywhere else. With `asksLogin`, it wants LOGIN. */
 export async function startNginx(nodes, { asksLogin = false } = {}) {
   assert.ok(existsSync(NGINX), "there is no nginx: run ./dev install");
-  const [location] = /^location \/db\/ \{[^}]*\}/m.exec(readFileSync(new URL("../../docs/start/console.md", import.meta.url), "utf8"));
+  const [location] = /^location \/db\/ \{[^}]*\}/m.exec(readFileSync(new URL("../../docs/reference/permissions.md", import.meta.url), "utf8"));
   const port = await freePort();
   // As one process, nginx does not change to a user who may be unable to read the folder.
   const folder = folderWith({

@@ -71,8 +71,8 @@ describe("docs/operate/cluster.md", function()
   it("lists the metrics that only a member has", function()
     local metrics = cluster.ask("n2", "STATS")
     metrics.clock_problem = nil -- a message, which is there only while work waits for the clock
-    for _, text in ipairs { page, markdown.read "docs/operate/monitoring.md" } do
-      for _, row in ipairs(markdown.rows(markdown.section(text, "Metrics"))) do
+    for _, heading in ipairs { "Metrics", "Metrics of a cluster" } do
+      for _, row in ipairs(markdown.rows(markdown.section(markdown.read "docs/reference/metrics.md", heading))) do
         for _, name in ipairs(markdown.words(row[1])) do
           assert.is_not_nil(metrics[name], name)
           metrics[name] = nil

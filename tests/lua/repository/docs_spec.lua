@@ -13,6 +13,8 @@ local NOT_RUN = {
   ["cmake -S . -B build/plain -DCMAKE_INSTALL_PREFIX=/usr/local"] = "it changes the machine",
   ["./dev bench"] = "it takes minutes",
   ["useradd --system --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune"] = "it changes the machine",
+  ["./dev package"] = "it builds, and changes the machine",
+  ['perilune check "$BACKUP"'] = "it changes the machine",
   ["systemctl enable --now perilune-backup.timer"] = "it changes the machine",
   ["set -a && . ./archive.env && set +a"] = "it changes the machine",
   ["systemctl stop perilune"] = "package_spec runs it on a copy of the machine",
@@ -452,7 +454,7 @@ describe("the program and its pages agree about", function()
   end)
 
   it("commands", function()
-    table_agrees("docs/operate/server.md", "Commands", all(server.run("help"), "\n  perilune (%l+)"),
+    table_agrees("docs/reference/commands.md", "Commands", all(server.run("help"), "\n  perilune (%l+)"),
       function(row) return all(row[1], "`perilune (%l+)") end)
   end)
 
@@ -592,6 +594,6 @@ describe("the program and its pages agree about", function()
   end)
 
   it("the metrics of STATS", function()
-    table_agrees("docs/operate/monitoring.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
+    table_agrees("docs/reference/metrics.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
   end)
 end)

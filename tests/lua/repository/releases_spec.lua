@@ -6,7 +6,7 @@ local release = require "release"
 local server = require "server"
 
 local VERSION = release.version_of(server.program)
-local UPGRADING = markdown.read "docs/operate/upgrading.md"
+local UPGRADING = markdown.read "docs/operate/upgrading.md" .. markdown.read "docs/reference/upgrade-steps.md"
 
 describe("the program's version", function()
   it("is that of the Lua module and the Lua client", function()
@@ -85,10 +85,10 @@ end)
 describe("each correction of an old test", function()
   it("has a successor, and its reason is in the manual", function()
     local list = ("\n" .. markdown.read "tests/compatibility/corrections"):gsub("\n#[^\n]*", "")
-    local page = UPGRADING:gsub("%s+", " ")
+    local page = (UPGRADING .. markdown.read "CHANGELOG.md"):gsub("%s+", " ")
     local rest = list:gsub("\nfile: +%S+\ntest: [^\n]+\nreason: +([^\n]+)\nsuccessor: +(%S+): ([^\n]+)",
       function(reason, path, name)
-        assert(reason:find "^Only the test" or page:find(reason, 1, true), "the page on upgrading lacks: " .. reason)
+        assert(reason:find "^Only the test" or page:find(reason, 1, true), "the manual lacks: " .. reason)
         assert(markdown.read(path):find(name, 1, true), ("%s has no test %q"):format(path, name))
         return ""
       end)

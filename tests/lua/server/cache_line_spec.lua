@@ -292,7 +292,7 @@ describe("a cache's line port #direct", function()
 
   it("has the fields of STATS in /metrics, the manual and the alert rules", function()
     local samples, fields, documented = admin.scrape(cache), stats(), {}
-    local section = markdown.section(markdown.read "docs/operate/cache.md", "Metrics of the cache")
+    local section = markdown.section(markdown.read "docs/reference/metrics.md", "Metrics of the cache")
     for _, row in ipairs(markdown.rows(section)) do
       for _, name in ipairs(markdown.words(row[1])) do documented[name] = assert(fields[name], name) end
     end

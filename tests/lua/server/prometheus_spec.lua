@@ -151,7 +151,8 @@ describe("Prometheus #long #direct", function()
   end)
 
   it("has each series that the rules or the manual name, and the manual has each alert", function()
-    local manual, rules = markdown.read "docs/operate/monitoring.md", markdown.read(RULES)
+    local manual = markdown.read "docs/reference/metrics.md" .. markdown.read "docs/troubleshoot/README.md"
+    local rules = markdown.read(RULES)
     for name in (rules .. manual):gmatch "%f[%w_]p%l+_[%l_]*%l%f[^%w_]" do
       -- tls_spec.lua and cache_line_spec.lua look for the others.
       local is_elsewhere = name:find "^perilune_tls_" or name:find "^perilune_cache"
