@@ -49,6 +49,7 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
 pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long sanitized)
 pl_schedule(lua/cli/bucket_servers_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(lua/repository/chart_spec GROUPS long SECONDS 40) # too long for CI, which has no Helm
+pl_schedule(lua/repository/site_spec GROUPS long SECONDS 40) # too long for CI, which has no MkDocs
 pl_schedule(lua/server/webhooks_spec lua/server/webhook_connections_spec GROUPS long sanitized SECONDS 20)
 pl_schedule(lua/cli/bucket_spec SECONDS 30)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
