@@ -5,7 +5,7 @@
 #include "daemon/local/faults.h"
 
 /**
- * Reads the JSON bodies of POST /fail, /settle and /advance, which docs/build/testing.md describes. PL_EINVALID names the wrong field, and
+ * Reads the JSON bodies of POST /fail, /settle and /advance, which docs/reference/local.md describes. PL_EINVALID names the wrong field, and
  * leaves `out` undefined.
  */
 

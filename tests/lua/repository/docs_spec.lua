@@ -235,6 +235,8 @@ end
 function run.lua(at, block)
   local spec = block.text:match("^%-%- (spec/[%w_]+%.lua)\n")
   if spec then return write(at.folder .. "/" .. spec, block.text) end -- the page runs busted
+  if at.opening then block = { text = at.opening .. block.text } end
+  at.opening = at.opening or block.text:match("^%-%- Each example below begins with these lines%.\n.*")
   at:program(block, "program.lua", "%-%->", server.quote(os.getenv("PL_LUA")))
 end
 
@@ -492,7 +494,8 @@ describe("the program and its pages agree about", function()
 
   it("the options of perilune.open", function()
     local known = select(2, pcall(require("perilune").open, { nope = 1 })):match("there are (.*)$")
-    table_agrees("docs/build/embedding.md", "Options of perilune.open", all(known:gsub(" and ", ", "), "[%w_]+"))
+    table_agrees("docs/reference/embedding.md", "Options of perilune.open",
+      all(known:gsub(" and ", ", "), "[%w_]+"))
   end)
 
   it("the methods of db, each of which has a heading", function()
@@ -500,6 +503,18 @@ describe("the program and its pages agree about", function()
     local methods = {}
     for name in pairs(getmetatable(db).__index) do methods[#methods + 1] = name end
     agree(all(manual, "\n#+ db:([%w_]+)"), methods)
+  end)
+
+  it("the methods of db, each of which has an example", function()
+    local sections = 0
+    for section in markdown.read("docs/reference/db.md"):gsub("\n#+ ", "\n\0"):gmatch("[^\0]+") do
+      local method, example = section:match "^db:([%w_]+)", markdown.blocks(section)[1]
+      if method then
+        assert(example and example.text:find("db:" .. method .. "%f[^%w_]"), "no example calls db:" .. method)
+        sections = sections + 1
+      end
+    end
+    assert(sections > 30, "hardly any method")
   end)
 
   it("the members of the perilune module", function()

@@ -59,9 +59,7 @@ describe("docs/build/testing.md", function()
     folder = server.new_folder()
     run(("mkdir bin seed && ln -s %s bin/perilune"):format(server.program))
     save("seed/Users.jsonl", '{"id":"seeded"}')
-    save("seed/tables.json", [[{"TableName":"Users","BillingMode":"PAY_PER_REQUEST",
-      "KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
-      "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]}]])
+    save("seed/tables.json", example '{"TableName"')
   end)
   after_each(function() server.remove(folder) end)
 

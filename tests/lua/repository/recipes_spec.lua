@@ -210,6 +210,33 @@ describe("docs/build/recipes.md", function()
     end)
   end)
 
+  it("finds the products that have all words, also if one key begins with another", function()
+    together(function(ask, client)
+      for length = client, 32, CLIENTS do
+        accepted(ask('PUT Products {"Id":"%s","Name":"a%d b%d"}', ("k"):rep(length), length % 2, length % 3))
+      end
+    end)
+    local function lengths(arguments)
+      local said = running:shell("-c", "CALL find_products " .. arguments)
+      return (said:gsub('"(k+)"', string.len))
+    end
+    assert.are.equal("[6,12,18,24,30]\n", lengths '{"text":"a0 b0"}')
+    assert.are.equal("[7,13,19,25,31]\n", lengths '{"text":"b1 a1","after":"k"}')
+    assert.are.equal("[]\n", lengths '{"text":"a0 a1"}')
+  end)
+
+  it("answers those who wait for a live view only when its result differs", function()
+    rows 'PUT Cards {"Team":"t","No":1,"Title":"old"}'
+    local version = rows('CALL board {"team":"t"}')[1].version
+    together(function(ask, client)
+      if client < CLIENTS then
+        return assert.matches('"Title":"new"', ask('CALL board {"team":"t","version":"%s"} WAIT 60000', version))
+      end
+      rows 'UPDATE Cards {"Team":"t","No":1} ADD Views 1' -- all others have sent their calls
+      rows 'UPDATE Cards {"Team":"t","No":1} SET Title = "new"'
+    end)
+  end)
+
   it("deletes a tenant, and does not create its count again #uncached", function()
     rows 'BATCH WRITE {"Tenants":{"put":[{"Tenant":"a"},{"Tenant":"b"}]}}'
     together(function(ask, client)
