@@ -1,9 +1,9 @@
---- Every command of docs/operate/cluster.md, in order. Each machine of the page is an address on loopback.
+--- Every command of docs/operate/cluster.md and then cluster-changes.md, in order, on one cluster. Each machine of the
+-- pages is an address on loopback.
 local cluster = require "cluster"
 local markdown = require "markdown"
 local server = require "server"
 
-local page = markdown.read "docs/operate/cluster.md"
 local network = ("127.%d.%d."):format(math.random(1, 254), math.random(1, 254))
 local folder
 
@@ -61,11 +61,16 @@ describe("docs/operate/cluster.md", function()
   setup(function() folder = cluster.open() end)
   teardown(cluster.close)
 
-  for _, block in ipairs(markdown.blocks(page)) do
-    it("line " .. block.line, function()
-      assert.are.equal("cluster", block.language)
-      for _, step in ipairs(steps_of(block)) do run(step) end
-    end)
+  for _, name in ipairs { "cluster.md", "cluster-changes.md" } do
+    for _, block in ipairs(markdown.blocks(markdown.read("docs/operate/" .. name))) do
+      -- docs_spec accounts for the other blocks, so those must have no machine's prompt.
+      if block.language == "cluster" or ("\n" .. block.text):find "\nn%d%$ " then
+        it(name .. ", line " .. block.line, function()
+          assert.are.equal("cluster", block.language)
+          for _, step in ipairs(steps_of(block)) do run(step) end
+        end)
+      end
+    end
   end
 
   it("lists the metrics that only a member has", function()

@@ -451,7 +451,7 @@ describe("the program and its pages agree about", function()
   end)
 
   it("the flags of a cache, as far as they are not those of a server", function()
-    local listed = names(markdown.read("docs/operate/cache.md"), "Flags of the cache", flag_in)
+    local listed = names(markdown.read("docs/reference/cache.md"), "Flags of the cache", flag_in)
     agree(listed, flags_of "cache", table.move(listed, 1, #listed, #flags_of "serve" + 1, flags_of "serve"))
   end)
 

@@ -136,7 +136,7 @@ describe("the Debian package #long", function()
     dpkg "--install new.deb"
     on_machine(("perilune secret %s/secret"):format(folder))
     ask("-c", "PING") -- the package starts the service, so its directory has been used
-    local manual = on_machine "cat /usr/share/doc/perilune/docs/operate/server.md"
+    local manual = on_machine "cat /usr/share/doc/perilune/docs/operate/cluster.md"
     local recipe = assert(manual:match "### A cluster from the package.-```sh\n(.-)```")
     local service = ("setpriv --reuid=%s --regid=%s --init-groups %s"):format(unit_line "User", unit_line "User",
       unit_line "ExecStart")
