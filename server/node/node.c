@@ -138,13 +138,16 @@ static bool founds_from_data(struct pl_node *node)
 static void warn_of_new_ids(struct pl_node *node)
 {
     struct pl_tables *tables = pl_node_tables(node);
+    struct pl_logger unlimited =
+        node->options.logger != NULL ? *node->options.logger : (struct pl_logger){ 0 };
 
+    unlimited.quota = NULL; /* every webhook must be named */
     for (uint32_t t = 0; tables != NULL && t < tables->count; t++) {
         const struct pl_table *table = tables->tables[t];
 
         for (uint32_t i = 0; i < table->trigger_count; i++)
             if (table->triggers[i].deliver)
-                pl_log(node->options.logger, PL_LOG_WARN, "a webhook gets new record ids",
+                pl_log(&unlimited, PL_LOG_WARN, "a webhook gets new record ids",
                        "trigger %.*s/%.*s: its receiver cannot recognize a record that was first sent before "
                        "--found",
                        (int)table->name.len, table->name.data, (int)table->triggers[i].name.len,
