@@ -37,6 +37,9 @@ bool pl_copy_definition_rewrites_items(const struct pl_copy_table *table)
 static void compare_own_fields(const cJSON *source, const cJSON *target, const char *index,
                                struct pl_buf *warnings)
 {
+    static const char migrations_hint[] =
+        ". A module that lists them would run them again on the copied items. "
+        "Create the target with that module before you copy";
     const cJSON *fields = own_fields(source), *field;
 
     cJSON_ArrayForEach(field, fields)
@@ -44,8 +47,8 @@ static void compare_own_fields(const cJSON *source, const cJSON *target, const c
         if (!cJSON_IsString(field) || pl_json_contains(own_fields(target), field->valuestring))
             continue;
         if (index == NULL)
-            warn(warnings, "the target lacks the source's %s, which DynamoDB's API cannot copy",
-                 field->valuestring);
+            warn(warnings, "the target lacks the source's %s, which DynamoDB's API cannot copy%s",
+                 field->valuestring, strcmp(field->valuestring, "migrations") == 0 ? migrations_hint : "");
         else
             warn(warnings, "the index %s is %s only in the source, because DynamoDB's API cannot copy that",
                  index, strcmp(field->valuestring, "project") == 0 ? "computed" : field->valuestring);

@@ -241,7 +241,11 @@ static int create_table(const struct pl_copy_table *table, struct pl_reason *why
     }
     rc =
         pl_copy_client_call_tree(pl_copy_client_of(table, PL_COPY_TARGET), "CreateTable", request, NULL, why);
-    return rc == PL_EINUSE ? 0 : rc; /* the response to an earlier try was lost */
+    if (rc != 0 && rc != PL_EINUSE) /* which means that the response to an earlier try was lost */
+        return rc;
+    pl_progress_note("%s: the new table has no stream, throughput, recovery, deletion protection or tags",
+                     table->sides[PL_COPY_TARGET].name);
+    return 0;
 }
 
 /* DescribeTable is eventually consistent, so it may not know a new table yet. */

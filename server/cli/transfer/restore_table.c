@@ -343,6 +343,8 @@ static int restore_table(struct restore *restore)
 
     cJSON_DeleteItemFromObject(definition, "table");
     remove_functions(definition);
+    if (cJSON_HasObjectItem(definition, "regions"))
+        pl_progress_note("left out, so that old items reach no other region: regions");
     pl_table_delete_fields(definition, PL_TABLE_FIELD_NOT_RESTORED);
     if (restore->transfer->omits_ttl)
         cJSON_DeleteItemFromObject(definition, "ttl");

@@ -220,5 +220,7 @@ int pl_transfer_restore_time(const struct pl_transfer *transfer, struct pl_datab
     pl_timestamp_format(target.at_ms, at);
     pl_progress_end(&meter, target.item_count, "to", transfer->new_name);
     pl_progress_note("they are the items that %s had at %s", transfer->table, at);
+    pl_progress_note(
+        "the new table has no ttl, stream, recovery_days, deletion_protection or tags: set them again");
     return 0;
 }

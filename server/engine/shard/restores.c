@@ -45,17 +45,22 @@ int pl_shard_take_over_restored(struct pl_shard *shard, struct pl_catalog *next,
     return rc;
 }
 
-static void log_restore(struct pl_shard *shard, const char *event, const struct pl_table *table)
+static void log_restore(struct pl_shard *shard, const char *event, const struct pl_table *table,
+                        const char *advice)
 {
-    pl_log(shard->options.logger, PL_LOG_INFO, event, "table %.*s, from %.*s as it was at %lld ms since 1970",
-           NAME(table->name), NAME(table->origin.table_name), (long long)table->origin.at_ms);
+    pl_log(shard->options.logger, PL_LOG_INFO, event,
+           "table %.*s, from %.*s as it was at %lld ms since 1970%s", NAME(table->name),
+           NAME(table->origin.table_name), (long long)table->origin.at_ms, advice);
 }
 
 /* `table` is NULL if it was dropped. Its history then stays, in a system backup. */
 static void log_change(struct pl_shard *shard, const struct pl_table *old, const struct pl_table *table)
 {
-    if (is_restoring(old) && !is_restoring(table))
-        log_restore(shard, table == NULL ? "a restore was cancelled" : "a restore is complete", old);
+    if (is_restoring(old) && table == NULL)
+        log_restore(shard, "a restore was cancelled", old, "");
+    else if (is_restoring(old) && !is_restoring(table))
+        log_restore(shard, "a restore is complete", old,
+                    ". It has no ttl, stream, recovery_days, deletion_protection or tags: set them again");
     if (table != NULL && table->recovery_days < old->recovery_days)
         pl_log(shard->options.logger, PL_LOG_WARN, "discarded a table's history",
                "table %.*s: recovery_days went from %u to %u", NAME(table->name), old->recovery_days,
@@ -74,5 +79,5 @@ void pl_shard_log_recovery(struct pl_shard *shard, const struct pl_catalog *next
     }
     for (uint32_t i = 0; i < after->count; i++)
         if (is_restoring(after->tables[i]) && pl_tables_find_id(before, after->tables[i]->id) == NULL)
-            log_restore(shard, "a restore has begun", after->tables[i]);
+            log_restore(shard, "a restore has begun", after->tables[i], "");
 }
