@@ -256,6 +256,14 @@ groups:
           summary: "A migration of {{ $labels.table }} has stopped"
           description: DESCRIBE names the item and the cause. Fix the function and reload, or replace or delete the item.
 
+      - alert: PeriluneIndexHasDuplicates
+        expr: max by (job, table, index) (perilune_index_has_duplicates) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The unique index {{ $labels.index }} of {{ $labels.table }} has stopped at duplicates"
+          description: STATS of the table lists the items. Correct them, and send RELOAD or ALTER to start again.
+
       - alert: PeriluneRegionLag
         expr: max by (job, table, from) (perilune_region_lag_seconds) > 60
         for: 5m
