@@ -343,7 +343,7 @@ describe("a data directory with marks of additions #direct", function()
     assert.are.equal("", (server.execute(("grep ^feature %s/format"):format(data))))
   end)
 
-  it("can go back to the previous release", function()
+  it("can go back to the previous release #long", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "it needs PL_PREVIOUS" end
     assert.are.equal(0, at.node:stop())
