@@ -94,6 +94,11 @@ pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility/ GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
 pl_schedule(compatibility/server GROUPS ci)
 
+# Every promise with every operation. Each column, and each probe's own test, starts two servers.
+pl_schedule(lua/promises/promises_spec GROUPS ci long WEIGHT 6 SECONDS 60 DEADLINE 1800 IN_MEMORY)
+pl_schedule(lua/promises/probes_spec GROUPS long WEIGHT 4 SECONDS 300 DEADLINE 1800 IN_MEMORY)
+pl_schedule(lua/promises/upgrade_spec GROUPS long SECONDS 10 IN_MEMORY)
+
 # It demands progress of eight processes whose TLS handshakes come in bursts. Without spare CPU time, those delay their heartbeats.
 pl_schedule(everything GROUPS long WEIGHT 14 SECONDS 200)
 

@@ -58,7 +58,7 @@ function receiver:await(path, count)
   end)
 end
 
---- Answer the requests to /hold/NAME, now and in future.
+--- Answer the requests to /hold/NAME, now and in future. Those to /gate/NAME/... no longer get status 503.
 function receiver:release(name)
   io.open(("%s/released-%s"):format(self.folder, name), "w"):close()
 end

@@ -3,6 +3,7 @@
 It prints its process id and port, and records connections and requests in FOLDER. The first segment of a request's
 path chooses the response. It exits when its parent does.
 """
+import collections
 import http.server
 import json
 import os
@@ -16,6 +17,7 @@ FOLDER, SCHEME = sys.argv[1:]
 PARENT = os.getppid()
 chance = random.Random(1)
 lock = threading.Lock()
+under_way = collections.Counter()
 
 
 def record(name, value):
@@ -27,19 +29,28 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
-    def answer(self, status, headers=()):
+    def answer(self, status, headers=(), body=b"hello"):
         self.send_response_only(status)
-        for name, value in (*headers, ("Content-Length", "5")):
+        for name, value in (*headers, ("Content-Length", str(len(body)))):
             self.send_header(name, value)
         self.end_headers()
         if self.command != "HEAD":
-            self.wfile.write(b"hello")
+            self.wfile.write(body)
 
     def flood(self, head, piece, pause=0):
         self.wfile.write(b"HTTP/1.1 200 OK\r\n" + head)
         while True:
             self.wfile.write(piece)
             time.sleep(pause)
+
+    def linger(self):
+        """Wait for a moment, and return the number of requests to this path that are then under way."""
+        with lock:
+            under_way[self.path] += 1
+        time.sleep(0.2)
+        with lock:
+            under_way[self.path] -= 1
+            return under_way[self.path] + 1
 
     def respond(self):
         length = int(self.headers.get("Content-Length", 0))
@@ -49,6 +60,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         action, _, argument = self.path[1:].partition("/")
         if action == "flaky":
             action = chance.choice(["ok"] * 6 + ["fail", "close"])
+        if action == "gate":
+            action = "handle" if os.path.exists(f"{FOLDER}/released-{argument.partition('/')[0]}") else "fail"
+        if action == "linger":
+            action = "handle-together" if self.linger() > 1 else "handle"
         record("requests", {"method": self.command, "path": self.path, "action": action, "body": body.decode(),
                             "headers": dict(self.headers)})
         while action == "hold" and not os.path.exists(f"{FOLDER}/released-{argument}"):
@@ -57,6 +72,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.close_connection = True
         elif action == "fail":
             self.answer(503)
+        elif action.startswith("handle"):  # as a Lambda handler does
+            self.answer(200, body=b"{}")
+        elif action == "fail-first-record":
+            first = json.loads(body)["Records"][0]["dynamodb"]["SequenceNumber"]
+            self.answer(200, body=json.dumps({"batchItemFailures": [{"itemIdentifier": first}]}).encode())
         elif action == "redirect":
             self.answer(307, [("Location", f"http://{argument}/ok")])
         elif action == "endless-body":
