@@ -50,7 +50,8 @@ pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long 
 pl_schedule(lua/cli/bucket_servers_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(lua/repository/chart_spec GROUPS long SECONDS 40) # too long for CI, which has no Helm
 pl_schedule(lua/repository/site_spec GROUPS long SECONDS 40) # too long for CI, which has no MkDocs
-pl_schedule(lua/server/webhooks_spec lua/server/webhook_connections_spec GROUPS long sanitized SECONDS 20)
+pl_schedule(lua/server/webhooks_spec GROUPS long sanitized SECONDS 20)
+pl_schedule(lua/server/webhook_connections_spec GROUPS long sanitized SECONDS 40) # too long for CI, which has no nginx
 pl_schedule(lua/cli/bucket_spec SECONDS 30)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(dynamo/copy/ dynamo/lambda/ GROUPS long sanitized WEIGHT 2 SECONDS 50 IN_MEMORY)

@@ -120,7 +120,8 @@ test("with `wait_for_handler`, uses up no retry on a call that has not reached t
   assert.equal((await must(server, "DESCRIBE Patient")).triggers.t.wait_for_handler, true);
 
   const { port } = handler.address(), stats = async () => (await must(server, "STATS Patient")).triggers.t;
-  handler.close().closeAllConnections();
+  handler.close();
+  handler.closeAllConnections();
   await once(handler, "close");
   for (let n = 2; n < 5; n++) await must(server, `PUT Patient {"n":${n}}`);
   await until(async () => (await stats()).failing_ms > 500);
