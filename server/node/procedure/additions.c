@@ -89,7 +89,7 @@ void pl_additions_clear(struct pl_additions *additions)
     additions->earlier = (struct pl_buf){ 0 };
     additions->entry_count = additions->capacity = 0;
     additions->room = additions->wanted_count = 0;
-    additions->has_earlier = additions->would_repeat = false;
+    additions->has_earlier = additions->would_repeat = additions->has_added_more = false;
 }
 
 int pl_additions_learn(void *state, const struct pl_addition_mark *mark)
@@ -377,6 +377,7 @@ int pl_additions_check(struct pl_additions *additions, const struct pl_tables *t
         if (!may_repeat(additions, &mark)) {
             mark.id = free_mark_id(additions, mark.item_id);
             additions->wanted[additions->wanted_count++] = mark;
+            out->adds_more = out->adds_more || entry_of(additions, mark.item_id)->is_marked;
         } else if (token.data == NULL || !is_stopped_by_token(additions, &mark)) {
             out->is_marked = true;
         }

@@ -23,6 +23,9 @@
  *     met       The run has asked for an addition with the mark's guard or receipt, or has got that receipt by its key.
  *               A query does not count, because it also finds receipts with random keys, which guard nothing.
  *
+ * A function that searches for a free receipt asks for such a new addition, just like one that books its next line. Only
+ * its author can tell the two apart, so the addition is stored, and the trigger logs a warning.
+ *
  * Ids are hashes of 64 bits.
  */
 enum { PL_ADDITION_MARKS_MAX = 100000 }; /* of one record */
@@ -30,8 +33,9 @@ enum { PL_ADDITION_MARKS_MAX = 100000 }; /* of one record */
 struct pl_additions {
     /* How many more marks the record may get. Further additions count as unconditional. */
     uint32_t room;
-    bool has_earlier;  /* marks were learned */
-    bool would_repeat; /* the run was stopped because it would have stored a marked addition */
+    bool has_earlier;    /* marks were learned */
+    bool would_repeat;   /* the run was stopped because it would have stored a marked addition */
+    bool has_added_more; /* the run has made a new addition to an item with earlier marks */
     /* The marks that the last request would need, for those of its additions that have none. */
     struct pl_addition_mark wanted[PL_TRANSACTION_CHILDREN_MAX];
     uint32_t wanted_count;
@@ -50,6 +54,7 @@ struct pl_addition_check {
     bool is_guarded;
     /* An earlier attempt may have stored one of its additions, and no token stops a repeat. It must not be stored. */
     bool is_marked;
+    bool adds_more; /* it has a new addition to an item with earlier marks */
 };
 
 /** Forget everything, and free the memory. The result is ready for a run that may make no marks. */

@@ -232,6 +232,13 @@ static void excuse_time(struct pl_runner *runner, uint64_t began_ns)
     additions->excused_ns %= PL_MS_NS;
 }
 
+static int note_result(struct pl_runner *runner, const struct pl_addition_check *check, int rc)
+{
+    if (rc == 0 && check->adds_more)
+        runner->options.additions->has_added_more = true;
+    return rc;
+}
+
 int pl_runner_buffer_write_once(struct pl_runner *runner, struct pl_operation *request,
                                 struct pl_call_site site)
 {
@@ -240,7 +247,7 @@ int pl_runner_buffer_write_once(struct pl_runner *runner, struct pl_operation *r
 
     if (rc == 0 && !(check.is_marked && pl_write_is_blind(request)))
         rc = pl_runner_buffer_write(runner, request, site);
-    return rc == 0 && check.is_marked ? stop_repeat(runner, request, site) : rc;
+    return rc == 0 && check.is_marked ? stop_repeat(runner, request, site) : note_result(runner, &check, rc);
 }
 
 int pl_runner_run_alone(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
@@ -258,9 +265,9 @@ int pl_runner_run_alone(struct pl_runner *runner, struct pl_operation *request, 
     gets_marks =
         check.adds && check.is_guarded && !runner->has_added && additions->wanted_count <= additions->room;
     if (!check.is_marked && !gets_marks)
-        return send_request(runner, request, check.adds);
+        return note_result(runner, &check, send_request(runner, request, check.adds));
     began_ns = pl_clock_monotonic_ns(runner->options.clock);
     rc = check.is_marked ? test_marked(runner, request, site) : send_with_marks(runner, request, site);
     excuse_time(runner, began_ns);
-    return rc;
+    return note_result(runner, &check, rc);
 }

@@ -74,6 +74,14 @@ static void warn(void *state, const char *message)
                    message);
 }
 
+static void warn_of_further_addition(struct pl_trigger_run *run)
+{
+    pl_trigger_log(
+        run->context, run->source, PL_LOG_WARN, "a trigger's retry has added to the same item again",
+        "it used another guard than the earlier attempt. That is right only if the record needs several "
+        "additions to that item. See docs/troubleshoot/lua.md");
+}
+
 static int call_function(struct pl_trigger_run *run, struct pl_script_batch *batch,
                          const struct pl_db_callbacks *db, struct pl_reason *why)
 {
@@ -176,6 +184,8 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
     run->has_rejoin_record = has_rejoin_record(records, record_count);
     if (run->has_rejoin_record && may_write_twice(runner, rc))
         rc = pl_reason_set(why, PL_EREJECTED, PL_STREAM_REJOIN_ERROR);
+    if (counts_additions && run->context->additions.has_added_more && (rc == 0 || run->autocommit))
+        warn_of_further_addition(run);
     if (rc != 0)
         rc = pl_runner_rollback(runner, rc, why);
     else if (runner->executor->is_spread(runner->executor))

@@ -319,6 +319,28 @@ for _, kind in ipairs { "embedded", "ring" } do
   end)
 end
 
+describe("a retry that makes a further addition to an item #direct", function()
+  local SEARCH = "for line = 1, 9 do if book(line) then break end end"
+
+  it("gets a warning, and one that only meets its stored addition gets none", function()
+    local texts = { ["out.lua"] = OUT }
+    for i, run in ipairs { SEARCH, "book(1)" } do
+      texts[("orders%d.lua"):format(i)] = SHAPE:format(PADDING, run):gsub("NUMBER", i)
+    end
+    at = deployments.open("server", texts)
+    finally(function() at:close() end)
+    for i = 1, 2 do
+      ask("put", "Orders" .. i, { Id = 1 })
+      at:await("it has failed", function() return stats(i).failures > 0 end)
+    end
+    ask("put", "Out", { Id = "gate" })
+    for i = 1, 2 do at:await("the record is passed", function() return stats(i).lag_records == 0 end) end
+    local log = at.node:read_log()
+    assert.matches("has added to the same item again[^\n]*Orders1", log)
+    assert.does_not.match("has added to the same item again[^\n]*Orders2", log)
+  end)
+end)
+
 -- ---- other releases -------------------------------------------------------------------------------------
 
 describe("a data directory with marks of additions #direct", function()
