@@ -11,6 +11,29 @@
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
+/* A unique index that is only renamed keeps its id, unless the cluster still has an older node. */
+static bool has_index_id(const struct pl_table *table, uint32_t id)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].id == id)
+            return true;
+    return false;
+}
+
+bool pl_index_change_pauses_unique(const struct pl_table *before, const struct pl_table *after,
+                                   const struct pl_index *index)
+{
+    const struct pl_index *namesake = pl_table_index(before, index->name);
+
+    if (namesake != NULL || has_index_id(before, index->id))
+        return pl_index_pauses_unique(namesake, index);
+    for (const struct pl_index *old = before->indexes; old < before->indexes + before->index_count; old++)
+        if (pl_table_index(after, old->name) == NULL && !has_index_id(after, old->id) &&
+            pl_index_pauses_unique(old, index))
+            return true;
+    return false;
+}
+
 void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_logger *logger,
                                const struct pl_tables *next)
 {
@@ -20,7 +43,7 @@ void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_log
         if (pl_table_has_unique_index(table))
             before = pl_tables_find_id(pl_shard_catalog(shard)->tables, table->id);
         for (uint32_t i = 0; before != NULL && i < table->index_count; i++)
-            if (pl_index_pauses_unique(pl_table_index(before, table->indexes[i].name), &table->indexes[i]))
+            if (pl_index_change_pauses_unique(before, table, &table->indexes[i]))
                 pl_log(logger, PL_LOG_WARN, "the rule of a unique index pauses",
                        "table %.*s, index %.*s: until it is active again, a write is compared only with the "
                        "items that its backfill has reached",

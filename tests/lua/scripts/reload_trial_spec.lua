@@ -58,6 +58,12 @@ for _, kind in ipairs { "embedded", "ring" } do
       local keyed, _, warnings = check 'sort_key = "Team:S"'
       assert.is_true(keyed.unique_pauses)
       assert.are.equal("the rule of a unique index pauses", warnings[1].event)
+      for key, pauses in pairs { Mail = false, Team = true } do
+        local renamed = ('indexes = { Renamed = { unique = true, sort_key = "%s:S" } }'):format(key)
+        scratch.write_scripts(at.scripts, module("Staff", renamed))
+        local warning = (assert(db:check_reload()).warnings or {})[1] or {}
+        assert.are.equal(pauses, warning.event == "the rule of a unique index pauses")
+      end
       scratch.write_scripts(at.scripts, unique 'sort_key = "Mail:S"')
     end)
 
