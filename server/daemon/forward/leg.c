@@ -25,7 +25,8 @@
  * then. After PL_EMOVED the leg is aimed again with the newest routes and tables. Without a leader, that happens only if
  * another group could take it. While a partition moves, the tries alternate between its old and its new group. From the
  * second refusal on, they pause in between. The leg gives up after twice the time that a request waits for a leader
- * (daemon/README.md). A write whose outcome is unknown (PL_EUNSURE) is never aimed again.
+ * (daemon/README.md). A write whose outcome is unknown (PL_EUNSURE) is never aimed again. A group also answers PL_EMOVED
+ * if its tables differ from the sender's, or if it lacks a feature. Then every fifth try asks the meta group to enable it.
  *
  * Calls. Which items a procedure will use is not known before it runs. A call without a token goes to the group of the
  * key that key_predictor.h expects, or else to any group. A wrong guess only costs time.

@@ -16,9 +16,12 @@
  *  3. A write is applied, and pl_shard_notify_parked() marks the watches on its keys. That happens on the same thread
  *     as step 2, so no write can come between the check and the parking.
  *  4. In the next step, check_watch() compares each marked watch with the data. If they differ, it wakes the oldest
- *     call.
+ *     call of the watch's first cohort. Cohorts take turns.
  *  5. That call runs from its beginning. It answers its client, or arrives here again. Then its watch is checked
  *     again.
+ *
+ * Step 2 interrupts a call whose first read is of another group, if its sender allows that in order to take it there.
+ * A call for which the parked calls have no memory left fails with PL_EOVERLOAD.
  *
  * Steps 4 and 5 are a *wave*. If the woken call has taken the only job, the data is as it was before, and the other
  * calls stay parked. While the data differs, each wave is larger than the last. If a woken call waits again, the rest
@@ -26,7 +29,8 @@
  *
  * Two more things end the state `parked`:
  *
- *  - A *sweep* visits all calls, about ten times a second. It wakes those whose time is over. In their next run
+ *  - A *sweep* visits all calls every 100 ms, sooner for a deadline, and less often if there are many. It marks the
+ *    watch that db:wait(time) has on the wall clock, and wakes the calls whose time is over. In their next run
  *    db:wait() returns, so the code after it answers. The sweep interrupts those whose client has left or that must
  *    poll, and all after a reload, an election, a move or a change of tables. A call *must poll* if it has read another
  *    group, or has made a read that cannot be validated. It is interrupted after a second.
