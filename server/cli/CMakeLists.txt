@@ -13,6 +13,7 @@ include(${PROJECT_SOURCE_DIR}/cmake/project_files.cmake)
 pl_write_project_files(${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
 add_library(pl_cli STATIC
   check.c
+  help_text.c
   key.c
   project.c
   ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)

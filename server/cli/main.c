@@ -2,12 +2,14 @@
 #include "base/config_file.h"
 #include "base/descriptors.h"
 #include "base/process.h"
+#include "base/text.h"
 #include "cli/archive/commands.h"
 #include "cli/check.h"
 #include "cli/cluster/nodes.h"
 #include "cli/cluster/regions.h"
 #include "cli/cluster/ring.h"
 #include "cli/copy/command.h"
+#include "cli/help_text.h"
 #include "cli/key.h"
 #include "cli/local/command_line.h"
 #include "cli/local/seed_files.h"
@@ -292,52 +294,91 @@ static const struct command *find_command(const char *name)
     return NULL;
 }
 
-static void print_commands(FILE *out)
+static void print_commands(const void *unused, FILE *out)
 {
+    (void)unused;
     fprintf(out, "perilune %s: a database server that you script in Lua\n\n", PL_VERSION);
     for (int i = 0; i < COMMAND_COUNT; i++)
         fprintf(out, "  perilune %-9s %s\n", commands[i].name, commands[i].summary);
 }
 
+static void print_command(const void *subject, FILE *out)
+{
+    const struct command *command = subject;
+
+    fprintf(out, "%s\n%s\n", command->usage, command->summary);
+    if (command->run == serve)
+        pl_config_print_flags(out);
+    else if (command->run == local)
+        pl_local_command_line_print_flags(out);
+    else if (command->run == cache)
+        pl_config_print_cache_flags(out);
+    else if (command->run == shell)
+        pl_shell_print_flags(out);
+    else if (command->run == node)
+        pl_nodes_print_flags(out);
+    else if (command->run == ring)
+        pl_ring_print_flags(out);
+    else if (command->run == region)
+        pl_regions_print_flags(out);
+    else if (command->run == archive)
+        pl_archive_print_flags(out);
+    else if (command->run == pl_copy_main)
+        pl_copy_print_flags(out);
+    else if (command->run == pl_key_main)
+        pl_key_print_flags(out);
+    else if (command->run == check)
+        fprintf(out, "  %-36s %s\n", "--cut-journal",
+                "truncate the journal at the first damaged record; all later writes are lost");
+    else
+        pl_transfer_print_flags(command->name, out);
+    if (command->run == restore)
+        pl_archive_print_restore_flags(out);
+}
+
+/* NULL: no command is like it. */
+static const char *suggest_command(const char *name)
+{
+    static const struct {
+        const char *word, *command;
+    } synonyms[] = { { "init", "new" },    { "create", "new" },    { "start", "serve" }, { "run", "serve" },
+                     { "cli", "shell" },   { "connect", "shell" }, { "repl", "shell" },  { "dump", "export" },
+                     { "load", "import" }, { "cluster", "node" },  { "verify", "check" } };
+    size_t nearest = strlen(name) / 3 + 1; /* typing errors are fewer */
+    const char *found = NULL;
+
+    for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++)
+        if (strcmp(name, synonyms[i].word) == 0)
+            return synonyms[i].command;
+    for (int i = 0; i < COMMAND_COUNT; i++) {
+        uint32_t distance = pl_text_distance(pl_str(name), pl_str(commands[i].name));
+
+        if (distance < nearest) {
+            nearest = distance;
+            found = commands[i].name;
+        }
+    }
+    return found;
+}
+
+static void print_suggestion(const char *name)
+{
+    const char *suggestion = suggest_command(name);
+
+    if (suggestion != NULL)
+        fprintf(stderr, "Did you mean `perilune %s`?\n", suggestion);
+}
+
 static int help(int count, char **args)
 {
-    const struct command *command;
+    const struct command *command = count > 0 ? find_command(args[0]) : NULL;
 
-    if (count == 0) {
-        print_commands(stdout);
-        return PL_EXIT_OK;
+    if (count > 0 && command == NULL) {
+        usage_error("help", "there is no such command");
+        print_suggestion(args[0]);
+        return PL_EXIT_USAGE;
     }
-    command = find_command(args[0]);
-    if (command == NULL)
-        return usage_error("help", "there is no such command");
-    printf("%s\n%s\n", command->usage, command->summary);
-    if (command->run == serve)
-        pl_config_print_flags(stdout);
-    else if (command->run == local)
-        pl_local_command_line_print_flags(stdout);
-    else if (command->run == cache)
-        pl_config_print_cache_flags(stdout);
-    else if (command->run == shell)
-        pl_shell_print_flags(stdout);
-    else if (command->run == node)
-        pl_nodes_print_flags(stdout);
-    else if (command->run == ring)
-        pl_ring_print_flags(stdout);
-    else if (command->run == region)
-        pl_regions_print_flags(stdout);
-    else if (command->run == archive)
-        pl_archive_print_flags(stdout);
-    else if (command->run == pl_copy_main)
-        pl_copy_print_flags(stdout);
-    else if (command->run == pl_key_main)
-        pl_key_print_flags(stdout);
-    else if (command->run == check)
-        printf("  %-36s %s\n", "--cut-journal",
-               "truncate the journal at the first damaged record; all later writes are lost");
-    else
-        pl_transfer_print_flags(command->name, stdout);
-    if (command->run == restore)
-        pl_archive_print_restore_flags(stdout);
+    pl_help_text_show(stdout, command != NULL ? print_command : print_commands, command);
     return PL_EXIT_OK;
 }
 
@@ -380,15 +421,17 @@ int main(int count, char **args)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a limit on file sizes is reported like a full disk */
     if (count < 2) {
-        print_commands(stderr);
+        pl_help_text_show(stderr, print_commands, NULL);
         return PL_EXIT_USAGE;
     }
     if (is_for_java(count - 1, args + 1))
         return local(count - 1, args + 1);
     command = find_command(without_dashes(args[1]));
     if (command == NULL) {
-        fprintf(stderr, "perilune: there is no command '%s'\n\n", pl_config_shown(args[1]));
-        print_commands(stderr);
+        fprintf(stderr, "perilune: there is no command '%s'\n", pl_config_shown(args[1]));
+        print_suggestion(args[1]);
+        fputc('\n', stderr);
+        pl_help_text_show(stderr, print_commands, NULL);
         return PL_EXIT_USAGE;
     }
     if (asks_for_help(count - 2, args + 2))

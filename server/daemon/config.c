@@ -822,8 +822,13 @@ void pl_config_print_flags(FILE *out)
                 fprintf(out, "\n%s:\n", groups[group].heading);
             print_flag(&settings[i], out);
         }
-        if (group == 0)
+        if (group == 0) {
             print_file_flags(false, out);
+            fputs("\nExamples:\n"
+                  "  $ perilune serve --scripts tables --watch\n"
+                  "  $ perilune serve --in-memory --http 127.0.0.1:8001\n",
+                  out);
+        }
     }
 }
 

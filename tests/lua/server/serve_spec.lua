@@ -300,6 +300,30 @@ describe("perilune", function()
     end
   end)
 
+  it("suggests a command for a typing error, or for another program's word", function()
+    for typed, meant in pairs { init = "new", swerve = "serve", exprot = "export", start = "serve" } do
+      assert.matches("Did you mean `perilune " .. meant .. "`?", (server.run(typed)), 1, true)
+      assert.matches("Did you mean `perilune " .. meant .. "`?", (server.run("help", typed)), 1, true)
+    end
+    for _, typed in ipairs { "xyzzy", "x", ("serve"):rep(40) } do
+      assert.does_not.match("Did you", (server.run(typed)))
+    end
+  end)
+
+  it("wraps its help to a terminal, and loses no word", function()
+    for _, command in ipairs { "", "serve", "restore", "local", "copy" } do
+      local plain = server.run("help", command ~= "" and command or nil)
+      for _, columns in ipairs { 60, 80, 120 } do
+        local pipe = io.popen(("script -qec 'stty cols %d; %s help %s' /dev/null </dev/null")
+          :format(columns, server.program, command))
+        local shown = pipe:read "a"
+        assert(pipe:close())
+        for line in shown:gmatch "[^\r\n]+" do assert(#line <= columns, line) end
+        assert.are.equal(plain:gsub("%s+", " "), (shown:gsub("%s+", " ")))
+      end
+    end
+  end)
+
   it("names its commands when it is given none, or one that is not there", function()
     local said, code = server.run()
     assert.are.equal(2, code)
