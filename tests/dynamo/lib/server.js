@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // A server of the test file's own, on ports that it picks itself, in a directory that goes with it.
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -171,6 +171,7 @@ export async function run(program, words, started = SERVER_STARTED, environment 
   const { line, http } = await new Promise((resolve, reject) => {
     const take = (chunk) => {
       said.push(chunk);
+      if (process.env.PL_NODE_LOGS) appendFileSync(join(process.env.PL_NODE_LOGS, `${child.pid}.log`), chunk);
       const match = started.exec(said.join(""));
       if (match) resolve(match.groups);
     };

@@ -81,3 +81,22 @@ describe("tests/mutants/must-fail", function()
     assert.are.equal(1, status_of("unlisted", "echo lost: 1; exit 1"))
   end)
 end)
+
+describe("tests/keep-logs", function()
+  it("keeps the log of a server only if its test fails, though the test has removed it", function()
+    local folder = server.new_folder()
+    finally(function() server.remove(folder) end)
+    local test = [[
+      local server = require "server"
+      local folder = server.new_folder()
+      assert(server.start_with("", folder .. "/log", "--in-memory")):stop()
+      server.remove(folder)
+      os.exit(%d)]]
+    for _, status in ipairs { 0, 3 } do
+      local said, code = server.execute(('PL_LOGS=%s tests/keep-logs "$PL_LUA" -e %s -v')
+        :format(folder, server.quote(test:format(status))))
+      assert.are.equal(status, code, said)
+      assert.are.equal(status ~= 0, server.execute(("grep -rs stop %s/nodes"):format(folder)) ~= "")
+    end
+  end)
+end)

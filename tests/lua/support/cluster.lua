@@ -33,6 +33,7 @@ function cluster.close()
   end
   local reports = server.execute(("grep -ahsE -m 1 -A 90 '(ERROR|WARNING|FATAL): [A-Za-z]+Sanitizer|%s' %s/*.log")
     :format("^perilune: assertion failed", folder))
+  for name in pairs(nodes) do server.keep_log(("%s/%s.log"):format(folder, name)) end
   server.remove(folder)
   if reports ~= "" then error(reports, 0) end
 end

@@ -1,6 +1,7 @@
 --- The server of the build under test, as a process of its own, and the shell that talks to it.
 -- Nothing here waits for a time to pass: a server is ready when it has printed its start lines.
 local eventually = require "eventually"
+local lfs = require "lfs"
 
 local server = {}
 server.__index = server
@@ -66,6 +67,14 @@ function server.remove(folder)
   server.execute(command_line { "rm", "-rf", folder })
 end
 
+--- Let tests/keep-logs have this file if the test fails. A hard link outlasts the removal of the test's folders.
+---@param path string?
+function server.keep_log(path)
+  local folder, file = os.getenv "PL_NODE_LOGS", path and lfs.attributes(path)
+  if not (folder and file and file.mode == "file") then return end
+  lfs.link(path, ("%s/%s-%d"):format(folder, path:match("[^/]*/[^/]*$"):gsub("/", "-"), file.ino))
+end
+
 --- Start a server by a command line that prints its process id first, and wait for its start lines.
 -- @treturn[1] server
 -- @treturn[2] nil it ended instead
@@ -81,6 +90,7 @@ function server.start_by(line)
     local _, _, code = pipe:close()
     return nil, code
   end
+  server.keep_log(self.pid and lfs.symlinkattributes(("/proc/%d/fd/2"):format(self.pid), "target"))
   self.address = assert(self.lines[2]:match("line protocol%s+(%S+)"))
   self.http = self.lines[3]:match("DynamoDB API%s+(%S+)")
   return self
@@ -227,6 +237,7 @@ function server.start_cache(log_path, origin, ...)
   local pipe = assert(io.popen(("echo $$; exec %s 2>>%s"):format(words, server.quote(log_path))))
   local self = setmetatable({ pipe = pipe, pid = tonumber(pipe:read "l"), log_path = log_path }, server)
   self.lines = { pipe:read("l", "l") }
+  server.keep_log(log_path)
   if not self.lines[2] then return nil, select(3, pipe:close()) end
   self.address = assert(self.lines[2]:match "line protocol at ([^%s,]+)")
   self.http = self.lines[2]:match "API at ([^%s,]+)"
