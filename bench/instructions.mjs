@@ -19,6 +19,7 @@ import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
+import { workloadsOf } from "./procedures/workloads.mjs";
 import { printHead, printRow, quartiles } from "./support/pairs.mjs";
 import { startCache, startServer } from "./support/server.mjs";
 
@@ -29,6 +30,8 @@ const directory = "build/bench/instructions";
 const ROUNDS = 9; // and one to warm up; odd, for the median
 const AT_ONCE = 16; // requests that are in flight together
 const SPAN = 4000; // each operation has so many keys of its own, so that none finds what another has just written
+const CALLERS = 64; // connections that call a procedure of bench/procedures together, as in that benchmark
+const ACCOUNTS = 10000;
 const PAGES = 50; // partition keys with a hundred items each
 
 const { KEY, CACHE, ALIAS } = process.env;
@@ -49,6 +52,9 @@ const key = (i) => `{"K":"${name(i)}"}`;
 const tags = (i) => Array.from({ length: 5 }, (_, j) => `"tag:${(i + 20 * j) % 100}"`);
 const putWithTags = (i) => `PUT BenchTags {"K":"${name(i)}","Tags":[${tags(i)}],"V":"${value()}"}\n`;
 const putWithGroups = (i) => `PUT BenchGroups {${tags(i).map((tag, j) => `"G${j}":${tag}`)},"K":"${name(i)}","V":"${value()}"}\n`;
+
+const account = (i) => 1 + ((i * 7919) % ACCOUNTS);
+const call = (procedure, args) => `CALL ${procedure} ${JSON.stringify(args)}\n`;
 
 function signature(time, scope, body) {
   if (!KEY) return "0".repeat(64);
@@ -94,6 +100,9 @@ const operations = {
   "five global indexes": putWithGroups,
   "five tags, unchanged": putWithTags,
   "five global indexes, unchanged": putWithGroups,
+  "procedure: TPC-B": (i) => call("tpcb", { account: account(i), teller: 1 + (i % 10), branch: 1, cents: 7, id: i }),
+  "procedure: queue": () => call("take", { topic: 1, delay: 1000 }),
+  "procedure: transfer": (i) => call("transfer", { from: account(2 * i), to: account(2 * i + 1), cents: 1 + (i % 100) }),
 };
 
 const FIVE = {
@@ -115,20 +124,34 @@ return { table = "BenchHook", partition_key = "K:S", before_write = function(old
 end }`;
 
 const wanted = (name) => (only.length === 0 || only.some((word) => `${name}$`.startsWith(word))) &&
-  (CACHE !== "hits" || /^(?!Lua).*(get|query)/i.test(name)) && !(KEY && name.startsWith("DAX"));
+  (CACHE !== "hits" || /^(?!Lua).*(get|query)/i.test(name)) && !(KEY && name.startsWith("DAX")) &&
+  !(KEY === "limited" && name.startsWith("procedure"));
 const daxFlags = wanted("DAX GetItem") ? ["--dax", "127.0.0.1:0"] : [];
+
+const isProcedure = (name) => name.startsWith("procedure");
+const hasProcedures = Object.keys(operations).some((name) => isProcedure(name) && wanted(name));
 
 const firstKey = (name) => Object.keys(operations).indexOf(name) * SPAN;
 
 // Rounds are short enough that timed work falls into few of them.
-const requestsInRound = (name) => (/query|batch|transaction/i.test(name) ? 32 : 160);
+const requestsInRound = (name) => (isProcedure(name) ? 3 * CALLERS : /query|batch|transaction/i.test(name) ? 32 : 160);
 
 function several(count, i, each) {
   return Array.from({ length: count }, (_, j) => each(i + (j * SPAN) / count)).join();
 }
 
+function* fillingForProcedures() {
+  const { tpcb, queue } = workloadsOf(ACCOUNTS);
+  for (const { name, columns, keys, rows } of [...tpcb.tables, ...queue.tables]) {
+    const indexes = name === "Queue" ? { ByDue: { sort_key: "Due:N" } } : undefined;
+    yield `CREATE ${name} ${JSON.stringify({ partition_key: "Id:N", sort_key: keys === 2 ? "No:N" : undefined, indexes })}\n`;
+    for (const row of rows) yield `PUT ${name} ${JSON.stringify(Object.fromEntries(columns.map((column, i) => [column, row[i]])))}\n`;
+  }
+}
+
 function* filling() {
-  for (let i = 0; i < Object.keys(operations).length * SPAN; i++) yield `PUT Bench ${item(i)}\n`;
+  if (hasProcedures) yield* fillingForProcedures();
+  for (let i = 0; i < Object.keys(operations).filter((name) => !isProcedure(name)).length * SPAN; i++) yield `PUT Bench ${item(i)}\n`;
   const unchanged = Object.keys(operations).filter((name) => name.endsWith("unchanged") && wanted(name));
   for (const name of ["put, with a stream of both images", "put, with a global index", ...unchanged])
     for (let i = 0; i < SPAN; i++) yield operations[name](firstKey(name) + i);
@@ -182,7 +205,7 @@ class Client {
       const socket = connect(port, "127.0.0.1", () => resolve(socket.setNoDelay()));
       socket.on("error", reject);
     })));
-    if (KEY && ends === lineReply) await authenticate(sockets[0]);
+    if (KEY && ends === lineReply) for (const socket of sockets) await authenticate(socket);
     if (ends === daxReply) for (const socket of sockets) socket.write("\x67J7yne5G\x00\xf6\xa0\x00", "latin1");
     return new Client(sockets, ends);
   }
@@ -258,7 +281,7 @@ async function measure(pid, client, name) {
   const rounds = [];
   if (CACHE === "hits") await client.ask(Array.from({ length: (ROUNDS + 1) * requests }, (_, i) => operations[name](firstKey(name) + i)));
   for (let round = 0, key = firstKey(name); round <= ROUNDS; round++, key += requests) {
-    await client.ask(Array.from({ length: requests }, (_, i) => operations[name](key + i)));
+    await client.ask(Array.from({ length: requests }, (_, i) => operations[name](key + i)), isProcedure(name) ? CALLERS : AT_ONCE);
     rounds.push(instructions(pid));
   }
   return quartiles(rounds.slice(1)).map((count) => Math.round(count / requests).toLocaleString("en"));
@@ -299,6 +322,7 @@ if (Object.keys(operations).some((name) => name.startsWith("Lua") && wanted(name
   cpSync("bench/procedures/tables/bench.lua", `${directory}/tables/bench.lua`);
   writeFileSync(`${directory}/tables/bench_hook.lua`, HOOK);
 }
+if (hasProcedures) cpSync("bench/procedures/tables/workloads.lua", `${directory}/tables/workloads.lua`);
 if (Object.keys(operations).some((name) => name.startsWith("five") && wanted(name)))
   for (const [file, text] of Object.entries(FIVE)) writeFileSync(`${directory}/tables/${file}`, text);
 await fill();
@@ -310,16 +334,19 @@ const server = CACHE === "hits" ? cache : origin;
 const line = await Client.open(server.line, 1, lineReply);
 const http = await Client.open(server.http, AT_ONCE, httpReply);
 const dax = server.dax ? await Client.open(server.dax, AT_ONCE, daxReply) : undefined;
+const callers = hasProcedures ? await Client.open(server.line, CALLERS, lineReply) : undefined;
 const tails = await openIdleTails(server.line);
 startCounting(server.pid);
 printHead("operation", "instructions");
 for (const name of Object.keys(operations).filter(wanted)) {
-  const [low, count, high] = await measure(server.pid, name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : line, name);
+  const client = name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : isProcedure(name) ? callers : line;
+  const [low, count, high] = await measure(server.pid, client, name);
   printRow(name, `${count} (${low} to ${high})`);
 }
 line.close();
 http.close();
 for (const tail of tails) tail.close();
 dax?.close();
+callers?.close();
 if (cache) await cache.stop();
 await origin.stop();
