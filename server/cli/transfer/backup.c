@@ -5,9 +5,10 @@
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
 #include "engine/shard/run_gate.h"
+#include "model/record.h"
 #include "node/scripts.h"
 #include "storage/disk/backup_block.h"
-#include "storage/store/rescue.h"
+#include "storage/store/strays.h"
 
 #include <sys/stat.h>
 
@@ -127,6 +128,62 @@ static int export_orphan(struct pl_rescue *rescue, uint32_t id, struct pl_reason
     return rc;
 }
 
+/* The strays of one table. The walk stands at the record in `cursor`, and `rc` is the result of its last step. */
+struct strays {
+    struct pl_rescue *rescue;
+    struct pl_stray_walk walk;
+    struct pl_record_cursor cursor;
+    bool is_in_record;
+    int rc;
+    uint32_t id;
+    unsigned long long count;
+};
+
+static int next_stray_item(void *state, struct pl_item *out, struct pl_reason *why)
+{
+    struct strays *strays = state;
+    struct pl_record_entry entry;
+
+    (void)why;
+    while (strays->rc == 0 && strays->walk.table_id == strays->id) {
+        if (!strays->is_in_record)
+            strays->is_in_record = pl_record_open(strays->walk.record, &strays->cursor) == 0;
+        if (strays->is_in_record && pl_record_next(&strays->cursor, &entry)) {
+            *out = entry.item;
+            strays->count++;
+            return 1;
+        }
+        strays->is_in_record = false;
+        strays->rc = pl_stray_walk_step(&strays->walk, strays->rescue);
+    }
+    return strays->rc == PL_ENOTFOUND ? 0 : strays->rc;
+}
+
+static int export_strays(struct pl_rescue *rescue, struct pl_reason *why)
+{
+    struct strays strays = { .rescue = rescue };
+    char path[PATH_MAX];
+    const struct pl_write_job job = {
+        .path = path, .format = PL_FORMAT_JSON, .next = next_stray_item, .state = &strays
+    };
+    int rc = 0;
+
+    strays.rc = pl_stray_walk_step(&strays.walk, rescue);
+    while (rc == 0 && strays.rc == 0) {
+        strays.id = strays.walk.table_id;
+        strays.count = 0;
+        rc = pl_path_format(path, why, "%s/uncertain-%u.jsonl", rescue->folder, strays.id);
+        if (rc == 0)
+            rc = pl_format_write(&job, why);
+        pl_buf_append_format(&rescue->report,
+                             "uncertain-%u.jsonl has %llu readable item%s that may be outdated or deleted: "
+                             "look at the file before you import it with --if-absent\n",
+                             strays.id, strays.count, strays.count == 1 ? "" : "s");
+    }
+    pl_stray_walk_end(&strays.walk);
+    return rc != 0 || strays.rc == PL_ENOTFOUND ? rc : strays.rc;
+}
+
 /* The backup keeps the list too, for whoever restores it later. */
 static int report_losses(struct pl_rescue *rescue, struct pl_reason *why)
 {
@@ -159,6 +216,8 @@ static int fill_by_salvage(struct pl_database_options options, struct pl_bytes m
     pl_database_close(&db);
     for (size_t at = 0; rc == 0 && at < rescue->orphans.len; at += 4)
         rc = export_orphan(rescue, pl_get_le32(rescue->orphans.data + at), why);
+    if (rc == 0)
+        rc = export_strays(rescue, why);
     if (rc == 0 && rescue->losses.len == 0 && rescue->cause.text[0] != '\0')
         pl_progress_note("warning: %s. Nothing is lost", rescue->cause.text);
     return rc == 0 && rescue->losses.len > 0 ? report_losses(rescue, why) : rc;
@@ -193,7 +252,7 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
 int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, struct pl_reason *why)
 {
     struct pl_transfer salvage = *transfer;
-    struct pl_rescue rescue = { .run_kinds = pl_runs_kinds() };
+    struct pl_rescue rescue = { .run_kinds = pl_runs_kinds(), .item_kind = PL_KIND_ITEM };
     int rc;
 
     salvage.database.directory.rescue = &rescue;

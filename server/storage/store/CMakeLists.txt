@@ -43,6 +43,7 @@ add_library(pl_storage_store STATIC
   store_reader.c
   store_room.c
   store_verifier.c
+  strays.c
   training.c
   write_behind.c
   write_check.c)

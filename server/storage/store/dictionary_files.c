@@ -81,6 +81,24 @@ static int write_file(const struct pl_piece_folder *folder, struct pl_dictionary
     return rc;
 }
 
+int pl_dictionary_file_restore(struct pl_txn *txn, const struct pl_piece_folder *folder,
+                               struct pl_dictionary_id id)
+{
+    struct pl_buf room = { 0 };
+    struct pl_bytes content;
+    int rc = pl_dictionary_read(txn, id, &content);
+
+    if (rc != PL_ENOTFOUND)
+        return rc;
+    rc = pl_dictionary_file_read(folder, id, &room, &content);
+    if (rc == 0)
+        rc = pl_dictionary_write(txn, id, content);
+    else if (rc == PL_ECORRUPT)
+        rc = PL_ENOTFOUND;
+    pl_buf_deinit(&room);
+    return rc;
+}
+
 int pl_dictionary_file_write(struct pl_store *store, struct pl_dictionary_id id, struct pl_bytes content)
 {
     const struct pl_piece_folder *folder = pl_dictionary_files_folder(store);

@@ -26,6 +26,10 @@ bool pl_dictionary_files_match(struct pl_txn *txn);
 
 /* ---- on the writing thread ---- */
 
+/** If the tree of `txn` lacks the dictionary, write it there from its file. PL_ENOTFOUND: neither has it. */
+int pl_dictionary_file_restore(struct pl_txn *txn, const struct pl_piece_folder *folder,
+                               struct pl_dictionary_id id);
+
 /** Make the file and its name durable. A failure is logged, and is never PL_EIO, because the tree is not affected. */
 int pl_dictionary_file_write(struct pl_store *store, struct pl_dictionary_id id, struct pl_bytes content);
 

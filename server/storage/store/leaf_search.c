@@ -123,7 +123,7 @@ static int scan(struct search *search, struct pl_store_verifier *verifier)
     const struct pl_store_visitor visitor = { note_key, ignore_damage, search, note_scanned_page };
     int rc = 0;
 
-    for (uint64_t number = TREE_END + 1; rc == 0 && number < search->totals.page_count;) {
+    for (uint64_t number = PL_STORE_FIRST_PAGE; rc == 0 && number < search->totals.page_count;) {
         search->current = (struct leaf){ .number = number, .keys_at = search->keys.len };
         rc = pl_store_verifier_visit_page(verifier, &visitor, &number);
         if (search->current.first_len > 0)
@@ -208,12 +208,13 @@ static int visit_leaves(const struct search *search, struct pl_store_verifier *v
 
 int pl_leaf_search_visit(const struct pl_disk *disk, const char *path,
                          const struct pl_checkpoint_facts *facts, const struct pl_store_visitor *visitor,
-                         struct pl_reason *cause, struct pl_reason *why)
+                         bool *is_searched, struct pl_reason *cause, struct pl_reason *why)
 {
     struct pl_store_verifier *verifier = NULL;
     struct search search = { 0 };
     int rc = find_leaves(&search, disk, path, facts);
 
+    *is_searched = rc == 0 || rc == PL_ENOTFOUND;
     if (rc == 0) {
         *cause = search.cause;
         rc = pl_store_verifier_open_pages(disk, path, facts, &search.totals, &verifier, why);

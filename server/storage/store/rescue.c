@@ -6,6 +6,7 @@
 #include "storage/store/leaf_search.h"
 #include "storage/store/run_list.h"
 #include "storage/store/store_internal.h"
+#include "storage/store/strays.h"
 
 enum { DIRTY_BYTES_MAX = 32 << 20 };
 
@@ -17,6 +18,7 @@ void pl_rescue_deinit(struct pl_rescue *rescue)
     pl_buf_deinit(&rescue->stores);
     pl_buf_deinit(&rescue->report);
     pl_buf_deinit(&rescue->orphans);
+    pl_store_close(rescue->strays);
 }
 
 static int add_loss(struct pl_rescue *rescue, struct pl_rescue_loss loss)
@@ -301,25 +303,6 @@ static int lose_span(struct copy *copy, uint64_t span)
                                              pl_bytes(pl_span_start(span + 1, to).data, PL_SPAN_BYTES) });
 }
 
-/* PL_ENOTFOUND: neither the copy has it, nor its file. */
-static int restore_dictionary(struct copy *copy, const struct pl_piece_folder *folder,
-                              struct pl_dictionary_id id)
-{
-    struct pl_buf room = { 0 };
-    struct pl_bytes content;
-    int rc = pl_dictionary_read(copy->txn, id, &content);
-
-    if (rc != PL_ENOTFOUND)
-        return rc;
-    rc = pl_dictionary_file_read(folder, id, &room, &content);
-    if (rc == 0)
-        rc = pl_dictionary_write(copy->txn, id, content);
-    else if (rc == PL_ECORRUPT)
-        rc = PL_ENOTFOUND;
-    pl_buf_deinit(&room);
-    return rc;
-}
-
 /* Delete the values whose dictionary has lost all its copies. */
 static int delete_undecodable(struct copy *copy, const struct pl_piece_folder *folder)
 {
@@ -332,7 +315,8 @@ static int delete_undecodable(struct copy *copy, const struct pl_piece_folder *f
     while (rc == 0 && (rc = pass_key(copy, &value)) == 0) {
         if (!pl_codec_find_dictionary(passed_key(copy), value, &id) || memcmp(&id, &intact, sizeof id) == 0)
             continue;
-        rc = memcmp(&id, &lost, sizeof id) == 0 ? PL_ENOTFOUND : restore_dictionary(copy, folder, id);
+        rc = memcmp(&id, &lost, sizeof id) == 0 ? PL_ENOTFOUND
+                                                : pl_dictionary_file_restore(copy->txn, folder, id);
         if (rc != PL_ENOTFOUND) {
             intact = id;
             continue;
@@ -353,14 +337,19 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
 {
     const struct pl_piece_folder folder = { options->disk, path, pl_filter_hash(options->identity) };
     struct copy copy = { .rescue = rescue, .store = to };
+    struct pl_stray_search strays = { .rescue = rescue, .folder = &folder, .facts = facts };
+    size_t earlier_len = rescue->losses.len;
+    bool is_searched = true;
     int rc = pl_txn_begin(to, &copy.txn);
 
     if (rc == 0)
         rc = pl_leaf_search_visit(options->disk, path, facts,
-                                  &(struct pl_store_visitor){ take_from_tree, open_gap, &copy },
+                                  &(struct pl_store_visitor){ take_from_tree, open_gap, &copy }, &is_searched,
                                   &rescue->cause, why);
     /* The list is the tree's last record. */
-    if (rc == 0 && copy.is_in_gap && copy.list == NULL && options->may_have_pieces)
+    strays.in_pieces = copy.is_in_gap && copy.list == NULL && options->may_have_pieces;
+    strays.in_tree = strays.in_pieces || !is_searched;
+    if (rc == 0 && strays.in_pieces)
         rc = lose_runs(&copy, path);
     if (rc == 0)
         rc = close_gap(&copy, pl_str(PL_RUN_LIST_KEY));
@@ -369,6 +358,11 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     pl_run_list_free(copy.list, NULL);
     if (rc == 0 && copy.may_lack_dictionaries && options->may_be_compressed)
         rc = delete_undecodable(&copy, &folder);
+    if (rc == 0 && strays.in_tree && rescue->losses.len > earlier_len) {
+        strays.losses = pl_bytes(rescue->losses.data + earlier_len, rescue->losses.len - earlier_len);
+        strays.copy = copy.txn;
+        rc = pl_strays_collect(&strays, why);
+    }
     if (rc == 0)
         rc = pl_txn_put_identity(copy.txn, options->identity);
     if (rc == 0)

@@ -15,6 +15,7 @@ struct pl_rescue {
     const char *folder; /* for the copies, whose names are removed once they are open */
     uint64_t
         run_kinds; /* see pl_store_begin_runs(). All records of these kinds are lost with a list of runs */
+    uint8_t item_kind; /* of the records that strays.h collects */
 
     /* Results, which start as zeroes. */
     struct pl_buf losses;   /* see pl_rescue_take_loss() */
@@ -23,6 +24,7 @@ struct pl_rescue {
     struct pl_buf report;   /* lines for the user, from engine/shard/backup_salvage.h */
     struct pl_buf
         orphans; /* from there too: the ids of tables that have items but no definition, each as a u32 */
+    struct pl_store *strays; /* see strays.h; may be NULL */
 };
 
 void pl_rescue_deinit(struct pl_rescue *rescue);

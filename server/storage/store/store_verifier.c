@@ -780,17 +780,31 @@ static int claim_free_pages(struct pl_store_verifier *verifier)
     return 0;
 }
 
+int pl_store_verifier_open_all_pages(const struct pl_disk *disk, const char *path,
+                                     const struct pl_checkpoint_facts *facts,
+                                     struct pl_store_verifier_totals *totals, struct pl_store_verifier **out,
+                                     struct pl_reason *why)
+{
+    int rc = open_verifier(disk, path, facts, &(struct pl_store_visitor){ 0 }, out, why);
+
+    if (rc != 0)
+        return rc;
+    (*out)->visitor = NULL; /* the file may be cut, but no damage to the free list is forgiven */
+    *totals = (struct pl_store_verifier_totals){ (*out)->last_page + 1, (*out)->tree.leaf_pages,
+                                                 (*out)->tree.entries };
+    return 0;
+}
+
 int pl_store_verifier_open_pages(const struct pl_disk *disk, const char *path,
                                  const struct pl_checkpoint_facts *facts,
                                  struct pl_store_verifier_totals *totals, struct pl_store_verifier **out,
                                  struct pl_reason *why)
 {
     struct pl_store_verifier *verifier;
-    int rc = open_verifier(disk, path, facts, &(struct pl_store_visitor){ 0 }, &verifier, why);
+    int rc = pl_store_verifier_open_all_pages(disk, path, facts, totals, &verifier, why);
 
     if (rc != 0)
         return rc;
-    verifier->visitor = NULL; /* the file may be cut, but no damage to the free list is forgiven */
     verifier->why = why;
     rc = claim_free_pages(verifier);
     verifier->why = NULL;
@@ -798,8 +812,6 @@ int pl_store_verifier_open_pages(const struct pl_disk *disk, const char *path,
         pl_store_verifier_close(verifier);
         return rc;
     }
-    *totals = (struct pl_store_verifier_totals){ verifier->last_page + 1, verifier->tree.leaf_pages,
-                                                 verifier->tree.entries };
     *out = verifier;
     return 0;
 }

@@ -86,11 +86,19 @@ struct pl_store_verifier_totals {
     uint64_t page_count, leaf_count, entry_count;
 };
 
-/** Open a verifier for the next function only. PL_ECORRUPT: the free list does not prove which pages are in use. */
+/** Open a verifier for pl_store_verifier_visit_page() only. PL_ECORRUPT: the free list does not prove which pages are in use. */
 int pl_store_verifier_open_pages(const struct pl_disk *disk, const char *path,
                                  const struct pl_checkpoint_facts *facts,
                                  struct pl_store_verifier_totals *totals, struct pl_store_verifier **out,
                                  struct pl_reason *why);
+
+/** The same without the free list, so that old copies of pages are visited too. */
+int pl_store_verifier_open_all_pages(const struct pl_disk *disk, const char *path,
+                                     const struct pl_checkpoint_facts *facts,
+                                     struct pl_store_verifier_totals *totals, struct pl_store_verifier **out,
+                                     struct pl_reason *why);
+
+enum { PL_STORE_FIRST_PAGE = 2 }; /* after the meta pages */
 
 /**
  * Visit one page without the branches above it, at most once, and advance `*number` to the next page that may be a leaf or branch.

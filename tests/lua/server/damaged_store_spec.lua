@@ -246,6 +246,48 @@ describe("a damaged store #direct", function()
     end)
   end
 
+  for name, flags in pairs(STORES) do
+    it(("(%s) keeps its compressed items as uncertain ones, without branches and free list"):format(name), function()
+      local function item(id, word)
+        return ('{"Id":%d,"Text":"%s %s"}'):format(id, word, ("the order %d is on its way. "):format(id):rep(20))
+      end
+      start(data, "--compress", "on", table.unpack(flags))
+      says(client:ask 'CREATE Orders {"partition_key":"Id:N"}', "OK")
+      for _, word in ipairs { "old", "new" } do
+        for first = 1, 6000, 2000 do
+          assert.is_nil(store.each(client, first, first + 1999, function(id) return "PUT Orders " .. item(id, word) end))
+          assert(store.is_sound(client))
+        end
+      end
+      assert.are.equal(name ~= "LMDB", (store.stat(client, "sorted_runs") or 0) > 0)
+      stop()
+      assert.matches("-dictionary-", (server.execute(("ls %s/data"):format(data))), 1, true)
+      local file = assert(io.open(data .. "/data/0.mdb", "r+b"))
+      local bytes = file:read "a"
+      local page_bytes = string.unpack("<I4", bytes, 41)
+      local function destroy(number) file:seek("set", number * page_bytes) file:write(("\0"):rep(512)) end
+      for meta = 0, 1 do destroy((string.unpack("<I8", bytes, meta * page_bytes + 81))) end
+      for at = 0, #bytes - page_bytes, page_bytes do
+        local number, kind = string.unpack("<I8xxI2", bytes, at + 1)
+        if number == at // page_bytes and kind == 1 then destroy(number) end
+      end
+      file:close()
+
+      local path = folder .. "/saved/" .. assert(salvage(3):match "(uncertain%-%d+%.jsonl) has %d+ readable items")
+      local lines = {}
+      for line in io.lines(path) do
+        assert.is_nil(lines[line])
+        lines[line] = true
+      end
+      for id = 1, 6000 do assert(lines[item(id, "new")], id) end
+      assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
+      start(folder .. "/restored")
+      says(client:ask 'CREATE Orders {"partition_key":"Id:N"}', "OK")
+      assert.are.equal(0, select(2, server.run("import", "--connect", running.address, "--if-absent", "Orders", path)))
+      assert.are.equal(6000, store.count(client, "Orders"))
+    end)
+  end
+
   it("is not salvaged without its journal, and says so", function()
     start(data)
     says(client:ask 'CREATE Users {"partition_key":"Id:N"}', "OK")
