@@ -239,12 +239,21 @@ static void replay_event(struct replay *replay, const struct event *event)
     }
 }
 
+/* A new segment is filled with thousands of pages of zeros, which would take most of the images. One in a MiB counts. */
+static bool is_filler(const struct event *event)
+{
+    static const uint8_t zeros[4096];
+
+    return event->head.kind == TRACE_WRITE && event->head.data_len == sizeof zeros &&
+           event->head.offset % (1 << 20) != 0 && memcmp(event->data, zeros, sizeof zeros) == 0;
+}
+
 /* Has this event changed what a disk could hold, or what must be found on it? */
 static bool is_moment(const struct event *event)
 {
     if (event->head.kind == TRACE_OPEN)
         return (event->head.flags & (TRACE_CREATED | TRACE_EMPTIED)) != 0;
-    return event->head.kind != TRACE_CLOSE;
+    return event->head.kind != TRACE_CLOSE && !is_filler(event);
 }
 
 /* ---- Images ---- */

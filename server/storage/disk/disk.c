@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { ALLOCATE_CHUNK_BYTES = 1 << 20, PAUSE_NS_MAX = 50 * 1000 * 1000 };
+enum { ALLOCATE_CHUNK_BYTES = 1 << 20, ALLOCATE_WRITE_BYTES = 4096, PAUSE_NS_MAX = 50 * 1000 * 1000 };
 
 static int failed(struct pl_reason *why, const char *path, const char *doing)
 {
@@ -150,18 +150,34 @@ static void rest(int64_t since_ns)
     nanosleep(&pause, NULL);
 }
 
+/*
+ * Linux sizes the units of its page cache (folios) by the write that creates them. Each later write and sync visits all
+ * blocks of the units that it touches, so small units make the sync of a few records cheaper.
+ */
+static int write_zeros(struct pl_file *file, uint64_t from, uint64_t to, struct pl_reason *why)
+{
+    static const char zeros[ALLOCATE_WRITE_BYTES];
+    int rc = 0;
+
+    while (rc == 0 && from < to) {
+        size_t len = sizeof zeros - from % sizeof zeros;
+
+        rc = system_write(NULL, file, zeros, len < to - from ? len : (size_t)(to - from), from, why);
+        from += len;
+    }
+    return rc;
+}
+
 static int system_allocate(void *state, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
                            struct pl_reason *why)
 {
-    static char
-        zeros[ALLOCATE_CHUNK_BYTES]; /* never written; as `const` it would enlarge the program's file */
     int rc = 0;
 
     while (rc == 0 && from < to) {
         size_t len = to - from < ALLOCATE_CHUNK_BYTES ? (size_t)(to - from) : ALLOCATE_CHUNK_BYTES;
         int64_t began_ns = now_ns();
 
-        rc = system_write(state, file, zeros, len, from, why);
+        rc = write_zeros(file, from, from + len, why);
         if (rc == 0)
             rc = system_sync(state, file, why);
         from += len;
