@@ -52,6 +52,9 @@ set_property(TEST lua/cli/shell_spec@${PL_TEST_BUILD} APPEND PROPERTY ENVIRONMEN
 foreach(name lua/data/model_spec lua/data/recovery_model_spec)
   pl_test_with_runs(${name} 4096 tests/lua/run tests/${name}.lua SOURCE ${name}.lua NEEDS spec_programs)
 endforeach()
+foreach(name lua/server/clients_spec lua/server/tls_spec)
+  pl_test(${name}_without_uring tests/lua/run tests/${name}.lua SOURCE ${name}.lua NEEDS spec_programs ENV PERILUNE_IO_URING=off)
+endforeach()
 
 file(GLOB sdk_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} dynamo/*/*.test.js)
 foreach(file ${sdk_tests})

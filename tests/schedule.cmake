@@ -46,6 +46,7 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
             lua/scripts/rebuild_spec lua/scripts/trigger_kill_spec lua/server/cache_line_spec lua/server/clients_spec
             lua/server/cold_spec lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long sanitized SECONDS 30)
+pl_schedule(lua/server/clients_spec_without_uring lua/server/tls_spec_without_uring GROUPS long SECONDS 30)
 pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long sanitized)
 pl_schedule(lua/cli/bucket_servers_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(lua/repository/chart_spec GROUPS long SECONDS 40) # too long for CI, which has no Helm
@@ -89,6 +90,7 @@ pl_schedule(dynamo/cluster/browser_chat SECONDS 40) # too long for CI, which has
 pl_schedule(dynamo/cluster/waiting_workers WEIGHT 8 SECONDS 90)
 pl_schedule(lua/server/wait_spec SECONDS 30 IN_MEMORY)
 pl_schedule(lua/server/guest_spec SECONDS 30)
+pl_schedule(lua/server/sockets_spec SECONDS 10)
 pl_schedule(lua/ring/ring_tokens_spec GROUPS long sanitized SECONDS 60)
 pl_schedule(lua/ring/ring_unique_spec GROUPS long sanitized WEIGHT 4 SECONDS 60)
 pl_schedule(dynamo/current/ GROUPS long)

@@ -194,6 +194,15 @@ uint64_t pl_machine_memory_bytes(void)
 }
 
 /* The file begins with the pages that are mapped, resident, and backed by files. */
+/* prctl() could answer too, but the filter may kill its caller. */
+bool pl_machine_may_filter_calls(void)
+{
+    char text[8192];
+
+    read_text("/proc/self/status", text, sizeof text);
+    return strstr(text, "\nSeccomp:\t0\n") == NULL;
+}
+
 struct pl_machine_usage pl_machine_usage(void)
 {
     uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE), pages[3];

@@ -20,6 +20,9 @@ uint64_t pl_machine_free_memory_bytes(void);
 /** True under `ulimit -v`. Mapped files then take address space that the heap may need. */
 bool pl_machine_limits_address_space(void);
 
+/** True if a seccomp filter restricts the system calls of this process, or if /proc does not say. */
+bool pl_machine_may_filter_calls(void);
+
 /** The resident memory of this process. Zeroes: it cannot be read. */
 struct pl_machine_usage {
     uint64_t resident_bytes;

@@ -119,6 +119,8 @@
          "how long the DynamoDB API reports a table as CREATING or UPDATING")                                \
     SERVER(io_threads, NUMBER, FOR_ALL, "io-threads", "0", 0, 256, "N",                                      \
            "number of threads that serve connections; 0 adapts to the load")                                 \
+    CLIENTS(io_uring, CHOICE, FOR_ALL, "io-uring", "auto", 0, 0, "off|auto|on",                              \
+            "whether clients' sockets use io_uring if it works; auto is off under a seccomp filter")         \
     ENGINE(partitions, POWER_OF_TWO, FOR_SERVERS, "partitions", "64", 1, 4096, "N",                          \
            "number of partitions in a new data directory, a power of two", 4096)                             \
     ENGINE(sync, SYNC, FOR_DISKS, "sync", "always", 0, 0, "always|interval:MS|never",                        \
@@ -254,6 +256,7 @@ enum pl_write_policy { PL_WRITE_THROUGH, PL_WRITE_AROUND };
 
 enum pl_runs_setting { PL_RUNS_KEEP, PL_RUNS_AUTO, PL_RUNS_ON, PL_RUNS_OFF };
 enum pl_eval_setting { PL_EVAL_AUTO, PL_EVAL_ON, PL_EVAL_OFF };
+enum pl_io_uring_setting { PL_IO_URING_OFF, PL_IO_URING_AUTO, PL_IO_URING_ON };
 enum pl_line_access { PL_LINE_ACCESS_KEYS, PL_LINE_ACCESS_OPEN };
 
 /** The ways in which the program runs, and the sets of them that a row can name. */

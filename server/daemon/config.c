@@ -766,7 +766,7 @@ static const struct {
       " partitions sync memory-mb vector-memory-mb archive-keep-mb hold compress runs runs-after-bytes"
       " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
     { "Connections", " io-threads max-connections max-line-bytes max-in-flight client-memory-mb idle-timeout "
-                     "stall-timeout drain-timeout " },
+                     "stall-timeout drain-timeout io-uring " },
     { "Lua", " script-time-ms script-memory-mb script-settings script-hosts script-proxy script-ca "
              "trigger-threads "
              "trigger-time-ms task-threads task-time-ms " },

@@ -175,6 +175,12 @@ struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
 {
     struct pl_client_settings settings = f->config->clients;
 
+    /*
+     * A filter may kill the process for a call that it does not know, and there is no safe way to ask it. Trying the
+     * call in a child process is none, because the filter may kill for fork() too.
+     */
+    if (settings.io_uring == PL_IO_URING_AUTO && pl_machine_may_filter_calls())
+        settings.io_uring = PL_IO_URING_OFF;
     /* Elsewhere `auto` remains, which allows EVAL only to clients that have authenticated. */
     if (settings.eval == PL_EVAL_AUTO && speaks_lines(f->config) &&
         pl_address_is_loopback(&f->config->server.listen))
@@ -189,6 +195,23 @@ struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
         .random = pl_random_system(),
         .tls = f->tls->keys,
     };
+}
+
+static void log_system_calls(const struct pl_frontend *f, unsigned io_uring)
+{
+    char text[160] = "io_uring";
+    uint32_t refused_count = 0;
+
+    if (f->config->clients.io_uring == PL_IO_URING_OFF)
+        snprintf(text, sizeof text, "plain system calls, because --io-uring is off");
+    else if (io_uring == PL_IO_URING_OFF)
+        snprintf(text, sizeof text, "plain system calls, because a seccomp filter may forbid io_uring");
+    for (uint32_t i = 0; i < f->loop_count; i++)
+        if (f->loops[i]->uring_errno != 0)
+            snprintf(text, sizeof text,
+                     "plain system calls in %u of %u I/O threads, because io_uring is refused: %s",
+                     ++refused_count, f->loop_count, strerror(f->loops[i]->uring_errno));
+    pl_log(f->logger, PL_LOG_INFO, "socket I/O", "%s", text);
 }
 
 int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options options)
@@ -213,12 +236,15 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
     options.requests = f->requests;
     options.loops = f->loops;
     options.loop_count = count;
+    f->loop_count = 0;
     while (f->loop_count < count && rc == 0) {
         options.loop_index = f->loop_count;
         rc = pl_loop_start(&options, &f->loops[f->loop_count]);
         if (rc == 0)
             f->loop_count++;
     }
+    if (rc == 0)
+        log_system_calls(f, options.settings.io_uring);
     if (config->server.io_threads == 0)
         f->balance = (struct pl_balance){ .loops = f->loops, .count = f->loop_count };
     return rc == 0 ? 0 : failed(f, "cannot start an I/O thread", rc, NULL);

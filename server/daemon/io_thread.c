@@ -11,6 +11,7 @@
 #include "daemon/rpc/port.h"
 #include "daemon/rpc/rpc_server.h"
 #include "daemon/rpc_handlers.h"
+#include "protocol/net/link_batch.h"
 
 #include <stdlib.h>
 
@@ -76,6 +77,7 @@ static void free_memory(struct pl_loop *loop)
     if (loop->http_shared != NULL)
         pl_http_shared_free(loop->http_shared);
     pl_key_set_unref(loop->keys);
+    pl_link_batch_free(loop->batch);
     free(loop->scratch);
     free(pl_container_of(loop, struct io_thread, loop));
 }
@@ -119,12 +121,13 @@ static struct pl_loop *new_loop(const struct pl_loop_options *options)
     if (options->keyring != NULL)
         pl_keyring_adopt(loop);
     loop->scratch = malloc(sizeof *loop->scratch);
+    loop->batch = pl_link_batch_new(options->logger);
     if (options->http != NULL)
         loop->http_shared = pl_http_shared_new(options->http, &loop->options.settings.access_keys);
     if (pl_auth_is_on(loop))
         loop->auth_delay.seed = pl_random_next(&options->random);
-    if (loop->scratch == NULL || (options->http != NULL && loop->http_shared == NULL) ||
-        uv_mutex_init(&loop->mailbox_lock) != 0) {
+    if (loop->scratch == NULL || loop->batch == NULL ||
+        (options->http != NULL && loop->http_shared == NULL) || uv_mutex_init(&loop->mailbox_lock) != 0) {
         free_memory(loop);
         return NULL;
     }
@@ -195,6 +198,15 @@ static int attach_to_node(struct pl_loop *loop)
     return 0;
 }
 
+/* For a single socket, io_uring saves no system call. */
+static void open_uring(struct pl_loop *loop)
+{
+    unsigned setting = loop->options.settings.io_uring;
+
+    if (setting != PL_IO_URING_OFF && !loop->options.runs_regions)
+        loop->uring_errno = pl_link_batch_open_uring(loop->batch, setting == PL_IO_URING_ON ? 1 : 2);
+}
+
 static void thread_main(void *arg)
 {
     struct pl_loop *loop = arg;
@@ -206,6 +218,7 @@ static void thread_main(void *arg)
         uv_sem_post(&loop->started);
         return;
     }
+    open_uring(loop);
     pl_loop_choose_meter(loop);
     uv_check_start(&loop->check, checked);
     uv_prepare_start(&loop->prepare, prepared);
@@ -377,13 +390,22 @@ static void go_on_tailing(struct pl_loop *loop)
     }
 }
 
+/* A flush can free other clients or add them to the list, so each stays in the list until its own flush. */
 static void send_replies(struct pl_loop *loop)
 {
     while (loop->dirty != NULL) {
-        struct pl_client *c = loop->dirty;
+        struct pl_link *links[PL_LINK_BATCH_SIZE];
+        size_t count = 0;
 
-        loop->dirty = c->next_dirty;
-        pl_client_flush(c);
+        for (struct pl_client *c = loop->dirty; c != NULL && count < PL_LINK_BATCH_SIZE; c = c->next_dirty)
+            links[count++] = &c->link;
+        pl_link_batch_send(loop->batch, links, count);
+        for (; count > 0 && loop->dirty != NULL; count--) {
+            struct pl_client *c = loop->dirty;
+
+            loop->dirty = c->next_dirty;
+            pl_client_flush(c);
+        }
     }
 }
 
@@ -483,10 +505,25 @@ static void end_turn(struct pl_loop *loop)
         finish(loop);
 }
 
+/*
+ * The shard and the clients of one batch go on working while the next batch is read. The rest of end_turn() can take
+ * milliseconds, so it runs only once. No write may overtake the withdrawal of a waiting call there.
+ */
+static void read_clients(struct pl_loop *loop)
+{
+    while (pl_link_batch_receive(loop->batch)) {
+        loop->touched = true;
+        if (loop->attachment != NULL && !loop->has_departures)
+            pl_attachment_flush(loop->attachment);
+        send_replies(loop);
+    }
+}
+
 static void checked(uv_check_t *check)
 {
     struct pl_loop *loop = pl_container_of(check, struct pl_loop, check);
 
+    read_clients(loop);
     end_turn(loop);
     if (loop->routing != NULL)
         loop->is_spread = atomic_load(&loop->routing->is_spread);

@@ -7,10 +7,12 @@
 /**
  * Starts an I/O thread, and runs the turns of its loop.
  *
- *     poll     bytes come: requests are read and run; replies are gathered
- *              replies of the shard come (the wake): the same
- *     check    end_turn():  connections that had more to do go on for a moment
- *                           the turn's writes go to the shard in one go
+ *     poll     the clients that have sent bytes are noted (protocol/net/link_batch.h)
+ *              other nodes' bytes and the shard's replies (the wake) are handled; replies are gathered
+ *     check    read_clients():  a batch of clients is read, and their requests run
+ *                               before the next batch, their writes go to the shard and their replies leave
+ *              end_turn():  connections that had more to do go on for a moment
+ *                           the remaining writes go to the shard in one go
  *                           in a cluster, what is for the leader leaves in one write
  *                           each connection's gathered replies leave in one write
  *                           the turn's snapshot is given back

@@ -58,6 +58,10 @@ target_include_directories(crowd_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/sup
 target_link_libraries(crowd_test PRIVATE pl_base served Threads::Threads)
 pl_test(fault/crowd_test crowd_test $<TARGET_FILE:perilune>)
 
+foreach(name kill_test crowd_test)
+  pl_test(fault/${name}_without_uring ${name} $<TARGET_FILE:perilune> ENV PERILUNE_IO_URING=off)
+endforeach()
+
 # The engine with a planted fault, which the test must find out (see tests/mutants.md).
 function(pl_fault_mutant name test flag)
   pl_wrapping_program(fault_${name} ${test} mutant.c ${flag} ${ARGN})

@@ -20,3 +20,7 @@ target_compile_options(instructions PRIVATE -fno-sanitize=all)
 target_link_options(instructions PRIVATE -fno-sanitize=all)
 set_target_properties(instructions PROPERTIES PREFIX "")
 add_dependencies(wire instructions)
+
+# Runs a program under a seccomp filter.
+add_executable(filtered support/filtered.c)
+target_link_libraries(filtered PRIVATE pl_protocol_net)

@@ -33,6 +33,7 @@ static inline void stage_init(struct stage *stage)
         .unsent_bytes_max = UNSENT_BYTES_MAX,
         .settings.in_flight_max = IN_FLIGHT_MAX,
         .settings.drain_timeout_ms = 5000,
+        .settings.io_uring = standin_io_uring(),
         .random = pl_random_system(),
     };
 }

@@ -746,3 +746,10 @@ void pl_local_visit_pairs(const struct pl_local *local, void (*visit)(void *stat
     (void)local, (void)visit, (void)state;
     abort();
 }
+
+unsigned standin_io_uring(void)
+{
+    const char *text = getenv("PERILUNE_IO_URING");
+
+    return text != NULL && strcmp(text, "on") == 0 ? PL_IO_URING_ON : PL_IO_URING_OFF;
+}

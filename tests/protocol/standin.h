@@ -61,4 +61,7 @@ void standin_stream(struct standin *standin, uint32_t records);
 /** Give back what was held, from any thread. */
 void standin_release(struct standin *standin);
 
+/** The setting `io_uring`, which a server takes from the same variable. With "on", even a single client uses it. */
+unsigned standin_io_uring(void);
+
 #endif

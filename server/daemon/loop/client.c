@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/client.h"
 
+#include "protocol/net/link_batch.h"
 #include "protocol/net/tls.h"
 
 #include <poll.h>
@@ -17,6 +18,7 @@ static uint64_t now_ms(const struct pl_client *c)
 
 /* --- opening and closing --- */
 
+static bool readable(struct pl_link *link);
 static void received(struct pl_link *link, struct pl_bytes bytes);
 static void ended(struct pl_link *link, int rc);
 static void drained(struct pl_link *link);
@@ -24,6 +26,7 @@ static void closed(struct pl_link *link);
 static void tls_failed(struct pl_link *link, int rc, const struct pl_reason *why);
 
 static const struct pl_link_events link_events = {
+    .readable = readable,
     .received = received,
     .ended = ended,
     .drained = drained,
@@ -144,9 +147,9 @@ static void note_departure(struct pl_client *c)
 /* A blocked client is not read, so its link does not notice the end. */
 static bool has_hung_up(const struct pl_client *c)
 {
-    struct pollfd socket = { .events = POLLRDHUP };
+    struct pollfd socket = { .fd = pl_link_socket(&c->link), .events = POLLRDHUP };
 
-    return uv_fileno((const uv_handle_t *)&c->link.tcp, &socket.fd) == 0 && poll(&socket, 1, 0) > 0;
+    return poll(&socket, 1, 0) > 0;
 }
 
 void pl_client_log_closing(struct pl_client *c, const char *text)
@@ -433,6 +436,11 @@ static size_t consume(struct pl_client *c, struct pl_bytes in)
         used = c->kind->consume(c, in);
     c->loop->consuming = NULL;
     return c->ignores_input ? in.len : used;
+}
+
+static bool readable(struct pl_link *link)
+{
+    return pl_link_batch_add(of_link(link)->loop->batch, link);
 }
 
 static void received(struct pl_link *link, struct pl_bytes bytes)

@@ -29,6 +29,7 @@ struct pl_client_kind;
 struct pl_dax_shared;
 struct pl_dynamo_leniency;
 struct pl_key_predictor;
+struct pl_link_batch;
 struct pl_link_pool;
 struct pl_local;
 struct pl_long_poll;
@@ -147,6 +148,8 @@ struct pl_loop {
     uv_idle_t idle; /* running while there is deferred work, so that the loop does not sleep */
     uv_timer_t tick, poll_timer;
     struct pl_peer_scratch *scratch;
+    struct pl_link_batch *batch;   /* reads and sends for the clients */
+    int uring_errno;               /* why the thread has not got io_uring at its start; else 0 */
     _Atomic int64_t backup_sent_s; /* wall time of the last complete BACKUP of all tables. Any thread */
 
     struct pl_client *clients;              /* all of them */

@@ -492,7 +492,7 @@ static uint64_t connect_deadline_ms(const struct pl_origin *origin)
 static void connect_to_next(struct connection *c, const char *last_failure)
 {
     struct pl_loop *loop = c->origin->thread->loop;
-    const struct addrinfo *to;
+    const struct addrinfo *to = NULL;
     int fd = -1, rc;
 
     while (fd < 0 && c->phase != CLOSING && (to = c->untried) != NULL) {

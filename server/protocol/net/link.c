@@ -3,6 +3,7 @@
 
 #include "protocol/net/tls.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,6 +14,7 @@ enum {
     KEPT_BYTES_MAX =
         64 * 1024, /* a buffer that once held a large reply is not kept for a connection's lifetime */
     LONG_BYTES_MIN = 16 * 1024, /* to copy fewer costs less than a call to the kernel */
+    READS_MAX = 32,             /* of one socket in one turn, as in libuv */
 };
 
 static int error_from_uv(int rc)
@@ -61,13 +63,17 @@ void pl_link_use_tls(struct pl_link *link, struct pl_tls *tls)
         pl_tls_move(tls, &link->encrypted);
 }
 
-/* The link works without the option too. */
-static void set_option(struct pl_link *link, int level, int name, const void *value, socklen_t len)
+int pl_link_socket(const struct pl_link *link)
 {
     uv_os_fd_t fd;
 
-    if (uv_fileno((const uv_handle_t *)&link->tcp, &fd) == 0)
-        (void)setsockopt(fd, level, name, value, len);
+    return uv_fileno((const uv_handle_t *)&link->tcp, &fd) == 0 ? fd : -1;
+}
+
+/* The link works without the option too. */
+static void set_option(struct pl_link *link, int level, int name, const void *value, socklen_t len)
+{
+    (void)setsockopt(pl_link_socket(link), level, name, value, len);
 }
 
 void pl_link_limit_kernel_queue(struct pl_link *link)
@@ -81,12 +87,14 @@ void pl_link_limit_kernel_queue(struct pl_link *link)
 
 static int send_buffer(struct pl_link *link, struct pl_buf *buf);
 
+/* With an empty buffer, libuv reads nothing, reports UV_ENOBUFS, and goes on watching the socket. */
 static void lend_scratch(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
     struct pl_link *link = pl_container_of((uv_tcp_t *)handle, struct pl_link, tcp);
+    bool is_put_off = link->events->readable != NULL && link->events->readable(link);
 
     (void)suggested;
-    *out = uv_buf_init(link->scratch->bytes, sizeof link->scratch->bytes);
+    *out = uv_buf_init(link->scratch->bytes, is_put_off ? 0 : sizeof link->scratch->bytes);
 }
 
 static void end(struct pl_link *link, int rc)
@@ -135,16 +143,35 @@ static void decrypt(struct pl_link *link, struct pl_bytes wire)
         end(link, send_rc);
 }
 
+void pl_link_end_read(struct pl_link *link, const char *bytes, ssize_t result)
+{
+    if (link->closing || result == -EAGAIN || result == -EINTR)
+        return;
+    if (result <= 0)
+        end(link, error_from_uv((int)result));
+    else if (link->tls != NULL)
+        decrypt(link, pl_bytes(bytes, (size_t)result));
+    else
+        link->events->received(link, pl_bytes(bytes, (size_t)result));
+}
+
 static void received(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
     struct pl_link *link = pl_container_of((uv_tcp_t *)stream, struct pl_link, tcp);
 
-    if (len > 0 && link->tls != NULL)
-        decrypt(link, pl_bytes(buf->base, (size_t)len));
-    else if (len > 0)
-        link->events->received(link, pl_bytes(buf->base, (size_t)len));
-    else if (len < 0)
-        end(link, error_from_uv((int)len));
+    if (len != 0 && buf->len > 0)
+        pl_link_end_read(link, buf->base, len == UV_EOF ? 0 : len);
+}
+
+/* It calls read() like libuv, and not recv(), because a seccomp filter may allow only the former. */
+void pl_link_read(struct pl_link *link)
+{
+    ssize_t len = PL_LINK_READ_BYTES;
+
+    for (int i = 0; i < READS_MAX && len == PL_LINK_READ_BYTES && link->reading; i++) {
+        len = read(pl_link_socket(link), link->scratch->bytes, PL_LINK_READ_BYTES);
+        pl_link_end_read(link, link->scratch->bytes, len < 0 ? -errno : len);
+    }
 }
 
 int pl_link_read_start(struct pl_link *link)
@@ -203,7 +230,7 @@ static size_t offer(struct pl_link *link, struct pl_bytes more)
                        uv_buf_init((char *)(uintptr_t)more.data, (unsigned)more.len) };
     int rc;
 
-    if (pl_buf_status(&link->out) != 0 || link->writing || link->closing)
+    if (pl_buf_status(&link->out) != 0 || link->writing || link->closing || link->send_rc != 0)
         return 0;
     rc = uv_try_write((uv_stream_t *)&link->tcp, all, 2);
     return rc > 0 ? (size_t)rc : 0;
@@ -223,28 +250,32 @@ void pl_link_append(struct pl_link *link, struct pl_bytes bytes)
     pl_buf_append(&link->out, bytes.data + taken, bytes.len - taken);
 }
 
+/* `result` is the count of bytes that the kernel has taken of `buf`, or a negative errno. */
+static inline int end_send(struct pl_link *link, struct pl_buf *buf, ssize_t result)
+{
+    if (result == UV_EAGAIN || result == UV_EINTR || result == UV_ENOBUFS)
+        result = 0;
+    if (result < 0)
+        return error_from_uv((int)result);
+    if ((size_t)result < buf->len)
+        return send_later(link, buf, (size_t)result);
+    recycle(buf);
+    return 0;
+}
+
 static inline int send_buffer(struct pl_link *link, struct pl_buf *buf)
 {
     uv_buf_t all;
-    int rc;
 
     if (pl_buf_status(buf) != 0)
         return PL_ENOMEM;
     if (buf->len == 0 || link->writing || link->closing)
         return 0;
     all = uv_buf_init(buf->data, (unsigned)buf->len);
-    rc = uv_try_write((uv_stream_t *)&link->tcp, &all, 1);
-    if (rc == UV_EAGAIN)
-        rc = 0;
-    if (rc < 0)
-        return error_from_uv(rc);
-    if ((size_t)rc < buf->len)
-        return send_later(link, buf, (size_t)rc);
-    recycle(buf);
-    return 0;
+    return end_send(link, buf, uv_try_write((uv_stream_t *)&link->tcp, &all, 1));
 }
 
-static int flush_encrypted(struct pl_link *link)
+static int encrypt_output(struct pl_link *link)
 {
     int rc = pl_buf_status(&link->out);
 
@@ -252,12 +283,35 @@ static int flush_encrypted(struct pl_link *link)
         rc = pl_tls_write(link->tls, pl_buf_view(&link->out));
         recycle(&link->out);
     }
-    return rc != 0 ? rc : send_buffer(link, &link->encrypted);
+    return rc;
+}
+
+static struct pl_buf *wire_of(struct pl_link *link)
+{
+    return link->tls != NULL ? &link->encrypted : &link->out;
 }
 
 int pl_link_flush(struct pl_link *link)
 {
-    return link->tls != NULL ? flush_encrypted(link) : send_buffer(link, &link->out);
+    int rc = link->send_rc == 0 && link->tls != NULL ? encrypt_output(link) : link->send_rc;
+
+    return rc != 0 ? rc : send_buffer(link, wire_of(link));
+}
+
+struct pl_buf *pl_link_begin_send(struct pl_link *link)
+{
+    struct pl_buf *wire = wire_of(link);
+
+    if (link->closing || link->writing || link->send_rc != 0)
+        return NULL;
+    if (link->tls != NULL)
+        link->send_rc = encrypt_output(link);
+    return link->send_rc == 0 && wire->len > 0 && pl_buf_status(wire) == 0 ? wire : NULL;
+}
+
+void pl_link_end_send(struct pl_link *link, ssize_t result)
+{
+    link->send_rc = end_send(link, wire_of(link), result);
 }
 
 /* libuv calls this before the close callback, so `link` is still alive. */
@@ -310,9 +364,7 @@ void pl_link_remote(const struct pl_link *link, struct pl_remote *out)
 
 int pl_link_duplicate(const struct pl_link *link)
 {
-    uv_os_fd_t fd;
-
-    return uv_fileno((const uv_handle_t *)&link->tcp, &fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 3) : -1;
+    return fcntl(pl_link_socket(link), F_DUPFD_CLOEXEC, 3);
 }
 
 void pl_link_drop_duplicate(int fd)
@@ -336,13 +388,11 @@ static void announce_end(struct pl_link *link)
 
 void pl_link_shut(struct pl_link *link)
 {
-    uv_os_fd_t fd;
-
     /* uv_shutdown() would wait for the queue, which is empty. A failure shows when reading ends. */
     PL_ASSERT(pl_link_unsent(link) == 0);
     announce_end(link);
-    if (!link->closing && uv_fileno((const uv_handle_t *)&link->tcp, &fd) == 0)
-        shutdown(fd, SHUT_WR);
+    if (!link->closing)
+        shutdown(pl_link_socket(link), SHUT_WR);
 }
 
 static void free_output(struct pl_link *link)

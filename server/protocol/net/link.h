@@ -37,11 +37,15 @@ struct pl_link_events {
      * plain text.
      */
     void (*tls_failed)(struct pl_link *link, int rc, const struct pl_reason *why);
+    /** Bytes can be read. True: the owner will have them read in this turn (link_batch.h). May be NULL. */
+    bool (*readable)(struct pl_link *link);
 };
+
+enum { PL_LINK_READ_BYTES = 64 * 1024 };
 
 /** The buffer into which all links of a loop read, one after another. The owner gets the bytes before the next read. */
 struct pl_link_scratch {
-    char bytes[64 * 1024];
+    char bytes[PL_LINK_READ_BYTES];
     char plain[(64 + 32) * 1024]; /* what they decrypt to, with a record that began in an earlier read */
 };
 
@@ -52,7 +56,9 @@ struct pl_link {
     struct pl_buf sending;   /* what a flush could not send: the kernel uses it while `writing` */
     struct pl_tls *tls;      /* NULL: plain text */
     struct pl_buf encrypted; /* what `tls` has written and the kernel has not been offered */
+    int send_rc;             /* the failure of a batch's send, which the next flush reports */
     bool reading, writing, ended;
+    bool is_batched;     /* it waits in a batch to be read */
     atomic_bool closing; /* any thread may read it */
     struct pl_link_scratch *scratch;
     const struct pl_link_events *events;
@@ -114,6 +120,9 @@ static inline size_t pl_link_held_bytes(const struct pl_link *link)
 /** From now on the kernel takes little more than it can send at once. The bytes on the network are not limited. */
 void pl_link_limit_kernel_queue(struct pl_link *link);
 
+/** The link's descriptor, or -1 once it is closing. */
+int pl_link_socket(const struct pl_link *link);
+
 /** Another descriptor of the same socket, for a link that takes this one's place. -1: there is none. */
 int pl_link_duplicate(const struct pl_link *link);
 void pl_link_drop_duplicate(int fd);
@@ -126,5 +135,17 @@ void pl_link_close(struct pl_link *link);
 
 /** Reset the connection, and free the unsent bytes now, also those that the kernel has taken. */
 void pl_link_abandon(struct pl_link *link);
+
+/* --- for link_batch.c. A `result` is a count of bytes, or a negative errno --- */
+
+/** Read what has come with plain system calls, and call the events. Does nothing unless the link is reading. */
+void pl_link_read(struct pl_link *link);
+
+/** The caller has read up to PL_LINK_READ_BYTES from the socket. Call the events, unless the link is closing. */
+void pl_link_end_read(struct pl_link *link, const char *bytes, ssize_t result);
+
+/** The bytes that the socket may be given now, or NULL. They stay unsent until pl_link_end_send(). */
+struct pl_buf *pl_link_begin_send(struct pl_link *link);
+void pl_link_end_send(struct pl_link *link, ssize_t result);
 
 #endif

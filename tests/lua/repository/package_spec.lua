@@ -85,7 +85,7 @@ describe("the Debian package #long", function()
 
   it("names the libraries that it needs", function()
     local needs = run "dpkg-deb -f new.deb Depends"
-    for _, library in ipairs { "libuv1", "liblmdb0", "liblua5.4-0", "libnettle8", "libssl3" } do
+    for _, library in ipairs { "libuv1", "liburing2", "liblmdb0", "liblua5.4-0", "libnettle8", "libssl3" } do
       assert.is_truthy(needs:find(library, 1, true), needs)
     end
   end)

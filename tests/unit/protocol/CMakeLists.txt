@@ -20,6 +20,8 @@ pl_unit_test(encoding_test pl_protocol_http)
 target_link_options(encoding_test PRIVATE ${FAILING_ALLOCATION}
                     -Wl,--wrap=libdeflate_alloc_compressor,--wrap=libdeflate_alloc_decompressor)
 pl_unit_test(link_test pl_protocol_net)
+pl_unit_test(link_batch_test pl_protocol_net PkgConfig::URING)
+target_link_options(link_batch_test PRIVATE -Wl,--wrap=io_uring_submit)
 pl_unit_test(peer_link_test pl_protocol_peer)
 pl_unit_test(dynamo_items_test pl_node pl_protocol_dynamo)
 pl_unit_test(dynamo_query_test pl_node pl_protocol_dynamo)

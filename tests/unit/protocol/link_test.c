@@ -43,7 +43,7 @@ static void closed(struct pl_link *link)
     stage_of(link)->closed++;
 }
 
-static const struct pl_link_events events = { received, ended, drained, closed, NULL };
+static const struct pl_link_events events = { received, ended, drained, closed, NULL, NULL };
 
 static struct stage *stage_open(void)
 {
