@@ -134,7 +134,7 @@ static void pin_at(struct pl_driver *driver, uint64_t entry, struct pl_snapshot 
 
 static uint64_t add_to_digest(uint64_t digest, struct pl_bytes bytes)
 {
-    return pl_xxh3_end(XXH3_64bits_withSeed(bytes.data, bytes.len, digest));
+    return pl_xxh3_seeded(bytes, digest);
 }
 
 static int hash_range(struct pl_snapshot *snapshot, const struct pl_digest_request *request,

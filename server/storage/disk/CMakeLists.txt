@@ -6,5 +6,9 @@ add_library(pl_storage_disk STATIC
   disk_fork.c
   disk_memory.c
   disk_read_only.c
-  quarantine.c)
+  quarantine.c
+  xxh3_avx2.c)
 target_link_libraries(pl_storage_disk PUBLIC pl_base PkgConfig::XXHASH Threads::Threads)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+  set_source_files_properties(xxh3_avx2.c PROPERTIES COMPILE_OPTIONS -mavx2)
+endif()

@@ -2,27 +2,36 @@
 #ifndef PL_STORAGE_DISK_XXH3_H
 #define PL_STORAGE_DISK_XXH3_H
 
-#include <stdint.h>
+#include "base/bytes.h"
 
-/** XXH3 for the checksums of all that is stored, with the widest instructions that the processor has. */
-#ifdef PL_XXHASH_DISPATCHES
-#include <xxh_x86dispatch.h> /* replaces XXH3_64bits() and XXH3_64bits_withSeed() */
-#else
 #include <xxhash.h>
-#endif
 
 /**
- * Returns `hash`. Pass each hash of a long input through this. libxxhash 0.8.1, as GCC builds it, returns from its AVX code
- * without VZEROUPPER, and then the next SSE instruction takes hundreds of cycles.
+ * XXH3 for the checksums of all that is stored. The hashes are those of libxxhash, whose own code is compiled here for
+ * AVX2, and used if the processor has that. The library's dispatcher would choose AVX-512, which lowers the clock of
+ * some processors.
  */
-static inline uint64_t pl_xxh3_end(uint64_t hash)
-{
-#if defined(PL_XXHASH_DISPATCHES) && !defined(__AVX__)
-    /* Code that is compiled without AVX keeps nothing in the upper halves of the registers. */
-    if (__builtin_cpu_supports("avx"))
-        __asm__ volatile("vzeroupper" : "+r"(hash));
+#if defined(__x86_64__)
+uint64_t pl_xxh3_avx2(struct pl_bytes bytes);
+uint64_t pl_xxh3_avx2_seeded(struct pl_bytes bytes, uint64_t seed);
 #endif
-    return hash;
+
+static inline uint64_t pl_xxh3(struct pl_bytes bytes)
+{
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx2"))
+        return pl_xxh3_avx2(bytes);
+#endif
+    return XXH3_64bits(bytes.data, bytes.len);
+}
+
+static inline uint64_t pl_xxh3_seeded(struct pl_bytes bytes, uint64_t seed)
+{
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx2"))
+        return pl_xxh3_avx2_seeded(bytes, seed);
+#endif
+    return XXH3_64bits_withSeed(bytes.data, bytes.len, seed);
 }
 
 #endif

@@ -9,6 +9,3 @@ add_library(pl_storage_journal STATIC
   journal_record.c
   journal_segment.c)
 target_link_libraries(pl_storage_journal PUBLIC pl_storage_disk)
-if(PL_XXHASH_DISPATCHES)
-  set_source_files_properties(journal_record.c PROPERTIES COMPILE_DEFINITIONS PL_XXHASH_DISPATCHES)
-endif()

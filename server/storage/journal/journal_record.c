@@ -43,7 +43,7 @@ static uint32_t header_check(const char *at, uint64_t identity)
 
 static uint64_t checksum(const char *at, uint64_t bytes, uint64_t identity)
 {
-    return pl_xxh3_end(XXH3_64bits_withSeed(at + AT_LENGTH, bytes - AT_LENGTH, identity));
+    return pl_xxh3_seeded(pl_bytes(at + AT_LENGTH, bytes - AT_LENGTH), identity);
 }
 
 uint64_t pl_journal_record_stamp(char *at, uint64_t identity, uint64_t durable)

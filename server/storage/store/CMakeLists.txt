@@ -48,6 +48,3 @@ add_library(pl_storage_store STATIC
   write_behind.c
   write_check.c)
 target_link_libraries(pl_storage_store PUBLIC pl_storage_journal PkgConfig::LMDB PkgConfig::LZ4 PkgConfig::ZSTD)
-if(PL_XXHASH_DISPATCHES)
-  set_source_files_properties(piece.c store.c PROPERTIES COMPILE_DEFINITIONS PL_XXHASH_DISPATCHES)
-endif()

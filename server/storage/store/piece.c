@@ -47,7 +47,7 @@ uint64_t pl_piece_seed(const struct pl_piece_folder *folder, uint64_t number)
 
 uint64_t pl_piece_checksum(uint64_t seed, uint32_t block, struct pl_bytes records)
 {
-    return pl_xxh3_end(XXH3_64bits(records.data, records.len)) ^ ((seed + block) * ODD);
+    return pl_xxh3(records) ^ ((seed + block) * ODD);
 }
 
 /* ---- the file ---- */

@@ -129,10 +129,8 @@ static void on_assert(MDB_env *env, const char *message)
 
 uint64_t pl_store_checksum(struct pl_bytes key, struct pl_bytes value)
 {
-    uint64_t of_key = XXH3_64bits(key.data, key.len);
-
     /* Multiplied, so that a key and a value of the same bytes do not cancel out. */
-    return pl_xxh3_end(XXH3_64bits(value.data, value.len)) ^ (of_key * UINT64_C(0x9E3779B97F4A7C15));
+    return pl_xxh3(value) ^ (pl_xxh3(key) * UINT64_C(0x9E3779B97F4A7C15));
 }
 
 bool pl_store_is_own_key(struct pl_bytes key)

@@ -41,8 +41,8 @@ static int keep(struct collector *collector, struct pl_bytes key, struct pl_byte
     int rc;
 
     pl_put_be32(name, (uint32_t)pl_span_of(key));
-    pl_put_le64(name + TABLE_ID_BYTES, pl_xxh3_end(XXH3_64bits(key.data, key.len)));
-    pl_put_le64(name + TABLE_ID_BYTES + 8, pl_xxh3_end(XXH3_64bits(record.data, record.len)));
+    pl_put_le64(name + TABLE_ID_BYTES, pl_xxh3(key));
+    pl_put_le64(name + TABLE_ID_BYTES + 8, pl_xxh3(record));
     rc = pl_txn_put(collector->txn, pl_bytes(name, sizeof name), record);
     if (rc != 0 || pl_txn_dirty_bytes(collector->txn) < DIRTY_BYTES_MAX)
         return rc;

@@ -1,3 +1,4 @@
+pl_unit_test(xxh3_test pl_storage_disk)
 pl_unit_test(disk_test pl_storage_disk)
 target_link_options(disk_test PRIVATE -Wl,--wrap=fsync,--wrap=syncfs)
 pl_unit_test(journal_record_test pl_storage_journal)
