@@ -390,7 +390,7 @@ bool pl_number_decode_natural(struct pl_bytes in, int64_t *out)
     return true;
 }
 
-size_t pl_number_format_encoded(struct pl_bytes in, char text[PL_NUMBER_TEXT_MAX])
+__attribute__((noinline)) static size_t format_any(struct pl_bytes in, char text[PL_NUMBER_TEXT_MAX])
 {
     const uint8_t *p = (const uint8_t *)in.data;
     char digits[PL_NUMBER_DIGITS_MAX] = "0";
@@ -409,6 +409,28 @@ size_t pl_number_format_encoded(struct pl_bytes in, char text[PL_NUMBER_TEXT_MAX
     }
     count = 2 * pairs - (digits[2 * pairs - 1] == '0');
     return lay_out(text, digits, count, (p[1] ^ flip) + ADJUSTED_MIN - count + 1, flip != 0);
+}
+
+/* Most numbers are short and natural. Their text is their pairs of digits, written over zeros. */
+size_t pl_number_format_encoded(struct pl_bytes in, char text[PL_NUMBER_TEXT_MAX])
+{
+    enum { SHORT_DIGITS_MAX = 15 };
+    const uint8_t *p = (const uint8_t *)in.data;
+    int pairs = (int)in.len - 3, digits = p[0] == CLASS_POSITIVE ? p[1] + ADJUSTED_MIN + 1 : 0;
+
+    if (digits < 1 || digits > SHORT_DIGITS_MAX || 2 * pairs > digits + 1)
+        return format_any(in, text);
+    memset(text, '0', SHORT_DIGITS_MAX + 1);
+    for (int i = 0; i < pairs; i++) {
+        unsigned pair = p[2 + i] - 1U;
+
+        PL_ASSERT(pair < 100);
+        memcpy(text + 2 * i, pair_texts + 2 * pair, 2);
+    }
+    if (text[digits] != '0')
+        return format_any(in, text); /* the last digit is after the point */
+    text[digits] = '\0';
+    return (size_t)digits;
 }
 
 /* ---- size ---- */

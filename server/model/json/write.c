@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
-#include "model/json/run.h"
+#include "model/json/run_avx2.h"
 
 /*
  * JSON straight from stored bytes. Recursion is bounded: nothing is stored that nests
@@ -103,7 +103,7 @@ static void write_base64(struct pl_buf *out, struct pl_bytes bytes)
 
 /* What stands between a name and its value, and behind that. */
 struct frame {
-    char between[9], behind[5];
+    char between[9], behind[9];
     uint8_t between_len, behind_len;
 };
 
@@ -140,47 +140,63 @@ static inline bool read_usual_entry(const char *at, const char *before_end, stru
     return (out->type == PL_TYPE_S || out->type == PL_TYPE_N) && len <= (size_t)(end - p);
 }
 
-/* Write it to `to`, which has room. The end of what was written, or NULL when there is an escape to write. */
-static inline char *write_usual_entry(char *to, const struct frame *frame, char before,
-                                      const struct usual_entry *entry, const char *end)
+/* The functions with `has_avx2` are compiled into each caller, for which that argument and the frame are constants. */
+#define SPECIALIZED __attribute__((always_inline)) static inline
+
+SPECIALIZED bool copy_text(char *to, struct pl_bytes text, const char *end, bool has_avx2)
 {
+#if defined(__x86_64__)
+    if (has_avx2 && (text.len >= PL_JSON_AVX2_BYTES || end - text.data >= PL_JSON_AVX2_BYTES))
+        return pl_json_copy_run_avx2(to, text.data, text.len);
+#endif
+    (void)has_avx2;
+    return pl_json_copy_run_within(to, text.data, text.len, end);
+}
+
+SPECIALIZED char *put_text(char *to, const char *text, size_t len)
+{
+    memcpy(to, text, 8); /* each text of a frame has so many bytes */
+    return to + len;
+}
+
+/* Write it to `to`, which has room. The end of what was written, or NULL when there is an escape to write. */
+SPECIALIZED char *write_usual_entry(char *to, enum pl_json_dialect dialect, char before,
+                                    const struct usual_entry *entry, const char *end, bool has_avx2)
+{
+    const struct frame *string = &frames[dialect][PL_TYPE_S], *number = &frames[dialect][PL_TYPE_N];
+
     *to++ = before;
     *to++ = '"';
-    if (!pl_json_copy_run_within(to, entry->name.data, entry->name.len, end))
+    if (!copy_text(to, entry->name, end, has_avx2))
         return NULL;
     to += entry->name.len;
-    memcpy(to, frame->between, 8);
-    to += frame->between_len;
-    if (entry->type == PL_TYPE_N)
-        to += pl_number_format_encoded(entry->value, to);
-    else if (pl_json_copy_run_within(to, entry->value.data, entry->value.len, end))
-        to += entry->value.len;
-    else
+    if (entry->type == PL_TYPE_N) {
+        to = put_text(to, number->between, number->between_len);
+        return put_text(to + pl_number_format_encoded(entry->value, to), number->behind, number->behind_len);
+    }
+    to = put_text(to, string->between, string->between_len);
+    if (!copy_text(to, entry->value, end, has_avx2))
         return NULL;
-    memcpy(to, frame->behind, 2);
-    return to + frame->behind_len;
+    return put_text(to + entry->value.len, string->behind, string->behind_len);
 }
 
 /* Write entries from the front of `*entries` as long as they are usual ones, and step over them. */
-static char write_usual_entries(struct pl_buf *out, enum pl_json_dialect dialect, char before,
-                                struct pl_bytes *entries)
+SPECIALIZED char write_usual_entries(struct pl_buf *out, enum pl_json_dialect dialect, char before,
+                                     struct pl_bytes *entries, bool has_avx2)
 {
-    enum { AROUND = 2 + sizeof frames[0][0].between + sizeof frames[0][0].behind + PL_JSON_RUN_ROOM };
+    enum {
+        AROUND = 2 + sizeof(struct frame) + PL_NUMBER_TEXT_MAX
+    }; /* a short copy writes less than that too much */
     const char *at = entries->data, *end = at + entries->len;
-    char *to = pl_buf_reserve(out, 1);
     struct usual_entry entry;
 
-    while (to != NULL && at < end && read_usual_entry(at, end, &entry)) {
-        size_t len = entry.name.len + entry.value.len + PL_NUMBER_TEXT_MAX + AROUND;
+    while (at < end && read_usual_entry(at, end, &entry)) {
+        const char *next = entry.value.data + entry.value.len;
+        char *to = pl_buf_reserve(out, (size_t)(next - at) + AROUND);
 
-        if (len > (size_t)(out->data + out->capacity - to))
-            to = pl_buf_reserve(out, len);
-        if (to == NULL)
+        if (to == NULL || (to = write_usual_entry(to, dialect, before, &entry, end, has_avx2)) == NULL)
             break;
-        to = write_usual_entry(to, &frames[dialect][entry.type], before, &entry, end);
-        if (to == NULL)
-            break;
-        at = entry.value.data + entry.value.len;
+        at = next;
         before = ',';
         out->len = (size_t)(to - out->data);
     }
@@ -188,35 +204,54 @@ static char write_usual_entries(struct pl_buf *out, enum pl_json_dialect dialect
     return before;
 }
 
-static void write_any_entry(struct pl_buf *out, enum pl_json_dialect dialect, char before,
-                            struct pl_bytes *entries)
+/* Returns the entries after the first. */
+static struct pl_bytes write_any_entry(struct pl_buf *out, enum pl_json_dialect dialect, char before,
+                                       struct pl_bytes entries)
 {
     struct pl_bytes name;
     struct pl_value value;
 
-    if (!pl_attribute_take(entries, &name, &value))
-        return;
+    if (!pl_attribute_take(&entries, &name, &value))
+        return entries;
     pl_buf_append_byte(out, (uint8_t)before);
     pl_json_write_string(out, name);
     pl_buf_append_byte(out, ':');
     pl_json_write_value(out, dialect, value);
+    return entries;
 }
 
-static void write_entries(struct pl_buf *out, enum pl_json_dialect dialect, struct pl_bytes entries)
+SPECIALIZED void write_all_entries(struct pl_buf *out, enum pl_json_dialect dialect, struct pl_bytes entries,
+                                   bool has_avx2)
 {
     char before = '{';
 
     if (entries.len == 0)
         pl_buf_append_byte(out, '{');
     while (entries.len > 0) {
-        before = write_usual_entries(out, dialect, before, &entries);
+        before = write_usual_entries(out, dialect, before, &entries, has_avx2);
         if (entries.len > 0) {
-            write_any_entry(out, dialect, before, &entries);
+            entries = write_any_entry(out, dialect, before, entries);
             before = ',';
         }
     }
     pl_buf_append_byte(out, '}');
 }
+
+static void write_entries(struct pl_buf *out, enum pl_json_dialect dialect, struct pl_bytes entries)
+{
+    write_all_entries(out, dialect, entries, false);
+}
+
+#if defined(__x86_64__)
+__attribute__((target("avx2"))) static void
+write_entries_avx2(struct pl_buf *out, enum pl_json_dialect dialect, struct pl_bytes entries)
+{
+    if (dialect == PL_JSON_PLAIN)
+        write_all_entries(out, PL_JSON_PLAIN, entries, true);
+    else
+        write_all_entries(out, PL_JSON_TYPED, entries, true);
+}
+#endif
 
 static void write_list(struct pl_buf *out, enum pl_json_dialect dialect, struct pl_bytes elements)
 {
@@ -340,5 +375,11 @@ void pl_json_write_value(struct pl_buf *out, enum pl_json_dialect dialect, struc
 
 void pl_json_write_item(struct pl_buf *out, enum pl_json_dialect dialect, struct pl_item item)
 {
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx2")) {
+        write_entries_avx2(out, dialect, item.bytes);
+        return;
+    }
+#endif
     write_entries(out, dialect, item.bytes);
 }

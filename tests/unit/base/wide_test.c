@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/bytes.h"
 #include "base/wide.h"
-#include "model/json/run.h"
+#include "model/json/run_avx2.h"
 
 #include <stdlib.h>
 
@@ -55,6 +55,14 @@ static void check_run(const char *text, size_t len)
     CHECK(run < len || memcmp(copy, text, len) == 0);
     CHECK(pl_json_copy_run_within(copy, text, half, text + len) == (run >= half));
     CHECK(run < half || memcmp(copy, text, half) == 0);
+#if defined(__x86_64__)
+    if (len < PL_JSON_AVX2_BYTES || !__builtin_cpu_supports("avx2"))
+        return;
+    memset(copy, 0, sizeof copy);
+    CHECK(pl_json_copy_run_avx2(copy, text, len) == (run == len));
+    CHECK(memcmp(copy, text, len) == 0 && copy[len] == 0);
+    CHECK(pl_json_copy_run_avx2(copy, text, half) == (run >= half));
+#endif
 }
 
 static void every_byte_at_every_place_ends_a_run_or_does_not(void)

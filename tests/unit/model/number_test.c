@@ -206,6 +206,22 @@ static const char underflow[] =
     "Number underflow. Attempting to store a number with magnitude smaller than supported range";
 static const char too_long[] = "Attempting to store more than 38 significant digits in a Number";
 
+/* Short natural numbers are written by code of their own. */
+static void stored_numbers_are_written_alike_wherever_their_point_is(void)
+{
+    char text[64], written[PL_NUMBER_TEXT_MAX];
+    struct pl_number number;
+
+    for (int digits = 1; digits <= 20; digits++)
+        for (int exponent = -22; exponent <= 22; exponent++)
+            for (int negative = 0; negative <= 1; negative++) {
+                snprintf(text, sizeof text, "%s%.*se%d", negative ? "-" : "", digits, "90817263540918273645",
+                         exponent);
+                must_parse(text, &number);
+                write_both(&number, written);
+            }
+}
+
 static void numbers_are_written_in_plain_decimal(void)
 {
     char large[PL_NUMBER_TEXT_MAX] = "1", small[PL_NUMBER_TEXT_MAX] = "0.";
@@ -784,6 +800,7 @@ int main(void)
 {
     RUN(a_floor_is_the_integer_below);
     RUN(numbers_are_written_in_plain_decimal);
+    RUN(stored_numbers_are_written_alike_wherever_their_point_is);
     RUN(zero_has_one_spelling);
     RUN(what_is_no_number_is_refused_with_its_text);
     RUN(the_range_is_judged_on_the_value);
