@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/record.h"
 
-enum { SINGLE = 0x00, BUCKET = 0x01, WIDE_LENGTH_BYTES = 4 };
+enum { WIDE_LENGTH_BYTES = 4 };
 
 int pl_record_open(struct pl_bytes record, struct pl_record_cursor *out)
 {
-    if (record.len == 0 || (uint8_t)record.data[0] > BUCKET)
+    if (record.len == 0 || (uint8_t)record.data[0] > PL_RECORD_BUCKET)
         return PL_ECORRUPT;
     out->rest = pl_bytes(record.data + 1, record.len - 1);
-    out->bucket = (uint8_t)record.data[0] == BUCKET;
+    out->bucket = (uint8_t)record.data[0] == PL_RECORD_BUCKET;
     out->done = false;
     return 0;
 }
@@ -57,6 +57,8 @@ bool pl_record_find(struct pl_bytes record, struct pl_bytes full_key, struct pl_
     struct pl_record_cursor cursor;
     struct pl_record_entry entry;
 
+    if (pl_record_read_single(record, out))
+        return true;
     if (pl_record_open(record, &cursor) != 0)
         return false;
     while (pl_record_next(&cursor, &entry)) {
@@ -75,7 +77,7 @@ void pl_record_write_single(struct pl_buf *out, struct pl_item item)
 {
     if (pl_buf_reserve(out, 1 + PL_VARINT_MAX + item.bytes.len) == NULL)
         return;
-    pl_buf_append_byte(out, SINGLE);
+    pl_buf_append_byte(out, PL_RECORD_SINGLE);
     pl_buf_append_varint(out, item.size_bytes);
     pl_buf_append_bytes(out, item.bytes);
 }
@@ -126,12 +128,12 @@ void pl_record_write_bucket(struct pl_buf *out, struct pl_bytes record, struct p
     struct pl_bytes before = { 0 }, after = { 0 };
 
     if (record.len > 0) {
-        PL_ASSERT((uint8_t)record.data[0] == BUCKET);
+        PL_ASSERT((uint8_t)record.data[0] == PL_RECORD_BUCKET);
         split(pl_bytes(record.data + 1, record.len - 1), full_key, &before, &after);
     }
     if (item == NULL && before.len == 0 && after.len == 0)
         return;
-    pl_buf_append_byte(out, BUCKET);
+    pl_buf_append_byte(out, PL_RECORD_BUCKET);
     pl_buf_append_bytes(out, before);
     if (item != NULL)
         append_entry(out, full_key, item);
@@ -141,6 +143,6 @@ void pl_record_write_bucket(struct pl_buf *out, struct pl_bytes record, struct p
 void pl_record_extend_bucket(struct pl_buf *out, struct pl_bytes full_key, const struct pl_item *item)
 {
     if (out->len == 0)
-        pl_buf_append_byte(out, BUCKET);
+        pl_buf_append_byte(out, PL_RECORD_BUCKET);
     append_entry(out, full_key, item);
 }

@@ -30,6 +30,18 @@ struct pl_record_cursor {
 int pl_record_open(struct pl_bytes record, struct pl_record_cursor *out);
 bool pl_record_next(struct pl_record_cursor *cursor, struct pl_record_entry *out);
 
+enum { PL_RECORD_SINGLE = 0x00, PL_RECORD_BUCKET = 0x01 };
+
+/** The item of a single record. False: it is another kind. Inline, because a query asks for each row. */
+static inline bool pl_record_read_single(struct pl_bytes record, struct pl_item *out)
+{
+    if (record.len == 0 || record.data[0] != PL_RECORD_SINGLE)
+        return false;
+    out->bytes = pl_bytes(record.data + 1, record.len - 1);
+    PL_ASSERT(pl_item_take_length(&out->bytes, &out->size_bytes));
+    return true;
+}
+
 /** The item of `full_key` in the record (any key, when it is a single one). False: none. */
 bool pl_record_find(struct pl_bytes record, struct pl_bytes full_key, struct pl_item *out);
 

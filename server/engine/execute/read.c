@@ -365,19 +365,14 @@ static int visit_bucket(struct walk *walk, struct pl_bytes record)
     return rc;
 }
 
-static int visit_record(struct walk *walk, struct pl_bytes key, struct pl_bytes record, uint16_t prefix_len)
+static inline int visit_record(struct walk *walk, struct pl_bytes key, struct pl_bytes record,
+                               uint16_t prefix_len)
 {
-    struct pl_record_cursor cursor;
-    struct pl_record_entry entry;
-    int rc = pl_record_open(record, &cursor);
+    struct pl_item item;
 
-    if (rc != 0)
-        return rc;
-    if (cursor.bucket)
+    if (!pl_record_read_single(record, &item))
         return visit_bucket(walk, record);
-    if (!pl_record_next(&cursor, &entry))
-        return PL_ECORRUPT;
-    return visit_tail(walk, pl_bytes(key.data + prefix_len, key.len - prefix_len), entry.item);
+    return visit_tail(walk, pl_bytes(key.data + prefix_len, key.len - prefix_len), item);
 }
 
 /*
@@ -547,30 +542,51 @@ static int query_merged(struct walk *walk, struct pl_read_range *range, struct m
 
 /* ---- a page of a query ------------------------------------------------------------------------------ */
 
+enum { LEAF_RECORDS_MAX = 32 };
+
+/*
+ * The records that follow in the same leaf, which the store can give together. They are judged like all others. `below`
+ * and the limit only keep the store from verifying those that the page cannot use.
+ */
+__attribute__((flatten)) static int visit_leaf(struct walk *walk, uint16_t prefix_len, struct pl_bytes below)
+{
+    struct pl_store_record records[LEAF_RECORDS_MAX];
+    uint64_t left = walk->asked->limit > 0 ? walk->asked->limit - walk->op->reply.scanned : UINT64_MAX;
+    size_t count = pl_snapshot_next_many(walk->context->snapshot, prefix_len, below, records,
+                                         left < LEAF_RECORDS_MAX ? left : LEAF_RECORDS_MAX);
+    int rc = GO_ON;
+
+    for (size_t i = 0; i < count && rc == GO_ON; i++)
+        rc = visit_record(walk, records[i].key, records[i].value, prefix_len);
+    return rc;
+}
+
 /* `range` is NULL outside a function transaction. */
 static int query(struct walk *walk, struct pl_read_range *range)
 {
     struct pl_operation *op = walk->op;
     struct pl_snapshot *snapshot = walk->context->snapshot;
     struct pl_bytes key = { 0 }, record = { 0 };
-    struct pl_key prefix;
+    struct pl_key end; /* of the range, if it has one. It begins with the prefix of all records */
     uint16_t prefix_len;
     int rc;
 
-    pl_key_seek(&prefix, &walk->space, op->plan.pk, pl_bytes(NULL, 0), &prefix_len);
+    pl_key_seek(&end, &walk->space, op->plan.pk, walk->plan->high, &prefix_len);
     rc = walk->asked->descending ? seek_down(walk, &key, &record, &prefix_len)
                                  : seek_up(walk, &key, &record, &prefix_len);
     if (walk->context->overlay != NULL)
         return query_merged(walk, range,
                             &(struct merge){ .context = walk->context,
-                                             .prefix = pl_bytes(prefix.bytes, prefix_len),
+                                             .prefix = pl_bytes(end.bytes, prefix_len),
                                              .descending = walk->asked->descending,
                                              .stored_rc = rc,
                                              .stored = { key, record } });
-    while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(prefix.bytes, prefix_len))) {
+    while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(end.bytes, prefix_len))) {
         rc = visit_record(walk, key, record, prefix_len);
         if (range != NULL)
             pl_read_range_visit(range, key, record, rc == STOP);
+        else if (rc == GO_ON && !walk->asked->descending)
+            rc = visit_leaf(walk, prefix_len, pl_bytes(end.bytes, walk->plan->high.len > 0 ? end.len : 0));
         if (rc != GO_ON)
             break;
         rc = walk->asked->descending ? pl_snapshot_prev(snapshot, &key, &record)

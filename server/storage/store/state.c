@@ -728,6 +728,27 @@ int pl_snapshot_next(struct pl_snapshot *s, struct pl_bytes *key, struct pl_byte
     return s->prefix_len > PL_STORE_KIND_AT ? rc : skip_discarded(s, rc, key, value);
 }
 
+/* Up to the next key of a table, the store alone has the walk's records. */
+size_t pl_snapshot_next_many(struct pl_snapshot *s, size_t prefix_len, struct pl_bytes below,
+                             struct pl_store_record *out, size_t count_max)
+{
+    size_t count;
+
+    if (!s->stored || s->key.data != s->stored_key.data || s->down || s->decoder.cache != NULL ||
+        s->prefix_len <= PL_STORE_KIND_AT || prefix_len < s->prefix_len)
+        return 0;
+    for (int i = 0; i < TABLES; i++)
+        if (s->nodes[i] != NULL &&
+            (below.len == 0 || pl_bytes_compare(pl_memtable_key(s->nodes[i]), below) < 0))
+            below = pl_memtable_key(s->nodes[i]);
+    count = pl_cursor_next_many(s->cursor, pl_bytes(s->key.data, prefix_len), below, out, count_max);
+    if (count > 0) {
+        s->key = s->stored_key = out[count - 1].key;
+        s->stored_value = out[count - 1].value;
+    }
+    return count;
+}
+
 int pl_snapshot_prev(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
 {
     int rc;

@@ -152,5 +152,11 @@ int pl_snapshot_skip_to(struct pl_snapshot *snapshot, struct pl_bytes at_least, 
                         struct pl_bytes *value);
 int pl_snapshot_next(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
 int pl_snapshot_prev(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
+/**
+ * Several steps of pl_snapshot_next(), as pl_cursor_next_many() takes them. Their prefix is `prefix_len` bytes of the
+ * current key.
+ */
+size_t pl_snapshot_next_many(struct pl_snapshot *snapshot, size_t prefix_len, struct pl_bytes below,
+                             struct pl_store_record *out, size_t count_max);
 
 #endif

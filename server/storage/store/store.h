@@ -222,6 +222,19 @@ int pl_cursor_seek_before_in(struct pl_cursor *cursor, struct pl_bytes below, si
 int pl_cursor_next(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
 
+struct pl_store_record {
+    struct pl_bytes key, value;
+};
+
+/**
+ * Up to `count_max` steps of pl_cursor_next() within the current leaf, to keys that begin with `prefix` and are less
+ * than `below` (empty: no limit). The current key must begin with `prefix`, which is longer than PL_STORE_KIND_AT.
+ * Returns how many. It never fails, but stops before damage and before whatever else is unusual, so 0 means only that
+ * pl_cursor_next() must go on.
+ */
+size_t pl_cursor_next_many(struct pl_cursor *cursor, struct pl_bytes prefix, struct pl_bytes below,
+                           struct pl_store_record *out, size_t count_max);
+
 /*
  * ---- sorted runs ----
  *

@@ -35,6 +35,11 @@ struct pl_cursor {
     const uint8_t *page; /* the leaf; NULL: only LMDB knows the place */
     uint32_t at, count;  /* the node there, and how many it has */
 
+    /* Only for prefetching. If these are wrong, the walk is slower, but gives the same records. */
+    struct pl_store_slot branch; /* the node that points to `next_leaf` */
+    const uint8_t *next_leaf;    /* NULL: not known */
+    uint32_t fetched_bytes;      /* of that leaf */
+
     struct pl_txn *txn;
     struct read_ahead leaves, values;
 
@@ -89,7 +94,8 @@ static void enter_leaf(struct pl_cursor *cursor, const uint8_t *key)
 }
 
 /* False: LMDB has to make this step. */
-static bool step_in_leaf(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct pl_bytes *stored)
+static inline bool step_in_leaf(struct pl_cursor *cursor, int by, struct pl_bytes *key,
+                                struct pl_bytes *stored)
 {
     uint32_t i = cursor->at + (uint32_t)by; /* there is none below 0, which is a large number here */
     const uint8_t *node;
@@ -110,6 +116,67 @@ static bool step_in_leaf(struct pl_cursor *cursor, int by, struct pl_bytes *key,
     cursor->at = i;
     cursor->ahead = true;
     return true;
+}
+
+/* ---- prefetching the next leaf ---- */
+
+/* The leaf that `cursor->branch` points to. NULL: the branch has no more, or is not as expected. */
+static const uint8_t *leaf_of_branch(const struct pl_cursor *cursor)
+{
+    const struct pl_store_tree *tree = &cursor->txn->tree;
+    const struct pl_store_slot *branch = &cursor->branch;
+    size_t at = branch->index < branch->count ? pl_page_slot(branch->page, branch->index) : tree->page_bytes;
+
+    if (at + PL_PAGE_NODE_HEADER_BYTES > tree->page_bytes ||
+        pl_page_node_child(branch->page + at) > tree->last_page)
+        return NULL;
+    return tree->map + pl_page_node_child(branch->page + at) * tree->page_bytes;
+}
+
+/*
+ * Set `branch` by a search for the current key. 0: it was found. A damaged branch may lead to a page that nobody has
+ * read yet.
+ */
+static int find_branch(void *arg)
+{
+    struct pl_cursor *cursor = arg;
+    const struct pl_store_tree *tree = &cursor->txn->tree;
+    const uint8_t *node = node_at(cursor, cursor->at);
+    struct pl_bytes key = pl_bytes(node + PL_PAGE_NODE_HEADER_BYTES, pl_page_node_key_len(node));
+
+    if (!pl_txn_find_tree(cursor->txn) || tree->depth < 2)
+        return PL_ENOTFOUND;
+    for (uint32_t level = 1; level < tree->depth; level++) {
+        uint64_t page = level == 1 ? tree->root : pl_page_node_child(cursor->branch.node);
+
+        if (!pl_store_tree_search(tree, page, key, &cursor->branch) || cursor->branch.is_leaf)
+            return PL_ENOTFOUND;
+    }
+    return 0;
+}
+
+/*
+ * The cursor stands on the first node of a leaf. So its walk is probably a long one, and will come to the next leaf
+ * too.
+ */
+static void find_next_leaf(struct pl_cursor *cursor)
+{
+    bool has_branch = cursor->next_leaf == cursor->page || pl_guard_run(find_branch, cursor) == 0;
+
+    cursor->branch.index++;
+    cursor->next_leaf = has_branch ? leaf_of_branch(cursor) : NULL;
+    cursor->fetched_bytes = 0;
+}
+
+/* A little with each step, because the processor waits when too many loads are under way. */
+static inline void fetch_next_leaf(struct pl_cursor *cursor)
+{
+    enum { STEP_BYTES = 512 };
+
+    if (cursor->next_leaf == NULL || cursor->fetched_bytes >= cursor->store->page_bytes)
+        return;
+    pl_prefetch(cursor->next_leaf + cursor->fetched_bytes, STEP_BYTES);
+    cursor->fetched_bytes += STEP_BYTES;
 }
 
 /* ---- reading ahead ---- */
@@ -187,7 +254,7 @@ int pl_cursor_renew(struct pl_cursor *cursor, struct pl_txn *txn)
 {
     cursor->txn = txn;
     cursor->walks_runs = false;
-    cursor->page = NULL;
+    cursor->page = cursor->next_leaf = NULL;
     cursor->ahead = false;
     return pl_store_error_from_mdb(mdb_cursor_renew(txn->mdb, cursor->mdb));
 }
@@ -383,6 +450,29 @@ int pl_cursor_next(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_byt
 {
     return cursor->walks_runs ? pl_run_walk_step(cursor->runs, 1, key, value)
                               : pl_cursor_step_tree(cursor, 1, key, value);
+}
+
+size_t pl_cursor_next_many(struct pl_cursor *cursor, struct pl_bytes prefix, struct pl_bytes below,
+                           struct pl_store_record *out, size_t count_max)
+{
+    struct pl_bytes stored;
+    size_t count = 0;
+
+    if (cursor->walks_runs || cursor->page == NULL)
+        return 0;
+    if (cursor->at == 0)
+        find_next_leaf(cursor);
+    for (; count < count_max && step_in_leaf(cursor, 1, &out[count].key, &stored); count++) {
+        struct pl_bytes key = out[count].key;
+
+        if (!pl_bytes_has_prefix(key, prefix) || (below.len > 0 && pl_bytes_compare(key, below) >= 0) ||
+            pl_store_verify(key, stored, &out[count].value) != 0) {
+            cursor->at--;
+            break;
+        }
+        fetch_next_leaf(cursor);
+    }
+    return count;
 }
 
 int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value)
