@@ -58,6 +58,7 @@ add_library(pl_model STATIC
   json/json.c
   json/plain.c
   json/read.c
+  json/simple_key.c
   json/tree.c
   json/typed.c
   json/write.c

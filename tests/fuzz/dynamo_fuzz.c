@@ -4,6 +4,8 @@
 #include "engine/execute/prepare_transaction.h"
 #include "protocol/dynamo/dynamo.h"
 #include "protocol/dynamo/input.h"
+#include "protocol/dynamo/simple_get.h"
+#include "simple_key.h"
 
 #include <stdlib.h>
 
@@ -182,6 +184,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                          .now_ms = 1700000000123,
                                          .partition_count = 64 };
     enum pl_dynamo_step step;
+    struct pl_dynamo_simple_get get;
     struct pl_buf target = { 0 };
 
     if (tables == NULL)
@@ -196,6 +199,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     pl_dynamo_request_reset(&request);
     step = pl_dynamo_read(&request, pl_buf_view(&target), pl_bytes(data + size - rest, rest), &context);
+    if (pl_dynamo_take_simple_get(pl_buf_view(&target), pl_bytes(data + size - rest, rest), &get))
+        compare_simple_get(get.table, &get.key, step == PL_DYNAMO_RUN ? 0 : PL_EINVALID, &request.op);
     for (int i = 0; step != PL_DYNAMO_ANSWERED; i++) {
         if (i == 100)
             abort(); /* a batch of statements takes one each, and no call more */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/line/line.h"
+#include "protocol/line/line_simple_get.h"
+#include "simple_key.h"
 
 #include <stdlib.h>
 
@@ -48,6 +50,22 @@ static void answer(struct pl_bytes text, struct pl_operation *op, struct pl_buf 
         abort();
 }
 
+/* What the short path takes from the front of `in` is its first line, and means the same to the general parser. */
+static void compare_paths(struct pl_bytes in, size_t line_len, struct pl_operation *op)
+{
+    struct pl_line_simple_get get;
+    struct pl_line line;
+
+    if (!pl_line_take_simple_get(in, &get))
+        return;
+    if (get.len != line_len + 1 || get.text.len != line_len - (in.data[line_len - 1] == '\r') ||
+        pl_line_read(get.text, &line, NULL) != 0 || !pl_bytes_equal(line.tag, get.tag) ||
+        !pl_bytes_equal(line.rest, get.rest))
+        abort();
+    pl_operation_reset(op, PL_OP_PUT);
+    compare_simple_get(get.table, &get.key, pl_line_parse(&line, op, NULL), op);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -62,6 +80,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         if (!pl_line_is_blank(pl_bytes(rest.data, len)))
             answer(pl_bytes(rest.data, len), &op, &out);
+        compare_paths(rest, len, &op);
         len += newline != NULL;
         rest = pl_bytes(rest.data + len, rest.len - len);
     }

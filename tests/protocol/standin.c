@@ -299,6 +299,25 @@ bool pl_router_try_get(struct pl_router *router, struct pl_operation *op)
     return false;
 }
 
+bool pl_router_begin_simple_gets(struct pl_router *router, struct pl_operation *op)
+{
+    (void)router, (void)op;
+    return false;
+}
+
+size_t pl_router_prepare_simple_gets(struct pl_router *router, struct pl_operation *op,
+                                     struct pl_encoded_key *keys, size_t count)
+{
+    (void)router, (void)op, (void)keys, (void)count;
+    abort();
+}
+
+bool pl_router_simple_get(struct pl_router *router, struct pl_operation *op, const struct pl_encoded_key *key)
+{
+    (void)router, (void)op, (void)key;
+    abort();
+}
+
 void pl_router_renew_tables(struct pl_router *router)
 {
     (void)router;

@@ -8,6 +8,7 @@
 #include "node/advance.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/failure.h"
+#include "protocol/dynamo/simple_get.h"
 
 static struct pl_router *router_of(const struct pl_api_call *call)
 {
@@ -246,15 +247,50 @@ void pl_api_call_audit(const struct pl_api_call *call)
                         dynamo->access.name);
 }
 
+/* True: the operation has its reply. */
+static bool read_simple_get(struct pl_api_call *call, const struct pl_dynamo_simple_get *get)
+{
+    struct pl_operation *op = &call->dynamo.op;
+    struct pl_router *router = router_of(call);
+    struct pl_encoded_key *key = pl_arena_alloc(&op->arena, sizeof *key);
+
+    op->asked.table_name = get->table;
+    return key != NULL && pl_forward_choose(call->loop, op, 0) == PL_RUN_HERE &&
+           pl_router_begin_simple_gets(router, op) &&
+           pl_simple_key_encode(&get->key, &op->plan.table->keys, key) &&
+           pl_router_prepare_simple_gets(router, op, key, 1) == 1 && pl_router_simple_get(router, op, key);
+}
+
+/* The short path of GetItem, as in daemon/line/simple_gets.h. False: the call is as it was, for the general path. */
+static bool answer_simple_get(struct pl_api_call *call)
+{
+    const struct pl_access_key *key = call->dynamo.access.key;
+    struct pl_dynamo_simple_get get;
+
+    if (!pl_dynamo_take_simple_get(call->asked.head, call->asked.body, &get) || call->asked.is_fill ||
+        call->loop->options.local != NULL || (key != NULL && !pl_key_may(key, PL_PERMISSION_READ, get.table)))
+        return false;
+    if (!read_simple_get(call, &get)) {
+        pl_dynamo_operation(&call->dynamo, PL_OP_GET);
+        return false;
+    }
+    pl_dynamo_adopt_simple_get(&call->dynamo);
+    go_on(call, advance(call));
+    return true;
+}
+
 static void run_in_engine(struct pl_api_call *call)
 {
-    struct pl_dynamo_context context = context_of(call, call->asked.host);
+    struct pl_dynamo_context context;
     enum pl_dynamo_step step;
 
     call->outcome = PL_OUTCOME_UNCHANGED;
     call->was_sent = false;
     call->dynamo.op.done = done;
     call->dynamo.op.owner = call;
+    if (answer_simple_get(call))
+        return;
+    context = context_of(call, call->asked.host);
     step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
     if (call->dynamo.verdict != PL_DYNAMO_UNDECIDED)
         pl_api_call_audit(call);

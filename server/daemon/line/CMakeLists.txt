@@ -8,6 +8,7 @@ add_library(pl_daemon_line STATIC
   order.c
   reload.c
   request.c
+  simple_gets.c
   status.c
   sync.c
   tail.c

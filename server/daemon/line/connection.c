@@ -3,6 +3,7 @@
 
 #include "daemon/line/handlers.h"
 #include "daemon/line/line_metrics.h"
+#include "daemon/line/simple_gets.h"
 #include "node/stats.h"
 
 static struct pl_connection *of_client(struct pl_client *client)
@@ -629,12 +630,28 @@ static void refuse_http(struct pl_connection *c)
     pl_client_finish(&c->client);
 }
 
-/* Handle the first line of `rest`. Returns its bytes, or 0 when it is incomplete or must wait (then `blocked`). */
+/* Returns their bytes. Other verbs pay only for a look at their first letter. */
+static size_t consume_simple_gets(struct pl_connection *c, struct pl_bytes rest)
+{
+    size_t len = rest.data[0] == 'G' || rest.data[0] == '#' ? pl_simple_gets_answer(c, rest) : 0;
+
+    if (len == 0)
+        return 0;
+    c->scanned_bytes = 0;
+    c->may_be_slow = true;
+    mark_dirty(c);
+    return len;
+}
+
+/*
+ * Handle the first line of `rest`, or several simple gets. Returns their bytes, or 0 when the line is incomplete or
+ * must wait (then `blocked`).
+ */
 static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
 {
     size_t most = line_bytes_max(c);
     const char *newline = line_end(c, rest);
-    size_t len = newline == NULL ? rest.len : (size_t)(newline - rest.data);
+    size_t len = newline == NULL ? rest.len : (size_t)(newline - rest.data), simple_len;
 
     if (c->skipping) {
         c->skipping = newline == NULL;
@@ -651,9 +668,14 @@ static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
     c->has_spoken = true;
     if (c->tail != NULL && !c->tail->opening)
         pl_tail_end(c->tail);
-    c->client.blocked = c->tail != NULL || !pl_client_has_room(&c->client) || has_forwarded_enough(c) ||
-                        (len > most ? !refuse_long(c, rest)
-                                    : !begin(c, pl_bytes(rest.data, len - (len > 0 && newline[-1] == '\r'))));
+    c->client.blocked = c->tail != NULL || !pl_client_has_room(&c->client) || has_forwarded_enough(c);
+    if (c->client.blocked)
+        return 0;
+    simple_len = consume_simple_gets(c, rest);
+    if (simple_len > 0)
+        return simple_len;
+    c->client.blocked = len > most ? !refuse_long(c, rest)
+                                   : !begin(c, pl_bytes(rest.data, len - (len > 0 && newline[-1] == '\r')));
     if (c->client.blocked)
         return 0;
     c->scanned_bytes = 0;

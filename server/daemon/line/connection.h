@@ -18,6 +18,7 @@ enum pl_pipeline { PL_PIPELINE_NONE, PL_PIPELINE_GETS, PL_PIPELINE_WRITES };
  *     their order. GETs and then writes that follow one another still travel together; anything else
  *     waits until they are back. What waits stays unread in the input.
  *   - A request with a tag waits for none before it, and may be answered out of turn.
+ *   - Simple gets that follow no waiting request are answered at once (daemon/line/simple_gets.h).
  *   - In a cluster, what this node cannot do is forwarded to the leader (daemon/rpc/link_pool.h), under the same rules.
  *   - In a cache, a backend runs the requests (daemon/loop/backend.h), under the same rules.
  *   - A wrong request gets an ERR and costs nothing else. Only a first line of HTTP closes the connection.
@@ -37,7 +38,7 @@ struct pl_connection {
     size_t scanned_bytes; /* how much of the input's last, unfinished line was searched for its end */
     bool skipping;        /* the line was too long: drop bytes up to its end */
     bool has_spoken;      /* its first line has come */
-    bool may_be_slow;     /* its latest request was no GET or PUT */
+    bool may_be_slow;     /* its latest step was not a single GET or PUT */
     uint64_t read_ns;     /* when the lines that are being consumed were read */
     struct pl_request *first, *last;       /* those without tags, in order */
     struct pl_operation_sequence sequence; /* of all but reads with a tag */

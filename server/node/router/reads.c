@@ -9,6 +9,7 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_read.h"
+#include "model/json/simple_key.h"
 #include "node/router/gather.h"
 #include "node/router/internal.h"
 #include "node/router/read_locks.h"
@@ -343,6 +344,57 @@ int pl_router_read_batch(struct pl_router *router, struct pl_operation *batch)
     batch->reply.rc = rc;
     pl_gather_end(batch);
     return batch->reply.rc;
+}
+
+/* ---- simple gets --------------------------------------------------------------------------------------- */
+
+/* While reads are cold, each is checked and may have to be parked. That is left to the general path. */
+bool pl_router_begin_simple_gets(struct pl_router *router, struct pl_operation *op)
+{
+    return router->replica.state != NULL && router->parking.sampler.checks_left == 0 &&
+           pl_prepare_table(op, pl_router_tables(router)) == 0 && pl_router_take_snapshot(router) == 0;
+}
+
+static struct pl_bytes store_key_of(const struct pl_encoded_key *key)
+{
+    return pl_bytes(key->bytes, (size_t)PL_KEY_HEAD_BYTES + key->pk_len + key->tail_len);
+}
+
+/*
+ * The prefetch reads pages, so it must not come before the check: it would wait for the disk, and hide that they were
+ * cold.
+ */
+size_t pl_router_prepare_simple_gets(struct pl_router *router, struct pl_operation *op,
+                                     struct pl_encoded_key *keys, size_t count)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, op->plan.table->id, router->options.partition_count };
+    struct pl_bytes store_keys[PL_STORE_PREFETCH_MAX];
+    size_t warm = 0;
+
+    for (; warm < count; warm++) {
+        PL_ASSERT(pl_key_complete(keys[warm].bytes, &space, keys[warm].pk_len, keys[warm].tail_len));
+        op->plan.place.key = store_keys[warm] = store_key_of(&keys[warm]);
+        if (is_cold(router, op))
+            break;
+    }
+    if (warm > 1)
+        pl_snapshot_prefetch(router->read_context.snapshot, store_keys, warm);
+    return warm;
+}
+
+bool pl_router_simple_get(struct pl_router *router, struct pl_operation *op, const struct pl_encoded_key *key)
+{
+    op->plan.place.key = store_key_of(key);
+    op->plan.pk = pl_bytes(key->bytes + PL_KEY_HEAD_BYTES, key->pk_len);
+    op->plan.tail = pl_bytes(op->plan.pk.data + key->pk_len, key->tail_len);
+    op->plan.partition = pl_get_be16(key->bytes);
+    op->reply.has_item = false;
+    op->reply.capacity.table_halves = 0;
+    op->reply.rc = read_since(router, op, 0); /* it needs no lease, and so no term */
+    if (op->reply.rc != 0 && op->reply.rc != PL_ETHROUGHPUT)
+        return false;
+    pl_hot_keys_note(router->hot_keys, op);
+    return true;
 }
 
 /* ---- streams, regions and dead letters ----------------------------------------------------------------- */

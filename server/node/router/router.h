@@ -28,6 +28,7 @@
  * protocol, HTTP and the embedded engine all use it.
  */
 struct pl_router;
+struct pl_encoded_key;
 struct pl_logger;
 struct pl_ownership;
 
@@ -106,6 +107,24 @@ bool pl_router_try_get(struct pl_router *router, struct pl_operation *op);
  * their memory can be prefetched together. Calls `done` of each.
  */
 void pl_router_flush(struct pl_router *router);
+
+/*
+ * Eventual GETs of whole items of one table, whose keys the caller encodes (model/json/simple_key.h). They share a
+ * fresh `op`, and never wait. What these three functions do not accept needs pl_router_run(), with a fresh operation.
+ */
+
+/** Find `op->asked.table_name`, and set `op->plan.table`. */
+bool pl_router_begin_simple_gets(struct pl_router *router, struct pl_operation *op);
+
+/**
+ * Complete and prefetch PL_STORE_PREFETCH_MAX keys at most. Returns how many of them come before the first cold one.
+ */
+size_t pl_router_prepare_simple_gets(struct pl_router *router, struct pl_operation *op,
+                                     struct pl_encoded_key *keys, size_t count);
+
+/** Read the next of those keys. True: `op->reply` has the result or PL_ETHROUGHPUT. `op->plan` has views of `key`. */
+bool pl_router_simple_get(struct pl_router *router, struct pl_operation *op,
+                          const struct pl_encoded_key *key);
 
 /** `done` of a routed read calls this if `op->plan.has_waited`. Then the read is complete, as after pl_router_run(). */
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op);

@@ -34,6 +34,7 @@ add_library(pl_protocol_dynamo STATIC
   search.c
   settings.c
   shape.c
+  simple_get.c
   statement.c
   stream_names.c
   streams.c

@@ -6,6 +6,7 @@ add_library(pl_protocol_line STATIC
   line_parse.c
   line_recovery.c
   line_reply.c
+  line_simple_get.c
   line_transact.c
   line_write.c
   verbs.c

@@ -172,6 +172,34 @@ describe("a cold store #direct #threads", function()
       assert.is_true(cold_requests { running } > before + 50)
     end)
 
+    on_disk("is noticed by simple gets alone, which take the short path", function()
+      local api
+      local ways = {
+        function(first)
+          local steps = {}
+          for p = first, first + 49 do
+            steps[#steps + 1] = { line = "GET Things " .. key(p, 5), reply = "OK " .. item(p, 5, versions[p][5]) }
+          end
+          run(running.address, steps)
+        end,
+        function(first)
+          for p = first, first + 49 do
+            local body = ('{"TableName":"Things","Key":{"P":{"S":"%d"},"S":{"N":"5"}}}'):format(p)
+            assert.truthy(select(2, api:post("DynamoDB_20120810.GetItem", body)):find(PADDING, 1, true))
+          end
+        end,
+      }
+      for _, read in ipairs(ways) do
+        assert.equal(0, running:stop())
+        start()
+        evict(folder)
+        api = http.connect(running.http:match "[%d.]+:%d+")
+        for first = 1, GROUPS, 50 do read(first) end
+        api:close()
+        assert.is_true(cold_requests { running } > 50)
+      end
+    end)
+
     on_disk("outlives clients that leave while they wait", function()
       for p = 1, 300, 3 do
         local connection <close> = line_client.connect(running.address)
