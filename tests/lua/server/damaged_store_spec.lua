@@ -251,11 +251,12 @@ describe("a damaged store #direct", function()
       local function item(id, word)
         return ('{"Id":%d,"Text":"%s %s"}'):format(id, word, ("the order %d is on its way. "):format(id):rep(20))
       end
+      local function put(id, word) return "PUT Orders " .. item(id, word) end
       start(data, "--compress", "on", table.unpack(flags))
       says(client:ask 'CREATE Orders {"partition_key":"Id:N"}', "OK")
       for _, word in ipairs { "old", "new" } do
         for first = 1, 6000, 2000 do
-          assert.is_nil(store.each(client, first, first + 1999, function(id) return "PUT Orders " .. item(id, word) end))
+          assert.is_nil(store.each(client, first, first + 1999, function(id) return put(id, word) end))
           assert(store.is_sound(client))
         end
       end
