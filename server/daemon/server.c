@@ -16,6 +16,7 @@
 #include "daemon/rpc/link_pool.h"
 #include "node/backup/scrub.h"
 #include "node/script_poller.h"
+#include "node/space_meter.h"
 #include "storage/disk/quarantine.h"
 
 #include <signal.h>
@@ -289,6 +290,13 @@ static int start_scrubber(struct server *server)
     int rc = server->local != NULL || every_ms == 0
                  ? 0
                  : pl_scrubber_start(server->node, every_ms, &server->scrubber);
+
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
+}
+
+static int start_space_meter(struct server *server)
+{
+    int rc = server->local != NULL ? 0 : pl_space_meter_start(server->node);
 
     return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
 }
@@ -675,6 +683,8 @@ static int start(struct server *server, FILE *out)
         rc = connect_to_cluster(server);
     if (rc == 0)
         rc = start_scrubber(server);
+    if (rc == 0)
+        rc = start_space_meter(server);
     if (rc == 0)
         rc = start_regions(server);
     /* Not earlier: until the loop runs, its attachment would keep a replica from being retired. */

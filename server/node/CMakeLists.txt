@@ -37,6 +37,8 @@ add_library(pl_node STATIC
   script_poller.c
   scripts.c
   settle.c
+  space_census.c
+  space_meter.c
   stats.c
   stream_reader.c
   tokens.c)

@@ -9,11 +9,14 @@
 #include "node/metrics.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
+#include "node/space_meter.h"
 
 #include <math.h>
 #include <stdlib.h>
 
 enum { NAME_BYTES_MAX = 80 };
+
+static const char syncs_name[] = "perilune_sync_duration_seconds";
 
 /* Samples are found by replica and table, but must be written by metric. */
 struct exposition {
@@ -24,6 +27,7 @@ struct exposition {
         bool is_in_ms; /* in STATS */
         struct pl_buf samples;
     } families[PL_METRIC_TOTAL];
+    struct pl_buf sync_samples;
     bool has_failed;
 };
 
@@ -248,11 +252,13 @@ static void add_owned(struct exposition *e, struct pl_host *host)
 static void add_group(struct exposition *e, struct pl_host *host)
 {
     struct pl_replica *replica = host->replica;
+    struct pl_histogram syncs = pl_driver_times(replica->driver).syncs;
     char name[8];
 
     snprintf(name, sizeof name, "g%u", host->group);
     add_label(e, "group", pl_str(name));
     add_values(e, pl_metrics_of_replica(e->node, replica));
+    pl_histogram_write(&syncs, syncs_name, &e->labels, &e->sync_samples);
     if (replica->lease == NULL || pl_role_lead_term(replica->role) != 0)
         add_owned(e, host);
     e->labels.len = 0;
@@ -325,7 +331,11 @@ void pl_exposition_write(struct pl_node *node, struct pl_buf *out)
         e.has_failed = e.has_failed || family->samples.failed;
         pl_buf_deinit(&family->samples);
     }
+    pl_prometheus_write_head(out, syncs_name, "histogram", "Time of a write to the journal, with its flush.");
+    pl_buf_append_bytes(out, pl_buf_view(&e.sync_samples));
     write_lua_memory(out);
-    out->failed = out->failed || e.has_failed;
+    pl_space_meter_write_series(node, PL_EXPOSITION_TABLES_MAX, out);
+    out->failed = out->failed || e.has_failed || e.sync_samples.failed;
+    pl_buf_deinit(&e.sync_samples);
     pl_buf_deinit(&e.labels);
 }

@@ -35,6 +35,7 @@ struct pl_group_role {
  *     check.c             CHECK
  *     backup.c            BACKUP
  *     metrics.c           reads the metrics
+ *     space_meter.c       measures what takes the disk space
  *     stats.c             STATS
  *     exposition.c        the metrics for Prometheus
  *     command.c           NODE, RING
@@ -92,6 +93,7 @@ struct pl_node {
     atomic_uint pending_readers; /* of streams: they wait for this node to catch up, and have no timer */
     struct pl_hot_keys_set hot_keys;
     struct pl_search_pool search_pool;
+    _Atomic(struct pl_space_meter *) space_meter; /* NULL: it was not started */
     struct pl_procedure_counts procedure_counts;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_uint backups;       /* under way */

@@ -219,10 +219,10 @@ static void read_threads(struct pl_replica *replica, double *values)
 {
     struct pl_driver_times times = pl_driver_times(replica->driver);
 
-    values[PL_METRIC_SUM_syncs] = (double)times.syncs;
+    values[PL_METRIC_SUM_syncs] = (double)times.syncs.count;
     values[PL_METRIC_SUM_log_entries] = (double)times.log_entries;
     values[PL_METRIC_SUM_raft_messages] = (double)times.raft_messages;
-    values[PL_METRIC_SUM_sync_ms] = (double)times.sync_ns / 1e6;
+    values[PL_METRIC_SUM_sync_ms] = (double)times.syncs.sum_ns / 1e6;
     values[PL_METRIC_SUM_checkpoint_ms] = (double)times.checkpoint_ns / 1e6;
     values[PL_METRIC_SUM_backpressure_ms] = (double)times.paced_ns / 1e6;
     values[PL_METRIC_SUM_cold_requests] = (double)pl_fetcher_count(replica->fetcher);

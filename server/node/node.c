@@ -4,6 +4,7 @@
 #include "node/node_instance.h"
 
 #include "base/machine.h"
+#include "node/space_meter.h"
 #include "node/stats.h"
 
 #include <inttypes.h>
@@ -242,6 +243,7 @@ void pl_node_close(struct pl_node *node)
 {
     if (node == NULL)
         return;
+    pl_space_meter_stop(node);
     if (!node->options.threads) /* it has no ticks that forget the gaps which are stored */
         pl_node_hear_gaps(node, &(struct pl_gap_list){ 0 });
     pl_placement_stop(node->placement);

@@ -7,6 +7,7 @@
 #include "node/node_clock.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
+#include "node/space_meter.h"
 #include "node/stream/feed.h"
 
 #include <math.h>
@@ -78,6 +79,7 @@ static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *
     int rc;
 
     add_metrics(json, node);
+    pl_space_meter_add_node(node, json);
     if (pl_node_explain_clock(node, paused) != PL_PAUSES_NOTHING)
         cJSON_AddStringToObject(json, "clock_problem", paused);
     if (host != NULL)
@@ -127,6 +129,7 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
     if (table != NULL) {
         rc = pl_table_stats(table, replica->counters, span, replica->left_out, &node->hot_keys,
                             &node->options.clock, json);
+        pl_space_meter_add_table(node, host->group, table, json);
         if (table->module.len > 0)
             pl_json_add_bytes(json, "module", table->module);
         if (rc == 0 && pl_table_migration_id(table) != 0)

@@ -37,7 +37,7 @@ struct worker {
     pthread_t thread;
     struct pl_sleeper sleeper;
     bool started, busy, done;
-    uint64_t task_count, busy_ns; /* since the start */
+    struct pl_histogram times; /* of its tasks since the start */
     int rc;
     struct pl_reason why;
     int (*body)(struct pl_shard *shard, struct pl_reason *why);
@@ -131,8 +131,7 @@ static void *work(void *arg)
         began_ns = now_ns();
         worker->rc = worker->body(driver->shard, &worker->why);
         pthread_mutex_lock(&driver->lock);
-        worker->task_count++;
-        worker->busy_ns += now_ns() - began_ns;
+        pl_histogram_add(&worker->times, now_ns() - began_ns);
         worker->done = true;
         pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
         pthread_mutex_lock(&driver->lock);
@@ -245,8 +244,7 @@ static void sync_here(struct pl_driver *driver)
         sync->why.text[0] = '\0';
         sync->rc = pl_shard_run_sync(driver->shard, &sync->why);
         pthread_mutex_lock(&driver->lock);
-        sync->task_count++;
-        sync->busy_ns += now_ns() - began_ns;
+        pl_histogram_add(&sync->times, now_ns() - began_ns);
         pthread_mutex_unlock(&driver->lock);
         pl_shard_end_sync(driver->shard, sync->rc, &sync->why);
     }
@@ -860,9 +858,8 @@ struct pl_driver_times pl_driver_times(struct pl_driver *driver)
     if (!driver->threads)
         return times;
     pthread_mutex_lock(&driver->lock);
-    times = (struct pl_driver_times){ .syncs = driver->sync.task_count,
-                                      .sync_ns = driver->sync.busy_ns,
-                                      .checkpoint_ns = driver->checkpointer.busy_ns,
+    times = (struct pl_driver_times){ .syncs = driver->sync.times,
+                                      .checkpoint_ns = driver->checkpointer.times.sum_ns,
                                       .paced_ns = driver->paced_ns,
                                       .log_entries = driver->log_entries,
                                       .raft_messages = driver->raft_messages };

@@ -2,6 +2,7 @@
 #ifndef PL_NODE_REPLICA_DRIVER_H
 #define PL_NODE_REPLICA_DRIVER_H
 
+#include "base/histogram.h"
 #include "engine/shard/shard.h"
 
 #include <pthread.h>
@@ -86,7 +87,8 @@ struct pl_shard_stats pl_driver_stats(struct pl_driver *driver);
 
 /** What its threads have done since the start; zeroes without threads. Any thread. */
 struct pl_driver_times {
-    uint64_t syncs, sync_ns, checkpoint_ns;
+    struct pl_histogram syncs;
+    uint64_t checkpoint_ns;
     uint64_t paced_ns;      /* in which pl_shard_is_paced() was true */
     uint64_t log_entries;   /* appended as a leader */
     uint64_t raft_messages; /* sent */

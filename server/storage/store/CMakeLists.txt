@@ -10,6 +10,7 @@ add_library(pl_storage_store STATIC
   filter.c
   flush.c
   flush_spans.c
+  footprint.c
   guard.c
   leaf_filler.c
   leaf_packer.c

@@ -5,6 +5,7 @@
 #include "storage/store/compression.h"
 #include "storage/store/deleted_ranges.h"
 #include "storage/store/flush.h"
+#include "storage/store/footprint.h"
 #include "storage/store/store_internal.h"
 
 #include <pthread.h>
@@ -459,6 +460,17 @@ int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why
 int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why)
 {
     return pl_txn_verify_pieces(snapshot->txn, why);
+}
+
+int pl_snapshot_footprint(struct pl_snapshot *snapshot, struct pl_bytes from, struct pl_bytes to,
+                          struct pl_footprint *out)
+{
+    return pl_txn_footprint(snapshot->txn, snapshot->tables, TABLES, from, to, out);
+}
+
+uint64_t pl_snapshot_used_bytes(struct pl_snapshot *snapshot)
+{
+    return pl_txn_used_bytes(snapshot->txn);
 }
 
 int pl_snapshot_verify_dictionaries(struct pl_snapshot *snapshot)

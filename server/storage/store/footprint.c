@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/footprint.h"
+
+#include "storage/store/page.h"
+#include "storage/store/run_list.h"
+#include "storage/store/store_internal.h"
+
+enum {
+    SAMPLED_LEAVES = 8192,    /* of the whole tree. A smaller one is read completely */
+    LEAVES_PER_BRANCH = 64,   /* roughly */
+    DEPTH_MAX = 32,           /* LMDB's limit */
+    JOURNAL_RECORD_BYTES = 8, /* what the journal needs beside a key and its value, roughly */
+};
+
+struct walk {
+    struct pl_txn *txn;
+    struct pl_bytes from, to;
+    double leaf_bytes; /* a page, and its share of the branches */
+    double stride;     /* so many leaves are represented by one that is read */
+    struct pl_footprint sum;
+};
+
+/* A key beyond the range is a candidate for `next_span`. Only a damaged page can offer one that is not beyond it. */
+static void note_next(struct walk *walk, struct pl_bytes key)
+{
+    char padded[PL_SPAN_BYTES + 1] = { 0 };
+    uint64_t span;
+
+    if (key.len == 0 || pl_bytes_compare(key, walk->to) < 0)
+        return;
+    memcpy(padded, key.data, key.len < PL_SPAN_BYTES ? key.len : PL_SPAN_BYTES);
+    span = pl_span_of(pl_bytes(padded, sizeof padded));
+    if (span < walk->sum.next_span)
+        walk->sum.next_span = span;
+}
+
+/* ---- the tree ---- */
+
+/* A page whose keys may reach beyond the range's beginning, or beyond its end. */
+struct visit {
+    uint64_t page;
+    uint32_t level; /* 1: a leaf */
+    bool has_from, has_to;
+    double weight; /* the pages that it represents */
+};
+
+static uint32_t node_count(const uint8_t *page)
+{
+    return (pl_page_lower(page) - PL_PAGE_HEADER_BYTES) / 2u;
+}
+
+/* NULL: it is not as expected. */
+static const uint8_t *page_of(const struct pl_store_tree *tree, struct visit visit)
+{
+    const uint8_t *page;
+
+    if (visit.page > tree->last_page)
+        return NULL;
+    page = tree->map + visit.page * tree->page_bytes;
+    return (pl_page_flags(page) & (visit.level == 1 ? PL_PAGE_LEAF : PL_PAGE_BRANCH)) != 0 &&
+                   pl_page_lower(page) >= PL_PAGE_HEADER_BYTES + 2 && pl_page_lower(page) <= tree->page_bytes
+               ? page
+               : NULL;
+}
+
+/* NULL: its header or its key does not fit into the page. */
+static const uint8_t *node_of(const struct pl_store_tree *tree, const uint8_t *page, uint32_t index)
+{
+    size_t at = pl_page_slot(page, index), key_at = at + PL_PAGE_NODE_HEADER_BYTES;
+
+    return key_at > tree->page_bytes || key_at + pl_page_node_key_len(page + at) > tree->page_bytes
+               ? NULL
+               : page + at;
+}
+
+static struct pl_bytes key_of(const uint8_t *node)
+{
+    return pl_bytes(node + PL_PAGE_NODE_HEADER_BYTES, pl_page_node_key_len(node));
+}
+
+/* The pages of a long value. */
+static uint64_t overflow_bytes(const struct pl_store_tree *tree, const uint8_t *node)
+{
+    uint64_t len = PL_PAGE_HEADER_BYTES + (uint64_t)pl_page_node_value_len(node);
+
+    if ((pl_page_node_flags(node) & PL_PAGE_NODE_BIG) == 0)
+        return 0;
+    return (len + tree->page_bytes - 1) / tree->page_bytes * tree->page_bytes;
+}
+
+/* A leaf is divided among its records by their sizes. */
+static int add_leaf(struct walk *walk, const uint8_t *page, struct visit visit)
+{
+    const struct pl_store_tree *tree = &walk->txn->tree;
+    uint64_t all_bytes = 0, own_bytes = 0, long_bytes = 0;
+    bool is_past = false;
+
+    for (uint32_t i = 0, count = node_count(page); i < count; i++) {
+        const uint8_t *node = node_of(tree, page, i);
+
+        if (node == NULL)
+            return PL_ECORRUPT;
+        all_bytes += pl_page_node_bytes(node, true);
+        if (is_past || (visit.has_from && pl_bytes_compare(key_of(node), walk->from) < 0))
+            continue;
+        is_past = visit.has_to && pl_bytes_compare(key_of(node), walk->to) >= 0;
+        if (is_past) {
+            note_next(walk, key_of(node));
+        } else {
+            own_bytes += pl_page_node_bytes(node, true);
+            long_bytes += overflow_bytes(tree, node);
+        }
+    }
+    if (own_bytes > 0)
+        walk->sum.stored_bytes +=
+            visit.weight * (walk->leaf_bytes * (double)own_bytes / (double)all_bytes + (double)long_bytes);
+    return 0;
+}
+
+static int add_page(struct walk *walk, struct visit visit);
+
+static int add_child(struct walk *walk, const uint8_t *page, uint32_t index, struct visit child)
+{
+    const uint8_t *node = node_of(&walk->txn->tree, page, index);
+
+    if (node == NULL)
+        return PL_ECORRUPT;
+    child.page = pl_page_node_child(node);
+    return add_page(walk, child);
+}
+
+/* These children lie within the range. Evenly spaced ones represent all. */
+static int add_sample(struct walk *walk, const uint8_t *page, uint32_t first, uint32_t count,
+                      struct visit parent)
+{
+    double step = walk->stride / parent.weight / (parent.level == 2 ? 1 : LEAVES_PER_BRANCH);
+    uint32_t taken = step <= 1 ? count : (uint32_t)((count - 1) / step) + 1;
+    struct visit child = { .level = parent.level - 1, .weight = parent.weight * count / taken };
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && i < taken; i++)
+        rc = add_child(walk, page, first + (2 * i + 1) * count / (2 * taken), child);
+    return rc;
+}
+
+static int add_branch(struct walk *walk, const uint8_t *page, struct visit visit)
+{
+    const struct pl_store_tree *tree = &walk->txn->tree;
+    struct pl_store_slot low = { .index = 0 }, high = { .index = node_count(page) - 1 };
+    struct visit edge = { .level = visit.level - 1, .weight = visit.weight };
+    const uint8_t *after;
+    uint32_t first, end;
+    int rc = 0;
+
+    if ((visit.has_from && !pl_store_tree_search(tree, visit.page, walk->from, &low)) ||
+        (visit.has_to && !pl_store_tree_search(tree, visit.page, walk->to, &high)) || low.index > high.index)
+        return PL_ECORRUPT;
+    after = high.index + 1 < node_count(page) ? node_of(tree, page, high.index + 1) : NULL;
+    if (after != NULL)
+        note_next(walk, key_of(after));
+    first = low.index + visit.has_from;
+    end = high.index + !visit.has_to;
+    edge.has_from = visit.has_from;
+    if (visit.has_from && first <= end) {
+        rc = add_child(walk, page, low.index, edge);
+        edge.has_from = false;
+    }
+    if (rc == 0 && first < end)
+        rc = add_sample(walk, page, first, end - first, visit);
+    edge.has_to = true;
+    return rc != 0 || !visit.has_to ? rc : add_child(walk, page, high.index, edge);
+}
+
+static int add_page(struct walk *walk, struct visit visit)
+{
+    const uint8_t *page = page_of(&walk->txn->tree, visit);
+
+    if (page == NULL)
+        return PL_ECORRUPT;
+    return visit.level == 1 ? add_leaf(walk, page, visit) : add_branch(walk, page, visit);
+}
+
+static int add_tree(struct walk *walk)
+{
+    const struct pl_store_tree *tree = &walk->txn->tree;
+    MDB_stat pages;
+
+    if (!pl_txn_find_tree(walk->txn))
+        return PL_EOVERLOAD;
+    if (mdb_stat(walk->txn->mdb, walk->txn->store->dbi, &pages) != 0 || pages.ms_leaf_pages == 0 ||
+        tree->depth == 0 || tree->depth > DEPTH_MAX)
+        return PL_ECORRUPT;
+    walk->stride = (double)pages.ms_leaf_pages / SAMPLED_LEAVES;
+    walk->leaf_bytes = tree->page_bytes * (1 + (double)pages.ms_branch_pages / (double)pages.ms_leaf_pages);
+    return add_page(walk, (struct visit){ tree->root, tree->depth, true, true, 1 });
+}
+
+/* ---- the runs: a block belongs to the range of its first key, as far as the index has that ---- */
+
+static struct pl_bytes hint_of(const struct pl_piece *piece, uint32_t block, char room[PL_PIECE_HINT_BYTES])
+{
+    pl_put_be64(room, pl_get_le64(pl_piece_entry(piece, block)));
+    pl_put_be64(room + 8, pl_get_le64(pl_piece_entry(piece, block) + 8));
+    return pl_bytes(room, PL_PIECE_HINT_BYTES);
+}
+
+static uint32_t first_block_from(const struct pl_piece *piece, struct pl_bytes key)
+{
+    uint32_t block = pl_piece_find_block(piece, key);
+    char room[PL_PIECE_HINT_BYTES];
+
+    return block + (pl_bytes_compare(hint_of(piece, block, room), key) < 0);
+}
+
+static void add_run(struct walk *walk, const struct pl_run *run)
+{
+    for (uint32_t i = pl_run_find_piece(run, walk->from); i < run->piece_count; i++) {
+        const struct pl_piece *piece = run->pieces[i];
+        uint32_t first = first_block_from(piece, walk->from), end = first_block_from(piece, walk->to);
+        char room[PL_PIECE_HINT_BYTES];
+
+        if (first < end)
+            walk->sum.stored_bytes += (double)pl_piece_blocks(piece, first, end).len *
+                                      (double)piece->facts.file_bytes / piece->facts.data_bytes;
+        if (end < piece->facts.block_count) {
+            note_next(walk, hint_of(piece, end, room));
+            return;
+        }
+    }
+}
+
+/* ---- all together ---- */
+
+static int add_stored(void *arg)
+{
+    struct walk *walk = arg;
+    const struct pl_run_list *list = walk->txn->runs;
+
+    for (uint32_t i = 0; list != NULL && i < list->count; i++)
+        add_run(walk, &list->runs[i]);
+    return add_tree(walk);
+}
+
+static void add_memtable(struct walk *walk, const struct pl_memtable *table)
+{
+    const struct pl_memtable_node *node = pl_memtable_seek(table, walk->from);
+
+    for (; node != NULL && pl_bytes_compare(pl_memtable_key(node), walk->to) < 0;
+         node = pl_memtable_next(node)) {
+        struct pl_memtable_entry entry;
+
+        pl_memtable_read(node, &entry);
+        if (!entry.tombstone)
+            walk->sum.recent_bytes += (double)(JOURNAL_RECORD_BYTES + entry.key.len + entry.value.len);
+    }
+    if (node != NULL)
+        note_next(walk, pl_memtable_key(node));
+}
+
+int pl_txn_footprint(struct pl_txn *txn, struct pl_memtable *const *tables, size_t table_count,
+                     struct pl_bytes from, struct pl_bytes to, struct pl_footprint *out)
+{
+    struct walk walk = { .txn = txn, .from = from, .to = to, .sum.next_span = PL_SPAN_NONE };
+    int rc = pl_guard_run(add_stored, &walk);
+
+    if (rc != 0)
+        return rc;
+    for (size_t i = 0; i < table_count; i++)
+        if (tables[i] != NULL)
+            add_memtable(&walk, tables[i]);
+    *out = walk.sum;
+    return 0;
+}
+
+uint64_t pl_txn_used_bytes(struct pl_txn *txn)
+{
+    MDB_stat pages = { 0 };
+
+    (void)mdb_stat(txn->mdb, txn->store->dbi, &pages);
+    return (pages.ms_branch_pages + pages.ms_leaf_pages + pages.ms_overflow_pages) * pages.ms_psize +
+           (txn->runs == NULL ? 0 : pl_run_list_bytes(txn->runs));
+}
