@@ -143,7 +143,7 @@ describe("the disk space of a server #direct", function()
   end)
 
   it("measures sorted runs", function()
-    start("--runs", "on", "--runs-after-bytes", "1000000")
+    start("--runs", "on", "--runs-after-bytes", "200000", "--memory-mb", "4")
     create "Few"
     create("Many", '"stream":"keys_only"')
     for _ = 1, 2 do
@@ -165,7 +165,7 @@ describe("the disk space of a server #direct", function()
     space.put(node, "Mixed", { count = 100000, bytes = 100 })
     space.put(node, "Mixed", { count = 1000, bytes = 30000 })
     expect_explained()
-    expect("Even", "items", 90 * MB, 150 * MB)
-    expect("Mixed", "items", 42 * MB, 65 * MB)
+    expect("Even", "items", 90 * MB, 180 * MB) -- its leaves are at least half full
+    expect("Mixed", "items", 45 * MB, 70 * MB)
   end)
 end)
