@@ -45,8 +45,8 @@ function space.put(node, name, items)
   local text = items.is_repetitive and ("abc"):rep(items.bytes // 3) or random_text(items.bytes)
   local requests = {}
   for i = 0, items.count - 1 do
-    requests[i + 1] =
-      ('PUT %s {"Id":%d,"Group":%d,"Text":"%s"%s}'):format(name, i % (items.ids or items.count), i, text, items.more or "")
+    local id = i % (items.ids or items.count)
+    requests[i + 1] = ('PUT %s {"Id":%d,"Group":%d,"Text":"%s"%s}'):format(name, id, i, text, items.more or "")
   end
   space.run(node, requests)
 end
