@@ -10,7 +10,19 @@
 
 enum { LINE_MAX_BYTES = 2048 };
 
-static const char *const level_names[] = { "debug", "info", "warn", "error" };
+const char *pl_log_level_name(enum pl_log_level level)
+{
+    static const char *const names[] = { "debug", "info", "warn", "error" };
+
+    return names[level];
+}
+
+bool pl_log_is_on(const struct pl_logger *logger, enum pl_log_level level)
+{
+    if (logger == NULL || logger->out == NULL)
+        return false;
+    return level >= (logger->live_least != NULL ? atomic_load(logger->live_least) : logger->least);
+}
 
 static void append_time(struct pl_buf *line)
 {
@@ -91,7 +103,7 @@ static bool take_line(struct pl_log_quota *quota, const char *what, uint32_t *le
     return allowed;
 }
 
-void pl_log(const struct pl_logger *logger, enum pl_log_level level, const char *what, const char *format,
+bool pl_log(const struct pl_logger *logger, enum pl_log_level level, const char *what, const char *format,
             ...)
 {
     char details[LINE_MAX_BYTES];
@@ -100,10 +112,10 @@ void pl_log(const struct pl_logger *logger, enum pl_log_level level, const char 
     bool json;
     va_list args;
 
-    if (logger == NULL || logger->out == NULL || level < logger->least)
-        return;
+    if (!pl_log_is_on(logger, level))
+        return false;
     if (logger->quota != NULL && !take_line(logger->quota, what, &left_out))
-        return;
+        return false;
     va_start(args, format);
     vsnprintf(details, sizeof details, format, args);
     va_end(args);
@@ -111,7 +123,8 @@ void pl_log(const struct pl_logger *logger, enum pl_log_level level, const char 
     json = logger->format == PL_LOG_JSON;
     pl_buf_append_format(&line, json ? "{\"time\":\"" : "");
     append_time(&line);
-    pl_buf_append_format(&line, json ? "\",\"level\":\"%s\",\"event\":\"" : " %-5s ", level_names[level]);
+    pl_buf_append_format(&line, json ? "\",\"level\":\"%s\",\"event\":\"" : " %-5s ",
+                         pl_log_level_name(level));
     append_escaped(&line, what, json);
     pl_buf_append_format(&line, json ? "\",\"details\":\"" : details[0] == '\0' ? "" : ": ");
     append_escaped(&line, details, json);
@@ -122,4 +135,5 @@ void pl_log(const struct pl_logger *logger, enum pl_log_level level, const char 
     if (pl_buf_status(&line) == 0)
         fwrite(line.data, 1, line.len, logger->out);
     pl_buf_deinit(&line);
+    return true;
 }

@@ -3,6 +3,7 @@
 #define PL_BASE_LOGGER_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -34,14 +35,23 @@ struct pl_logger {
     enum pl_log_level least;
     enum pl_log_format format;
     struct pl_log_quota *quota; /* NULL: every line is written */
+
+    /* Unless this is NULL, it replaces `least`. Any thread may change it, and copies of the logger follow. */
+    _Atomic(enum pl_log_level) *live_least;
 };
+
+/** "debug", "info", "warn" or "error". */
+const char *pl_log_level_name(enum pl_log_level level);
+
+/** Are events of this level written? `logger` may be NULL. */
+bool pl_log_is_on(const struct pl_logger *logger, enum pl_log_level level);
 
 /**
  * Write one event: `what` is a short lower-case sentence, `format` its details (may be ""). Line breaks and
  * control characters in the details are escaped. `logger` may be NULL. `what` must be a literal, because the
- * quota keeps the pointer.
+ * quota keeps the pointer. Returns false if the level or the quota has left the event out.
  */
-void pl_log(const struct pl_logger *logger, enum pl_log_level level, const char *what, const char *format,
+bool pl_log(const struct pl_logger *logger, enum pl_log_level level, const char *what, const char *format,
             ...) __attribute__((format(printf, 4, 5)));
 
 #endif

@@ -147,6 +147,8 @@
            "lowest severity that is logged")                                                                 \
     SERVER(slow_ms, NUMBER, FOR_ALL, "slow-ms", "0", 0, 86400000, "MS",                                      \
            "log requests that take at least this long; 0 disables this")                                     \
+    SERVER(logs_rejected, CHOICE, FOR_ALL, "log-rejected", "off", 0, 0, "off|on",                            \
+           "log requests that get an error, with its code")                                                  \
     SERVER(admin, ADDRESS_OR_OFF, FOR_ALL, "admin", "off", 0, 0, "HOST:PORT|off",                            \
            "address for /livez, /readyz and Prometheus /metrics")                                            \
     CLIENTS(connections_max, NUMBER, FOR_ALL, "max-connections", "10000", 1, 1000000, "N",                   \

@@ -270,6 +270,7 @@ int pl_cache_server_run(const struct pl_config *config, char *const *environment
     int rc;
 
     server.logger.quota = &server.log_quota;
+    pl_frontend_share_log_level(&server.front, &server.logger);
     pl_cache_tune_allocator();
     pl_descriptors_raise_limit();
     if (uv_loop_init(&server.uv) != 0) {

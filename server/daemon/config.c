@@ -761,7 +761,7 @@ static const struct {
     { "Common", " scripts watch data in-memory seed seed-var listen http " },
     { "Access",
       " tls-cert tls-key access-keys line-access eval keys-file watch-secrets http-origins console " },
-    { "Monitoring", " log-format log-level slow-ms admin " },
+    { "Monitoring", " log-format log-level slow-ms log-rejected admin " },
     { "Storage",
       " partitions sync memory-mb vector-memory-mb archive-keep-mb hold compress runs runs-after-bytes"
       " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },

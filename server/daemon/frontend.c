@@ -164,11 +164,15 @@ static int open_dax(struct pl_frontend *f)
 static int open_request_metrics(struct pl_frontend *f)
 {
     const struct pl_config *config = f->config;
-    bool is_always_on = f->has_admin || config->server.slow_ms != 0;
+    struct pl_request_log *log;
 
-    f->requests = pl_request_metrics_new(pl_frontend_loop_count(config), is_always_on, config->server.slow_ms,
-                                         f->logger);
-    return f->requests != NULL ? 0 : failed(f, "cannot start", PL_ENOMEM, NULL);
+    f->requests = pl_request_metrics_new(pl_frontend_loop_count(config), f->logger);
+    if (f->requests == NULL)
+        return failed(f, "cannot start", PL_ENOMEM, NULL);
+    log = pl_request_metrics_log(f->requests);
+    log->slow_ms = config->server.slow_ms;
+    log->logs_rejected = config->server.logs_rejected != 0;
+    return 0;
 }
 
 struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
@@ -238,7 +242,7 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
     options.loop_count = count;
     f->loop_count = 0;
     while (f->loop_count < count && rc == 0) {
-        options.loop_index = f->loop_count;
+        options.meter = pl_request_metrics_meter(f->requests, f->loop_count);
         rc = pl_loop_start(&options, &f->loops[f->loop_count]);
         if (rc == 0)
             f->loop_count++;
@@ -361,10 +365,18 @@ struct pl_logger pl_frontend_logger(const struct pl_config *config)
                                .format = config->server.log_format };
 }
 
+void pl_frontend_share_log_level(struct pl_frontend *f, struct pl_logger *logger)
+{
+    f->log_level = logger->least;
+    logger->live_least = &f->log_level;
+}
+
 void pl_frontend_tick(struct pl_frontend *f)
 {
     if (!uv_is_active((uv_handle_t *)&f->balance_soon))
         tick_balance(&f->balance_soon);
+    if (f->requests != NULL)
+        pl_request_log_tick(pl_request_metrics_log(f->requests));
 }
 
 void pl_frontend_stop_loops(struct pl_frontend *f)
@@ -379,4 +391,5 @@ void pl_frontend_join_loops(struct pl_frontend *f)
     free(f->loops);
     pl_dax_shared_close(f->dax);
     pl_request_metrics_free(f->requests);
+    f->requests = NULL;
 }

@@ -28,6 +28,7 @@ struct pl_frontend {
     struct pl_file_watch certificate_watch,
         keys_watch; /* the owner polls them. Without --watch-secrets they have no files */
     struct pl_request_metrics *requests;
+    _Atomic(enum pl_log_level) log_level;
     struct pl_loop **loops;
     uint32_t loop_count;
     struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
@@ -41,6 +42,9 @@ struct pl_frontend {
 };
 
 struct pl_logger pl_frontend_logger(const struct pl_config *config);
+
+/** Let CONFIG SET change the level of `logger`, and of the copies that are made from now on. */
+void pl_frontend_share_log_level(struct pl_frontend *f, struct pl_logger *logger);
 
 /** By default one for each core. The last of them is the reserve of daemon/loop/balance.h. */
 uint32_t pl_frontend_loop_count(const struct pl_config *config);

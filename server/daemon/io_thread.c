@@ -219,7 +219,6 @@ static void thread_main(void *arg)
         return;
     }
     open_uring(loop);
-    pl_loop_choose_meter(loop);
     uv_check_start(&loop->check, checked);
     uv_prepare_start(&loop->prepare, prepared);
     uv_timer_start(&loop->tick, ticked, 1000, 1000);
@@ -247,6 +246,14 @@ static void open_mail(struct pl_loop *loop, const struct pl_loop_arrival *mail, 
         } else {
             pl_client_open(loop, mail[i].kind, mail[i].fd);
         }
+}
+
+static void run_errands(struct pl_loop *loop, struct pl_loop_errand *errand)
+{
+    for (struct pl_loop_errand *next; errand != NULL; errand = next) {
+        next = errand->next;
+        errand->run(errand, loop);
+    }
 }
 
 static void adopt_links(struct pl_loop *loop)
@@ -287,6 +294,7 @@ static void woken(uv_async_t *async)
 {
     struct pl_loop *loop = pl_container_of(async, struct pl_loop, wake);
     struct pl_loop_arrival *mail;
+    struct pl_loop_errand *errands;
     struct pl_loop_migration migration;
     uint32_t count;
     bool stop;
@@ -299,6 +307,8 @@ static void woken(uv_async_t *async)
         loop->mailbox = NULL;
         loop->mailbox_count = loop->mailbox_capacity = 0;
     }
+    errands = loop->errands;
+    loop->errands = NULL;
     stop = loop->stop_wanted;
     migration = loop->migration_wanted;
     uv_mutex_unlock(&loop->mailbox_lock);
@@ -309,6 +319,7 @@ static void woken(uv_async_t *async)
         open_mail(loop, mail, count);
         free(mail);
     }
+    run_errands(loop, errands);
     if (loop->role != NULL)
         adopt_links(loop);
     if (loop->options.backend != NULL) {
@@ -488,6 +499,7 @@ static void end_turn(struct pl_loop *loop)
     pl_rpc_servers_resume(loop);
     go_on_counting(loop);
     go_on_tailing(loop);
+    pl_request_meter_end_burst(loop->options.meter);
     pl_attachment_flush(loop->attachment);
     for (struct pl_loop_guest *guest = loop->guests; guest != NULL; guest = guest->next) {
         pl_attachment_flush(guest->attachment);
@@ -532,7 +544,10 @@ static void checked(uv_check_t *check)
 /* Timers and close callbacks run outside the poll, so end the turn that they began before the loop sleeps. */
 static void prepared(uv_prepare_t *prepare)
 {
-    end_turn(pl_container_of(prepare, struct pl_loop, prepare));
+    struct pl_loop *loop = pl_container_of(prepare, struct pl_loop, prepare);
+
+    end_turn(loop);
+    pl_request_meter_end_burst(loop->options.meter);
 }
 
 static void stay_awake(uv_idle_t *idle)
@@ -548,7 +563,8 @@ static void ticked(uv_timer_t *timer)
     struct pl_client *c, *next;
 
     loop->touched = true;
-    pl_loop_choose_meter(loop);
+    if (!loop->stopping)
+        pl_request_meter_tick(loop->options.meter, loop);
     pl_waiting_calls_tick(loop);
     /* Forwarded writes fail with their link. Their clients get that reply before the next tick cuts them off. */
     if (overdue && !loop->gave_up_forwarded &&

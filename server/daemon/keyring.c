@@ -67,5 +67,6 @@ void pl_keyring_adopt(struct pl_loop *loop)
     for (struct pl_client *client = loop->clients; client != NULL; client = client->links.next)
         pl_auth_renew(client);
     pl_waiting_calls_check_keys(loop);
+    pl_request_meter_renew_keys(loop->options.meter, loop);
     pl_key_set_unref(old);
 }

@@ -858,6 +858,7 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
         int exit_code;
 
         server.logger.quota = &server.log_quota;
+        pl_frontend_share_log_level(&server.front, &server.logger);
         exit_code = serve(&server, out);
         if (server.rejoins) {
             int rc = begin_rejoin(&server, out);

@@ -157,6 +157,7 @@ static void free_host(struct pl_host *host)
     pl_reload_gate_deinit(&host->reload_gate);
     pl_buf_deinit(&host->defined);
     pl_buf_deinit(&host->defined_procedures);
+    pl_buf_deinit(&host->procedure_names);
     pthread_mutex_destroy(&host->start_lock);
     pthread_mutex_destroy(&host->lock);
     free(host);

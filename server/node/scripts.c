@@ -65,10 +65,13 @@ static int describe_procedures(struct pl_scripts *scripts)
          i++) {
         cJSON *json = pl_json_add_object(all, procedure->name);
 
+        pl_buf_append(&scripts->procedure_names, procedure->name, strlen(procedure->name) + 1);
         pl_json_add_text(json, "module", procedure->file);
         if (procedure->args.all != NULL)
             pl_declared_types_describe(procedure->args, json, "args");
     }
+    if (pl_buf_status(&scripts->procedure_names) != 0)
+        pl_json_fail(all);
     return pl_json_print_and_delete(all, &scripts->procedures);
 }
 
@@ -123,9 +126,11 @@ void pl_scripts_switch(struct pl_scripts *scripts, struct pl_host *host)
     host->defined = scripts->tables;
     pl_buf_deinit(&host->defined_procedures);
     host->defined_procedures = scripts->procedures;
+    pl_buf_deinit(&host->procedure_names);
+    host->procedure_names = scripts->procedure_names;
     pthread_mutex_unlock(&host->lock);
     scripts->tables = before;
-    scripts->procedures = (struct pl_buf){ 0 };
+    scripts->procedures = scripts->procedure_names = (struct pl_buf){ 0 };
     pl_tasks_switch(host->tasks, &scripts->task_modules);
     pl_procedures_switch(host->procedures, &scripts->procedure_scripts);
     pl_triggers_switch(host->triggers, &scripts->trigger_scripts);
@@ -150,6 +155,7 @@ void pl_scripts_deinit(struct pl_scripts *scripts)
     pl_worker_scripts_deinit(&scripts->trigger_scripts);
     pl_buf_deinit(&scripts->tables);
     pl_buf_deinit(&scripts->procedures);
+    pl_buf_deinit(&scripts->procedure_names);
     pl_script_settings_free(scripts->settings);
     *scripts = (struct pl_scripts){ 0 };
 }

@@ -14,6 +14,7 @@ struct pl_scripts {
     struct pl_task_modules task_modules;
     struct pl_buf tables;                /* the names of the defined tables, each with a zero behind it */
     struct pl_buf procedures;            /* `defined_procedures` of STATS as JSON; empty if there are none */
+    struct pl_buf procedure_names;       /* in the form of `tables` */
     struct pl_script_settings *settings; /* NULL: the node's */
     struct pl_script_log *log;           /* borrowed. NULL: the node's */
 };

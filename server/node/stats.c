@@ -7,6 +7,7 @@
 #include "node/node_clock.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
+#include "node/scripts.h"
 #include "node/space_meter.h"
 #include "node/stream/feed.h"
 
@@ -70,6 +71,22 @@ static void add_defined_procedures(cJSON *json, struct pl_host *host)
     if (host->defined_procedures.len > 0)
         pl_json_add_raw(json, "defined_procedures", &host->defined_procedures);
     pthread_mutex_unlock(&host->lock);
+}
+
+int pl_node_find_procedure(struct pl_node *node, struct pl_bytes name)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+    int rc = node->options.cluster == NULL ? PL_ENOTFOUND : PL_ECLOSED;
+
+    for (uint32_t i = 0; i < count; i++) {
+        pthread_mutex_lock(&hosts[i]->lock);
+        if (rc != 0 && hosts[i]->procedure_names.len > 0)
+            rc = pl_scripts_define(pl_buf_view(&hosts[i]->procedure_names), name) ? 0 : PL_ENOTFOUND;
+        pthread_mutex_unlock(&hosts[i]->lock);
+        pl_host_release(hosts[i]);
+    }
+    return rc;
 }
 
 static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)

@@ -340,6 +340,13 @@ void pl_node_count_order_wait(struct pl_node *node)
     (void)node;
 }
 
+int pl_node_find_procedure(struct pl_node *node, struct pl_bytes name)
+{
+    (void)node;
+    (void)name;
+    return PL_ECLOSED;
+}
+
 void pl_node_count_misrouted_call(struct pl_node *node)
 {
     (void)node;

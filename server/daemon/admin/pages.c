@@ -5,6 +5,7 @@
 #include "base/prometheus.h"
 #include "daemon/cache/cache.h"
 #include "daemon/http/endpoint.h"
+#include "daemon/loop/tally_report.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/waiting.h"
 #include "node/exposition.h"
@@ -189,6 +190,8 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
         write_last_backup(subject, out);
     }
     pl_request_metrics_write(subject->requests, out);
+    if (pl_tally_report_series(subject->requests, out) != 0)
+        out->failed = true;
     if (subject->cache != NULL)
         write_cache(subject->cache, out);
     else

@@ -14,7 +14,7 @@ struct pl_admin_subject {
     struct pl_cache *cache;       /* of `perilune cache`, which has no node */
     struct pl_loop *const *loops; /* at least one */
     uint32_t loop_count;
-    const struct pl_request_metrics *requests;
+    struct pl_request_metrics *requests;
     int64_t certificate_expiry; /* in seconds since 1970; 0: no TLS */
 };
 

@@ -56,6 +56,11 @@ static bool is_api_call(const struct connection *c)
     return c->call.method <= PL_DAX_KEY_SCHEMA;
 }
 
+static uint32_t call_index_of(const struct connection *c)
+{
+    return pl_dynamo_call_index(pl_dax_target(c->call.method));
+}
+
 /* --- ending a request --- */
 
 /* Its reply is written. `error_type` is empty if it has succeeded. May free the connection, when it has disconnected. */
@@ -64,13 +69,15 @@ static void finish(struct connection *c, struct pl_bytes error_type)
     struct pl_request_meter *meter = c->client.loop->options.meter;
 
     if (meter != NULL && c->began_ns != 0 && is_api_call(c)) {
-        struct pl_metered_request metered = { .protocol = PL_METERED_DAX,
-                                              .index = pl_dynamo_call_index(pl_dax_target(c->call.method)),
+        struct pl_metered_request metered = { .client = &c->client,
+                                              .protocol = PL_METERED_DAX,
+                                              .index = call_index_of(c),
                                               .error_code = error_type,
-                                              .duration_ns = uv_hrtime() - c->began_ns };
+                                              .duration_ns = uv_hrtime() - c->began_ns,
+                                              .name = c->call.table_name,
+                                              .needs_names = true };
 
-        if (pl_request_meter_count(meter, &metered))
-            pl_request_meter_log_slow(meter, &metered, c->call.table_name, &c->client.link);
+        pl_request_meter_count(meter, &metered);
     }
     pl_dax_call_reset(&c->call);
     c->state = IDLE;
@@ -106,6 +113,7 @@ static bool admit(struct connection *c)
 {
     const char *message, *type = pl_dax_access_check(&c->access, c->client.loop, &message);
 
+    pl_client_set_key(&c->client, c->access.key);
     if (type != NULL)
         refuse(c, type, message);
     return type == NULL;
@@ -408,6 +416,17 @@ static void deinit(struct pl_client *client)
     pl_buf_deinit(&c->unheard);
 }
 
+static void describe(const struct pl_client *client, struct pl_client_activity *activity)
+{
+    const struct connection *c = pl_container_of(client, const struct connection, client);
+
+    if (c->state == IDLE || !is_api_call(c) || call_index_of(c) == PL_DYNAMO_CALL_TOTAL)
+        return;
+    activity->operation = pl_dynamo_calls[call_index_of(c)]->name;
+    activity->name = c->call.table_name;
+    activity->began_ns = c->began_ns;
+}
+
 static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why)
 {
     pl_dax_write_error(to, pl_error_code(rc),
@@ -415,6 +434,7 @@ static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why
 }
 
 const struct pl_client_kind pl_dax_connection_kind = {
+    .protocol = "dax",
     .size_bytes = sizeof(struct connection),
     .is_never_idle = true, /* after the server has closed a pooled connection, a client's next call hangs */
     .consume = consume,
@@ -423,5 +443,6 @@ const struct pl_client_kind pl_dax_connection_kind = {
     .tick = tick,
     .is_quiet = is_quiet,
     .deinit = deinit,
+    .describe = describe,
     .refuse = refuse_client,
 };

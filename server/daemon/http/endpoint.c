@@ -5,6 +5,7 @@
 #include "daemon/http/console.h"
 #include "daemon/http/local_endpoint.h"
 #include "daemon/http/procedure_endpoint.h"
+#include "daemon/line/line_call.h"
 #include "daemon/loop/client.h"
 #include "node/node_instance.h"
 #include "protocol/dynamo/call.h"
@@ -32,24 +33,82 @@ static struct pl_bytes error_code_of(const struct pl_dynamo_request *call)
                         : pl_bytes(hash + 1, call->body.len - (size_t)(hash + 1 - call->body.data));
 }
 
-static void count_call(struct pl_exchange *x)
+static struct pl_bytes table_in_input(const struct pl_dynamo_request *call)
+{
+    return call->input != NULL && pl_dynamo_has(call->input, "TableName")
+               ? pl_dynamo_get_text(call->input, "TableName")
+               : pl_str("");
+}
+
+/* The first table of a batch, which leads to the others. NULL: the call is no batch. */
+static const struct pl_dynamo_node *tables_of_batch(const struct pl_dynamo_request *call)
+{
+    bool is_batch = call->call == &pl_dynamo_batch_get_item || call->call == &pl_dynamo_batch_write_item;
+
+    return is_batch && call->input != NULL && pl_dynamo_has(call->input, "RequestItems")
+               ? pl_dynamo_get(call->input, "RequestItems")->first
+               : NULL;
+}
+
+/* A call that was denied, or that a cache has passed on, has no operation. */
+static void name_subject(const struct pl_dynamo_request *call, struct pl_metered_request *metered)
+{
+    const struct pl_operation *op = &call->op;
+
+    if (op->name == PL_OP_CALL) {
+        metered->kind = PL_TALLY_PROCEDURE;
+        metered->name = op->asked.procedure;
+    } else if (op->name <= PL_OP_SEARCH && op->plan.table != NULL) {
+        metered->table = op->plan.table;
+        return;
+    } else {
+        metered->name = (op->child_count > 0 ? &op->children[0] : op)->asked.table_name;
+    }
+    if (metered->name.len == 0)
+        metered->name = tables_of_batch(call) != NULL ? tables_of_batch(call)->name : table_in_input(call);
+    metered->needs_names = call->call != NULL && (call->call == &pl_dynamo_execute_statement ||
+                                                  pl_dynamo_effect_of(call) == PL_DYNAMO_ITEM_READ ||
+                                                  pl_dynamo_effect_of(call) == PL_DYNAMO_ITEM_WRITE ||
+                                                  pl_dynamo_effect_of(call) == PL_DYNAMO_PAGE_READ);
+}
+
+static void count_call(struct pl_exchange *x, struct pl_bytes error_code)
 {
     struct pl_request_meter *meter = loop_of(x)->options.meter;
-    struct pl_metered_request metered = { .protocol = PL_METERED_HTTP,
+    const struct pl_dynamo_request *call = &x->call.dynamo;
+    struct pl_metered_request metered = { .client = x->client,
+                                          .protocol = PL_METERED_HTTP,
                                           .index = x->call_index,
-                                          .error_code = error_code_of(&x->call.dynamo),
+                                          .error_code = error_code,
                                           .duration_ns = uv_hrtime() - x->began_ns };
 
     x->began_ns = 0;
-    if (meter != NULL && pl_request_meter_count(meter, &metered))
-        pl_request_meter_log_slow(meter, &metered, pl_request_meter_table(&x->call.dynamo.op),
-                                  &x->client->link);
+    name_subject(call, &metered);
+    pl_request_meter_count(meter, &metered);
+    if (metered.table != NULL)
+        return;
+    pl_request_meter_count_children(meter, &metered, &call->op);
+    for (const struct pl_dynamo_node *table = tables_of_batch(call); table != NULL; table = table->next)
+        pl_request_meter_count_table(meter, &metered, table->name);
+}
+
+void pl_endpoint_describe(const struct pl_exchange *x, struct pl_client_activity *out)
+{
+    const struct pl_dynamo_request *call = &x->call.dynamo;
+
+    if (x->line_call != NULL) {
+        pl_line_call_describe(x->line_call, out);
+    } else if (x->began_ns != 0 && x->call_index < PL_DYNAMO_CALL_TOTAL) {
+        out->operation = pl_dynamo_calls[x->call_index]->name;
+        out->name = tables_of_batch(call) != NULL ? tables_of_batch(call)->name : table_in_input(call);
+        out->began_ns = x->began_ns;
+    }
 }
 
 static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes content_type, struct pl_bytes body)
 {
     if (x->began_ns != 0)
-        count_call(x);
+        count_call(x, error_code_of(&x->call.dynamo));
     x->reply.status = status;
     x->reply.content_type = content_type;
     x->answer = body;
@@ -218,6 +277,8 @@ static void conclude(struct pl_exchange *x)
 
 static void fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
 {
+    if (x->began_ns != 0) /* while the call still has its names */
+        count_call(x, pl_str(pl_error_code(rc)));
     pl_dynamo_request_reset(&x->call.dynamo);
     pl_dynamo_fail(&x->call.dynamo, rc, why);
     /* Behind a name of several nodes the next connection may meet one that is not cut off. */

@@ -3,6 +3,7 @@
 #define PL_DAEMON_HTTP_ENDPOINT_H
 
 #include "daemon/http/exchange.h"
+#include "daemon/loop/client.h"
 
 /**
  * DynamoDB's endpoint: answers a request whose head and body are complete. It checks in this order: the console
@@ -19,6 +20,9 @@ void pl_endpoint_run(struct pl_exchange *exchange, struct pl_bytes target, struc
 
 /** Answer with a status alone, because the body cannot be read. The connection stays open. */
 void pl_endpoint_refuse(struct pl_exchange *exchange, unsigned status);
+
+/** For the `describe` of a client whose exchange is being served. */
+void pl_endpoint_describe(const struct pl_exchange *exchange, struct pl_client_activity *out);
 
 /** What the health check answers. Any thread, until the loop is stopped. */
 bool pl_endpoint_is_healthy(const struct pl_loop *loop);

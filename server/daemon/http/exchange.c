@@ -83,8 +83,10 @@ bool pl_exchange_verify(struct pl_exchange *exchange, struct pl_sigv4_refusal *r
     *refusal = (struct pl_sigv4_refusal){ 0 };
     if (pl_sigv4_verify(&shared->sigv4, &request, &shared->words, refusal)) {
         exchange->call.dynamo.access.key = shared->sigv4.key;
+        pl_client_set_key(client, shared->sigv4.key);
         return true;
     }
+    pl_client_set_key(client, NULL);
     if (refusal->key_id.len > 0)
         pl_audit_wrong_key(client->loop, &client->link, refusal->key_id);
     return false;

@@ -36,7 +36,7 @@ struct pl_exchange {
     struct pl_key_set *keys;           /* a reference, so that the call's key outlives a reload */
     struct pl_dynamo_listing *listing; /* while the call's answer is filtered; else NULL */
     struct pl_forward forward;         /* set when it is forwarded */
-    struct pl_line_call *line_call;    /* while a line of the console runs; else NULL */
+    struct pl_line_call *line_call;    /* while a line of the console or POST /call/NAME runs; else NULL */
     /* While an operation of the call is at another node. POST /call/NAME keeps its line in the first. */
     struct pl_buf rpc_request, rpc_reply;
     struct pl_tables *rpc_tables; /* a reference to those with which it was parsed */

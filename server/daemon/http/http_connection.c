@@ -36,6 +36,7 @@ static void expect_head(struct pl_http_connection *c)
 {
     c->exchange = NULL;
     c->running = false;
+    c->client.request_id.len = 0;
     c->scan = (struct pl_http_scan){ 0 };
     c->skipped = false;
     c->began_ms = 0;
@@ -104,7 +105,6 @@ static bool pack(struct pl_http_connection *c, struct pl_exchange *x)
 static void send_reply(struct pl_http_connection *c, struct pl_exchange *x)
 {
     x->reply.date = pl_http_shared_date(shared(c));
-    pl_http_shared_write_request_id(shared(c), x->request_id);
     x->reply.request_id = pl_bytes(x->request_id, sizeof x->request_id);
     x->reply.more = pl_buf_view(&x->more);
     x->reply.keep_alive = x->keep_alive && !c->client.ending;
@@ -197,6 +197,8 @@ static void serve(struct pl_http_connection *c, struct pl_exchange *x)
     struct pl_bytes body;
     unsigned status;
 
+    pl_http_shared_write_request_id(shared(c), x->request_id);
+    c->client.request_id = pl_bytes(x->request_id, sizeof x->request_id);
     c->running = true;
     c->began_ms = 0;
     pl_client_hold(&c->client);
@@ -404,6 +406,14 @@ static void tick(struct pl_client *client, uint64_t now)
     refuse(c, 408);
 }
 
+static void describe(const struct pl_client *client, struct pl_client_activity *activity)
+{
+    const struct pl_http_connection *c = pl_container_of(client, const struct pl_http_connection, client);
+
+    if (c->running)
+        pl_endpoint_describe(c->exchange, activity);
+}
+
 /* The listener has no loop, so this connection gets its own state. */
 static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why)
 {
@@ -427,6 +437,7 @@ static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why
 }
 
 const struct pl_client_kind pl_http_connection_kind = {
+    .protocol = "http",
     .size_bytes = sizeof(struct pl_http_connection),
     .consume = consume,
     .is_owed_more = is_owed_more,
@@ -435,5 +446,6 @@ const struct pl_client_kind pl_http_connection_kind = {
     .tick = tick,
     .drop_gathered = drop_gathered,
     .deinit = drop_gathered,
+    .describe = describe,
     .refuse = refuse_client,
 };

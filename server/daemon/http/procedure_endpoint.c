@@ -342,6 +342,7 @@ static void called(struct pl_line_call *call)
     struct pl_exchange *x = pl_container_of(call, struct running_call, call)->exchange;
     struct pl_buf reply = call->reply;
 
+    x->line_call = NULL;
     call->reply = (struct pl_buf){ 0 };
     pl_line_call_deinit(call);
     free(pl_container_of(call, struct running_call, call));
@@ -369,6 +370,7 @@ static void run(struct pl_exchange *x, struct pl_bytes line)
     running->call.guest = x->call.guest;
     running->call.eval = PL_EVAL_OFF;
     running->call.done = called;
+    x->line_call = &running->call;
     pl_line_call_run(&running->call, line);
 }
 

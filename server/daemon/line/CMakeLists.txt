@@ -1,10 +1,12 @@
 add_library(pl_daemon_line STATIC
   auth.c
   backup.c
+  clients.c
   connection.c
   handlers.c
   line_call.c
   line_metrics.c
+  live_settings.c
   order.c
   reload.c
   request.c

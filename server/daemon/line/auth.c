@@ -104,6 +104,7 @@ static bool answer_proof(struct pl_connection *c, const struct pl_line *line)
     if (is_delayed(c, &remote))
         return false;
     rc = judge(c, line);
+    pl_client_set_key(&c->client, c->auth.key);
     if (rc == PL_EAUTH)
         note_wrong(c, line, &remote);
     if (rc != 0)
@@ -166,6 +167,7 @@ static bool switches_archive(const struct pl_line *line)
 static bool is_status_query(const struct pl_line *line)
 {
     return line->verb == &pl_verbs[PL_VERB_STATS] || line->verb == &pl_verbs[PL_VERB_METRICS] ||
+           ((line->verb->flags & PL_VERB_ABOUT_PROCESS) != 0 && line->word.len == 0) ||
            (line->verb == &pl_verbs[PL_VERB_REGION] && line->region == PL_LINE_REGION_LIST) ||
            (line->verb == &pl_verbs[PL_VERB_ARCHIVE] && !switches_archive(line)) ||
            (line->verb == &pl_verbs[PL_VERB_RING] && line->ring.action == PL_LINE_RING_SHOW) ||
@@ -257,6 +259,7 @@ void pl_auth_renew(struct pl_client *client)
         pl_client_cut(client);
     }
     c->auth.key = cause == NULL ? key : NULL;
+    pl_client_set_key(client, c->auth.key);
     use_keys_of_loop(c);
 }
 

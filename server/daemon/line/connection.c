@@ -48,7 +48,7 @@ static void refuse_line(struct pl_connection *c, const struct pl_line *line, int
                         const struct pl_reason *why)
 {
     pl_line_write_error(out(c), line->tag, rc, why);
-    pl_request_meter_refuse_line(loop_of(c)->options.meter, line->verb, rc);
+    pl_request_meter_refuse_line(&c->client, line->verb, rc);
 }
 
 /* The request is over, answered or not. May free the connection, when it has disconnected. */
@@ -70,6 +70,22 @@ static void queue_in_order(struct pl_connection *c, struct pl_request *request)
     else
         c->last->next = request;
     c->last = request;
+}
+
+static void add_tagged(struct pl_connection *c, struct pl_request *request)
+{
+    request->next = c->tagged;
+    request->at = &c->tagged;
+    if (c->tagged != NULL)
+        c->tagged->at = &request->next;
+    c->tagged = request;
+}
+
+static void remove_tagged(struct pl_request *request)
+{
+    *request->at = request->next;
+    if (request->next != NULL)
+        request->next->at = request->at;
 }
 
 /* The first request without a tag, when its reply is known. */
@@ -184,6 +200,7 @@ static void came_back(struct pl_request *request)
             release(c, request);
         }
     } else {
+        remove_tagged(request);
         answer(c, request);
         release(c, request);
     }
@@ -399,8 +416,10 @@ static void finish(struct pl_connection *c, struct pl_request *request)
 
 static void wait_for_reply(struct pl_connection *c, struct pl_request *request)
 {
-    if (!request->in_order)
+    if (!request->in_order) {
+        add_tagged(c, request);
         return;
+    }
     queue_in_order(c, request);
     c->pipeline = pipeline_of(request->line.verb, request->op.name);
 }
@@ -787,6 +806,22 @@ static void tick(struct pl_client *client, uint64_t now_ms)
         pl_tail_tick(c->tail, now_ms);
 }
 
+static void describe(const struct pl_client *client, struct pl_client_activity *activity)
+{
+    const struct pl_connection *c = pl_container_of(client, const struct pl_connection, client);
+    const struct pl_request *oldest = c->first;
+
+    for (const struct pl_request *request = c->tagged; request != NULL; request = request->next)
+        if (oldest == NULL || request->began_ns <= oldest->began_ns)
+            oldest = request;
+    if (c->tail != NULL)
+        pl_line_describe_tail(c->tail, activity);
+    else if (c->backup != NULL)
+        *activity = (struct pl_client_activity){ .state = PL_CLIENT_STREAMS, .operation = "BACKUP" };
+    else if (oldest != NULL)
+        pl_line_describe_request(oldest, activity);
+}
+
 static void deinit(struct pl_client *client)
 {
     pl_auth_deinit(&of_client(client)->auth);
@@ -798,6 +833,7 @@ static void refuse(struct pl_buf *to, int rc, const struct pl_reason *why)
 }
 
 const struct pl_client_kind pl_connection_kind = {
+    .protocol = "line",
     .size_bytes = sizeof(struct pl_connection),
     .consume = consume,
     .is_owed_more = is_owed_more,
@@ -806,5 +842,6 @@ const struct pl_client_kind pl_connection_kind = {
     .tick = tick,
     .drop_held = drop_held,
     .deinit = deinit,
+    .describe = describe,
     .refuse = refuse,
 };

@@ -41,6 +41,7 @@ struct pl_connection {
     bool may_be_slow;     /* its latest step was not a single GET or PUT */
     uint64_t read_ns;     /* when the lines that are being consumed were read */
     struct pl_request *first, *last;       /* those without tags, in order */
+    struct pl_request *tagged;             /* those with tags that are under way, newest first */
     struct pl_operation_sequence sequence; /* of all but reads with a tag */
     /* With several groups (order.h). */
     struct pl_request

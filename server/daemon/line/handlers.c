@@ -5,10 +5,13 @@
 #include "daemon/archive/route.h"
 #include "daemon/backup/ring_snapshot.h"
 #include "daemon/forward/scatter.h"
+#include "daemon/line/clients.h"
+#include "daemon/line/live_settings.h"
 #include "daemon/line/reload.h"
 #include "daemon/line/status.h"
 #include "daemon/line/sync.h"
 #include "daemon/line/watch.h"
+#include "daemon/loop/tally_report.h"
 #include "daemon/region/region_driver.h"
 #include "engine/execute/prepare.h"
 #include "node/backup/scrub.h"
@@ -217,7 +220,7 @@ static bool run_stats(struct pl_request *request)
     if (table.len > 0 && pl_tables_find(tables_of(request), table) == NULL)
         return refuse_table(request, table);
     pl_node_stats(pl_request_attachment(request), table, &request->answer);
-    return true;
+    return table.len > 0 || pl_request_end(request, pl_tally_report_stats(request->loop, &request->answer));
 }
 
 /* A node that may lack a table must not answer with a shorter list. Older leaders do not take TABLES from other nodes. */
@@ -372,6 +375,8 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_SYNC].run = pl_line_sync_run,
     [PL_VERB_HEALTH].run = pl_line_status_run_health,
     [PL_VERB_METRICS].run = pl_line_status_run_metrics,
+    [PL_VERB_CLIENTS].run = pl_clients_run,
+    [PL_VERB_CONFIG].run = pl_live_settings_run,
 
     [PL_VERB_TAIL].answer = begin_tail,
     [PL_VERB_BACKUP].answer = begin_backup,

@@ -19,6 +19,7 @@ static void finish(struct pl_request *request)
     if (meter != NULL && request->line.verb->kind == PL_VERB_OPERATION)
         pl_request_meter_end_line(meter, request);
     pl_request_release(request);
+    call->request = NULL;
     call->done(call);
 }
 
@@ -64,6 +65,7 @@ static int run_request(struct pl_line_call *call, const struct pl_line *line)
     request->began_ns = uv_hrtime();
     request->done = came_back;
     request->owner = call;
+    call->request = request;
     if (pl_request_run(request))
         came_back(request);
     return 0;
@@ -108,6 +110,14 @@ void pl_line_call_tick(struct pl_line_call *call, uint64_t now_ms)
         pl_tail_tick(call->tail, now_ms);
 }
 
+void pl_line_call_describe(const struct pl_line_call *call, struct pl_client_activity *out)
+{
+    if (call->tail != NULL)
+        pl_line_describe_tail(call->tail, out);
+    else if (call->request != NULL)
+        pl_line_describe_request(call->request, out);
+}
+
 /* --- the line --- */
 
 static int read_line(struct pl_bytes text, size_t bytes_max, struct pl_line *line, struct pl_reason *why)
@@ -136,6 +146,7 @@ void pl_line_call_run(struct pl_line_call *call, struct pl_bytes text)
     int rc = read_line(text, call->auth.client->loop->options.settings.line_bytes_max, &line, &why);
 
     PL_ASSERT(rc != 0 || line.verb != NULL);
+    pl_client_set_key(call->auth.client, call->auth.key);
     if (call->auth.client->gone) /* nothing would notify a TAIL any more */
         rc = PL_ECLOSED;
     if (rc == 0 && pl_request_takes(line.verb))

@@ -23,6 +23,7 @@ struct pl_line_call {
 
     struct pl_buf reply; /* whole lines. A lack of memory shows in pl_buf_status() */
     struct pl_tail *tail;
+    struct pl_request *request; /* that is under way; may be NULL */
 };
 
 /** `text` may end with a newline, and lives until `done`. That is called exactly once: now, or later. */
@@ -31,6 +32,9 @@ void pl_line_call_run(struct pl_line_call *call, struct pl_bytes text);
 /* The client's kind passes on its `notified` and its `tick`. Either may end the call. */
 void pl_line_call_notify(struct pl_line_call *call);
 void pl_line_call_tick(struct pl_line_call *call, uint64_t now_ms);
+
+/** For the `describe` of the client's kind. */
+void pl_line_call_describe(const struct pl_line_call *call, struct pl_client_activity *out);
 
 void pl_line_call_deinit(struct pl_line_call *call);
 

@@ -3,13 +3,18 @@
 #define PL_DAEMON_LINE_LINE_METRICS_H
 
 #include "daemon/line/request.h"
+#include "daemon/loop/client.h"
 
-/** Counts requests of the line protocol in a loop's meter (request_metrics.h). Call these on that loop's thread. */
+/** Tells a loop's meter (request_metrics.h) and CLIENTS about requests of the line protocol, on that loop's thread. */
 
-/** Count a request that has its reply, and log it if it was slow. */
+/** Count a client's request that has its reply, and log it if it was slow or rejected. */
 void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_request *request);
 
-/** A line that is no `struct pl_request` was answered with `rc`. `verb` may be NULL, and so may `meter`. */
-void pl_request_meter_refuse_line(struct pl_request_meter *meter, const struct pl_verb *verb, int rc);
+/** A line that is no `struct pl_request` was answered with `rc`. `verb` may be NULL. */
+void pl_request_meter_refuse_line(struct pl_client *client, const struct pl_verb *verb, int rc);
+
+/* For the `describe` of a client's kind. */
+void pl_line_describe_request(const struct pl_request *request, struct pl_client_activity *out);
+void pl_line_describe_tail(const struct pl_tail *tail, struct pl_client_activity *out);
 
 #endif

@@ -405,7 +405,7 @@ static bool run(struct pl_request *request)
         if (request->may_redirect && request->wait_left_ms > 0)
             pl_call_allow_redirect(&request->op);
     }
-    if (request->loop->options.backend != NULL)
+    if (request->loop->options.backend != NULL && (request->line.verb->flags & PL_VERB_ABOUT_PROCESS) == 0)
         return request->loop->options.backend->lines->run(request);
     if (request->line.verb->kind == PL_VERB_OPERATION)
         return run_operation(request);
@@ -453,7 +453,7 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
         write_own_ring(request, out);
     else if (reply->rc != 0 || pl_buf_status(&request->answer) != 0)
         pl_line_write_error(out, request->line.tag, reply->rc != 0 ? reply->rc : PL_ENOMEM, reply->why);
-    else if (is_verb(request, PL_VERB_TABLES))
+    else if ((request->line.verb->flags & PL_VERB_WRITES_LINES) != 0)
         pl_buf_append_bytes(out, pl_buf_view(&request->answer));
     else
         pl_line_write_ok(out, request->line.tag, pl_buf_view(&request->answer));

@@ -44,16 +44,17 @@ struct pl_request {
 
     /* The owner's own. */
     struct pl_request *next; /* in a connection's queue, or among the spares */
-    uint64_t began_ns;       /* see request_metrics.h */
-    uint32_t number;         /* of the frame that has brought it */
-    size_t frame_bytes;      /* of the operation in that frame */
-    uint8_t trailer;         /* what that frame asks for after the reply (daemon/rpc_operation.c) */
-    size_t held_bytes;       /* of its reply while that waits for its turn */
-    size_t weight_bytes;     /* its part of the connection's `forwarded_bytes` */
-    bool expects_item;       /* it is among the connection's `items_expected` */
-    bool in_order;           /* no tag: its reply waits for the replies before it */
-    bool complete;           /* its reply is known and waits for its turn */
-    bool written;            /* that reply is the bytes of `reply` */
+    struct pl_request **at; /* what points to it, while it has a tag and is among its connection's `tagged` */
+    uint64_t began_ns;      /* see request_metrics.h */
+    uint32_t number;        /* of the frame that has brought it */
+    size_t frame_bytes;     /* of the operation in that frame */
+    uint8_t trailer;        /* what that frame asks for after the reply (daemon/rpc_operation.c) */
+    size_t held_bytes;      /* of its reply while that waits for its turn */
+    size_t weight_bytes;    /* its part of the connection's `forwarded_bytes` */
+    bool expects_item;      /* it is among the connection's `items_expected` */
+    bool in_order;          /* no tag: its reply waits for the replies before it */
+    bool complete;          /* its reply is known and waits for its turn */
+    bool written;           /* that reply is the bytes of `reply` */
 
     struct pl_request_order {
         uint64_t key; /* the hash of its partition key, or of its whole key */
@@ -62,12 +63,13 @@ struct pl_request {
 
     bool is_scattered; /* see scatter.h. Its rows wait in `answer` */
     bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
+    bool waits;        /* it is a call with WAIT (waiting_call.h) */
     bool kept;         /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
     struct pl_buf
         text; /* COUNT: the line, which is read again for each page. EVAL, an attempt: as it is forwarded */
-    /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES:
- * the reply. Other verbs: the reply's JSON. */
+    /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES,
+ * CLIENTS: the reply. Other verbs: the reply's JSON. */
     struct pl_buf answer;
     struct {
         uint64_t count, scanned, table_halves, index_halves;

@@ -68,10 +68,8 @@ bool pl_line_status_run_metrics(struct pl_request *request)
     cJSON *json = cJSON_CreateObject();
 
     add_process(json, &loop->options);
-    if (loop->options.requests != NULL) {
-        pl_request_metrics_report(loop->options.requests, uv_now(&loop->uv), json);
-        pl_loop_choose_meter(loop);
-    }
+    if (loop->options.requests != NULL)
+        pl_request_metrics_report(loop->options.requests, json);
     pl_json_print_and_delete(json, &request->answer);
     return true;
 }

@@ -269,6 +269,7 @@ static struct waiting_call *new_call(struct pl_request *request)
     pl_operation_deinit(&request->op);
     pl_operation_init(&request->op, PL_OP_CALL);
     pl_call_set_wait_ms(&request->op, wait_ms);
+    request->waits = true;
     return call;
 }
 

@@ -7,5 +7,9 @@ add_library(pl_daemon_loop STATIC
   client_tls.c
   listener.c
   loop.c
-  request_metrics.c)
+  request_log.c
+  request_metrics.c
+  tally.c
+  tally_meter.c
+  tally_report.c)
 target_link_libraries(pl_daemon_loop PUBLIC pl_node pl_protocol_peer pl_protocol_line pl_protocol_dynamo)

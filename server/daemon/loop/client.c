@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/client.h"
 
+#include "protocol/access/key_set.h"
 #include "protocol/net/link_batch.h"
 #include "protocol/net/tls.h"
 
@@ -69,6 +70,7 @@ static void enter(struct pl_client *c, struct pl_loop *loop, int fd)
 
 void pl_client_open(struct pl_loop *loop, const struct pl_client_kind *kind, int fd)
 {
+    struct pl_loop *first = loop->options.loop_count > 0 ? loop->options.loops[0] : loop;
     struct pl_client *c = calloc(1, kind->size_bytes);
 
     if (c == NULL || (loop->options.tls != NULL &&
@@ -81,6 +83,8 @@ void pl_client_open(struct pl_loop *loop, const struct pl_client_kind *kind, int
     }
     c->kind = kind;
     c->home = loop;
+    c->id = atomic_fetch_add(&first->last_client_id, 1) + 1;
+    c->opened_ms = uv_now(&loop->uv);
     enter(c, loop, fd);
 }
 
@@ -128,6 +132,7 @@ static void client_free(struct pl_client *c)
     if (c->kind->deinit != NULL)
         c->kind->deinit(c);
     pl_tls_free(c->tls);
+    pl_key_set_unref(c->keys);
     pl_buf_deinit(&c->input);
     free(c);
 }
@@ -150,6 +155,17 @@ static bool has_hung_up(const struct pl_client *c)
     struct pollfd socket = { .fd = pl_link_socket(&c->link), .events = POLLRDHUP };
 
     return poll(&socket, 1, 0) > 0;
+}
+
+void pl_client_set_key(struct pl_client *c, const struct pl_access_key *key)
+{
+    struct pl_key_set *old = c->keys;
+
+    if (key == c->key)
+        return;
+    c->key = key;
+    c->keys = key == NULL ? NULL : pl_key_set_ref(c->loop->keys);
+    pl_key_set_unref(old);
 }
 
 void pl_client_log_closing(struct pl_client *c, const char *text)

@@ -50,12 +50,30 @@ struct pl_client {
     size_t running_bytes;  /* of the requests in flight */
     size_t held_bytes;     /* of replies that wait for an earlier one */
     struct pl_budget_share share;
+
+    /* For CLIENTS, the metrics and the log. */
+    uint64_t id; /* unique in the process */
+    uint64_t opened_ms;
+    uint64_t request_count;          /* of those that were counted (request_metrics.h) */
+    const struct pl_access_key *key; /* of its latest request; NULL: none. See pl_client_set_key() */
+    struct pl_key_set *keys;         /* a reference to the set that has `key`; NULL without a keys file */
+    struct pl_bytes request_id;      /* that the reply to its running request will have; empty: none */
+};
+
+/** The oldest request of a client that has no reply yet. Its views are good until the client's loop goes on. */
+struct pl_client_activity {
+    enum { PL_CLIENT_RUNS, PL_CLIENT_WAITS, PL_CLIENT_STREAMS } state;
+    const char *operation; /* NULL: there is none, or it is no verb or call */
+    enum pl_tally_kind kind;
+    struct pl_bytes name; /* of its table or procedure, as the client has sent it; may be empty */
+    uint64_t began_ns;    /* 0: unknown */
 };
 
 /** A protocol. */
 struct pl_client_kind {
-    size_t size_bytes;  /* of the struct that begins with a struct pl_client; it starts zeroed */
-    bool is_never_idle; /* --idle-timeout does not apply */
+    const char *protocol; /* its name for operators */
+    size_t size_bytes;    /* of the struct that begins with a struct pl_client; it starts zeroed */
+    bool is_never_idle;   /* --idle-timeout does not apply */
     /**
      * Handle the whole requests in `in`, and return how many bytes that was. Sets `blocked` when the next one
      * must wait, and defers the client when it will continue in the next turn.
@@ -81,6 +99,8 @@ struct pl_client_kind {
     void (*drop_held)(struct pl_client *client);
     /** Free the kind's own members of the struct. May be NULL. */
     void (*deinit)(struct pl_client *client);
+    /** Fill in `out`, which is zeroed. It must not read an operation, which another thread may be changing. */
+    void (*describe)(const struct pl_client *client, struct pl_client_activity *out);
     /** Append to `out` why a client cannot be served, before it is disconnected. `why` may be NULL. */
     void (*refuse)(struct pl_buf *out, int rc, const struct pl_reason *why);
 };
@@ -109,6 +129,9 @@ void pl_client_tick(struct pl_client *client, uint64_t now_ms);
 /* --- for kinds --- */
 
 enum { PL_CLIENT_UNCOUNTED_BYTES_MAX = 64 * 1024 };
+
+/** The client has shown that it has `key`, which is NULL or one of its loop's current keys. */
+void pl_client_set_key(struct pl_client *client, const struct pl_access_key *key);
 
 /** Log why the client is about to be closed, with its address. */
 void pl_client_log_closing(struct pl_client *client, const char *text);

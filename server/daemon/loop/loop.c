@@ -66,6 +66,32 @@ int pl_loop_take_over(struct pl_loop *loop, struct pl_client *client, int fd)
     return send_arrival(loop, (struct pl_loop_arrival){ .client = client, .fd = fd });
 }
 
+/* The loop is woken under the lock, because it may close its handle as soon as it has run the errand. */
+static int post_errand(struct pl_loop *loop, struct pl_loop_errand *errand, bool is_awaited)
+{
+    int rc;
+
+    uv_mutex_lock(&loop->mailbox_lock);
+    rc = loop->stop_wanted && !is_awaited ? PL_ECLOSED : 0;
+    if (rc == 0) {
+        errand->next = loop->errands;
+        loop->errands = errand;
+        uv_async_send(&loop->wake);
+    }
+    uv_mutex_unlock(&loop->mailbox_lock);
+    return rc;
+}
+
+int pl_loop_send_errand(struct pl_loop *loop, struct pl_loop_errand *errand)
+{
+    return post_errand(loop, errand, false);
+}
+
+void pl_loop_return_errand(struct pl_loop *loop, struct pl_loop_errand *errand)
+{
+    (void)post_errand(loop, errand, true);
+}
+
 void pl_loop_migrate(struct pl_loop *loop, struct pl_loop *to, uint32_t one_in)
 {
     uv_mutex_lock(&loop->mailbox_lock);
@@ -98,11 +124,4 @@ void pl_loop_stop(struct pl_loop *loop)
 uint32_t pl_loop_connection_count(const struct pl_loop *loop)
 {
     return atomic_load(&loop->connection_count);
-}
-
-void pl_loop_choose_meter(struct pl_loop *loop)
-{
-    struct pl_loop_options *options = &loop->options;
-
-    options->meter = pl_request_metrics_meter(options->requests, options->loop_index, uv_now(&loop->uv));
 }

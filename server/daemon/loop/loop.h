@@ -51,9 +51,9 @@ struct pl_loop_options {
     struct pl_backend *backend; /* in a cache, else NULL. It outlives the loop */
     const struct pl_logger *logger;
     struct pl_request_metrics *requests; /* may be NULL. Lent until pl_loop_join() */
-    struct pl_request_meter *meter;      /* this loop's, or NULL while requests are not counted */
+    struct pl_request_meter *meter;      /* this loop's; NULL if `requests` is */
     struct pl_loop *const *loops; /* all that serve clients. They are there before the first client is */
-    uint32_t loop_count, loop_index;
+    uint32_t loop_count;
     struct pl_client_settings settings;
     struct pl_keyring
         *keyring; /* NULL: no keys file. Else its keys replace those of `settings`. Outlives the loop */
@@ -85,6 +85,18 @@ uint32_t pl_loop_connection_count(const struct pl_loop *loop);
  */
 void pl_loop_migrate(struct pl_loop *loop, struct pl_loop *to, uint32_t one_in);
 
+/** Work for another loop's thread. */
+struct pl_loop_errand {
+    struct pl_loop_errand *next;
+    void (*run)(struct pl_loop_errand *errand, struct pl_loop *loop);
+};
+
+/** Have `run` called once on the loop's thread, in its next turn. PL_ECLOSED: the loop is stopping. */
+int pl_loop_send_errand(struct pl_loop *loop, struct pl_loop_errand *errand);
+
+/** The same for a loop that cannot end before the errand has run, because one of its requests waits for it. */
+void pl_loop_return_errand(struct pl_loop *loop, struct pl_loop_errand *errand);
+
 /** What the thread has done since its start. */
 struct pl_loop_work {
     uint64_t cpu_ns;
@@ -108,9 +120,6 @@ struct pl_loop_arrival {
 
 /** Hand over a client of another loop, with its socket. PL_ECLOSED and PL_ENOMEM leave both with the caller. */
 int pl_loop_take_over(struct pl_loop *loop, struct pl_client *client, int fd);
-
-/** Set `options.meter`, depending on whether anybody wants requests counted now. */
-void pl_loop_choose_meter(struct pl_loop *loop);
 
 /** For a link to another node on this loop. */
 struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,
@@ -199,10 +208,12 @@ struct pl_loop {
     struct pl_loop_arrival *mailbox;
     uint32_t mailbox_count, mailbox_capacity;
     struct pl_region_question *region_answers;
+    struct pl_loop_errand *errands;
     bool stop_wanted;
     struct pl_loop_migration migration_wanted;
     atomic_uint connection_count;
-    atomic_ullong receipts; /* written by the loop's thread only */
+    _Atomic uint64_t last_client_id; /* all loops use that of the first one */
+    atomic_ullong receipts;          /* written by the loop's thread only */
     int start_rc;
     uv_sem_t started;
 };

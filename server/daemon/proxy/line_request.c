@@ -2,6 +2,7 @@
 #include "daemon/proxy/line_request.h"
 
 #include "daemon/cache/cache.h"
+#include "daemon/loop/tally_report.h"
 #include "daemon/proxy/line_read.h"
 #include "daemon/proxy/tables.h"
 #include "daemon/proxy/writes.h"
@@ -231,7 +232,7 @@ static bool stats(struct pl_request *request)
     PL_CACHE_METRIC_MAP(PL_STATS_MEMBER)
 #undef PL_STATS_MEMBER
     pl_json_end_object(&w);
-    return true;
+    return pl_request_end(request, pl_tally_report_stats(request->loop, &request->answer));
 }
 
 struct lookup {

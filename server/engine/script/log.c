@@ -257,7 +257,7 @@ void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, c
     struct voice *voice;
     uint64_t now_ns;
 
-    if (log == NULL || level < log->logger.least)
+    if (log == NULL || !pl_log_is_on(&log->logger, level))
         return;
     now_ns = pl_clock_monotonic_ns(&log->clock);
     pthread_mutex_lock(&log->lock);

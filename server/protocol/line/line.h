@@ -37,8 +37,11 @@ struct pl_line {
     const struct pl_verb *verb;
     struct pl_bytes rest; /* what follows the verb */
     struct pl_bytes
-        word; /* of STATS, HELLO, HELP, AUTH, INVALIDATE: the word after the verb; of TAIL: after FROM; of WATCH: its JSON; or empty */
-    struct pl_bytes proof;  /* of AUTH; or empty */
+        word; /* of STATS, HELLO, HELP, AUTH, INVALIDATE: the word after the verb; of TAIL: after FROM; of WATCH: its JSON; of CLIENTS: after CLOSE; or empty */
+    union {
+        struct pl_bytes proof; /* of AUTH; or empty */
+        struct pl_bytes value; /* of CONFIG SET, whose `word` is the setting's name */
+    };
     uint32_t arguments_len; /* of `rest`, up to the clauses */
     bool confirms_clock;    /* of NODE */
     bool lists_nodes;       /* of NODE */

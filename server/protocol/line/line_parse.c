@@ -442,6 +442,25 @@ static int take_order(struct pl_line_parser *p)
     return 0;
 }
 
+static int take_clients(struct pl_line_parser *p)
+{
+    if (!pl_line_take_keyword(p, "CLOSE"))
+        return p->at == p->end ? 0 : pl_line_expected(p, "CLOSE or the end of the line");
+    take_word(p);
+    return p->line->word.len > 0 ? 0 : pl_line_expected(p, "a connection's id");
+}
+
+static int take_config(struct pl_line_parser *p)
+{
+    if (!pl_line_take_keyword(p, "SET"))
+        return p->at == p->end ? 0 : pl_line_expected(p, "SET or the end of the line");
+    take_word(p);
+    p->at = pl_line_skip_space(p->at, p->end);
+    p->line->value = pl_line_word_at(p->at, p->end);
+    p->at += p->line->value.len;
+    return p->line->value.len > 0 ? 0 : pl_line_expected(p, "a setting's name and its value");
+}
+
 /* A word that is `prefix` and a number from `least` to 65535. */
 static int take_number(struct pl_line_parser *p, const char *prefix, uint32_t least, const char *what,
                        uint16_t *out)
@@ -604,6 +623,10 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return take_object_text(p, "request", &p->line->word);
     case PL_ARGUMENT_NODE:
         return take_node(p);
+    case PL_ARGUMENT_CLIENTS:
+        return take_clients(p);
+    case PL_ARGUMENT_CONFIG:
+        return take_config(p);
     case PL_ARGUMENT_PROOF:
         p->line->proof = pl_line_word_at(p->at, p->end);
         p->at += p->line->proof.len;

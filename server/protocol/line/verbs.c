@@ -136,7 +136,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_TABLES] = {
         .word = "TABLES", .kind = PL_VERB_ADMIN,
-        .flags = PL_VERB_PASSES_CACHE | PL_VERB_ANY_KEY, /* its reply is filtered */
+        .flags = PL_VERB_PASSES_CACHE | PL_VERB_WRITES_LINES | PL_VERB_ANY_KEY, /* its reply is filtered */
         .grammar = "TABLES",
         .summary = "list the tables with their keys, indexes and triggers",
         .example = "TABLES",
@@ -335,7 +335,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_METRICS] = {
         .word = "METRICS", .kind = PL_VERB_ADMIN, .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_STAYS_ON_NODE,
         .grammar = "METRICS",
-        .summary = "show this server's requests, latencies and memory; it then times requests for 30 seconds",
+        .summary = "show this server's requests, latencies and memory",
         .example = "METRICS",
     },
     [PL_VERB_WHOAMI] = {
@@ -349,6 +349,20 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .grammar = "SYNC",
         .summary = "make this node's later reads see all writes that other nodes have acknowledged",
         .example = "SYNC",
+    },
+    [PL_VERB_CLIENTS] = {
+        .word = "CLIENTS", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_CLIENTS }, .permission = PL_PERMISSION_ADMIN,
+        .flags = PL_VERB_STAYS_ON_NODE | PL_VERB_ABOUT_PROCESS | PL_VERB_WRITES_LINES,
+        .grammar = "CLIENTS [CLOSE id]",
+        .summary = "list this server's connections with their keys and running requests, or close one",
+        .example = "CLIENTS",
+    },
+    [PL_VERB_CONFIG] = {
+        .word = "CONFIG", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_CONFIG }, .permission = PL_PERMISSION_ADMIN,
+        .flags = PL_VERB_STAYS_ON_NODE | PL_VERB_ABOUT_PROCESS,
+        .grammar = "CONFIG [SET slow-ms|log-rejected|log-level value]",
+        .summary = "show what this server logs, or change that until its next start",
+        .example = "CONFIG SET slow-ms 100",
     },
 };
 

@@ -52,6 +52,8 @@ enum pl_verb_name {
     PL_VERB_METRICS,
     PL_VERB_WHOAMI,
     PL_VERB_SYNC,
+    PL_VERB_CLIENTS,
+    PL_VERB_CONFIG,
     PL_VERB_TOTAL
 };
 
@@ -81,6 +83,8 @@ enum pl_argument {
     PL_ARGUMENT_RECOVERY,     /* what RECOVERY is to do, and the rest of the line */
     PL_ARGUMENT_ARCHIVE,      /* what ARCHIVE is to do, and the rest of the line */
     PL_ARGUMENT_WATCH,        /* a JSON object, which daemon/line/watch.h reads */
+    PL_ARGUMENT_CLIENTS,      /* CLOSE and a connection's ID; may be left out */
+    PL_ARGUMENT_CONFIG,       /* SET, a setting's name and its value; may be left out */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */
 };
@@ -164,6 +168,9 @@ enum pl_verb_flag {
         1 << 5, /* a cache sends it to the origin. It refuses others, unless it has its own answer */
     PL_VERB_LONG_POLL = 1 << 6,        /* it waits on purpose, so it is not logged as slow */
     PL_VERB_NEEDS_CONNECTION = 1 << 7, /* it is refused as a single line over HTTP */
+    PL_VERB_ABOUT_PROCESS = 1 << 8,    /* PL_VERB_ADMIN: its handler needs no node, so a cache runs it too */
+    PL_VERB_WRITES_LINES =
+        1 << 9, /* PL_VERB_ADMIN: its handler writes whole lines, and not the JSON of an OK */
 };
 
 struct pl_verb {

@@ -358,6 +358,10 @@ void pl_link_remote(const struct pl_link *link, struct pl_remote *out)
         return;
     uv_ip_name((struct sockaddr *)&address, out->host, sizeof out->host);
     out->network = network_of(&address);
+    if (address.ss_family == AF_INET)
+        out->port = ntohs(((const struct sockaddr_in *)&address)->sin_port);
+    else if (address.ss_family == AF_INET6)
+        out->port = ntohs(((const struct sockaddr_in6 *)&address)->sin6_port);
 }
 
 /* --- closing --- */

@@ -101,6 +101,7 @@ int pl_link_flush(struct pl_link *link);
 /** The other end of the connection. */
 struct pl_remote {
     char host[64]; /* its address; empty: it has none */
+    uint16_t port;
     /** What one client has for itself: an IPv4 address, or the first 64 bits of an IPv6 one. */
     uint64_t network;
 };

@@ -83,11 +83,9 @@ describe("the console without keys", () => {
     assert.match((await ask(server, "HELLO 2"))[0], /^OK /);
   });
 
-  it("times requests only once METRICS has been asked for", async () => {
+  it("times requests before METRICS has been asked for", async () => {
     const counted = async () => jsonOf((await ask(server, "METRICS"))[0]).requests.find((row) => row.operation === "ListTables");
     await tablesOf(server.client);
-    assert.equal(await counted(), undefined);
-    await until(async () => (await tablesOf(server.client)) && counted());
     const { protocol, outcomes, buckets } = await counted();
     assert.deepEqual([protocol, outcomes.ok], ["http", buckets.reduce((a, b) => a + b)]);
     const { connections, memory_bytes } = jsonOf((await ask(server, "METRICS"))[0]);

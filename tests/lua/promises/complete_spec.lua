@@ -20,7 +20,8 @@ local WITHOUT_COLUMN = {
     "CALL EVAL TAIL",
   ["probes use it, and it changes no definition"] = "DEADLETTERS JOB",
   ["it only reports"] = "version help TABLES DESCRIBE NODES STATS HEALTH METRICS HELP",
-  ["it concerns only one connection"] = "PING HELLO AUTH WHOAMI ORDER SYNC QUIT",
+  ["it concerns only one connection"] = "PING HELLO AUTH WHOAMI ORDER SYNC QUIT CLIENTS",
+  ["it changes only what is logged"] = "CONFIG",
   ["it touches no existing database"] = "new local key secret",
 }
 
