@@ -10,6 +10,14 @@
 
 enum { LINE_MAX_BYTES = 2048 };
 
+struct pl_logger pl_logger_without_quota(const struct pl_logger *logger)
+{
+    struct pl_logger copy = logger != NULL ? *logger : (struct pl_logger){ 0 };
+
+    copy.quota = NULL;
+    return copy;
+}
+
 const char *pl_log_level_name(enum pl_log_level level)
 {
     static const char *const names[] = { "debug", "info", "warn", "error" };

@@ -40,6 +40,9 @@ struct pl_logger {
     _Atomic(enum pl_log_level) *live_least;
 };
 
+/** A copy of `logger` that writes every line. `logger` may be NULL, and the copy then writes nothing. */
+struct pl_logger pl_logger_without_quota(const struct pl_logger *logger);
+
 /** "debug", "info", "warn" or "error". */
 const char *pl_log_level_name(enum pl_log_level level);
 

@@ -27,11 +27,11 @@ void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struc
                        struct pl_loop *const *loops, uint32_t loop_count, const struct pl_logger *logger)
 {
     struct pl_reason why = { { 0 } };
-    struct pl_logger without_quota = *logger; /* an operator must see whether a revocation has worked */
+    /* An operator must see whether a revocation has worked. */
+    struct pl_logger without_quota = pl_logger_without_quota(logger);
     struct stat info;
     int rc = pl_keyring_load(keyring, path, others, &why);
 
-    without_quota.quota = NULL;
     if (rc != 0) {
         pl_log(&without_quota, PL_LOG_ERROR, "kept the old access keys", "%s", pl_reason_text(&why, rc));
         return;

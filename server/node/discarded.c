@@ -78,9 +78,8 @@ struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table 
 static void log_loss(struct pl_trigger_loss loss, const struct pl_logger *logger,
                      const struct pl_table *table, const struct pl_trigger *trigger, const char *cause)
 {
-    struct pl_logger unlimited = logger != NULL ? *logger : (struct pl_logger){ 0 };
+    struct pl_logger unlimited = pl_logger_without_quota(logger); /* each line is the only trace of a loss */
 
-    unlimited.quota = NULL; /* each line is the only trace of a loss */
     if (loss.is_incomplete || loss.records > 0 || loss.dead_letters > 0)
         pl_log(&unlimited, PL_LOG_WARN, "discarded a trigger's backlog",
                "table %.*s, trigger %.*s %s: %s%llu unhandled records and %llu dead letters",

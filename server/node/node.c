@@ -139,10 +139,9 @@ static bool founds_from_data(struct pl_node *node)
 static void warn_of_new_ids(struct pl_node *node)
 {
     struct pl_tables *tables = pl_node_tables(node);
-    struct pl_logger unlimited =
-        node->options.logger != NULL ? *node->options.logger : (struct pl_logger){ 0 };
+    /* Every webhook must be named. */
+    struct pl_logger unlimited = pl_logger_without_quota(node->options.logger);
 
-    unlimited.quota = NULL; /* every webhook must be named */
     for (uint32_t t = 0; tables != NULL && t < tables->count; t++) {
         const struct pl_table *table = tables->tables[t];
 

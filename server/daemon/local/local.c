@@ -186,8 +186,7 @@ int pl_local_open(const struct pl_local_options *options, struct pl_local **out,
         local->options.node.map_bytes = PAIR_MAP_BYTES;
     local->leniency.logger = options->node.logger;
     local->seed.variables = options->seed_variables;
-    local->seed.logger = *options->node.logger;
-    local->seed.logger.quota = NULL; /* each skipped table must be named */
+    local->seed.logger = pl_logger_without_quota(options->node.logger); /* each skipped table must be named */
     local->seed.context = (struct pl_dynamo_context){ .region = options->node.settings.region,
                                                       .account = options->account,
                                                       .leniency = pl_local_leniency(local) };

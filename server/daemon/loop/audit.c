@@ -42,13 +42,9 @@ void pl_audit_refusal(const struct pl_loop *loop, const struct pl_link *link, co
 void pl_audit_action(const struct pl_loop *loop, const struct pl_link *link, const struct pl_access *access,
                      const char *request, struct pl_bytes subject)
 {
-    struct pl_logger without_quota;
+    struct pl_logger without_quota = pl_logger_without_quota(loop->options.logger);
     struct pl_remote remote;
 
-    if (loop->options.logger == NULL)
-        return;
-    without_quota = *loop->options.logger;
-    without_quota.quota = NULL;
     pl_link_remote(link, &remote);
     pl_log(&without_quota, PL_LOG_INFO, "allowed an administrative request", "id=%.*s address=%s %s%s%.*s",
            SHOWN(access->key->id), remote.host, request, subject.len > 0 ? " " : "", SHOWN(subject));

@@ -47,9 +47,7 @@ int pl_script_log_new(const struct pl_logger *logger, struct pl_clock clock, str
     if (log == NULL)
         return PL_ENOMEM;
     /* What scripts say is bounded here, by its kind and module: the logger's own bound would drop what was let pass. */
-    if (logger != NULL)
-        log->logger = *logger;
-    log->logger.quota = NULL;
+    log->logger = pl_logger_without_quota(logger);
     log->clock = clock;
     pthread_mutex_init(&log->lock, NULL);
     *out = log;
