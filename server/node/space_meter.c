@@ -33,7 +33,7 @@ static const struct {
     [PL_SPACE_STREAM] = { "stream", "stream_bytes" },
     [PL_SPACE_BACKLOG] = { "backlog", "backlog_bytes" },
     [PL_SPACE_DEAD_LETTERS] = { "dead_letters", "dead_letters_bytes" },
-    [PL_SPACE_HISTORY] = { "history", "history_bytes" },
+    [PL_SPACE_HISTORY] = { "history", "recovery_history_bytes" },
     [PL_SPACE_BACKUPS] = { "backups", "backups_bytes" },
     [PL_SPACE_OTHER] = { "other", "other_bytes" },
     [PL_SPACE_JOURNAL] = { "journal", "journal_bytes" },
@@ -55,7 +55,7 @@ struct report {
 struct result {
     struct report reports[PL_RING_HELD_MAX];
     uint32_t report_count;
-    struct pl_buf space, space_by_table; /* as JSON; empty: there is no result yet */
+    struct pl_buf space, space_by_table; /* as JSON */
     uint64_t measured_ms;                /* when the measuring began */
 };
 
@@ -472,6 +472,12 @@ static struct pl_space_meter *ask(struct pl_node *node)
     return meter;
 }
 
+/* Under the lock. */
+static double age_ms(const struct pl_space_meter *meter)
+{
+    return (double)(pl_machine_uptime_ms() - meter->result.measured_ms);
+}
+
 void pl_space_meter_add_node(struct pl_node *node, cJSON *json)
 {
     struct pl_space_meter *meter = ask(node);
@@ -479,11 +485,11 @@ void pl_space_meter_add_node(struct pl_node *node, cJSON *json)
     if (meter == NULL)
         return;
     pthread_mutex_lock(&meter->lock);
-    if (meter->result.space.len > 0) {
-        pl_json_add_raw(json, "space", &meter->result.space);
-        pl_json_add_raw(json, "space_by_table", &meter->result.space_by_table);
-        pl_json_add_number(json, "space_age_ms",
-                           (double)(pl_machine_uptime_ms() - meter->result.measured_ms));
+    if (meter->result.report_count > 0) {
+        pl_json_add_raw(json, "space_bytes", &meter->result.space);
+        if (meter->result.space_by_table.len > strlen("{}"))
+            pl_json_add_raw(json, "table_space_bytes", &meter->result.space_by_table);
+        pl_json_add_number(json, "space_age_ms", age_ms(meter));
     }
     pthread_mutex_unlock(&meter->lock);
 }
@@ -496,7 +502,7 @@ void pl_space_meter_add_table(struct pl_node *node, uint16_t group, const struct
 
     if (meter == NULL || !find_row(meter, group, table->id, &row))
         return;
-    space = pl_json_add_object(json, "space");
+    space = pl_json_add_object(json, "space_bytes");
     for (int part = 0; part < PL_SPACE_TABLE_PART_COUNT; part++)
         pl_json_add_number(space, parts[part].field, ceil(row.bytes[part]));
 }
@@ -534,22 +540,31 @@ static void write_table_samples(struct pl_space_meter *meter, const char *name, 
     pl_tables_unref(tables);
 }
 
+static void write_replica_series(struct pl_space_meter *meter, struct pl_buf *out)
+{
+    static const char name[] = "perilune_space_bytes", age_name[] = "perilune_space_age_seconds";
+    const struct result *result = &meter->result;
+
+    pthread_mutex_lock(&meter->lock);
+    pl_prometheus_write_head(out, name, "gauge", "Disk space of the replica, by what takes it.");
+    for (uint32_t i = 0; i < result->report_count; i++)
+        write_samples(name, result->reports[i].group, NULL, result->reports[i].bytes, out);
+    pl_prometheus_write_head(out, age_name, "gauge", "Time since the disk space was measured.");
+    if (result->report_count > 0)
+        pl_prometheus_write_sample(out, age_name, NULL, age_ms(meter) / 1000);
+    pthread_mutex_unlock(&meter->lock);
+}
+
 void pl_space_meter_write_series(struct pl_node *node, uint32_t tables_max, struct pl_buf *out)
 {
-    static const char of_replicas[] = "perilune_space_bytes", of_tables[] = "perilune_table_space_bytes";
+    static const char name[] = "perilune_table_space_bytes";
     struct pl_space_meter *meter = ask(node);
     struct pl_host *hosts[PL_RING_HELD_MAX];
 
     if (meter == NULL)
         return;
-    pl_prometheus_write_head(out, of_replicas, "gauge", "Disk space of the replica, by what takes it.");
-    pthread_mutex_lock(&meter->lock);
-    for (uint32_t i = 0; i < meter->result.report_count; i++)
-        write_samples(of_replicas, meter->result.reports[i].group, NULL, meter->result.reports[i].bytes, out);
-    pthread_mutex_unlock(&meter->lock);
-    pl_prometheus_write_head(out, of_tables, "gauge",
-                             "Disk space of the table in a group that the node leads.");
+    write_replica_series(meter, out);
+    pl_prometheus_write_head(out, name, "gauge", "Disk space of the table in the replica, by what takes it.");
     for (uint32_t i = 0, count = pl_host_hold_all(node, hosts); i < count; pl_host_release(hosts[i++]))
-        if (hosts[i]->replica->lease == NULL || pl_role_lead_term(hosts[i]->replica->role) != 0)
-            write_table_samples(meter, of_tables, hosts[i], tables_max, out);
+        write_table_samples(meter, name, hosts[i], tables_max, out);
 }

@@ -23,14 +23,14 @@ void pl_space_meter_stop(struct pl_node *node);
  * shows in the status of their last argument.
  */
 
-/** Add "space", "space_by_table" and "space_age_ms" to the reply to STATS. */
+/** Add "space_bytes", "table_space_bytes" and "space_age_ms" to the reply to STATS. */
 void pl_space_meter_add_node(struct pl_node *node, struct cJSON *json);
 
-/** Add "space" to the reply to `STATS table`, with what the table takes in this node's replica of `group`. */
+/** Add "space_bytes" to the reply to `STATS table`, with what the table takes in this node's replica of `group`. */
 void pl_space_meter_add_table(struct pl_node *node, uint16_t group, const struct pl_table *table,
                               struct cJSON *json);
 
-/** Append the series for Prometheus: those of each replica, and those of a leader's first `tables_max` tables. */
+/** Append the series for Prometheus: those of each replica, and those of its first `tables_max` tables. */
 void pl_space_meter_write_series(struct pl_node *node, uint32_t tables_max, struct pl_buf *out);
 
 #endif

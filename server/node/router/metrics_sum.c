@@ -21,7 +21,7 @@ static const struct rule {
     { "units", OF_RUN, LARGEST },
     { "left", OF_RUN, SMALLEST },
     { "left_out", OF_GROUP },
-    { "space", OF_GROUP },
+    { "space_bytes", OF_GROUP },
     { "runs", OF_GROUP },
     { "records", OF_GROUP },
     { "failures", OF_GROUP },

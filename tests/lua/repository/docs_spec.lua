@@ -1,5 +1,6 @@
 --- The pages are true: their examples do what they show, their tables agree with the program, their links lead
 -- somewhere. docs/internals/developing.md says how a block of code is marked.
+local eventually = require "eventually"
 local lfs = require "lfs"
 local markdown = require "markdown"
 local server = require "server"
@@ -609,6 +610,9 @@ describe("the program and its pages agree about", function()
   end)
 
   it("the metrics of STATS", function()
-    table_agrees("docs/reference/metrics.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
+    local stats = eventually("the tables' disk space is measured", function()
+      return ask "STATS":match '^{(.*"table_space_bytes".*)'
+    end)
+    table_agrees("docs/reference/metrics.md", "Metrics", all((stats:gsub("%b{}", "")), '"([%w_]+)":'))
   end)
 end)

@@ -1,4 +1,4 @@
---- Where the disk space goes: `space` in STATS, compared with the files, and with what was written.
+--- Where the disk space goes: `space_bytes` in STATS, compared with the files, and with what was written.
 local admin = require "admin"
 local eventually = require "eventually"
 local server = require "server"
@@ -35,7 +35,7 @@ describe("the disk space of a server #direct", function()
   --- Wait until a part of a table has between `least` and `most` bytes.
   local function expect(name, part, least, most)
     eventually(("%s of %s is from %d to %d"):format(part, name, least, most), function()
-      local bytes = (space.ask(node, "STATS " .. name).space or {})[part .. "_bytes"]
+      local bytes = (space.ask(node, "STATS " .. name).space_bytes or {})[part .. "_bytes"]
       return bytes and bytes >= least and bytes <= most, tostring(bytes)
     end)
   end
@@ -66,14 +66,14 @@ describe("the disk space of a server #direct", function()
     for _ = 1, 2 do
       expect("Sessions", "items", 10000, 30000)
       expect("Sessions", "stream", 3.9 * MB, 4.4 * MB)
-      expect("Sessions", "history", 0, 0)
+      expect("Sessions", "recovery_history", 0, 0)
       expect("Indexed", "items", 1 * MB, 1.4 * MB)
       expect("Indexed", "indexes", 2 * MB, 2.8 * MB)
-      expect("Recovered", "history", 2.9 * MB, 3.8 * MB)
+      expect("Recovered", "recovery_history", 2.9 * MB, 3.8 * MB)
       expect_explained()
     end
     local said = node:shell("-c", "STATS")
-    assert.matches('"space_by_table":{"Sessions":{"items_bytes":%d+,', said)
+    assert.matches('"table_space_bytes":{"Sessions":{"items_bytes":%d+,', said)
     local samples = select(2, admin.scrape(node))
     assert.matches('\nperilune_table_space_bytes{group="g0",table="Sessions",part="stream"} 4%d%d%d%d%d%d\n', samples)
     assert.matches('\nperilune_space_bytes{group="g0",part="journal"} %d+\n', samples)
@@ -116,12 +116,12 @@ describe("the disk space of a server #direct", function()
     space.run(node, requests)
     expect_explained()
     expect("Large", "items", 1.5 * MB, 1.6 * MB)
-    assert.is_nil(space.ask(node, "STATS").space_by_table.Dropped)
+    assert.is_nil(space.ask(node, "STATS").table_space_bytes.Dropped)
     local said = server.execute(([[curl -s %s -H 'X-Amz-Target: DynamoDB_20120810.CreateBackup' \
       -H 'Content-Type: application/x-amz-json-1.0' --aws-sigv4 aws:amz:us-east-1:dynamodb --user a:b \
       -d '{"TableName":"Large","BackupName":"before"}']]):format(node.http))
     assert.matches("BackupArn", said)
-    eventually("the backup counts", function() return space.ask(node, "STATS").space.backups_bytes > 1.5 * MB end)
+    eventually("the backup counts", function() return space.ask(node, "STATS").space_bytes.backups_bytes > 1.5 * MB end)
     expect("Large", "items", 1.5 * MB, 1.6 * MB)
   end)
 
@@ -137,7 +137,7 @@ describe("the disk space of a server #direct", function()
     space.run(node, requests)
     expect_explained()
     expect("Table150", "items", 51 * 230, 51 * 600)
-    local count, listed = 0, space.ask(node, "STATS").space_by_table
+    local count, listed = 0, space.ask(node, "STATS").table_space_bytes
     for _ in pairs(listed) do count = count + 1 end
     assert.are.same({ 100, true, false }, { count, listed.Table150 ~= nil, listed.Table1 ~= nil })
   end)

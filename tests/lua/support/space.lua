@@ -58,7 +58,7 @@ end
 ---@return table parts
 function space.expect_explained(node, path, without_journal)
   return eventually("the parts explain the directory", function()
-    local parts, sum = space.ask(node, "STATS").space or {}, 0
+    local parts, sum = space.ask(node, "STATS").space_bytes or {}, 0
     for part, bytes in pairs(parts) do sum = sum + (without_journal and part == "journal_bytes" and 0 or bytes) end
     local size = tonumber(server.execute("du -sB1 " .. path .. (without_journal and "/data" or "")):match "^%d+") or 0
     return math.abs(sum - size) < size / 10 and parts, ("%d bytes of %d"):format(sum, size)
