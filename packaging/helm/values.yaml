@@ -67,6 +67,7 @@ restore:
   storageSecret: ""
   # storageFlags: []
   unencrypted: false # that archive has no key
+  claim: "" # a PersistentVolumeClaim that holds an archive or a backup. Then `url` is the folder on that volume, such as /shop
 
 cache:
   replicas: 0

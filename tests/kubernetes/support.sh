@@ -90,6 +90,17 @@ need_release() {
   touch installed transfers.log
 }
 
+# offer_folder FOLDER ACCESS_MODE: as the claim "old".
+offer_folder() {
+  kubectl delete pvc/old pv/old --ignore-not-found
+  kubectl create -f - <<END
+---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: old}, spec: {storageClassName: old, accessModes: [$2], capacity: {storage: 1Gi}, hostPath: {path: "$1"}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: old}, spec: {storageClassName: old, accessModes: [$2], resources: {requests: {storage: 1Gi}}}}
+END
+}
+
 # --- transfers ----------------------------------------------------------------------------------------------------
 
 # transfers run|verify: it replaces the shell.

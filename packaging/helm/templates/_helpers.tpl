@@ -17,12 +17,16 @@
 {{- end }}
 {{- end }}
 
-{{/* The archive that a restore reads, as JSON. Its keySecret is empty if it has no key. */}}
+{{/* The archive that a restore reads, as JSON. Its keySecret is empty if it has no key, and its storageSecret if it is a folder. */}}
 {{- define "perilune.restoreSource" -}}
 {{- $restore := .Values.restore }}
 {{- $source := dict "storageFlags" (hasKey $restore "storageFlags" | ternary $restore.storageFlags .Values.archive.storageFlags | default list) }}
 {{- range list "url" "keySecret" "storageSecret" }}
   {{- $_ := set $source . (get $restore . | default (get $.Values.archive .)) }}
+{{- end }}
+{{- if $restore.claim }}
+  {{- $_ := set $source "url" (print "/restore" $source.url) }}
+  {{- $_ = set (set $source "storageSecret" "") "storageFlags" list }}
 {{- end }}
 {{- set $source "keySecret" (empty $restore.unencrypted | ternary $source.keySecret "") | toJson }}
 {{- end }}

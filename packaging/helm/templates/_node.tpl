@@ -22,6 +22,9 @@ spec:
     {{- if and .Values.restore.enabled $source.keySecret }}
     - { name: archive, secret: { secretName: {{ quote $source.keySecret }}, defaultMode: 0440 } }
     {{- end }}
+    {{- if and .Values.restore.enabled .Values.restore.claim }}
+    - { name: restore, persistentVolumeClaim: { claimName: {{ quote .Values.restore.claim }}, readOnly: true } }
+    {{- end }}
   initContainers:
     - name: prepare
       command: [/chart/prepare]
@@ -43,8 +46,11 @@ spec:
         {{- if $source.keySecret }}
         - { name: archive, mountPath: /archive }
         {{- end }}
+        {{- if .Values.restore.claim }}
+        - { name: restore, mountPath: /restore, readOnly: true }
+        {{- end }}
         - { name: data, mountPath: /var/lib/perilune }
-      envFrom: [{ secretRef: { name: {{ quote $source.storageSecret }} } }, { configMapRef: { name: {{ $name }}-restore } }]
+      envFrom: [{{ with $source.storageSecret }}{ secretRef: { name: {{ quote . }} } }, {{ end }}{ configMapRef: { name: {{ $name }}-restore } }]
       env:
         {{- include "perilune.scriptEnv" . | nindent 8 }}
         {{- include "perilune.extraEnv" . | indent 8 }}

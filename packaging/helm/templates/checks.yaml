@@ -31,9 +31,13 @@
   {{- fail "imageTag has no effect on an image with a digest: remove one of them" }}
 {{- end }}
 
+{{- if and .Values.restore.enabled (eq (empty .Values.restore.claim) (hasPrefix "/" (.Values.restore.url | default ""))) }}
+  {{- fail "a restore from a folder needs both restore.claim, and the folder's path on that volume in restore.url, such as /shop" }}
+{{- end }}
 {{- $source := include "perilune.restoreSource" . | fromJson }}
 {{- range list "url" "keySecret" "storageSecret" }}
-  {{- $isRestored := and $.Values.restore.enabled (not (and (eq . "keySecret") $.Values.restore.unencrypted)) }}
+  {{- $isNeedless := get (dict "keySecret" $.Values.restore.unencrypted "storageSecret" $.Values.restore.claim) . }}
+  {{- $isRestored := and $.Values.restore.enabled (not $isNeedless) }}
   {{- if or (and $.Values.archive.enabled (not (get $.Values.archive .))) (and $isRestored (not (get $source .))) }}
     {{- fail (printf "the archive and a restore need archive.%s" .) }}
   {{- end }}
@@ -76,6 +80,14 @@
           {{- fail (printf "the Secret %s lacks the file %q" (first $need) .) }}
         {{- end }}
       {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- with and .Values.restore.enabled .Values.restore.claim }}
+    {{- $modes := ((lookup "v1" "PersistentVolumeClaim" $.Release.Namespace .).spec).accessModes }}
+    {{- if not $modes }}
+      {{- fail (printf "the namespace %s has no PersistentVolumeClaim %s" $.Release.Namespace .) }}
+    {{- else if not (or (eq (include "perilune.mode" $) "single") (has "ReadOnlyMany" $modes) (has "ReadWriteMany" $modes)) }}
+      {{- fail (printf "all pods mount the claim %s, but only one machine can: restore with nodes=1, and turn restore.enabled off before you grow" .) }}
     {{- end }}
   {{- end }}
 {{- end }}

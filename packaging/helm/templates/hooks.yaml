@@ -69,12 +69,14 @@ spec:
       terminationGracePeriodSeconds: 1
       {{- include "perilune.pod" (list . true) | nindent 6 }}
         {{- include "perilune.apiVolume" . | nindent 8 }}
+        - { name: modules, configMap: { name: {{ $name }}-modules, optional: true } }
       containers:
         - name: hook
           command: [/chart/{{ $script }}]
           resources: { requests: { cpu: 50m, memory: 64Mi }, limits: {{ (.Values.resources).limits | default dict | toJson }} }
           {{- include "perilune.container" . | nindent 10 }}
             - { name: api, mountPath: /api }
+            - { name: modules, mountPath: /modules }
           env:
             - { name: NODES, value: {{ include "perilune.nodes" . | quote }} }
             - { name: SERVICE, value: {{ include "perilune.service" . }} }

@@ -134,9 +134,77 @@ describe("the Helm chart #long", function()
     assert.not_matches("name: archive", pod_template(flags .. ",restore.unencrypted=true"))
   end)
 
+  it("restores from a folder on a volume, which only the restore can read", function()
+    local flags = "--set restore.enabled=true,restore.claim=old,restore.url=/shop,restore.unencrypted=true"
+    assert.matches('ARCHIVE: "/restore/shop"', render(flags), 1, true)
+    local pod = pod_template(flags .. ",archive.storageSecret=s,archive.storageFlags[0]=--s3-virtual-host")
+    assert.matches('claimName: "old", readOnly: true', pod, 1, true)
+    assert.are.equal(1, count_of(pod, "mountPath: /restore"))
+    assert.not_matches("secretRef", pod)
+    assert.not_matches("virtual", pod)
+  end)
+
+  describe("has a hook that tries new modules on the database's tables:", function()
+    local function table_of(name, fields) return ('return { table = "%s", %s }'):format(name, fields) end
+    local KEY = 'partition_key = "Id:S"'
+    local function migrating(name, body)
+      return table_of("Prices", ('%s, migrations = { { name = "%s", run = function() %s end } }'):format(KEY, name, body))
+    end
+    local CHECKSUM = ('return { procedures = { helm_checksum = function() return "%s" end } }'):format(("a"):rep(64))
+    local at
+
+    local function deploy(source)
+      at:write("modules/prices.lua", source)
+      at:ask "RELOAD"
+    end
+
+    local function check(code, source, message)
+      at:write("chart/prices.lua", source)
+      at:expect(code, "chart/check-modules " .. at.server.address, message)
+    end
+
+    before_each(function()
+      at = workbench.open()
+      at:run(([[mkdir chart modules && for name in admin check-modules common.sh; do
+        sed -e "s#/tmp/#$PWD/#g; s#/chart#$PWD/chart#; s# /modules# $PWD/modules#; s/ --user admin//" \
+          -e s/127.0.0.1:7890/127.0.0.2:%s/ %s/packaging/helm/scripts/$name >chart/$name
+        done; chmod +x chart/*]])
+        :format(at.server.address:match "%d+$", lfs.currentdir()))
+      at:write("modules/helm_checksum.lua", CHECKSUM)
+      at:serve("data", "--scripts", at.folder .. "/modules")
+    end)
+    after_each(function() at:close() end)
+
+    it("other keys, also than those of a table without a module", function()
+      at:ask 'CREATE Prices {"partition_key":"Id:S","sort_key":"At:N"}'
+      check(1, table_of("Prices", KEY), "would refuse the Lua modules")
+      check(0, table_of("Prices", KEY .. ', sort_key = "At:N"'))
+      check(1, "return return", "do not load")
+    end)
+
+    it("a renamed migration, and an unfinished one that is left out", function()
+      deploy(migrating("first", "return"))
+      check(1, migrating("second", "return"), "has the function of the finished migration first")
+      at:ask 'PUT Prices {"Id":"tea"}'
+      deploy(migrating("third", "error 'no'"))
+      check(1, table_of("Prices", KEY), "third of the table Prices is not finished")
+      check(0, migrating("third", "return nil, 1"))
+    end)
+
+    it("not against modules that the database has refused, and not without a database", function()
+      deploy(table_of("Prices", KEY))
+      at:write("modules/prices.lua", table_of("Prices", 'partition_key = "Other:N"'))
+      at:write("modules/helm_checksum.lua", (CHECKSUM:gsub("aaaa", "bbbb")))
+      check(0, table_of("Prices", KEY))
+      at:stop()
+      check(0, table_of("Prices", 'partition_key = "Other:N"'), "cannot be asked")
+    end)
+  end)
+
   it("renders the values of its previous release, which --reuse-values keeps", function()
     render(EVERYTHING .. ",imageTag=null,networkPolicy=null,podLabels=null,priorityClassName=null,extraEnv=null," ..
-      "restore.commit=null,restore.url=null,restore.keySecret=null,restore.storageSecret=null,restore.unencrypted=null")
+      "restore.commit=null,restore.url=null,restore.keySecret=null,restore.storageSecret=null," ..
+      "restore.unencrypted=null,restore.claim=null")
   end)
 
   it("has an archiver that is ready once it has reached its archive, and passes on its signal and status", function()
@@ -170,6 +238,8 @@ describe("the Helm chart #long", function()
     ["podLabels.perilune/serving=no"] = "decides perilune/serving", ["extraEnv[0].name=MODE"] = "already sets MODE",
     ["extraEnv[0].name=PERILUNE_DATA"] = "is a setting", ["image=i@sha256:0,imageTag=2"] = "digest",
     ["restore.commit=3,restore.at=10m"] = "either restore.at", ["imageTag=a:b"] = "imageTag",
+    ["restore.enabled=true,restore.url=/a"] = "both restore.claim",
+    ["restore.enabled=true,restore.claim=c,restore.url=s3://b/p"] = "both restore.claim",
   } do
     it("refuses " .. value, function()
       local said, code = helm("template db", "--set " .. server.quote(value))
