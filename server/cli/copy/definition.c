@@ -38,8 +38,8 @@ static void compare_own_fields(const cJSON *source, const cJSON *target, const c
                                struct pl_buf *warnings)
 {
     static const char migrations_hint[] =
-        ". A module that lists them would run them again on the copied items. "
-        "Create the target with that module before you copy";
+        ". They would run again on the copied items, so let them finish at the source, "
+        "and remove them from the module before the target loads it";
     const cJSON *fields = own_fields(source), *field;
 
     cJSON_ArrayForEach(field, fields)

@@ -20,8 +20,8 @@ export const jsonLines = (text) => text.split("\n").filter(Boolean).map((line) =
 export const readLines = (name) => jsonLines(readFileSync(join(folder, name), "utf8"));
 
 /** Start the command in `folder`, without the AWS credentials of whoever runs the test. */
-export const start = (from, to, words, variables) =>
-  launch(resolve(COMMAND), ["copy", "--from", from.endpoint, "--to", to.endpoint, ...words.split(" ")], variables);
+export const start = (from, to, words, variables, program = COMMAND) =>
+  launch(resolve(program), ["copy", "--from", from.endpoint, "--to", to.endpoint, ...words.split(" ")], variables);
 
 /** Run a line as a user who pastes it would. */
 export const runInShell = (line, variables) =>

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { must } from "../cluster/cache_origin.js";
 import { startNode } from "../lib/server.js";
+import { eventually } from "../lib/wait.js";
 import { call, create, definitions, disableStream, enableTtl, folder, inSeconds, item, items, keySchema, killCommands, put, readLines,
   runInShell, scan, start, STREAM } from "./command.js";
 import { failure, startProxy } from "./proxy.js";
@@ -189,7 +190,70 @@ describe("definitions", { concurrency: 4 }, () => {
   });
 });
 
+const PREVIOUS = process.env.PL_PREVIOUS;
+if (PREVIOUS && spawnSync(PREVIOUS, ["help", "copy"]).status === 0) describe("a progress file of the previous release", { concurrency: 3 }, () => {
+  const startOld = (words) => start(server, server, words, {}, PREVIOUS);
+  async function change(name) {
+    await put(server, name, [item(1, NEW), item("later")]);
+    await call(server, "DeleteItem", { TableName: name, Key: item(2) });
+  }
+
+  for (const [name, flags] of [["Scanning", ""], ["Trailing", "--follow --until-quiet 1 "]]) {
+    test(`resumes the scan of ${flags || "a plain copy "}and adds the index`, async () => {
+      await create(server, name, items(400), { ...STREAM, ...WITH_N, GlobalSecondaryIndexes: [index("ByN")] });
+      const words = `${flags}--progress ${name}2 ${name}=${name}2`, old = await startOld(`--rate 20 ${words}`).says(/new table/);
+      await old.until(() => readLines(`${name}2`)[0].tables[`${name}2`].scanned > 0);
+      await old.kill();
+      assert.equal(readLines(`${name}2`)[0].tables[`${name}2`].phase, "scanning_source");
+      if (flags) await change(name);
+      assert.doesNotMatch((await copy(words).exits(0, /resuming/)).err, /warning/);
+      await assertEqual(name, `${name}2`);
+      assert.deepEqual(await indexNames(`${name}2`), ["ByN"]);
+    });
+  }
+
+  test("resumes in the stream, also after going back, and stays finished", async () => {
+    await create(server, "Handed", items(30), STREAM);
+    const words = "--follow --until-quiet 1 --progress Taken Handed=Taken";
+    await startOld(words).exits(0);
+    await change("Handed");
+    assert.doesNotMatch((await copy(words).exits(0, /resuming/)).err, /warning/);
+    await assertEqual("Handed", "Taken");
+    await put(server, "Handed", [item("last")]);
+    await disableStream(server, "Handed");
+    await startOld(words).exits(0, /resuming/);
+    await copy(words).exits(0, /already finished/);
+    await assertEqual("Handed", "Taken");
+  });
+});
+
 describe("advice", { concurrency: 4 }, () => {
+  test("keeps a finished migration from running again", async (t) => {
+    const [source, target] = await Promise.all(["from", "to"].map(async (name) => {
+      const scripts = join(folder, name);
+      mkdirSync(scripts);
+      const side = await startRestorable(t, "--scripts", scripts);
+      const load = (migrations) => {
+        writeFileSync(join(scripts, "prices.lua"), `return { table = "Prices", partition_key = "id:S", ${migrations} }`);
+        return must(side, "RELOAD");
+      };
+      return { ...side, load };
+    }));
+    const CENTS = 'migrations = { { name = "cents", run = function(old) return { id = old.id, n = old.n * 100 } end } }';
+    const migrate = async (side) => {
+      await side.load(CENTS);
+      await eventually(async () => (await must(side, "DESCRIBE Prices")).migration_state.cents.state === "finished");
+    };
+    await source.load("");
+    await put(source, "Prices", [item(1, { n: { N: "3" } })]);
+    await migrate(source);
+    await start(source, target, "Prices").exits(0, /source's migrations.*remove them from the module before the target loads it/);
+    await target.load("");
+    await start(source, target, "--verify Prices").exits(0);
+    await migrate(target); // which the advice prevents
+    assert.deepEqual(await scan(target, "Prices"), [item(1, { n: { N: "30000" } })]);
+  });
+
   test("follows a repair that reads back other items than it wrote", async () => {
     await create(server, "Plain", [item(1, { stamp: { N: "1" } }), item(2)]);
     const repair = await copy("--repair --progress stamped Plain=Stamped").exits(1, /"1"}} still differs[^]*1 of the repaired items/);

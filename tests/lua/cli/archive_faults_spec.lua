@@ -330,6 +330,23 @@ describe("an archive #direct", function()
       at:run(("%s restore %s back"):format(previous, store.words), "restored 6 items")
     end)
 
+    it("runs against a server of the previous release, which may refuse its notice #long", function()
+      at:stop()
+      at:run "rm -r data"
+      restart(0, previous)
+      at:ask 'CREATE Things {"partition_key":"Id:N"}'
+      written_ms = {}
+      local archiver = store:start(at.server.address)
+      store:wait_for_log "archived a base"
+      put()
+      wait_until_protected()
+      assert.not_matches(" error ", store:log())
+      restart(0)
+      put()
+      store:stop(archiver)
+      assert.are.same({ 1, 2 }, { #store:timelines(), (count_restored()) })
+    end)
+
     it("stays complete if the previous release archives compressed items and a unique index #long", function()
       local address, member = at.server.address, 'PUT Staff {"Org":"acme","Id":%d,"Mail":"ada@example.org"}'
       store.archiver = previous
