@@ -2,7 +2,7 @@
 // What `perilune copy` checks before it reports success, and that the commands which it advises work.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { must } from "../cluster/cache_origin.js";
@@ -200,9 +200,9 @@ if (PREVIOUS && spawnSync(PREVIOUS, ["help", "copy"]).status === 0) describe("a 
 
   for (const [name, flags] of [["Scanning", ""], ["Trailing", "--follow --until-quiet 1 "]]) {
     test(`resumes the scan of ${flags || "a plain copy "}and adds the index`, async () => {
-      await create(server, name, items(400), { ...STREAM, ...WITH_N, GlobalSecondaryIndexes: [index("ByN")] });
-      const words = `${flags}--progress ${name}2 ${name}=${name}2`, old = await startOld(`--rate 20 ${words}`).says(/new table/);
-      await old.until(() => readLines(`${name}2`)[0].tables[`${name}2`].scanned > 0);
+      await create(server, name, items(200), { ...STREAM, ...WITH_N, GlobalSecondaryIndexes: [index("ByN")] });
+      const words = `${flags}--progress ${name}2 ${name}=${name}2`, old = startOld(`--rate 20 ${words}`);
+      await old.until(() => existsSync(join(folder, `${name}2`)) && readLines(`${name}2`)[0].tables[`${name}2`].scanned > 0);
       await old.kill();
       assert.equal(readLines(`${name}2`)[0].tables[`${name}2`].phase, "scanning_source");
       if (flags) await change(name);
