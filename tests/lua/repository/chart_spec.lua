@@ -148,7 +148,8 @@ describe("the Helm chart #long", function()
     local function table_of(name, fields) return ('return { table = "%s", %s }'):format(name, fields) end
     local KEY = 'partition_key = "Id:S"'
     local function migrating(name, body)
-      return table_of("Prices", ('%s, migrations = { { name = "%s", run = function() %s end } }'):format(KEY, name, body))
+      local migration = ('{ name = "%s", run = function() %s end }'):format(name, body)
+      return table_of("Prices", ("%s, migrations = { %s }"):format(KEY, migration))
     end
     local CHECKSUM = ('return { procedures = { helm_checksum = function() return "%s" end } }'):format(("a"):rep(64))
     local at
