@@ -158,8 +158,9 @@ void pl_link_end_read(struct pl_link *link, const char *bytes, ssize_t result)
 static void received(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
     struct pl_link *link = pl_container_of((uv_tcp_t *)stream, struct pl_link, tcp);
+    bool is_put_off = len == UV_ENOBUFS && buf->len == 0;
 
-    if (len != 0 && buf->len > 0)
+    if (len != 0 && !is_put_off)
         pl_link_end_read(link, buf->base, len == UV_EOF ? 0 : len);
 }
 

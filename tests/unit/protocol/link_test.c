@@ -90,6 +90,20 @@ static void bytes_come_and_the_end_comes_once(void)
     stage_close(stage);
 }
 
+/* libuv reports this end without a read, and so without a buffer. */
+static void an_end_right_behind_the_bytes_is_reported(void)
+{
+    struct stage *stage = stage_open();
+
+    CHECK(pl_link_read_start(&stage->link) == 0 && write(stage->peer, "hello", 5) == 5);
+    close(stage->peer);
+    stage->peer = -1;
+    uv_run(&stage->uv, UV_RUN_NOWAIT);
+    uv_run(&stage->uv, UV_RUN_NOWAIT);
+    CHECK(stage->got.len == 5 && stage->ended == 1 && stage->ended_rc == 0);
+    stage_close(stage);
+}
+
 static void a_link_that_does_not_read_leaves_the_bytes_where_they_are(void)
 {
     struct stage *stage = stage_open();
@@ -238,6 +252,7 @@ int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
     RUN(bytes_come_and_the_end_comes_once);
+    RUN(an_end_right_behind_the_bytes_is_reported);
     RUN(a_link_that_does_not_read_leaves_the_bytes_where_they_are);
     RUN(what_the_kernel_does_not_take_goes_later_and_in_order);
     RUN(what_is_appended_goes_in_order_however_long_it_is);
