@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cli/client/json_member.h"
+#include "cli/copy/advice.h"
 #include "cli/copy/compare.h"
 #include "cli/copy/items.h"
 #include "cli/copy/sample.h"
@@ -468,10 +469,12 @@ int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason 
 
 static void note_skipped_records(struct pl_copy_table *table)
 {
-    if (!table->has_skipped_records && !table->copy->options.scans)
+    if (!table->has_skipped_records && !table->copy->options.scans) {
         pl_progress_note("%s: warning: --no-scan skips changes from more than five minutes before its start, "
                          "and the stream has some. Check the target with --verify",
                          table->sides[PL_COPY_SOURCE].name);
+        pl_copy_advise_verify(table);
+    }
     table->has_skipped_records = true;
 }
 

@@ -212,7 +212,8 @@ test("--no-scan warns if it starts too late for some changes", async (t) => {
   const proxy = await startProxy(t, source, {
     DescribeTable: (_input, forward, _request, response) => (response.setHeader("Date", new Date(Date.now() + 600_000).toUTCString()), forward()),
   });
-  await start(proxy, target, "--follow --no-scan --until-quiet 1 Missed").exits(0, /warning: --no-scan skips/);
+  const command = await start(proxy, target, "--follow --no-scan --until-quiet 1 Missed").exits(0, /warning: --no-scan skips/);
+  assert.match((await command.followAdvice().exits(1)).out, /"missing"/);
 });
 
 for (const [name, pattern, cause] of [
