@@ -52,7 +52,7 @@ static inline void compare_simple_get(struct pl_bytes table, const struct pl_sim
         op->asked.projection_text.len > 0)
         abort();
     for (uint32_t choice = 0; choice < 16; choice++) {
-        uint32_t first = (choice & 1) % key->count;
+        uint32_t first = key->count == 2 ? choice & 1 : 0;
         struct pl_key_schema schema = {
             .partition = { { attributes[first].name, (choice & 2) != 0 ? PL_TYPE_S : PL_TYPE_N } },
             .sort = { { key->count == 2 ? attributes[1 - first].name : pl_str("other"),
