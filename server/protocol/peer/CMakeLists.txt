@@ -1,5 +1,6 @@
 add_library(pl_protocol_peer STATIC
   frame.c
+  handshaker.c
   hello.c
   peer_link.c
   rpc_frames.c)

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/peer/peer_link.h"
 
+#include "protocol/peer/handshaker.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -15,6 +19,7 @@ static void ended(struct pl_link *link, int rc);
 static void drained(struct pl_link *link);
 static void closed(struct pl_link *link);
 static void connected(uv_connect_t *request, int status);
+static int begin_step(struct pl_peer_link *p, struct pl_bytes wire);
 
 static const struct pl_link_events link_events = {
     .received = received,
@@ -67,6 +72,8 @@ static int begin(struct pl_peer_link *p)
 {
     int rc = 0;
 
+    if (p->options.keys != NULL && p->options.handshaker != NULL && p->dials)
+        return begin_step(p, pl_bytes(NULL, 0));
     if (p->options.keys != NULL)
         rc = pl_tls_new(p->options.keys, p->dials, pl_link_out(&p->link), &p->tls);
     if (rc == 0)
@@ -230,7 +237,12 @@ static void received(struct pl_link *link, struct pl_bytes bytes)
 
     p->heard_ms = uv_now(p->options.loop);
     p->greeted = true;
-    if (p->tls != NULL) {
+    if (p->step != NULL) {
+        keep(p, &p->wire, bytes);
+    } else if (p->tls != NULL && !p->open && p->options.handshaker != NULL) {
+        if (begin_step(p, bytes) != 0)
+            fail(p, PL_ENOMEM, &why);
+    } else if (p->tls != NULL) {
         decrypt(p, bytes);
     } else if (first && is_tls(bytes)) {
         pl_reason_set(&why, 0, "%s", one_has_no_secret);
@@ -270,6 +282,96 @@ void pl_peer_link_go_on(struct pl_peer_link *p)
     }
     if (may_read(p) && pl_link_read_start(&p->link) != 0)
         fail(p, PL_EIO, &why);
+}
+
+/* --- a step of the handshake, on the handshaker's thread --- */
+
+struct pl_handshake_step {
+    struct pl_handshake_job job;
+    struct pl_peer_link *link;
+    atomic_bool is_link_closed; /* the link's owner is told when the step has ended */
+    struct pl_tls_keys *keys;
+    struct pl_tls *tls; /* NULL: the step makes it, for the side that dials */
+    struct pl_buf in, out;
+    struct pl_bytes unread; /* the end of `in` */
+    char plain;             /* the first byte after the handshake, if `plain_len` is 1 */
+    size_t plain_len;
+    int rc;
+    struct pl_reason why;
+};
+
+static void run_step(struct pl_handshake_job *job)
+{
+    struct pl_handshake_step *step = pl_container_of(job, struct pl_handshake_step, job);
+
+    if (atomic_load(&step->is_link_closed))
+        return;
+    if (step->tls == NULL) {
+        step->rc = pl_tls_new(step->keys, true, &step->out, &step->tls);
+        return;
+    }
+    pl_tls_move(step->tls, &step->out);
+    step->rc = pl_tls_read(step->tls, &step->unread, &step->plain, 1, &step->plain_len, &step->why);
+}
+
+/* What the step has left unread goes before what has come since. */
+static void go_on_after(struct pl_peer_link *p, struct pl_handshake_step *step)
+{
+    struct pl_buf later = take_buf(&p->wire);
+
+    pl_buf_append_bytes(pl_link_out(&p->link), pl_buf_view(&step->out));
+    if (step->rc != 0) {
+        fail(p, step->rc, &step->why);
+    } else if (go_on_greeting(p)) {
+        keep(p, &p->plain, pl_bytes(&step->plain, step->plain_len));
+        keep(p, &p->wire, step->unread);
+        keep(p, &p->wire, pl_buf_view(&later));
+        if (may_read(p))
+            pl_peer_link_go_on(p);
+    }
+    pl_buf_deinit(&later);
+}
+
+static void end_step(struct pl_handshake_job *job)
+{
+    struct pl_handshake_step *step = pl_container_of(job, struct pl_handshake_step, job);
+    struct pl_peer_link *p = step->link;
+
+    p->step = NULL;
+    p->tls = step->tls;
+    if (atomic_load(&step->is_link_closed)) {
+        closed(&p->link);
+    } else if (!p->link.closing) {
+        if (p->tls != NULL)
+            pl_tls_move(p->tls, pl_link_out(&p->link));
+        go_on_after(p, step);
+    }
+    pl_buf_deinit(&step->in);
+    pl_buf_deinit(&step->out);
+    free(step);
+}
+
+static int begin_step(struct pl_peer_link *p, struct pl_bytes wire)
+{
+    struct pl_handshake_step *step = malloc(sizeof *step);
+
+    if (step == NULL)
+        return PL_ENOMEM;
+    *step = (struct pl_handshake_step){
+        .job = { .run = run_step, .done = end_step }, .link = p, .keys = p->options.keys, .tls = p->tls
+    };
+    pl_buf_append_bytes(&step->in, wire);
+    if (pl_buf_status(&step->in) != 0) {
+        pl_buf_deinit(&step->in);
+        free(step);
+        return PL_ENOMEM;
+    }
+    step->unread = pl_buf_view(&step->in);
+    p->step = step;
+    p->tls = NULL;
+    pl_link_read_stop(&p->link);
+    pl_handshaker_add(p->options.handshaker, &step->job);
+    return 0;
 }
 
 /* --- sending --- */
@@ -385,6 +487,10 @@ static void closed(struct pl_link *link)
 {
     struct pl_peer_link *p = of_link(link);
 
+    if (p->step != NULL) {
+        atomic_store(&p->step->is_link_closed, true);
+        return;
+    }
     if (p->detached_fd == 0) {
         pl_tls_free(p->tls);
         p->tls = NULL;

@@ -12,8 +12,10 @@
  *     dial ─▸ connected ─┬▸ proven (TLS) ─▸ opened ─▸ received, received ... ─▸ ended ─▸ closed
  *     accept ────────────┘       └───────────────── what fails ends it ───────────┘
  *
- * Everything happens on the loop's thread.
+ * Everything happens on the loop's thread, except that a handshaker may compute the steps of the TLS handshake.
  */
+struct pl_handshaker;
+struct pl_handshake_step;
 struct pl_peer_link;
 
 struct pl_peer_link_events {
@@ -40,6 +42,7 @@ struct pl_peer_link_options {
     struct pl_peer_scratch *scratch;
     struct pl_tls_keys *keys; /* NULL: plain */
     const struct pl_peer_link_events *events;
+    struct pl_handshaker *handshaker; /* NULL: the loop computes handshakes. It is closed after the links */
 };
 
 struct pl_peer_link {
@@ -47,11 +50,12 @@ struct pl_peer_link {
     uv_connect_t connect;
     struct pl_peer_link_options options;
     struct pl_tls *tls;
-    struct pl_frame_reader reader; /* its owner may change `payload_max` between two frames */
-    struct pl_buf wire, plain;     /* what came while the link was held */
-    uint64_t heard_ms;             /* when bytes last came, by uv_now(); at first, when it began */
-    int detached_fd;               /* 0: the connection ends with this link */
-    int dial_errno;                /* why pl_peer_link_dial() has failed */
+    struct pl_handshake_step *step; /* at the handshaker. It has the TLS meanwhile, and nothing is read */
+    struct pl_frame_reader reader;  /* its owner may change `payload_max` between two frames */
+    struct pl_buf wire, plain;      /* what came while the link was held */
+    uint64_t heard_ms;              /* when bytes last came, by uv_now(); at first, when it began */
+    int detached_fd;                /* 0: the connection ends with this link */
+    int dial_errno;                 /* why pl_peer_link_dial() has failed */
     bool dials, open, held;
     bool greeted; /* bytes came */
     bool framed;  /* and a whole frame */
