@@ -228,6 +228,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .routing = &node->routing,
                                         .run = node->cluster.run,
                                         .is_admitted = node->cluster.is_admitted,
+                                        .slack_ms = node->cluster.slack_ms,
                                         .vote_check = node->cluster.vote_check,
                                         .member_id = member_id,
                                         .joins = facts->joined || member_id != facts->node };

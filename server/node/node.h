@@ -74,9 +74,10 @@ struct pl_node_cluster {
     struct pl_clock
         clock; /* corrected by the others, see pl_node_trust(); zeroes: that of the node's options */
     const atomic_bool *any_node_may_stop; /* the roster's verdict, for the metrics; NULL: there is none */
-    uint64_t run;                         /* this and the next two: see struct pl_shard_options */
+    uint64_t run;                         /* this and the next three: see struct pl_shard_options */
     const atomic_bool *is_admitted;
     struct pl_vote_check vote_check;
+    const atomic_uint *slack_ms;
     struct pl_node_roster roster;
     struct pl_feature_check feature_check;
 

@@ -123,7 +123,18 @@ static void add_time(char *text, size_t size, double ms)
     pl_admin_append(text, size, ms < 1000 ? "%.0f ms" : "%.1f s", ms < 1000 ? ms : ms / 1000);
 }
 
-/* How far a node is with the copy, or how long ago the others had what it has now. */
+static void describe_lead_wait(const cJSON *row, char *out, size_t size)
+{
+    double losses = pl_admin_number(row, "lead_losses");
+
+    if (losses > 1)
+        pl_admin_append(out, size, "lost the lead %.0f times", losses);
+    else
+        pl_admin_append(out, size, "lost the lead");
+    pl_admin_append(out, size, ", waits %.0f s", pl_admin_number(row, "lead_wait_ms") / 1000);
+}
+
+/* What is wrong with a node, how far it is with the copy, or how long ago the others had what it has now. */
 static void describe_lag(const cJSON *all, const cJSON *row, char *out, size_t size)
 {
     char bytes[PL_TEXT_SIZE_MAX];
@@ -144,6 +155,8 @@ static void describe_lag(const cJSON *all, const cJSON *row, char *out, size_t s
         pl_admin_append(out, size, "%.0f %%", pl_admin_number(row, "copied_percent"));
         if (cJSON_HasObjectItem(row, "copy_left_ms"))
             pl_admin_append(out, size, ", %.0f s left", pl_admin_number(row, "copy_left_ms") / 1000);
+    } else if (cJSON_HasObjectItem(row, "lead_wait_ms")) {
+        describe_lead_wait(row, out, size);
     } else if (pl_admin_number(row, "behind_ms") > 0) {
         add_time(out, size, pl_admin_number(row, "behind_ms"));
         pl_admin_append(out, size, " behind");

@@ -12,6 +12,7 @@ add_library(pl_daemon_membership STATIC
   groups.c
   health.c
   join_names.c
+  lead_losses.c
   module_watch.c
   neighbours.c
   reach.c

@@ -798,8 +798,12 @@ void pl_cluster_print(struct pl_cluster *cluster, FILE *out)
 
 void pl_cluster_leave(struct pl_cluster *cluster)
 {
+    struct pl_roster roster;
+
     if (cluster == NULL || atomic_load(&cluster->peers) == NULL)
         return;
+    pl_neighbours_look(&cluster->neighbours, &roster);
+    pl_roll_call_say_farewell(&roster, peers_of(cluster));
     pl_node_leave(cluster->node);
     pl_neighbours_close(&cluster->neighbours);
 }

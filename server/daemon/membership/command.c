@@ -496,7 +496,7 @@ static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
         if (probed && pl_health_check(roster, demand, NULL) == 0) {
             if (check_evidence(&command, &before, demand.since_ms, NULL) == 0)
                 return 0;
-            if (now_ms(&command) - command.began_ms >= EVIDENCE_MS)
+            if (now_ms(&command) - command.began_ms >= EVIDENCE_MS + roster->link_slack_ms)
                 return check_evidence(&command, &before, demand.since_ms, why);
         }
         ask_unanswered(&command);

@@ -19,6 +19,7 @@ enum {
     PROGRESS_MS = 2000,   /* between two lines of the log */
     KEEP_MS = 60000,      /* between two writes of the roster, when only marks have changed */
     CONNECTING_MS = 3000, /* a node that has just started may not have its links yet */
+    HANDSHAKE_TRIPS = 3,  /* for TCP, TLS and HELLO */
     NAMES_SHOWN_MAX = 8,
 };
 
@@ -200,6 +201,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     member->run = neighbours->roster.each[0].run = pl_random_next(&random);
     member->is_admitted = &neighbours->is_admitted;
     member->vote_check = (struct pl_vote_check){ .allows = allows_vote, .state = neighbours };
+    member->slack_ms = &neighbours->slack_ms;
     member->any_node_may_stop = &neighbours->any_node_may_stop;
     member->roster = (struct pl_node_roster){ .nodes = show_nodes,
                                               .ring = show_ring,
@@ -549,6 +551,8 @@ static bool send_status(struct pl_neighbours *neighbours, const struct pl_roster
             (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_STATUS, 0,
                                 pl_buf_view(&payload));
     pl_buf_deinit(&payload);
+    if (is_for_all)
+        pl_roll_call_tell_losses(roster, neighbours->peers);
     return is_for_all;
 }
 
@@ -799,6 +803,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     struct pl_roster roster;
     int rc;
 
+    atomic_store(&neighbours->slack_ms, pl_peers_slack_ms(neighbours->peers));
     take_ring(neighbours);
     take_testimonies(neighbours);
     standing = pl_node_standing(neighbours->node);
@@ -809,6 +814,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pl_roster_set_standing(&neighbours->roster, &standing);
     pl_gate_check_number(&neighbours->roster, links, count);
     pl_health_track(&neighbours->roster, now_ms(neighbours));
+    neighbours->roster.link_slack_ms = HANDSHAKE_TRIPS * atomic_load(&neighbours->slack_ms);
     pl_reach_track(&neighbours->roster);
     if (pl_disk_watch_hangs(&neighbours->disk_watch))
         neighbours->roster.each[0].hang_ms = neighbours->roster.now_ms;

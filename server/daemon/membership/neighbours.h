@@ -30,6 +30,7 @@ struct pl_neighbours {
     _Atomic(struct pl_peers *) peers;
     struct pl_clocks clocks;
     atomic_bool any_node_may_stop; /* as of the last tick */
+    atomic_uint slack_ms;          /* pl_peers_slack_ms(), likewise */
 
     pthread_mutex_t lock; /* of the roster. Neither the engine nor the links are called under it */
     struct pl_roster roster;

@@ -55,7 +55,8 @@ void pl_reach_track(struct pl_roster *roster)
             continue;
         }
         reach->is_due = (reach->linked_ms == 0 || reach->wanted_ms != 0) &&
-                        (reach->dialled_ms == 0 || reach->dialled_ms + REDIAL_MS <= roster->now_ms);
+                        (reach->dialled_ms == 0 ||
+                         reach->dialled_ms + REDIAL_MS + roster->link_slack_ms <= roster->now_ms);
         if (reach->is_due)
             pl_reach_note_dial(node, roster->now_ms);
         if (pl_reach_is_lost(roster, node))
@@ -72,7 +73,8 @@ void pl_reach_dial(const struct pl_roster *roster, struct pl_peers *peers)
 
 bool pl_reach_is_lost(const struct pl_roster *roster, const struct pl_roster_node *node)
 {
-    return (node->reach.wanted_ms != 0 && node->reach.wanted_ms + LOST_MS <= roster->now_ms) ||
+    return (node->reach.wanted_ms != 0 &&
+            node->reach.wanted_ms + LOST_MS + roster->link_slack_ms <= roster->now_ms) ||
            (node->heard_ms + LOST_MS <= roster->now_ms && must_be_heard(roster, node));
 }
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
+#include "daemon/membership/lead_losses.h"
 #include "daemon/membership/reach.h"
 #include "daemon/membership/ring_view.h"
 #include "model/json/tree.h"
@@ -275,6 +276,14 @@ static void add_log(cJSON *row, const struct pl_roster *roster, const struct pl_
     pl_json_add_number(row, "applied", status->applied_entry);
 }
 
+static void add_lead_wait(cJSON *row, struct pl_lead_wait wait)
+{
+    if (wait.left_ms == 0)
+        return;
+    pl_json_add_number(row, "lead_losses", wait.losses);
+    pl_json_add_number(row, "lead_wait_ms", wait.left_ms);
+}
+
 static void add_status(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
                        const struct pl_holdings *held)
 {
@@ -289,6 +298,7 @@ static void add_status(cJSON *row, const struct pl_roster *roster, const struct 
     pl_json_add_if_true(row, "full", status->full || (held->is_unfit && !status->damaged));
     pl_json_add_if_true(row, "lacks_modules", status->lacks_modules || held->lacks_modules);
     pl_json_add_if_true(row, "damaged", status->damaged);
+    add_lead_wait(row, pl_lead_losses_find_wait(roster, node->node));
 }
 
 static bool add_problem(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)

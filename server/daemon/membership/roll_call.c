@@ -3,6 +3,7 @@
 
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
+#include "daemon/membership/lead_losses.h"
 #include "daemon/membership/reach.h"
 #include "node/probe.h"
 
@@ -90,6 +91,7 @@ bool pl_roll_call_hear(struct pl_roster *roster, struct pl_vote_guard *guard, st
         hear_unheard(roster, from, pl_bytes(payload.data + 1, payload.len - 1), now_ms);
     if (kind == PL_ROLL_CALL_DISK_HANGS)
         from->hang_ms = now_ms;
+    pl_lead_losses_hear(roster, from->node, payload, now_ms);
     if (payload.len < TIME_BYTES)
         return false;
     asked_ms = pl_get_le64(payload.data + 1);
@@ -115,6 +117,23 @@ static void post_to_all(const struct pl_roster *roster, struct pl_peers *peers, 
 {
     for (uint32_t i = 1; i < roster->count; i++)
         post(peers, &roster->each[i], payload);
+}
+
+void pl_roll_call_say_farewell(const struct pl_roster *roster, struct pl_peers *peers)
+{
+    static const char farewell = PL_ROLL_CALL_FAREWELL;
+
+    post_to_all(roster, peers, pl_bytes(&farewell, 1));
+}
+
+void pl_roll_call_tell_losses(const struct pl_roster *roster, struct pl_peers *peers)
+{
+    struct pl_buf payload = { 0 };
+
+    pl_lead_losses_encode(roster, &payload);
+    if (payload.len > 0 && pl_buf_status(&payload) == 0)
+        post_to_all(roster, peers, pl_buf_view(&payload));
+    pl_buf_deinit(&payload);
 }
 
 static void send_unheard(const struct pl_roster *roster, struct pl_peers *peers)

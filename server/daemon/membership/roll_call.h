@@ -35,6 +35,8 @@ enum pl_roll_call_kind {
     PL_ROLL_CALL_CLOCK_ANSWER,
     PL_ROLL_CALL_MODULE_FILES, /* this and the next: see module_watch.h */
     PL_ROLL_CALL_MODULES,
+    PL_ROLL_CALL_LEAD_LOSSES, /* this and the next: see lead_losses.h */
+    PL_ROLL_CALL_FAREWELL,
 };
 
 /** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */
@@ -43,6 +45,12 @@ void pl_roll_call_ask(const struct pl_roster *roster, struct pl_peers *peers, en
 
 /** Ask the nodes whose links are not proven since `since_ms`. Repeat it until they are. Any thread. */
 void pl_roll_call_ask_links(const struct pl_roster *roster, struct pl_peers *peers, uint64_t since_ms);
+
+/** Tell all nodes that this one begins to stop in order. */
+void pl_roll_call_say_farewell(const struct pl_roster *roster, struct pl_peers *peers);
+
+/** After a status for all nodes: send them pl_lead_losses_encode(). */
+void pl_roll_call_tell_losses(const struct pl_roster *roster, struct pl_peers *peers);
 
 /** Note a frame of `from`. What is malformed or unknown is ignored. True if the next tick should answer it soon. */
 bool pl_roll_call_hear(struct pl_roster *roster, struct pl_vote_guard *guard, struct pl_roster_node *from,

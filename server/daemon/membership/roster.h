@@ -97,7 +97,8 @@ struct pl_roster {
     struct pl_lineage lineage;
     uint64_t run_files_hash; /* stores `run_hash` of struct pl_module_watch */
     uint32_t voters_wanted, partitions;
-    uint64_t now_ms; /* monotonic: when this was brought up to date */
+    uint32_t link_slack_ms; /* on a starved machine, a new link to another node may take so much longer */
+    uint64_t now_ms;        /* monotonic: when this was brought up to date */
 };
 
 /** NULL: it is not known. */

@@ -4,5 +4,6 @@ add_library(pl_daemon_peers STATIC
   node.c
   peers.c
   request_link.c
-  seeds.c)
+  seeds.c
+  slack.c)
 target_link_libraries(pl_daemon_peers PUBLIC pl_storage_raft pl_protocol_peer)

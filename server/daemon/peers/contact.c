@@ -8,9 +8,10 @@
 #include <unistd.h>
 
 enum {
-    GREETING_MS = 5000, /* until the last HELLO */
-    STRANGER_MS = 1000, /* until the first byte of who has come: a node speaks at once */
-    ALIVE_MS = 1000,    /* the longest time without a frame */
+    GREETING_MS = 5000,      /* for each step of a handshake */
+    GREETING_MS_MAX = 60000, /* for all of them */
+    STRANGER_MS = 1000,      /* in a crowd, until the first byte of who has come */
+    ALIVE_MS = 1000,         /* the longest time without a frame */
     SILENCE_MS = 5000,
     RETIRED_MS = 1000,
 };
@@ -47,9 +48,11 @@ static struct pl_contact *new_contact(struct pl_peers *peers)
 
 static struct pl_peer_link_options options_of(struct pl_peers *peers)
 {
-    return (struct pl_peer_link_options){
-        .loop = &peers->uv, .scratch = peers->scratch, .keys = peers->keys, .events = &link_events
-    };
+    return (struct pl_peer_link_options){ .loop = &peers->uv,
+                                          .scratch = peers->scratch,
+                                          .keys = peers->keys,
+                                          .events = &link_events,
+                                          .handshaker = &peers->handshaker };
 }
 
 int pl_contact_dial(struct pl_peer_node *node, enum pl_link_use use, uint32_t origin,
@@ -425,8 +428,24 @@ static void closed(struct pl_peer_link *link)
     free(contact);
 }
 
+/*
+ * A handshake that is given up is repeated, and a starved node has even less time for the next one. So it may go on
+ * while it makes progress, unless its place is needed.
+ */
+static uint64_t greeting_limit_ms(const struct pl_contact *contact)
+{
+    const struct pl_peer_link *link = &contact->link;
+    uint64_t limit_ms = contact->peers->slack.ms;
+
+    if (contact->peers->is_crowded && !link->dials)
+        return limit_ms + (link->greeted ? GREETING_MS : STRANGER_MS);
+    limit_ms += GREETING_MS + (link->greeted ? link->heard_ms - contact->began_ms : 0);
+    return limit_ms < GREETING_MS_MAX ? limit_ms : GREETING_MS_MAX;
+}
+
 void pl_contact_tick(struct pl_contact *contact, uint64_t now_ms)
 {
+    uint32_t silence_ms = SILENCE_MS + contact->peers->slack.ms;
     struct pl_reason why;
 
     if (contact->link.link.closing)
@@ -436,14 +455,14 @@ void pl_contact_tick(struct pl_contact *contact, uint64_t now_ms)
         if (now_ms - contact->retired_ms >= RETIRED_MS)
             pl_peer_link_close(&contact->link);
     } else if (!contact->settled) {
-        uint32_t limit_ms = contact->link.dials || contact->link.greeted ? GREETING_MS : STRANGER_MS;
+        uint64_t limit_ms = greeting_limit_ms(contact);
 
         if (now_ms - contact->began_ms < limit_ms)
             return;
-        pl_reason_set(&why, 0, "it did not say who it is within %u s", limit_ms / 1000);
+        pl_reason_set(&why, 0, "it did not say who it is within %u s", (unsigned)(limit_ms / 1000));
         pl_contact_end(contact, &why);
-    } else if (!contact->link.held && now_ms - contact->link.heard_ms > SILENCE_MS) {
-        pl_reason_set(&why, 0, "nothing came from it for %d s", SILENCE_MS / 1000);
+    } else if (!contact->link.held && now_ms - contact->link.heard_ms > silence_ms) {
+        pl_reason_set(&why, 0, "nothing came from it for %u s", silence_ms / 1000);
         pl_contact_end(contact, &why);
     } else if (now_ms - contact->spoke_ms >= ALIVE_MS) {
         pl_contact_begin(contact->peers);

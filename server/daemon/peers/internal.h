@@ -4,6 +4,8 @@
 
 #include "daemon/peers/lookup.h"
 #include "daemon/peers/peers.h"
+#include "daemon/peers/slack.h"
+#include "protocol/peer/handshaker.h"
 #include "protocol/peer/peer_link.h"
 
 #include <stdatomic.h>
@@ -17,6 +19,7 @@
  *     request_link.c  links for forwarded requests, until they are handed over
  *     seeds.c         host names at which further nodes may be found
  *     lookup.c        the addresses of a host
+ *     slack.c         how much longer the timeouts are on a starved machine
  *
  * All but the mailbox and the atomics belongs to the peers thread.
  */
@@ -118,6 +121,7 @@ struct pl_peers {
     uv_thread_t thread;
     uv_async_t wake;
     uv_timer_t tick;
+    struct pl_handshaker handshaker;
     struct pl_peer_scratch *scratch;
     struct pl_tls_keys *keys; /* NULL: plain, and on this machine alone */
     struct pl_contact *contacts;
@@ -130,8 +134,11 @@ struct pl_peers {
     struct pl_reason refused; /* what was logged last of somebody refused, and when */
     uint64_t refused_ms;
     bool is_accepting; /* the last turn has accepted a connection, so more may be waiting */
+    bool is_crowded;   /* so many connections have not said HELLO that they could keep nodes out */
     bool stopping;
+    struct pl_slack slack;
 
+    atomic_uint slack_ms;
     atomic_bool has_reached_itself;
     atomic_size_t lent_bytes; /* of messages that were received and not given back */
     atomic_bool held;         /* because of them, links are */

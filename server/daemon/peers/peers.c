@@ -156,13 +156,18 @@ int pl_peers_start(const struct pl_peers_options *options, struct pl_peers **out
     return 0;
 }
 
+static uint32_t heartbeat_ms(const struct pl_peers *peers)
+{
+    return peers->options.heartbeat_ms == 0 ? HEARTBEAT_MS : peers->options.heartbeat_ms;
+}
+
 static void thread_main(void *arg)
 {
     struct pl_peers *peers = arg;
-    uint32_t interval_ms = peers->options.heartbeat_ms == 0 ? HEARTBEAT_MS : peers->options.heartbeat_ms;
 
     pthread_setname_np(pthread_self(), "pl-peers");
-    uv_timer_start(&peers->tick, ticked, 0, interval_ms);
+    pl_handshaker_open(&peers->handshaker, &peers->uv);
+    uv_timer_start(&peers->tick, ticked, 0, heartbeat_ms(peers));
     uv_run(&peers->uv, UV_RUN_DEFAULT);
 }
 
@@ -314,6 +319,11 @@ uint32_t pl_peers_list(struct pl_peers *peers, struct pl_peer_status *out)
     return count;
 }
 
+uint32_t pl_peers_slack_ms(struct pl_peers *peers)
+{
+    return atomic_load(&peers->slack_ms);
+}
+
 bool pl_peers_has_reached_itself(struct pl_peers *peers)
 {
     return atomic_load(&peers->has_reached_itself);
@@ -451,8 +461,7 @@ static bool still_leads(struct pl_peers *peers, const struct pl_consensus_messag
 static void repeat_beats(struct pl_peers *peers)
 {
     uint64_t now = monotonic_ms(peers);
-    uint32_t late_ms =
-        (peers->options.heartbeat_ms == 0 ? HEARTBEAT_MS : peers->options.heartbeat_ms) * 3 / 2;
+    uint32_t late_ms = heartbeat_ms(peers) * 3 / 2;
 
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
         for (struct pl_beat *beat = node->beats.each; node->used && beat < node->beats.each + PL_BEATS_MAX;
@@ -518,9 +527,8 @@ static uint32_t count_contacts(const struct pl_peers *peers)
 /*
  * Links live long, so it is enough to look for new ones at each tick. Without a free descriptor they wait.
  *
- * After an election, every loop of every node dials the new leader, and a TLS handshake can take milliseconds. If they all ran in
- * one turn, the leader's heartbeats would be late, and the next election would follow. So a turn accepts one connection from each
- * socket, and asks for another turn.
+ * After an election, every loop of every node dials the new leader. Its heartbeats must not wait for all of them, so a
+ * turn accepts one connection from each socket, and asks for another turn.
  */
 static void accept_next(struct pl_peers *peers)
 {
@@ -546,6 +554,7 @@ static void begin_stop(struct pl_peers *peers)
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
         pl_lookup_clear(&node->lookup);
     pl_seeds_clear(peers);
+    pl_handshaker_close(&peers->handshaker);
     close_handles(peers);
 }
 
@@ -596,11 +605,23 @@ void pl_peers_show(struct pl_peers *peers)
     uv_mutex_unlock(&peers->lock);
 }
 
+static bool is_crowded(const struct pl_peers *peers)
+{
+    uint32_t count = 0;
+
+    for (const struct pl_contact *contact = peers->contacts; contact != NULL; contact = contact->next)
+        count += !contact->settled && !contact->link.dials;
+    return count >= CONTACTS_MAX / 2;
+}
+
 static void ticked(uv_timer_t *timer)
 {
     struct pl_peers *peers = pl_container_of(timer, struct pl_peers, tick);
     uint64_t now_ms = uv_now(&peers->uv);
 
+    pl_slack_tick(&peers->slack, heartbeat_ms(peers), now_ms);
+    atomic_store(&peers->slack_ms, peers->slack.ms);
+    peers->is_crowded = is_crowded(peers);
     if (!peers->is_accepting)
         accept_next(peers);
     for (struct pl_contact *contact = peers->contacts, *next; contact != NULL; contact = next) {

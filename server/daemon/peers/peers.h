@@ -156,6 +156,9 @@ void pl_peer_client_address(const struct pl_peer_status *status, char text[PL_AD
 /** Write up to PL_PEERS_MAX of them to `out`, and return how many. */
 uint32_t pl_peers_list(struct pl_peers *peers, struct pl_peer_status *out);
 
+/** What this node should add to its timeouts for other nodes, because it lacks CPU time: see slack.h. */
+uint32_t pl_peers_slack_ms(struct pl_peers *peers);
+
 /** True once an address that was dialled has led to this node itself. The list leaves such addresses out. */
 bool pl_peers_has_reached_itself(struct pl_peers *peers);
 

@@ -20,14 +20,15 @@ static struct pl_peer_node *find_connected(struct pl_peers *peers, uint16_t numb
 
 static bool is_slow_handshake(const struct pl_contact *contact, uint64_t now_ms)
 {
-    bool is_connected = contact->link.open || contact->link.tls != NULL;
+    bool is_connected = contact->link.open || contact->link.tls != NULL || contact->link.step != NULL;
 
     return is_connected && now_ms - contact->began_ms >= SLOW_HANDSHAKE_MS;
 }
 
 /*
  * More handshakes only slow down a starved node. So while earlier dials wait, the pause between two of them doubles. If one is
- * connected already, the node is reachable but slow, and the longest pause applies at once.
+ * connected already, the node is reachable but slow, and the longest pause applies at once. That pause is longer if
+ * this node is starved itself, and begins again whenever a handshake gets an answer.
  */
 static bool must_pause(const struct pl_peers *peers, uint16_t number, uint32_t origin)
 {
@@ -40,9 +41,11 @@ static bool must_pause(const struct pl_peers *peers, uint16_t number, uint32_t o
         first_ms = contact->began_ms < first_ms ? contact->began_ms : first_ms;
         last_ms = contact->began_ms > last_ms ? contact->began_ms : last_ms;
         is_slow = is_slow || is_slow_handshake(contact, now_ms);
+        if (contact->link.greeted && contact->link.heard_ms > last_ms)
+            last_ms = contact->link.heard_ms;
     }
     paused_ms = now_ms - last_ms;
-    return paused_ms < DIAL_PAUSE_MS_MAX &&
+    return paused_ms < DIAL_PAUSE_MS_MAX + peers->slack.ms &&
            (is_slow || (last_ms > first_ms && paused_ms < last_ms - first_ms));
 }
 

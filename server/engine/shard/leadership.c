@@ -24,6 +24,8 @@ struct pl_leadership {
     uint64_t declined_term; /* the last term in which it was elected but lacked the modules */
     uint64_t decline_ns;    /* when it starts to hand over in that term */
     uint32_t heir;          /* counts the voters to which pl_shard_leave() has offered the lead */
+    uint32_t offers;        /* handovers to the group's home that it has begun in `offer_term` */
+    uint64_t offer_term;
     struct pl_receipts receipts;
 
     /* How far a follower is behind its leader. */
@@ -327,6 +329,28 @@ bool pl_shard_give_lead(struct pl_shard *shard, uint16_t node)
     if (shard->member)
         pl_shard_heed_group(shard);
     return begun;
+}
+
+void pl_shard_note_offer(struct pl_shard *shard)
+{
+    struct pl_leadership *leadership = shard->leadership;
+
+    leadership->offers = leadership->offer_term == leadership->lead_term ? leadership->offers + 1 : 1;
+    leadership->offer_term = leadership->lead_term;
+}
+
+struct pl_lead_witness pl_shard_lead_witness(const struct pl_shard *shard)
+{
+    const struct pl_leadership *leadership = shard->leadership;
+    const struct pl_consensus *consensus = pl_group_consensus(shard->group);
+    struct pl_lead_witness witness = { .is_own = true, .offer_term = leadership->offer_term };
+
+    if (!shard->member)
+        return witness;
+    witness.is_heir = pl_consensus_is_heir(consensus);
+    witness.ended_offers =
+        leadership->offers - (leadership->offers > 0 && pl_consensus_hands_over(consensus));
+    return witness;
 }
 
 static bool may_inherit(const struct pl_shard *shard, uint16_t voter)

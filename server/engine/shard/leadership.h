@@ -47,6 +47,10 @@ void pl_shard_leave_without_modules(struct pl_shard *shard);
 bool pl_shard_prepare_lead(struct pl_shard *shard);
 void pl_shard_take_lead(struct pl_shard *shard);
 
+/** The handover that has just begun is one to the group's home. */
+void pl_shard_note_offer(struct pl_shard *shard);
+struct pl_lead_witness pl_shard_lead_witness(const struct pl_shard *shard);
+
 /** The time until a member's next heartbeat or election. 0: it is due, or the group needs the usual ticks. */
 uint64_t pl_shard_group_due_in_ms(const struct pl_shard *shard);
 

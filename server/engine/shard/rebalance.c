@@ -328,6 +328,7 @@ struct pl_replica_report pl_shard_report(struct pl_shard *shard)
         .lead = pl_shard_report_lead(shard),
         .move_percent = pl_mover_percent(&shard->rebalance->mover),
         .writes = stats.writes,
+        .witness = pl_shard_lead_witness(shard),
         .usage = shard->rebalance->meter.term == pl_shard_lead_term(shard) ? shard->rebalance->meter.usage
                                                                            : (struct pl_usage){ 0 },
     };

@@ -189,6 +189,9 @@ static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *
         has_begun = pl_shard_give_lead(shard, step->heir);
     if (has_begun && step->action == PL_PLAN_MEMBERS)
         pl_shard_begin_archive_wait(shard, &shard->stamper.after_members);
+    if (has_begun && step->action == PL_PLAN_TRANSFER &&
+        pl_ring_find_replica(group, step->heir)->node == group->home)
+        pl_shard_note_offer(shard);
     if (!has_begun)
         *step = (struct pl_planner_step){ .action = PL_PLAN_NOTHING };
 }

@@ -100,6 +100,7 @@ struct pl_shard_options {
     /* Until it is set, the shard only listens: it neither stands, votes nor stores entries. NULL: it is set. */
     const atomic_bool *is_admitted;
     struct pl_vote_check vote_check; /* zeroes: it allows all */
+    const atomic_uint *slack_ms;     /* see pl_consensus_set_slack(); NULL: none */
 
     struct pl_feature_check feature_check; /* zeroes: all nodes run this release */
 

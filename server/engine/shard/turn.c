@@ -202,6 +202,8 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_shard_drop_view(shard); /* under load it would pin the store for a whole checkpoint */
         pl_group_set_applied(shard->group, pl_shard_applied(shard)->entry);
         pl_shard_watch_disk(shard, now_ns);
+        if (shard->options.slack_ms != NULL)
+            pl_group_set_slack(shard->group, atomic_load(shard->options.slack_ms));
         if (pl_shard_is_admitted(shard))
             pl_group_tick(shard->group, now_ns);
         pl_shard_heed_group(shard);

@@ -802,7 +802,7 @@ int pl_consensus_new(const struct pl_consensus_options *options, uint64_t now_ns
     c->options.entries_in_flight = (uint32_t)or_default(options->entries_in_flight, ENTRIES_IN_FLIGHT);
     c->heartbeat_ns = or_default(options->heartbeat_ms, HEARTBEAT_MS) * MS;
     c->election_ns = or_default(options->election_ms, ELECTION_MS) * MS;
-    c->timeout_ns = options->timeout_ms * MS > c->election_ns ? options->timeout_ms * MS : c->election_ns;
+    pl_consensus_set_slack(c, 0);
     c->term = options->term;
     c->vote = options->vote;
     c->vote_stored = true;

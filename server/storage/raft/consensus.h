@@ -147,6 +147,9 @@ void pl_consensus_withdraw(struct pl_consensus *c, uint16_t node);
  */
 void pl_consensus_set_lazy(struct pl_consensus *c, bool is_lazy);
 
+/** This node lacks CPU time: add so much to `timeout_ms`, from the next time that a timer is set. */
+void pl_consensus_set_slack(struct pl_consensus *c, uint32_t slack_ms);
+
 /** This node could not do a leader's work, so it lets the others stand first. It must stand at last: its log may be the newest. */
 void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant);
 
@@ -181,6 +184,9 @@ enum pl_consensus_role pl_consensus_role(const struct pl_consensus *c);
 uint64_t pl_consensus_term(const struct pl_consensus *c);
 uint16_t pl_consensus_vote(const struct pl_consensus *c);   /* 0: none in this term */
 uint16_t pl_consensus_leader(const struct pl_consensus *c); /* 0: not known */
+/** A leader's: it is handing over; its own term began with a handover. */
+bool pl_consensus_hands_over(const struct pl_consensus *c);
+bool pl_consensus_is_heir(const struct pl_consensus *c);
 /**
  * A leader's: a member that lacks entries which it has answered for, as after an old copy of its directory was put back; 0: none is heard
  * now. It gets no entries from this leader.

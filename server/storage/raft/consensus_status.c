@@ -21,6 +21,16 @@ uint16_t pl_consensus_leader(const struct pl_consensus *c)
     return c->leader;
 }
 
+bool pl_consensus_hands_over(const struct pl_consensus *c)
+{
+    return c->role == PL_CONSENSUS_LEADER && c->successor != 0;
+}
+
+bool pl_consensus_is_heir(const struct pl_consensus *c)
+{
+    return c->role == PL_CONSENSUS_LEADER && c->transfer;
+}
+
 uint16_t pl_consensus_forgetful(const struct pl_consensus *c)
 {
     for (uint32_t i = 0; i < c->peer_count && c->role == PL_CONSENSUS_LEADER; i++)

@@ -73,6 +73,13 @@ void pl_election_stand(struct pl_consensus *c, bool trial, bool transfer)
         pl_election_count(c, c->options.node);
 }
 
+void pl_consensus_set_slack(struct pl_consensus *c, uint32_t slack_ms)
+{
+    uint64_t set_ns = c->options.timeout_ms * UINT64_C(1000000);
+
+    c->timeout_ns = (set_ns > c->election_ns ? set_ns : c->election_ns) + slack_ms * UINT64_C(1000000);
+}
+
 static uint64_t limit_backoff(uint64_t ns)
 {
     uint64_t limit_ns = PL_CONSENSUS_BACKOFF_MS_MAX * UINT64_C(1000000);

@@ -717,6 +717,11 @@ void pl_group_set_lazy(struct pl_group *group, bool is_lazy)
     pl_consensus_set_lazy(group->consensus, is_lazy);
 }
 
+void pl_group_set_slack(struct pl_group *group, uint32_t slack_ms)
+{
+    pl_consensus_set_slack(group->consensus, slack_ms);
+}
+
 void pl_group_set_reluctant(struct pl_group *group, bool reluctant)
 {
     pl_consensus_set_reluctant(group->consensus, reluctant);

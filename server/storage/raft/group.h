@@ -176,6 +176,9 @@ void pl_group_end_copying(struct pl_group *group);
 /** See pl_consensus_set_lazy(). */
 void pl_group_set_lazy(struct pl_group *group, bool is_lazy);
 
+/** See pl_consensus_set_slack(). */
+void pl_group_set_slack(struct pl_group *group, uint32_t slack_ms);
+
 /** See pl_consensus_set_reluctant(). */
 void pl_group_set_reluctant(struct pl_group *group, bool reluctant);
 

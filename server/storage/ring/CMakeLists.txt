@@ -1,5 +1,6 @@
 add_library(pl_storage_ring STATIC
   board.c
+  lead_record.c
   local.c
   metadata.c
   plan.c

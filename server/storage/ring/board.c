@@ -152,6 +152,7 @@ void pl_board_follow(struct pl_board *board, const struct pl_ring *ring, uint64_
         if (known != NULL)
             group = *known;
         follow_replicas(&group, &ring->groups[i]);
+        pl_lead_record_follow(&group.lead_record, ring, &ring->groups[i]);
         board->groups[i] = group;
     }
     board->group_count = ring->group_count;
@@ -210,6 +211,8 @@ enum pl_board_news pl_board_hear(struct pl_board *board, uint16_t node,
     replica->health = report->health;
     replica->heard_ms = now_ms;
     pl_mark_raise(&replica->mark, (struct pl_mark){ report->health.run, report->health.safe_entry });
+    pl_lead_record_hear(&group->lead_record, node, report->health.run, report->lead.term, &report->witness,
+                        now_ms);
     if (report->lead.term != 0 && report->lead.term >= group->report.term)
         return hear_leader(group, node, report, now_ms);
     if (node != group->leader || group->has_resigned)

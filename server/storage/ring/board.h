@@ -3,6 +3,7 @@
 #define PL_STORAGE_RING_BOARD_H
 
 #include "storage/raft/receipts.h"
+#include "storage/ring/lead_record.h"
 #include "storage/ring/usage.h"
 
 /** What replicas report about themselves in their node's status, and the newest such reports that a node has heard. */
@@ -62,6 +63,7 @@ struct pl_replica_report {
     uint8_t move_percent; /* of the partition that it receives */
     uint64_t writes;      /* evaluated since the replica was opened */
     struct pl_usage usage;
+    struct pl_lead_witness witness; /* is not encoded */
 };
 
 /** Failures show in pl_buf_status(), and in `in`. */
@@ -81,6 +83,7 @@ struct pl_board_group {
     uint64_t writes, writes_ms; /* a sample, from which the rate is computed */
     uint32_t writes_per_second;
     struct pl_usage usage;
+    struct pl_lead_record lead_record;
     uint32_t replica_count;
     struct pl_board_replica {
         uint16_t id;

@@ -47,17 +47,24 @@ static bool hand_lead_to(struct pl_ring_plan *plan, const struct pl_plan_group *
     return pl_plan_decide(plan, PL_PLAN_TRANSFER, group->listed, "handing the lead to %s", heir->name);
 }
 
+/* A node that keeps losing the lead may do so for days. So its wait is no step, and the ring is balanced meanwhile. */
 bool pl_plan_return_lead(struct pl_ring_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_plan_replica *heir = pl_plan_replica_on(group, pl_plan_preferred_leader(plan, group));
     uint64_t steady_ms = plan->view->replace_after_ms < STEADY_MS ? plan->view->replace_after_ms : STEADY_MS;
+    uint64_t wait_ms =
+        pl_lead_record_wait_ms(&group->board->lead_record, plan->view->replace_after_ms, plan->view->now_ms);
 
     if (heir == NULL || heir->is_leader || !can_lead(heir) ||
         group->board->report.members.old_voter_count > 0)
         return false;
-    if (heir->node->now->up_ms < steady_ms && !is_guest(group, heir))
+    if (heir->node->now->up_ms < steady_ms && !is_guest(group, heir)) {
+        steady_ms -= heir->node->now->up_ms;
         return pl_plan_decide(plan, PL_PLAN_WAIT, group->listed, "%s gets the lead in %llu s", heir->name,
-                              (unsigned long long)(steady_ms - heir->node->now->up_ms + 999) / 1000);
+                              (unsigned long long)((wait_ms > steady_ms ? wait_ms : steady_ms) + 999) / 1000);
+    }
+    if (wait_ms > 0 && !is_guest(group, heir))
+        return false;
     if (!has_caught_up(group, heir))
         return pl_plan_decide(plan, PL_PLAN_WAIT, group->listed, "%s gets the lead when it has caught up",
                               heir->name);

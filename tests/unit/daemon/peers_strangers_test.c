@@ -244,12 +244,37 @@ static void who_is_silent_is_given_up(void)
     torn = introduced(&stage, 3, PL_LINK_CONSENSUS);
     say_bytes(&torn, begun, sizeof begun);
     CHECK(!hear(&mute) && !hear(&silent) && !hear(&torn));
-    wait_for_log(&stage, "it did not say who it is within 1 s");
-    wait_for_log(&stage, "nothing came from it for 5 s");
+    wait_for_log(&stage, "it did not say who it is within ");
+    wait_for_log(&stage, "nothing came from it for ");
     leave(&mute);
     leave(&silent);
     leave(&torn);
     stage_close(&stage);
+}
+
+/* Its first byte comes after 2.5 s, and its last one when a caller that came at the same time has been given up. */
+static void a_slow_handshake_goes_on_while_it_makes_progress(void)
+{
+    struct pl_hello hello = { .cluster = { 7 }, .directory = { 2 }, .run = 1, .node = 2, .name = "n2" };
+    struct pl_buf payload = { 0 }, bytes = { 0 };
+    struct stranger slow, mute;
+    struct stage stage;
+
+    pl_hello_encode(&hello, &payload);
+    pl_frame_append(&bytes, &(struct pl_frame){ .kind = PL_FRAME_HELLO, .payload = pl_buf_view(&payload) });
+    stage_open(&stage);
+    slow = come(&stage);
+    mute = come(&stage);
+    usleep(2500 * 1000);
+    say_bytes(&slow, bytes.data, 1);
+    CHECK(!hear(&mute));
+    say_bytes(&slow, bytes.data + 1, bytes.len - 1);
+    CHECK(hear(&slow) && slow.kind == PL_FRAME_HELLO);
+    leave(&slow);
+    leave(&mute);
+    stage_close(&stage);
+    pl_buf_deinit(&payload);
+    pl_buf_deinit(&bytes);
 }
 
 /* Who has gone leaves its place to others after some seconds. */
@@ -592,6 +617,7 @@ int main(void)
     RUN(a_connected_dial_is_repeated_only_after_the_longest_pause);
     RUN(a_burst_of_dials_does_not_hold_up_messages);
     RUN(who_is_silent_is_given_up);
+    RUN(a_slow_handshake_goes_on_while_it_makes_progress);
     RUN(only_so_many_nodes_fit_at_a_time);
     RUN(silent_strangers_keep_nobody_away_for_long);
     RUN(a_leader_whose_message_is_still_coming_is_heard);

@@ -56,6 +56,24 @@ static struct pl_consensus *open_alone(uint64_t now_ns)
     return c;
 }
 
+static void with_slack_a_node_stands_later_and_waits_longer_for_its_followers(void)
+{
+    struct pl_consensus *c = open_at(0, 0, 3);
+    struct pl_consensus_step step;
+
+    pl_consensus_set_slack(c, 1000);
+    elect(c, 700 * MS, &step);
+    pl_consensus_tick(c, 3300 * MS, &step);
+    CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && pl_consensus_lease_ns(c) == 0);
+    pl_consensus_tick(c, 3301 * MS, &step);
+    CHECK(pl_consensus_role(c) == PL_CONSENSUS_FOLLOWER);
+    pl_consensus_tick(c, 4600 * MS, &step);
+    CHECK(step.message_count == 0);
+    pl_consensus_tick(c, 5901 * MS, &step);
+    CHECK(pl_consensus_role(c) == PL_CONSENSUS_CANDIDATE);
+    pl_consensus_free(c);
+}
+
 /* A late refusal says nothing of that. */
 static void a_member_that_lacks_what_it_has_answered_for_is_named(void)
 {
@@ -687,6 +705,7 @@ int main(void)
     RUN(the_slower_follower_gets_entries_every_10_ms);
     RUN(a_stalled_follower_delays_one_commit_by_at_most_20_ms);
     RUN(a_handover_and_a_change_of_members_reach_the_lazy_follower_at_once);
+    RUN(with_slack_a_node_stands_later_and_waits_longer_for_its_followers);
     RUN(opening_needs_memory);
     RUN(a_leader_without_memory_appends_nothing);
     RUN(a_winner_without_memory_does_not_lead);

@@ -242,6 +242,25 @@ static void the_lead_returns_home_when_the_node_has_been_up_for_a_while(void)
         CHECK(groups[id].leader == (pl_ring_replica_on(&ring.groups[id], 2) != NULL ? 2 : id + 1));
 }
 
+static void a_node_that_has_lost_the_lead_waits_while_the_ring_rests(void)
+{
+    for (uint16_t count = 1; count <= 2; count++) {
+        struct pl_lead_record *record = &view.board.groups[1].lead_record;
+
+        begin("abcabc");
+        lose(2, 1);
+        pl_lead_record_confirm(record, record->term, (struct pl_lead_losses){ count, (int64_t)view.now_ms });
+        node(2)->is_up = true;
+        node(2)->up_ms = REPLACE_AFTER_MS;
+        pass_time(count * 30000 - 1);
+        settle();
+        CHECK(groups[1].leader != 2 && step.action == PL_PLAN_NOTHING);
+        pass_time(1);
+        settle();
+        CHECK(groups[1].leader == 2);
+    }
+}
+
 static void one_node_can_lead_four_groups(void)
 {
     begin_with("a", 4, 1);
@@ -399,6 +418,7 @@ int main(void)
     RUN(a_replacement_takes_over_the_group_and_no_partition_moves);
     RUN(a_group_whose_founder_is_lost_is_removed);
     RUN(the_lead_returns_home_when_the_node_has_been_up_for_a_while);
+    RUN(a_node_that_has_lost_the_lead_waits_while_the_ring_rests);
     RUN(one_node_can_lead_four_groups);
     RUN(a_drain_waits_for_maintenance_and_for_the_end_of_a_pause);
     RUN(a_partition_that_an_operator_has_moved_stays);
