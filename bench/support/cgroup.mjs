@@ -29,6 +29,9 @@ function findParent(controller) {
   throw new Error(`no control group has the ${controller} controller`);
 }
 
+/** @param {string} group */
+const commandIn = (group) => ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', group];
+
 /** A process that was just killed keeps its group for a moment. @param {string} group */
 function remove(group) {
   for (const pid of read(`${group}/cgroup.procs`).match(/\d+/g) ?? []) process.kill(Number(pid), "SIGKILL");
@@ -56,13 +59,23 @@ export function createCap(bytes) {
   const number = (/** @type {string} */ name) => Number(read(`${group}/memory.${name}`));
   return {
     version,
-    command: ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', group],
+    command: commandIn(group),
     usedBytes() {
       if (version === 2) return { all: number("current"), sockets: Number(/^sock (\d+)/m.exec(read(`${group}/memory.stat`))?.[1]) };
       const sockets = number("kmem.tcp.usage_in_bytes");
       return { all: number("usage_in_bytes") + sockets, sockets };
     },
   };
+}
+
+/** @param {string | number} name @param {number} quotaUs @param {number} periodUs */
+function createCpuGroup(name, quotaUs, periodUs) {
+  const [version, parent] = findParent("cpu"), group = `${parent}/perilune-bench-${process.pid}-${name}`;
+  mkdirSync(group);
+  process.on("exit", () => remove(group));
+  const limits = version === 1 ? { cfs_period_us: periodUs, cfs_quota_us: quotaUs } : { max: `${quotaUs} ${periodUs}` };
+  for (const [file, limit] of Object.entries(limits)) writeFileSync(`${group}/cpu.${file}`, String(limit));
+  return group;
 }
 
 /**
@@ -72,10 +85,16 @@ export function createCap(bytes) {
  * @param {number} periodUs
  */
 export function limitCpu(pid, quotaUs, periodUs) {
-  const [version, parent] = findParent("cpu"), group = `${parent}/perilune-bench-${process.pid}-${pid}`;
-  mkdirSync(group);
-  process.on("exit", () => remove(group));
-  const limits = version === 1 ? { cfs_period_us: periodUs, cfs_quota_us: quotaUs } : { max: `${quotaUs} ${periodUs}` };
-  for (const [name, limit] of Object.entries(limits)) writeFileSync(`${group}/cpu.${name}`, String(limit));
-  writeFileSync(`${group}/cgroup.procs`, String(pid));
+  writeFileSync(`${createCpuGroup(pid, quotaUs, periodUs)}/cgroup.procs`, String(pid));
+}
+
+/**
+ * The same for programs that have yet to start.
+ * @param {string} name of the group, unique in this process
+ * @param {number} quotaUs
+ * @param {number} periodUs
+ * @returns {string[]} runs the command that follows it under the quota
+ */
+export function createQuota(name, quotaUs, periodUs) {
+  return commandIn(createCpuGroup(name, quotaUs, periodUs));
 }

@@ -44,6 +44,20 @@ async function cut({ world, random, say, hold }, pairs) {
   set("up", "up");
 }
 
+/** Each stall is long enough for an election, and too short for the node to count as missing. @param {Scene} scene */
+async function stutter({ random, nodes: [node], say, hold }) {
+  const [stallMs, runMs] = [600 + Math.round(random() * 400), 500 + Math.round(random() * 1500)];
+  let isHeld = true;
+  const stall = async () => {
+    for (let count = 0; count < 3 || isHeld; count++) {
+      await whilePaused(node, () => pause(stallMs));
+      await pause(runMs);
+    }
+  };
+  say(`${node.name} stalls for ${stallMs} ms, and runs for ${runMs} ms`);
+  await Promise.all([stall(), hold(node).finally(() => { isHeld = false; })]);
+}
+
 /** @param {Scene} scene @param {"diskFull" | "diskHangs"} member */
 async function troubleDisk({ world, random, nodes, say, hold }, member) {
   const machine = random() < 0.15 ? world.eu : nodes[0];
@@ -84,6 +98,7 @@ export const FAULTS = {
     say(machine.name);
     await whilePaused(machine, () => hold(machine));
   }],
+  stutter: [5, stutter],
   cut: [16, (scene) => cut(scene, [[scene.nodes[0], scene.nodes[1]]])],
   isolate: [6, (scene) => cut(scene, scene.nodes.slice(1).map((other) => [scene.nodes[0], other]))],
   "cut regions": [5, (scene) => cut(scene, scene.nodes.map((node) => [node, scene.world.eu]))],
