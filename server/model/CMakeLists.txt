@@ -49,6 +49,7 @@ add_library(pl_model STATIC
   expr/projection.c
   expr/range.c
   expr/reserved.c
+  expr/simple_update.c
   expr/sum.c
   expr/tree.c
   expr/update.c

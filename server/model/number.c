@@ -2,6 +2,7 @@
 #include "model/number.h"
 
 #include "model/numeral.h"
+#include "model/short_integer.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -376,18 +377,7 @@ int pl_number_decode(struct pl_bytes in, struct pl_number *out)
 
 bool pl_number_decode_natural(struct pl_bytes in, int64_t *out)
 {
-    const uint8_t *p = (const uint8_t *)in.data;
-    int pairs = (int)in.len - 3, digits = p[0] == CLASS_POSITIVE ? p[1] + ADJUSTED_MIN + 1 : 0;
-    uint64_t value = 0;
-
-    if (digits < 1 || digits > 18 || 2 * pairs > digits + 1)
-        return false;
-    for (int i = 0; i < pairs; i++)
-        value = value * 100 + p[2 + i] - 1;
-    if (2 * pairs > digits && value % 10 != 0)
-        return false; /* the last digit is after the point */
-    *out = (int64_t)(2 * pairs > digits ? value / 10 : value * (uint64_t)tens[digits - 2 * pairs]);
-    return true;
+    return (uint8_t)in.data[0] == CLASS_POSITIVE && pl_short_integer_decode(in, out);
 }
 
 __attribute__((noinline)) static size_t format_any(struct pl_bytes in, char text[PL_NUMBER_TEXT_MAX])

@@ -103,7 +103,8 @@ int pl_operation_parse(struct pl_operation *op)
     if (rc == 0 && op->asked.condition_text.data != NULL)
         rc = pl_condition_parse(&op->asked.params, PL_EXPR_CONDITION, op->asked.condition_text,
                                 &op->plan.condition, why);
-    if (rc == 0 && op->asked.key_condition_text.data != NULL)
+    /* A key condition that was written from a Lua table may come with its parts. */
+    if (rc == 0 && op->asked.key_condition_text.data != NULL && op->plan.walk.key_parts == NULL)
         rc = pl_key_condition_parse(&op->asked.params, op->asked.key_condition_text, &op->plan.walk.key_parts,
                                     why);
     if (rc == 0 && op->asked.filter_text.data != NULL)

@@ -2,6 +2,7 @@ add_library(pl_engine_script STATIC
   baseline.c
   bind_copy.c
   bind_db.c
+  bind_flat.c
   bind_item.c
   bind_json.c
   bind_log.c

@@ -96,6 +96,7 @@ static void begin(lua_State *L, int arg, enum pl_operation_name name, struct pl_
     call->op = &request->op;
     call->rows = &request->rows;
     call->skips_blind_writes = db->callbacks->skips_blind_writes;
+    call->is_of_procedure = db->callbacks->wait != NULL;
 }
 
 static int keep_row(struct pl_operation *op, struct pl_item item)

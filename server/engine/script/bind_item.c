@@ -6,6 +6,7 @@
 #include "engine/script/globals.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/spelling.h"
+#include "model/short_integer.h"
 
 #include <lauxlib.h>
 
@@ -48,17 +49,27 @@ void pl_item_push(lua_State *L, struct pl_loan *loan, const struct pl_item *item
     push_view(L, loan, (struct pl_value){ .type = PL_TYPE_M, .payload = item->bytes }, item->size_bytes);
 }
 
-void pl_value_push(lua_State *L, struct pl_loan *loan, struct pl_value value)
+static void push_number(lua_State *L, struct pl_bytes encoded)
 {
     struct pl_number number;
+    int64_t integer;
 
+    if (pl_short_integer_decode(encoded, &integer)) {
+        lua_pushinteger(L, integer);
+        return;
+    }
+    PL_ASSERT(pl_number_decode(encoded, &number) == 0);
+    pl_number_push(L, &number);
+}
+
+void pl_value_push(lua_State *L, struct pl_loan *loan, struct pl_value value)
+{
     switch (value.type) {
     case PL_TYPE_S:
         lua_pushlstring(L, value.payload.data, value.payload.len);
         break;
     case PL_TYPE_N:
-        pl_value_number(value, &number);
-        pl_number_push(L, &number);
+        push_number(L, value.payload);
         break;
     case PL_TYPE_B:
         pl_binary_push(L, value.payload);
@@ -311,15 +322,12 @@ static int list_pairs(lua_State *L)
 
 void pl_element_push(lua_State *L, enum pl_type type, struct pl_bytes element)
 {
-    struct pl_number number;
-
     switch (type) {
     case PL_TYPE_SS:
         lua_pushlstring(L, element.data, element.len);
         break;
     case PL_TYPE_NS:
-        PL_ASSERT(pl_number_decode(element, &number) == 0);
-        pl_number_push(L, &number);
+        push_number(L, element);
         break;
     default:
         pl_binary_push(L, element);

@@ -2,6 +2,7 @@
 #include "engine/script/bind_value.h"
 
 #include "engine/script/bind_copy.h"
+#include "engine/script/bind_flat.h"
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_number.h"
 #include "engine/script/bind_record.h"
@@ -179,7 +180,10 @@ static void push_map_copy(lua_State *L, struct pl_bytes rest)
     push_table_for(L, PL_TYPE_M, rest);
     while (pl_attribute_take(&rest, &name, &value)) {
         lua_pushlstring(L, name.data, name.len);
-        pl_value_push_copy(L, value);
+        if (pl_type_has_wide_length(value.type))
+            pl_value_push_copy(L, value);
+        else
+            pl_value_push(L, NULL, value);
         lua_rawset(L, -3);
     }
 }
@@ -787,6 +791,8 @@ void pl_item_build(lua_State *L, int index, struct pl_builder *b)
         fail(&build, &top, PL_ENOMEM, pl_error_sentence(PL_ENOMEM));
         return;
     }
+    if (pl_flat_build_item(L, index, b))
+        return;
     pl_builder_begin_item(b);
     if (build_entries(&build, index, &top) == 0)
         pl_builder_end(b);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/call.h"
 
+#include "engine/script/bind_flat.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/sandbox.h"
 #include "model/exceeded.h"
@@ -225,21 +226,30 @@ static int fail_at(struct pl_call *call, const char *what, int rc, const struct 
     return pl_operation_refuse(call->op, rc, "%s: %s", what, pl_reason_text(why, rc));
 }
 
-int pl_call_value(lua_State *L, int index, struct pl_call *call, const char *what, struct pl_value *out)
+/* `out` is a view into the call's rows, which are not in use until it is run. */
+static int build_value(lua_State *L, int index, struct pl_call *call, const char *what, struct pl_value *out)
 {
     struct pl_builder b;
-    struct pl_value value;
-    struct pl_bytes copy;
     struct pl_reason why;
     int rc;
 
-    pl_buf_clear(call->rows); /* not in use until the call is run */
+    pl_buf_clear(call->rows);
     pl_builder_init(&b, call->rows, &call->op->arena);
     pl_value_build(L, index, &b);
     why.text[0] = '\0';
-    rc = pl_builder_finish_value(&b, &value, &why);
+    rc = pl_builder_finish_value(&b, out, &why);
+    return rc == 0 ? 0 : fail_at(call, what, rc, &why);
+}
+
+int pl_call_value(lua_State *L, int index, struct pl_call *call, const char *what, struct pl_value *out)
+{
+    char room[PL_FLAT_VALUE_MAX];
+    struct pl_value value;
+    struct pl_bytes copy;
+    int rc = pl_flat_build_value(L, index, room, &value) ? 0 : build_value(L, index, call, what, &value);
+
     if (rc != 0)
-        return fail_at(call, what, rc, &why);
+        return rc;
     pl_call_count_copy(L, call, value.whole.len);
     copy = pl_arena_copy(&call->op->arena, value.whole);
     pl_buf_clear(call->rows);

@@ -28,6 +28,7 @@ struct pl_call {
     size_t copied_bytes;        /* see pl_call_count_copy() */
     bool lost;                  /* it is still running, so its reply must not be read */
     bool skips_blind_writes;    /* see struct pl_db_callbacks */
+    bool is_of_procedure;
 };
 
 /**

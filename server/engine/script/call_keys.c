@@ -3,6 +3,7 @@
 
 #include "engine/script/call.h"
 #include "engine/script/call_options.h"
+#include "model/expr/internal.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -16,17 +17,18 @@ struct form {
     const char *between; /* attribute and first value */
     const char *then;    /* first value and second; NULL: there is none */
     const char *after;
+    enum pl_range_kind kind;
 };
 
-static const struct form equal = { "eq", "", " = ", NULL, "" };
+static const struct form equal = { "eq", "", " = ", NULL, "", PL_RANGE_EQ };
 
 static const struct form forms[] = {
-    { "lt", "", " < ", NULL, "" },
-    { "le", "", " <= ", NULL, "" },
-    { "gt", "", " > ", NULL, "" },
-    { "ge", "", " >= ", NULL, "" },
-    { "between", "", " BETWEEN ", " AND ", "" },
-    { "begins_with", "begins_with(", ", ", NULL, ")" },
+    { "lt", "", " < ", NULL, "", PL_RANGE_LT },
+    { "le", "", " <= ", NULL, "", PL_RANGE_LE },
+    { "gt", "", " > ", NULL, "", PL_RANGE_GT },
+    { "ge", "", " >= ", NULL, "", PL_RANGE_GE },
+    { "between", "", " BETWEEN ", " AND ", "", PL_RANGE_BETWEEN },
+    { "begins_with", "begins_with(", ", ", NULL, ")", PL_RANGE_BEGINS_WITH },
 };
 
 enum { FORM_COUNT = sizeof forms / sizeof forms[0], PLACEHOLDER_MAX = 48 };
@@ -82,14 +84,23 @@ struct writer {
     struct pl_call *call;
     struct pl_buf *text; /* in the operation's memory, which nothing else of a query uses */
     int count;           /* placeholders so far */
+    /* The conditions as the parser would find them. There may be more than are kept. */
+    struct pl_key_part parts[PL_KEY_COMPONENTS_MAX];
+    uint32_t part_count;
+    bool needs_parser;
 };
 
 /* A placeholder's name, appended to the text. */
 static int write_placeholder(struct writer *w, char sign, struct pl_bytes *out)
 {
-    char name[PLACEHOLDER_MAX];
-    int len = snprintf(name, sizeof name, "%cperilune_key_%d", sign, ++w->count);
+    char name[PLACEHOLDER_MAX] = "#perilune_key_";
+    int len = sizeof "#perilune_key_" - 1;
 
+    name[0] = sign;
+    if (++w->count < 10)
+        name[len++] = (char)('0' + w->count);
+    else
+        len += snprintf(name + len, sizeof name - (size_t)len, "%d", w->count);
     *out = pl_arena_copy(&w->call->op->arena, pl_bytes(name, (size_t)len));
     if (out->data == NULL)
         return PL_ENOMEM;
@@ -118,6 +129,34 @@ static int write_value(lua_State *L, int index, const char *attribute, struct wr
     return rc != 0 ? rc : pl_options_add_value(w->call, placeholder, value);
 }
 
+/* The newest placeholders are its name and its value. The parser checks the bounds of a BETWEEN, and refuses most other types. */
+static void note_part(struct writer *w, const struct form *form)
+{
+    const struct pl_expr_params *params = &w->call->op->asked.params;
+    struct pl_key_part part = { .attribute = params->names[params->name_count - 1].attribute,
+                                .kind = form->kind,
+                                .low = params->values[params->value_count - 1].value };
+
+    if (w->part_count == PL_KEY_COMPONENTS_MAX || form->kind == PL_RANGE_BETWEEN ||
+        (part.low.type != PL_TYPE_S && (part.low.type != PL_TYPE_N || form->kind == PL_RANGE_BEGINS_WITH)))
+        w->needs_parser = true;
+    else
+        w->parts[w->part_count++] = part;
+}
+
+/* The text stays, for other nodes and for copies of the request. */
+static void spare_parser(const struct writer *w)
+{
+    struct pl_operation *op = w->call->op;
+    struct pl_expr_params *params = &op->asked.params;
+
+    if (op->name != PL_OP_QUERY || w->needs_parser || !params->generated_placeholders)
+        return;
+    op->plan.walk.key_parts = pl_key_parts_make(&op->arena, w->parts, w->part_count);
+    for (uint32_t i = 0; i < w->part_count; i++)
+        params->names[i].used = params->values[i].used = true;
+}
+
 /* The key is at top - 1, the value that it is compared with at top. */
 static int write_condition(lua_State *L, struct writer *w)
 {
@@ -143,6 +182,8 @@ static int write_condition(lua_State *L, struct writer *w)
         rc = write_value(L, top + 2, attribute, w);
     }
     pl_buf_append_bytes(w->text, pl_str(form->after));
+    if (rc == 0)
+        note_part(w, form);
     lua_settop(L, top);
     return rc;
 }
@@ -202,5 +243,6 @@ int pl_key_condition_take(lua_State *L, int index, struct pl_call *call)
         return rc; /* an empty table is no condition, and that differs from an empty one */
     *out = pl_arena_copy(&call->op->arena, pl_buf_view(w.text));
     pl_buf_clear(w.text);
+    spare_parser(&w);
     return out->data == NULL ? PL_ENOMEM : 0;
 }

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/call_update.h"
 
+#include "engine/script/bind_flat.h"
 #include "engine/script/call_options.h"
 #include "engine/script/diagnostics.h"
+#include "model/blind_write.h"
+#include "model/expr/simple_update.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* lua/perilune/client/update.lua writes the same expression for a server. */
+/* In the order of enum pl_action_kind. lua/perilune/client/update.lua writes the same expression for a server. */
 static const struct clause {
     const char *field, *word;
     const char *sign; /* between an attribute and its value; NULL: the field is a list of names */
@@ -27,19 +30,30 @@ struct writer {
     char text[ATTRIBUTES_MAX * 15 + 32];
 };
 
+/* CLAUSE_COUNT: the value at `index` names none. */
+static int find_clause(lua_State *L, int index)
+{
+    struct pl_bytes field = pl_str("");
+    int i = 0;
+
+    if (lua_type(L, index) == LUA_TSTRING)
+        field.data = lua_tolstring(L, index, &field.len);
+    while (i < CLAUSE_COUNT &&
+           (field.data[0] != clauses[i].field[0] || strcmp(field.data, clauses[i].field) != 0))
+        i++;
+    return i < CLAUSE_COUNT && field.len == strlen(clauses[i].field) ? i : CLAUSE_COUNT;
+}
+
 static void check_fields(lua_State *L, int index)
 {
     for (lua_pushnil(L); lua_next(L, index) != 0; lua_pop(L, 1)) {
-        const char *field = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "";
-        int i = 0;
+        int i = find_clause(L, -2);
 
-        while (i < CLAUSE_COUNT && strcmp(field, clauses[i].field) != 0)
-            i++;
         if (i == CLAUSE_COUNT)
             luaL_error(L, "update: expected set, remove, add and delete, got %s",
                        luaL_tolstring(L, -2, NULL));
         if (!lua_istable(L, -1))
-            luaL_error(L, "update: %s: expected a table, got a %s", field, luaL_typename(L, -1));
+            luaL_error(L, "update: %s: expected a table, got a %s", clauses[i].field, luaL_typename(L, -1));
     }
 }
 
@@ -147,7 +161,6 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
     struct writer w = { .call = call };
     int rc = 0;
 
-    luaL_checkstack(L, 8, NULL);
     check_fields(L, index);
     asked->params.generated_placeholders = asked->params.name_count == 0 && asked->params.value_count == 0;
     for (int i = 0; rc == 0 && i < CLAUSE_COUNT; i++) {
@@ -168,9 +181,95 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
     return asked->update_text.data == NULL ? PL_ENOMEM : 0;
 }
 
+/* ---- simple updates, which need no text. Whatever gets an error or a warning is left to take_table() ---- */
+
+struct simple {
+    struct pl_call *call;
+    uint32_t count;
+    struct pl_simple_action actions[PL_SIMPLE_ACTIONS_MAX]; /* in the order of the text */
+};
+
+/* The value is on top of the stack. Together the values stay below the size of an item, which only a text is checked for. */
+static bool take_operand(lua_State *L, struct simple *s, struct pl_simple_action *action)
+{
+    if (pl_call_value(L, lua_gettop(L), s->call, NULL, &action->value) != 0 ||
+        action->value.whole.len > PL_ITEM_SIZE_MAX / PL_SIMPLE_ACTIONS_MAX / 2)
+        return false;
+    return action->value.type != PL_TYPE_S || !looks_like_a_sum(action->name, action->value.payload);
+}
+
+static bool comes_before(const struct pl_simple_action *a, const struct pl_simple_action *b)
+{
+    return a->kind != b->kind ? a->kind < b->kind : pl_bytes_compare(a->name, b->name) < 0;
+}
+
+/* A key and a value of the clause's table are on top of the stack. */
+static bool take_action(lua_State *L, struct simple *s, enum pl_action_kind kind)
+{
+    struct pl_simple_action action = { .kind = kind };
+    uint32_t at = s->count;
+
+    if (s->count == PL_SIMPLE_ACTIONS_MAX ||
+        !(kind == PL_ACTION_REMOVE ? lua_isinteger(L, -2) && pl_flat_read_name(L, -1, &action.name)
+                                   : pl_flat_read_name(L, -2, &action.name) && take_operand(L, s, &action)))
+        return false;
+    for (; at > 0 && comes_before(&action, &s->actions[at - 1]); at--)
+        s->actions[at] = s->actions[at - 1];
+    s->actions[at] = action;
+    s->count++;
+    return true;
+}
+
+/* A failure leaves values on the stack. */
+static bool take_actions(lua_State *L, int index, struct simple *s)
+{
+    for (lua_pushnil(L); lua_next(L, index) != 0; lua_pop(L, 1)) {
+        int clause = find_clause(L, -2);
+
+        if (clause == CLAUSE_COUNT || !lua_istable(L, -1))
+            return false;
+        for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1))
+            if (!take_action(L, s, (enum pl_action_kind)clause))
+                return false;
+    }
+    return s->count > 0;
+}
+
+/*
+ * A write that goes into a write buffer needs only its tree. Others may be sent to another node, or be prepared again. The
+ * placeholders of the text would also change the message about unused ones, and a condition could use them.
+ */
+static bool needs_text(const struct pl_call *call)
+{
+    const struct pl_asked *asked = &call->op->asked;
+
+    if (call->op->name != PL_OP_UPDATE || (!call->is_of_procedure && !pl_write_is_blind(call->op)))
+        return true;
+    if (asked->condition_text.len > 0)
+        return memmem(asked->condition_text.data, asked->condition_text.len, "u_", 2) != NULL;
+    return asked->params.name_count > 0 || asked->params.value_count > 0;
+}
+
+static bool take_simple(lua_State *L, int index, struct pl_call *call)
+{
+    struct simple s;
+    int top = lua_gettop(L);
+
+    s.call = call;
+    s.count = 0;
+    if (take_actions(L, index, &s) &&
+        pl_simple_update_make(&call->op->arena, s.actions, s.count, &call->op->plan.update) == 0)
+        return true;
+    lua_settop(L, top);
+    call->op->reply = (struct pl_reply){ 0 };
+    return false;
+}
+
 int pl_update_take(lua_State *L, int index, struct pl_call *call)
 {
-    if (lua_istable(L, index))
-        return take_table(L, lua_absindex(L, index), call);
-    return pl_call_text(L, index, call, "update expression", &call->op->asked.update_text);
+    if (!lua_istable(L, index))
+        return pl_call_text(L, index, call, "update expression", &call->op->asked.update_text);
+    index = lua_absindex(L, index);
+    luaL_checkstack(L, 8, NULL);
+    return !needs_text(call) && take_simple(L, index, call) ? 0 : take_table(L, index, call);
 }

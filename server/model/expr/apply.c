@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "model/expr/update.h"
+#include "model/expr/simple_update.h"
 
 /*
  * Applying an update walks the old item and the sorted targets side by side and writes the new item as it
@@ -490,6 +490,8 @@ int pl_update_apply(const struct pl_update *update, struct pl_item old, bool mis
     struct pl_item item;
     int rc;
 
+    if (pl_simple_update_apply(update, old, buf, out))
+        return 0;
     rc = compute_all(&a);
     if (rc == 0)
         rc = rebuild_entries(&a, all, old.bytes);

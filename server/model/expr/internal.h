@@ -243,6 +243,9 @@ struct pl_key_part {
     enum pl_range_kind kind;
     struct pl_value low, high;
 };
+/** What pl_key_condition_parse() makes of at most PL_KEY_COMPONENTS_MAX conditions on different attributes. NULL: no memory. */
+struct pl_key_parts *pl_key_parts_make(struct pl_arena *arena, const struct pl_key_part *parts,
+                                       uint32_t count);
 int pl_key_condition_from_parts(const struct pl_key_part *parts, uint32_t count,
                                 const struct pl_key_schema *keys, struct pl_key_condition *out,
                                 struct pl_reason *why);

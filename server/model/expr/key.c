@@ -336,6 +336,18 @@ int pl_key_condition_parse(struct pl_expr_params *params, struct pl_bytes text, 
     return rc;
 }
 
+struct pl_key_parts *pl_key_parts_make(struct pl_arena *arena, const struct pl_key_part *parts,
+                                       uint32_t count)
+{
+    struct pl_key_parts *made = pl_arena_alloc(arena, sizeof *made);
+
+    if (made == NULL)
+        return NULL;
+    memcpy(made->parts, parts, count * sizeof *parts);
+    made->count = count;
+    return made;
+}
+
 int pl_key_condition_fit(const struct pl_key_parts *parts, const struct pl_key_schema *keys,
                          struct pl_key_condition *out, struct pl_reason *why)
 {

@@ -334,6 +334,7 @@ static int parse_part(struct pl_additions *additions, const struct pl_tables *ta
 
     pl_operation_init(&parsed, part->name);
     parsed.asked = part->asked;
+    parsed.plan.update = part->plan.update; /* a simple one may have no text */
     rc = pl_operation_parse(&parsed);
     if (rc == 0 && pl_update_accumulates(parsed.plan.update))
         note_addition(additions, &parsed);

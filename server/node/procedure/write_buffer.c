@@ -2,6 +2,7 @@
 #include "node/procedure/write_buffer.h"
 
 #include "engine/records/place.h"
+#include "model/expr/simple_update.h"
 #include "model/expr/sum.h"
 
 #include <stdlib.h>
@@ -21,22 +22,14 @@ void pl_write_buffer_deinit(struct pl_write_buffer *buffer)
     buffer->writes = NULL;
 }
 
-bool pl_write_is_blind(const struct pl_operation *request)
-{
-    const struct pl_asked *asked = &request->asked;
-
-    return (request->name == PL_OP_PUT || request->name == PL_OP_DELETE || request->name == PL_OP_UPDATE ||
-            request->name == PL_OP_BATCH_WRITE) &&
-           asked->condition_text.len == 0 && asked->condition_name.len == 0 &&
-           asked->returns == PL_RETURN_NONE && asked->report == PL_CAPACITY_NONE;
-}
-
 static uint64_t size_of(const struct pl_operation *write, const struct pl_item *image)
 {
     uint64_t sum = write->asked.item.bytes.len + write->asked.update_text.len;
 
     for (uint32_t i = 0; i < write->asked.params.value_count; i++)
         sum += write->asked.params.values[i].value.whole.len;
+    if (write->plan.update != NULL && write->asked.update_text.data == NULL)
+        sum += pl_simple_update_value_bytes(write->plan.update);
     return image != NULL ? image->bytes.len : sum;
 }
 
@@ -76,6 +69,18 @@ static int copy_write(struct pl_operation *to, struct pl_arena *arena, const str
     return 0;
 }
 
+static int copy_update(struct pl_operation *to, struct pl_arena *arena, const struct pl_operation *from)
+{
+    struct pl_update *update = pl_simple_update_copy(arena, from->plan.update);
+
+    if (update == NULL || copy_write(to, arena, from, NULL) != 0)
+        return PL_ENOMEM;
+    to->name = PL_OP_UPDATE;
+    to->asked.params.literals = from->asked.params.literals;
+    to->plan.update = update;
+    return 0;
+}
+
 /* The expression's tree is in the operation's own arena, so that moves too. */
 static void move_update(struct pl_operation *to, struct pl_operation *from)
 {
@@ -83,6 +88,13 @@ static void move_update(struct pl_operation *to, struct pl_operation *from)
     to->asked.params.arena =
         NULL; /* the only pointer into the operation itself, and needed only for parsing */
     pl_operation_init(from, from->name);
+}
+
+/* Later updates are combined, which frees a moved one but not a copy. */
+static bool is_worth_copying(const struct pl_write_buffer *buffer, const struct pl_operation *write)
+{
+    return buffer->added_count <= PL_TRANSACTION_CHILDREN_MAX && write->plan.update != NULL &&
+           pl_update_is_simple(write->plan.update);
 }
 
 static bool is_update(const struct pl_operation *write)
@@ -94,6 +106,7 @@ int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, 
                         const struct pl_item *image, struct pl_call_site site)
 {
     uint64_t size_bytes = size_of(write, image);
+    int rc = 0;
 
     if (buffer->writes == NULL)
         buffer->writes = calloc(PL_WRITE_BUFFER_SLOTS, sizeof *buffer->writes);
@@ -101,10 +114,14 @@ int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, 
         return PL_ENOMEM;
     buffer->notes[buffer->count] =
         (struct pl_write_note){ .number = buffer->added_count++, .is_update = is_update(write) };
-    if (write->name == PL_OP_UPDATE && image == NULL)
+    if (write->name != PL_OP_UPDATE || image != NULL)
+        rc = copy_write(&buffer->writes[buffer->count], arena, write, image);
+    else if (is_worth_copying(buffer, write))
+        rc = copy_update(&buffer->writes[buffer->count], arena, write);
+    else
         move_update(&buffer->writes[buffer->count], write);
-    else if (copy_write(&buffer->writes[buffer->count], arena, write, image) != 0)
-        return PL_ENOMEM;
+    if (rc != 0)
+        return rc;
     buffer->writes[buffer->count++].asked.site = site;
     buffer->size_bytes += size_bytes;
     return 0;

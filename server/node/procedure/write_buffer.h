@@ -2,6 +2,7 @@
 #ifndef PL_NODE_PROCEDURE_WRITE_BUFFER_H
 #define PL_NODE_PROCEDURE_WRITE_BUFFER_H
 
+#include "model/blind_write.h"
 #include "model/transaction.h"
 
 /* One more than a commit takes, because a write is added before it is combined with an earlier one. */
@@ -25,9 +26,6 @@ struct pl_write_buffer {
 void pl_write_buffer_clear(struct pl_write_buffer *buffer);
 void pl_write_buffer_deinit(struct pl_write_buffer *buffer);
 
-/** Whether `request` is a *blind* write or batch: one whose reply does not depend on stored data. */
-bool pl_write_is_blind(const struct pl_operation *request);
-
 bool pl_write_buffer_has_room(const struct pl_write_buffer *buffer, const struct pl_operation *write,
                               const struct pl_item *image);
 
@@ -38,7 +36,7 @@ bool pl_write_buffer_can_combine(struct pl_write_buffer *buffer, const struct pl
 /**
  * Add a prepared PUT, UPDATE or DELETE to the buffer, which must have room or be able to combine. With an `image` from a dry run, the
  * buffer gets a final write of that image instead. What is needed is copied to `arena`, which must live until
- * the commit. A blind UPDATE is moved, and left empty with the reply of a success. PL_ENOMEM.
+ * the commit. A blind UPDATE may be moved, and is then left empty with the reply of a success. PL_ENOMEM.
  */
 int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, struct pl_operation *write,
                         const struct pl_item *image, struct pl_call_site site);

@@ -404,8 +404,10 @@ static int take_arguments(struct pl_line_parser *p)
 {
     int rc = 0;
 
-    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) &&
-        !is_at_wait(p) && !is_at_else(p))
+    /* An object without blanks is one long word, which is not worth reading for each keyword. */
+    if (p->at < p->end &&
+        (*p->at == '{' || (!pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) &&
+                           !is_at_wait(p) && !is_at_else(p))))
         rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
     if (rc == 0)
         rc = take_wait(p);
