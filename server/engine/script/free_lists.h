@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SCRIPT_FREE_LISTS_H
 #define PL_ENGINE_SCRIPT_FREE_LISTS_H
 
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,34 +35,49 @@ static inline size_t pl_size_class_bytes(size_t size_class)
     return size_class * PL_SIZE_CLASS_STEP_BYTES + PL_SIZE_CLASS_STEP_BYTES / 2;
 }
 
-/** Like malloc(). `size` is not 0. */
-static inline void *pl_free_lists_take(struct pl_free_lists *lists, size_t size)
+static inline bool pl_free_lists_have(const struct pl_free_lists *lists, size_t size)
+{
+    return pl_size_class(size) < PL_SIZE_CLASS_COUNT && lists->first[pl_size_class(size)] != NULL;
+}
+
+/** The lists must have such a block. */
+static inline void *pl_free_lists_pop(struct pl_free_lists *lists, size_t size)
 {
     size_t size_class = pl_size_class(size);
-    void **block;
+    void **block = lists->first[size_class];
 
-    if (size_class >= PL_SIZE_CLASS_COUNT)
-        return malloc(size);
-    block = lists->first[size_class];
-    if (block == NULL)
-        return malloc(pl_size_class_bytes(size_class));
     lists->first[size_class] = *block;
     lists->bytes -= pl_size_class_bytes(size_class);
     return block;
 }
 
-/** Like free(). `size` is at most what `block` was taken or resized with. */
-static inline void pl_free_lists_put(struct pl_free_lists *lists, void *block, size_t size)
+/** Like malloc(). `size` is not 0. */
+static inline void *pl_free_lists_take(struct pl_free_lists *lists, size_t size)
+{
+    if (pl_free_lists_have(lists, size))
+        return pl_free_lists_pop(lists, size);
+    return malloc(pl_size_class(size) < PL_SIZE_CLASS_COUNT ? pl_size_class_bytes(pl_size_class(size))
+                                                            : size);
+}
+
+/** False: the block is too large, or the lists are full. `size` is at most what it was taken or resized with. */
+static inline bool pl_free_lists_keep(struct pl_free_lists *lists, void *block, size_t size)
 {
     size_t size_class = pl_size_class(size);
 
-    if (size_class >= PL_SIZE_CLASS_COUNT || lists->bytes >= pl_free_lists_bytes_max) {
-        free(block);
-        return;
-    }
+    if (size_class >= PL_SIZE_CLASS_COUNT || lists->bytes >= pl_free_lists_bytes_max)
+        return false;
     *(void **)block = lists->first[size_class];
     lists->first[size_class] = block;
     lists->bytes += pl_size_class_bytes(size_class);
+    return true;
+}
+
+/** Like free(). */
+static inline void pl_free_lists_put(struct pl_free_lists *lists, void *block, size_t size)
+{
+    if (!pl_free_lists_keep(lists, block, size))
+        free(block);
 }
 
 /** Like realloc(). `block` is not NULL, and `new_size` not 0. */

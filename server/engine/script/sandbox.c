@@ -10,6 +10,7 @@
 #include <lauxlib.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <time.h>
 
 /*
@@ -68,6 +69,8 @@ struct pl_sandbox {
     bool running, will_restart;
     uint32_t time_ms;
     uint64_t cpu_deadline_ns; /* on the thread's CPU clock; 0: that has not been read yet */
+    uint64_t grace_end_ns;    /* on the same clock; 0: the grace of the budget has not begun */
+    long major_faults;        /* of the thread, when it began */
     uint64_t deadline_ns;
     uint64_t instructions_left;
     int64_t credit_bytes;
@@ -123,18 +126,26 @@ static void end(struct pl_sandbox *s, enum ending ending)
     set_tick(s, 1);
 }
 
+static bool read_cpu_clock(uint64_t *used_ns)
+{
+    struct timespec used;
+
+    if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
+        return false;
+    *used_ns = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
+    return true;
+}
+
 /*
  * A busy machine or a paused process must not fail a function, because a backfill would leave its item out. So with
  * `counts_cpu_time` the deadline only says when to read the CPU clock, and moves on while CPU time is left.
  */
 static bool extend_by_cpu_time(struct pl_sandbox *s, uint64_t now_ns)
 {
-    struct timespec used;
     uint64_t used_ns;
 
-    if (!s->limits.counts_cpu_time || clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
+    if (!s->limits.counts_cpu_time || !read_cpu_clock(&used_ns))
         return false;
-    used_ns = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
     if (s->cpu_deadline_ns == 0)
         s->cpu_deadline_ns = used_ns + (uint64_t)s->time_ms * 1000000u - CPU_CLOCK_AFTER_NS;
     if (used_ns >= s->cpu_deadline_ns)
@@ -143,17 +154,33 @@ static bool extend_by_cpu_time(struct pl_sandbox *s, uint64_t now_ns)
     return true;
 }
 
+/*
+ * A run that was only preempted would gain nothing by starting again elsewhere. So its grace is CPU time, and lasts until that is
+ * used up or the run waits for the disk.
+ */
+static bool extend_by_grace(struct pl_sandbox *s, uint64_t now_ns)
+{
+    struct rusage usage;
+    uint64_t used_ns;
+
+    if (s->budget == NULL || !read_cpu_clock(&used_ns) || getrusage(RUSAGE_THREAD, &usage) != 0)
+        return false;
+    if (s->budget->grace_ms > 0) {
+        s->grace_end_ns = used_ns + (uint64_t)s->budget->grace_ms * 1000000u;
+        s->major_faults = usage.ru_majflt;
+        s->budget->grace_ms = 0;
+    }
+    if (used_ns >= s->grace_end_ns || usage.ru_majflt != s->major_faults)
+        return false;
+    s->deadline_ns = now_ns + (s->grace_end_ns - used_ns);
+    return true;
+}
+
 static bool is_late(struct pl_sandbox *s)
 {
     uint64_t now_ns = pl_clock_monotonic_ns(&s->clock);
 
-    if (now_ns < s->deadline_ns || extend_by_cpu_time(s, now_ns))
-        return false;
-    if (s->budget == NULL || s->budget->grace_ms == 0)
-        return true;
-    s->deadline_ns = now_ns + (uint64_t)s->budget->grace_ms * 1000000u;
-    s->budget->grace_ms = 0;
-    return false;
+    return now_ns >= s->deadline_ns && !extend_by_cpu_time(s, now_ns) && !extend_by_grace(s, now_ns);
 }
 
 static void look_at_clock(struct pl_sandbox *s)
@@ -275,14 +302,12 @@ static void *change_large(struct pl_sandbox *s, char *block, size_t old_size, si
     return moved;
 }
 
-static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
+static __attribute__((noinline)) void *allocate_any(struct pl_sandbox *s, void *block, size_t old_size,
+                                                    size_t new_size)
 {
-    struct pl_sandbox *s = ud;
     size_t type = old_size;
     void *moved;
 
-    if (block == NULL && new_size == 0)
-        return NULL; /* Lua also frees the parts that a table does not have */
     if (block == NULL)
         old_size = 0; /* here Lua passes the type of the new object, not a size */
     if (new_size > old_size && !may_have(s, new_size - old_size, new_size))
@@ -300,6 +325,35 @@ static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
         return NULL;
     account(s, old_size, new_size);
     return moved != NULL ? moved : block; /* Lua requires that shrinking succeeds */
+}
+
+/* True if so many more bytes only change the counts: they reach no limit and no peak, and need no look at the clock. */
+static inline bool is_uneventful(const struct pl_sandbox *s, size_t more)
+{
+    return s->running && !s->refused && s->used_bytes + more <= s->peak_bytes &&
+           s->used_bytes + more <= s->limits.memory_bytes && (int64_t)more < s->credit_bytes &&
+           (s->budget == NULL || (int64_t)more <= s->budget->work_left);
+}
+
+/* Nearly all blocks are small, and come from a list or go to one. That needs no call and no saved registers. */
+static void *allocate(void *ud, void *block, size_t old_size, size_t new_size)
+{
+    struct pl_sandbox *s = ud;
+
+    if (new_size == 0 && block == NULL)
+        return NULL; /* Lua also frees the parts that a table does not have */
+    if (new_size == 0 && pl_free_lists_keep(&s->free_lists, block, old_size)) {
+        s->used_bytes -= old_size;
+        return NULL;
+    }
+    if (block != NULL || !pl_free_lists_have(&s->free_lists, new_size) || !is_uneventful(s, new_size))
+        return allocate_any(s, block, old_size, new_size);
+    s->used_bytes += new_size;
+    s->work += new_size;
+    s->credit_bytes -= (int64_t)new_size;
+    if (s->budget != NULL)
+        s->budget->work_left -= (int64_t)new_size;
+    return pl_free_lists_pop(&s->free_lists, new_size);
 }
 
 /* Collect here, between two instructions. Inside an allocation that would not be quite safe. */
@@ -465,7 +519,7 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
     s->where[0] = s->traceback.position[0] = s->traceback.calls[0] = '\0';
     s->pressed = s->refused = s->capped = s->will_restart = false;
     s->time_ms = time_ms;
-    s->cpu_deadline_ns = 0;
+    s->cpu_deadline_ns = s->grace_end_ns = 0;
     s->deadline_ns = pl_clock_monotonic_ns(&s->clock) +
                      (s->limits.counts_cpu_time ? CPU_CLOCK_AFTER_NS : (uint64_t)time_ms * 1000000u);
     s->instructions_left = s->limits.instructions;
