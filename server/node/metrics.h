@@ -97,6 +97,8 @@ struct pl_host;
     X(calls, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures.")                                             \
     X(conflicts, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures that conflicted with other writes.")        \
     X(direct_runs, COUNTER, PROCEDURE, ALWAYS, "Runs of procedures on the thread that evaluates writes.")    \
+    X(eager_runs, COUNTER, PROCEDURE, ALWAYS,                                                                \
+      "Direct runs that evaluated writes before their commit, and only once.")                               \
     X(abandoned_runs, COUNTER, PROCEDURE, ALWAYS, "Direct runs that had to start again on a worker.")        \
     X(waiting, GAUGE, PROCEDURE, ALWAYS, "Calls that are parked by db:wait.")                                \
     X(wakeups, COUNTER, PROCEDURE, ALWAYS, "Times that a parked call was woken to run again.")               \

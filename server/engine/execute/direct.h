@@ -13,6 +13,13 @@
  */
 struct pl_shard;
 
+/** What an eager run (node/worker/eager.h) learns of a write. The items are views until its end. NULL bytes: absent. */
+struct pl_staged {
+    struct pl_item stored; /* before the write, even if that is refused */
+    struct pl_item image;  /* after it */
+    bool is_last;          /* no further write may be staged, and the commit must not use these effects */
+};
+
 /** What the shard lends to one run. */
 struct pl_direct_view {
     const struct pl_write_view *data;
@@ -21,12 +28,16 @@ struct pl_direct_view {
     const struct pl_lock_table *locks; /* NULL unless there are `epochs` */
     /** Evaluate a DRY_RUN or a prepared TRANSACT_GET, and return the `rc` for its reply. */
     int (*evaluate)(struct pl_shard *shard, struct pl_operation *op);
+    /** See pl_transact_stage(). */
+    int (*stage)(struct pl_shard *shard, struct pl_operation *write, uint32_t position,
+                 struct pl_staged *out);
     struct pl_shard *shard;
 };
 
 struct pl_direct_runner {
     /** Run the CALL, and give it its commit as a worker would. After an error the shard returns the call with that error. */
     int (*run)(struct pl_direct_runner *runner, struct pl_operation *op, const struct pl_direct_view *view);
+    bool was_eager; /* out: all that this run has staged are the first children of the call */
 };
 
 static inline bool pl_is_direct_call(const struct pl_operation *op)

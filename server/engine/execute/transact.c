@@ -4,9 +4,11 @@
 #include "base/deadline.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
+#include "engine/execute/direct.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
+#include "model/record.h"
 #include "model/transaction.h"
 #include "storage/journal/journal.h"
 
@@ -23,6 +25,8 @@ void pl_transact_deinit(struct pl_transact *transact)
 enum {
     STAGE = 1, /* the overlay's only batch */
     KEPT_BYTES_MAX = 1 << 20,
+    EAGER_BYTES_MAX = 256 << 10, /* staging counts against the time of a direct run, and a commit does not */
+    COPIED_RECORD_BYTES_MAX = 4096,
     RESOLVE_BYTES = 4 << 20, /* the last write and the remaining intents must still fit into the change */
 };
 
@@ -30,6 +34,8 @@ static int clear(struct pl_transact *transact)
 {
     transact->scripts_ns = 0;
     transact->out_of_time = false;
+    transact->staged_count = 0;
+    transact->shared_ms = 0;
     pl_arena_reset(&transact->arena);
     pl_buf_clear(&transact->unique_writes);
     /* Memory that a large transaction needed is not kept for small ones. */
@@ -193,14 +199,14 @@ static void tell_only(struct pl_operation *op, const struct pl_operation *invali
 
 /* All conditions are tested, even after one has failed, so that all failures are reported. */
 static int judge_children(struct pl_transact *transact, struct pl_evaluator *evaluator,
-                          struct pl_operation *op, struct pl_script *script)
+                          struct pl_operation *op, struct pl_script *script, uint32_t first)
 {
     /* Transactions cost twice as much, because DynamoDB prepares and commits each write. */
     uint32_t times = op->name == PL_OP_TRANSACT_WRITE ? 2 : 1;
     bool cancelled = false;
     int rc = 0;
 
-    for (uint32_t i = 0; i < op->child_count; i++) {
+    for (uint32_t i = first; i < op->child_count; i++) {
         struct pl_operation *child = &op->children[i];
 
         rc = judge_child(transact, evaluator, child, script, times);
@@ -245,18 +251,28 @@ static void share_time(struct pl_evaluator *evaluator, int64_t at_ms)
     evaluator->history.shared_ms = at_ms;
 }
 
+static uint32_t count_staged(const struct pl_transact *transact, const struct pl_operation *op)
+{
+    return op == transact->staged_call && op->plan.commit != NULL && op->plan.commit->is_current
+               ? transact->staged_count
+               : 0;
+}
+
 int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
                       struct pl_script *script)
 {
     struct pl_write_view view = evaluator->view;
-    int rc = clear(transact);
+    uint32_t first = count_staged(transact, op);
+    int rc = first > 0 ? 0 : clear(transact);
 
     if (rc != 0)
         return rc;
+    transact->staged_count = 0;
+    transact->scripts_ns = 0;
     evaluator->view = staged_view(transact, &view);
-    share_time(evaluator, 0);
+    share_time(evaluator, transact->shared_ms);
     evaluator->defers_unique = true;
-    rc = judge_children(transact, evaluator, op, script);
+    rc = judge_children(transact, evaluator, op, script, first);
     if (rc == 0)
         rc = check_unique(transact, evaluator, op);
     evaluator->defers_unique = false;
@@ -266,6 +282,82 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
         pl_transact_charge(evaluator, op);
     if (rc != 0)
         pl_buf_clear(&transact->change);
+    return rc;
+}
+
+/* ---- eager runs --------------------------------------------------------------------------------------- */
+
+/* Enabling a feature would replace the tables in the middle of a run. So the commit must evaluate such a write again. */
+struct deferring_gate {
+    struct pl_feature_gate gate;
+    bool is_asked;
+};
+
+static int defer_feature(struct pl_feature_gate *gate, pl_feature_set features, struct pl_reason *why)
+{
+    (void)features;
+    (void)why;
+    pl_container_of(gate, struct deferring_gate, gate)->is_asked = true;
+    return 0;
+}
+
+/* A small record goes into the overlay, so that the evaluation need not search the store again. */
+static int find_stored(struct pl_transact *transact, const struct pl_write_view *view,
+                       const struct pl_place *place, struct pl_item *out)
+{
+    struct pl_bytes key, record = pl_str("");
+    int rc = pl_write_view_get(view, place->key, &record);
+
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    if (rc != 0 || !pl_record_find(record, place->full, out))
+        *out = (struct pl_item){ 0 };
+    if (record.len > COPIED_RECORD_BYTES_MAX)
+        return 0;
+    key = pl_arena_copy(&transact->arena, place->key);
+    record = pl_arena_copy(&transact->arena, record);
+    if (key.data == NULL || record.data == NULL)
+        return PL_ENOMEM;
+    return pl_inflight_set(transact->staged, STAGE, key, record, rc != 0);
+}
+
+static int stage_write(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                       struct pl_operation *write, struct pl_script *script, struct pl_staged *out)
+{
+    int rc = find_stored(transact, &evaluator->view, &write->plan.place, &out->stored);
+
+    if (rc == 0)
+        rc = judge_child(transact, evaluator, write, script, 1);
+    if (rc == 0)
+        rc = pl_evaluate_find(evaluator, write, &out->image);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+int pl_transact_stage(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                      struct pl_operation *write, struct pl_script *script, uint32_t position,
+                      struct pl_staged *out)
+{
+    struct deferring_gate deferring = { .gate.enable = defer_feature };
+    struct pl_feature_gate *gate = evaluator->gate;
+    struct pl_write_view view = evaluator->view;
+    int rc = position == 0 ? clear(transact) : 0;
+
+    *out = (struct pl_staged){ .is_last = true };
+    if (rc != 0)
+        return rc;
+    PL_ASSERT(position == transact->staged_count);
+    transact->scripts_ns = 0; /* the run has a shorter limit of its own */
+    evaluator->view = staged_view(transact, &view);
+    evaluator->gate = &deferring.gate;
+    share_time(evaluator, transact->shared_ms);
+    rc = stage_write(transact, evaluator, write, script, out);
+    transact->shared_ms = evaluator->history.shared_ms;
+    evaluator->history.is_shared = false;
+    evaluator->gate = gate;
+    evaluator->view = view;
+    transact->staged_count += rc == 0;
+    out->is_last = deferring.is_asked || transact->change.len > EAGER_BYTES_MAX ||
+                   (rc != 0 && rc != PL_ECONDITION && rc != PL_EREJECTED);
     return rc;
 }
 
@@ -472,7 +564,7 @@ static int dry_run_write(struct pl_transact *transact, struct pl_evaluator *eval
     uint32_t count;
     struct pl_operation *writes = pl_request_parts(request, &count);
     int rc = writes == request ? judge_child(transact, evaluator, request, script, 1)
-                               : judge_children(transact, evaluator, request, script);
+                               : judge_children(transact, evaluator, request, script, 0);
 
     if (rc == PL_ECONDITION || rc == PL_EREJECTED)
         pl_admission_charge(request->plan.table, &request->reply.capacity, &evaluator->clock);

@@ -25,6 +25,12 @@ struct pl_transact {
     uint32_t scripts_ms_max;     /* after so much Lua no further child may run any; 0: no limit */
     uint64_t scripts_ns;         /* of the transaction that is judged */
     bool out_of_time;            /* a child was refused because of `scripts_ms_max` */
+
+    /* `change` has the effects of so many writes of an eager run. Whoever changes the state under them must set this to 0. */
+    uint32_t staged_count;
+    const struct pl_operation
+        *staged_call;  /* they are its first children. NULL: the run has not ended, or has stopped */
+    int64_t shared_ms; /* their time in histories */
 };
 
 void pl_transact_deinit(struct pl_transact *transact);
@@ -37,11 +43,23 @@ void pl_transact_deinit(struct pl_transact *transact);
  * Otherwise the whole has failed: PL_ENOMEM, for example, or PL_ELIMIT when the change would be too large for
  * the journal. With a failure there are no effects.
  *
+ * A commit that is current goes on after the children that its run has staged, if their effects are still here.
+ *
  * A cancelled transaction is charged here, because nothing of it follows. Others are charged when they are
  * committed. Nothing is charged during a prepare (`evaluator->intents`): the coordinator does that.
  */
 int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
                       struct pl_script *script);
+
+struct pl_staged;
+
+/**
+ * Evaluate a prepared write of an eager run, on top of the `position` writes that it has staged, and return the `rc` of its reply.
+ * A refused write leaves no effects. No other transaction or dry run may come between two calls for one run.
+ */
+int pl_transact_stage(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                      struct pl_operation *write, struct pl_script *script, uint32_t position,
+                      struct pl_staged *out);
 
 /** The children's replies have come from several groups, and some are refusals. Charges, and returns PL_ECANCELLED. */
 int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation *op);

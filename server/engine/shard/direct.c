@@ -7,6 +7,7 @@
 #include "engine/shard/cross_group.h"
 #include "engine/shard/dispatch.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 #include "engine/shard/turn.h"
@@ -20,6 +21,16 @@ static int evaluate_request(struct pl_shard *shard, struct pl_operation *op)
     return op->name == PL_OP_DRY_RUN ? pl_shard_dry_run(shard, op) : pl_transact_get(&shard->evaluator, op);
 }
 
+static int stage_write(struct pl_shard *shard, struct pl_operation *write, uint32_t position,
+                       struct pl_staged *out)
+{
+    int rc =
+        pl_transact_stage(&shard->transact, &shard->evaluator, write, pl_shard_script(shard), position, out);
+
+    shard->stats.conditions_failed += rc == PL_ECONDITION;
+    return rc;
+}
+
 static struct pl_direct_view view_of(struct pl_shard *shard)
 {
     bool may_lack_data = shard->crosses_groups || !shard->is_meta;
@@ -29,6 +40,7 @@ static struct pl_direct_view view_of(struct pl_shard *shard)
                                     .epochs = may_lack_data ? pl_shard_own_epochs(shard) : NULL,
                                     .locks = may_lack_data ? pl_shard_locks(shard) : NULL,
                                     .evaluate = evaluate_request,
+                                    .stage = stage_write,
                                     .shard = shard };
 }
 
@@ -50,6 +62,7 @@ static bool run(struct pl_shard *shard, struct pl_operation *op)
 
     if (rc == 0)
         rc = runner->run(runner, op, &view);
+    shard->transact.staged_call = rc == 0 && runner->was_eager ? op : NULL;
     if (rc == 0)
         return true;
     shard->stats.conditions_failed = conditions_failed;

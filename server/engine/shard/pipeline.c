@@ -225,6 +225,7 @@ int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes 
 {
     int rc;
 
+    shard->transact.staged_count = 0; /* this change may come between an eager run and its commit */
     if (use == PL_JOURNAL_GROW || (pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0 ||
         !pl_history_is_grown_by(change))
         return append(shard, partition, change, use, why);

@@ -450,6 +450,7 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
 
     if (rc != 0)
         return rc;
+    runner->has_scan |= walk->name != PL_OP_QUERY;
     if (runner->options.wait != NULL && (walk->asked.unvalidated || !can_be_validated(runner, walk)))
         runner->options.wait->must_poll = true;
     if (can_be_validated(runner, walk))
@@ -639,7 +640,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     struct pl_executor *executor = runner->executor;
 
     runner->options = *options;
-    runner->exceeds_limit = runner->aborted = runner->has_dry_run = false;
+    runner->exceeds_limit = runner->aborted = runner->has_dry_run = runner->has_scan = false;
     runner->has_written = runner->has_added = runner->is_noted = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };

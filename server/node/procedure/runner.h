@@ -66,6 +66,7 @@ struct pl_runner {
     struct pl_read_set reads;
     bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
     bool has_dry_run;   /* the run has made one */
+    bool has_scan;      /* or a search */
     bool has_written;   /* in autocommit mode: a write is committed, or may be */
     bool has_added;     /* such a write has an addition without a mark, which a second run would repeat */
 

@@ -1,6 +1,7 @@
 add_library(pl_node_worker STATIC
   direct.c
   direct_executor.c
+  eager.c
   jobs.c
   prefetch.c
   procedures.c

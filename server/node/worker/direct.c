@@ -16,6 +16,7 @@ enum {
     SATURATED_PERCENT = 90,
     BUSY_CORES = 4, /* a saturated shard and the threads that feed it need so many */
     CALLS_BETWEEN_SAMPLES = 1024,
+    SHORT_WORK_MAX = 512 << 10, /* an eighth of the budget of a direct run */
 };
 
 /* Who may use the Lua state: the shard, any worker, or the worker that has taken it. */
@@ -69,7 +70,8 @@ static bool prefers_shard(struct pl_direct *direct, const struct pl_operation *o
     watch_shard(direct);
     return pl_profile_take_credit(profile_of(direct, op)) ||
            pl_run_lock_is_exclusive(direct->owner->pool->options.run_lock) ||
-           (pl_worker_is_spread(direct->owner) && !atomic_load(&direct->spares_shard));
+           ((pl_worker_is_spread(direct->owner) || pl_profile_has_streak(profile_of(direct, op))) &&
+            !atomic_load(&direct->spares_shard));
 }
 
 static bool wants_shard(struct pl_direct *direct, const struct pl_operation *op)
@@ -91,10 +93,17 @@ bool pl_direct_choose(struct pl_direct *direct, struct pl_operation *op)
     return op->plan.commit->direct != NULL;
 }
 
-void pl_direct_note_dry_run(struct pl_direct *direct, const struct pl_operation *op)
+void pl_direct_note_run(struct pl_direct *direct, const struct pl_runner *runner,
+                        const struct pl_operation *op)
 {
-    if (!atomic_load(&direct->spares_shard))
-        pl_profile_note(profile_of(direct, op), PL_RUN_GAINS);
+    struct pl_profile *profile = profile_of(direct, op);
+
+    if (runner->has_dry_run && !atomic_load(&direct->spares_shard))
+        pl_profile_note(profile, PL_RUN_GAINS);
+    if (runner->has_scan || pl_procedure_call_of(op)->work > SHORT_WORK_MAX)
+        pl_profile_note(profile, PL_RUN_SUITS_WORKER);
+    else if (op->child_count > 0)
+        pl_profile_note(profile, PL_RUN_WRITES_BRIEFLY);
 }
 
 void pl_direct_forget(struct pl_direct *direct)
@@ -132,15 +141,20 @@ static void note_success(struct pl_direct *direct, const struct pl_operation *op
     pl_profile_note(profile, PL_RUN_FITS);
     if (pl_direct_executor_met_writes(&direct->executor))
         pl_profile_note(profile, PL_RUN_GAINS);
-    else if (direct->runner.has_dry_run)
-        pl_direct_note_dry_run(direct, op);
+    pl_direct_note_run(direct, &direct->runner, op);
     atomic_fetch_add(&direct->counts->direct_runs, 1);
+    if (direct->base.was_eager)
+        atomic_fetch_add(&direct->counts->eager_runs, 1);
 }
 
-static int run_script(struct pl_direct *direct, struct pl_operation *op, struct pl_script *script)
+static int run_script(struct pl_direct *direct, struct pl_operation *op, struct pl_script *script,
+                      const struct pl_direct_view *view)
 {
-    int rc = pl_procedure_run(op, script, NULL, &direct->runner, &direct->scratch);
+    int rc;
 
+    pl_eager_begin(&direct->executor.eager, view, &direct->runner.buffer, &op->arena);
+    rc = pl_procedure_run(op, script, NULL, &direct->runner, &direct->scratch);
+    direct->base.was_eager = rc == 0 && pl_eager_end(&direct->executor.eager, op);
     if (!direct->executor.budget.is_abandoned)
         pl_prefetch_end(&direct->executor.prefetch, &direct->runner.reads);
     pl_runner_end(&direct->runner);
@@ -192,7 +206,7 @@ static int run(struct pl_direct_runner *base, struct pl_operation *op, const str
              ? scout(direct, op, script, view)
              : 0;
     if (rc == 0)
-        rc = run_script(direct, op, script);
+        rc = run_script(direct, op, script, view);
     if (pl_script_needs_refresh(script) || direct->wants_scout)
         atomic_store(&direct->lua_user, NEXT_WORKER);
     return rc;

@@ -87,7 +87,11 @@ static int read_part(struct pl_direct_executor *direct, struct pl_operation *par
     if (!is_own(direct, part))
         return take_fetched(direct, part, &item) != 0 ? NEEDS_WORKER
                                                       : pl_prefetch_answer_get(&direct->prefetch, part, item);
-    rc = pl_read(&direct->context, part);
+    if (part->name == PL_OP_GET && part->parent == NULL && pl_eager_find_stored(&direct->eager, part, &item))
+        rc =
+            pl_run_budget_spend(&direct->budget, item.bytes.len) ? pl_read_fetched(part, item) : NEEDS_WORKER;
+    else
+        rc = pl_read(&direct->context, part);
     pl_hot_keys_note(direct->hot_keys, part);
     return rc;
 }
@@ -172,16 +176,19 @@ static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
     uint32_t count;
     const struct pl_operation *parts;
     struct pl_bytes unused;
+    int rc;
 
-    if (dry_run == NULL) /* the preview of an index reads no items */
+    if (dry_run == NULL) { /* the preview of an index reads no items */
+        direct->eager.is_stopped = true;
         return direct->view->evaluate(direct->view->shard, op);
+    }
     if (!can_read(direct, dry_run->request) || gather_stored(direct, op) != 0)
         return NEEDS_WORKER;
     parts = pl_request_parts(dry_run->request, &count);
     for (uint32_t i = 0; i < count; i++)
         direct->overlay.has_met_write |= pl_write_view_overlaid(direct->view->data, parts[i].plan.place.key,
                                                                 &unused) != PL_INFLIGHT_UNKNOWN;
-    return direct->view->evaluate(direct->view->shard, op);
+    return pl_eager_dry_run(&direct->eager, op, &rc) ? rc : direct->view->evaluate(direct->view->shard, op);
 }
 
 /* Items in a reply need no copy, because nothing is applied or appended during the run. */

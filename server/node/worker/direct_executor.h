@@ -4,6 +4,7 @@
 
 #include "engine/execute/direct.h"
 #include "node/router/parking.h"
+#include "node/worker/eager.h"
 #include "node/worker/prefetch.h"
 
 /**
@@ -21,7 +22,8 @@ struct pl_direct_executor {
     struct pl_executor executor;
     struct pl_run_budget budget;
     struct pl_prefetch prefetch;
-    bool needs_worker; /* the run was abandoned for one of its requests */
+    struct pl_eager eager; /* its owner begins it for each run */
+    bool needs_worker;     /* the run was abandoned for one of its requests */
 
     /* Private. */
     const struct pl_direct_view *view;

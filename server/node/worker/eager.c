@@ -125,8 +125,8 @@ static void note(struct history *history, const struct pl_staged *staged)
 }
 
 /*
- * Stage the whole buffer, and make the writes of the request's item final. If one of those fails, return its error, with the message
- * in `why`. The failure of another write only stops the run, and is left to the commit.
+ * Stage the whole buffer, and make the writes of the request's item final. If one of those fails, return its error, and give
+ * `explained` the message unless that is NULL. The failure of another write only stops the run, and is left to the commit.
  */
 static int stage_buffer(struct pl_eager *eager, const struct pl_operation *request, struct history *history,
                         struct pl_operation *explained)

@@ -177,8 +177,8 @@ static void run(struct worker *worker, struct pl_operation *op)
                                  QUEUE_WAIT_MS / 1000);
     if (rc == 0)
         rc = scout_or_run(worker, op);
-    if (rc == 0 && worker->runner.has_dry_run && worker->procedures->direct != NULL)
-        pl_direct_note_dry_run(worker->procedures->direct, op);
+    if (rc == 0 && worker->procedures->direct != NULL)
+        pl_direct_note_run(worker->procedures->direct, &worker->runner, op);
     if (rc == 0)
         rc = check_serving(worker->procedures); /* a stop looks like a time-out to the function */
     if (rc == 0 && !pl_remote_reads_are_due(op) &&
@@ -389,6 +389,7 @@ int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
     pl_json_add_number(at, "conflicts", atomic_load(&counts->conflicts));
     pl_json_add_number(at, "failures", atomic_load(&counts->failures));
     pl_json_add_number(at, "direct_runs", atomic_load(&counts->direct_runs));
+    pl_json_add_number(at, "eager_runs", atomic_load(&counts->eager_runs));
     pl_json_add_number(at, "abandoned_runs", atomic_load(&counts->abandoned_runs));
     pl_json_add_number(at, "waiting", atomic_load(&counts->waits.parked));
     pl_json_add_number(at, "wakeups", atomic_load(&counts->waits.wakeups));

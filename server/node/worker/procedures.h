@@ -15,7 +15,7 @@ struct cJSON;
 
 /** Since the start. All hosts of a node share them. */
 struct pl_procedure_counts {
-    atomic_uint_fast64_t calls, conflicts, failures, direct_runs, abandoned_runs;
+    atomic_uint_fast64_t calls, conflicts, failures, direct_runs, eager_runs, abandoned_runs;
     atomic_uint_fast64_t scouting_runs, fetched_reads, fetched_bytes; /* the last is the present amount */
     atomic_uint_fast64_t fetched_bytes_max;
     struct pl_wait_counts waits;
