@@ -61,6 +61,24 @@ static struct pl_db *check_db(lua_State *L, int arg)
     return box->db;
 }
 
+/* Finding the type by its name takes long, so the call remembers its metatable. The registry keeps that alive. */
+static struct pl_db *check_db_of_call(lua_State *L, int arg, struct pl_call *call)
+{
+    const struct box *box = lua_type(L, arg) == LUA_TUSERDATA ? lua_touserdata(L, arg) : NULL;
+    const void *type = NULL;
+    struct pl_db *db;
+
+    if (box != NULL && lua_getmetatable(L, arg)) {
+        type = lua_topointer(L, -1);
+        lua_pop(L, 1);
+    }
+    if (type != NULL && type == call->db_type && box->call == box->loan->call && box->db->callbacks != NULL)
+        return box->db;
+    db = check_db(L, arg);
+    call->db_type = type;
+    return db;
+}
+
 static struct pl_db_request *take_request(struct pl_db *db)
 {
     struct pl_db_request *request = db->spare;
@@ -73,7 +91,7 @@ static struct pl_db_request *take_request(struct pl_db *db)
 
 static void begin(lua_State *L, int arg, enum pl_operation_name name, struct pl_call *call)
 {
-    struct pl_db *db = check_db(L, arg);
+    struct pl_db *db = check_db_of_call(L, arg, call);
     struct pl_db_request *request;
 
     /*
@@ -89,7 +107,7 @@ static void begin(lua_State *L, int arg, enum pl_operation_name name, struct pl_
     }
     request->db = db;
     request->next = NULL;
-    pl_operation_reset(&request->op, name);
+    request->op.name = name; /* it is new, or end() has reset it */
     pl_buf_clear(&request->rows);
     db->begun++;
     call->owner = request;

@@ -29,6 +29,7 @@ struct pl_call {
     bool lost;                  /* it is still running, so its reply must not be read */
     bool skips_blind_writes;    /* see struct pl_db_callbacks */
     bool is_of_procedure;
+    const void *db_type; /* the engine's, kept from one call to the next */
 };
 
 /**

@@ -46,6 +46,32 @@ static bool copy_bytes(struct pl_arena *arena, struct pl_bytes from, struct pl_b
     return to->data != NULL;
 }
 
+static struct pl_bytes keep(char **at, struct pl_bytes bytes)
+{
+    struct pl_bytes copy = pl_bytes(*at, bytes.len);
+
+    if (bytes.len > 0)
+        *at = mempcpy(*at, bytes.data, bytes.len);
+    return copy;
+}
+
+static bool copy_parts(struct pl_operation *to, struct pl_arena *arena, const struct pl_operation *from,
+                       struct pl_bytes item)
+{
+    const struct pl_plan *plan = &from->plan;
+    char *at = pl_arena_alloc(arena, item.len + plan->pk.len + plan->tail.len + plan->place.key.len +
+                                         plan->place.full.len);
+
+    if (at == NULL)
+        return false;
+    to->asked.item.bytes = keep(&at, item);
+    to->plan.pk = keep(&at, plan->pk);
+    to->plan.tail = keep(&at, plan->tail);
+    to->plan.place.key = keep(&at, plan->place.key);
+    to->plan.place.full = keep(&at, plan->place.full);
+    return true;
+}
+
 /* Copying is cheaper than moving, after which the next request would have to allocate all its memory again. */
 static int copy_write(struct pl_operation *to, struct pl_arena *arena, const struct pl_operation *from,
                       const struct pl_item *image)
@@ -54,11 +80,7 @@ static int copy_write(struct pl_operation *to, struct pl_arena *arena, const str
     bool deletes = from->name == PL_OP_DELETE || item->bytes.data == NULL;
 
     pl_operation_init(to, deletes ? PL_OP_DELETE : PL_OP_PUT);
-    if (!copy_bytes(arena, item->bytes, &to->asked.item.bytes) ||
-        !copy_bytes(arena, from->plan.pk, &to->plan.pk) ||
-        !copy_bytes(arena, from->plan.tail, &to->plan.tail) ||
-        !copy_bytes(arena, from->plan.place.key, &to->plan.place.key) ||
-        !copy_bytes(arena, from->plan.place.full, &to->plan.place.full))
+    if (!copy_parts(to, arena, from, item->bytes))
         return PL_ENOMEM;
     to->asked.item.size_bytes = item->size_bytes;
     to->asked.actor = from->asked.actor;
