@@ -86,5 +86,5 @@ add_library(pl_model STATIC
 target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON m)
 # Codes are stored, so every compiler and processor must round alike. Their loops are vectorised only with -O3.
 set_source_files_properties(vector/code.c vector/floats.c PROPERTIES COMPILE_OPTIONS "-O3;-ffp-contract=off")
-# Each request clears an operation several times, for which the library's memset() needs fewer steps than an inlined one.
+# Each request clears an operation several times, and the library's memset() is the cheaper one.
 set_source_files_properties(operation.c PROPERTIES COMPILE_OPTIONS -fno-builtin-memset)

@@ -287,7 +287,9 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
 
 /* ---- eager runs --------------------------------------------------------------------------------------- */
 
-/* Enabling a feature would replace the tables in the middle of a run. So the commit must evaluate such a write again. */
+/*
+ * Enabling a feature would replace the tables in the middle of a run. So the commit must evaluate such a write again.
+ */
 struct deferring_gate {
     struct pl_feature_gate gate;
     bool is_asked;

@@ -26,7 +26,10 @@ struct pl_transact {
     uint64_t scripts_ns;         /* of the transaction that is judged */
     bool out_of_time;            /* a child was refused because of `scripts_ms_max` */
 
-    /* `change` has the effects of so many writes of an eager run. Whoever changes the state under them must set this to 0. */
+    /*
+     * `change` has the effects of so many writes of an eager run. Whoever changes the state under them must set this
+     * to 0.
+     */
     uint32_t staged_count;
     const struct pl_operation
         *staged_call;  /* they are its first children. NULL: the run has not ended, or has stopped */
@@ -54,8 +57,9 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
 struct pl_staged;
 
 /**
- * Evaluate a prepared write of an eager run, on top of the `position` writes that it has staged, and return the `rc` of its reply.
- * A refused write leaves no effects. No other transaction or dry run may come between two calls for one run.
+ * Evaluate a prepared write of an eager run, on top of the `position` writes that it has staged, and return the `rc`
+ * of its reply. A refused write leaves no effects. No other transaction or dry run may come between two calls for one
+ * run.
  */
 int pl_transact_stage(struct pl_transact *transact, struct pl_evaluator *evaluator,
                       struct pl_operation *write, struct pl_script *script, uint32_t position,

@@ -129,7 +129,10 @@ static int write_value(lua_State *L, int index, const char *attribute, struct wr
     return rc != 0 ? rc : pl_options_add_value(w->call, placeholder, value);
 }
 
-/* The newest placeholders are its name and its value. The parser checks the bounds of a BETWEEN, and refuses most other types. */
+/*
+ * The newest placeholders are its name and its value. The parser checks the bounds of a BETWEEN, and refuses most
+ * other types.
+ */
 static void note_part(struct writer *w, const struct form *form)
 {
     const struct pl_expr_params *params = &w->call->op->asked.params;

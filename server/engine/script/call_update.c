@@ -189,7 +189,10 @@ struct simple {
     struct pl_simple_action actions[PL_SIMPLE_ACTIONS_MAX]; /* in the order of the text */
 };
 
-/* The value is on top of the stack. Together the values stay below the size of an item, which only a text is checked for. */
+/*
+ * The value is on top of the stack. Together the values stay below the size of an item, which only a text is checked
+ * for.
+ */
 static bool take_operand(lua_State *L, struct simple *s, struct pl_simple_action *action)
 {
     if (pl_call_value(L, lua_gettop(L), s->call, NULL, &action->value) != 0 ||
@@ -236,8 +239,8 @@ static bool take_actions(lua_State *L, int index, struct simple *s)
 }
 
 /*
- * A write that goes into a write buffer needs only its tree. Others may be sent to another node, or be prepared again. The
- * placeholders of the text would also change the message about unused ones, and a condition could use them.
+ * A write that goes into a write buffer needs only its tree. Others may be sent to another node, or be prepared again.
+ * The placeholders of the text would also change the message about unused ones, and a condition could use them.
  */
 static bool needs_text(const struct pl_call *call)
 {

@@ -155,8 +155,8 @@ static bool extend_by_cpu_time(struct pl_sandbox *s, uint64_t now_ns)
 }
 
 /*
- * A run that was only preempted would gain nothing by starting again elsewhere. So its grace is CPU time, and lasts until that is
- * used up or the run waits for the disk.
+ * A run that was only preempted would gain nothing by starting again elsewhere. So its grace is CPU time, and lasts
+ * until that is used up or the run waits for the disk.
  */
 static bool extend_by_grace(struct pl_sandbox *s, uint64_t now_ns)
 {

@@ -243,7 +243,10 @@ struct pl_key_part {
     enum pl_range_kind kind;
     struct pl_value low, high;
 };
-/** What pl_key_condition_parse() makes of at most PL_KEY_COMPONENTS_MAX conditions on different attributes. NULL: no memory. */
+/**
+ * What pl_key_condition_parse() makes of at most PL_KEY_COMPONENTS_MAX conditions on different attributes. NULL: no
+ * memory.
+ */
 struct pl_key_parts *pl_key_parts_make(struct pl_arena *arena, const struct pl_key_part *parts,
                                        uint32_t count);
 int pl_key_condition_from_parts(const struct pl_key_part *parts, uint32_t count,

@@ -15,8 +15,8 @@ struct pl_simple_action {
 
 /**
  * Make the tree that pl_update_parse() makes of these actions in a text with literals. There are from one to
- * PL_SIMPLE_ACTIONS_MAX of them, and their names and values are copied. PL_ENOMEM. PL_EINVALID, without a message, if the
- * parser would refuse them.
+ * PL_SIMPLE_ACTIONS_MAX of them, and their names and values are copied. PL_ENOMEM. PL_EINVALID, without a message, if
+ * the parser would refuse them.
  */
 int pl_simple_update_make(struct pl_arena *arena, const struct pl_simple_action *actions, uint32_t count,
                           struct pl_update **out);

@@ -13,8 +13,9 @@
  *     credit   rises with each run that gains from being direct, or would have. A call runs directly while there is any
  *     debt     rises with each direct run that is abandoned. With too much of it, calls run on workers whatever the credit
  *
- * A short run that writes gains a little, because it spares the way through a worker. That does not outweigh an abandoned run, which
- * resets the module's variables. So the procedure runs directly only after a streak of such runs, and each abandoned run makes the next streak longer.
+ * A short run that writes gains a little, because it spares the way through a worker. That does not outweigh an
+ * abandoned run, which resets the module's variables. So the procedure runs directly only after a streak of such runs,
+ * and each abandoned run makes the next streak longer.
  *
  * Every call lowers credit and debt, so the choice follows the load. Zeroes are a new profile. Any thread may use it.
  */

@@ -23,7 +23,10 @@ void pl_direct_free(struct pl_direct *direct);
 /** Decide where the next run of a prepared call takes place, and note that in its commit. True: on the shard. Any thread. */
 bool pl_direct_choose(struct pl_direct *direct, struct pl_operation *op);
 
-/** `runner` has run the call, and has handed its writes over. Note whether a direct run would have cost less. Any thread. */
+/**
+ * `runner` has run the call, and has handed its writes over. Note whether a direct run would have cost less. Any
+ * thread.
+ */
 void pl_direct_note_run(struct pl_direct *direct, const struct pl_runner *runner,
                         const struct pl_operation *op);
 

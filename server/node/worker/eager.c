@@ -19,7 +19,10 @@ static bool stop(struct pl_eager *eager)
     return false;
 }
 
-/* Catch up with what the runner has done to its `count` writes. Once it has combined two, they no longer match what is staged. */
+/*
+ * Catch up with what the runner has done to its `count` writes. Once it has combined two, they no longer match what is
+ * staged.
+ */
 static bool follow(struct pl_eager *eager, struct pl_operation *writes, uint32_t count)
 {
     if (eager->is_stopped || count != eager->buffer->added_count ||
@@ -42,7 +45,10 @@ static bool has_plain_indexes(const struct pl_direct_view *view, const struct pl
     return true;
 }
 
-/* For the other writes, the commit does more than a dry run: it asks other groups, migrates, throttles or checks for duplicates. */
+/*
+ * For the other writes, the commit does more than a dry run: it asks other groups, migrates, throttles or checks for
+ * duplicates.
+ */
 static bool can_stage(const struct pl_direct_view *view, const struct pl_operation *write)
 {
     const struct pl_table *table = write->plan.table;
@@ -64,8 +70,8 @@ static bool is_same_collection(const struct pl_operation *a, const struct pl_ope
 }
 
 /*
- * A dry run leaves out the writes of other items. Staging them must not show: their before_write must not run before the commit,
- * and they must not change the room in the request's collection.
+ * A dry run leaves out the writes of other items. Staging them must not show: their before_write must not run before
+ * the commit, and they must not change the room in the request's collection.
  */
 static bool can_stage_for(const struct pl_eager *eager, const struct pl_operation *request)
 {
@@ -125,8 +131,9 @@ static void note(struct history *history, const struct pl_staged *staged)
 }
 
 /*
- * Stage the whole buffer, and make the writes of the request's item final. If one of those fails, return its error, and give
- * `explained` the message unless that is NULL. The failure of another write only stops the run, and is left to the commit.
+ * Stage the whole buffer, and make the writes of the request's item final. If one of those fails, return its error,
+ * and give `explained` the message unless that is NULL. The failure of another write only stops the run, and is left
+ * to the commit.
  */
 static int stage_buffer(struct pl_eager *eager, const struct pl_operation *request, struct history *history,
                         struct pl_operation *explained)
@@ -155,7 +162,10 @@ static int stage_buffer(struct pl_eager *eager, const struct pl_operation *reque
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
-/* A dry run follows, which would stage the same writes. Only that can report a refusal without running before_write again. */
+/*
+ * A dry run follows, which would stage the same writes. Only that can report a refusal without running before_write
+ * again.
+ */
 bool pl_eager_find_stored(struct pl_eager *eager, const struct pl_operation *get, struct pl_item *out)
 {
     struct pl_write_buffer *buffer = eager->buffer;

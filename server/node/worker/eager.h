@@ -6,15 +6,16 @@
 #include "node/procedure/write_buffer.h"
 
 /**
- * An *eager* run is a direct run that evaluates each write only once. Where a worker needs a dry run, it stages the writes so far
- * in the shard's transaction (engine/execute/transact.h), and the commit goes on from there.
+ * An *eager* run is a direct run that evaluates each write only once. Where a worker needs a dry run, it stages the
+ * writes so far in the shard's transaction (engine/execute/transact.h), and the commit goes on from there.
  *
  *     write buffer   ● ● ● ● ○ ○       ● staged: its effects are in the transaction's change
  *                            └─ the next request that needs a result, or the commit, continues here
  *
- * The write buffer has all writes, exactly as on a worker, so what is staged only saves work. When a run does something that staging
- * does not cover, it *stops*: the staged effects are dropped, and dry runs and the commit evaluate the buffer as usual. The function
- * notices nothing, and is not abandoned. The shard also drops the effects if anything comes between the run and its commit.
+ * The write buffer has all writes, exactly as on a worker, so what is staged only saves work. When a run does
+ * something that staging does not cover, it *stops*: the staged effects are dropped, and dry runs and the commit
+ * evaluate the buffer as usual. The function notices nothing, and is not abandoned. The shard also drops the effects
+ * if anything comes between the run and its commit.
  *
  * It belongs to the shard's thread.
  */
@@ -37,7 +38,10 @@ void pl_eager_begin(struct pl_eager *eager, const struct pl_direct_view *view, s
 /** If the run has written the item of a prepared GET, find it as it was before the run. False: it must be read. */
 bool pl_eager_find_stored(struct pl_eager *eager, const struct pl_operation *get, struct pl_item *out);
 
-/** Answer a DRY_RUN of a request, and put the `rc` for its reply into `rc`. False: the run has stopped, and the shard must answer. */
+/**
+ * Answer a DRY_RUN of a request, and put the `rc` for its reply into `rc`. False: the run has stopped, and the shard
+ * must answer.
+ */
 bool pl_eager_dry_run(struct pl_eager *eager, struct pl_operation *op, int *rc);
 
 /** The call has got the buffer's writes as its children. True if some are staged, and the commit may use that. */

@@ -160,7 +160,8 @@ describe("an eager run #threads #direct", function()
   end)
 
   it("is not abandoned again and again for a short writer that sometimes scans", function()
-    start 'if args.i % 100 == 0 then db:count("Names", nil, { unvalidated = true }) end db:put("Lines", { id = "a", n = 1 })'
+    start [[if args.i % 100 == 0 then db:count("Names", nil, { unvalidated = true }) end
+      db:put("Lines", { id = "a", n = 1 })]]
     for i = 1, 600 do assert.are.equal("OK", client:ask('CALL p {"i":%d}', i)) end
     assert(metric "abandoned_runs" >= 1 and metric "abandoned_runs" <= 2, metric "abandoned_runs")
   end)

@@ -1,7 +1,7 @@
---- Random procedures that write, with all kinds of values, options and tables. They have no model: servers are compared.
+--- Random procedures that write, with all kinds of values, options and tables. Specs compare their results.
 --
--- A program writes its own partition key in each table, and returns all that its requests have answered. About one request
--- in thirty is wrong. `args.i` changes its keys and values from call to call.
+-- A program writes its own partition key in each table, and returns all that its requests have answered. A few
+-- requests are wrong. `args.i` changes its keys and values from call to call.
 local write_programs = {}
 
 local KEYS = 'partition_key = "P:N", sort_key = "N:N", stream = "new_and_old_images"'
@@ -42,7 +42,8 @@ end } }]]
 
 -- Each hole is filled from its list, or once in a while from the second list, with something unusual or wrong.
 local HOLES = {
-  KEY = { { "{ P = P, N = $N }" }, { "{ P = P }", '{ P = P, N = "1" }', "{ P = P, N = 1, V = 1 }", "{ P = P, N = 1.0 }" } },
+  KEY = { { "{ P = P, N = $N }" },
+    { "{ P = P }", '{ P = P, N = "1" }', "{ P = P, N = 1, V = 1 }", "{ P = P, N = 1.0 }" } },
   N = { { "1", "1", "2", "3", "i % 3 + 1" } },
   NUMBER = { { "0", "1", "-1", "7", "10", "-100", "i", "-i * 50", "99999", "2.5", "999999999999999999",
     "-999999999999999999", "1000000000000000000", "math.maxinteger", "math.mininteger", "12345678901234567" },
@@ -53,20 +54,24 @@ local HOLES = {
     'perilune.binary "\\0"', "perilune.null", '"X + 1"' }, { "print", "{ 1, a = 2 }" } },
   NAME = { { "X", "X", "Y", "x", "Xa", '["é"]', '["a.b"]', '["#x"]', '[("n"):rep(127)]', '[("n"):rep(128)]' },
     { '[""]', "[1]", '["\\xff"]', "N" } },
-  ITEM = { { "{ P = P, N = $N }", "{ P = P, N = $N, V = $NUMBER, G = $TEXT }", "{ P = P, N = $N, V = $NUMBER, $NAME = $ANY }",
-    "{ P = P, N = $N, a = 1, b = 2, c = 3, d = 4, e = 5, f = 6, g = 7, h = 8, j = 9, k = 1, l = 2, m = 3, n = 4, o = 5, " ..
-    "$NAME = $ANY }" } },
+  ITEM = { { "{ P = P, N = $N }", "{ P = P, N = $N, V = $NUMBER, G = $TEXT }",
+    "{ P = P, N = $N, V = $NUMBER, $NAME = $ANY }",
+    "{ P = P, N = $N, a = 1, b = 2, c = 3, d = 4, e = 5, f = 6, g = 7, h = 8, j = 9, k = 1, l = 2, m = 3, " ..
+    "n = 4, o = 5, $NAME = $ANY }" } },
   UPDATE = { { "{ add = { V = $NUMBER } }", "{ add = { V = $NUMBER, Count = 1 } }", "{ set = { V = $NUMBER } }",
     "{ set = { G = $TEXT, $NAME = $ANY }, add = { Count = i } }", "{ set = { $NAME = $ANY } }",
     '{ remove = { "X", "V" } }', '{ remove = { "G" }, add = { Tags = perilune.set { "t" .. i % 2, "u" } } }',
     '{ delete = { Tags = perilune.set { "u" } } }', '"ADD V 1"', '"SET V = if_not_exists(V, 0) + 2 REMOVE X"', "{}" },
     { "{ set = { V = 1 }, add = { V = 1 } }", "{ add = { G = 1 } }", "{ add = { X = true } }", "{ delete = { V = 1 } }",
       "{ put = {} }", "{ set = 1 }", '{ remove = { "X", "X" } }', '{ remove = { X = "X" } }' } },
-  CONDITION = { { '"attribute_exists(V)"', '"attribute_not_exists(P)"', '"V > 0"', '"V < :most", values = { most = 50 }' },
+  CONDITION = { { '"attribute_exists(V)"', '"attribute_not_exists(P)"', '"V > 0"',
+    '"V < :most", values = { most = 50 }' },
     { '"@small"', '"V >"', '"V = :u_1"', '"V = 1", values = { unused = 1 }' } },
-  OPTIONS = { { "nil", "nil", "nil", "nil", "{ condition = $CONDITION }", '{ returns = "ALL_OLD" }', "{ capacity = used }",
-    '{ condition = $CONDITION, on_failure = "ALL_OLD", capacity = used }' }, { "{ values = { v = 1 } }", "{}" } },
-  RANGE = { { "$N", "perilune.le($N)", "perilune.lt($N)", "perilune.ge($NUMBER)", "perilune.gt($N)", "perilune.between(1, $N)" },
+  OPTIONS = { { "nil", "nil", "nil", "nil", "{ condition = $CONDITION }", '{ returns = "ALL_OLD" }',
+    "{ capacity = used }", '{ condition = $CONDITION, on_failure = "ALL_OLD", capacity = used }' },
+    { "{ values = { v = 1 } }", "{}" } },
+  RANGE = { { "$N", "perilune.le($N)", "perilune.lt($N)", "perilune.ge($NUMBER)", "perilune.gt($N)",
+    "perilune.between(1, $N)" },
     { "perilune.lt(true)", "perilune.begins_with(1)", 'perilune.begins_with "a"', "perilune.between(2, 1)" } },
   STATEMENT = { {
     "see(db:put($T, $ITEM, $OPTIONS))", "see(db:put($T, $ITEM, $OPTIONS))", "see(db:delete($T, $KEY, $OPTIONS))",
