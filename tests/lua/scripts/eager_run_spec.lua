@@ -101,6 +101,15 @@ describe("an eager run #threads #direct", function()
     call_until("direct_runs", function(reply) assert.matches("^ERR [%a]+ no$", reply) end)
   end)
 
+  it("fails at its commit if an unread write has failed", function()
+    start('db:update("Lines", { id = "b", n = 1 }, { add = { v = 1 } }) db:put("Lines", { id = "a", n = 1 }) ' ..
+      'return db:get("Lines", { id = "a", n = 1 }).n')
+    assert.are.equal("OK", client:ask 'PUT Lines {"id":"b","n":1,"v":"text"}')
+    local on_worker = client:ask "CALL p"
+    assert.matches("^ERR ValidationException lines.lua:1: update of Lines", on_worker)
+    call_until("direct_runs", function(reply) assert.are.equal(on_worker, reply) end)
+  end)
+
   it("finds no more room in a collection than a worker", function()
     start([[db:delete("Lines", { id = "a", n = 1 })
       db:put("Lines", { id = "a", n = 2, text = ("x"):rep(6000) }, { returns = "ALL_OLD" })]],
@@ -133,7 +142,7 @@ describe("an eager run #threads #direct", function()
     start(ADD .. [[if args.i or db:delete("Lines", { id = "b", n = 1 }, { condition = "v = 1" }) then return 1 end
       db:wait()]])
     call_until("eager_runs", function(reply) assert.are.equal("OK 1", reply) end)
-    local waiter <close> = line_client.connect(running.address):send "CALL p WAIT 60000"
+    local waiter <close> = line_client.connect(running.address):send "CALL p WAIT 600000"
     eventually("the call is parked", function() return metric "waiting" == 1 end)
     assert.are.equal("OK", client:ask 'PUT Lines {"id":"b","n":1,"v":1}')
     eventually("the call is woken", function() return metric "wakeups" > 0 end)
