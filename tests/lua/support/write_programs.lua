@@ -56,6 +56,7 @@ local HOLES = {
     { '[""]', "[1]", '["\\xff"]', "N" } },
   ITEM = { { "{ P = P, N = $N }", "{ P = P, N = $N, V = $NUMBER, G = $TEXT }",
     "{ P = P, N = $N, V = $NUMBER, $NAME = $ANY }",
+    "{ P = P, N = $N, Xb = i, X = $ANY, Xa = true, Name = $TEXT }",
     "{ P = P, N = $N, a = 1, b = 2, c = 3, d = 4, e = 5, f = 6, g = 7, h = 8, j = 9, k = 1, l = 2, m = 3, " ..
     "n = 4, o = 5, $NAME = $ANY }" } },
   UPDATE = { { "{ add = { V = $NUMBER } }", "{ add = { V = $NUMBER, Count = 1 } }", "{ set = { V = $NUMBER } }",
