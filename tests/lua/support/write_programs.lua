@@ -27,7 +27,7 @@ write_programs.INDEXES = { "Indexed/ByV", "Indexed/ByG", "Typed/ByV", "Unique/By
 
 local MODULE = [[
 return { procedures = { w$ID = function(db, args)
-  if args.warm then return db:delete("Plain", { P = $ID, N = -2 }, { returns = "ALL_OLD" }) and 1 end
+  if args.warm then return db:delete("Unique", { P = $ID, N = -2 }, { returns = "ALL_OLD" }) and 1 end
   if args.on_worker then db:count("Empty", nil, { unvalidated = true }) end
   local P, i, seen, used = $ID, args.i, perilune.list {}, {}
   local function see(...)
