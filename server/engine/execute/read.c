@@ -5,6 +5,7 @@
 #include "engine/execute/item_mistakes.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
+#include "engine/records/front.h"
 #include "engine/records/place.h"
 #include "model/expr/cost.h"
 #include "model/record.h"
@@ -404,13 +405,17 @@ static int seek_down(struct walk *walk, struct pl_bytes *key, struct pl_bytes *r
     return rc;
 }
 
+static void find_start_up(const struct walk *walk, struct pl_key *out, uint16_t *prefix_len)
+{
+    pl_key_seek(out, &walk->space, walk->op->plan.pk,
+                walk->asked->has_start_key ? walk->plan->start_tail : walk->plan->low, prefix_len);
+}
+
 static int seek_up(struct walk *walk, struct pl_bytes *key, struct pl_bytes *record, uint16_t *prefix_len)
 {
-    struct pl_operation *op = walk->op;
     struct pl_key at;
 
-    pl_key_seek(&at, &walk->space, op->plan.pk,
-                walk->asked->has_start_key ? walk->plan->start_tail : walk->plan->low, prefix_len);
+    find_start_up(walk, &at, prefix_len);
     return pl_snapshot_seek_in(walk->context->snapshot, pl_key_view(&at), PL_KEY_PREFIX_BYTES, key, record);
 }
 
@@ -430,6 +435,9 @@ struct merge {
     int stored_rc; /* of the snapshot's last step */
     struct record stored;
     const struct record *low, *high; /* those in flight that are still to come, without `high` itself */
+    bool is_sorted;                  /* `low` and `high` are set only when the walk may have reached one */
+    struct pl_front *front;          /* of a walk upwards; may be NULL */
+    bool seeks_first;                /* the next record at or after the front's `from` is its `first` */
 };
 
 static void collect(void *state, struct pl_bytes key, struct pl_bytes value)
@@ -453,14 +461,19 @@ static int sort_inflight(struct merge *merge)
 
     if (!pl_run_budget_spend(overlay->budget, pl_inflight_count(overlay->inflight) * WORK_OF_KEY))
         return PL_EOVERLOAD;
+    merge->is_sorted = true;
     pl_buf_clear(&overlay->records);
     pl_inflight_each(overlay->inflight, collect, merge);
     count = overlay->records.len / sizeof(struct record);
-    if (count == 0 || pl_buf_status(&overlay->records) != 0)
+    if (pl_buf_status(&overlay->records) != 0)
         return pl_buf_status(&overlay->records);
-    qsort(overlay->records.data, count, sizeof(struct record), compare_records);
-    merge->low = (const void *)overlay->records.data;
-    merge->high = merge->low + count;
+    if (count > 0) {
+        qsort(overlay->records.data, count, sizeof(struct record), compare_records);
+        merge->low = (const void *)overlay->records.data;
+        merge->high = merge->low + count;
+    }
+    if (merge->front != NULL)
+        pl_front_set_lowest_put(merge->front, count > 0 ? &merge->low->key : NULL);
     return 0;
 }
 
@@ -478,18 +491,33 @@ static void step_stored(struct merge *merge)
                                          : pl_snapshot_next(snapshot, &stored->key, &stored->value);
 }
 
+static bool has_failed(const struct merge *merge)
+{
+    return merge->stored_rc != 0 && merge->stored_rc != PL_ENOTFOUND;
+}
+
+static bool must_sort(const struct merge *merge)
+{
+    return !merge->is_sorted && !has_failed(merge) &&
+           (merge->front == NULL ||
+            pl_front_may_have_put(merge->front, has_stored(merge) ? &merge->stored.key : NULL));
+}
+
 /* The next record, which is `&merge->stored` or one in flight. NULL at the end, and after a failure in `stored_rc`. */
 static const struct record *peek(struct merge *merge)
 {
     struct pl_read_overlay *overlay = merge->context->overlay;
     const struct record *next;
     struct pl_bytes unused;
+    int rc;
 
     for (; has_stored(merge) &&
            pl_inflight_get(overlay->inflight, merge->stored.key, &unused) != PL_INFLIGHT_UNKNOWN;
          step_stored(merge))
         overlay->has_met_write = true;
-    if (merge->low == merge->high || (merge->stored_rc != 0 && merge->stored_rc != PL_ENOTFOUND))
+    if (must_sort(merge) && (rc = sort_inflight(merge)) != 0)
+        merge->stored_rc = rc;
+    if (merge->low == merge->high || has_failed(merge))
         return has_stored(merge) ? &merge->stored : NULL;
     next = merge->descending ? merge->high - 1 : merge->low;
     return has_stored(merge) && (compare_records(&merge->stored, next) < 0) != merge->descending
@@ -523,12 +551,44 @@ static int visit_merged(struct walk *walk, struct merge *merge, const struct rec
     return pl_run_budget_spend(overlay->budget, work) ? rc : PL_EOVERLOAD;
 }
 
+static int seek_merged(struct walk *walk, struct merge *merge)
+{
+    struct pl_fronts *fronts = walk->context->overlay->fronts;
+    struct record *stored = &merge->stored;
+    struct pl_key start;
+    uint16_t prefix_len;
+
+    if (merge->descending)
+        return seek_down(walk, &stored->key, &stored->value, &prefix_len);
+    find_start_up(walk, &start, &prefix_len);
+    merge->front = fronts == NULL ? NULL : pl_fronts_get(fronts, merge->prefix);
+    merge->seeks_first = merge->front != NULL && pl_front_enter(merge->front, pl_key_view(&start));
+    return pl_snapshot_seek_in(walk->context->snapshot,
+                               pl_key_view(merge->seeks_first ? &merge->front->first : &start),
+                               PL_KEY_PREFIX_BYTES, &stored->key, &stored->value);
+}
+
+/* `record` is what peek() has returned. */
+static void note_first(struct merge *merge, const struct record *record)
+{
+    if (!merge->seeks_first || has_failed(merge) ||
+        (record != NULL && pl_bytes_compare(record->key, pl_key_view(&merge->front->from)) < 0))
+        return;
+    pl_front_set_first(merge->front, record != NULL ? &record->key : NULL);
+    merge->seeks_first = false;
+}
+
 static int query_merged(struct walk *walk, struct pl_read_range *range, struct merge *merge)
 {
-    const struct record *record;
-    int rc = sort_inflight(merge);
+    int rc = GO_ON;
 
-    while (rc == GO_ON && (record = peek(merge)) != NULL) {
+    merge->stored_rc = seek_merged(walk, merge);
+    while (rc == GO_ON) {
+        const struct record *record = peek(merge);
+
+        note_first(merge, record);
+        if (record == NULL)
+            break;
         rc = visit_merged(walk, merge, record);
         if (range != NULL)
             pl_read_range_visit(range, record->key, record->value, rc == STOP);
@@ -572,15 +632,13 @@ static int query(struct walk *walk, struct pl_read_range *range)
     int rc;
 
     pl_key_seek(&end, &walk->space, op->plan.pk, walk->plan->high, &prefix_len);
-    rc = walk->asked->descending ? seek_down(walk, &key, &record, &prefix_len)
-                                 : seek_up(walk, &key, &record, &prefix_len);
     if (walk->context->overlay != NULL)
         return query_merged(walk, range,
                             &(struct merge){ .context = walk->context,
                                              .prefix = pl_bytes(end.bytes, prefix_len),
-                                             .descending = walk->asked->descending,
-                                             .stored_rc = rc,
-                                             .stored = { key, record } });
+                                             .descending = walk->asked->descending });
+    rc = walk->asked->descending ? seek_down(walk, &key, &record, &prefix_len)
+                                 : seek_up(walk, &key, &record, &prefix_len);
     while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(end.bytes, prefix_len))) {
         rc = visit_record(walk, key, record, prefix_len);
         if (range != NULL)

@@ -33,6 +33,7 @@ struct pl_read_context {
 /** With this, a GET or QUERY on the shard's thread also sees the writes in flight. */
 struct pl_read_overlay {
     const struct pl_inflight *inflight;
+    struct pl_fronts *fronts; /* those that go with `inflight` (engine/records/front.h); may be NULL */
     struct pl_run_budget
         *budget;           /* pays for each record. A read that it does not cover fails with PL_EOVERLOAD */
     bool has_met_write;    /* out: a read has come to a key in flight */

@@ -36,6 +36,7 @@ static struct pl_direct_view view_of(struct pl_shard *shard)
     bool may_lack_data = shard->crosses_groups || !shard->is_meta;
 
     return (struct pl_direct_view){ .data = &shard->evaluator.view,
+                                    .fronts = pl_shard_fronts(shard),
                                     .tables = pl_shard_catalog(shard)->tables,
                                     .epochs = may_lack_data ? pl_shard_own_epochs(shard) : NULL,
                                     .locks = may_lack_data ? pl_shard_locks(shard) : NULL,

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/records/change.h"
+#include "engine/records/front.h"
 #include "engine/records/history.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
@@ -38,6 +39,7 @@ struct pl_pipeline {
     uint64_t applied_batch;
     uint64_t crowded_entry; /* this leader's last entry, if that was crowded; else 0 */
     struct pl_operation_queue finished;
+    struct pl_fronts fronts;
     uint64_t synced_ns;       /* when the journal was last completely durable */
     uint64_t active_ns;       /* when a tick last found the shard at work */
     uint64_t durable_file_ns; /* when a sync of the journal's file `durable` was last scheduled */
@@ -80,6 +82,7 @@ void pl_pipeline_free(struct pl_pipeline *pipeline)
     free_batches(pipeline->in_flight);
     free_batches(pipeline->durable);
     free_batches(pipeline->spare);
+    pl_fronts_forget(&pipeline->fronts);
     free(pipeline);
 }
 
@@ -154,6 +157,7 @@ static void note_for_count(struct pl_shard *shard, struct pl_collection_count *c
     pl_collection_count_note(count, &work, effect->key, effect->value, effect->kind == PL_EFFECT_DELETE);
 }
 
+/* Every change of a leader passes here, whatever has made it. */
 static int show_in_overlay(struct pl_shard *shard, struct pl_bytes change)
 {
     struct pl_collection_count *count = pl_maintenance_counting(shard->maintenance);
@@ -166,6 +170,8 @@ static int show_in_overlay(struct pl_shard *shard, struct pl_bytes change)
             continue;
         if (count != NULL)
             note_for_count(shard, count, &effect);
+        if (effect.kind == PL_EFFECT_PUT)
+            pl_fronts_note_put(&shard->pipeline->fronts, effect.key);
         rc = pl_inflight_set(shard->inflight, shard->pipeline->gathering->number, effect.key, effect.value,
                              effect.kind == PL_EFFECT_DELETE);
         if (rc != 0)
@@ -548,6 +554,7 @@ void pl_shard_lose_batches(struct pl_shard *shard)
     struct pl_pipeline *pipeline = shard->pipeline;
 
     pl_inflight_clear(shard->inflight);
+    pl_fronts_forget(&pipeline->fronts);
     drop_gathering(shard);
     pipeline->crowded_entry = 0;
     lose_batch(shard, pipeline->in_flight);
@@ -622,6 +629,11 @@ bool pl_shard_pipeline_has_waiting(const struct pl_shard *shard)
         if (batch->operations.first != NULL)
             return true;
     return false;
+}
+
+struct pl_fronts *pl_shard_fronts(struct pl_shard *shard)
+{
+    return pl_shard_leads(shard) ? &shard->pipeline->fronts : NULL;
 }
 
 const struct pl_batch *pl_shard_gathering(const struct pl_shard *shard)

@@ -77,6 +77,9 @@ bool pl_shard_pipeline_is_empty(const struct pl_shard *shard);
 /** True if a sync is in flight, or an operation has not been taken yet. */
 bool pl_shard_pipeline_has_waiting(const struct pl_shard *shard);
 
+/** Of the state with the writes in flight (engine/records/front.h). NULL unless the shard leads. */
+struct pl_fronts *pl_shard_fronts(struct pl_shard *shard);
+
 /* Each is valid until the next seal, end of a sync or retirement. Only the gathering batch is never NULL. */
 const struct pl_batch *pl_shard_gathering(const struct pl_shard *shard);
 const struct pl_batch *pl_shard_in_flight(const struct pl_shard *shard);

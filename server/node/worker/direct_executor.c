@@ -252,6 +252,7 @@ int pl_direct_executor_begin(struct pl_direct_executor *direct, const struct pl_
     direct->view = view;
     direct->context.snapshot = view->data->snapshot;
     direct->overlay.inflight = view->data->inflight;
+    direct->overlay.fronts = view->fronts;
     direct->overlay.has_met_write = direct->needs_worker = false;
     direct->budget =
         (struct pl_run_budget){ .work_left = WORK_MAX, .time_ms = TIME_MS_MAX, .grace_ms = GRACE_MS };
