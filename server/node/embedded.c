@@ -7,6 +7,7 @@
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/turn.h"
 #include "node/internal.h"
 #include "node/node_clock.h"
 #include "storage/disk/backup_block.h"
@@ -60,7 +61,9 @@ void pl_node_flush_unsynced(struct pl_attachment *attachment)
     struct pl_shard *shard = visit_shard(pl_attachment_node(attachment));
 
     pl_shard_defer_syncs(shard, true);
+    pl_shard_join_puts(shard, true);
     pl_attachment_flush(attachment);
+    pl_shard_join_puts(shard, false);
     pl_shard_defer_syncs(shard, false);
 }
 

@@ -26,6 +26,7 @@ add_library(pl_engine_shard STATIC
   history_gaps.c
   index_changes.c
   leadership.c
+  load.c
   maintain.c
   memory.c
   meter.c

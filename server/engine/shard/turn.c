@@ -13,6 +13,7 @@
 #include "engine/shard/index_changes.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
+#include "engine/shard/load.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
@@ -28,6 +29,8 @@ struct pl_turn_queue {
     struct pl_operation_queue operations;
     size_t length;
     uint32_t looked_ahead; /* the items of this many operations were prefetched */
+    struct pl_load *load;  /* NULL until the first load */
+    bool joins_puts;
 };
 
 struct pl_turn_queue *pl_turn_queue_new(void)
@@ -37,7 +40,18 @@ struct pl_turn_queue *pl_turn_queue_new(void)
 
 void pl_turn_queue_free(struct pl_turn_queue *queue)
 {
+    if (queue != NULL)
+        pl_load_free(queue->load);
     free(queue);
+}
+
+void pl_shard_join_puts(struct pl_shard *shard, bool joins)
+{
+    struct pl_turn_queue *queue = shard->queue;
+
+    if (joins && queue->load == NULL)
+        queue->load = pl_load_new(shard);
+    queue->joins_puts = joins && queue->load != NULL;
 }
 
 size_t pl_shard_queue_length(const struct pl_shard *shard)
@@ -107,8 +121,11 @@ static struct pl_operation *pop(struct pl_shard *shard)
 
 static void take_up(struct pl_shard *shard, struct pl_operation *op)
 {
-    int rc = pl_shard_check_writable_for(shard, op);
+    int rc;
 
+    if (shard->queue->joins_puts && pl_load_add(shard->queue->load, op))
+        return;
+    rc = pl_shard_check_writable_for(shard, op);
     if (rc == 0 && pl_shard_leads(shard) && !shard->holds_writes) {
         pl_shard_dispatch(shard, op);
         return;
@@ -183,6 +200,8 @@ bool pl_shard_turn(struct pl_shard *shard)
         take_up(shard, pop(shard));
         pl_snapshot_release_values(shard->evaluator.view.snapshot);
     }
+    if (queue->joins_puts)
+        pl_load_commit(queue->load);
     more = pl_shard_maintain(shard, pl_shard_queue_length(shard) > 0);
     pl_shard_seal(shard);
     pl_snapshot_release_values(shard->evaluator.view.snapshot);

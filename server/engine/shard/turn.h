@@ -20,4 +20,7 @@ void pl_shard_submit_first(struct pl_shard *shard, struct pl_operation_queue ope
 /** True if a member has worked since `start_ns` for so long that it must first hear and answer the others. */
 bool pl_shard_must_yield(const struct pl_shard *shard, uint64_t start_ns);
 
+/** While this is on, a turn joins consecutive puts into one change where it can (load.h). Call it between turns. */
+void pl_shard_join_puts(struct pl_shard *shard, bool joins);
+
 #endif

@@ -52,6 +52,7 @@ struct pl_perilune {
     struct pl_disk_memory *memory; /* NULL: the data is on a disk */
     bool syncs_each_write;         /* PL_SYNC_ALWAYS */
     bool owes_sync;                /* for pl_perilune_run_children() */
+    size_t unsent_bytes;           /* that a load has written, and the disk was not yet asked to store */
 
     struct pl_clock clock;
     struct pl_given_clock given_clock;
@@ -126,6 +127,22 @@ static int allocate_segment(void *state, struct pl_file *file, uint64_t from, ui
     return pl_disk_allocate(&system, file, from, to, false, why);
 }
 
+/* During a load, the disk works while the next items are converted. So little is left for the sync. */
+static int write_ahead(void *state, struct pl_file *file, const void *from, size_t len, uint64_t offset,
+                       struct pl_reason *why)
+{
+    enum { AHEAD_BYTES = 1 << 20 };
+    struct pl_perilune *db = state;
+    struct pl_disk system = pl_disk_system();
+    int rc = pl_disk_write(&system, file, from, len, offset, why);
+
+    if (rc != 0 || !db->owes_sync || (db->unsent_bytes += len) < AHEAD_BYTES)
+        return rc;
+    db->unsent_bytes = 0;
+    (void)pl_disk_write_back(file->fd, SYNC_FILE_RANGE_WRITE); /* the sync reports a failure */
+    return 0;
+}
+
 static int choose_disk(struct pl_perilune *db, const struct pl_perilune_options *options,
                        struct pl_engine_settings *settings, struct pl_disk *out, struct pl_reason *why)
 {
@@ -140,6 +157,7 @@ static int choose_disk(struct pl_perilune *db, const struct pl_perilune_options 
     } else {
         *out = pl_disk_system();
         out->allocate = allocate_segment;
+        out->write = write_ahead;
         out->state = db;
     }
     db->syncs_each_write = settings->sync.mode == PL_SYNC_ALWAYS;

@@ -68,6 +68,83 @@ describe("db:load", function()
   end)
 end)
 
+-- A table with a unique index gets a change for each item. So the reference has one, in which no item has an entry.
+describe("db:load, which joins the puts of a batch", function()
+  after_each(scratch.clean)
+
+  local seed = tonumber(os.getenv "PL_SEED") or os.time()
+  local LONG = ("k"):rep(600)
+
+  local function random_definition()
+    local function maybe(value) return math.random(3) > 1 and value or nil end
+    return { table = "Things", partition_key = "P:S", sort_key = "S:S", stream = "new_and_old_images",
+      ttl = maybe "Until", attributes = maybe { Text = "S" },
+      indexes = maybe { ByAge = { sort_key = "Age:N" }, ByTag = maybe { partition_key = "Tag:S" } } }
+  end
+
+  -- Few keys, so that a batch writes some twice. The long ones share a record. Few items are wrong.
+  local function random_item(wrong_one_in)
+    local item = { P = (math.random(20) == 1 and LONG or "p") .. math.random(40),
+      S = (math.random(10) == 1 and LONG or "s") .. math.random(4), Age = math.random(3),
+      Tag = math.random(2) == 1 and "t" .. math.random(3) or nil, Until = 4000000000 + math.random(2),
+      Text = ("x"):rep(math.random(100) == 1 and 200000 or math.random(2)) }
+    if math.random(wrong_one_in) == 1 then
+      local name, value = table.unpack(({ { "S", 1 }, { "Age", "old" }, { "Text", 1 }, { "Tag", "" },
+        { "Text", ("x"):rep(410000) }, { "Text", ("x"):rep(300000) } })[math.random(6)])
+      item[name] = value
+    end
+    return item
+  end
+
+  local function text_of(value)
+    if type(value) ~= "table" then return #tostring(value) > 300 and #value .. value:sub(-2) or tostring(value) end
+    local fields = {}
+    for name, field in pairs(value) do table.insert(fields, name .. "=" .. text_of(field)) end
+    table.sort(fields)
+    return "{" .. table.concat(fields, " ") .. "}"
+  end
+
+  --- A line for each reply, row and stream record, and the number of changes.
+  local function outcome(definition, loads)
+    local db, lines = scratch.open { memory = true, clock = function() return 1800000000 end }, {}
+    local function note(...) table.insert(lines, text_of { ... }) end
+    assert(db:define(definition))
+    local before = db:stats()
+    for _, items in ipairs(loads) do note(db:load("Things", items)) end
+    local after = db:stats()
+    local sources = { "Things" }
+    for name in pairs(definition.indexes or {}) do table.insert(sources, "Things/" .. name) end
+    table.sort(sources)
+    for _, source in ipairs(sources) do
+      for row in db:scan(source) do note(source, row) end
+    end
+    local rows = #lines
+    for record in db:tail "Things" do note(record.sequence, record.event, record.old, record.new) end
+    note(after.writes - before.writes, assert(db:stats("Things").items), assert(db:stats("Things").size_bytes))
+    assert.is_true(db:check().ok and #lines > rows)
+    return lines, after.changes - before.changes
+  end
+
+  it("gives the same errors, items, indexes and stream records as single puts", function()
+    for round = 1, os.getenv "PL_QUICK" and 5 or 100 do
+      math.randomseed(seed + round)
+      local definition, loads = random_definition(), { {}, {}, {} }
+      for i, items in ipairs(loads) do
+        for n = 1, math.random(130, 300) do items[n] = random_item(i == 1 and math.maxinteger or 100) end
+      end
+      local joined, joined_changes = outcome(definition, loads)
+      definition.indexes = definition.indexes or {}
+      definition.indexes.Unused = { sort_key = "Unused:S", unique = true }
+      local single, single_changes = outcome(definition, loads)
+      for i = 1, math.max(#single, #joined) do
+        if single[i] ~= joined[i] then assert.are.equal(single[i], joined[i], "PL_SEED=" .. seed) end
+      end
+      assert.is_true(joined_changes < single_changes / 4, "PL_SEED=" .. seed)
+      scratch.clean()
+    end
+  end)
+end)
+
 describe("db:backup", function()
   after_each(scratch.clean)
 
