@@ -1,0 +1,2 @@
+--- The books of loans.lua.
+return { table = "Books", partition_key = "Isbn:N" }

@@ -1,0 +1,2 @@
+--- The readers of loans.lua.
+return { table = "Readers", partition_key = "Name:S" }
