@@ -1,9 +1,11 @@
-# The load generator and the no-op HTTP server. No part of Perilune is linked in.
+# The load generator, and the servers that do nothing. No part of Perilune is linked in.
 add_executable(load load/load.c load/histogram.c load/request.c load/reply.c load/grpc.c load/connection.c load/auth.c
   load/template.c load/timeline.c load/zipf.c)
 target_include_directories(load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS PkgConfig::XXHASH m)
 add_executable(nothing http/nothing.c)
+add_executable(floor floor/floor.c)
+target_link_libraries(floor PRIVATE PkgConfig::URING)
 
 if(PL_TESTS)
   add_executable(load_test load/load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c

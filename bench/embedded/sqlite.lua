@@ -109,7 +109,8 @@ end
 ---Each pair runs in the opposite order of the one before.
 ---@param name string
 ---@param measure fun(which: integer): number the rate of contender 1 or 2
-local function compare(name, measure)
+---@param target number? for the ratio
+local function compare(name, measure, target)
   local rates, ratios = { {}, {} }, {}
   for pair = 1, pair_count do
     for _, which in ipairs(pair % 2 == 1 and { 1, 2 } or { 2, 1 }) do
@@ -118,8 +119,10 @@ local function compare(name, measure)
     end
     ratios[pair] = rates[1][pair] / rates[2][pair]
   end
-  print(("| %s | %s | %s | %s |"):format(name, spread(rates[1], "%.0f", "/s"), spread(rates[2], "%.0f", "/s"),
-    spread(ratios, "%.2f", "")))
+  table.sort(ratios)
+  local verdict = target and (ratios[#ratios // 2 + 1] >= target and "reached: " or "NOT REACHED: ") .. target or ""
+  print(("| %s | %s | %s | %s | %s |"):format(name, spread(rates[1], "%.0f", "/s"), spread(rates[2], "%.0f", "/s"),
+    spread(ratios, "%.2f", ""), verdict))
 end
 
 ---@param rows table[]
@@ -174,15 +177,15 @@ local function compare_loads()
     shuffled[i] = shuffled[place]
     shuffled[place] = row
   end
-  compare("load in key order", loading(sorted, false))
-  compare("load in random order", loading(shuffled, false))
-  compare("load in key order, and close", loading(sorted, true))
+  compare("load in key order", loading(sorted, false), 0.95)
+  compare("load in random order", loading(shuffled, false), 0.95)
+  compare("load in key order, and close", loading(sorted, true), 0.85)
 end
 
 math.randomseed(1)
 assert(os.execute("mkdir -p " .. quoted(directory)))
 print(("\n%d rows, %d pairs\n"):format(row_count, pair_count))
-print "| operation | Perilune | SQLite | ratio |\n|---|---|---|---|"
+print "| operation | Perilune | SQLite | ratio | target |\n|---|---|---|---|---|"
 compare_loads()
 local sizes = { size_of(PATHS[1]), size_of(PATHS[2]) }
 

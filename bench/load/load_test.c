@@ -208,8 +208,22 @@ static void templates_get_their_numbers(void)
     CHECK(pairs == 0xffff);
 }
 
+/* Of nine numbers, the first has the share 1 / (1 + 2^-1.5 + ... + 9^-1.5), which is 0.509. */
+static void hot_numbers_follow_zipfs_law_and_differ(void)
+{
+    char out[TEMPLATE_REQUEST_MAX];
+    unsigned ones = 0;
+
+    for (uint64_t seed = 0; seed < 20000; seed++) {
+        CHECK(template_write("<~9><~9>", PROTOCOL_LINE, seed, 0, out) == 3 && out[0] != out[1]);
+        ones += out[0] == '1';
+    }
+    CHECK_MSG(ones > 9900 && ones < 10500, "%u", ones);
+}
+
 static void bad_templates_are_refused(void)
 {
+    CHECK(template_is_valid("f <~2>", PROTOCOL_LINE) && !template_is_valid("f <~1>", PROTOCOL_LINE));
     CHECK(template_is_valid("f <10> <id>", PROTOCOL_POSTGRES));
     CHECK(!template_is_valid("f <0>", PROTOCOL_LINE) && !template_is_valid("f <10", PROTOCOL_LINE));
     CHECK(!template_is_valid("f <x>", PROTOCOL_LINE) && !template_is_valid("f", PROTOCOL_GRPC));
@@ -241,6 +255,7 @@ int main(void)
     RUN(grpc_replies_count_however_they_are_cut);
     RUN(framed_replies_count_however_they_are_cut);
     RUN(templates_get_their_numbers);
+    RUN(hot_numbers_follow_zipfs_law_and_differ);
     RUN(bad_templates_are_refused);
     RUN(what_is_no_reply_is_refused);
     return test_summary();

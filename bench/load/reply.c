@@ -40,11 +40,24 @@ static bool head_is(const struct reply_reader *r, const char *word)
     return r->head_len >= len && memcmp(r->head, word, len) == 0;
 }
 
+static void drop_tag(struct reply_reader *r)
+{
+    const char *space = head_is(r, "#") ? memchr(r->head, ' ', r->head_len) : NULL;
+    uint32_t len = space == NULL ? 0 : (uint32_t)(space + 1 - r->head);
+
+    if (len == 0)
+        return;
+    r->head_len -= len;
+    r->line_len -= len;
+    memmove(r->head, r->head + len, r->head_len);
+}
+
 /* A whole line is in `head`. These return 1 when it ends a reply, 0 when not, -1 when it is none. */
 
 /* ROW lines belong to the reply that END closes; everything else is a whole reply. */
 static int take_own_line(struct reply_reader *r, struct reply_totals *totals)
 {
+    drop_tag(r);
     if (head_is(r, "ROW ")) {
         totals->rows++;
         return 0;

@@ -2,6 +2,7 @@
 #include "load/template.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,26 +20,56 @@ static unsigned count_words(const char *text)
 
 bool template_is_valid(const char *text, enum protocol protocol)
 {
-    for (const char *at = strchr(text, '<'); at != NULL; at = strchr(at + 1, '<'))
+    for (const char *at = strchr(text, '<'); at != NULL; at = strchr(at + 1, '<')) {
+        bool is_hot = at[1] == '~';
+        const char *digits = at + 1 + is_hot;
+
         if (strncmp(at, "<id>", 4) != 0 &&
-            (at[1 + strspn(at + 1, "0123456789")] != '>' || strtoull(at + 1, NULL, 10) == 0))
+            (digits[strspn(digits, "0123456789")] != '>' || strtoull(digits, NULL, 10) < (is_hot ? 2u : 1u)))
             return false;
+    }
     return protocol != PROTOCOL_GRPC && protocol != PROTOCOL_MEMCACHED && strlen(text) <= TEMPLATE_TEXT_MAX &&
            (protocol == PROTOCOL_LINE || count_words(text) <= TEMPLATE_WORDS_MAX);
+}
+
+/* 40 bits. Only the generator's high bits are random enough. */
+static uint64_t draw(uint64_t *seed)
+{
+    *seed = *seed * UINT64_C(6364136223846793005) + 1;
+    return *seed >> 24;
+}
+
+/* The rejection method of Devroye, "Non-Uniform Random Variate Generation" (1986), section X.6. */
+static uint64_t draw_hot(uint64_t *seed, uint64_t count, uint64_t previous)
+{
+    for (;;) {
+        double u = (double)(draw(seed) + 1) * 0x1p-40, v = (double)draw(seed) * 0x1p-40;
+        double rank = floor(1 / (u * u)), t = sqrt(1 + 1 / rank);
+
+        if (rank <= (double)count && (uint64_t)rank != previous &&
+            v * rank * (t - 1) / (M_SQRT2 - 1) <= t / M_SQRT2)
+            return (uint64_t)rank;
+    }
 }
 
 /* The functions below return the end of what they wrote. */
 
 static char *expand(char *out, const char *text, uint64_t seed, uint64_t id)
 {
+    uint64_t hot = 0;
+
     for (; *text != '\0'; text++) {
+        uint64_t number = id;
+
         if (*text != '<') {
             *out++ = *text;
             continue;
         }
-        seed = seed * UINT64_C(6364136223846793005) + 1; /* only the high bits are random enough */
-        out += sprintf(out, "%" PRIu64,
-                       text[1] == 'i' ? id : 1 + (seed >> 24) % (uint64_t)strtoull(text + 1, NULL, 10));
+        if (text[1] == '~')
+            number = hot = draw_hot(&seed, strtoull(text + 2, NULL, 10), hot);
+        else if (text[1] != 'i')
+            number = 1 + draw(&seed) % (uint64_t)strtoull(text + 1, NULL, 10);
+        out += sprintf(out, "%" PRIu64, number);
         text += strcspn(text, ">");
     }
     *out = '\0';

@@ -8,6 +8,7 @@
 
 /**
  * A request that is given as text, in which <N> is a random number from 1 to N, and <id> is unique to the request.
+ * <~N> is a hot number: it follows Zipf's law with the exponent 1.5, and differs from the request's previous one.
  *
  *     line               CALL pay {"account":<1000>}   any request
  *     resp               FCALL pay 0 <1000>            any command, with spaces between its words

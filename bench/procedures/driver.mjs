@@ -15,10 +15,10 @@ export class Driver {
   }
 
   get #template() {
-    const [{ protocol }, { request }] = [this.database, this.workload];
+    const [{ protocol }, { request, pipeline }] = [this.database, this.workload];
     if (typeof request === "string") return request;
     const { name, args } = request;
-    if (protocol === "line") return `CALL ${name} {${Object.entries(args).map(([key, value]) => `"${key}":${value}`)}}`;
+    if (protocol === "line") return `${pipeline ? "#<id> " : ""}CALL ${name} {${Object.entries(args).map(([key, value]) => `"${key}":${value}`)}}`;
     return [protocol === "resp" ? `FCALL ${name} 0` : name, ...Object.values(args)].join(" ");
   }
 
@@ -29,7 +29,8 @@ export class Driver {
    */
   async send(...options) {
     const { protocol, servers: [first, ...others] } = this.database;
-    const words = ["--template", this.#template, ...others.flatMap(({ port }) => ["--port", port]), ...options];
+    const words = ["--template", this.#template, "--pipeline", this.workload.pipeline ?? 1,
+      ...others.flatMap(({ port }) => ["--port", port]), ...options];
     const result = await generate({ protocol, port: first.port }, 100, ...words).catch((error) => {
       if (!error.stderr?.includes("TransactionConflictException")) throw error;
       return JSON.parse(error.stdout);

@@ -1,11 +1,11 @@
-// Measures procedures: node bench/procedures/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE]
+// Measures procedures: node bench/procedures/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE] [--packaged]
 // docs/internals/benchmarks.md describes the rows and the method.
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { CONNECTIONS, load } from "../support/contenders.mjs";
-import { pause, run, until } from "../support/nodes.mjs";
-import { measurePairs, quartiles, rounded, untilIdle } from "../support/pairs.mjs";
+import { CONNECTIONS, load, PACKAGED } from "../support/contenders.mjs";
+import { pause, PROGRAM, run, until } from "../support/nodes.mjs";
+import { measurePairs, quartiles, rounded, untilIdle, verdict } from "../support/pairs.mjs";
 import { oneNode, postgres, redis, sixNodes, tarantool } from "./databases.mjs";
 import { Driver } from "./driver.mjs";
 import { floats, workloadsOf } from "./workloads.mjs";
@@ -15,24 +15,32 @@ import { median } from "../support/server.mjs";
 /** @typedef {import("./workloads.mjs").Workload} Workload */
 /** @typedef {AsyncGenerator<string[]>} Lines the cells of the table that follow the row's name */
 
-const { positionals, values: { quick, baseline, module: addedModule, row: chosen } } = parseArgs({
+const { positionals, values: { quick, baseline, packaged, module: addedModule, row: chosen } } = parseArgs({
   allowPositionals: true,
-  options: { quick: { type: "boolean" }, baseline: { type: "string" }, module: { type: "string" }, row: { type: "string", multiple: true } },
+  options: {
+    quick: { type: "boolean" }, baseline: { type: "string" }, module: { type: "string" }, row: { type: "string", multiple: true },
+    packaged: { type: "boolean" },
+  },
 });
 const [KEYS, PAIRS, SECONDS, CALLS] = quick ? [1000, 2, 0.2, 20] : [100000, 9, 1, 1000];
 const TIMED = ["--seconds", SECONDS, "--warmup", SECONDS / 4];
 /** An idle server has begun the checkpoint of its last writes after this time. */
 const CHECKPOINT_AFTER_IDLE_MS = 12000;
+const MEASURED = packaged ? PACKAGED : PROGRAM;
+/** The share of the baseline's rate that a ring must keep. */
+const RING_TARGET = 0.97;
 const workloads = workloadsOf(KEYS);
 const directory = resolve(`${positionals[0]}/procedures`);
 
 /** @type {Record<string, () => Lines>} */
 const ROWS = {
-  "tpcb": () => besideOthers(workloads.tpcb),
-  "new-order": () => besideOthers(workloads.newOrder),
-  "limiter": () => besideOthers(workloads.limiter),
-  "queue": () => besideOthers(workloads.queue),
-  "transfer": () => besideOthers(workloads.transfer),
+  "tpcb": () => besideOthers(workloads.tpcb, { Redis: 1.3, Tarantool: 1.1, PostgreSQL: 0 }),
+  "new-order": () => besideOthers(workloads.newOrder, { Redis: 1.5, Tarantool: 1.2, PostgreSQL: 0 }),
+  "limiter": () => besideOthers(workloads.limiter, { Redis: 1.5, Tarantool: 1.5, PostgreSQL: 0 }),
+  "queue": () => besideOthers(workloads.queue, { Redis: 1, Tarantool: 1, PostgreSQL: 0 }),
+  "transfer": () => besideOthers(workloads.transfer, { Redis: 1.2, Tarantool: 1.1, PostgreSQL: 0 }),
+  "pipelined-even": () => besideOthers(workloads.evenMoves, { Redis: 1.5 }),
+  "pipelined-hot": () => besideOthers(workloads.hotMoves, { Redis: 1.5 }),
   "sum": () => besidePuts(oneNode, workloads.sum),
   "readers": failedReaders,
   "floats": costOfFloats,
@@ -48,7 +56,7 @@ const ROWS = {
 const running = [];
 
 /** @param {Start} start @param {Workload} workload @param {string} [program] */
-async function open(start, workload, program) {
+async function open(start, workload, program = MEASURED) {
   const place = `${directory}/${running.length}`;
   mkdirSync(place, { recursive: true });
   const modules = `${place}.modules`;
@@ -72,24 +80,36 @@ const spread = ([low, middle, high], unit) => [rounded(middle) + unit, `${rounde
 /** One of the load generator's own operations. @param {Driver} driver @param {number} keys @param {...(string | number)} options */
 const operate = ({ database: { protocol, servers: [{ port }] } }, keys, ...options) => load({ protocol, port }, keys, "--operation", ...options);
 
-/** @param {string} other @param {(which: number) => Promise<number>} rate of Perilune (0) or of the other (1) */
-async function compareRates(other, rate) {
+/**
+ * @param {string} other
+ * @param {number} target for the ratio; 0 if there is none
+ * @param {(which: number) => Promise<number>} rate of Perilune (0) or of the other (1)
+ */
+async function compareRates(other, target, rate) {
   const { medians, ratio, low, high } = await measurePairs(PAIRS, (which) => settle().then(() => rate(which)));
-  return [`times ${other}`, ...spread([low, ratio, high], ""), medians.map((each) => `${rounded(each)}/s`).join(" and ")];
+  return [`times ${other}`, ...spread([low, ratio, high], ""), medians.map((each) => `${rounded(each)}/s`).join(" and "),
+    target > 0 ? verdict(ratio >= target, target) : ""];
 }
 
-/** @param {string} other @param {...Driver} drivers @returns {Lines} */
-async function* compare(other, ...drivers) {
-  yield await compareRates(other, (which) => drivers[which].rate(...TIMED));
+/** @param {string} other @param {number} target @param {...Driver} drivers @returns {Lines} */
+async function* compare(other, target, ...drivers) {
+  yield await compareRates(other, target, (which) => drivers[which].rate(...TIMED));
   if (drivers.some(({ failed }) => failed > 0))
     yield ["failed calls", "", "", drivers.map(({ failed, succeeded }) => `${failed} of ${failed + succeeded}`).join(" and ")];
 }
 
-/** Both sides start with new data, so that neither has aged more. @param {Workload} workload @returns {Lines} */
-async function* besideOthers(workload) {
-  const others = baseline ? { "the baseline": oneNode } : { Redis: redis, Tarantool: tarantool, PostgreSQL: postgres };
-  for (const [name, start] of Object.entries(others)) {
-    yield* compare(name, await open(oneNode, workload), await open(start, workload, baseline));
+/** @type {Record<string, Start>} */
+const OTHERS = { "Redis": redis, "Tarantool": tarantool, "PostgreSQL": postgres, "the baseline": oneNode };
+
+/**
+ * Both sides start with new data, so that neither has aged more.
+ * @param {Workload} workload
+ * @param {Record<string, number>} targets for the ratio to each of the others; 0 if there is none
+ * @returns {Lines}
+ */
+async function* besideOthers(workload, targets) {
+  for (const [name, target] of Object.entries(baseline ? { "the baseline": 0 } : targets)) {
+    yield* compare(name, target, await open(oneNode, workload), await open(OTHERS[name], workload, baseline));
     await close();
   }
 }
@@ -97,8 +117,8 @@ async function* besideOthers(workload) {
 /** @param {Start} start @param {Workload} workload @returns {Lines} */
 async function* besidePuts(start, workload) {
   const ours = await open(start, workload);
-  if (baseline) yield* compare("the baseline", ours, await open(start, workload, baseline));
-  else yield* compare("plain puts", ours, new Driver(ours.database, workloads.puts));
+  if (baseline) yield* compare("the baseline", start === sixNodes ? RING_TARGET : 0, ours, await open(start, workload, baseline));
+  else yield* compare("plain puts", 0, ours, new Driver(ours.database, workloads.puts));
 }
 
 /** @returns {Lines} */
@@ -165,14 +185,15 @@ async function* handledInTime() {
 }
 
 if (positionals.length !== 1 || chosen?.some((name) => !Object.hasOwn(ROWS, name))) {
-  console.error(`usage: procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE]\nrows: ${Object.keys(ROWS).join(", ")}`);
+  console.error(`usage: procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE] [--packaged]\n` +
+    `rows: ${Object.keys(ROWS).join(", ")}`);
   process.exit(2);
 }
 process.setMaxListeners(0); // each server adds one
 rmSync(directory, { recursive: true, force: true });
-console.log(`${KEYS} keys; ${CONNECTIONS} clients; ${PAIRS} pairs of ${SECONDS} s\n`);
-console.log("| row | measurement | median | middle half | from |\n|---|---|---|---|---|");
+console.log(`${MEASURED}; ${KEYS} keys; ${CONNECTIONS} clients; ${PAIRS} pairs of ${SECONDS} s\n`);
+console.log("| row | measurement | median | middle half | from | target |\n|---|---|---|---|---|---|");
 for (const name of chosen ?? Object.keys(ROWS)) {
-  for await (const cells of ROWS[name]()) console.log(`| ${name} | ${cells.join(" | ")} |`);
+  for await (const cells of ROWS[name]()) console.log(`| ${name} | ${[...cells, ""].slice(0, 5).join(" | ")} |`);
   await close();
 }

@@ -80,3 +80,11 @@ define("transfer", function(call, from, to, cents)
   call("HINCRBY", "Accounts:" .. from, "Payments", 1)
   call("HINCRBY", "Accounts:" .. to, "Cents", cents)
 end)
+
+define("move", function(call, from, to, cents)
+  if from == to then return end
+  local debited, credited = call("HGET", "Accounts:" .. from, "Cents"), call("HGET", "Accounts:" .. to, "Cents")
+  if debited - cents < 0 then return redis.error_reply("not enough money") end
+  call("HSET", "Accounts:" .. from, "Cents", debited - cents)
+  call("HSET", "Accounts:" .. to, "Cents", credited + cents)
+end)

@@ -14,6 +14,7 @@
  * @property {Table[]} tables
  * @property {string | { name: string, args: Record<string, string | number> }} request a line for Perilune, or a call
  * @property {Record<string, number>} totals what each request adds to the sum of "Table.Column"
+ * @property {number} [pipeline] the calls in flight on each connection, if there are several. Perilune's have tags
  * @property {string} [modules] the folder of Perilune's modules, if it is not tables/
  */
 
@@ -51,6 +52,12 @@ export function workloadsOf(size) {
   const [items, customers] = [size / 5, 3 * size / 1000];
   // The window neither ends nor fills up during the benchmark, so that every call writes.
   const limiter = { tables: [table("Windows", 1, () => ({ Ends: 1e10, Remaining: 1e9 }))], totals: { "Windows.Remaining": -1 } };
+  const pipelined = (/** @type {string} */ account) => ({
+    tables: [table("Accounts", size, () => ({ Cents: 1e9 }))],
+    request: { name: "move", args: { from: account, to: account, cents: 1 } },
+    totals: { "Accounts.Cents": 0 },
+    pipeline: 40,
+  });
   return {
     tpcb: {
       tables: [accounts, table("Tellers", 10, () => ({ Cents: 0 })), table("Branches", 1, () => ({ Cents: 0 })),
@@ -86,6 +93,8 @@ export function workloadsOf(size) {
       request: { name: "transfer", args: { from: `<${size}>`, to: `<${size}>`, cents: "<100>" } },
       totals: { "Accounts.Cents": 0, "Accounts.Payments": 1 },
     },
+    evenMoves: pipelined(`<${size}>`),
+    hotMoves: pipelined(`<~${size}>`),
     sum: { tables: [entries], request: { name: "sum", args: { id: 1 } }, totals: {} },
     updates: { tables: [entries], request: 'UPDATE Entries {"Id":1,"No":<100>} ADD Cents 1', totals: { "Entries.Cents": 1 } },
     puts: { tables: [], request: `PUT Bench {"K":"k<${size}>","V":"<id>${"v".repeat(245)}"}`, totals: {} },

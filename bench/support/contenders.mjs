@@ -10,6 +10,10 @@ export const VALUE_BYTES = 256;
 export const CONNECTIONS = 64;
 /** ./dev unpacks Debian's packages here, because installing them would start services. */
 export const UNPACKED = absolute("build/debian-contenders");
+/** ./dev installs it from conda-forge, if micromamba is there. */
+export const VALKEY = "build/valkey/bin/valkey-server";
+/** The program of ./dev package, which `./dev bench --packaged` builds. */
+export const PACKAGED = "build/packaged/perilune";
 
 /** The paths in a directory, which may be missing. @param {string} directory */
 export const pathsIn = (directory) => (existsSync(directory) ? readdirSync(directory).map((name) => `${directory}/${name}`) : []);
@@ -24,10 +28,11 @@ Object.assign(process.env, environmentFor(UNPACKED));
 /**
  * @param {string} directory
  * @param {string} scripts
+ * @param {string[]} options of `serve`
  * @returns {Promise<Contender>}
  */
-export async function startPerilune(directory, scripts) {
-  const server = await startServer([PROGRAM], ["--data", `${directory}/perilune`, "--scripts", scripts, "--sync", "always"]);
+export async function startPerilune(directory, scripts, program = PROGRAM, options = []) {
+  const server = await startServer([program], ["--data", `${directory}/perilune`, "--scripts", scripts, "--sync", "always", ...options]);
   return { ...server, port: server.line, protocol: "line" };
 }
 
@@ -35,16 +40,26 @@ export async function startPerilune(directory, scripts) {
  * @param {string} directory
  * @returns {Promise<Contender>}
  */
-export async function startRedis(directory, isDurable = true) {
+export async function startRedis(directory, isDurable = true, program = "redis-server") {
   const port = await freePort();
-  const { lines, ...redis } = launch(["redis-server", "--port", `${port}`, "--bind", "127.0.0.1", "--dir", directory, "--save", "",
+  const { lines, ...redis } = launch([program, "--port", `${port}`, "--bind", "127.0.0.1", "--dir", directory, "--save", "",
     "--appendonly", isDurable ? "yes" : "no", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]);
   let log = "";
   await new Promise((resolve, reject) => {
     lines.on("line", (line) => (line.includes("Ready to accept connections") ? resolve(line) : (log += `${line}\n`)));
-    lines.on("close", () => reject(new Error(`Redis did not start:\n${log}`)));
+    lines.on("close", () => reject(new Error(`${program} did not start:\n${log}`)));
   });
   return { ...redis, port, protocol: "resp" };
+}
+
+/**
+ * The server that answers with fixed bytes (bench/floor/floor.c).
+ * @returns {Promise<Contender | undefined>} nothing if the kernel refuses io_uring
+ */
+export async function startFloor() {
+  const { pid, lines, stop } = launch([`${dirname(PROGRAM)}/bench/floor`]);
+  for await (const port of lines) return { pid, port: Number(port), protocol: "line", stop };
+  return undefined;
 }
 
 /** @returns {Promise<Contender>} */

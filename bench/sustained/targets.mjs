@@ -53,7 +53,7 @@ export async function topRate(database) {
   const storeBytes = database.storeFiles().reduce((sum, file) => sum + statSync(file).size, 0);
   const { size_bytes: itemBytes } = await database.ask("STATS Bench");
   printHead("measure", "Perilune", "compared with", "ratio", "target");
-  printRow("pipelined puts, beside Redis", ...cellsOf(rates), verdict(rates.ratio >= 0.85, "0.85"));
+  printRow("pipelined puts, beside Redis", ...cellsOf(rates), [0.8, 0.85].map((target) => verdict(rates.ratio >= target, target)).join("; "));
   printRow("the store, beside its items", `${whole(storeBytes / 1e6)} MB`, `${whole(itemBytes / 1e6)} MB`, (storeBytes / itemBytes).toFixed(2),
     verdict(storeBytes < 2 * itemBytes, "under 2"));
   console.log();

@@ -61,6 +61,16 @@ function procedures.transfer(db, args)
   db:update("Accounts", { Id = args.to }, { add = { Cents = args.cents } })
 end
 
+-- A transfer that reads and writes both accounts whole.
+function procedures.move(db, args)
+  if args.from == args.to then return end
+  local from, to = assert(db:get("Accounts", { Id = args.from })), assert(db:get("Accounts", { Id = args.to }))
+  if from.Cents < args.cents then return nil, "not enough money" end
+  from.Cents, to.Cents = from.Cents - args.cents, to.Cents + args.cents
+  db:put("Accounts", from)
+  db:put("Accounts", to)
+end
+
 function procedures.sum(db, args)
   local sum, count = 0, 0
   for entry in db:query("Entries", { Id = args.id }) do sum, count = sum + entry.Cents, count + 1 end
