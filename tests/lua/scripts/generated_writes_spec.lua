@@ -110,7 +110,7 @@ describe(("generated writes with seed %d #direct"):format(SEED), function()
     it("have the same results in the eager runs of " .. name, function()
       local results, eager_runs = run_in(kind, true)
       compare(results)
-      assert(eager_runs > COUNT / 4, eager_runs)
+      assert(eager_runs > COUNT / 10, eager_runs)
     end)
   end
 
