@@ -25,7 +25,8 @@ static struct pl_bytes keep(char **to, struct pl_bytes bytes)
 {
     struct pl_bytes copy = pl_bytes(*to, bytes.len);
 
-    *to = mempcpy(*to, bytes.data, bytes.len);
+    if (bytes.data != NULL)
+        *to = mempcpy(*to, bytes.data, bytes.len);
     return copy;
 }
 

@@ -50,7 +50,7 @@ static struct pl_bytes keep(char **at, struct pl_bytes bytes)
 {
     struct pl_bytes copy = pl_bytes(*at, bytes.len);
 
-    if (bytes.len > 0)
+    if (bytes.data != NULL)
         *at = mempcpy(*at, bytes.data, bytes.len);
     return copy;
 }

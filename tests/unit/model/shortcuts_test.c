@@ -94,6 +94,7 @@ static struct pl_update *update_with(struct pl_item operands, struct pl_arena *a
         actions[i].kind = test_random(&state) % 2 == 0 ? PL_ACTION_SET : PL_ACTION_ADD;
         CHECK(pl_attribute_take(&operands.bytes, &actions[i].name, &actions[i].value));
     }
+    CHECK(count > 0);
     count = 1 + (uint32_t)(test_random(&state) % count);
     return pl_simple_update_make(arena, actions, count, &update) == 0 ? pl_simple_update_copy(arena, update)
                                                                       : NULL;
