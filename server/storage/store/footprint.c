@@ -5,9 +5,14 @@
 #include "storage/store/run_list.h"
 #include "storage/store/store_internal.h"
 
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
 enum {
-    SAMPLED_LEAVES = 8192,    /* of the whole tree. A smaller one is read completely */
-    LEAVES_PER_BRANCH = 64,   /* roughly */
+    SAMPLED_LEAVES = 4096,  /* of the whole tree. A smaller one is read completely */
+    LEAVES_PER_BRANCH = 64, /* roughly */
+    SYSTEM_PAGE_BYTES_MIN = 4096,
     DEPTH_MAX = 32,           /* LMDB's limit */
     JOURNAL_RECORD_BYTES = 8, /* what the journal needs beside a key and its value, roughly */
 };
@@ -49,18 +54,10 @@ static uint32_t node_count(const uint8_t *page)
     return (pl_page_lower(page) - PL_PAGE_HEADER_BYTES) / 2u;
 }
 
-/* NULL: it is not as expected. */
-static const uint8_t *page_of(const struct pl_store_tree *tree, struct visit visit)
+static bool is_as_expected(const struct pl_store_tree *tree, const uint8_t *page, uint16_t flag)
 {
-    const uint8_t *page;
-
-    if (visit.page > tree->last_page)
-        return NULL;
-    page = tree->map + visit.page * tree->page_bytes;
-    return (pl_page_flags(page) & (visit.level == 1 ? PL_PAGE_LEAF : PL_PAGE_BRANCH)) != 0 &&
-                   pl_page_lower(page) >= PL_PAGE_HEADER_BYTES + 2 && pl_page_lower(page) <= tree->page_bytes
-               ? page
-               : NULL;
+    return (pl_page_flags(page) & flag) != 0 && pl_page_lower(page) >= PL_PAGE_HEADER_BYTES + 2 &&
+           pl_page_lower(page) <= tree->page_bytes;
 }
 
 /* NULL: its header or its key does not fit into the page. */
@@ -171,11 +168,48 @@ static int add_branch(struct walk *walk, const uint8_t *page, struct visit visit
     return rc != 0 || !visit.has_to ? rc : add_child(walk, page, high.index, edge);
 }
 
+/* Samples must not push the clients' pages out of memory, so this leaves the page cache as it finds it. */
+static bool copy_page(const struct walk *walk, uint64_t page, uint8_t *copy)
+{
+    const struct pl_store_tree *tree = &walk->txn->tree;
+    off_t offset = (off_t)(page * tree->page_bytes);
+    unsigned char present[PL_PAGE_BYTES_MAX / SYSTEM_PAGE_BYTES_MIN];
+    bool is_cold = mincore((void *)(uintptr_t)(tree->map + offset), tree->page_bytes, present) == 0 &&
+                   (present[0] & 1) == 0;
+    mdb_filehandle_t fd;
+    bool is_read;
+
+    if (mdb_env_get_fd(walk->txn->store->env, &fd) != 0)
+        return false;
+    if (is_cold) /* pread() alone would read ahead */
+        (void)posix_fadvise(fd, offset, tree->page_bytes, POSIX_FADV_WILLNEED);
+    is_read = pread(fd, copy, tree->page_bytes, offset) == (ssize_t)tree->page_bytes;
+    if (is_cold)
+        (void)posix_fadvise(fd, offset, tree->page_bytes, POSIX_FADV_DONTNEED);
+    return is_read;
+}
+
+/* It is not inlined because of its buffer. */
+__attribute__((noinline)) static int add_sampled_leaf(struct walk *walk, struct visit visit)
+{
+    uint8_t copy[PL_PAGE_BYTES_MAX];
+
+    return copy_page(walk, visit.page, copy) && is_as_expected(&walk->txn->tree, copy, PL_PAGE_LEAF)
+               ? add_leaf(walk, copy, visit)
+               : PL_ECORRUPT;
+}
+
 static int add_page(struct walk *walk, struct visit visit)
 {
-    const uint8_t *page = page_of(&walk->txn->tree, visit);
+    const struct pl_store_tree *tree = &walk->txn->tree;
+    const uint8_t *page;
 
-    if (page == NULL)
+    if (visit.page > tree->last_page)
+        return PL_ECORRUPT;
+    if (visit.level == 1 && !visit.has_from && !visit.has_to)
+        return add_sampled_leaf(walk, visit);
+    page = tree->map + visit.page * tree->page_bytes;
+    if (!is_as_expected(tree, page, visit.level == 1 ? PL_PAGE_LEAF : PL_PAGE_BRANCH))
         return PL_ECORRUPT;
     return visit.level == 1 ? add_leaf(walk, page, visit) : add_branch(walk, page, visit);
 }
