@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/request_metrics.h"
 
+#include "base/histogram.h"
 #include "base/prometheus.h"
 #include "daemon/loop/client.h"
 #include "daemon/loop/tally_meter.h"
@@ -20,12 +21,7 @@ enum {
     OPERATION_TOTAL
 };
 
-enum { US = 1000, MS = 1000 * US, BUCKET_TOTAL = 17 };
-
-static const uint64_t bucket_ends_ns[BUCKET_TOTAL] = {
-    100 * US, 250 * US, 500 * US, 1 * MS,    2500 * US,    5 * MS,       10 * MS,       25 * MS,    50 * MS,
-    100 * MS, 250 * MS, 500 * MS, 1000 * MS, 2500ULL * MS, 5000ULL * MS, 10000ULL * MS, UINT64_MAX,
-};
+enum { MS = 1000 * 1000, BUCKET_TOTAL = PL_HISTOGRAM_BUCKETS };
 
 /* The counters of one operation. */
 enum {
@@ -142,12 +138,12 @@ static enum pl_reply_class outcome_of_code(struct pl_bytes code)
 /* A binary search. As a loop it would take twice the instructions. */
 static inline size_t bucket_of(uint64_t duration_ns)
 {
-    size_t bucket = duration_ns > bucket_ends_ns[7] ? 8 : 0;
+    size_t bucket = duration_ns > pl_histogram_ends_ns[7] ? 8 : 0;
 
-    bucket += duration_ns > bucket_ends_ns[bucket + 3] ? 4 : 0;
-    bucket += duration_ns > bucket_ends_ns[bucket + 1] ? 2 : 0;
-    bucket += duration_ns > bucket_ends_ns[bucket];
-    return bucket + (duration_ns > bucket_ends_ns[bucket]);
+    bucket += duration_ns > pl_histogram_ends_ns[bucket + 3] ? 4 : 0;
+    bucket += duration_ns > pl_histogram_ends_ns[bucket + 1] ? 2 : 0;
+    bucket += duration_ns > pl_histogram_ends_ns[bucket];
+    return bucket + (duration_ns > pl_histogram_ends_ns[bucket]);
 }
 
 static uint32_t operation_of(const struct pl_metered_request *request)
@@ -357,20 +353,10 @@ static void write_outcomes(const uint64_t *sums, struct pl_buf *labels, struct p
 
 static void write_histogram(const uint64_t *sums, struct pl_buf *labels, struct pl_buf *out)
 {
-    size_t before = labels->len;
-    uint64_t so_far = 0;
+    struct pl_histogram histogram = { .sum_ns = sums[DURATION_NS] };
 
-    for (int i = 0; i < BUCKET_TOTAL; i++, labels->len = before) {
-        char end[16] = "+Inf";
-
-        if (i < BUCKET_TOTAL - 1)
-            snprintf(end, sizeof end, "%g", (double)bucket_ends_ns[i] / 1e9);
-        so_far += sums[FIRST_BUCKET + i];
-        pl_prometheus_add_label(labels, "le", pl_str(end));
-        pl_prometheus_write_sample(out, DURATION_NAME "_bucket", labels, (double)so_far);
-    }
-    pl_prometheus_write_sample(out, DURATION_NAME "_sum", labels, (double)sums[DURATION_NS] / 1e9);
-    pl_prometheus_write_sample(out, DURATION_NAME "_count", labels, (double)so_far);
+    memcpy(histogram.buckets, &sums[FIRST_BUCKET], sizeof histogram.buckets);
+    pl_histogram_write(&histogram, DURATION_NAME, labels, out);
 }
 
 /* False: no client has used the operation. */
@@ -430,7 +416,7 @@ void pl_request_metrics_report(const struct pl_request_metrics *metrics, cJSON *
     uint64_t sums[COUNTER_TOTAL];
 
     for (int i = 0; i < BUCKET_TOTAL - 1; i++)
-        pl_json_add_number(ends, NULL, (double)bucket_ends_ns[i] / MS);
+        pl_json_add_number(ends, NULL, (double)pl_histogram_ends_ns[i] / MS);
     for (uint32_t operation = 0; operation < OPERATION_TOTAL; operation++) {
         cJSON *at;
 
