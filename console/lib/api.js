@@ -161,15 +161,15 @@ export async function line(text, { signal } = {}) {
 }
 
 /**
- * The result of a request about `session.server.node` itself. A page cannot tell a load balancer which node it wants, so it asks until that one answers.
- * @param {"STATS" | "METRICS"} text
+ * The reply to a request about `session.server.node` itself. A page cannot tell a load balancer which node it wants, so it asks until that one answers.
+ * @param {"STATS" | "METRICS" | "CLIENTS"} text
  * @param {AbortSignal} [signal]
  */
 export async function askThisNode(text, signal) {
   const wanted = session.server.node;
   for (let tries = 0; tries < TRIES_PER_NODE * Math.max(session.nodes.size, 1); tries++) {
-    const { result, node = wanted } = await line(text, { signal });
-    if (node === wanted) return result;
+    const { rows, result, node = wanted } = await line(text, { signal });
+    if (node === wanted) return { rows, result };
   }
   throw new Error(`Only other nodes than ${wanted} answer at this address. Choose one of them under Health.`);
 }

@@ -14,11 +14,13 @@ const INTERVAL_MS_MAX = 20_000;
  * @property {number} at its end, by the server's clock
  * @property {number} measuredMs its length without the gaps
  * @property {Record<string, number>} counts requests by protocol, by outcome and by the number of their bucket, and `cpu_seconds`
- * @property {Record<string, any>} state the replies to STATS and METRICS at its end
+ * @property {Record<string, any>} state the replies to STATS and METRICS at its end, without their lists
  */
 
+/** @typedef {{ now?: Record<string, any>, before?: Record<string, any>, seconds: number }} Stats the last two replies to STATS, and the time between them */
+
 /** `changes` dispatches `sample` when another field has changed. */
-export const samples = { points: /** @type {Point[]} */ ([]), error: /** @type {unknown} */ (undefined), changes: new EventTarget() };
+export const samples = { points: /** @type {Point[]} */ ([]), stats: /** @type {Stats} */ ({ seconds: 0 }), error: /** @type {unknown} */ (undefined), changes: new EventTarget() };
 
 let sampling = new AbortController();
 
@@ -50,6 +52,7 @@ export function startSampling() {
   const { signal } = (sampling = new AbortController()), points = (samples.points = /** @type {Point[]} */ ([]));
   /** @type {{ uptimeMs: number, countedAt: number, totals: Record<string, number> } | undefined} */
   let last;
+  samples.stats = { seconds: 0 };
 
   /** @param {unknown} [error] */
   function report(error) {
@@ -58,11 +61,13 @@ export function startSampling() {
   }
   async function sample() {
     if (!may("admin")) return;
-    const metrics = await askThisNode("METRICS", signal), countedAt = performance.now(), stats = await askThisNode("STATS", signal);
+    const { result: metrics } = await askThisNode("METRICS", signal), countedAt = performance.now(), { result: stats } = await askThisNode("STATS", signal);
     const totals = totalsOf(metrics), counts = add({ ...totals }, last?.totals ?? {}, -1), measuredMs = countedAt - (last?.countedAt ?? Infinity);
     const hasRestarted = !last || stats.uptime_ms < last.uptimeMs || Object.values(counts).some((count) => count < 0);
     const interval = hasRestarted || measuredMs > INTERVAL_MS_MAX ? { measuredMs: 0, counts: {} } : { measuredMs, counts };
-    points.push({ at: now(), state: { ...stats, ...metrics, requests: undefined, defined_procedures: undefined }, ...interval });
+    const scalars = Object.fromEntries(Object.entries(stats).filter(([, value]) => typeof value !== "object" || value instanceof Number));
+    points.push({ at: now(), state: { ...scalars, ...metrics, requests: undefined }, ...interval });
+    samples.stats = { now: stats, before: interval.measuredMs > 0 ? samples.stats.now : undefined, seconds: interval.measuredMs / 1000 };
     last = { uptimeMs: stats.uptime_ms, countedAt, totals };
     if (points.length > POINTS_MAX) thinOut(points);
     report();

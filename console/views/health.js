@@ -10,6 +10,7 @@ import { samples, startSampling } from "../lib/metrics.js";
 import { refreshing } from "../lib/refreshing.js";
 import { address, go, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
+import { showActivity } from "./activity.js";
 import { showPlots } from "./plots.js";
 import { nodeCard, ringCard } from "./ring.js";
 
@@ -157,5 +158,6 @@ export function show(view) {
     const tables = (await listTables(signal)).map((row) => row.table);
     return [showHotKeys(tables.filter((table) => may("read", table)), view), showRegions(tables, signal)];
   });
-  return [heading("Health", may("admin") && nodeChooser(signal)), session.server.clustered && showCluster(signal), may("admin") && showServer(signal), plots, ofTables];
+  return [heading("Health", may("admin") && nodeChooser(signal)), session.server.clustered && showCluster(signal), may("admin") && showServer(signal), plots,
+    may("admin") && showActivity(signal), ofTables];
 }

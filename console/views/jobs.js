@@ -33,7 +33,7 @@ export function showJobs(signal) {
 
   const columns = ["Name", "State", { title: "Runs", number: true }, { title: "Failures", number: true }, "Last due", "Next", "Last error", "Action"];
   const read = async () => {
-    const stats = await askThisNode("STATS", signal);
+    const { result: stats } = await askThisNode("STATS", signal);
     return { all: Object.entries(stats.jobs ?? {}), isElsewhere: session.server.clustered && stats.role !== "leader" };
   };
   const jobs = refreshing(signal, POLL_MS, read, ({ all, isElsewhere }) => [

@@ -174,6 +174,24 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await inspect(page, isRing ? "health-groups" : "health");
   });
 
+  it("shows the busiest tables, slow requests, connections and the disk space", async () => {
+    const [host, port] = at.server.line.split(":"), client = connect(Number(port), host);
+    await send("CONFIG SET slow-ms 1");
+    client.write(`PUT Orders {"Id":"large","Text":"${"x".repeat(300_000)}"}\nEVAL "for _ = 1, 5e6 do end"\n`);
+    try {
+      const page = await at.show("#/health");
+      await page.getByLabel("Count requests by").selectOption("Tables");
+      await until(async () => (await rowOf(page, "Requests", "Orders")).length > 0);
+      await until(async () => (await cellsOf(page, "Slow requests")).some(([request]) => request.startsWith("EVAL")));
+      await until(async () => (await cellsOf(page, "Connections")).some((cells) => cells[1] === `127.0.0.1:${client.localPort}`));
+      await eventually(async () => (await rowOf(page, "Disk space", "Orders"))[2] ?? "", /^\d{3}(\.\d)? KiB$/);
+      await inspectOnce(page, "health-activity");
+    } finally {
+      client.destroy();
+      await send("CONFIG SET slow-ms 0");
+    }
+  });
+
   it("makes, restores and deletes a backup", async () => {
     await send('CREATE Notes {"partition_key":"Id:N"}');
     await send(`PUT Notes {"Id":${DIGITS}}`);
