@@ -54,6 +54,7 @@ pl_schedule(lua/repository/site_spec GROUPS long SECONDS 40) # too long for CI, 
 pl_schedule(lua/server/webhooks_spec GROUPS long sanitized SECONDS 20)
 pl_schedule(lua/server/webhook_connections_spec GROUPS long sanitized SECONDS 40) # too long for CI, which has no nginx
 pl_schedule(lua/cli/bucket_spec SECONDS 30)
+pl_schedule(lua/cli/top_spec SECONDS 10)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(dynamo/copy/ dynamo/lambda/ GROUPS long sanitized WEIGHT 2 SECONDS 50 IN_MEMORY)
 pl_schedule(dynamo/copy/copy GROUPS slow)

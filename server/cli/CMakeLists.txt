@@ -2,6 +2,7 @@ add_subdirectory(format)
 add_subdirectory(client)
 add_subdirectory(shell)
 add_subdirectory(cluster)
+add_subdirectory(top)
 add_subdirectory(transfer)
 add_subdirectory(aws)
 add_subdirectory(repository)
@@ -17,7 +18,7 @@ add_library(pl_cli STATIC
   key.c
   project.c
   ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
-target_link_libraries(pl_cli PUBLIC pl_cli_archive pl_cli_cluster pl_cli_copy pl_cli_local pl_cli_transfer)
+target_link_libraries(pl_cli PUBLIC pl_cli_archive pl_cli_cluster pl_cli_copy pl_cli_local pl_cli_top pl_cli_transfer)
 
 add_executable(perilune main.c)
 target_link_libraries(perilune PRIVATE pl_cli)

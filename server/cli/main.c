@@ -15,6 +15,7 @@
 #include "cli/local/seed_files.h"
 #include "cli/project.h"
 #include "cli/shell/shell.h"
+#include "cli/top/command.h"
 #include "cli/transfer/commands.h"
 #include "daemon/cache_server.h"
 #include "daemon/server.h"
@@ -116,6 +117,11 @@ static int shell(int count, char **args)
         SIGPIPE,
         SIG_DFL); /* `| head -1` has what it wanted: the next line ends the shell too, as it ends any program */
     return pl_shell_main(count, args, find_secret);
+}
+
+static int top(int count, char **args)
+{
+    return pl_top_main(count, args, find_secret);
 }
 
 static int node(int count, char **args)
@@ -247,6 +253,8 @@ static const struct command commands[] = {
       "run a cache in front of a server, a cluster or another DynamoDB endpoint", cache },
     { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
       "send statements to a server, interactively or from a file", shell },
+    { "top", "perilune top [--connect HOST:PORT,...] [--user ID] [--interval S] [--once]",
+      "show live where the time and the disk space of a server or a cluster go", top },
     { "node",
       "perilune node list [--json] | lead NAME | remove NAME... | wait [--connect HOST:PORT,...] [--user ID]",
       "list the nodes of a cluster, choose the leader, remove a node, or wait until one may stop", node },
@@ -315,6 +323,8 @@ static void print_command(const void *subject, FILE *out)
         pl_config_print_cache_flags(out);
     else if (command->run == shell)
         pl_shell_print_flags(out);
+    else if (command->run == top)
+        pl_top_print_flags(out);
     else if (command->run == node)
         pl_nodes_print_flags(out);
     else if (command->run == ring)

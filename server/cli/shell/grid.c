@@ -158,7 +158,7 @@ static struct glyph glyph_at(struct pl_bytes text, size_t at)
     return glyph;
 }
 
-static int text_width(struct pl_bytes text)
+int pl_grid_text_width(struct pl_bytes text)
 {
     int sum = 0;
 
@@ -169,6 +169,15 @@ static int text_width(struct pl_bytes text)
         at += glyph.len;
     }
     return sum;
+}
+
+struct pl_bytes pl_grid_text_cut(struct pl_bytes text, int width)
+{
+    size_t at = 0;
+
+    while (at < text.len && (width -= glyph_at(text, at).width) >= 0)
+        at += glyph_at(text, at).len;
+    return pl_bytes(text.data, at);
 }
 
 void pl_grid_print_text(struct pl_bytes text, FILE *out)
@@ -187,7 +196,7 @@ void pl_grid_print_text(struct pl_bytes text, FILE *out)
 static void print_padded(struct pl_bytes text, int width, FILE *out)
 {
     pl_grid_print_text(text, out);
-    fprintf(out, "%*s", width - text_width(text), "");
+    fprintf(out, "%*s", width - pl_grid_text_width(text), "");
 }
 
 static const struct cell *cell_of(const struct pl_grid_row *row, size_t column)
@@ -202,12 +211,12 @@ static const struct cell *cell_of(const struct pl_grid_row *row, size_t column)
 /* 0 when no row has the column. */
 static int column_width(const struct pl_grid *grid, size_t column)
 {
-    int widest = 0, name = text_width(grid->columns[column]);
+    int widest = 0, name = pl_grid_text_width(grid->columns[column]);
     bool used = false;
 
     for (const struct pl_grid_row *row = grid->rows; row != NULL; row = row->next) {
         const struct cell *cell = cell_of(row, column);
-        int width = cell == NULL ? 0 : text_width(cell->text);
+        int width = cell == NULL ? 0 : pl_grid_text_width(cell->text);
 
         used |= cell != NULL;
         if (width > widest)
@@ -251,7 +260,7 @@ static void print_row(const struct pl_grid *grid, const struct pl_grid_row *row,
         if (text.len > 0) {
             fprintf(out, "%*s", gap, "");
             pl_grid_print_text(text, out);
-            gap = -text_width(text);
+            gap = -pl_grid_text_width(text);
         }
         gap += layout->widths[column] + GAP;
     }
@@ -284,8 +293,8 @@ static void print_record(const struct pl_grid *grid, const struct pl_grid_row *r
     if (row->cells == NULL)
         fprintf(out, NO_ITEM "\n");
     for (size_t i = 0; i < grid->column_count; i++)
-        if (widths[i] > 0 && text_width(grid->columns[i]) > widest)
-            widest = text_width(grid->columns[i]);
+        if (widths[i] > 0 && pl_grid_text_width(grid->columns[i]) > widest)
+            widest = pl_grid_text_width(grid->columns[i]);
     for (size_t i = 0; i < grid->column_count; i++) {
         const struct cell *cell = cell_of(row, i);
 

@@ -44,6 +44,10 @@ void pl_grid_print_upright(const struct pl_grid *grid, FILE *out);
 /** Print text as a cell shows it: control characters become JSON's escapes. It needs a UTF-8 locale. */
 void pl_grid_print_text(struct pl_bytes text, FILE *out);
 
+/** The columns of a terminal that pl_grid_print_text() takes, and the longest beginning that fits into `width`. */
+int pl_grid_text_width(struct pl_bytes text);
+struct pl_bytes pl_grid_text_cut(struct pl_bytes text, int width);
+
 /** Forget the rows and keep the columns. */
 void pl_grid_clear(struct pl_grid *grid);
 

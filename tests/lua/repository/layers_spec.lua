@@ -95,6 +95,7 @@ local FOLDERS = {
   { "cli/client", "protocol/net", "protocol/access", "protocol/line" },
   { "cli/shell", "protocol/line", "cli/client" },
   { "cli/cluster", "protocol/line", "cli/client", "cli/shell" },
+  { "cli/top", "cli/client", "cli/shell" },
   { "cli/transfer", "storage/disk", "storage/store", "storage/raft", "engine/script", "engine/catalog",
     "engine/execute", "engine/shard", "node", "node/backup", "daemon/backup", "daemon/line", "daemon", "cli/format",
     "cli/client" },
@@ -106,7 +107,7 @@ local FOLDERS = {
   { "cli/local", "storage/disk", "protocol/dynamo", "daemon/local", "daemon", "cli/format", "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
     "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
-    "cli/cluster", "cli/transfer", "cli/archive", "cli/copy", "cli/local" },
+    "cli/cluster", "cli/top", "cli/transfer", "cli/archive", "cli/copy", "cli/local" },
 }
 
 local function part_of(folder)
