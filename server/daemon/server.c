@@ -284,20 +284,13 @@ static void follow_ring_size(struct server *server)
         &server->front, needed > server->ring_descriptors ? needed - server->ring_descriptors : 0);
 }
 
-static int start_scrubber(struct server *server)
+static int start_store_readers(struct server *server)
 {
     uint64_t every_ms = server->config->server.scrub_every_ms;
-    int rc = server->local != NULL || every_ms == 0
-                 ? 0
-                 : pl_scrubber_start(server->node, every_ms, &server->scrubber);
-
-    return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
-}
-
-static int start_space_meter(struct server *server)
-{
     int rc = server->local != NULL ? 0 : pl_space_meter_start(server->node);
 
+    if (rc == 0 && server->local == NULL && every_ms != 0)
+        rc = pl_scrubber_start(server->node, every_ms, &server->scrubber);
     return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
 }
 
@@ -682,9 +675,7 @@ static int start(struct server *server, FILE *out)
     if (rc == 0)
         rc = connect_to_cluster(server);
     if (rc == 0)
-        rc = start_scrubber(server);
-    if (rc == 0)
-        rc = start_space_meter(server);
+        rc = start_store_readers(server);
     if (rc == 0)
         rc = start_regions(server);
     /* Not earlier: until the loop runs, its attachment would keep a replica from being retired. */
