@@ -12,7 +12,7 @@ void pl_node_count_order_wait(struct pl_node *node);
 /** A call that this node has sent ran in another group than that of its key (daemon/forward/call_key.h). */
 void pl_node_count_misrouted_call(struct pl_node *node);
 
-/** 0 if the node's modules define this procedure, or else PL_ENOTFOUND. PL_ECLOSED: it may lack its cluster's modules. */
+/** 0 if the node's modules define this procedure, or else PL_ENOTFOUND. PL_ECLOSED: it may lack the modules. */
 int pl_node_find_procedure(struct pl_node *node, struct pl_bytes name);
 
 /** Append a table's metrics for some partitions of the attachment's replica, as a part of a sum (node/router/metrics_sum.h). PL_ENOMEM. */

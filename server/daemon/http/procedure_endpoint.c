@@ -81,14 +81,39 @@ static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes
     answer(x, status);
 }
 
-static void refuse(struct pl_exchange *x, unsigned status, int rc, const char *message)
-{
-    answer_error(x, status, pl_str(pl_error_code(rc)), pl_str(message), pl_str(""));
-}
-
 void pl_procedure_endpoint_fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
 {
-    refuse(x, status_of(pl_str(pl_error_code(rc))), rc, pl_reason_text(why, rc));
+    struct pl_bytes code = pl_str(pl_error_code(rc));
+
+    answer_error(x, status_of(code), code, pl_str(pl_reason_text(why, rc)), pl_str(""));
+}
+
+static struct pl_bytes name_of(const struct pl_exchange *x)
+{
+    struct pl_bytes path = pl_http_text(&x->head, x->head.path);
+
+    return pl_bytes(path.data + strlen(ROOT), path.len - strlen(ROOT));
+}
+
+/* A call that runs is counted as its line is. One that never becomes a line is counted here. */
+static void refuse_with_code(struct pl_exchange *x, unsigned status, const char *code, const char *message)
+{
+    struct pl_metered_request metered = { .client = x->client,
+                                          .protocol = PL_METERED_LINE,
+                                          .index = PL_VERB_CALL,
+                                          .error_code = pl_str(code),
+                                          .kind = PL_TALLY_PROCEDURE,
+                                          .name = name_of(x) };
+
+    pl_client_set_key(x->client, x->call.dynamo.access.key);
+    if (loop_of(x)->options.meter != NULL)
+        pl_request_meter_count(loop_of(x)->options.meter, &metered);
+    answer_error(x, status, pl_str(code), pl_str(message), pl_str(""));
+}
+
+static void refuse(struct pl_exchange *x, unsigned status, int rc, const char *message)
+{
+    refuse_with_code(x, status, pl_error_code(rc), message);
 }
 
 /* --- who calls --- */
@@ -136,7 +161,7 @@ static bool verify_signature(struct pl_exchange *x)
 
     if (pl_exchange_verify(x, &refusal))
         return true;
-    answer_error(x, 401, pl_str(refusal.type), pl_str(refusal.sentence), pl_str(""));
+    refuse_with_code(x, 401, refusal.type, refusal.sentence);
     return false;
 }
 
@@ -153,13 +178,6 @@ static bool authenticate(struct pl_exchange *x)
 }
 
 /* --- the line. Each part is checked, so that none can pass for another. --- */
-
-static struct pl_bytes name_of(const struct pl_exchange *x)
-{
-    struct pl_bytes path = pl_http_text(&x->head, x->head.path);
-
-    return pl_bytes(path.data + strlen(ROOT), path.len - strlen(ROOT));
-}
 
 static int append_name(struct pl_buf *line, struct pl_bytes name, struct pl_reason *why)
 {
@@ -396,7 +414,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     x->call.loop = loop_of(x);
     op->name = PL_OP_CALL;
     if (rc != 0) {
-        pl_procedure_endpoint_fail(x, rc, &why);
+        refuse(x, status_of(pl_str(pl_error_code(rc))), rc, pl_reason_text(&why, rc));
     } else if (line->len > bytes_max) {
         pl_reason_set(&why, PL_ELIMIT, "the call is longer than the %zu bytes of --max-line-bytes",
                       bytes_max);

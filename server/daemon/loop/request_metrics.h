@@ -10,7 +10,7 @@
  * access key (tally_meter.h). It passes slow and rejected ones to the log (request_log.h). The node that has the
  * client's connection counts a request, also if another node executes it.
  *
- * Each I/O thread has a meter that only it writes, so counting takes no lock. A loop without a meter calls nothing here.
+ * Each I/O thread has a meter that only it writes, so counting takes no lock. A loop without one counts nothing.
  */
 struct pl_request_metrics;
 struct pl_request_meter;

@@ -57,7 +57,7 @@ void pl_tally_meter_prune(struct pl_tally_meter *meter, struct pl_loop *loop, en
 /** True if the loop is sure that there is no such table, procedure or key. */
 bool pl_tally_is_gone(struct pl_loop *loop, enum pl_tally_kind kind, struct pl_bytes name);
 
-/** False for text that no table or procedure can have as its name. Such text may be a client's data, so never show it. */
+/** False for text that cannot name a table or procedure. Such text may be a client's data, so never show it. */
 bool pl_tally_is_name(struct pl_bytes text);
 
 /* The next two return NULL if there is no memory. */

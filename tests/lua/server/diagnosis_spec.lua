@@ -97,7 +97,7 @@ end
 
 local function curl(node, user, target, body)
   local is_call = target:find "^/"
-  return ("curl -si --aws-sigv4 aws:amz:us-east-1:dynamodb --user %s:%s -H 'Content-Type: application/json' %s -d %s %s")
+  return ("curl -si --aws-sigv4 aws:amz:us-east-1:dynamodb --user %s:%s -H Content-Type:application/json %s -d %s %s")
     :format(user, SECRET, is_call and "" or "-H X-Amz-Target:DynamoDB_20120810." .. target, server.quote(body),
       node.http .. (is_call and target or "/"))
 end
@@ -120,7 +120,7 @@ describe("a server #direct", function()
     cluster.close()
   end)
 
-  it("counts calls, errors and time by table, procedure and key, over all threads and both protocols #threads", function()
+  it("counts calls, errors and time by table, procedure and key, on both protocols #threads", function()
     local node = start()
     local root, guest = connect(node, "root"), connect(node, "guest")
     root:ask 'CREATE Other {"partition_key":"P:S"}'
@@ -166,7 +166,8 @@ describe("a server #direct", function()
     local root, shop = connect(node, "root"), connect(node, "shop")
     root:ask 'CREATE Brief {"partition_key":"P:S"}'
     for i = 1, 50 do
-      for _, line in ipairs { 'GET No%d {"P":"a"}', "CALL no%d", "CALL no%d WAIT 5", 'BATCH GET {"No%d":[{"P":"a"}]}' } do
+      for _, line in ipairs { 'GET No%d {"P":"a"}', "CALL no%d", "CALL no%d WAIT 5",
+        'BATCH GET {"No%d":[{"P":"a"}]}' } do
         assert.matches("^ERR", shop:ask(line, i))
       end
       assert.are.equal("OK", shop:ask("INVALIDATE No%d", i))
@@ -263,7 +264,8 @@ describe("a server #direct", function()
     assert.are.equal("", work())
     assert.matches("changed a setting: log%-level=error", node:read_log())
 
-    for _, wrong in ipairs { "slow-ms -1", "slow-ms 86400001", "log-level loud", "data x", "slow-ms " .. ("1"):rep(99) } do
+    for _, wrong in ipairs { "slow-ms -1", "slow-ms 86400001", "log-level loud", "data x",
+      "slow-ms " .. ("1"):rep(99) } do
       assert.matches("^ERR ValidationException", root:ask("CONFIG SET " .. wrong))
     end
     for _, wrong in ipairs { "SET", "SET slow-ms", "SET slow-ms 1 2", "GET slow-ms" } do
@@ -271,6 +273,16 @@ describe("a server #direct", function()
     end
     assert.matches("^ERR AccessDenied", shop:ask "CONFIG SET slow-ms 5")
     assert.are.same({ ["slow-ms"] = 1, ["log-level"] = "error", ["log-rejected"] = "on" }, ask(root, "CONFIG"))
+  end)
+
+  it("counts and logs a call over HTTP that it refuses before it runs", function()
+    local node = start("--log-rejected", "on")
+    local status, id = post(node, "shop", "/call/usual", '["private"]')
+    assert.are.equal(400, status)
+    assert.are.equal(401, (post(node, "nobody", "/call/report", "{}")))
+    assert.are.same({ usual = "1 1 0", report = "1 1 0" }, counts(connect(node, "root"), "procedure_requests"))
+    assert.matches("procedure=usual outcome=invalid [^\n]* key=shop [^\n]* request_id=" .. id, node:read_log())
+    assert.matches("procedure=report outcome=denied [^\n]* key=%- ", node:read_log())
   end)
 
   it("does not let failed conditions hide other errors in the log", function()
@@ -308,7 +320,9 @@ describe("a server #direct", function()
       assert.is_true(row.port > 0 and row.age_ms + 1000 >= (row.request_ms or 0))
       assert.matches("^ERR AccessDenied", idle:ask("CLIENTS CLOSE %d", row.id))
       assert.are.equal("OK", root:ask("CLIENTS CLOSE %d", row.id))
-      cluster.wait_until("it is gone", function() return root:ask("CLIENTS CLOSE %d", row.id):find "^ERR ResourceNot" end)
+      cluster.wait_until("it is gone", function()
+        return root:ask("CLIENTS CLOSE %d", row.id):find "^ERR ResourceNotFound"
+      end)
     end
     assert.is_nil((waiter:reply()))
     assert.is_nil((tail:reply()))
@@ -378,7 +392,7 @@ describe("each node #direct", function()
       "60000", ...)
   end
 
-  it("of a cluster reports on its own clients", function()
+  it("of a cluster reports on its own clients #long", function()
     open()
     ring.start("n1", "--bootstrap-expect", "1")
     ring.start "n2"
@@ -389,7 +403,7 @@ describe("each node #direct", function()
   end)
 
   it("of a ring reports on its own clients", function()
-    open("--partitions", "8")
+    open("--partitions", "8", "--admin", "127.0.0.1:0")
     ring.start_in_zones(4)
     ring.wait_for_balance("n1", 4)
     cluster.settled()
