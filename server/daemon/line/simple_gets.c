@@ -64,10 +64,11 @@ static void answer(struct pl_connection *c, struct pl_request *request, const st
     pl_line_write_reply(pl_client_out(&c->client), line->tag, &request->op);
     if (loop->options.meter == NULL)
         return;
-    request->line.text = line->text;
-    request->line.tag = line->tag;
-    request->line.rest = line->rest;
-    pl_request_meter_end_line(loop->options.meter, request);
+    if (request->op.reply.rc == 0)
+        pl_request_meter_count_plain(loop->options.meter, &c->client, PL_VERB_GET, request->op.plan.table,
+                                     request->began_ns);
+    else
+        pl_request_meter_end_line(loop->options.meter, request);
 }
 
 static size_t answer_all(struct pl_connection *c, struct pl_request *request, struct gets *gets, size_t count)

@@ -38,6 +38,8 @@ struct pl_request_meter {
     uint64_t burst_ns;   /* the last reading of the clock by pl_request_meter_count_plain() */
     uint32_t burst_left; /* how many more requests may use it */
     uint32_t tick_count;
+    uint64_t last_ns;   /* the duration of the last such request, which the next one often shares */
+    size_t last_bucket; /* the bucket of that duration */
     struct pl_tally_meter tally;
     _Atomic uint64_t counters[OPERATION_TOTAL][COUNTER_TOTAL];
 };
@@ -166,13 +168,13 @@ static bool waits_on_purpose(uint32_t operation)
 }
 
 static inline void count_operation(struct pl_request_meter *meter, uint32_t operation,
-                                   enum pl_reply_class outcome, uint64_t duration_ns)
+                                   enum pl_reply_class outcome, uint64_t duration_ns, size_t bucket)
 {
     _Atomic uint64_t *counters = meter->counters[operation];
 
     pl_counter_add(&counters[FIRST_OUTCOME + outcome], 1);
     pl_counter_add(&counters[DURATION_NS], duration_ns);
-    pl_counter_add(&counters[FIRST_BUCKET + bucket_of(duration_ns)], 1);
+    pl_counter_add(&counters[FIRST_BUCKET + bucket], 1);
 }
 
 /* `entry` is NULL for a name that is not counted. */
@@ -237,7 +239,7 @@ void pl_request_meter_count(struct pl_request_meter *meter, const struct pl_mete
     meter->burst_left = 0;
     meter->tally.request_number++;
     request->client->request_count++;
-    count_operation(meter, operation, outcome, request->duration_ns);
+    count_operation(meter, operation, outcome, request->duration_ns, bucket_of(request->duration_ns));
     count_name(meter,
                request->table != NULL ? pl_tally_meter_table(&meter->tally, request->table)
                                       : entry_of(meter, request, request->name),
@@ -297,7 +299,11 @@ void pl_request_meter_count_plain(struct pl_request_meter *meter, struct pl_clie
         meter->burst_left--;
     duration_ns = meter->burst_ns - began_ns;
     client->request_count++;
-    count_operation(meter, verb, PL_CLASS_OK, duration_ns);
+    if (duration_ns != meter->last_ns) {
+        meter->last_ns = duration_ns;
+        meter->last_bucket = bucket_of(duration_ns);
+    }
+    count_operation(meter, verb, PL_CLASS_OK, duration_ns, meter->last_bucket);
     if ((entry = pl_tally_meter_table(&meter->tally, table)) != NULL)
         pl_tally_count_call(entry, duration_ns);
     if (client->key != NULL && (entry = pl_tally_meter_key(&meter->tally, client->key)) != NULL)
