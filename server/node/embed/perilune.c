@@ -6,6 +6,7 @@
 #include "base/trusted_clock.h"
 #include "engine/script/program.h"
 #include "node/embed/blocking_call.h"
+#include "node/embed/disk.h"
 #include "node/embed/given_clock.h"
 #include "node/embedded.h"
 #include "node/scripts.h"
@@ -50,9 +51,7 @@ struct pl_perilune {
 
     struct pl_program *program;    /* NULL: none */
     struct pl_disk_memory *memory; /* NULL: the data is on a disk */
-    bool syncs_each_write;         /* PL_SYNC_ALWAYS */
-    bool owes_sync;                /* for pl_perilune_run_children() */
-    size_t unsent_bytes;           /* that a load has written, and the disk was not yet asked to store */
+    struct pl_embed_disk writes;
 
     struct pl_clock clock;
     struct pl_given_clock given_clock;
@@ -110,39 +109,6 @@ static int keep_settings(struct pl_perilune *db, struct pl_engine_settings *sett
     return rc;
 }
 
-/*
- * The program waits while a journal segment is made, so pauses would help nobody. Zeros that are really written make
- * the syncs of single writes faster. Otherwise they only double what is written.
- */
-static int allocate_segment(void *state, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
-                            struct pl_reason *why)
-{
-    const struct pl_perilune *db = state;
-    struct pl_disk system = pl_disk_system();
-
-    (void)paced;
-    if ((!db->syncs_each_write || db->owes_sync) &&
-        fallocate(file->fd, 0, (off_t)from, (off_t)(to - from)) == 0)
-        return pl_disk_sync(&system, file, why);
-    return pl_disk_allocate(&system, file, from, to, false, why);
-}
-
-/* During a load, the disk works while the next items are converted. So little is left for the sync. */
-static int write_ahead(void *state, struct pl_file *file, const void *from, size_t len, uint64_t offset,
-                       struct pl_reason *why)
-{
-    enum { AHEAD_BYTES = 1 << 20 };
-    struct pl_perilune *db = state;
-    struct pl_disk system = pl_disk_system();
-    int rc = pl_disk_write(&system, file, from, len, offset, why);
-
-    if (rc != 0 || !db->owes_sync || (db->unsent_bytes += len) < AHEAD_BYTES)
-        return rc;
-    db->unsent_bytes = 0;
-    (void)pl_disk_write_back(file->fd, SYNC_FILE_RANGE_WRITE); /* the sync reports a failure */
-    return 0;
-}
-
 static int choose_disk(struct pl_perilune *db, const struct pl_perilune_options *options,
                        struct pl_engine_settings *settings, struct pl_disk *out, struct pl_reason *why)
 {
@@ -155,12 +121,9 @@ static int choose_disk(struct pl_perilune *db, const struct pl_perilune_options 
     } else if (options->disk != NULL) {
         *out = *options->disk;
     } else {
-        *out = pl_disk_system();
-        out->allocate = allocate_segment;
-        out->write = write_ahead;
-        out->state = db;
+        *out = pl_embed_disk_functions(&db->writes);
     }
-    db->syncs_each_write = settings->sync.mode == PL_SYNC_ALWAYS;
+    db->writes.syncs_each_write = settings->sync.mode == PL_SYNC_ALWAYS;
     return rc != 0 ? rc : pl_disk_bind_to_process(out);
 }
 
@@ -393,10 +356,10 @@ static void end_snapshot(struct pl_perilune *db)
 /* A failure is final, so the sync stays owed and pl_perilune_sync() reports it. */
 static void pay_sync(struct pl_perilune *db)
 {
-    if (!db->owes_sync)
+    if (!db->writes.owes_sync)
         return;
     end_snapshot(db);
-    db->owes_sync = pl_node_sync(db->node) != 0;
+    db->writes.owes_sync = pl_node_sync(db->node) != 0;
 }
 
 /* No thread syncs the last writes before a pause, so calls that write nothing must do it. */
@@ -535,7 +498,7 @@ int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count)
             break; /* the later ones are not run, and their replies stay empty */
     }
     call->running = call->op.pending > 0;
-    db->owes_sync = db->syncs_each_write;
+    db->writes.owes_sync = db->writes.syncs_each_write;
     pl_node_flush_unsynced(db->attachment);
     return call->running ? PL_EUNSURE : 0;
 }
@@ -543,7 +506,7 @@ int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count)
 int pl_perilune_sync(struct pl_perilune *db)
 {
     pay_sync(db);
-    if (db->owes_sync)
+    if (db->writes.owes_sync)
         return PL_EUNSURE;
     pl_perilune_run_triggers(db);
     return 0;
