@@ -240,6 +240,7 @@ void pl_collector_take_proof(struct pl_collector *c, uint64_t base_id)
     c->needs_proof = false;
     c->lost_base_count = 0;
     c->base_paused_until_ms = 0;
+    c->verified = (struct pl_archive_commit_base){ .id = base_id, .verified_ms = wall_ms() };
 }
 
 /* The first lost base is replaced at once. */
@@ -574,6 +575,21 @@ static int advance(struct pl_collector *c, struct pl_reason *why)
     return rc;
 }
 
+/*
+ * An archiver that keeps restarting never sees a verification fail for long enough. But the archive shows that none has
+ * succeeded since one was due.
+ */
+static bool is_verification_overdue(const struct pl_collector *c)
+{
+    const struct pl_archive_commit_base *base = pl_collector_sound_base(c);
+
+    if (base == NULL || c->verified.id != 0 || c->options->runs_once)
+        return false;
+    return wall_ms() > (base->verified_ms != 0 ? base->verified_ms : base->began_ms) +
+                           c->options->verify_interval_ms +
+                           PL_COLLECTOR_PATIENCE_INTERVALS * c->options->interval_ms;
+}
+
 int pl_collector_run_round(struct pl_collector *c, struct pl_reason *why)
 {
     bool skips_base;
@@ -582,7 +598,7 @@ int pl_collector_run_round(struct pl_collector *c, struct pl_reason *why)
     c->has_backlog = false;
     c->skipped_rc = 0;
     apply_verdict(c);
-    c->needs_proof |= c->next.base_count > 0 && !has_intact_base(&c->next);
+    c->needs_proof |= (c->next.base_count > 0 && !has_intact_base(&c->next)) || is_verification_overdue(c);
     /* The database learns of a loss at once, because the storage may refuse the commit that records it. */
     rc = has_intact_base(&c->head) && !has_intact_base(&c->next) ? report(c, why) : 0;
     skips_base = c->is_stopping && pl_collector_is_whole(&c->next);

@@ -76,6 +76,18 @@ describe("an archive whose storage fails #direct", function()
     store:fails("archive verify", "--restore", "restores and passes the check")
   end)
 
+  it("shows the lag of an overdue verification, however briefly its archiver runs", function()
+    for _ = 1, 3 do once() end
+    rule 'commit == 1 && error(400, "SomethingNew")'
+    local due_ms = archive.now_ms() + 3700
+    wait_until("the verification is overdue", function() return archive.now_ms() > due_ms end)
+    store:start(at.server.address, "--interval 30ms --verify-interval 100ms")
+    wait_until("the lag shows", function() return lag_ms() > YEAR_MS end)
+    assert.not_matches("a new base follows", store:log())
+    rule ""
+    wait_until("the lag ends", function() return lag_ms() < YEAR_MS end)
+  end)
+
   it("keeps its base if a failure passes", function()
     for _ = 1, 2 do once() end
     rule 'commit == 1 && tries == 1 && error(403, "AccessDenied")'
