@@ -193,7 +193,6 @@ uint64_t pl_machine_memory_bytes(void)
                    pl_machine_cgroup_limit_bytes("/proc/self/cgroup", "/sys/fs/cgroup"));
 }
 
-/* The file begins with the pages that are mapped, resident, and backed by files. */
 /* prctl() could answer too, but the filter may kill its caller. */
 bool pl_machine_may_filter_calls(void)
 {
@@ -203,6 +202,7 @@ bool pl_machine_may_filter_calls(void)
     return strstr(text, "\nSeccomp:\t0\n") == NULL;
 }
 
+/* The file begins with the pages that are mapped, resident, and backed by files. */
 struct pl_machine_usage pl_machine_usage(void)
 {
     uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE), pages[3];
