@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/wire.h"
 
+#include "model/expr/update.h"
 #include "model/expr/wire.h"
 #include "model/token_home.h"
 #include "model/transaction.h"
@@ -137,9 +138,14 @@ static void put_update(struct pl_buf *out, const void *field)
     pl_wire_put_update(out, *(struct pl_update *const *)field);
 }
 
+/* A tree that stands for a text with literals must add numbers as that text would. */
 static void take_update(struct pl_wire_reader *r, void *field)
 {
-    *(struct pl_update **)field = pl_wire_take_update(r);
+    struct pl_operation *op = pl_container_of(field, struct pl_operation, plan.update);
+
+    op->plan.update = pl_wire_take_update(r);
+    if (op->plan.update != NULL)
+        op->plan.update->drops_digits = op->asked.params.literals;
 }
 
 static void put_projection(struct pl_buf *out, const void *field)

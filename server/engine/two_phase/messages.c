@@ -17,6 +17,7 @@ void pl_prepare_message_copy_child(struct pl_operation *to, const struct pl_oper
         .features = asked->actor == PL_ACTOR_RAW ? PL_FEATURE_RAW_WRITES : 0,
         .asked = { .table_name = child->plan.table->name,
                    .item = asked->item,
+                   .params.literals = asked->params.literals,
                    .condition_name = asked->condition_name,
                    .condition_args = asked->condition_args,
                    .returns = asked->returns,

@@ -1,4 +1,4 @@
---- An update that Lua gives as a table has no text, and must add in another group as it does in its own.
+--- An update travels between groups without its text, and must add in another group as it does in its own.
 local deployments = require "deployments"
 
 describe("a procedure that adds floats to items of several groups", function()
