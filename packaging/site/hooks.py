@@ -87,8 +87,10 @@ def on_page_markdown(markdown: str, page: Page, **_) -> str:
     return replace_links(source, markdown, address)
 
 
-def on_page_content(html: str, page: Page, **_) -> None:
+def on_page_content(html: str, page: Page, **_) -> str:
     anchors.update((Path(page.file.abs_src_path), "#" + name) for name in re.findall(r'<h\d id="([^"]*)"', html))
+    # GitHub needs a backslash before a bar in a table, even in code. MkDocs would show that backslash.
+    return re.sub(r"<td\b.*?</td>", lambda cell: cell[0].replace("\\|", "|"), html)
 
 
 def on_post_build(**_) -> None:
