@@ -197,7 +197,7 @@ static bool is_base_due(const struct pl_collector *c)
 
     if (next->unfinished.id != 0 || (newest != NULL && pl_progress_now_ms() < c->base_paused_until_ms))
         return false;
-    if (!pl_collector_is_whole(next) || c->needs_base ||
+    if (newest == NULL || !pl_collector_is_whole(next) || c->needs_base ||
         c->head.number - newest->usable_commit >= commits_per_base(c, newest))
         return true;
     age_ms = now_ms > newest->began_ms ? now_ms - newest->began_ms : newest->began_ms - now_ms;

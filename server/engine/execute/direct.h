@@ -23,7 +23,7 @@ struct pl_staged {
 /** What the shard lends to one run. */
 struct pl_direct_view {
     const struct pl_write_view *data;
-    struct pl_fronts *fronts; /* of `data` */
+    struct pl_fronts *fronts;          /* of `data` */
     const struct pl_tables *tables;    /* the newest ones, which may not be durable yet */
     const uint32_t *epochs;            /* 0 for each partition of another group. NULL: it has all */
     const struct pl_lock_table *locks; /* NULL unless there are `epochs` */

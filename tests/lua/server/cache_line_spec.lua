@@ -57,7 +57,8 @@ local function numbers(text)
   return found
 end
 
-local function stats() return numbers(cache:shell("-c", "STATS")) end
+-- Without the counts for each table, procedure and key, which diagnosis_spec tests.
+local function stats() return numbers((cache:shell("-c", "STATS"):gsub('"%l+_requests":%b{}', ""))) end
 
 local function eventually(what, condition)
   for _ in polling() do
