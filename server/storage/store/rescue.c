@@ -358,7 +358,7 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     pl_run_list_free(copy.list, NULL);
     if (rc == 0 && copy.may_lack_dictionaries && options->may_be_compressed)
         rc = delete_undecodable(&copy, &folder);
-    if (rc == 0 && strays.in_tree && rescue->losses.len > earlier_len) {
+    if (rc == 0 && strays.in_tree && rescue->item_kind != 0 && rescue->losses.len > earlier_len) {
         strays.losses = pl_bytes(rescue->losses.data + earlier_len, rescue->losses.len - earlier_len);
         strays.copy = copy.txn;
         rc = pl_strays_collect(&strays, why);

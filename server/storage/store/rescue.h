@@ -15,7 +15,7 @@ struct pl_rescue {
     const char *folder; /* for the copies, whose names are removed once they are open */
     uint64_t
         run_kinds; /* see pl_store_begin_runs(). All records of these kinds are lost with a list of runs */
-    uint8_t item_kind; /* of the records that strays.h collects */
+    uint8_t item_kind; /* of the records that strays.h collects; 0: none */
 
     /* Results, which start as zeroes. */
     struct pl_buf losses;   /* see pl_rescue_take_loss() */
