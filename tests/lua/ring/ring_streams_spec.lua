@@ -196,6 +196,7 @@ describe("a ring with several groups", function()
     local whole = cluster.ask("n1", "STATS Things")
     regroup(3)
     local summed = cluster.ask("n1", "STATS Things")
+    summed.space_bytes = nil -- an estimate, which ring_top_spec tests
     assert.are.same({ items = 20, size_bytes = whole.size_bytes, hot_keys = summed.hot_keys }, summed)
     assert.is_table(summed.hot_keys.requests)
     says(ask("n1", "STATS Nothing"), "ResourceNotFoundException")
