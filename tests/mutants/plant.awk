@@ -1,8 +1,9 @@
 # awk -v out=COPY -f plant.awk PATCH SOURCE: a copy of SOURCE with the patch's fault in it (see ../mutants.md). What the
-# patch changes must be in the source exactly once.
+# patch changes must be in the source exactly once. Of a patch for several sources, only the part for SOURCE counts.
 FNR == 1 { file++ }
-file == 1 && FNR > 1 && /^[- ]|^$/ { old = old substr($0, 2) "\n" }
-file == 1 && FNR > 1 && /^[+ ]|^$/ { new = new substr($0, 2) "\n" }
+file == 1 && /^--- [^ ]+$/ { applies = substr("/" ARGV[2], length(ARGV[2]) - length($2) + 1) == "/" $2; next }
+file == 1 && applies && /^[- ]|^$/ { old = old substr($0, 2) "\n" }
+file == 1 && applies && /^[+ ]|^$/ { new = new substr($0, 2) "\n" }
 file == 2 { source = source "\n" $0 }
 
 END {

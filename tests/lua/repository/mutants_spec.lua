@@ -45,8 +45,10 @@ describe("the list of mutants", function()
     for file in lfs.dir("tests/mutants") do
       if file:match("%.patch$") then
         local patch = "tests/mutants/" .. file
-        local source = markdown.read(patch):match("^%-%-%- (%S+)\n")
-        assert(os.execute(("awk -v out=/dev/null -f tests/mutants/plant.awk %s %s"):format(patch, source)), patch)
+        assert(markdown.read(patch):find "^%-%-%- %S+\n", patch .. " names no source")
+        for source in markdown.read(patch):gmatch("%f[^\n\0]%-%-%- (%S+)\n") do
+          assert(os.execute(("awk -v out=/dev/null -f tests/mutants/plant.awk %s %s"):format(patch, source)), patch)
+        end
       end
     end
   end)
