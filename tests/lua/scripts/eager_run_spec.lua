@@ -2,6 +2,8 @@
 local cluster = require "cluster"
 local eventually = require "eventually"
 local line_client = require "line_client"
+local regions = require "regions"
+local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
 local surroundings = require "surroundings"
@@ -25,6 +27,16 @@ local STAMPS = [[local runs = 0
     return { id = new.id, stamp = runs }
   end }]]
 
+-- Its run on a worker reads an item of Lines, and then waits until the clock in Gate has moved.
+local GATE = [[return { table = "Gate", partition_key = "id:S", procedures = { slow = function(db)
+  local function clock() return db:scan("Gate", { unvalidated = true })().n end
+  local began = clock()
+  db:get("Lines", { id = "a", n = 1 })
+  print "paused"
+  while clock() == began do end
+  db:put("Gate", { id = "clock", n = -1 })
+end } }]]
+
 local ADD = 'local sum = db:update("Lines", { id = "a", n = 1 }, { add = { v = 1 } }, { returns = "ALL_NEW" }).v '
 
 local folder, scripts, running, client
@@ -37,7 +49,7 @@ end
 
 local function start(body, fields, ...)
   scripts = scratch.scripts { ["lines.lua"] = MODULE:format(body, fields or ""), ["names.lua"] = NAMES,
-    ["stamps.lua"] = STAMPS }
+    ["stamps.lua"] = STAMPS, ["gate.lua"] = GATE }
   serve(...)
 end
 
@@ -59,6 +71,18 @@ local function call_until(name, check)
 end
 
 local function stamp_of(id) return tonumber(client:ask('GET Stamps {"id":"%s"}', id):match '"stamp":(%d+)') end
+
+--- Start with a migration of Lines that multiplies v by 100. It stops at its first item, so the others keep v = 1.
+local function start_migrating(body)
+  start(body)
+  assert.are.equal("OK", client:ask 'PUT Lines {"id":"a","n":0}')
+  for n = 1, 100 do assert.are.equal("OK", client:ask('PUT Lines {"id":"a","n":%d,"v":1}', n)) end
+  scratch.write_scripts(scripts, { ["lines.lua"] = MODULE:format(body, [[migrations = { { name = "cents",
+    run = function(item) return { id = item.id, n = item.n, v = item.v * 100 } end } },]]) })
+  assert.matches("^OK", client:ask "RELOAD")
+  eventually("the migration stops", function() return client:ask("DESCRIBE Lines"):find '"stopped"' end)
+  assert.matches('"v":1}', client:ask 'GET Lines {"id":"a","n":1}')
+end
 
 describe("an eager run #threads #direct", function()
   before_each(function()
@@ -128,6 +152,98 @@ describe("an eager run #threads #direct", function()
     call_until("direct_runs", function(reply) assert.are.equal(on_worker, reply) end)
   end)
 
+  it("does not compute index entries for an unread write of a call that is refused", function()
+    start([[db:put("Lines", { id = "a", n = 1 }) db:put("Stamps", { id = "a" }, { returns = "ALL_OLD" })
+      return nil, "no"]], [[indexes = { ByRun = { sort_key = "run:N", project = (function(runs)
+        return function() runs = runs + 1 return { run = runs } end
+      end)(0) } },]])
+    call_until("direct_runs", function(reply) assert.matches("^ERR .*no$", reply) end)
+    assert.are.equal("OK", client:ask 'PUT Lines {"id":"b","n":1}')
+    assert.matches('"run":1}', select(2, client:send("SCAN Lines/ByRun"):reply())[1])
+  end)
+
+  it("is not made for a table with a vector index", function()
+    start(ADD .. "return sum", 'indexes = { Near = { vector = "at", dimensions = 2 } },')
+    call_until("direct_runs", function(reply, i) assert.are.equal("OK " .. i, reply) end)
+    assert.are.equal(0, metric "eager_runs")
+  end)
+
+  it("does not make failed conditions free in a table with throughput", function()
+    start('return (select(3, db:delete("Lines", { id = "a", n = 1 }, { condition = "v < 0" })))',
+      "throughput = { read = 1000, write = 1 },")
+    assert.are.equal("OK", client:ask('PUT Lines {"id":"a","n":1,"text":"%s"}', ("x"):rep(200000)))
+    local reply
+    for _ = 1, 10 do
+      assert.matches("^OK", client:ask 'CALL p {"warm":true}')
+      reply = client:ask "CALL p"
+    end
+    assert.matches("ProvisionedThroughputExceededException", reply)
+  end)
+
+  it("never shows the old shape of an item that is being migrated", function()
+    start_migrating [[
+      return db:update("Lines", { id = "a", n = args.i }, { add = { v = 1 } }, { returns = "ALL_NEW" }).v]]
+    call_until("abandoned_runs", function(reply) assert.are.equal("OK 101", reply) end)
+  end)
+
+  it("does not overwrite what a migration changes just before the commit", function()
+    start_migrating [[db:update("Lines", { id = "a", n = args.i }, { add = { v = 1 } })
+      db:put("Stamps", { id = "a" }, { returns = "ALL_OLD" })]]
+    call_until("direct_runs", function(reply, i)
+      assert.are.equal("OK", reply)
+      assert.matches('"v":101}', client:ask('GET Lines {"id":"a","n":%d}', i))
+    end)
+  end)
+
+  it("leaves nothing to the next call if it is refused", function()
+    start('if args.put then db:put("Lines", { id = "b", n = args.put }) return end ' .. ADD .. 'return nil, "no"')
+    call_until("direct_runs", function(reply, i)
+      assert.matches("^ERR .*no$", reply)
+      assert.are.equal("OK", client:ask('CALL p {"put":%d}', i))
+      assert.matches('"id":"b"', client:ask('GET Lines {"id":"b","n":%d}', i))
+      assert.is_nil(client:ask('GET Lines {"id":"a","n":1}'):find '"v"')
+    end)
+  end)
+
+  it("gives way to a function on a worker that keeps conflicting", function()
+    start(ADD)
+    assert.are.equal("OK", client:ask 'PUT Gate {"id":"clock","n":0}')
+    local calls = call_until("eager_runs", function(reply) assert.are.equal("OK", reply) end)
+    local caller <close> = line_client.connect(running.address):send "CALL slow"
+    local adder <close> = line_client.connect(running.address)
+    local runs = 0
+    eventually("the function has ended", function()
+      if select(2, running:read_log():gsub("paused", "")) > runs then
+        runs = runs + 1
+        adder:send '#a CALL p\n#a UPDATE Gate {"id":"clock"} ADD n 1'
+      end
+      return metric "conflicts" == 10 or client:ask('GET Gate {"id":"clock"}'):find "%-1"
+    end)
+    assert.are.equal("OK", (caller:reply()))
+    for _ = 1, 2 * runs do assert.are.equal("#a OK", (adder:reply())) end
+    assert.matches('"v":' .. calls + runs, client:ask 'GET Lines {"id":"a","n":1}')
+  end)
+
+  it("keeps all attributes of items and updates that are too wide for the shortcuts", function()
+    start [[local item, amounts, sum = { id = "a", n = 1 }, {}, 0
+      for k = 1, 17 do item["v" .. k], amounts["v" .. k] = 1, 100 end
+      db:put("Lines", item)
+      local new = db:update("Lines", { id = "a", n = 1 }, { add = amounts }, { returns = "ALL_NEW" })
+      for name in pairs(amounts) do sum = sum + new[name] end
+      return sum]]
+    call_until("eager_runs", function(reply) assert.are.equal("OK " .. 17 * 101, reply) end)
+  end)
+
+  it("moves an index entry when the last of many key attributes changes", function()
+    start(ADD .. "return sum",
+      'indexes = { Wide = { partition_key = { "p:N", "q:N" }, sort_key = { "r:N", "s:N", "v:N" } } },')
+    assert.are.equal("OK", client:ask 'PUT Lines {"id":"a","n":1,"p":1,"q":1,"r":1,"s":1,"v":0}')
+    local calls = call_until("eager_runs", function(reply, i) assert.are.equal("OK " .. i, reply) end)
+    local _, rows = client:send("SCAN Lines/Wide"):reply()
+    assert.are.equal(1, #rows)
+    assert.matches('"v":' .. calls .. "}", rows[1])
+  end)
+
   it("enables the feature that its write needs", function()
     start('db:put("Lines", { id = "a", n = 1, v = args.null }, { returns = "ALL_OLD" })',
       'attributes = { v = "N?" }, indexes = { ByV = { sort_key = "v:N" } },')
@@ -190,6 +306,79 @@ describe("an eager run in a cluster #long #direct", function()
         server.pause(nodes[first].pid, nodes[second].pid)
         assert.matches("may or may not", client:ask "CALL p")
       end)
+    end)
+  end)
+end)
+
+describe("an eager run in a ring #long #direct", function()
+  after_each(function()
+    client:close()
+    ring.close()
+    scratch.clean()
+  end)
+
+  local function start_ring(body, fields)
+    local _, nodes = ring.open("--partitions", "8", "--voters", "1", "--groups", "2", "--trigger-time-ms", "120000",
+      "--scripts", scratch.scripts { ["lines.lua"] = MODULE:format(body, fields or ""), ["stamps.lua"] = STAMPS })
+    ring.start("n1", "--ring", "--bootstrap-expect", "1")
+    cluster.wait_until("there are two groups", function()
+      local now = cluster.ask("n1", "RING")
+      return now.balanced and #now.groups == 2, now.step
+    end)
+    client = line_client.connect(nodes.n1.address)
+  end
+
+  it("does not evaluate a write of another group on what its own group has stored", function()
+    start_ring [[local sum = 0
+      for id = 1, 8 do
+        local key = { id = tostring(id), n = 1 }
+        db:update("Lines", key, { add = { v = 1 } })
+        sum = sum + db:get("Lines", key).v
+      end
+      return sum]]
+    local calls = 0
+    eventually("calls run directly", function()
+      for _ = 1, 10 do
+        calls = calls + 1
+        assert.are.equal("OK " .. 8 * calls, client:ask "CALL p")
+      end
+      return metric "direct_runs" >= 10
+    end)
+  end)
+
+  it("is not made for a table with a global index", function()
+    start_ring('db:put(args.table, { id = args.id, n = 1, v = 1 }, { returns = "ALL_OLD" })',
+      'indexes = { ByV = { partition_key = "v:N" } },')
+    local function count_after_puts(name, counted)
+      for id = 1, 20 do assert.are.equal("OK", client:ask('CALL p {"table":"%s","id":"%d"}', name, id)) end
+      return metric(counted)
+    end
+    eventually("calls run directly", function() return count_after_puts("Lines", "direct_runs") >= 20 end)
+    assert.are.equal(0, metric "eager_runs")
+    eventually("another table has eager runs", function() return count_after_puts("Stamps", "eager_runs") > 0 end)
+  end)
+end)
+
+describe("an eager run in a region #long #direct", function()
+  after_each(function()
+    client:close()
+    regions.close()
+    scratch.clean()
+  end)
+
+  it("is no longer made once its table is global", function()
+    local _, nodes = regions.open { us = {}, eu = {} }
+    regions.start("--trigger-time-ms", "120000", "--scripts",
+      scratch.scripts { ["lines.lua"] = MODULE:format(ADD .. "return sum", ""), ["names.lua"] = NAMES })
+    client = line_client.connect(nodes.us.address)
+    local calls = call_until("eager_runs", function(reply, i) assert.are.equal("OK " .. i, reply) end)
+    assert.matches("^OK", client:ask "REGION ADD Lines eu")
+    local eager_runs = metric "eager_runs"
+    calls = calls + call_until("direct_runs", function(reply, i) assert.are.equal("OK " .. calls + i, reply) end)
+    assert.are.equal(eager_runs, metric "eager_runs")
+    local other <close> = line_client.connect(nodes.eu.address)
+    eventually("the other region has the sum", function()
+      return other:ask('GET Lines {"id":"a","n":1}'):find('"v":' .. calls .. "}")
     end)
   end)
 end)
