@@ -21,8 +21,11 @@ bool pl_bytes_has_prefix(struct pl_bytes text, struct pl_bytes prefix)
 int pl_bytes_compare(struct pl_bytes a, struct pl_bytes b)
 {
     size_t shorter = a.len < b.len ? a.len : b.len;
-    int order = shorter == 0 ? 0 : memcmp(a.data, b.data, shorter);
+    int order;
 
+    if (shorter > 0 && a.data[0] != b.data[0]) /* as with most names, which then need no call */
+        return (uint8_t)a.data[0] - (uint8_t)b.data[0];
+    order = shorter == 0 ? 0 : memcmp(a.data, b.data, shorter);
     if (order != 0)
         return order;
     return a.len < b.len ? -1 : a.len > b.len;

@@ -32,7 +32,7 @@ enum pl_type pl_type_from_name(struct pl_bytes name)
 /* ---- finding ---- */
 
 /* Names are sorted, so the first one past `name` ends the search. First letters settle most comparisons. */
-bool pl_map_find(struct pl_bytes payload, struct pl_bytes name, struct pl_value *out)
+__attribute__((flatten)) bool pl_map_find(struct pl_bytes payload, struct pl_bytes name, struct pl_value *out)
 {
     struct pl_bytes at;
     struct pl_value value;
@@ -84,7 +84,7 @@ bool pl_set_contains(struct pl_bytes payload, struct pl_bytes element)
     return false;
 }
 
-uint32_t pl_value_count(struct pl_value value)
+__attribute__((flatten)) uint32_t pl_value_count(struct pl_value value)
 {
     struct pl_bytes rest = value.payload, part;
     struct pl_value inner;

@@ -145,24 +145,24 @@ static int key_failure(const struct pl_index_work *work, const struct pl_index *
 }
 
 static int encode_place(const struct pl_index_work *work, const struct pl_index *index, struct pl_item entry,
-                        struct pl_buf *pk, struct pl_buf *tail, struct pl_buf *base, struct pl_place *out,
-                        struct pl_reason *why)
+                        struct pl_buf *full, struct pl_place *out, struct pl_reason *why)
 {
     struct pl_keyspace space = { index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id,
                                  work->partition_count };
     const struct pl_key_attribute *bad = NULL;
-    enum pl_key_found found = pl_key_schema_encode(&index->keys, entry, pk, tail, &bad);
+    size_t pk_len, unused;
+    enum pl_key_found found = pl_key_schema_append(&index->keys, entry, full, &pk_len, &bad);
 
     if (found == PL_KEY_MISSING)
         return PL_ENOTFOUND;
     if (found != PL_KEY_WHOLE)
         return key_failure(work, index, found, bad, entry, why);
-    if (pl_key_schema_encode(&work->table->keys, entry, tail, base, NULL) != PL_KEY_WHOLE)
+    if (pl_key_schema_append(&work->table->keys, entry, full, &unused, NULL) != PL_KEY_WHOLE)
         return PL_ECORRUPT; /* an item in the table has its key */
-    pl_buf_append_bytes(tail, pl_buf_view(base));
-    if (pl_buf_status(pk) != 0 || pl_buf_status(tail) != 0 || pl_buf_status(base) != 0)
+    if (pl_buf_status(full) != 0)
         return PL_ENOMEM;
-    return pl_place_make(out, &space, pl_buf_view(pk), pl_buf_view(tail), work->arena);
+    return pl_place_make(out, &space, pl_bytes(full->data, pk_len),
+                         pl_bytes(full->data + pk_len, full->len - pk_len), work->arena);
 }
 
 static int first_computed(const struct pl_index_work *work, const struct pl_index *index,
@@ -180,7 +180,7 @@ static int first_computed(const struct pl_index_work *work, const struct pl_inde
 int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *index,
                       const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why)
 {
-    struct pl_buf pk = { 0 }, tail = { 0 }, base = { 0 };
+    struct pl_buf full = { 0 };
     int rc;
 
     if (is_computed(index))
@@ -189,10 +189,8 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
         return pl_vector_entry_of(work, index, *item, false, out, why);
     rc = entry_item(work, index, item, &out->item, why);
     if (rc == 0)
-        rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, why);
-    pl_buf_deinit(&pk);
-    pl_buf_deinit(&tail);
-    pl_buf_deinit(&base);
+        rc = encode_place(work, index, out->item, &full, &out->place, why);
+    pl_buf_deinit(&full);
     return rc;
 }
 

@@ -3,8 +3,7 @@
 
 #include "engine/records/change.h"
 #include "model/record.h"
-
-#include <stdio.h>
+#include "model/short_integer.h"
 
 enum {
     PARTS_MAX = PL_COLLECTION_PARTS_MAX,
@@ -41,7 +40,12 @@ static int64_t sum(const struct pl_collection_parts *parts)
 
 static struct pl_bytes id_text(uint32_t id, char text[ID_TEXT_MAX])
 {
-    return pl_bytes(text, (size_t)snprintf(text, ID_TEXT_MAX, "%u", id));
+    char *at = text + ID_TEXT_MAX;
+
+    do
+        *--at = (char)('0' + id % 10);
+    while ((id /= 10) > 0);
+    return pl_bytes(at, (size_t)(text + ID_TEXT_MAX - at));
 }
 
 /* An index that is not in the record had no entries when it was written. */
@@ -58,6 +62,8 @@ static int decode(struct pl_collection_parts *parts, struct pl_item record)
             continue;
         if (value.type != PL_TYPE_N)
             return PL_ECORRUPT;
+        if (pl_short_integer_decode(value.payload, &part->bytes))
+            continue;
         pl_value_number(value, &number);
         if (!pl_number_to_int64(&number, &part->bytes))
             return PL_ECORRUPT;
@@ -250,19 +256,19 @@ static bool is_filling(const struct pl_table *table)
     return false;
 }
 
-/* True when any part differs. */
+/* True when any part differs. An entry that moves within its index is subtracted and added again. */
 static bool add_counts(struct pl_collection_parts *parts, struct pl_bytes change)
 {
+    int64_t added[PARTS_MAX] = { 0 };
     struct pl_effect effect;
     bool differs = false;
 
-    while (pl_change_take(&change, &effect) == 1) {
-        for (uint32_t i = 0; effect.kind == PL_EFFECT_COUNT && i < parts->count; i++) {
-            if (parts->parts[i].id != effect.id || effect.size_bytes == 0)
-                continue;
-            parts->parts[i].bytes += effect.size_bytes;
-            differs = true;
-        }
+    while (pl_change_take(&change, &effect) == 1)
+        for (uint32_t i = 0; effect.kind == PL_EFFECT_COUNT && i < parts->count; i++)
+            added[i] += parts->parts[i].id == effect.id ? effect.size_bytes : 0;
+    for (uint32_t i = 0; i < parts->count; i++) {
+        parts->parts[i].bytes += added[i];
+        differs |= added[i] != 0;
     }
     return differs;
 }

@@ -135,7 +135,8 @@ size_t pl_simple_update_value_bytes(const struct pl_update *update)
 
 /* ---- applying ---- */
 
-static bool find_next(struct pl_bytes *entries, struct pl_bytes wanted, struct pl_value *out)
+__attribute__((flatten)) static bool find_next(struct pl_bytes *entries, struct pl_bytes wanted,
+                                               struct pl_value *out)
 {
     struct pl_bytes name;
 
