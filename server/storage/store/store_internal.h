@@ -89,6 +89,8 @@ struct pl_store_place {
     bool exact;           /* `at` has the key */
 };
 
+enum { PL_STORE_FOUND_BITS = 4 };
+
 struct pl_txn {
     struct pl_store *store;
     MDB_txn *mdb;
@@ -104,6 +106,8 @@ struct pl_txn {
     struct pl_store_tree tree;
     struct pl_store_place places[PL_STORE_PREFETCH_MAX]; /* in the order in which they were asked for */
     size_t place, place_count;                           /* the next one to be asked for again, and the end */
+    const uint8_t
+        *found[1 << PL_STORE_FOUND_BITS]; /* nodes of recent searches, by their key's hash; or NULL */
     struct pl_cold_sampler sampler, branch_sampler;
 };
 

@@ -376,15 +376,31 @@ static bool go_down(const struct pl_store_tree *tree, struct descent *d)
     return false;
 }
 
-/* A key that nobody has looked for ahead. This takes half as long as LMDB's way, which suits any tree. */
+/* Keys of one keyspace differ at their end. */
+static const uint8_t **slot_of_found(struct pl_txn *txn, struct pl_bytes key)
+{
+    uint64_t end = key.len < sizeof end ? 0 : pl_get_le64(key.data + key.len - sizeof end);
+
+    return &txn->found[end * UINT64_C(0x9E3779B97F4A7C15) >> (64 - PL_STORE_FOUND_BITS)];
+}
+
+/*
+ * A key that nobody has looked for ahead. This takes half as long as LMDB's way, which suits any tree. A procedure
+ * often writes what it has just read, so the node is remembered, for as long as the places are.
+ */
 static enum pl_prefetched search(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *stored)
 {
+    const uint8_t **found = slot_of_found(txn, key);
     struct descent d = { .key = key };
 
+    if (*found != NULL && pl_bytes_equal(key_of(*found), key))
+        return tell(&txn->tree, &(struct pl_store_place){ .at = *found, .exact = true }, stored);
     if (!pl_txn_find_tree(txn) || !go_down(&txn->tree, &d))
         return d.page != NULL && (pl_page_flags(d.page) & (PL_PAGE_BRANCH | PL_PAGE_LEAF)) == 0
                    ? PL_PREFETCHED_DESTROYED
                    : PL_PREFETCHED_NOTHING;
+    if (d.exact)
+        *found = d.node;
     return tell(&txn->tree, &(struct pl_store_place){ .at = d.node, .exact = d.exact }, stored);
 }
 

@@ -230,6 +230,7 @@ static int renew(struct pl_reader *reader)
         return pl_store_error_from_mdb(rc);
     reader->active = true;
     reader->txn.place = reader->txn.place_count = 0;
+    memset(reader->txn.found, 0, sizeof reader->txn.found);
     atomic_store_explicit(&reader->txn_id, mdb_txn_id(reader->txn.mdb), memory_order_relaxed);
     return 0;
 }

@@ -184,6 +184,9 @@ static void what_was_found_ahead_lasts_as_long_as_its_snapshot(void)
     CHECK(count_with(txn, 400, new) == 0);
     CHECK(look_ahead(txn, 400) == PL_STORE_PREFETCH_MAX / 2 && pl_reader_renew(reader, &txn) == 0);
     CHECK(count_with(txn, 400, new) == PL_STORE_PREFETCH_MAX);
+    /* The same holds for keys that were read one by one. */
+    CHECK(put_all(store, 400, old) == 0 && count_with(txn, 400, new) == PL_STORE_PREFETCH_MAX);
+    CHECK(pl_reader_renew(reader, &txn) == 0 && count_with(txn, 400, old) == PL_STORE_PREFETCH_MAX);
     pl_reader_close(reader);
     pl_store_close(store);
 }
