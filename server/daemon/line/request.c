@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/request.h"
 
+#include "base/prefetch.h"
 #include "daemon/forward/forward.h"
 #include "daemon/line/connection.h"
 #include "daemon/line/handlers.h"
@@ -30,6 +31,19 @@ static size_t large_bytes_of(const struct pl_request *request)
     return bytes > SMALL_BYTES_MAX ? bytes : 0;
 }
 
+/* With many writes in flight, a spare has left this core's cache, or the shard's core has read it last. */
+static void prefetch_spare(const struct pl_request *next, const struct pl_request *request)
+{
+    enum { KEY_BYTES_MAX = 256, FIRST_BYTES = 384 };
+
+    if (request->op.bytes.capacity <= KEY_BYTES_MAX) /* it has only served reads, which stay on this core */
+        return;
+    pl_prefetch(request->op.arena.chunks, FIRST_BYTES);
+    pl_prefetch(request->op.bytes.data, FIRST_BYTES);
+    pl_prefetch(request->op.key_bytes.data, 1);
+    pl_prefetch(next, sizeof *next);
+}
+
 struct pl_request *pl_request_take(struct pl_loop *loop)
 {
     struct pl_request *request = loop->spare;
@@ -39,6 +53,7 @@ struct pl_request *pl_request_take(struct pl_loop *loop)
         loop->spare_count--;
         loop->large_spare_bytes -= request->large_bytes;
         request->next = NULL;
+        prefetch_spare(loop->spare, request);
         return request;
     }
     request = calloc(1, sizeof *request);

@@ -2,6 +2,7 @@
 #include "engine/shard/turn.h"
 
 #include "base/deadline.h"
+#include "base/prefetch.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/archive_log.h"
 #include "engine/shard/catalog_sync.h"
@@ -145,6 +146,17 @@ static size_t add_keys(const struct pl_operation *op, struct pl_bytes keys[PL_ST
     return count;
 }
 
+/* Another core has written it. */
+static void prefetch_operation(const struct pl_operation *op)
+{
+    enum { ITEM_BYTES_MAX = 512 };
+    struct pl_bytes item = op->asked.item.bytes;
+
+    pl_prefetch(op, offsetof(struct pl_operation, row));
+    pl_prefetch(op->plan.place.key.data, 1);
+    pl_prefetch(item.data, item.len < ITEM_BYTES_MAX ? item.len : ITEM_BYTES_MAX);
+}
+
 /*
  * The next operations of the queue will first read the items under their keys. Several are prefetched
  * together, so that the shard waits for memory once and not for each.
@@ -158,8 +170,10 @@ static void look_ahead(struct pl_shard *shard)
     queue->looked_ahead = 0;
     for (struct pl_operation *op = queue->operations.first;
          op != NULL && count < PL_STORE_PREFETCH_MAX && queue->looked_ahead < PL_STORE_PREFETCH_MAX;
-         op = op->next, queue->looked_ahead++)
+         op = op->next, queue->looked_ahead++) {
+        prefetch_operation(op);
         count = add_keys(op, keys, count);
+    }
     if (count > 1 && pl_shard_renew_view(shard) == 0)
         pl_snapshot_prefetch(shard->evaluator.view.snapshot, keys, count);
 }

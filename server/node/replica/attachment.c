@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/attachment.h"
 
+#include "base/prefetch.h"
 #include "node/replica/search_pool.h"
 #include "node/stream/feed.h"
 
@@ -280,6 +281,7 @@ void pl_attachment_tick(struct pl_attachment *attachment)
 
 void pl_attachment_deliver(struct pl_attachment *attachment)
 {
+    enum { OWNER_BYTES = 768 }; /* of the request that most operations begin */
     struct pl_operation *op;
     struct pl_message *message;
 
@@ -291,6 +293,8 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
     while (op != NULL) {
         struct pl_operation *next = op->next;
 
+        if (next != NULL) /* another core had it last */
+            pl_prefetch(next, sizeof *next + OWNER_BYTES);
         pl_router_returned(attachment->router, op);
         op = next;
     }
