@@ -20,7 +20,7 @@ import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { workloadsOf } from "./procedures/workloads.mjs";
-import { printHead, printRow, quartiles } from "./support/pairs.mjs";
+import { printHead, printRow, quartiles, untilIdle } from "./support/pairs.mjs";
 import { startCache, startServer } from "./support/server.mjs";
 
 const words = process.argv.slice(2);
@@ -336,6 +336,7 @@ const http = await Client.open(server.http, AT_ONCE, httpReply);
 const dax = server.dax ? await Client.open(server.dax, AT_ONCE, daxReply) : undefined;
 const callers = hasProcedures ? await Client.open(server.line, CALLERS, lineReply) : undefined;
 const tails = await openIdleTails(server.line);
+await untilIdle(server); // after its start, it measures its disk space
 startCounting(server.pid);
 printHead("operation", "instructions");
 for (const name of Object.keys(operations).filter(wanted)) {

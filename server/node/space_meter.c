@@ -20,7 +20,8 @@ enum {
     STEP_MS = 10,      /* with one snapshot, so that no old pages are kept for long */
     REST_FACTOR = 200, /* it rests so many times as long as it has worked */
     ASKED_REST_FACTOR = 20,
-    TRIES_MAX = 20, /* of a step that meets a commit */
+    UNASKED_REST_MS = 10000, /* at least, unless writes have just ended */
+    TRIES_MAX = 20,          /* of a step that meets a commit */
     LISTED_TABLES_MAX = 100,
     STAT_BLOCK_BYTES = 512,
 };
@@ -403,15 +404,43 @@ static bool pause_briefly(struct pl_space_meter *meter)
     return !atomic_load(&meter->stops);
 }
 
+static bool have_same_versions(const struct result *result, const struct report *reports, uint32_t count)
+{
+    if (result->report_count != count)
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (memcmp(&result->reports[i].version, &reports[i].version, sizeof reports[i].version) != 0)
+            return false;
+    return true;
+}
+
+/* True if the replicas have changed since they were measured, but not since the last look, which is updated. */
+static bool have_writes_ended(struct pl_space_meter *meter, struct result *look)
+{
+    struct report reports[PL_RING_HELD_MAX];
+    uint32_t count = list_replicas(meter->node, reports);
+    bool has_ended =
+        have_same_versions(look, reports, count) && !have_same_versions(&meter->result, reports, count);
+
+    memcpy(look->reports, reports, count * sizeof *reports);
+    look->report_count = count;
+    return has_ended;
+}
+
 static void *run_meter(void *arg)
 {
     struct pl_space_meter *meter = arg;
+    struct result look = { 0 };
     uint64_t ended_ms = 0, worked_ms = 0;
 
     do {
         uint64_t now_ms = pl_machine_uptime_ms();
+        bool is_asked = atomic_load(&meter->is_asked);
 
-        if (now_ms - ended_ms < worked_ms * (atomic_load(&meter->is_asked) ? ASKED_REST_FACTOR : REST_FACTOR))
+        if (now_ms - ended_ms < worked_ms * (is_asked ? ASKED_REST_FACTOR : REST_FACTOR))
+            continue;
+        if (!is_asked && ended_ms != 0 && now_ms - ended_ms < UNASKED_REST_MS &&
+            !have_writes_ended(meter, &look))
             continue;
         atomic_store(&meter->is_asked, false);
         measure(meter);
