@@ -3,7 +3,10 @@
 
 #include "daemon/membership/roll_call.h"
 
-/* A count of 0 is sent too, because the others may have taken an orderly stop for a loss. */
+/*
+ * A count of 0 is sent too, because the others may have taken an orderly stop for a loss. A home that leads again
+ * sends its own losses, because a node that has restarted meanwhile would begin to count anew.
+ */
 void pl_lead_losses_encode(const struct pl_roster *roster, struct pl_buf *out)
 {
     size_t begun = out->len;
@@ -14,7 +17,7 @@ void pl_lead_losses_encode(const struct pl_roster *roster, struct pl_buf *out)
         int64_t age_ms = (int64_t)roster->now_ms - record->losses.last_ms;
 
         if (group->leader != roster->each[0].node || group->has_resigned || record->home == 0 ||
-            record->home_leads)
+            (record->home_leads && (record->losses.count == 0 || age_ms >= PL_LEAD_FORGET_MS)))
             continue;
         if (out->len == begun)
             pl_fields_put(out, PL_ROLL_CALL_LEAD_LOSSES, 1);

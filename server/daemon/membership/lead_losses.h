@@ -8,7 +8,7 @@
  * What nodes tell each other for the records of storage/ring/lead_record.h. Both are kinds of roll calls, which older
  * releases ignore:
  *
- *     LEAD_LOSSES   follows a status. For each group that the sender leads in place of its home:
+ *     LEAD_LOSSES   follows a status. For each group that the sender leads in place of its home, or as a home with losses:
  *                   group u16, term u64, number of losses u16, age of the last one in ms u32
  *     FAREWELL      the sender begins to stop in order. Nothing follows the kind
  */

@@ -26,6 +26,8 @@ struct pl_leadership {
     uint32_t heir;          /* counts the voters to which pl_shard_leave() has offered the lead */
     uint32_t offers;        /* handovers to the group's home that it has begun in `offer_term` */
     uint64_t offer_term;
+    uint16_t last_heir;  /* see pl_shard_set_last_heir() */
+    uint64_t leave_term; /* the last in which pl_shard_leave() has begun a handover */
     struct pl_receipts receipts;
 
     /* How far a follower is behind its leader. */
@@ -358,24 +360,35 @@ static bool may_inherit(const struct pl_shard *shard, uint16_t voter)
     return voter != shard->options.member_id && !pl_group_is_stopping(shard->group, voter);
 }
 
+void pl_shard_set_last_heir(struct pl_shard *shard, uint16_t voter)
+{
+    shard->leadership->last_heir = voter;
+}
+
 /* Who does not take it in time is passed over: it may be down. */
 bool pl_shard_leave(struct pl_shard *shard)
 {
     struct pl_leadership *leadership = shard->leadership;
     struct pl_members members;
-    bool has_heir = false;
+    uint64_t term = shard->member ? pl_group_lead_term(shard->group) : 0;
+    uint32_t heir_count = 0;
     uint16_t heir;
 
-    if (!shard->member || pl_group_lead_term(shard->group) == 0)
+    if (term == 0)
         return false;
     members = pl_shard_members(shard);
     for (uint32_t i = 0; i < members.voter_count; i++)
-        has_heir = has_heir || may_inherit(shard, members.voters[i]);
-    if (members.voter_count < 2 || !has_heir)
+        heir_count += may_inherit(shard, members.voters[i]);
+    if (members.voter_count < 2 || heir_count == 0)
         return false;
     heir = members.voters[leadership->heir % members.voter_count];
-    if (!may_inherit(shard, heir) || pl_group_give(shard->group, pl_shard_now_ns(shard), heir))
+    if (!may_inherit(shard, heir) ||
+        (heir == leadership->last_heir && heir_count > 1 && leadership->leave_term != term)) {
         leadership->heir++;
+    } else if (pl_group_give(shard->group, pl_shard_now_ns(shard), heir)) {
+        leadership->heir++;
+        leadership->leave_term = term;
+    }
     if (leadership->leads)
         pl_shard_heed_group(shard); /* the lease is over */
     return true;

@@ -49,6 +49,9 @@ void pl_shard_take_lead(struct pl_shard *shard);
 
 /** The handover that has just begun is one to the group's home. */
 void pl_shard_note_offer(struct pl_shard *shard);
+
+/** pl_shard_leave() tries another voter before this one, if there is another. 0: all are equal. */
+void pl_shard_set_last_heir(struct pl_shard *shard, uint16_t voter);
 struct pl_lead_witness pl_shard_lead_witness(const struct pl_shard *shard);
 
 /** The time until a member's next heartbeat or election. 0: it is due, or the group needs the usual ticks. */

@@ -162,6 +162,18 @@ static void complete_view(struct pl_shard *shard, struct pl_ring_request *reques
         pl_finished_count_missing(&(struct pl_finished){ 0 }, pl_shard_catalog(shard)) > 0;
 }
 
+/* The replica of the group's home, if that must wait before it gets the lead back. Otherwise 0. */
+static uint16_t find_waiting_home(const struct pl_planner_view *view, const struct pl_ring_group *group)
+{
+    const struct pl_board_group *known = pl_board_find(&view->board, group->id);
+    const struct pl_ring_replica *home = pl_ring_replica_on(group, group->home);
+
+    if (known == NULL || home == NULL)
+        return 0;
+    return pl_lead_record_wait_ms(&known->lead_record, view->replace_after_ms, view->now_ms) > 0 ? home->id
+                                                                                                 : 0;
+}
+
 /* What cannot be done now is tried again with the next request. */
 static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *request,
                           struct pl_planner_step *step)
@@ -179,6 +191,7 @@ static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *
     for (uint32_t i = 0; i < group->replica_count; i++)
         if (!is_up(&request->view, group->replicas[i].node))
             pl_shard_forget_follower(shard, group->replicas[i].id);
+    pl_shard_set_last_heir(shard, find_waiting_home(&request->view, group));
     if (pl_shard_follow_members(shard, group->version) != 0 || !pl_shard_members_are_settled(shard))
         return;
     pl_planner_next_in_group(&request->ring, group->id, &request->view, step);

@@ -29,21 +29,51 @@ describe("A node of a ring that loses the lead", function()
     end)
   end
 
+  local function stall_home(losses)
+    server.pause(nodes[home].pid)
+    wait_for_successor()
+    server.execute("kill -CONT " .. nodes[home].pid)
+    for name in pairs(nodes) do
+      cluster.wait_until(name .. " knows of the wait", function() return row_at(name).lead_losses == losses end)
+    end
+  end
+
   before_each(function() nodes = select(2, ring.open("--partitions", "4", "--election-timeout-ms", "1000")) end)
   after_each(ring.close)
 
   it("waits, as every node says, until node lead ends that", function()
     start_ring()
-    server.pause(nodes[home].pid)
-    wait_for_successor()
-    server.execute("kill -CONT " .. nodes[home].pid)
-    for name in pairs(nodes) do
-      cluster.wait_until(name .. " knows of the wait", function() return row_at(name).lead_losses == 1 end)
-    end
+    stall_home(1)
     assert.is_true(row_at(other).lead_wait_ms <= 30000)
     ring.wait_for_answer(other, "node list", "lost the lead, waits ")
     ring.must(other, "NODE LEAD " .. home)
     assert.is_nil(row_at(home).lead_wait_ms)
+  end)
+
+  local function restart(name)
+    cluster.stop(name)
+    ring.start(name)
+    cluster.wait_until_safe(name)
+  end
+
+  it("is passed over by each leader that stops meanwhile", function()
+    start_ring()
+    stall_home(1)
+    for _ = 1, 2 do
+      restart(leader())
+      assert.are_not.equal(home, cluster.wait_until("a node leads", leader))
+    end
+  end)
+
+  it("keeps its losses while it leads again and the others restart #long", function()
+    start_ring()
+    stall_home(1)
+    server.execute "sleep 25"
+    cluster.wait_until("it leads again", function() return leader() == home end)
+    for name in pairs(nodes) do
+      if name ~= home then restart(name) end
+    end
+    stall_home(2)
   end)
 
   local function restart_in_order()
