@@ -261,6 +261,19 @@ static int recall_plain_entry(struct update *u, struct pl_item item)
     return 0;
 }
 
+/* A dry run of another group's item has fetched the item, but not its record. The function gives the same entries. */
+static int compute_foreign_entries(struct update *u, const struct pl_item *item)
+{
+    struct pl_index_work quiet = *u->work;
+    struct pl_reason unheard = { 0 };
+    int rc;
+
+    quiet.warn = NULL;
+    quiet.gate = NULL;
+    rc = pl_computed_entries_of(&quiet, u->index, item, &u->old, &unheard);
+    return pl_index_cannot_take(rc) ? 0 : rc;
+}
+
 static int replace_entries(struct update *u)
 {
     uint32_t i = 0, j = 0;
@@ -334,7 +347,9 @@ int pl_computed_index_update(const struct pl_index_work *work, const struct pl_i
         return index->global ? 0 : measure_entry(&u, *before, local);
     rc = after != NULL ? compute(&u, after, why) : 0;
     if (rc == 0 && before != NULL)
-        rc = pl_computed_index_recall(work, index, *before, &u.old);
+        rc = work->routes != NULL && work->routes->epochs[work->partition] == 0
+                 ? compute_foreign_entries(&u, before)
+                 : pl_computed_index_recall(work, index, *before, &u.old);
     if (rc == 0 && before != NULL && u.old.count == 0 && pl_index_is_refilling(index))
         rc = recall_plain_entry(&u, *before);
     if (rc == 0)

@@ -47,6 +47,22 @@ describe("an index with lists (PL_SEED=" .. seed .. ") #direct", function()
   before_each(function() math.randomseed(seed) end)
   after_each(scratch.clean)
 
+  it("charges a function for the entries that it removes, whichever group has the item", function()
+    local model = tagged.new()
+    model:define(1)
+    finally(ring.close)
+    local db <close> = assert(perilune.connect(start_groups(model).n1.address))
+    for group = 0, GROUPS - 1 do
+      local post, plain = post_in(group), {}
+      assert(db:put("Posts", post))
+      assert(db:delete("Posts", { Id = post.Id }, { capacity = plain }))
+      assert.is_true(plain.total > 2)
+      assert(db:put("Posts", post))
+      local source = "local used = {} db:delete('Posts', { Id = '%s' }, { capacity = used }) return used.total"
+      assert.are.equal(plain.total, cluster.ask("n1", ("EVAL %q"):format(source:format(post.Id))))
+    end
+  end)
+
   it("equals its model in a ring whose nodes are killed while partitions move", function()
     local model = tagged.new()
     model:define(1)
