@@ -13,7 +13,7 @@ const quick = process.argv.includes("--quick");
 const isSingle = process.argv.includes("--single");
 const directory = `${process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench"}/scrub`;
 // A scrub must last for several runs. A single server compares no replicas, so it needs more items for that.
-const [KEYS, REST_S, PAIRS] = [isSingle ? 100000 : 40000, 3, quick ? 1 : isSingle ? 15 : 31];
+const [KEYS, REST_S, PAIRS] = [isSingle ? 100000 : 40000, 3, quick ? 1 : 31];
 const TARGET = 0.97;
 const LOOK_MS = 1000; // a scrub that is due begins within this time
 const CYCLE_MS_MAX = 60000;
