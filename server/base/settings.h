@@ -48,7 +48,7 @@
     SERVER(advertise_dax, ADDRESS_OR_OFF, FOR_ALL, "advertise-dax", "off", 0, 0, "HOST:PORT|off",            \
            "address announced to DAX clients; off uses the one that each has reached")                       \
     SERVER(tls_cert, TEXT, FOR_ALL, "tls-cert", "", 0, 0, "FILE",                                            \
-           "certificate chain in PEM format; both client ports then require TLS")                            \
+           "certificate chain in PEM format; the client ports then require TLS")                             \
     SERVER(tls_key, TEXT, FOR_ALL, "tls-key", "", 0, 0, "FILE",                                              \
            "private key of that certificate, in PEM format")                                                 \
     CLUSTER(peer, ADDRESS_OR_OFF, FOR_SERVERS, "peer", "off", 0, 0, "HOST:PORT|off",                         \
@@ -90,7 +90,7 @@
     ENGINE(election_timeout_ms, NUMBER, FOR_NODES, "election-timeout-ms", "300", 300, 60000, "MS",           \
            "minimum time without a leader before this node starts an election")                              \
     CLIENTS(access_keys, ACCESS_KEYS, FOR_ALL, "access-keys", "", 0, 0, "ID:SECRET,...",                     \
-            "keys that clients must use on both ports; without keys anyone has full access")                 \
+            "keys that clients must use; without keys anyone has full access")                               \
     CLIENTS(line_access, CHOICE, FOR_ALL, "line-access", "keys", 0, 0, "keys|open",                          \
             "whether the line protocol requires an access key when keys are set")                            \
     CLIENTS(eval, CHOICE, FOR_ALL, "eval", "auto", 0, 0, "auto|on|off",                                      \
@@ -152,7 +152,7 @@
     SERVER(admin, ADDRESS_OR_OFF, FOR_ALL, "admin", "off", 0, 0, "HOST:PORT|off",                            \
            "address for /livez, /readyz and Prometheus /metrics")                                            \
     CLIENTS(connections_max, NUMBER, FOR_ALL, "max-connections", "10000", 1, 1000000, "N",                   \
-            "maximum number of client connections, both ports together")                                     \
+            "maximum number of connections on all client ports together")                                    \
     CLIENTS(line_bytes_max, NUMBER, FOR_ALL, "max-line-bytes", "16777216", 1024, 268435456, "N",             \
             "maximum size of a line protocol request")                                                       \
     CLIENTS(in_flight_max, NUMBER, FOR_ALL, "max-in-flight", "1024", 1, 65536, "N",                          \
