@@ -17,8 +17,9 @@
 
 enum {
     PAUSE_MS = 1000,
-    STEP_MS = 10,      /* with one snapshot, so that no old pages are kept for long */
-    REST_FACTOR = 200, /* it rests so many times as long as it has worked */
+    IDLE_PAUSE_MS = 3000, /* each wake-up adds to an idle server's CPU time */
+    STEP_MS = 10,         /* with one snapshot, so that no old pages are kept for long */
+    REST_FACTOR = 200,    /* it rests so many times as long as it has worked */
     ASKED_REST_FACTOR = 20,
     UNASKED_REST_MS = 10000, /* at least, unless writes have just ended */
     TRIES_MAX = 20,          /* of a step that meets a commit */
@@ -393,9 +394,9 @@ static void measure(struct pl_space_meter *meter)
 }
 
 /* False: the thread must end. */
-static bool pause_briefly(struct pl_space_meter *meter)
+static bool pause_briefly(struct pl_space_meter *meter, uint64_t pause_ms)
 {
-    struct timespec until = pl_deadline_in(PAUSE_MS * PL_MS_NS);
+    struct timespec until = pl_deadline_in(pause_ms * PL_MS_NS);
 
     pthread_mutex_lock(&meter->lock);
     while (!atomic_load(&meter->stops) && pl_sleeper_sleep(&meter->sleeper, &meter->lock, &until))
@@ -404,49 +405,41 @@ static bool pause_briefly(struct pl_space_meter *meter)
     return !atomic_load(&meter->stops);
 }
 
-static bool have_same_versions(const struct result *result, const struct report *reports, uint32_t count)
+static bool have_same_versions(const struct result *a, const struct result *b)
 {
-    if (result->report_count != count)
+    if (a->report_count != b->report_count)
         return false;
-    for (uint32_t i = 0; i < count; i++)
-        if (memcmp(&result->reports[i].version, &reports[i].version, sizeof reports[i].version) != 0)
+    for (uint32_t i = 0; i < a->report_count; i++)
+        if (memcmp(&a->reports[i].version, &b->reports[i].version, sizeof a->reports[i].version) != 0)
             return false;
     return true;
-}
-
-/* True if the replicas have changed since they were measured, but not since the last look, which is updated. */
-static bool have_writes_ended(struct pl_space_meter *meter, struct result *look)
-{
-    struct report reports[PL_RING_HELD_MAX];
-    uint32_t count = list_replicas(meter->node, reports);
-    bool has_ended =
-        have_same_versions(look, reports, count) && !have_same_versions(&meter->result, reports, count);
-
-    memcpy(look->reports, reports, count * sizeof *reports);
-    look->report_count = count;
-    return has_ended;
 }
 
 static void *run_meter(void *arg)
 {
     struct pl_space_meter *meter = arg;
-    struct result look = { 0 };
+    struct result look = { 0 }; /* only its versions */
     uint64_t ended_ms = 0, worked_ms = 0;
+    bool is_idle;
 
     do {
-        uint64_t now_ms = pl_machine_uptime_ms();
-        bool is_asked = atomic_load(&meter->is_asked);
+        uint64_t rested_ms = pl_machine_uptime_ms() - ended_ms, began_ms;
+        bool is_asked = atomic_load(&meter->is_asked), is_measured, have_writes_ended;
+        struct result last_look = look;
 
-        if (now_ms - ended_ms < worked_ms * (is_asked ? ASKED_REST_FACTOR : REST_FACTOR))
+        look.report_count = list_replicas(meter->node, look.reports);
+        is_measured = have_same_versions(&look, &meter->result);
+        have_writes_ended = !is_measured && have_same_versions(&look, &last_look);
+        is_idle = is_measured && !is_asked;
+        if (rested_ms < worked_ms * (is_asked ? ASKED_REST_FACTOR : REST_FACTOR) ||
+            (ended_ms != 0 && rested_ms < UNASKED_REST_MS && !is_asked && !have_writes_ended))
             continue;
-        if (!is_asked && ended_ms != 0 && now_ms - ended_ms < UNASKED_REST_MS &&
-            !have_writes_ended(meter, &look))
-            continue;
+        began_ms = pl_machine_uptime_ms();
         atomic_store(&meter->is_asked, false);
         measure(meter);
         ended_ms = pl_machine_uptime_ms();
-        worked_ms = ended_ms - now_ms;
-    } while (pause_briefly(meter));
+        worked_ms = ended_ms - began_ms;
+    } while (pause_briefly(meter, is_idle ? IDLE_PAUSE_MS : PAUSE_MS));
     return NULL;
 }
 
