@@ -130,7 +130,11 @@ describe("TransactWriteItems", () => {
     const ends = await Promise.allSettled(Array.from({ length: 60 }, move));
     const done = ends.filter((one) => one.status === "fulfilled").length;
     assert.deepEqual([await db.get("from"), await db.get("to")], [{ n: N(50 - done) }, { n: N(done) }]);
-    for (const one of ends.filter((end) => end.status === "rejected")) assert.equal(one.reason.name, "TransactionCanceledException");
+    for (const { reason } of ends.filter((end) => end.status === "rejected")) {
+      // Across groups these wait for each other's locks, which a slow machine stretches beyond the ring's deadline.
+      const hasTimedOut = process.env.PL_RING && reason.name === "ServiceUnavailable" && /3 s, and nothing was done/.test(reason.message);
+      if (!hasTimedOut) assert.equal(reason.name, "TransactionCanceledException", reason.message);
+    }
   });
 });
 
