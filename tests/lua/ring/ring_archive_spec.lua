@@ -2,9 +2,11 @@
 local archive = require "archive"
 local cluster = require "cluster"
 local eventually = require "eventually"
+local line_client = require "line_client"
 local release = require "release"
 local ring = require "ring"
 local server = require "server"
+local stores = require "store"
 local workbench = require "workbench"
 
 local ACCOUNTS = 20
@@ -77,6 +79,25 @@ local function expect_bank(directory, ids, flags)
   cluster.says(restored:ask "CHECK", '"ok":true')
 end
 
+--- Put enough text for a dictionary in each group's store. Returns the items as `workbench:items` does.
+local function put_documents()
+  local items = {}
+  for k = 1, 4000 do items[k] = ('{"K":%d,"Text":"%s"}'):format(k, ("word %d "):format(k):rep(k % 100)) end
+  ring.must("n1", 'CREATE Docs {"partition_key":"K:N"}')
+  local client <close> = line_client.connect(nodes.n1.address)
+  assert.is_nil(stores.each(client, 1, #items, function(k) return "PUT Docs " .. items[k] end))
+  table.sort(items)
+  return table.concat(items, "\n")
+end
+
+local function expect_compressed()
+  for name, node in pairs(nodes) do
+    local client <close> = line_client.connect(node.address)
+    assert(stores.is_sound(client))
+    assert(stores.stat(client, "compression_ratio") >= 2, name)
+  end
+end
+
 ---@param disturb? fun()
 local function lose_everything(disturb)
   local addresses = {}
@@ -142,13 +163,16 @@ describe("the archive #long", function()
   local previous = os.getenv "PL_PREVIOUS_RING"
   if previous and not release.is_before(previous, "0.2.0") then
     it("restores the times before, during and after the upgrade of six nodes and their archiver", function()
-      local addresses, moments = {}, {}
+      local addresses, moments, compresses = {}, {}, not release.is_before(previous, "0.3.0")
       for i = 1, 6 do
         addresses[i], ring.programs["n" .. i] = cluster.free_address(), previous
-        local founding = i == 1 and { "--ring", "--bootstrap-expect", "1" } or {}
-        ring.start("n" .. i, "--listen", addresses[i], table.unpack(founding))
+        local flags = i == 1 and { "--ring", "--bootstrap-expect", "1" } or {}
+        if compresses then table.move({ "--compress", "on" }, 1, 2, #flags + 1, flags) end
+        ring.start("n" .. i, "--listen", addresses[i], table.unpack(flags))
       end
       assert.is_true(#ring.wait_for_balance("n1", 6).groups > 1)
+      local documents = put_documents()
+      if compresses then expect_compressed() end
       store.archiver = previous
       local archiver = store:start(table.concat(addresses, ","))
       store:wait_for_log "archived a base"
@@ -182,10 +206,12 @@ describe("the archive #long", function()
       mark_moment "n4"
       stop_writers()
 
+      if compresses then expect_compressed() end
       assert.are.equal(1, #store:timelines())
       for i, moment in ipairs(moments) do
         expect_bank("moment" .. i, moment.ids, "--at " .. archive.format_time(moment.ms))
         assert.is_nil(restored:items "Transfers":find(moment.later, 1, true))
+        assert.are.equal(documents, restored:items "Docs")
       end
     end)
   end
