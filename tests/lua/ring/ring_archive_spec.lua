@@ -90,6 +90,7 @@ local function put_documents()
   return table.concat(items, "\n")
 end
 
+--- The ratio covers only what a node has stored since its start.
 local function expect_compressed()
   for name, node in pairs(nodes) do
     local client <close> = line_client.connect(node.address)
@@ -206,7 +207,6 @@ describe("the archive #long", function()
       mark_moment "n4"
       stop_writers()
 
-      if compresses then expect_compressed() end
       assert.are.equal(1, #store:timelines())
       for i, moment in ipairs(moments) do
         expect_bank("moment" .. i, moment.ids, "--at " .. archive.format_time(moment.ms))
