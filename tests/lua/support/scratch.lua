@@ -23,8 +23,9 @@ end
 
 --- A new directory, removed by scratch.clean().
 function scratch.directory()
-  local path = os.tmpname()
-  os.remove(path)
+  local name = os.tmpname() -- always in /tmp, from where tests/keep-logs may be unable to link a log
+  local path = (os.getenv "TMPDIR" or "/tmp") .. name:match "/[^/]*$"
+  os.remove(name)
   assert(lfs.mkdir(path))
   made[#made + 1] = path
   return path
