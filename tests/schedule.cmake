@@ -90,7 +90,7 @@ pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command
 pl_schedule(lua/server/platform_spec GROUPS long sanitized SECONDS 15)
 pl_schedule(dynamo/cluster/browser_chat SECONDS 40) # too long for CI, which has no browser
 pl_schedule(dynamo/cluster/waiting_workers WEIGHT 8 SECONDS 90)
-pl_schedule(lua/server/wait_spec SECONDS 30 IN_MEMORY)
+pl_schedule(lua/server/wait_spec lua/scripts/generated_writes_spec SECONDS 30 IN_MEMORY)
 pl_schedule(lua/server/guest_spec SECONDS 30)
 pl_schedule(lua/server/sockets_spec SECONDS 10)
 pl_schedule(lua/server/diagnosis_spec SECONDS 15 IN_MEMORY)
