@@ -1,6 +1,7 @@
 --- Generated triggers store no addition twice, whatever their conditions, their failures and other writers do.
 -- Each addition of each record has a counter of its own, so a repeat shows as a 2. PL_SEED repeats a run's programs.
 local deployments = require "deployments"
+local release = require "release"
 local ring = require "ring"
 local server = require "server"
 
@@ -368,6 +369,7 @@ describe("a data directory with marks of additions #direct", function()
   it("can go back to the previous release #long", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "it needs PL_PREVIOUS" end
+    if release.is_before(previous, "0.1-rings") then return pending "the Lua client needs 0.1-rings or later" end
     assert.are.equal(0, at.node:stop())
     local said, code = server.execute(("%s check %s"):format(server.quote(previous), data))
     at.node = assert(server.start_by(("echo $$; exec %s serve --listen %s --http off --data %s --scripts %s 2>>%s/log")
