@@ -120,7 +120,7 @@ pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/region
 pl_schedule(crash/stages crash/stages_compressed SECONDS 25)
 pl_schedule(crash/journal_powerloss GROUPS core quick extended)
 pl_schedule(crash/engine_powerloss GROUPS quick extended)
-pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone GROUPS slow)
+pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone simulator/region_refused_beside_accepted_add GROUPS slow)
 pl_schedule(crash/engine_powerloss_concurrent GROUPS sanitized)
 
 # Some of the planted bugs are races, which show sooner when each test has a core.

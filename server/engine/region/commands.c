@@ -15,7 +15,9 @@ struct command {
     bool is_forced, drops, always_stores;
     bool has_token;   /* it has renewed the token */
     bool has_founded; /* it has made the table global */
-    bool has_added_stream;
+    bool has_added_stream, has_probed;
+    uint64_t tokens;           /* what `command_tokens` is, unless another command has renewed one */
+    uint32_t invitations;      /* the JOINs that it has sent */
     struct pl_reason refusal;  /* of the newcomer, while the table is made local again; empty: none */
     uint32_t refusals;         /* of its request */
     uint32_t doubts;           /* attempts in which another region has not confirmed the token */
@@ -354,18 +356,34 @@ static void token_renewed(struct pl_flow *flow)
 /* True: the step has ended, and the flow begins again with a token that only this database has. */
 static bool renews_token(struct pl_flow *flow)
 {
-    if (((struct command *)flow->state)->has_token || flow->regions->options.name_count == 0)
+    struct command *command = flow->state;
+
+    if (command->has_token || flow->regions->options.name_count == 0)
         return false;
+    flow->regions->command_tokens++;
+    command->tokens++;
     pl_region_identity_renew(flow, token_renewed);
     return true;
 }
 
-/* The newcomer has refused after all. Unless another region has joined meanwhile, the table becomes what it was. */
+/*
+ * A region that has accepted a JOIN is listed here only later. That JOIN can be one whose reply was lost, or one of another
+ * command, which has then renewed the token first.
+ */
+static bool may_have_newcomer(const struct pl_flow *flow)
+{
+    const struct command *command = flow->state;
+
+    return pl_global_has_others(flow->table->global) || command->invitations != command->refusals ||
+           command->tokens != flow->regions->command_tokens;
+}
+
+/* The newcomer has refused after all. Unless a region may have joined meanwhile, the table becomes what it was. */
 static void undo_founding(struct pl_flow *flow)
 {
     struct command *command = flow->state;
 
-    if (!has_incarnation(flow->table) || pl_global_has_others(flow->table->global))
+    if (!has_incarnation(flow->table) || may_have_newcomer(flow))
         pl_flow_refuse(flow, PL_EINVALID, &command->refusal);
     else if (command->has_added_stream && flow->table->stream != PL_STREAM_OFF)
         pl_flow_change(flow, PL_REGION_SET, flow->table->global, pl_str("{\"stream\":null}"), pl_flow_begin);
@@ -407,6 +425,7 @@ static void invite(struct pl_flow *flow)
     if (renews_token(flow))
         return;
     command->has_begun = true;
+    command->invitations++;
     pl_flow_begin_request(flow, "JOIN", flow->words[0]);
     pl_message_put_flag(&flow->out, "unconfirmed",
                         !command->has_founded && !pl_global_has_others(flow->table->global));
@@ -522,7 +541,11 @@ static void check_and_invite(struct pl_flow *flow)
 static void probe(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
+    struct command *command = flow->state;
 
+    if (!command->has_probed)
+        command->tokens = flow->regions->command_tokens;
+    command->has_probed = true;
     if (global != NULL && renews_token(flow))
         return;
     pl_region_view_exchange(flow, "SYNC", flow->words[0], true);
