@@ -533,7 +533,8 @@ describe("an archive #direct", function()
       for _ = 1, 2 do
         lag = eventually("the lag is renewed after " .. name, function()
           local now = lag_ms()
-          return now ~= lag and now
+          -- After a gap it counts from 1970 to the newest stamp, which stands still while the clock is behind.
+          return (now ~= lag or now > asked_ms / 2) and now, now
         end)
       end
       local count, said = count_restored "--s3-retry 1ms"
