@@ -1,5 +1,6 @@
 --- Random procedures that write give the same replies, items, indexes and stream records, however the server runs them.
 local deployments = require "deployments"
+local eventually = require "eventually"
 local line_client = require "line_client"
 local scratch = require "scratch"
 local server = require "server"
@@ -18,7 +19,16 @@ end
 
 local function id_in(row) return tonumber(row:match '"P":(%d+)') end
 
+--- A new ring's nodes are still loading the modules. On a busy machine, that outlasts a transaction's deadline.
+local function wait_for_modules(client)
+  eventually("the nodes have loaded the modules", function()
+    local said = client:ask 'CALL w1 {"warm":true}'
+    return not said:find "3 s, and nothing was done", said
+  end)
+end
+
 local function call_all(client, is_direct, results)
+  if is_direct then wait_for_modules(client) end
   for id = 1, COUNT do
     for i = 1, CALLS do
       if is_direct then assert.are.equal("OK 1", client:ask('CALL w%d {"warm":true}', id)) end
