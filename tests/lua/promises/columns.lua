@@ -399,7 +399,7 @@ add { name = "restoring a region that has since handled its backlog", uses = "re
     db:open_gates()
     site.soon(function()
       local triggers = db.here:must "STATS GlobalOrders".triggers
-      for _, name in ipairs { "gated", "hook", "unordered", "handler" } do
+      for _, name in ipairs { "gated", "hook", "unordered", "handler", "waiting" } do
         assert.are.equal(0, triggers[name].lag_records)
       end
     end)
