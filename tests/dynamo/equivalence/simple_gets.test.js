@@ -219,6 +219,8 @@ function useDeployment(start) {
   it("give the same replies and counts on the line protocol", async () => {
     for (let seed = SEED; seed < SEED + ROUNDS; seed++) {
       const lines = pipelineOf(chanceOf(seed));
+      // A cache counts a request for its table only once it has learned of that table, whichever path comes first.
+      if (world.server.isCache && seed === SEED) await world.reader.lines(lines, GENERAL);
       const replies = await compare(world.root, (path) => world.reader.lines(lines, path, seed % 3 === 0 ? "\r\n" : "\n"), `seed ${seed}`);
       assert.ok(replies.filter((reply) => reply.includes("OK {")).length > 20);
     }
