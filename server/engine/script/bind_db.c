@@ -222,20 +222,24 @@ void pl_db_guard_methods(lua_State *L)
 static int64_t check_time_ms(lua_State *L, int arg)
 {
     static const lua_Number latest_ms = 1e15, earliest_ms = 365 * 86400e3;
-    lua_Number ms;
+    bool is_decimal = lua_type(L, arg) != LUA_TNUMBER;
+    lua_Number seconds, ms;
 
-    luaL_argexpected(L, lua_type(L, arg) == LUA_TNUMBER || pl_number_is(L, arg), arg,
-                     "a time in seconds since 1970");
-    if (lua_type(L, arg) != LUA_TNUMBER) {
+    luaL_argexpected(L, !is_decimal || pl_number_is(L, arg), arg, "a time in seconds since 1970");
+    if (is_decimal) {
         luaL_tolstring(L, arg, NULL);
         lua_replace(L, arg);
     }
-    ms = lua_tonumber(L, arg) * 1000;
+    seconds = lua_tonumber(L, arg);
+    ms = ceil(seconds * 1000);
+    /* The product may have been rounded down to a whole number, and so may the digits that no float holds. */
+    if (ms / 1000 < seconds || (is_decimal && ms / 1000 == seconds))
+        ms++;
     luaL_argcheck(L, !isnan(ms), arg, "the time is not a number");
     if (ms > 0 && ms < earliest_ms)
         pl_diagnostics_warn_caller(L, "db:wait takes a time, and this one is in 1970: to wait for N seconds, "
                                       "use db:wait(perilune.now() + N)");
-    return ms < 1 ? 1 : (int64_t)ceil(ms < latest_ms ? ms : latest_ms);
+    return ms < 1 ? 1 : (int64_t)(ms < latest_ms ? ms : latest_ms);
 }
 
 bool pl_db_wait(lua_State *L, const struct pl_db_callbacks *callbacks)

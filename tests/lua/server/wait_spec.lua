@@ -39,6 +39,10 @@ local MODULE = [[
       end,
       tagged = function(db, args) return db:count("Jobs/ByTag", { Tag = args.tag }) > 0 or db:wait() end,
       sleep = function(db, args) db:wait(args.time) return "old" end,
+      just_ahead = function(db, args)
+        local now = perilune.now()
+        db:wait(args.decimal and perilune.number(("%.3f00000000000001"):format(now)) or now + 2 ^ -22)
+      end,
       slow_count = function(db, args)
         local count = db:count("Jobs", { Q = args.q })
         for _ = 1, 300000 do end
@@ -201,6 +205,14 @@ for _, way in ipairs { "server #threads", "cache #long", "follower #long", "ring
       assert(db:put("Jobs", { Q = "timer", N = 1, Due = due }))
       assert.are.equal("OK 1", client:reply())
       assert.is_true(perilune.now() >= due - 0.01)
+    end)
+
+    it("waits for a time that is ahead of perilune.now() by the least that a number can be", function()
+      for _, decimal in ipairs { false, true } do
+        local began = socket.gettime()
+        assert.are.same({}, { db:call("just_ahead", { decimal = decimal }, { wait_ms = 500 }) })
+        assert.is_true(socket.gettime() - began >= 0.49, decimal)
+      end
     end)
 
     it("notices an expiry, and an entry of a global index #long", function()
