@@ -604,11 +604,18 @@ static int query_merged(struct walk *walk, struct pl_read_range *range, struct m
 
 enum { LEAF_RECORDS_MAX = 32 };
 
+/* With link-time optimization, `flatten` would inline across the whole program. There the profile decides instead. */
+#ifdef PL_PROFILE_GUIDED
+#define INLINES_ITS_CALLS
+#else
+#define INLINES_ITS_CALLS __attribute__((flatten))
+#endif
+
 /*
  * The records that follow in the same leaf, which the store can give together. They are judged like all others. `below`
  * and the limit only keep the store from verifying those that the page cannot use.
  */
-__attribute__((flatten)) static int visit_leaf(struct walk *walk, uint16_t prefix_len, struct pl_bytes below)
+INLINES_ITS_CALLS static int visit_leaf(struct walk *walk, uint16_t prefix_len, struct pl_bytes below)
 {
     struct pl_store_record records[LEAF_RECORDS_MAX];
     uint64_t left = walk->asked->limit > 0 ? walk->asked->limit - walk->op->reply.scanned : UINT64_MAX;
