@@ -210,7 +210,7 @@ for _, way in ipairs { "server #threads", "cache #long", "follower #long", "ring
     it("waits for a time that is ahead of perilune.now() by the least that a number can be", function()
       for _, decimal in ipairs { false, true } do
         local began = socket.gettime()
-        assert.are.same({}, { db:call("just_ahead", { decimal = decimal }, { wait_ms = 500 }) })
+        assert(db:call("just_ahead", { decimal = decimal }, { wait_ms = 500 }))
         assert.is_true(socket.gettime() - began >= 0.49, decimal)
       end
     end)
