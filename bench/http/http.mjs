@@ -13,7 +13,7 @@ import { launch, startServer } from "../support/server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
 if (!place) throw new Error("usage: http.mjs DIRECTORY [--quick] [rates] [call]");
-const directory = `${place}/http/data`;
+const directory = `${place}/http`;
 const parts = words.filter((word) => word !== "--quick");
 const [KEYS, PAGES, PAIRS] = words.includes("--quick") ? [2000, 20, 1] : [20000, 200, 9];
 const WRK = ["-c", 32, "-t", Math.ceil(availableParallelism() / 2), "-d", 1, "-s", "bench/http/calls.lua"]; // the servers have the other cores
