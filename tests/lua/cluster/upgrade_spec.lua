@@ -42,13 +42,14 @@ local MODULES_SINCE = {
       indexes = { ByNo = { sort_key = "No:N", unique = false } } }]],
     ["library-3"] = [[return { procedures = { terms = function() return perilune.terms "A" end } }]],
   },
+  ["0.4.0"] = {
+    ["definitions-3"] = [[return { table = "Hooked", partition_key = "P:S", stream = "new_image",
+      triggers = { mail = { lambda = "http://127.0.0.1:1/", paused = true, wait_for_handler = true } } }]],
+  },
 }
 
 -- And those of the release in development.
-local UNRELEASED_MODULES = {
-  ["definitions-3"] = [[return { table = "Hooked", partition_key = "P:S", stream = "new_image",
-    triggers = { mail = { lambda = "http://127.0.0.1:1/", paused = true, wait_for_handler = true } } }]],
-}
+local UNRELEASED_MODULES = {}
 
 -- The modules that the previous release can run, and those of the first later release that has any.
 local SHARED_MODULES, LACKED_MODULES = {}, nil
