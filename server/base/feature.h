@@ -54,7 +54,8 @@
     X(LAMBDA, 27, "lambda")           /* the trigger fields lambda, partial and concurrency */               \
     X(LIBRARY_3, 29, "library-3")     /* a cluster's modules that use wait or terms */                       \
     X(DEFINITIONS_2, 30, "definitions-2") /* the index fields unique and from; the trigger field ordered */  \
-    X(DEFINITIONS_3, 32, "definitions-3") /* the definition fields and Lua functions that 0.4.0 adds */
+    X(DEFINITIONS_3, 32, "definitions-3") /* the definition fields and Lua functions that 0.4.0 adds */      \
+    X(DEFINITIONS_4, 33, "definitions-4") /* those that 0.5.0 adds, and libraries from LuaRocks */
 
 /* GCC and Clang widen an enum as far as its values need. */
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = UINT64_C(1) << (bit),
