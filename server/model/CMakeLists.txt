@@ -30,6 +30,7 @@ add_library(pl_model STATIC
   table.c
   table_describe.c
   table_json.c
+  table_properties.c
   table_stored.c
   tables.c
   transaction.c

@@ -263,7 +263,8 @@ struct pl_table {
     atomic_bool is_sampled, has_logged_stop;
     _Atomic uint64_t mistyped_names; /* attributes that were warned of (engine/execute/item_mistakes.h) */
 
-    _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
+    _Atomic uint64_t digest;     /* cached by pl_wire_tables_digest(); 0: not computed yet */
+    _Atomic uint32_t properties; /* cached by pl_table_properties(); 0: not computed yet */
 };
 
 /** If so, only a reload can change the table. */

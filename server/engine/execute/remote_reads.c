@@ -3,12 +3,19 @@
 
 #include "engine/records/place.h"
 #include "model/allowance.h"
+#include "model/table_properties.h"
 
 enum { FIRST_BUCKETS = 32, GROWTH = 8 };
 
 bool pl_remote_reads_allow(const struct pl_table *table)
 {
-    if (table == NULL || pl_table_migration_id(table) != 0)
+    uint32_t supported = PL_TABLE_HAS_TTL | PL_TABLE_HAS_STREAM | PL_TABLE_HAS_TRIGGERS |
+                         PL_TABLE_HAS_CONDITIONS | PL_TABLE_HAS_DECLARED_TYPES | PL_TABLE_HAS_THROUGHPUT |
+                         PL_TABLE_HAS_BEFORE_WRITE | PL_TABLE_HAS_HISTORY | PL_TABLE_NAMES_REGIONS |
+                         PL_TABLE_IS_GLOBAL | PL_TABLE_HAS_LOCAL_INDEX | PL_TABLE_HAS_GLOBAL_INDEX |
+                         PL_TABLE_HAS_VECTOR_INDEX | PL_TABLE_HAS_COMPUTED_INDEX | PL_TABLE_HAS_UNIQUE_INDEX;
+
+    if (table == NULL || !pl_table_has_only(table, supported))
         return false;
     return table->allowances == NULL || atomic_load(&table->allowances->read.described);
 }

@@ -5,6 +5,7 @@
 #include "engine/records/place.h"
 #include "model/expr/sum.h"
 #include "model/expr/update.h"
+#include "model/table_properties.h"
 
 /* ---- what a write and its table allow ----------------------------------------------------------------- */
 
@@ -14,20 +15,17 @@ static bool is_blind(const struct pl_operation *write)
            write->asked.returns == PL_RETURN_NONE && write->asked.walk.select != PL_SELECT_COUNT;
 }
 
-/* Histories and regions order an item's writes by their times, and the holders may be resolved in another order. */
+/*
+ * Histories and regions order an item's writes by their times, and the holders may be resolved in another order.
+ * A function may refuse any item. The entries of a local index count toward the limits of the item and its collection.
+ */
 static bool takes_any_order(const struct pl_table *table)
 {
-    return !table->has_before_write && table->history.id == 0 && table->global == NULL &&
-           table->region_count == 0 && pl_table_migration_id(table) == 0;
-}
+    uint32_t supported = PL_TABLE_HAS_TTL | PL_TABLE_HAS_STREAM | PL_TABLE_HAS_TRIGGERS |
+                         PL_TABLE_HAS_CONDITIONS | PL_TABLE_HAS_DECLARED_TYPES | PL_TABLE_HAS_THROUGHPUT |
+                         PL_TABLE_HAS_GLOBAL_INDEX;
 
-/* A function may refuse any item. The entries of a local index count toward the limits of the item and its collection. */
-static bool has_only_plain_indexes(const struct pl_table *table)
-{
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (!table->indexes[i].global || table->indexes[i].projection == PL_PROJECT_FUNCTION)
-            return false;
-    return true;
+    return pl_table_has_only(table, supported);
 }
 
 static struct pl_bytes name_of(const struct pl_action *action)
@@ -40,7 +38,7 @@ bool pl_write_commutes(const struct pl_operation *write, const struct pl_table *
     const struct pl_update *update = write->plan.update;
 
     if (write->name != PL_OP_UPDATE || !pl_update_only_adds(update) || !is_blind(write) ||
-        !takes_any_order(table) || !has_only_plain_indexes(table))
+        !takes_any_order(table))
         return false;
     for (const struct pl_action *add = update->actions; add < update->actions + update->action_count; add++)
         if (add->path->step_count != 1 || pl_table_find_key(table, name_of(add)) != NULL)

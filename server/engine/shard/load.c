@@ -7,6 +7,7 @@
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
+#include "model/table_properties.h"
 
 #include <stdlib.h>
 
@@ -101,13 +102,14 @@ static int stage(struct pl_load *load, struct pl_bytes change)
 }
 
 /* Other tables run Lua, which must not run twice, or their writes need more than pl_evaluate() does. */
-static bool is_plain(const struct pl_table *table)
+bool pl_load_supports(const struct pl_table *table)
 {
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].is_unique || table->indexes[i].projection == PL_PROJECT_FUNCTION)
-            return false;
-    return !table->has_before_write && table->allowances == NULL && table->global == NULL &&
-           pl_table_migration_id(table) == 0;
+    uint32_t supported = PL_TABLE_HAS_TTL | PL_TABLE_HAS_STREAM | PL_TABLE_HAS_TRIGGERS |
+                         PL_TABLE_HAS_CONDITIONS | PL_TABLE_HAS_DECLARED_TYPES | PL_TABLE_HAS_HISTORY |
+                         PL_TABLE_NAMES_REGIONS | PL_TABLE_HAS_LOCAL_INDEX | PL_TABLE_HAS_GLOBAL_INDEX |
+                         PL_TABLE_HAS_VECTOR_INDEX;
+
+    return pl_table_has_only(table, supported);
 }
 
 static bool may_join(struct pl_shard *shard, struct pl_operation *op)
@@ -117,7 +119,7 @@ static bool may_join(struct pl_shard *shard, struct pl_operation *op)
            (op->features & ~pl_shard_catalog(shard)->features) == 0 &&
            pl_shard_check_writable_for(shard, op) == 0 && pl_shard_check_space(shard) == 0 &&
            op->plan.table == pl_tables_find_id(pl_shard_catalog(shard)->tables, op->plan.table->id) &&
-           is_plain(op->plan.table) && pl_shard_renew_view(shard) == 0;
+           pl_load_supports(op->plan.table) && pl_shard_renew_view(shard) == 0;
 }
 
 bool pl_load_add(struct pl_load *load, struct pl_operation *op)

@@ -18,6 +18,9 @@ struct pl_load *pl_load_new(struct pl_shard *shard);
 /** All puts must have been committed. */
 void pl_load_free(struct pl_load *load);
 
+/** Whether puts into the table can be joined. */
+bool pl_load_supports(const struct pl_table *table);
+
 /**
  * Evaluate an operation from the shard's queue, and keep it. False: it must go the usual way, and all earlier puts
  * are committed.

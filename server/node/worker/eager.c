@@ -2,6 +2,7 @@
 #include "node/worker/eager.h"
 
 #include "engine/records/place.h"
+#include "model/table_properties.h"
 
 void pl_eager_begin(struct pl_eager *eager, const struct pl_direct_view *view, struct pl_write_buffer *buffer,
                     struct pl_arena *arena)
@@ -36,26 +37,25 @@ static bool follow(struct pl_eager *eager, struct pl_operation *writes, uint32_t
 
 /* ---- what can be staged ------------------------------------------------------------------------------- */
 
-static bool has_plain_indexes(const struct pl_direct_view *view, const struct pl_table *table)
-{
-    for (const struct pl_index *index = table->indexes; index < table->indexes + table->index_count; index++)
-        if (index->is_unique || index->vector != NULL || index->projection == PL_PROJECT_FUNCTION ||
-            (index->global && view->epochs != NULL))
-            return false;
-    return true;
-}
-
 /*
- * For the other writes, the commit does more than a dry run: it asks other groups, migrates, throttles or checks for
+ * For other tables, the commit does more than a dry run: it asks other groups, migrates, throttles or checks for
  * duplicates.
  */
+bool pl_eager_supports(const struct pl_table *table, bool has_other_groups)
+{
+    uint32_t supported = PL_TABLE_HAS_TTL | PL_TABLE_HAS_STREAM | PL_TABLE_HAS_TRIGGERS |
+                         PL_TABLE_HAS_CONDITIONS | PL_TABLE_HAS_DECLARED_TYPES | PL_TABLE_HAS_BEFORE_WRITE |
+                         PL_TABLE_HAS_HISTORY | PL_TABLE_NAMES_REGIONS | PL_TABLE_HAS_LOCAL_INDEX;
+
+    if (!has_other_groups)
+        supported |= PL_TABLE_HAS_GLOBAL_INDEX;
+    return pl_table_has_only(table, supported);
+}
+
 static bool can_stage(const struct pl_direct_view *view, const struct pl_operation *write)
 {
-    const struct pl_table *table = write->plan.table;
-
-    return pl_direct_view_owns(view, write->plan.partition) && table->allowances == NULL &&
-           table->global == NULL && pl_table_migration_id(table) == 0 &&
-           (table->index_count == 0 || has_plain_indexes(view, table));
+    return pl_direct_view_owns(view, write->plan.partition) &&
+           pl_eager_supports(write->plan.table, view->epochs != NULL);
 }
 
 static bool is_same_item(const struct pl_operation *a, const struct pl_operation *b)

@@ -47,4 +47,7 @@ bool pl_eager_dry_run(struct pl_eager *eager, struct pl_operation *op, int *rc);
 /** The call has got the buffer's writes as its children. True if some are staged, and the commit may use that. */
 bool pl_eager_end(struct pl_eager *eager, struct pl_operation *call);
 
+/** Whether writes of the table can be staged. */
+bool pl_eager_supports(const struct pl_table *table, bool has_other_groups);
+
 #endif

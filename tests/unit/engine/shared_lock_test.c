@@ -337,7 +337,7 @@ static void a_table_that_looks_at_the_sums_or_their_order_does_not_share(void)
     struct pl_migration unfinished = { .id = 7 }, finished = { 0 };
     struct pl_index local = { 0 }, computed = { .global = true, .projection = PL_PROJECT_FUNCTION };
     struct pl_global global = { 0 };
-    const struct pl_table tables[] = {
+    struct pl_table tables[] = {
         { .has_before_write = true },
         { .history.id = 7 },
         { .global = &global },
