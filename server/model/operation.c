@@ -30,7 +30,7 @@ void pl_operation_init(struct pl_operation *op, enum pl_operation_name name)
 {
     clear(op, name);
     op->arena = (struct pl_arena){ 0 };
-    op->bytes = op->key_bytes = (struct pl_buf){ 0 };
+    op->bytes = op->key_bytes = op->reply_bytes = (struct pl_buf){ 0 };
 }
 
 static void release(struct pl_operation *op)
@@ -47,6 +47,7 @@ void pl_operation_reset(struct pl_operation *op, enum pl_operation_name name)
     pl_arena_reset(&op->arena);
     pl_buf_clear(&op->bytes);
     pl_buf_clear(&op->key_bytes);
+    pl_buf_clear(&op->reply_bytes);
     clear(op, name);
 }
 
@@ -56,6 +57,7 @@ void pl_operation_deinit(struct pl_operation *op)
     pl_arena_deinit(&op->arena);
     pl_buf_deinit(&op->bytes);
     pl_buf_deinit(&op->key_bytes);
+    pl_buf_deinit(&op->reply_bytes);
     clear(op, 0);
 }
 

@@ -450,10 +450,14 @@ struct pl_operation {
     struct pl_parked *parked;
     void *origin; /* the way back: set and read by the code that carries it to its shard */
 
-    /* Memory, which the next request uses again. */
+    /*
+     * Memory, which the next request uses again. A buffer moves when it grows, so each stage has its own: the request
+     * and the plan are still read when the reply has been made.
+     */
     struct pl_arena arena;
-    struct pl_buf bytes;     /* encoded items of the request and of the reply */
-    struct pl_buf key_bytes; /* the encoded key */
+    struct pl_buf bytes;       /* of `asked`: its encoded items */
+    struct pl_buf key_bytes;   /* of `plan`: the encoded key */
+    struct pl_buf reply_bytes; /* of `reply`: its item, last key, record or text */
 };
 
 /** Operations in their order, linked by `next`. Zeroes are an empty queue. Its owner does the locking. */
@@ -505,6 +509,12 @@ void pl_operation_init(struct pl_operation *op, enum pl_operation_name name);
 void pl_operation_reset(struct pl_operation *op, enum pl_operation_name name);
 
 void pl_operation_deinit(struct pl_operation *op);
+
+/** What a reset would keep of the buffers that can become large. */
+static inline size_t pl_operation_buffer_bytes(const struct pl_operation *op)
+{
+    return op->bytes.capacity + op->reply_bytes.capacity;
+}
 
 /** Parse the expressions that are asked as text into the plan. PL_EINVALID with the reply's sentence; PL_ENOMEM. */
 int pl_operation_parse(struct pl_operation *op);

@@ -65,16 +65,15 @@ static enum pl_operation_name name_of(enum pl_region_kind kind)
                                   : PL_OP_REGION_ALTER;
 }
 
-/* The body is in `key_bytes`, because `bytes` receives the result. */
 int pl_region_request_write(const struct pl_region_request *request, struct pl_operation *op)
 {
     op->name = name_of(request->kind);
     op->asked.needs_lease = op->name == PL_OP_REGION_READ;
     op->asked.table_name = pl_arena_copy(&op->arena, request->table);
     op->asked.region.partition = op->name == PL_OP_REGION_ALTER ? 0 : request->partition;
-    pl_wire_put_fields(&op->key_bytes, &request_layout, op->name, request, NULL);
-    op->asked.region.body = pl_buf_view(&op->key_bytes);
-    return op->asked.table_name.data == NULL ? PL_ENOMEM : pl_buf_status(&op->key_bytes);
+    pl_wire_put_fields(&op->bytes, &request_layout, op->name, request, NULL);
+    op->asked.region.body = pl_buf_view(&op->bytes);
+    return op->asked.table_name.data == NULL ? PL_ENOMEM : pl_buf_status(&op->bytes);
 }
 
 int pl_region_request_read(struct pl_operation *op, struct pl_region_request *out)
@@ -123,10 +122,10 @@ static const struct pl_wire_layout result_layout = { result_fields,
 
 int pl_region_result_write(const struct pl_region_result *result, struct pl_operation *op)
 {
-    pl_buf_clear(&op->bytes);
-    pl_wire_put_fields(&op->bytes, &result_layout, op->name, result, NULL);
-    op->reply.text = pl_buf_view(&op->bytes);
-    return pl_buf_status(&op->bytes);
+    pl_buf_clear(&op->reply_bytes);
+    pl_wire_put_fields(&op->reply_bytes, &result_layout, op->name, result, NULL);
+    op->reply.text = pl_buf_view(&op->reply_bytes);
+    return pl_buf_status(&op->reply_bytes);
 }
 
 int pl_region_result_read(const struct pl_operation *op, struct pl_region_result *out)

@@ -156,7 +156,7 @@ int pl_region_request_write(const struct pl_region_request *request, struct pl_o
 /** Views into `op`, and memory in its arena. PL_EINVALID with the reply's sentence; PL_ENOMEM. */
 int pl_region_request_read(struct pl_operation *op, struct pl_region_request *out);
 
-/** Set `op->reply.text`, which is made in `op->bytes`. PL_ENOMEM. */
+/** Set `op->reply.text`, which is made in `op->reply_bytes`. PL_ENOMEM. */
 int pl_region_result_write(const struct pl_region_result *result, struct pl_operation *op);
 
 /** Returns the reply's `rc` if that is not 0. PL_ESYNTAX: the reply is malformed. */

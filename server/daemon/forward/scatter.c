@@ -227,9 +227,9 @@ static int describe(struct walk *walk, struct pl_operation *op, struct pl_table 
     op->plan.table = pl_table_ref(table);
     op->reply = walk->sum;
     op->reply.unprocessed = walk->is_incomplete;
-    pl_buf_clear(&op->bytes);
-    rc = pl_describe_table(&description, &op->bytes);
-    op->reply.text = pl_buf_view(&op->bytes);
+    pl_buf_clear(&op->reply_bytes);
+    rc = pl_describe_table(&description, &op->reply_bytes);
+    op->reply.text = pl_buf_view(&op->reply_bytes);
     return rc;
 }
 

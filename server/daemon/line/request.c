@@ -26,7 +26,7 @@ enum {
 /* What an empty request keeps, or 0 if that is little. */
 static size_t large_bytes_of(const struct pl_request *request)
 {
-    size_t bytes = request->op.bytes.capacity + pl_arena_kept_bytes(&request->op.arena);
+    size_t bytes = pl_operation_buffer_bytes(&request->op) + pl_arena_kept_bytes(&request->op.arena);
 
     return bytes > SMALL_BYTES_MAX ? bytes : 0;
 }
@@ -79,7 +79,8 @@ void pl_request_release(struct pl_request *request)
 
     /* Memory that a large request needed is not kept for small ones. */
     if (loop->spare_count >= (loop->is_spread ? SPREAD_SPARES_MAX : SPARES_MAX) ||
-        request->op.bytes.capacity > KEPT_BYTES_MAX || request->reply.capacity > KEPT_REPLY_BYTES_MAX) {
+        pl_operation_buffer_bytes(&request->op) > KEPT_BYTES_MAX ||
+        request->reply.capacity > KEPT_REPLY_BYTES_MAX) {
         request_free(request);
         return;
     }

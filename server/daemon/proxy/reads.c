@@ -123,7 +123,8 @@ static void take_value(const struct pl_operation *op, struct pl_operation *get,
     if (value->is_absent)
         return;
     if (get->plan.projection != NULL) {
-        get->reply.rc = pl_projection_apply(get->plan.projection, item, &get->arena, &get->bytes, &item);
+        get->reply.rc =
+            pl_projection_apply(get->plan.projection, item, &get->arena, &get->reply_bytes, &item);
     } else if (op != get) {
         item.bytes = pl_arena_copy(&get->arena, item.bytes);
         get->reply.rc = item.bytes.data == NULL ? PL_ENOMEM : 0;

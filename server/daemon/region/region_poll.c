@@ -74,10 +74,10 @@ static bool run_attempt(struct pl_region_poll *read)
 static struct pl_operation *take_reply(struct pl_region_poll *read)
 {
     struct pl_operation *op = read->op, *attempt = &read->attempt;
-    struct pl_buf unused = op->bytes;
+    struct pl_buf unused = op->reply_bytes;
 
-    op->bytes = attempt->bytes;
-    attempt->bytes = unused;
+    op->reply_bytes = attempt->reply_bytes;
+    attempt->reply_bytes = unused;
     op->reply = (struct pl_reply){ .text = attempt->reply.text, .epoch = attempt->reply.epoch };
     pl_operation_fail(op, attempt->reply.rc, attempt->reply.why);
     pl_operation_deinit(attempt);

@@ -284,7 +284,7 @@ int pl_dead_letters_set_last_key(struct pl_operation *op, struct pl_bytes name)
     struct pl_builder b;
     int rc;
 
-    pl_builder_init(&b, &op->bytes, &op->arena);
+    pl_builder_init(&b, &op->reply_bytes, &op->arena);
     pl_builder_begin_item(&b);
     add_string(&b, "id", name);
     pl_builder_end(&b);

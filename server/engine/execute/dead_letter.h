@@ -75,7 +75,7 @@ int pl_dead_letters_list(struct pl_read_context *context, struct pl_operation *o
  */
 int pl_dead_letters_start(struct pl_operation *op, uint16_t *partition, uint64_t *sequence);
 
-/** Set the reply's last key to a dead letter's name, as in {"id":"12-4711"}. It is stored in `op->bytes`. PL_ENOMEM. */
+/** Set the reply's last key to a dead letter's name, as in {"id":"12-4711"}. It is stored in `op->reply_bytes`. PL_ENOMEM. */
 int pl_dead_letters_set_last_key(struct pl_operation *op, struct pl_bytes name);
 
 /** The trigger that an operation names by table and `index_name`. PL_ENOTABLE, PL_ENOTFOUND with a sentence. */

@@ -57,7 +57,7 @@ static inline int answer_get(struct pl_operation *op, const struct pl_item *item
     if (item == NULL)
         return 0;
     if (op->plan.projection != NULL)
-        rc = pl_projection_apply(op->plan.projection, *item, &op->arena, &op->bytes, &op->reply.item);
+        rc = pl_projection_apply(op->plan.projection, *item, &op->arena, &op->reply_bytes, &op->reply.item);
     else
         op->reply.item = *item;
     op->reply.has_item = rc == 0;
@@ -201,8 +201,8 @@ static int remember_last(struct walk *walk, struct pl_item item)
     const struct pl_key_schema *table = &op->plan.table->keys;
     struct pl_builder b;
 
-    pl_buf_clear(&op->bytes);
-    pl_builder_init(&b, &op->bytes, &op->arena);
+    pl_buf_clear(&op->reply_bytes);
+    pl_builder_init(&b, &op->reply_bytes, &op->arena);
     pl_builder_begin_item(&b);
     add_key_attributes(&b, table->partition, table->partition_count, NULL, item);
     add_key_attributes(&b, table->sort, table->sort_count, NULL, item);

@@ -65,7 +65,7 @@ static int prepare_row(struct pl_operation *op, struct pl_version_work *work, st
 {
     const struct pl_region_request *request = &op->asked.region.plan->request;
     struct pl_timestamp at = received->row.version.at;
-    int rc = pl_version_locate_item(work, received->row.item, &op->bytes);
+    int rc = pl_version_locate_item(work, received->row.item, &op->key_bytes);
 
     if (rc != 0)
         return rc == PL_EINVALID ? refuse_page(op, "an item has no valid key") : rc;

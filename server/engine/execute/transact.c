@@ -419,7 +419,7 @@ static int find_child(struct pl_evaluator *evaluator, struct pl_operation *child
 static int answer_child(struct pl_operation *child, struct pl_item item)
 {
     if (child->plan.projection != NULL) {
-        int rc = pl_projection_apply(child->plan.projection, item, &child->arena, &child->bytes, &item);
+        int rc = pl_projection_apply(child->plan.projection, item, &child->arena, &child->reply_bytes, &item);
 
         if (rc != 0)
             return rc;

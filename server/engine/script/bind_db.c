@@ -178,7 +178,7 @@ static void end(struct pl_call *call)
     struct pl_db *db = request->db;
 
     db->begun--;
-    if (request->rows.capacity > KEPT_BYTES_MAX || request->op.bytes.capacity > KEPT_BYTES_MAX) {
+    if (request->rows.capacity > KEPT_BYTES_MAX || pl_operation_buffer_bytes(&request->op) > KEPT_BYTES_MAX) {
         free_request(request);
         return;
     }

@@ -280,7 +280,7 @@ static void keep_spare(struct pl_perilune *db, struct pl_perilune_call *call)
     enum { KEPT_BYTES_MAX = 256 << 10 };
 
     if (db->spare != NULL || call->rows.capacity > KEPT_BYTES_MAX ||
-        call->op.bytes.capacity > KEPT_BYTES_MAX) {
+        pl_operation_buffer_bytes(&call->op) > KEPT_BYTES_MAX) {
         free_call(call);
         return;
     }

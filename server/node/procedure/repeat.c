@@ -33,6 +33,7 @@ void pl_repeat_unprepare(struct pl_operation *op)
 {
     pl_table_unref(op->plan.table);
     pl_buf_clear(&op->key_bytes);
+    pl_buf_clear(&op->reply_bytes);
     op->plan = (struct pl_plan){ 0 };
     op->reply = (struct pl_reply){ 0 };
     op->asked.run = (struct pl_asked_run){ 0 };

@@ -19,8 +19,7 @@ struct pl_router {
     struct pl_hot_keys *hot_keys;
     struct pl_operation_queue deferred; /* GETs, prepared */
     struct pl_parking parking;
-    struct pl_buf projected; /* scratch of pl_router_try_get() */
-    uint32_t generation;     /* counts the changes of `replica` */
+    uint32_t generation; /* counts the changes of `replica` */
 };
 
 /** The term in which this node leads. Ask before taking the snapshot, which may be from before the node led. */

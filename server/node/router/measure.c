@@ -33,7 +33,7 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
     op->reply.keyspace_sizes = sizes;
     op->reply.keyspace_count = pl_describe_count_sizes(table);
     if (op->name == PL_OP_DESCRIBE && op->asked.run.epochs.len > 0 && op->asked.wants_metrics)
-        rc = callbacks->metrics(callbacks->state, table->name, span, &op->bytes);
+        rc = callbacks->metrics(callbacks->state, table->name, span, &op->reply_bytes);
     if (rc == 0 && has_owner)
         rc = pl_router_take_snapshot(router);
     return rc != 0 || !has_owner ? rc : pl_router_check_same_owner(router, op, span, epochs);
@@ -63,28 +63,29 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
             router->read_context.snapshot, pl_table_migration_id(table), span.first, span.last);
     description.lacks_space = table->origin.fill_id != 0 && !pl_state_has_spare_room(router->replica.state);
     if (rc == 0 && op->asked.run.epochs.len > 0 && !op->asked.wants_metrics) {
-        pl_buf_append_bytes(&op->bytes, description.migration_error); /* for the node that adds up the runs */
-        return pl_buf_status(&op->bytes);
+        pl_buf_append_bytes(&op->reply_bytes,
+                            description.migration_error); /* for the node that adds up the runs */
+        return pl_buf_status(&op->reply_bytes);
     }
     if (rc != 0 || op->asked.run.epochs.len > 0 || op->asked.walk.select == PL_SELECT_COUNT)
         return rc; /* only the sizes are wanted */
-    return pl_describe_table(&description, &op->bytes);
+    return pl_describe_table(&description, &op->reply_bytes);
 }
 
 int pl_router_describe(struct pl_router *router, struct pl_operation *op)
 {
     int rc;
 
-    pl_buf_clear(&op->bytes);
+    pl_buf_clear(&op->reply_bytes);
     if (op->name == PL_OP_TABLES)
-        rc = pl_describe_tables(pl_router_tables(router), &op->bytes);
+        rc = pl_describe_tables(pl_router_tables(router), &op->reply_bytes);
     else if (op->name == PL_OP_BACKUPS)
-        rc = pl_describe_backups(pl_router_tables(router), op->asked.table_name, &op->bytes);
+        rc = pl_describe_backups(pl_router_tables(router), op->asked.table_name, &op->reply_bytes);
     else
         rc = describe_table(router, op);
     if (rc == PL_ENOTABLE)
         return pl_operation_refuse(op, rc, "Requested resource not found: Table: %.*s not found",
                                    (int)op->asked.table_name.len, op->asked.table_name.data);
-    op->reply.text = pl_buf_view(&op->bytes);
+    op->reply.text = pl_buf_view(&op->reply_bytes);
     return rc;
 }

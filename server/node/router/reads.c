@@ -296,20 +296,14 @@ static int get_at_once(struct pl_router *router, struct pl_operation *op)
     return is_cold(router, op) ? PL_EOVERLOAD : read_since(router, op, term);
 }
 
-/* The key may lie in `op->bytes`, which a projection would make grow and move. So the projection gets another buffer. */
 bool pl_router_try_get(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_plan plan = op->plan;
-    struct pl_buf bytes = op->bytes;
     int rc;
 
     PL_ASSERT(op->name == PL_OP_GET && plan.table == NULL);
-    op->bytes = router->projected;
-    pl_buf_clear(&op->bytes);
     rc = get_at_once(router, op);
-    router->projected = op->bytes;
-    op->bytes = bytes;
-    if (rc == 0 && op->reply.has_item) {
+    if (rc == 0 && op->reply.has_item && op->plan.projection == NULL) {
         op->reply.item.bytes = pl_arena_copy(&op->arena, op->reply.item.bytes);
         rc = op->reply.item.bytes.data == NULL ? PL_ENOMEM : 0;
     }

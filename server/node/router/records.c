@@ -8,8 +8,8 @@ static int give(struct pl_operation *op, const struct pl_stream_record *stored, 
     struct pl_reply_record record;
     int rc;
 
-    pl_buf_clear(&op->bytes);
-    rc = pl_stream_record_to_reply(stored, &op->plan.table->keys, &op->bytes, &record);
+    pl_buf_clear(&op->reply_bytes);
+    rc = pl_stream_record_to_reply(stored, &op->plan.table->keys, &op->reply_bytes, &record);
     if (rc != 0)
         return rc;
     *page_bytes += record.size_bytes;

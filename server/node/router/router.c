@@ -58,7 +58,6 @@ void pl_router_free(struct pl_router *router)
     pl_snapshot_close(router->read_context.snapshot);
     pl_read_context_deinit(&router->read_context);
     pl_hot_keys_free(router->hot_keys);
-    pl_buf_deinit(&router->projected);
     free(router);
 }
 

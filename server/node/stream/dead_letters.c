@@ -160,7 +160,7 @@ static int purge(struct work *work)
 static int answer(struct work *work)
 {
     struct pl_operation *op = work->op;
-    struct pl_buf *out = &op->bytes;
+    struct pl_buf *out = &op->reply_bytes;
 
     op->reply.count = work->done;
     pl_buf_clear(out);

@@ -187,7 +187,8 @@ static int answer_get(struct pl_operation *get, struct pl_item image)
     if (!get->reply.has_item)
         return 0;
     if (get->plan.projection != NULL)
-        return pl_projection_apply(get->plan.projection, image, &get->arena, &get->bytes, &get->reply.item);
+        return pl_projection_apply(get->plan.projection, image, &get->arena, &get->reply_bytes,
+                                   &get->reply.item);
     get->reply.item = image;
     return 0;
 }

@@ -34,6 +34,7 @@ void pl_dynamo_request_reset(struct pl_dynamo_request *request)
     keep_small(&request->body);
     keep_small(&request->bytes);
     keep_small(&request->op.bytes);
+    keep_small(&request->op.reply_bytes);
     pl_operation_reset(&request->op, PL_OP_GET);
     pl_arena_reset(&request->arena);
     memset((char *)request + FORGOTTEN_AT, 0, sizeof *request - FORGOTTEN_AT);
