@@ -151,6 +151,11 @@ static void set_mark_of(lua_State *L, int index, const char *mark)
     lua_setmetatable(L, at);
 }
 
+bool pl_table_is_list_or_map(lua_State *L, int index)
+{
+    return has_mark(L, index, &list_mark) || has_mark(L, index, &map_mark);
+}
+
 void pl_table_mark_list(lua_State *L, int index)
 {
     set_mark_of(L, index, &list_mark);
@@ -263,8 +268,7 @@ static int mark_table(lua_State *L, const char *mark)
     luaL_checktype(L, 1, LUA_TTABLE);
     if (!pl_record_is_guarded(L, 1) && lua_getmetatable(L, 1)) {
         lua_pop(L, 1);
-        luaL_argcheck(L, has_mark(L, 1, &list_mark) || has_mark(L, 1, &map_mark), 1,
-                      "the table has a metatable already");
+        luaL_argcheck(L, pl_table_is_list_or_map(L, 1), 1, "the table has a metatable already");
     }
     set_mark_of(L, 1, mark);
     return 1;

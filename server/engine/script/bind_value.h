@@ -58,4 +58,7 @@ void pl_value_build(lua_State *L, int index, struct pl_builder *b);
 /** The same for a whole item: a table with names, or a view of a map. */
 void pl_item_build(lua_State *L, int index, struct pl_builder *b);
 
+/** True for a table that is marked as a list or as a map. */
+bool pl_table_is_list_or_map(lua_State *L, int index);
+
 #endif

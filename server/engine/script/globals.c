@@ -15,8 +15,8 @@
  *     globals   pairs, string, helper ... ─ __index, __newindex ─▸ variables   count, user    saved   count
  *
  * A file that gets hold of the table itself, through _G or _ENV, may assign any name. So all its globals are moved, which
- * makes them *hidden*, and rawget and rawset follow them. If a script gives that table a metatable or walks it, the move
- * would show. Such a table is an ordinary one, and is compared with the saved values after every call.
+ * makes them *hidden*, and rawget and rawset follow them. If a script gives that table a metatable, uses it as one or
+ * walks it, the move would show. Such a table is an ordinary one, and is compared with the saved values after every call.
  */
 
 /* In the registry, under these addresses. */
@@ -236,7 +236,7 @@ static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
     lua_pushvalue(L, variables);
     lua_setfield(L, metatable, "__index");
     lua_pushboolean(L, false);
-    lua_setfield(L, metatable, "__metatable"); /* a script must never get a real metatable */
+    lua_setfield(L, metatable, "__metatable"); /* it leads to the saved values */
     if (hides) {
         copy_values(L, globals, globals, variables);
     } else {
@@ -319,6 +319,17 @@ void pl_globals_add(lua_State *L, const struct pl_lua_file *file)
     lua_pop(L, 1);
 }
 
+/* As after `__index = _ENV`. Lua would not find a metamethod that was moved. */
+static bool may_be_metatable(lua_State *L, int globals)
+{
+    for (lua_pushnil(L); lua_next(L, globals) != 0; lua_pop(L, 1))
+        if (lua_type(L, -2) == LUA_TSTRING && strncmp(lua_tostring(L, -2), "__", 2) == 0) {
+            lua_pop(L, 2);
+            return true;
+        }
+    return false;
+}
+
 void pl_globals_freeze(lua_State *L)
 {
     int top = lua_gettop(L), added = top + 3, globals = added + 1;
@@ -330,7 +341,7 @@ void pl_globals_freeze(lua_State *L)
     for (lua_pushnil(L); lua_next(L, added) != 0; lua_settop(L, globals)) {
         const struct pl_lua_file *file = lua_touserdata(L, -1);
 
-        if (lua_getmetatable(L, globals)) {
+        if (lua_getmetatable(L, globals) || (may_be_metatable(L, globals) && exposes_globals(file->text))) {
             push_copy(L, globals);
             compare_after_calls(L, globals);
         } else {

@@ -24,7 +24,7 @@
  *
  * Memory beyond the limit comes from a reserve of a sixteenth until the next instruction, where a collection
  * is safe. Lua gets NULL only for a request that exceeds the reserve too, or for a single block of more than
- * a quarter of the limit.
+ * a quarter of the limit, or in a call that should have ended but runs no instruction.
  */
 struct pl_sandbox;
 struct pl_traceback;
@@ -89,14 +89,17 @@ bool pl_sandbox_is_exhausted(const struct pl_sandbox *sandbox);
 /** What the last call has done, in the units of a budget, even if it had none. */
 uint64_t pl_sandbox_work(const struct pl_sandbox *sandbox);
 
-/** What makes two runs of the same code differ. */
-enum pl_sandbox_draw { PL_DRAW_RANDOM = 1, PL_DRAW_CLOCK = 2 };
+/** What makes two runs of the same code differ. PL_DRAW_SECOND is the time of day in whole seconds. */
+enum pl_sandbox_draw { PL_DRAW_RANDOM = 1, PL_DRAW_CLOCK = 2, PL_DRAW_SECOND = 4 };
 
 /** The running code has drawn a random value or read a clock. Does nothing in the state of an embedding program. */
 void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw);
 
 /** Replace the set of noted draws, and return the former one. `L` belongs to a sandbox. */
 unsigned pl_sandbox_swap_draws(lua_State *L, unsigned draws);
+
+/** A script has asked for a weak table, which errors about memory mention from now on. True the first time. */
+bool pl_sandbox_note_weak_table(lua_State *L);
 
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *sandbox);
 /** The sum over all sandboxes of this process, exact to about a megabyte for each. Any thread may ask. */
