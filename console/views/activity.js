@@ -53,11 +53,14 @@ function ofSamples(signal, pick, draw) {
 function requestRows(field) {
   const { now, before, seconds } = samples.stats, old = before?.[field] ?? {};
   const rows = Object.entries(now?.[field] ?? {}).map(([name, counts]) => {
-    const perSecond = (/** @type {string} */ of) => (before ? Math.max(counts[of] - (Object.hasOwn(old, name) ? old[name][of] : 0), 0) / seconds : 0);
-    return { name, calls: Number(counts.calls), totalMs: Number(counts.total_ms), maxMs: Number(counts.max_ms), errors: Number(counts.errors),
-      callRate: perSecond("calls"), errorRate: perSecond("errors"), busyMs: perSecond("total_ms") };
+    const perSecond = (/** @type {string} */ of) => (before ? Math.max((counts[of] ?? 0) - (Object.hasOwn(old, name) ? old[name][of] ?? 0 : 0), 0) / seconds : NaN);
+    const callRate = perSecond("calls"), timedRate = callRate - perSecond("untimed"), timed = counts.calls - (counts.untimed ?? 0);
+    const busyMs = callRate > 0 && timedRate <= 0 ? NaN : perSecond("total_ms");
+    const [totalMs, maxMs] = [counts.total_ms, counts.max_ms].map((ms) => (timed > 0 ? Number(ms) : NaN));
+    return { name, calls: Number(counts.calls), totalMs, maxMs, errors: Number(counts.errors),
+      callRate, errorRate: perSecond("errors"), busyMs, meanMs: callRate > 0 ? busyMs / timedRate : totalMs / timed };
   });
-  return rows.sort((a, b) => b.busyMs - a.busyMs || b.totalMs - a.totalMs);
+  return rows.sort((a, b) => (b.busyMs || 0) - (a.busyMs || 0) || (b.totalMs || 0) - (a.totalMs || 0));
 }
 
 /** @param {AbortSignal} signal */
@@ -66,7 +69,7 @@ function showRequests(signal) {
   const pick = () => ({ title: SUBJECTS[chosen.value][1], rows: requestRows(SUBJECTS[chosen.value][0]) });
   const part = ofSamples(signal, pick, ({ title, rows }) => rows.length === 0 ? muted(`No ${title.toLowerCase()} has had a request yet.`)
     : firstRows("Requests", [title, ...numbers("Calls/s", "Errors/s", "Mean", "Time/s", "All calls", "All errors", "All time", "Longest")], rows, (row) => [
-      visibleText(row.name), count(row.callRate), count(row.errorRate), elapsed(row.callRate > 0 ? row.busyMs / row.callRate : row.totalMs / row.calls),
+      visibleText(row.name), count(row.callRate), count(row.errorRate), elapsed(row.meanMs),
       elapsed(row.busyMs), count(row.calls), count(row.errors), elapsed(row.totalMs), elapsed(row.maxMs),
     ]));
   chosen.addEventListener("change", part.refresh);
@@ -89,8 +92,8 @@ function showConnections(signal) {
   let before = new Map(), beforeAt = NaN;
   async function read() {
     const { rows } = await askThisNode("CLIENTS", signal), seconds = (performance.now() - beforeAt) / 1000;
-    const rated = rows.filter((row) => !row.self).map((row) => ({ ...row, rate: Math.max(row.requests - (before.get(String(row.id)) ?? 0), 0) / seconds || 0 }));
-    const weight = (/** @type {any} */ row) => row.rate + (row.state === "running" ? Number(row.request_ms ?? 0) : 0);
+    const rated = rows.filter((row) => !row.self).map((row) => ({ ...row, rate: Math.max(row.requests - (before.get(String(row.id)) ?? 0), 0) / seconds }));
+    const weight = (/** @type {any} */ row) => (row.rate || 0) + (row.state === "running" ? Number(row.request_ms ?? 0) : 0);
     before = new Map(rows.map((row) => [String(row.id), row.requests]));
     beforeAt = performance.now();
     return rated.sort((a, b) => weight(b) - weight(a) || b.memory_bytes - a.memory_bytes);

@@ -22,7 +22,7 @@ const numbers = (...titles) => titles.map((title) => ({ title, number: true }));
 
 /** @param {string} table @param {State} state */
 function triggerCard(table, { triggers = {}, declared = {} }) {
-  const rows = Object.entries(triggers).map(([name, { paused, waiting, lag_records, lag_ms, records = 0, failures = 0, dead_letters }]) => [
+  const rows = Object.entries(triggers).map(([name, { paused, waiting, lag_records, lag_ms, records, failures, dead_letters }]) => [
     name,
     paused ? badge("paused", "warn") : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
     lag_records === undefined ? "unknown" : lag_records > 0 ? `${plural(lag_records, "record")}, ${duration(lag_ms)}` : "none",

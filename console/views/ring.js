@@ -58,7 +58,7 @@ export function ringCard(ring) {
   const columns = ["Group", "Leader", "Followers", ...["Partitions", "Size", "Writes/s"].map((title) => ({ title, number: true }))];
   const rows = ring.groups.map((group) => [
     chip(group.group), group.leader ?? badge("none", "bad"), h("span", { class: "badges" }, names(group)),
-    count(group.partitions.length), bytes(group.bytes), count(group.writes_per_second),
+    count(group.partitions.length), bytes(group.leader || group.bytes > 0 ? group.bytes : NaN), count(group.leader ? group.writes_per_second : NaN),
   ]);
   const state = [ring.paused && badge("paused", "warn"), ring.stuck ? badge("stuck", "bad") : ring.balanced ? badge("balanced", "good") : badge("changing", "accent")];
   return card("Ring", state, h("div", { class: "ring-parts" }, picture(ring, moves), h("div", { class: "stack" },

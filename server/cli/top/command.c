@@ -101,11 +101,19 @@ static bool has_rates(const struct pl_top_probes *probes)
 
 static int check_complete(const struct pl_top_probes *probes, uint64_t now_ms, struct pl_reason *why)
 {
-    for (const struct pl_top_probe *probe = probes->first; probe != NULL; probe = probe->next)
+    struct pl_reason names = { "" };
+    int count = 0;
+
+    for (const struct pl_top_probe *probe = probes->first; probe != NULL; probe = probe->next) {
+        struct pl_reason earlier = names;
+
         if (!probe->has_left && !pl_top_probe_is_current(probe, now_ms))
-            return pl_reason_set(why, PL_ECLOSED, "%s has not answered, so the numbers are incomplete",
-                                 probe->name);
-    return 0;
+            pl_reason_set(&names, 0, "%s%s%s", earlier.text, count++ > 0 ? ", " : "", probe->name);
+    }
+    if (count == 0)
+        return 0;
+    return pl_reason_set(why, PL_ECLOSED, "%s %s not answered, so the numbers are incomplete", names.text,
+                         count == 1 ? "has" : "have");
 }
 
 static int print_once(struct command *command, struct pl_reason *why)

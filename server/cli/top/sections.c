@@ -75,7 +75,7 @@ static void merge_rows(struct pl_sheet *sheet, int largest)
 enum { NODE_NAME, NODE_RATE, NODE_CPU, NODE_MEMORY, NODE_CLIENTS, NODE_DATA, NODE_DISK_FREE, NODE_PROBLEM };
 
 static const struct pl_sheet_column node_columns[] = {
-    [NODE_NAME] = { "NODE", PL_SHEET_TEXT, 0 },
+    [NODE_NAME] = { "NODE", PL_SHEET_NAME, 0 },
     [NODE_RATE] = { "REQUESTS/S", PL_SHEET_COUNT, 0 },
     [NODE_CPU] = { "CPU", PL_SHEET_PERCENT, 1 },
     [NODE_MEMORY] = { "MEMORY", PL_SHEET_BYTES, 4 },
@@ -88,12 +88,11 @@ static const struct pl_sheet_column node_columns[] = {
 
 static double request_count(const struct pl_top_sample *sample)
 {
-    const cJSON *protocol;
+    const cJSON *operations = pl_json_get(sample->metrics, "requests"), *operation;
     double count = 0;
 
-    cJSON_ArrayForEach(protocol, pl_json_get(sample->metrics, "requests")) count +=
-        sum_of(pl_json_get(protocol, "buckets"));
-    return count;
+    cJSON_ArrayForEach(operation, operations) count += sum_of(pl_json_get(operation, "buckets"));
+    return operations == NULL ? NAN : count;
 }
 
 static const char *problem_of(const struct pl_top_sample *sample)
@@ -102,7 +101,8 @@ static const char *problem_of(const struct pl_top_sample *sample)
         return "the disk is full";
     if (cJSON_IsTrue(pl_json_get(sample->stats, "damaged")))
         return "damaged";
-    return sample->clients == NULL ? "an older release, without these counts" : NULL;
+    return sample->clients == NULL || sample->metrics == NULL ? "an older release, without these counts"
+                                                              : NULL;
 }
 
 static void add_node(struct pl_sheet *sheet, const struct pl_top_probe *probe)
@@ -142,11 +142,12 @@ static void add_silent_node(struct pl_sheet *sheet, const struct pl_top_probe *p
 
 /* ---- procedures, tables and access keys --------------------------------------------------------------- */
 
-enum { NAME, CALL_RATE, ERROR_RATE, MEAN, BUSY, CALLS, ERRORS, TIME, LONGEST };
+/* The last two are not shown. They count the calls whose time is known. */
+enum { NAME, CALL_RATE, ERROR_RATE, MEAN, BUSY, CALLS, ERRORS, TIME, LONGEST, TIMED_RATE, TIMED_CALLS };
 
 /* clang-format off */
 #define REQUEST_COLUMNS(title)                                                                               \
-    { [NAME] = { title, PL_SHEET_TEXT, 0 },                                                                  \
+    { [NAME] = { title, PL_SHEET_NAME, 0 },                                                                  \
       [CALL_RATE] = { "CALLS/S", PL_SHEET_COUNT, 0 },                                                        \
       [ERROR_RATE] = { "ERRORS/S", PL_SHEET_COUNT, 2 },                                                      \
       [MEAN] = { "MEAN", PL_SHEET_MS, 0 },                                                                   \
@@ -168,12 +169,15 @@ static void add_counts(struct pl_sheet *sheet, const cJSON *all, double seconds,
     for (const cJSON *counts = cJSON_IsObject(all) ? all->child : NULL; counts != NULL;
          counts = counts->next) {
         struct pl_sheet_row row = pl_sheet_empty_row();
+        double timed = number_of(counts, "calls") - pl_json_get_number(counts, "untimed", 0);
 
         row.texts[NAME] = counts->string;
+        row.numbers[TIMED_RATE] = timed / seconds;
         row.numbers[CALL_RATE] = number_of(counts, "calls") / seconds;
         row.numbers[ERROR_RATE] = number_of(counts, "errors") / seconds;
         row.numbers[BUSY] = number_of(counts, "total_ms") / seconds;
         if (is_newer) {
+            row.numbers[TIMED_CALLS] = timed;
             row.numbers[CALLS] = number_of(counts, "calls");
             row.numbers[ERRORS] = number_of(counts, "errors");
             row.numbers[TIME] = number_of(counts, "total_ms");
@@ -185,6 +189,8 @@ static void add_counts(struct pl_sheet *sheet, const cJSON *all, double seconds,
 
 static void add_requests(struct pl_sheet *sheet, const struct pl_top_probe *probe, const char *field)
 {
+    if (probe->now.clients == NULL)
+        sheet->when_empty = "unknown";
     add_counts(sheet, pl_json_get(probe->now.stats, field), seconds_of(probe), true);
     add_counts(sheet, pl_json_get(probe->before.stats, field), -seconds_of(probe), false);
     merge_rows(sheet, LONGEST);
@@ -201,7 +207,11 @@ static void finish_requests(struct pl_sheet *sheet)
 
         for (int c = CALL_RATE; c <= BUSY; c++)
             n[c] = n[c] < rounding_error ? 0 : n[c];
-        n[MEAN] = n[CALL_RATE] > 0 ? n[BUSY] / n[CALL_RATE] : n[TIME] / n[CALLS];
+        if (n[CALL_RATE] > 0 && n[TIMED_RATE] < rounding_error)
+            n[BUSY] = NAN;
+        if (n[TIMED_CALLS] == 0)
+            n[TIME] = n[LONGEST] = NAN;
+        n[MEAN] = n[CALL_RATE] > 0 ? n[BUSY] / n[TIMED_RATE] : n[TIME] / n[TIMED_CALLS];
         row->weights[0] = fmax(n[BUSY], 0);
         row->weights[1] = fmax(n[TIME], 0);
     }
@@ -212,13 +222,13 @@ static void finish_requests(struct pl_sheet *sheet)
 enum { SLOW_REQUEST, SLOW_TOOK, SLOW_AGO, SLOW_OUTCOME, SLOW_KEY, SLOW_CLIENT, SLOW_NODE, SLOW_ID };
 
 static const struct pl_sheet_column slow_columns[] = {
-    [SLOW_REQUEST] = { "SLOW REQUEST", PL_SHEET_TEXT, 0 },
+    [SLOW_REQUEST] = { "SLOW REQUEST", PL_SHEET_NAME, 0 },
     [SLOW_TOOK] = { "TOOK", PL_SHEET_MS, 0 },
     [SLOW_AGO] = { "AGO", PL_SHEET_MS, 1 },
     [SLOW_OUTCOME] = { "OUTCOME", PL_SHEET_TEXT, 5 },
-    [SLOW_KEY] = { "KEY", PL_SHEET_TEXT, 2 },
-    [SLOW_CLIENT] = { "CLIENT", PL_SHEET_TEXT, 4 },
-    [SLOW_NODE] = { "NODE", PL_SHEET_TEXT, 3 },
+    [SLOW_KEY] = { "KEY", PL_SHEET_NAME, 2 },
+    [SLOW_CLIENT] = { "CLIENT", PL_SHEET_NAME, 4 },
+    [SLOW_NODE] = { "NODE", PL_SHEET_NAME, 3 },
     [SLOW_ID] = { "REQUEST ID", PL_SHEET_TEXT, 6 },
     { 0 },
 };
@@ -272,15 +282,15 @@ enum {
 };
 
 static const struct pl_sheet_column client_columns[] = {
-    [CLIENT_ADDRESS] = { "CONNECTION", PL_SHEET_TEXT, 0 },
-    [CLIENT_NODE] = { "NODE", PL_SHEET_TEXT, 0 },
+    [CLIENT_ADDRESS] = { "CONNECTION", PL_SHEET_NAME, 0 },
+    [CLIENT_NODE] = { "NODE", PL_SHEET_NAME, 0 },
     [CLIENT_ID] = { "ID", PL_SHEET_ID, 0 },
-    [CLIENT_KEY] = { "KEY", PL_SHEET_TEXT, 1 },
+    [CLIENT_KEY] = { "KEY", PL_SHEET_NAME, 1 },
     [CLIENT_RATE] = { "REQUESTS/S", PL_SHEET_COUNT, 0 },
     [CLIENT_MEMORY] = { "MEMORY", PL_SHEET_BYTES, 5 },
     [CLIENT_AGE] = { "AGE", PL_SHEET_MS, 6 },
     [CLIENT_STATE] = { "STATE", PL_SHEET_TEXT, 4 },
-    [CLIENT_REQUEST] = { "REQUEST", PL_SHEET_TEXT, 2 },
+    [CLIENT_REQUEST] = { "REQUEST", PL_SHEET_NAME, 2 },
     [CLIENT_FOR] = { "FOR", PL_SHEET_MS, 3 },
     { 0 },
 };
@@ -337,7 +347,7 @@ static void add_clients(struct pl_sheet *sheet, const struct pl_top_probe *probe
 enum { SPACE_NAME, SPACE_TOTAL, SPACE_FIRST_PART, SPACE_PART_COUNT = 6 };
 
 static const struct pl_sheet_column space_columns[] = {
-    { "DISK SPACE", PL_SHEET_TEXT, 0 },    { "TOTAL", PL_SHEET_BYTES, 0 },   { "ITEMS", PL_SHEET_BYTES, 1 },
+    { "DISK SPACE", PL_SHEET_NAME, 0 },    { "TOTAL", PL_SHEET_BYTES, 0 },   { "ITEMS", PL_SHEET_BYTES, 1 },
     { "INDEXES", PL_SHEET_BYTES, 4 },      { "STREAM", PL_SHEET_BYTES, 2 },  { "BACKLOG", PL_SHEET_BYTES, 3 },
     { "DEAD LETTERS", PL_SHEET_BYTES, 6 }, { "HISTORY", PL_SHEET_BYTES, 5 }, { 0 },
 };
@@ -376,6 +386,7 @@ static void add_space(struct pl_sheet *sheet, const struct pl_top_probe *probe)
     const cJSON *tables = pl_json_get(probe->now.stats, "table_space_bytes");
     struct pl_sheet_row rest = space_row("(other tables)", space);
 
+    sheet->when_empty = "not measured";
     for (const cJSON *table = cJSON_IsObject(tables) ? tables->child : NULL; table != NULL;
          table = table->next) {
         struct pl_sheet_row row = space_row(table->string, table);

@@ -9,6 +9,9 @@
 
 enum { GAP = 2, NUMBER_BYTES = 32, TEXT_BYTES_MAX = 600, CUT_WIDTH_MIN = 22 };
 
+/* Names in the first column may take this much of the width, even if other columns are left out for it. */
+enum { FIRST_NAME_PERCENT = 40 };
+
 /* Columns have at least these widths, so that they line up between sheets, and do not move when numbers change. */
 enum { FIRST_WIDTH_MIN = 16, NUMBER_WIDTH_MIN = 7 };
 
@@ -84,6 +87,11 @@ static void format_scaled(double number, const struct unit *unit, char out[NUMBE
              number, unit->suffix);
 }
 
+static bool has_texts(const struct pl_sheet_column *column)
+{
+    return column->kind == PL_SHEET_TEXT || column->kind == PL_SHEET_NAME;
+}
+
 static const char *cell_text(const struct pl_sheet *sheet, const struct pl_sheet_row *row, int column,
                              char room[NUMBER_BYTES])
 {
@@ -95,7 +103,7 @@ static const char *cell_text(const struct pl_sheet *sheet, const struct pl_sheet
     enum pl_sheet_kind kind = sheet->columns[column].kind;
     double number = row->numbers[column];
 
-    if (kind == PL_SHEET_TEXT)
+    if (has_texts(&sheet->columns[column]))
         return row->texts[column] != NULL ? row->texts[column] : "";
     if (isnan(number))
         return "";
@@ -122,6 +130,60 @@ int pl_sheet_print_text(const char *text, int width, FILE *out)
     pl_grid_print_text(shown, out);
     fputs(is_cut ? "…" : "", out);
     return pl_grid_text_width(shown) + is_cut;
+}
+
+/* ---- long names --------------------------------------------------------------------------------------- */
+
+enum { SHORT_NAME_BYTES = 3 * TEXT_BYTES_MAX }; /* an ellipsis has three bytes, and may replace one */
+
+/* Mark both ends of a name, and each byte at which another name of the column begins to differ from it. */
+static void mark_differences(const struct pl_sheet *sheet, int column, struct pl_bytes name, bool *marks)
+{
+    marks[0] = marks[name.len - 1] = true;
+    for (size_t i = 0; i < pl_sheet_row_count(sheet); i++) {
+        const char *other = pl_sheet_row(sheet, i)->texts[column];
+        size_t at = 0;
+
+        while (other != NULL && at < name.len - 1 && other[at] == name.data[at])
+            at++;
+        marks[at] = true;
+    }
+}
+
+/* Copy the characters that are at most `reach` bytes away from a mark, with an ellipsis for each gap. */
+static void keep_near_marks(struct pl_bytes name, const bool *marks, size_t reach, char *out)
+{
+    bool keeps = true;
+
+    for (size_t at = 0; at < name.len; at++) {
+        size_t from = at > reach ? at - reach : 0, to = at + reach < name.len ? at + reach + 1 : name.len;
+        bool kept_last = keeps, begins_character = (name.data[at] & 0xC0) != 0x80;
+
+        if (begins_character)
+            keeps = memchr(marks + from, true, to - from) != NULL;
+        if (keeps)
+            *out++ = name.data[at];
+        else if (kept_last)
+            out = stpcpy(out, "…");
+    }
+    *out = '\0';
+}
+
+/* Generated names often share a long beginning, a long end, or both. Returns `text` or `out`. */
+static const char *shorten_name(const struct pl_sheet *sheet, int column, const char *text, int width,
+                                char out[SHORT_NAME_BYTES])
+{
+    struct pl_bytes name = pl_bytes_shortened(pl_str(text), TEXT_BYTES_MAX - 1);
+    bool marks[TEXT_BYTES_MAX] = { false };
+    size_t reach = (size_t)width / 2;
+
+    if (pl_grid_text_width(name) <= width)
+        return text;
+    mark_differences(sheet, column, name, marks);
+    do
+        keep_near_marks(name, marks, reach, out);
+    while (pl_grid_text_width(pl_str(out)) > width && reach-- > 0);
+    return out;
 }
 
 /* ---- the layout --------------------------------------------------------------------------------------- */
@@ -182,8 +244,11 @@ static bool leave_one_out(const struct pl_sheet *sheet, struct layout *layout)
 static void lay_out(const struct pl_sheet *sheet, size_t row_count, int width, struct layout *layout)
 {
     for (int i = 0; sheet->columns[i].title != NULL; i++, layout->count++) {
+        int share = i == 0 && sheet->columns[i].kind == PL_SHEET_NAME ? width * FIRST_NAME_PERCENT / 100 : 0;
+        int most = share > CUT_WIDTH_MIN ? share : CUT_WIDTH_MIN;
+
         layout->needed[i] = needed_width(sheet, layout, i, row_count);
-        layout->widths[i] = layout->needed[i] > CUT_WIDTH_MIN ? CUT_WIDTH_MIN : layout->needed[i];
+        layout->widths[i] = layout->needed[i] > most ? most : layout->needed[i];
     }
     while (total_width(layout) > width && leave_one_out(sheet, layout))
         continue;
@@ -202,13 +267,15 @@ static int print_line(const struct pl_sheet *sheet, const struct layout *layout,
     int printed = 0;
 
     for (int i = 0, begin = 0; i < layout->count; i++) {
-        char room[NUMBER_BYTES];
+        char room[SHORT_NAME_BYTES];
         const char *text = row == NULL ? title_of(sheet, layout, i) : cell_text(sheet, row, i, room);
         int end = begin + layout->widths[i];
-        int at = sheet->columns[i].kind == PL_SHEET_TEXT ? begin : end - (int)strlen(text);
+        int at = has_texts(&sheet->columns[i]) ? begin : end - (int)strlen(text);
 
         if (layout->widths[i] == 0)
             continue;
+        if (row != NULL && sheet->columns[i].kind == PL_SHEET_NAME)
+            text = shorten_name(sheet, i, text, layout->widths[i], room);
         if (text[0] != '\0' && at < width) {
             fprintf(out, "%*s", at - printed, "");
             printed = at + pl_sheet_print_text(text, (end < width ? end : width) - at, out);

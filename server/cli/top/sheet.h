@@ -14,7 +14,8 @@ enum { PL_SHEET_COLUMNS_MAX = 12 };
 
 enum pl_sheet_kind {
     PL_SHEET_TEXT,
-    PL_SHEET_ID, /* all digits of a number */
+    PL_SHEET_NAME, /* a text that keeps what tells it from the column's other names when it is cut */
+    PL_SHEET_ID,   /* all digits of a number */
     /* The rest are rounded. */
     PL_SHEET_COUNT,
     PL_SHEET_MS,

@@ -333,7 +333,8 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .example = "HEALTH",
     },
     [PL_VERB_METRICS] = {
-        .word = "METRICS", .kind = PL_VERB_ADMIN, .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_STAYS_ON_NODE,
+        .word = "METRICS", .kind = PL_VERB_ADMIN, .permission = PL_PERMISSION_ADMIN,
+        .flags = PL_VERB_STAYS_ON_NODE | PL_VERB_ABOUT_PROCESS,
         .grammar = "METRICS",
         .summary = "show this server's requests, latencies and memory",
         .example = "METRICS",

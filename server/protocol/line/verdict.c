@@ -198,6 +198,19 @@ static void describe_two_disks(const cJSON *all, const struct tally *tally, cons
         append(out, size, ", and any one node may fail%s", has_zones ? ", but not every zone" : "");
 }
 
+/* The sentence is about the weakest group, so it has named only that group's missing voters. */
+static void add_all_missing(const cJSON *all, int named_count, char *out, size_t size)
+{
+    char names[512] = "";
+    int count = 0;
+
+    for (const cJSON *row = all->child; row != NULL; row = row->next)
+        if (is(row, "state", "missing"))
+            append(names, sizeof names, "%s%s", count++ == 0 ? "" : ", ", text_of(row, "node"));
+    if (count > named_count)
+        append(out, size, ". In all, %d nodes are missing: %s", count, names);
+}
+
 bool pl_verdict_judge(const cJSON *all, char *out, size_t size)
 {
     struct tally tally = find_weakest(all);
@@ -219,5 +232,7 @@ bool pl_verdict_judge(const cJSON *all, char *out, size_t size)
                  tally.missing);
     else
         snprintf(out, size, "nothing is written until %s is back", tally.missing);
+    if (tally.up < tally.voters)
+        add_all_missing(all, tally.voters - tally.up, out, size);
     return tally.voters >= 3 && problems[0] == '\0';
 }

@@ -93,6 +93,17 @@ describe("perilune top #direct", function()
     watch(7, 2, { { "NODE", "\3" } })
   end)
 
+  it("keeps what tells long names apart, wherever that is", function()
+    local filler = ("-shared"):rep(8)
+    for _, parts in ipairs { { "A", "X" }, { "A", "Y" }, { "B", "X" }, { "B", "Y" } } do
+      local name = "app" .. filler .. parts[1] .. filler .. parts[2] .. filler
+      send("root", ('CREATE %s {"partition_key":"Id:N"}'):format(name))
+      send("root", ('GET %s {"Id":1}'):format(name))
+    end
+    local said = watch(80, 60, { { "report", "" }, { "q quit", "q" } })
+    for _, pattern in ipairs { "A%S+X", "A%S+Y", "B%S+X", "B%S+Y" } do assert.matches("app%S*…%S*" .. pattern, said) end
+  end)
+
   it("says what is wrong with its arguments, its key or its address", function()
     for flags, message in pairs {
       ["--interval 0"] = "expected a number from 0.1 to 3600 after --interval, found 0",
@@ -122,5 +133,7 @@ for _ in range(2):
     assert.are.equal(0, code, said)
     assert.matches("\na\\u001b%[2J\\n\\u009b日 +0 ", said)
     assert.matches("an older release", said)
+    assert.matches("^NODE +PROBLEM\n", said) -- and no requests, which it does not know
+    assert.matches("\nTABLE +unknown\n.*\nDISK SPACE +not measured\n", said)
   end)
 end)
