@@ -3,6 +3,7 @@
 
 #include "engine/script/imports.h"
 #include "engine/script/pack.h"
+#include "engine/script/require.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -183,4 +184,76 @@ int pl_script_folder_pack(const char *path, struct pl_buf *packed, struct pl_rea
     pl_buf_deinit(&folder.files);
     pl_arena_deinit(&folder.arena);
     return rc;
+}
+
+/* ---- why a file is missing --------------------------------------------------------------------------- */
+
+#define FOR_OTHER_LUA "is for another version of Lua: install it with luarocks --lua-version 5.4"
+#define C_LIBRARY     "is a C library, and the sandbox runs only Lua"
+
+static const struct place {
+    const char *before, *after; /* the required name */
+    const char *problem;        /* of a file that is there. NULL: it would have been packed, but for a link */
+} places[] = {
+    { "", ".lua", NULL },
+    { "", "/init.lua", NULL },
+    { PL_ROCKS_FOLDER "/", ".lua", NULL },
+    { PL_ROCKS_FOLDER "/", "/init.lua", NULL },
+    { "", ".so", C_LIBRARY },
+    { "lua_modules/lib/lua/5.4/", ".so", C_LIBRARY },
+    { "lua_modules/share/lua/5.1/", ".lua", FOR_OTHER_LUA },
+    { "lua_modules/share/lua/5.1/", "/init.lua", FOR_OTHER_LUA },
+    { "lua_modules/share/lua/5.3/", ".lua", FOR_OTHER_LUA },
+    { "lua_modules/share/lua/5.3/", "/init.lua", FOR_OTHER_LUA },
+};
+
+/* If a part of `path` is a link that is not followed, cut `path` after it. */
+static bool cut_at_skipped_link(const struct folder *folder, char *path)
+{
+    for (char *end = path + strlen(folder->path); *end != '\0';) {
+        struct stat status;
+        char separator;
+
+        end += 1 + strcspn(end + 1, "/");
+        separator = *end;
+        *end = '\0';
+        if (lstat(path, &status) == 0 && S_ISLNK(status.st_mode) && !is_inside(folder, path))
+            return true;
+        *end = separator;
+    }
+    return false;
+}
+
+static const char *problem_at(const struct folder *folder, const struct place *place, char *path)
+{
+    struct stat status;
+
+    if (place->problem != NULL)
+        return lstat(path, &status) == 0 ? place->problem : NULL;
+    return cut_at_skipped_link(folder, path)
+               ? "is a link that does not lead into the directory: replace it by a copy"
+               : NULL;
+}
+
+void pl_script_folder_explain(const char *path, struct pl_reason *why)
+{
+    struct pl_reason said = *why;
+    struct pl_bytes missing = pl_require_missing_name(said.text);
+    struct folder folder = { .path = path };
+    char name[NAME_MAX + 1] = "", tried[PATH_MAX];
+
+    if (missing.len == 0 || missing.len > NAME_MAX || realpath(path, folder.real_path) == NULL)
+        return;
+    memcpy(name, missing.data, missing.len);
+    for (char *dot = name; (dot = strchr(dot, '.')) != NULL;)
+        *dot = '/';
+    for (const struct place *place = places; place < places + sizeof places / sizeof places[0]; place++) {
+        int len = snprintf(tried, sizeof tried, "%s/%s%s%s", path, place->before, name, place->after);
+        const char *problem = (size_t)len < sizeof tried ? problem_at(&folder, place, tried) : NULL;
+
+        if (problem != NULL) {
+            pl_reason_set(why, 0, "%s. %s %s", said.text, tried + strlen(path) + 1, problem);
+            return;
+        }
+    }
 }

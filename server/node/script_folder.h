@@ -11,6 +11,12 @@
  */
 int pl_script_folder_pack(const char *path, struct pl_buf *packed, struct pl_reason *why);
 
+/**
+ * If `why` says that require() has not found a file, add what the directory has in its place: a C library, a link that was
+ * not followed, or a rock for another version of Lua. A packed set has no trace of these.
+ */
+void pl_script_folder_explain(const char *path, struct pl_reason *why);
+
 /** Read a file into the empty `text`. Reading stops once `text` is longer than `bytes_max`. */
 int pl_script_file_read(const char *path, size_t bytes_max, struct pl_buf *text, struct pl_reason *why);
 

@@ -105,6 +105,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     if (rc == 0)
         rc = pl_pack_load(pl_buf_view(&scripts->packed), &limits, node->options.clock,
                           scripts->log != NULL ? scripts->log : node->script_log, &scripts->script, why);
+    if (rc == PL_ECONFIG && why != NULL && node->options.settings.scripts != NULL)
+        pl_script_folder_explain(node->options.settings.scripts, why);
     if (rc == 0)
         rc = name_tables(scripts);
     if (rc == 0)

@@ -1304,6 +1304,19 @@ return {
     end,
   },
   {
+    name = "rocks", format = 4, scripts = "rocks", -- definitions-4, and the hash of a module that requires a rock
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--peer", "127.0.0.1:0")
+      await(stage, 'PUT Files {"Name":"a"}', "^OK")
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      say.await('PUT Files {"Name":"b"}', "^OK")
+      all(say, "SCAN Files/ByPath\nRELOAD CHECK\ncheck")
+    end,
+  },
+  {
     name = "refill", format = 4, scripts = "unique", -- a refilled index, and the record of current terms
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

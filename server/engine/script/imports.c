@@ -32,16 +32,6 @@ static bool is(struct pl_bytes token, const char *text)
     return pl_bytes_equal(token, pl_str(text));
 }
 
-/* True for a string in quotes without escapes. */
-static bool unquote(struct pl_bytes token, struct pl_bytes *out)
-{
-    if (token.len < 2 || (token.data[0] != '"' && token.data[0] != '\'') ||
-        memchr(token.data, '\\', token.len) != NULL)
-        return false;
-    *out = pl_bytes(token.data + 1, token.len - 2);
-    return true;
-}
-
 /* False for a field, a method, and the target of an assignment. */
 static bool reads_variable(const struct window *w)
 {
@@ -59,7 +49,8 @@ static bool literal_argument(const struct window *w, struct pl_bytes *out)
 {
     bool listed = is(w->after[0], "(") || (is(w->before[1], "pcall") && is(w->after[0], ","));
 
-    return listed ? is(w->after[2], ")") && unquote(w->after[1], out) : unquote(w->after[0], out);
+    return listed ? is(w->after[2], ")") && pl_source_unquote(w->after[1], out)
+                  : pl_source_unquote(w->after[0], out);
 }
 
 /* The token is a name for the table `perilune`. */
@@ -68,7 +59,7 @@ static pl_feature_set feature_of_member(const struct window *w)
     struct pl_bytes member;
 
     if (is(w->after[0], "["))
-        return unquote(w->after[1], &member) ? pl_library_feature(member) : 0;
+        return pl_source_unquote(w->after[1], &member) ? pl_library_feature(member) : 0;
     return is(w->after[0], ".") ? pl_library_feature(w->after[1]) : 0;
 }
 
@@ -159,8 +150,8 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
 
     while (slide(&w)) {
         imports.uses_standard_lua |= is(w.token, "_ENV") && !has_own_require;
-        imports.names_terms |=
-            (is(w.token, "terms") && is(w.before[0], ".")) || (unquote(w.token, &name) && is(name, "terms"));
+        imports.names_terms |= (is(w.token, "terms") && is(w.before[0], ".")) ||
+                               (pl_source_unquote(w.token, &name) && is(name, "terms"));
         if (!is(w.token, "require") || has_own_require)
             continue;
         has_own_require = redefines_require(&w);
@@ -177,4 +168,110 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
         }
     }
     return imports;
+}
+
+/* ---- what 0.5.0 has added to the sandbox ------------------------------------------------------------- */
+
+struct names {
+    struct pl_bytes all[ALIASES_MAX];
+    size_t count;
+};
+
+static bool has_name(const struct names *names, struct pl_bytes name)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (pl_bytes_equal(names->all[i], name))
+            return true;
+    return false;
+}
+
+static void add_name(struct names *names, struct pl_bytes name)
+{
+    if (names->count < ALIASES_MAX && !has_name(names, name))
+        names->all[names->count++] = name;
+}
+
+/* The name in `.name`, `:name` or `["name"]`, which begins at `tokens`. Otherwise it is empty. */
+static struct pl_bytes member_at(const struct pl_bytes *tokens)
+{
+    struct pl_bytes name;
+
+    if (is(tokens[0], ".") || is(tokens[0], ":"))
+        return tokens[1];
+    return is(tokens[0], "[") && pl_source_unquote(tokens[1], &name) ? name : pl_str("");
+}
+
+static bool has_string_functions(struct pl_bytes token)
+{
+    struct pl_bytes contents;
+
+    return is(token, "string") || pl_source_unquote(token, &contents);
+}
+
+/* Other things have a `pack` too, so its owner must be the library, a string, or a variable that is given one of these. */
+static bool packs_strings(struct pl_bytes text)
+{
+    struct names owners = { 0 };
+
+    for (struct window w = { .text = text }; slide(&w);) {
+        struct pl_bytes owner = is(w.token, ")") ? w.before[0] : w.token;
+
+        if (!pl_source_is_among(member_at(w.after), " pack packsize unpack "))
+            continue;
+        if (is(owner, "string") || (has_string_functions(owner) && is(w.after[0], ":")) ||
+            pl_source_is_among(owner, " 'string' \"string\" "))
+            return true;
+        add_name(&owners, owner);
+    }
+    for (struct window w = { .text = text }; owners.count > 0 && slide(&w);)
+        if (is(w.token, "=") && has_name(&owners, w.before[0]) &&
+            (has_string_functions(w.after[0]) ||
+             pl_source_is_among(w.after[is(w.after[1], "(") ? 2 : 1], " 'string' \"string\" ")))
+            return true;
+    return false;
+}
+
+/* The token names a standard library. Portable code defines the newer functions of Lua only where they are missing. */
+static bool adds_to_library(const struct window *w)
+{
+    struct window next = *w;
+
+    slide(&next);
+    if (is(w->after[0], "["))
+        return is(next.after[2], "=");
+    if (member_at(w->after).len == 0 || !(is(w->before[0], "function") || is(w->after[2], "=")))
+        return false;
+    return !pl_source_is_among(w->after[1], " maxinteger mininteger move pack tointeger type ult unpack ") ||
+           pl_bytes_equal(next.after[2], w->token); /* table.unpack = table.unpack or unpack */
+}
+
+/* A module may call a variable or parameter of its own `table` or `os`. */
+static bool hides_library(const struct window *w, bool is_in_parameters)
+{
+    return is_in_parameters || is(w->before[0], "for") || is(w->after[0], "in") ||
+           (is(w->before[0], "local") && is(w->after[0], "=") && !pl_bytes_equal(w->after[1], w->token) &&
+            !pl_source_is_among(w->after[1], " _G require "));
+}
+
+bool pl_imports_need_definitions_4(struct pl_bytes text)
+{
+    struct names hidden = { 0 };
+    bool is_in_head = false; /* of a function */
+
+    for (struct window w = { .text = text }; slide(&w);) {
+        struct pl_bytes field = is(w.token, "]") ? w.before[0] : w.token;
+
+        pl_source_unquote(field, &field);
+        if (is(w.after[0], "=") && pl_source_is_among(field, " __close __gc __mode "))
+            return true;
+        is_in_head = is(w.token, "function") || (is_in_head && !is(w.token, ")"));
+        if (!pl_imports_is_standard(w.token) || has_name(&hidden, w.token))
+            continue;
+        if (hides_library(&w, is_in_head && pl_source_is_among(w.before[0], " ( , ")))
+            add_name(&hidden, w.token);
+        else if (reads_variable(&w) && (adds_to_library(&w) || is(member_at(w.after), "difftime") ||
+                                        (is(w.before[1], "rawset") && is(w.after[0], ","))))
+            return true;
+    }
+    return packs_strings(text);
 }

@@ -22,6 +22,9 @@ struct pl_imports {
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state);
 
+/** True if `text` packs strings, adds to a standard library, or uses another part of Lua that 0.4.0 refuses. */
+bool pl_imports_need_definitions_4(struct pl_bytes text);
+
 /** True for the name of one of Lua's own libraries that scripts have. */
 bool pl_imports_is_standard(struct pl_bytes name);
 

@@ -35,15 +35,6 @@ __attribute__((format(printf, 4, 5))) static void warn(struct lint *lint, const 
         pl_diagnostics_log(lint->log, text.text);
 }
 
-/* True if `word` is one of `words`, which has a space before and after each. */
-static bool is_among(struct pl_bytes word, const char *words)
-{
-    for (const char *at = words + 1; *at != '\0'; at = strchr(at, ' ') + 1)
-        if (pl_bytes_equal(word, pl_bytes(at, strcspn(at, " "))))
-            return true;
-    return false;
-}
-
 /* Push a field of the value at `index`, which need not be a table. Returns its type. */
 static int push_field(lua_State *L, int index, const char *name)
 {
@@ -70,7 +61,7 @@ static bool has_field(const struct lint *lint, const char *name)
 static const struct signature {
     const char *collection, *field;
     const char *shown;
-    const char *parameters[PARAMETERS_MAX]; /* the usual names of each, as for is_among() */
+    const char *parameters[PARAMETERS_MAX]; /* the usual names of each, as for pl_source_is_among() */
     bool needs_result;
 } signatures[] = {
     { NULL, "before_write", "before_write(old, new)", { " old ", " new item " }, false },
@@ -89,7 +80,7 @@ static bool is_misplaced(const struct signature *signature, int place, const cha
     if (place >= PARAMETERS_MAX || signature->parameters[place] == NULL)
         return name[0] != '_';
     for (int i = 0; i < PARAMETERS_MAX && signature->parameters[i] != NULL; i++)
-        if (i != place && is_among(pl_str(name), signature->parameters[i]))
+        if (i != place && pl_source_is_among(pl_str(name), signature->parameters[i]))
             return true;
     return false;
 }
@@ -160,8 +151,8 @@ static bool looks_like_more_than_a_name(const char *name)
 {
     const char *colon = strrchr(name, ':');
 
-    return strchr(name, ',') != NULL || is_among(pl_str(name), " all keys_only ") ||
-           (colon != NULL && is_among(pl_str(colon), " :S :N :B "));
+    return strchr(name, ',') != NULL || pl_source_is_among(pl_str(name), " all keys_only ") ||
+           (colon != NULL && pl_source_is_among(pl_str(colon), " :S :N :B "));
 }
 
 static void check_projected_names(struct lint *lint)
@@ -225,7 +216,7 @@ static bool is_name(struct pl_bytes token)
     char c = token.data[0];
 
     return ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_') &&
-           !is_among(token, " nil true false ");
+           !pl_source_is_among(token, " nil true false ");
 }
 
 /* False if the table at `set` has the name already. */
@@ -256,20 +247,20 @@ static void check_constructors(struct lint *lint)
     for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);) {
         bool is_inside = s.depth == 0 && lua_gettop(L) > known;
 
-        may_compute_globals = may_compute_globals || is_among(s.token, " _G _ENV ");
-        if (s.depth == 0 && is_among(s.token, " { ")) {
+        may_compute_globals = may_compute_globals || pl_source_is_among(s.token, " _G _ENV ");
+        if (s.depth == 0 && pl_source_is_among(s.token, " { ")) {
             luaL_checkstack(L, 4, NULL);
             lua_newtable(L);
-        } else if (is_inside && is_among(s.token, " } ")) {
+        } else if (is_inside && pl_source_is_among(s.token, " } ")) {
             lua_pop(L, 1);
         } else if (!is_name(s.token)) {
             continue;
-        } else if (is_inside && is_among(s.after, " = ")) {
+        } else if (is_inside && pl_source_is_among(s.after, " = ")) {
             if (!add_name(L, lua_gettop(L), s.token))
                 warn_at_token(lint, s.token, "the field ",
                               " is given twice, and only the last one counts: remove or rename one");
         } else if (add_name(L, known, s.token) && is_inside && !may_compute_globals &&
-                   is_among(s.before, " = { , ") && is_among(s.after, " , ; } ")) {
+                   pl_source_is_among(s.before, " = { , ") && pl_source_is_among(s.after, " , ; } ")) {
             warn_at_token(lint, s.token, "the variable ",
                           " is nil here: define it above, or put it in quotes");
         }
@@ -283,26 +274,28 @@ static void check_event_names(struct lint *lint)
     struct pl_bytes owner = pl_str("");
 
     for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);) {
-        if (is_among(s.token, " . "))
+        if (pl_source_is_among(s.token, " . "))
             owner = s.before;
-        else if (is_among(s.token, " event ") && !is_among(s.before, " . "))
+        else if (pl_source_is_among(s.token, " event ") && !pl_source_is_among(s.before, " . "))
             owner = pl_str("");
-        if (is_among(s.token, " == ~= ") && is_among(s.before, " event ") && s.after.len > 2 &&
-            is_among(owner, " r rec record ") && strchr("\"'", s.after.data[0]) != NULL &&
-            is_among(pl_bytes(s.after.data + 1, s.after.len - 2),
-                     " INSERT MODIFY REMOVE put create update delete "))
+        if (pl_source_is_among(s.token, " == ~= ") && pl_source_is_among(s.before, " event ") &&
+            s.after.len > 2 && pl_source_is_among(owner, " r rec record ") &&
+            strchr("\"'", s.after.data[0]) != NULL &&
+            pl_source_is_among(pl_bytes(s.after.data + 1, s.after.len - 2),
+                               " INSERT MODIFY REMOVE put create update delete "))
             warn_at_token(lint, s.after, "a record's event is never ",
                           ": compare it with \"insert\", \"modify\" or \"remove\"");
     }
 }
 
-/* Advance over the next tokens if they match `pattern`, whose elements are as for is_among(), or "" for any name. */
+/* Advance over the next tokens if they match `pattern`, whose elements are as for pl_source_is_among(), or "" for any name. */
 static bool take_tokens(struct pl_source_scan *scan, const char *const *pattern)
 {
     struct pl_source_scan s = *scan;
 
     for (; *pattern != NULL; pattern++)
-        if (!pl_source_scan_next(&s) || !(**pattern == '\0' ? is_name(s.token) : is_among(s.token, *pattern)))
+        if (!pl_source_scan_next(&s) ||
+            !(**pattern == '\0' ? is_name(s.token) : pl_source_is_among(s.token, *pattern)))
             return false;
     *scan = s;
     return true;
@@ -314,9 +307,10 @@ static bool take_tokens(struct pl_source_scan *scan, const char *const *pattern)
 static void check_loops(struct lint *lint)
 {
     for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);)
-        if ((is_among(s.token, " for ") &&
+        if ((pl_source_is_among(s.token, " for ") &&
              take_tokens(&s, TOKENS("", " , ", "", " in ", CALL_OF_ITERATOR))) ||
-            (is_among(s.token, " ipairs pairs ") && take_tokens(&s, TOKENS(" ( ", CALL_OF_ITERATOR))))
+            (pl_source_is_among(s.token, " ipairs pairs ") &&
+             take_tokens(&s, TOKENS(" ( ", CALL_OF_ITERATOR))))
             warn_at_token(lint, s.token, "a ",
                           " is an iterator that gives only items: write for item in db:query(...) do");
 }
@@ -331,7 +325,7 @@ static bool is_compared_with_numeral(struct pl_source_scan s)
 static void skip_arguments(struct pl_source_scan *s)
 {
     for (int open = 0; pl_source_scan_next(s);) {
-        open += is_among(s->token, " ( ") - is_among(s->token, " ) ");
+        open += pl_source_is_among(s->token, " ( ") - pl_source_is_among(s->token, " ) ");
         if (open <= 0)
             return;
     }
@@ -341,12 +335,12 @@ static void skip_arguments(struct pl_source_scan *s)
 static bool find_comparison(struct pl_source_scan *s, struct pl_bytes variable)
 {
     for (uint32_t depth = s->depth; pl_source_scan_next(s) && s->depth >= depth;) {
-        if (!pl_bytes_equal(s->token, variable) || is_among(s->before, " . : "))
+        if (!pl_bytes_equal(s->token, variable) || pl_source_is_among(s->before, " . : "))
             continue;
         if (is_compared_with_numeral(*s))
             return true;
-        if (take_tokens(s, TOKENS(" = ")) &&
-            !(pl_source_scan_next(s) && pl_bytes_equal(s->token, variable) && is_among(s->after, " + - * ")))
+        if (take_tokens(s, TOKENS(" = ")) && !(pl_source_scan_next(s) && pl_bytes_equal(s->token, variable) &&
+                                               pl_source_is_among(s->after, " + - * ")))
             return false;
     }
     return false;
@@ -362,7 +356,7 @@ static void check_decimals(struct lint *lint)
             continue;
         skip_arguments(&use);
         if (is_compared_with_numeral(use) ||
-            (s.depth > 0 && is_among(s.token, " = ") && !is_among(use.after, " : , } ") &&
+            (s.depth > 0 && pl_source_is_among(s.token, " = ") && !pl_source_is_among(use.after, " : , } ") &&
              find_comparison(&use, s.before)))
             warn_at_token(lint, use.after,
                           "a decimal never equals a plain number: write perilune.decimal on both sides of ",
@@ -378,9 +372,9 @@ static bool is_changed_in_vain(struct pl_source_scan s, struct pl_bytes variable
     bool is_changed = false;
 
     while (pl_source_scan_next(&s) && s.depth >= depth) {
-        if (!pl_bytes_equal(s.token, variable) || is_among(s.before, " . "))
+        if (!pl_bytes_equal(s.token, variable) || pl_source_is_among(s.before, " . "))
             continue;
-        if (!is_among(s.after, " . [ "))
+        if (!pl_source_is_among(s.after, " . [ "))
             return false;
         is_changed = take_tokens(&s, TOKENS(" . ", "", " = ")) || is_changed;
     }
@@ -392,9 +386,10 @@ static void check_copies(struct lint *lint)
 {
     for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);) {
         struct pl_bytes variable = s.token;
-        bool is_local = is_among(s.before, " local ");
+        bool is_local = pl_source_is_among(s.before, " local ");
 
-        if (s.depth == 0 || !(is_local || is_among(variable, " new ")) || is_among(s.before, " . { , ") ||
+        if (s.depth == 0 || !(is_local || pl_source_is_among(variable, " new ")) ||
+            pl_source_is_among(s.before, " . { , ") ||
             !take_tokens(&s, TOKENS(" = ", " perilune ", " . ", " copy ", " ( ", " new ", " ) ")))
             continue;
         pl_sandbox_charge(lint->L, lint->file->text.len - s.at);

@@ -11,10 +11,19 @@
  * globals of its own. require() only sees the given files, never the disk. All functions may raise.
  */
 
-/** Push the function `require`. `files` outlives the state. The table at `libraries` has "perilune" and the standard libraries. */
+/**
+ * Push the function `require`. `files` outlives the state, and is empty for EVAL. The table at `libraries` has "perilune" and the
+ * standard libraries.
+ */
 void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int libraries);
 
 /** Push what `file` returns, or true if that is nil. It runs unless it has already run without an error. */
 void pl_require_file(lua_State *L, const struct pl_lua_file *file);
+
+/** True if a file of a rock has run in this state. Never raises. */
+bool pl_require_has_run_rock(lua_State *L);
+
+/** If `message` says that require() has not found a name, a view of that name. Otherwise it is empty. */
+struct pl_bytes pl_require_missing_name(const char *message);
 
 #endif

@@ -7,6 +7,7 @@
 #include "engine/script/globals.h"
 #include "engine/script/module.h"
 #include "engine/script/program.h"
+#include "engine/script/require.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
@@ -247,26 +248,25 @@ static void add_parts(struct pl_script *script, const struct pl_program_parts *p
                                       .module = parts->all[i].module };
 }
 
-/* A script whose files have not run yet. NULL: no memory. */
+/* A script with a copy of `files`, which have not run yet. NULL: no memory. */
 static struct pl_script *new_script(const struct pl_script_limits *limits, struct pl_clock clock,
-                                    struct pl_script_log *log, const struct pl_script_file *files,
-                                    uint32_t file_count)
+                                    struct pl_script_log *log, const struct pl_lua_files *files)
 {
     struct pl_program_parts parts =
         limits->program != NULL ? limits->program->parts : (struct pl_program_parts){ 0 };
     struct pl_script *script =
-        calloc(1, sizeof *script + (file_count + parts.count) * sizeof script->tables[0]);
+        calloc(1, sizeof *script + (files->count + parts.count) * sizeof script->tables[0]);
 
     if (script == NULL)
         return NULL;
     script->limits = *limits;
     script->clock = clock;
     script->log = log;
-    if (pl_lua_files_init(&script->files, files, file_count) != 0) {
+    if (pl_lua_files_copy(&script->files, files) != 0) {
         pl_script_free(script);
         return NULL;
     }
-    for (uint32_t i = 0; i < file_count; i++)
+    for (uint32_t i = 0; i < files->count; i++)
         if (script->files.all[i].is_top_level)
             script->tables[script->file_count++] =
                 (struct pl_table_script){ .script = script, .file = &script->files.all[i] };
@@ -299,12 +299,16 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
                    const struct pl_script_file *files, uint32_t file_count, struct pl_script **out,
                    struct pl_reason *why)
 {
-    struct pl_script *script = new_script(limits, clock, log, files, file_count);
-    int rc;
+    struct pl_lua_files prepared = { 0 };
+    int rc = pl_lua_files_init(&prepared, files, file_count);
+    struct pl_script *script = rc == 0 ? new_script(limits, clock, log, &prepared) : NULL;
 
+    pl_lua_files_deinit(&prepared);
     if (script != NULL)
         script->outlet.log = log;
     rc = load(script, out, why);
+    if (rc == 0 && pl_require_has_run_rock(pl_sandbox_state(script->sandbox)))
+        script->files.needs_definitions_4 = true; /* the texts do not show every computed name */
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL) {
             warn_of_typed_ttl(&script->tables[i]);
@@ -402,7 +406,7 @@ uint32_t pl_table_script_line(const struct pl_table_script *table, const char *f
 
 pl_feature_set pl_script_features(const struct pl_script *script)
 {
-    pl_feature_set features = 0;
+    pl_feature_set features = script->files.needs_definitions_4 ? PL_FEATURE_DEFINITIONS_4 : 0;
 
     if (pl_script_routine(script, PL_ROUTINE_PROCEDURE, 0) != NULL)
         features |= PL_FEATURE_PROCEDURES;
@@ -682,19 +686,9 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
 static struct pl_script *copy(const struct pl_script *script, struct pl_script_limits limits,
                               struct pl_clock clock)
 {
-    const struct pl_lua_files *from = &script->files;
-    struct pl_script_file *files = calloc(from->count + 1u, sizeof *files);
-    struct pl_script *made;
-
-    if (files == NULL)
-        return NULL;
-    for (uint32_t i = 0; i < from->count; i++)
-        files[i] = (struct pl_script_file){ .name = pl_str(from->all[i].name), .text = from->all[i].text };
     limits.settings = script->limits.settings;
     limits.program = script->limits.program;
-    made = new_script(&limits, clock, script->log, files, from->count);
-    free(files);
-    return made;
+    return new_script(&limits, clock, script->log, &script->files);
 }
 
 int pl_script_clone(const struct pl_script *script, const struct pl_script_limits *limits,

@@ -302,6 +302,25 @@ struct pl_bytes pl_source_next_token(struct pl_bytes text, size_t *at)
     return pl_str("");
 }
 
+bool pl_source_unquote(struct pl_bytes token, struct pl_bytes *out)
+{
+    if (token.len < 2 || (token.data[0] != '"' && token.data[0] != '\'') ||
+        memchr(token.data, '\\', token.len) != NULL)
+        return false;
+    *out = pl_bytes(token.data + 1, token.len - 2);
+    return true;
+}
+
+bool pl_source_is_among(struct pl_bytes word, const char *words)
+{
+    for (const char *at = words + 1, *end; *at != '\0'; at = end + 1) {
+        end = strchr(at, ' ');
+        if (pl_bytes_equal(word, pl_bytes(at, (size_t)(end - at))))
+            return true;
+    }
+    return false;
+}
+
 struct pl_source_scan pl_source_scan_begin(struct pl_bytes text)
 {
     struct pl_source_scan scan = { .text = text, .token = pl_str("") };

@@ -39,6 +39,12 @@ uint32_t pl_source_line_of_foreign(struct pl_bytes text, struct pl_bytes *charac
  */
 struct pl_bytes pl_source_next_token(struct pl_bytes text, size_t *at);
 
+/** True for a string in quotes without escapes. `out` becomes a view of its contents. */
+bool pl_source_unquote(struct pl_bytes token, struct pl_bytes *out);
+
+/** True if `word` is one of `words`, which has a space before and after each. */
+bool pl_source_is_among(struct pl_bytes word, const char *words);
+
 /** A token with its neighbours, and whether it is inside a function. */
 struct pl_source_scan {
     struct pl_bytes text;

@@ -49,7 +49,9 @@ local MODULES_SINCE = {
 }
 
 -- And those of the release in development.
-local UNRELEASED_MODULES = {}
+local UNRELEASED_MODULES = {
+  ["definitions-4"] = [[return { procedures = { size = function() return #string.pack("i4", 1) end } }]],
+}
 
 -- The modules that the previous release can run, and those of the first later release that has any.
 local SHARED_MODULES, LACKED_MODULES = {}, nil
@@ -311,6 +313,27 @@ describe("a cluster of the previous release #long", function()
       cluster.must "RELOAD"
       for _, name in ipairs(NAMES) do wait_for_feature(name, feature) end
     end
+  end)
+
+  local it_before_rocks = LACKED_MODULES["definitions-4"] and it or function() end
+  it_before_rocks("takes a folder with rocks beside an older node, until a module uses one", function()
+    local function write(prologue)
+      local file <close> = assert(io.open(folder .. "/scripts/main.lua", "w"))
+      file:write(prologue, " return { procedures = { run = function(_, args) return require(args.name) end } }")
+    end
+    restart("n1", true)
+    restart("n2", true)
+    run "mkdir -p scripts/lua_modules/share/lua/5.4 && echo 'return 7' >scripts/lua_modules/share/lua/5.4/seven.lua"
+    write ""
+    cluster.wait_until("the reload", function() return nodes.n1:shell("-c", "RELOAD") == "OK\n" end)
+    for _, prologue in ipairs { "local function _() require 'seven' end", "require('se' .. 'ven')" } do
+      write(prologue)
+      refused("n1", "RELOAD", "the feature definitions-4 cannot be enabled while node n3")
+    end
+    restart("n3", true)
+    cluster.must "RELOAD"
+    wait_for_feature("n3", "definitions-4")
+    assert.matches("7", (nodes.n3:shell("-c", 'CALL run {"name":"seven"}')))
   end)
 
   it("keeps an index readable during a rebuild, whichever release leads", function()

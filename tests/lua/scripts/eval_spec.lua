@@ -93,6 +93,12 @@ describe("db:eval", function()
     fails("require 'lib.shared'", "lib.shared")
   end)
 
+  it("says why it cannot require a file, and checks its text like a module's", function()
+    fails("require 'lib.shared'", "EVAL has no access to the scripts directory")
+    fails("return args" .. (".x"):rep(400000), "more than 1000 fields")
+    fails("local _ENV <const> = 1", "may not name _ENV")
+  end)
+
   it("stays in the sandbox", function()
     for _, name in ipairs { "io", "debug", "package", "load", "loadfile", "dofile", "collectgarbage", "coroutine" } do
       assert.are.equal("nil", db:eval("return type(rawget(_G, args.name))", { name = name }), name)

@@ -86,8 +86,84 @@ static void only_the_wait_of_db_needs_its_feature(void)
     CHECK(!waits("function Own:wait() end return { procedures = { p = function() Own:wait() end } }"));
 }
 
+struct outcome {
+    uint64_t hash;
+    bool needs_feature;
+};
+
+static struct outcome with_rocks(const char *module, const char *own, const char *rock)
+{
+    struct pl_script_file from[] = { { pl_str("a.lua"), pl_str(module) },
+                                     { pl_str("lib/own.lua"), pl_str(own) },
+                                     { pl_str(PL_ROCKS_FOLDER "/pl/any.lua"), pl_str("require(name)") },
+                                     { pl_str(PL_ROCKS_FOLDER "/rock.lua"), pl_str(rock) } };
+    struct pl_lua_files files = { 0 };
+    struct outcome outcome;
+
+    CHECK(pl_lua_files_init(&files, from, 4) == 0);
+    outcome = (struct outcome){ files.all[0].code_hash, files.needs_definitions_4 };
+    pl_lua_files_deinit(&files);
+    return outcome;
+}
+
+static void a_name_that_a_rock_computes_reaches_only_rocks(void)
+{
+    const char *any = "require 'pl.any'", *own = "require 'lib.own'";
+
+    CHECK(with_rocks(any, "1", "1").hash == with_rocks(any, "2", "1").hash);
+    CHECK(with_rocks(any, "1", "1").hash != with_rocks(any, "1", "2").hash);
+    CHECK(with_rocks(any, "1", own).hash != with_rocks(any, "2", own).hash);
+    CHECK(with_rocks(own, "1", "1").hash == with_rocks(own, "1", "2").hash);
+}
+
+/* These numbers are those of 0.4.0. Others would rebuild indexes after an upgrade. */
+static void unused_rocks_leave_the_hashes_as_they_were(void)
+{
+    CHECK(with_rocks("require 'lib.own'", "1", "1").hash == 0x573EA898610BCF9Bu);
+    CHECK(with_rocks("require(name)", "1", "1").hash == 0x5779F42A8F002261u);
+}
+
+static void only_what_0_4_0_cannot_run_needs_definitions_4(void)
+{
+    static const char *const newer[] = {
+        "require 'rock'",
+        "pcall(require, 'rock')",
+        "require('pl.' .. name)",
+        "string.pack('b', 1)",
+        "('b'):unpack(s)",
+        "local F = '>i4' F:pack(1)",
+        "local s = require 'string' s.packsize(f)",
+        "x = string['pack']",
+        "function string.trim() end",
+        "math.round = f",
+        "table[name] = f",
+        "table.unpack = table.unpack or unpack",
+        "x = { __mode = 'k' }",
+        "mt['__gc'] = f",
+    };
+    static const char *const older[] = {
+        "require(name)",
+        "table.unpack(t), box:pack(), 'string.pack' -- string.pack",
+        "local t = require 'table' t.pack()",
+        "if not table.pack then table.pack = f end",
+        "local table = {} table.x = 1",
+        "function f(os) os.name = 1 end",
+        "item.table.x = math.pi == 3",
+        "return { table = 'rock' }",
+    };
+
+    CHECK(with_rocks("require 'lib.own'", "require 'rock'", "").needs_feature);
+    for (size_t i = 0; i < sizeof newer / sizeof newer[0]; i++)
+        CHECK(with_rocks(newer[i], "", "").needs_feature);
+    for (size_t i = 0; i < sizeof older / sizeof older[0]; i++)
+        CHECK(!with_rocks(older[i], "", "string.pack()").needs_feature);
+}
+
 int main(void)
 {
+    RUN(a_name_that_a_rock_computes_reaches_only_rocks);
+    RUN(unused_rocks_leave_the_hashes_as_they_were);
+    RUN(only_what_0_4_0_cannot_run_needs_definitions_4);
     RUN(only_the_wait_of_db_needs_its_feature);
     RUN(modules_for_older_releases_need_no_feature);
     RUN(require_and_the_library_need_the_feature);

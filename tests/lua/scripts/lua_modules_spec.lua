@@ -1,0 +1,96 @@
+--- How modules find the libraries that LuaRocks has installed, and what those get. ring/ring_rocks_spec has real ones.
+local lfs = require "lfs"
+local perilune = require "perilune"
+local scratch = require "scratch"
+
+local ROCKS = "lua_modules/share/lua/5.4/"
+
+--- A folder whose procedure `run` returns `expression`. A name that begins with @ is a file of a rock.
+local function folder(expression, files)
+  local texts = { ["main.lua"] = ("return { procedures = { run = function() return %s end } }"):format(expression) }
+  for name, text in pairs(files) do texts[name:gsub("^@", ROCKS)] = text end
+  return scratch.scripts(texts)
+end
+
+local function run(expression, files) return scratch.open { scripts = folder(expression, files) }:call "run" end
+
+local function fails(part, result, why)
+  assert.is_nil(result)
+  assert.matches(part, why, 1, true)
+end
+
+local function open(scripts) return perilune.open { memory = true, scripts = scripts, log = "off" } end
+
+describe("lua_modules", function()
+  after_each(scratch.clean)
+
+  it("is searched after own files and the standard libraries", function()
+    scratch.same({ "own", "b.c", "d", true, "caf" },
+      run("{ require 'a', require 'b.c', require 'd', require 'utf8' == utf8, require 'latin' }", {
+        ["a/init.lua"] = "return 'own'", ["@a.lua"] = "return 'rock'", ["@b/c.lua"] = "return (...)",
+        ["@d/init.lua"] = "package.loaded[...] = 'd'", ["@utf8.lua"] = "return {}",
+        ["@latin.lua"] = "return 'caf' -- \233",
+      }))
+  end)
+
+  it("lets a library reach an own file only by a literal name", function()
+    local files = { ["lib/x.lua"] = "return 'x'", ["lib/y.lua"] = "return 'y'", ["@z.lua"] = "return 'z'",
+      ["@a.lua"] = "return function(name) return require 'lib.x' .. require(name) end" }
+    assert.are.equal("xz", run("require 'a' 'z'", files))
+    fails("a name that a library computes must be in lua_modules", run("require 'a' 'lib.y'", files))
+    files["forgetful.lua"] = "local _ = { procedures = {} }"
+    fails("forgetful.lua:1: expected the file to return", open(folder("require 'a'", files)))
+  end)
+
+  it("gives each file of a library its own stand-ins, and other files none", function()
+    scratch.same({ true, true, true }, run("{ require 'a', require 'b', not (io or debug or package or os.getenv) }", {
+      ["debug.lua"] = "return { procedures = {} }",
+      ["@a.lua"] = [[
+        assert(require "io" == io and require "debug" == debug and require "os" == os and require "_G" == _G)
+        assert(package.config:sub(1, 1) == "/" and os.getenv "PATH" == nil and os.time() > 0)
+        assert(debug.traceback "why" == "why" and not (debug.getmetatable or io.open or coroutine.wrap or load))
+        assert(collectgarbage() == 0 and collectgarbage "count" > 0 and not pcall(collectgarbage, "all"))
+        assert(io.type {} == nil and getmetatable(io.stdout))
+        io.mine = true]],
+      ["@b.lua"] = "return io.mine == nil",
+    }))
+  end)
+
+  it("keeps a library's globals between calls, but not what an interrupted run has left in them", function()
+    local db = scratch.open { scripts = folder("require 'a' ()", {
+      ["@a.lua"] = [[Count = 0 return function()
+        Count, io.count = Count + 1, (io.count or 0) + 1
+        if Count == 3 then Broken = true while true do end end
+        return not Broken and Count == io.count and Count
+      end]] }), trigger_time_ms = 300 }
+    for _ = 1, 2 do
+      assert.are.same({ 1, 2 }, { db:call "run", (db:call "run") })
+      fails("ran longer", db:call "run")
+    end
+  end)
+
+  it("says why a function is missing", function()
+    for text, hint in pairs {
+      ["io.open 'x'"] = "(field 'open'): the sandbox has no files",
+      ["io.stderr:write 'x'"] = "the sandbox has no files",
+      ["local getinfo = debug.getinfo getinfo(1)"] = "debug is only a stand-in",
+      ["coroutine.wrap(print)"] = "the sandbox has no coroutines",
+      ["load 'return 1'"] = "the sandbox cannot load code",
+    } do
+      fails(hint, run("require 'a'", { ["@a.lua"] = text }))
+    end
+    for _, text in ipairs { "io.write()", "os.getenv 'A'", "return _G.package.config", "require 'debug'" } do
+      fails("a library in lua_modules/share/lua/5.4 gets a stand-in", run("require 'lib.a'", { ["lib/a.lua"] = text }))
+    end
+  end)
+
+  it("names a C library, a rock for another Lua, and a link that is not followed", function()
+    local function with(name) return scratch.scripts { ["main.lua"] = "require 'a.core'", [name] = "" } end
+    fails("lua_modules/lib/lua/5.4/a/core.so is a C library", open(with "lua_modules/lib/lua/5.4/a/core.so"))
+    fails("luarocks --lua-version 5.4", open(with "lua_modules/share/lua/5.1/a/core.lua"))
+    local scripts = with(ROCKS .. "other.lua")
+    fails("no file a/core.lua inside the scripts directory or its lua_modules/share/lua/5.4", open(scripts))
+    assert(lfs.link(scratch.scripts { ["core.lua"] = "" }, scripts .. "/" .. ROCKS .. "a", true))
+    fails(ROCKS .. "a is a link that does not lead into the directory", open(scripts))
+  end)
+end)
