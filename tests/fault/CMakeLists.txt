@@ -27,6 +27,8 @@ target_compile_definitions(procedures_test PRIVATE PL_PROCEDURE_MODULES="${CMAKE
 target_link_options(procedures_test PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
 pl_fault_test(baseline_faults_test)
 target_link_options(baseline_faults_test PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
+pl_fault_test(metafields_test)
+target_link_options(metafields_test PRIVATE -Wl,--wrap=lua_pushstring)
 pl_fault_test(restore_space_test)
 target_link_options(restore_space_test PRIVATE -Wl,--wrap=pl_store_room)
 pl_fault_test(disk_calls_test fault_disk)

@@ -5,10 +5,11 @@
 #include "wrapped_allocation.h"
 
 /* `spoil` moves the list to a smaller table, so that the rollback needs memory too. */
-static const char module[] =
-    "local list = { 1, 2, 3, 4 } return { procedures = {"
-    " spoil = function() for i = 1, 4 do list[i] = nil end list.x = 1 while true do end end,"
-    " look = function() assert(#list == 4 and not list.x, 'it is spoilt') end } }";
+static const char module[] = "local list = { 1, 2, 3, 4 } math.n = 1 return { procedures = {"
+                             " spoil = function() for i = 1, 4 do list[i] = nil end list.x = 1"
+                             " math.n = nil string.x = tostring(list) while true do end end,"
+                             " look = function() assert(#list == 4 and not list.x and math.n == 1 and not "
+                             "string.x, 'it is spoilt') end } }";
 
 static long allocations_left = -1;
 static bool has_failed;
