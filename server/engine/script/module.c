@@ -455,10 +455,10 @@ static int end_run(struct run *run, int rc)
 }
 
 int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
-                  struct pl_reason *why)
+                  uint32_t time_ms, struct pl_reason *why)
 {
     struct run run = { .module = module, .file = file, .values_left = DEFINITION_VALUES_MAX, .why = why };
-    int rc = pl_sandbox_call(sandbox, pl_sandbox_limits(sandbox)->load_time_ms, body, &run, why);
+    int rc = pl_sandbox_call(sandbox, time_ms, body, &run, why);
 
     if (rc == PL_ESCRIPT || rc == PL_EREJECTED) {
         rc = PL_ECONFIG; /* the sentence is the script's own, and has its line */

@@ -24,12 +24,12 @@ struct pl_module {
 };
 
 /**
- * Run `file` in a new environment of `sandbox`. The first run reads the definition into `module->table`. A
- * later one (another state, the same text) only finds its functions again. PL_ECONFIG with "file:line:
+ * Run `file` in a new environment of `sandbox`, for at most `time_ms`. The first run reads the definition into
+ * `module->table`. A later one (another state, the same text) only finds its functions again. PL_ECONFIG with "file:line:
  * field.path: what was expected", or PL_ENOMEM. A file that others require need not define anything.
  */
 int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
-                  struct pl_reason *why);
+                  uint32_t time_ms, struct pl_reason *why);
 
 /**
  * Read the definition on top of an embedding program's stack, as a first run would. The references go into the table

@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* For files that have kept their limit once. Many threads may then load them at the same time. */
+/* For files that have kept their limit once. They may be loaded again on a busy machine, or by many threads at once. */
 enum { LATE_LOAD_TIME_MS = 30000 };
 
 /* In values (variables.h). */
@@ -25,6 +25,8 @@ enum {
     BUDGETED_COST_MAX = 8192, /* less work than a budget allows the run itself */
     UNDO_CREDIT_MIN = 2048,   /* a cheaper reset is not worth avoiding */
     UNDO_GAIN_MIN = 8,        /* a reset must cost so many times the values that an undo saves */
+    UNDO_CREDIT_OF_SECONDS =
+        8192, /* an undo spares the next load, and continues a counter beside that time */
 };
 
 /* A file, the table that it defines, and its functions in the present state. */
@@ -44,6 +46,7 @@ struct pl_script {
     struct pl_sandbox *sandbox;     /* NULL: it was replaced, but the new one could not be made yet */
     struct pl_variables *variables; /* of the sandbox */
     bool is_reset_due;              /* of the variables of the function that has run last */
+    bool has_loaded;                /* its files have kept their time limit once */
     bool is_scout;                  /* its results are only hints, so an interrupted run needs no reset */
     bool is_lazy;                   /* it has only the texts */
     bool has_scout_failed;          /* to load. Only a reload tries again */
@@ -71,13 +74,20 @@ static int freeze_globals(lua_State *L)
     return 0;
 }
 
+static uint32_t load_time_ms(const struct pl_script *script)
+{
+    uint32_t first_ms = pl_sandbox_limits(script->sandbox)->load_time_ms;
+
+    return script->has_loaded && first_ms < LATE_LOAD_TIME_MS ? LATE_LOAD_TIME_MS : first_ms;
+}
+
 static int run_file(struct pl_table_script *table, struct pl_reason *why)
 {
     struct pl_script *script = table->script;
     int rc;
 
     pl_variables_enter(script->variables, table->file);
-    rc = pl_module_run(&table->module, script->sandbox, table->file, why);
+    rc = pl_module_run(&table->module, script->sandbox, table->file, load_time_ms(script), why);
     pl_variables_note_load(script->variables, pl_sandbox_work(script->sandbox));
     for (uint32_t i = 0; i < table->module.routines.count; i++)
         table->module.routines.all[i].module_index = (uint32_t)(table - script->tables);
@@ -155,8 +165,7 @@ static int make_state(struct pl_script *script, struct pl_reason *why)
         drop_state(script);
         return pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
     }
-    rc = pl_sandbox_call(script->sandbox, pl_sandbox_limits(script->sandbox)->load_time_ms, open_environment,
-                         script, why);
+    rc = pl_sandbox_call(script->sandbox, load_time_ms(script), open_environment, script, why);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++) {
         rc = run_module(&script->tables[i], why);
         if (rc == 0)
@@ -171,6 +180,7 @@ static int make_state(struct pl_script *script, struct pl_reason *why)
         return rc;
     }
     script->outlet.log = script->log;
+    script->has_loaded = true;
     return 0;
 }
 
@@ -657,6 +667,8 @@ static int run_routine(struct pl_script *script, struct pl_routine *routine, str
     else if (is_interrupted)
         routine->undo_credit = pl_variables_have_drawn(variables) ? pl_variables_load_cost(variables)
                                                                   : pl_variables_restore_cost(variables);
+    if (is_interrupted && pl_variables_have_read_seconds(variables))
+        routine->undo_credit += UNDO_CREDIT_OF_SECONDS;
     return rc;
 }
 
@@ -686,9 +698,14 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
 static struct pl_script *copy(const struct pl_script *script, struct pl_script_limits limits,
                               struct pl_clock clock)
 {
+    struct pl_script *made;
+
     limits.settings = script->limits.settings;
     limits.program = script->limits.program;
-    return new_script(&limits, clock, script->log, &script->files);
+    made = new_script(&limits, clock, script->log, &script->files);
+    if (made != NULL)
+        made->has_loaded = true;
+    return made;
 }
 
 int pl_script_clone(const struct pl_script *script, const struct pl_script_limits *limits,
@@ -705,7 +722,6 @@ int pl_script_clone_lazily(const struct pl_script *script, const struct pl_scrip
     if (made == NULL)
         return PL_ENOMEM;
     made->is_lazy = true;
-    made->limits.load_time_ms = LATE_LOAD_TIME_MS;
     *out = made;
     return 0;
 }
@@ -735,7 +751,6 @@ static int load_scout(struct pl_script *script, struct pl_reason *why)
     if (made != NULL) {
         made->log = NULL;
         made->is_scout = true;
-        made->limits.load_time_ms = LATE_LOAD_TIME_MS;
     }
     return load(made, &script->scout, why);
 }

@@ -161,6 +161,33 @@ describe("an interrupted run", function()
     end
   end)
 
+  it("sets a counter back only together with the second of loading", function()
+    local now = 1800000000
+    open({ ["m.lua"] = module("local at, t = os.time(), {} for i = 1, 20000 do t[i] = 0 end", "t[1] = 100",
+      "t[1] = t[1] + 1 return { at, t[1], tostring(t) }") }, { clock = function() return now end })
+    local tables = {}
+    for _ = 1, 3 do
+      now = now + 1
+      for _ = 1, 4 do
+        interrupt()
+        local seen = assert(db:call "look")
+        tables[now] = tables[now] or seen[3] -- a load would make another table
+        assert.are.same({ now, 1, tables[now] }, seen)
+      end
+    end
+  end)
+
+  it("gets one warning if a draw makes a large module load again and again", function()
+    for value, warnings in pairs { ["perilune.now()"] = 1, ["tostring {}"] = 1, ["1"] = 0 } do
+      local folder = scratch.scripts { ["lua/m.lua"] = module("local at, t = " .. value ..
+        ", {} for i = 1, 10000 do t[i] = 0 end", "t[1] = at", "return 1"), ["program.lua"] = [[
+        local db <close> = assert(require("perilune").open { memory = true, scripts = arg[1] })
+        for _ = 1, 30 do db:call "spoil" end]] }
+      local said, code = server.execute(("$PL_LUA %s/program.lua %s/lua 2>&1"):format(folder, folder))
+      assert.are.same({ 0, warnings }, { code, (select(2, said:gsub("m.lua:1: interrupted runs are slow", ""))) }, said)
+    end
+  end)
+
   it("is rolled back in a module that fills most of its memory", function()
     open({ ["m.lua"] = module("local t = {} for i = 1, 30000 do t[i] = { i } end", "t[9][1] = 0",
       "return t[9][1] + #('x'):rep(100000)") }, { script_memory_bytes = 4 << 20 })

@@ -441,6 +441,44 @@ static void a_scout_that_failed_to_load_is_not_loaded_again(void)
     }
 }
 
+static uint64_t step_ns;
+
+static uint64_t stepping_ns(void *state)
+{
+    return *(uint64_t *)state += step_ns;
+}
+
+static int call(struct pl_script *script, const char *name, struct pl_reason *why)
+{
+    return pl_script_call_routine(script, pl_script_find_routine(script, PL_ROUTINE_PROCEDURE, pl_str(name)),
+                                  &(struct pl_routine_call){ .args.bytes = pl_str("") }, NULL, why);
+}
+
+static void a_module_that_has_loaded_may_take_longer_on_a_busy_machine(void)
+{
+    static const char *const failing[] = { "loop", "hoard" };
+    struct pl_script_file a_file =
+        file("a.lua", "for i = 1, 30000 do end return { procedures = { valid = function() end,"
+                      " loop = function() while true do end end,"
+                      " hoard = function() string.pack('c900000', '') end } }");
+    uint64_t now_ns = 0;
+    struct pl_clock clock = { .monotonic_ns = stepping_ns, .wall_ms = read_wall_ms, .state = &now_ns };
+    struct pl_script *script = NULL, *other = NULL;
+    struct pl_reason why = { 0 };
+
+    CHECK(pl_script_load(&limits, clock, NULL, &a_file, 1, &script, &why) == 0);
+    step_ns = 5000000;
+    CHECK(pl_script_load(&limits, clock, NULL, &a_file, 1, &other, &why) == PL_ECONFIG);
+    for (size_t i = 0; i < sizeof failing / sizeof failing[0]; i++) {
+        CHECK(call(script, failing[i], &why) == PL_ESCRIPT);
+        CHECK(pl_script_needs_refresh(script));
+        CHECK_MSG(call(script, "valid", &why) == 0, "%s", why.text);
+    }
+    CHECK_MSG(pl_script_clone(script, &limits, clock, &other, &why) == 0, "%s", why.text);
+    pl_script_free(other);
+    pl_script_free(script);
+}
+
 int main(void)
 {
     RUN(a_module_becomes_a_definition_and_functions);
@@ -456,5 +494,6 @@ int main(void)
     RUN(text_that_lua_cannot_read_is_named);
     RUN(a_worn_state_is_made_anew);
     RUN(a_scout_that_failed_to_load_is_not_loaded_again);
+    RUN(a_module_that_has_loaded_may_take_longer_on_a_busy_machine);
     return test_summary();
 }
