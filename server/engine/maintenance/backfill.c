@@ -18,7 +18,7 @@
 enum {
     STEP_RECORDS = 256,
     STEP_BYTES = 1 << 20,
-    LAST = 2, /* the last partition has been walked */
+    LAST = PL_STEP_IS_BLOCKED + 1, /* the last partition has been walked */
     KEY_BYTES_TOLD = 300,
 };
 
@@ -177,7 +177,7 @@ static int fill_index(struct pl_backfill *job, const struct pl_index_work *work,
     rc = is_rebuild ? pl_index_replace(work, index, &item, false, &why)
                     : pl_index_fill(work, index, &item, &why);
     if (rc == PL_EMOVED)
-        return PL_ETHROUGHPUT; /* a feature is on its way from another group, so wait as for capacity */
+        return PL_STEP_IS_BLOCKED; /* a feature is on its way from another group */
     is_left_out = pl_index_cannot_take(rc);
     if (rc == PL_EOVERLOAD)
         pl_log(job->options.logger, PL_LOG_WARN, "an index waits for a feature", "%.*s/%.*s: %s",
@@ -350,7 +350,7 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
     }
     if (rc == PL_ENOTFOUND || (rc == 0 && !pl_walk_is_in_partition(&job->walk, key)))
         return next_partition(job);
-    return rc == 0 && i == 0 ? PL_ETHROUGHPUT : rc;
+    return rc == 0 && i == 0 ? PL_STEP_IS_BLOCKED : rc;
 }
 
 static int backfill(struct pl_backfill *job, const struct pl_table *table, struct pl_writer *writer)
@@ -385,7 +385,7 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
     pl_buf_deinit(&scratch);
     if (rc == PL_COLLECTION_UNCOUNTED)
         return 0;
-    return rc == LAST ? 1 : rc;
+    return rc == LAST ? PL_STEP_FINISHES : rc;
 }
 
 /* Items that were left out are listed in memory only. So the bookmark stays before the first: the next leader finds them again. */
@@ -418,19 +418,18 @@ static int backfill_from_bookmark(struct pl_backfill *job, const struct pl_table
 
 /* ---- steps -------------------------------------------------------------------------------------------- */
 
-/* 1: there is nothing more to fill. */
 static int fill(struct pl_backfill *job, struct pl_writer *writer)
 {
     const struct pl_table *table = pl_tables_find_stored(writer->catalog->tables, job->walk.space.id);
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);
 
     if (pl_walk_is_over(&job->walk))
-        return 1; /* an earlier step could not change the catalog */
+        return PL_STEP_FINISHES; /* an earlier step could not change the catalog */
     if (table != NULL && table->origin.fill_id == job->fill_id)
         return pl_restore_step(&job->walk, table, writer);
     if (index == NULL &&
         (table == NULL || (table->expiry_id != job->fill_id && table->versions_id != job->fill_id)))
-        return 1; /* it was dropped meanwhile, or needs another rebuild */
+        return PL_STEP_FINISHES; /* it was dropped meanwhile, or needs another rebuild */
     if (index != NULL && !can_fill(table, index, writer->script))
         return PL_ESCRIPT;
     if (index != NULL && job->walk.done == 0) {
@@ -454,7 +453,7 @@ static int activate(const struct pl_backfill *job, struct pl_writer *writer)
     if (table != NULL)
         rc = pl_schema_activate(&next, table, job->fill_id, &change);
     rc = writer->change_catalog(writer, rc, &next, &change);
-    return rc != 0 ? rc : 1;
+    return rc != 0 ? rc : PL_STEP_FINISHES;
 }
 
 static int search_duplicates(struct pl_backfill *job, struct pl_writer *writer)
@@ -463,7 +462,7 @@ static int search_duplicates(struct pl_backfill *job, struct pl_writer *writer)
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);
 
     if (index == NULL || !index->is_unique)
-        return 1;
+        return PL_STEP_FINISHES;
     return pl_duplicate_search_step(&job->duplicates, writer, table, index, job->options.left_out);
 }
 
@@ -472,12 +471,12 @@ int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
     int rc = fill(job, writer);
 
     /* The position may have passed an item that was not handled, so this partition is walked again. */
-    if (rc < 0 && rc != PL_ETHROUGHPUT) {
+    if (rc < 0) {
         pl_walk_restart_partition(&job->walk);
         job->failed = job->failed_before;
         pl_left_out_shorten(job->options.left_out, job->index_id, job->failed);
     }
-    if (rc == 1)
+    if (rc == PL_STEP_FINISHES)
         rc = search_duplicates(job, writer);
-    return rc == 1 && !writer->shares_catalog ? activate(job, writer) : rc;
+    return rc == PL_STEP_FINISHES && !writer->shares_catalog ? activate(job, writer) : rc;
 }

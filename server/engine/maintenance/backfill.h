@@ -53,9 +53,8 @@ bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options
 void pl_backfill_deinit(struct pl_backfill *job);
 
 /**
- * Handle a few hundred items at most. The view must be renewed. Returns 0 if there are more, and 1 when the backfill
- * is over, or this group's part of it. After an error the step may be repeated. PL_ETHROUGHPUT: the index has no capacity left for now.
- * PL_ESCRIPT: its function is no longer loaded. It may also return PL_DUPLICATES_AWAIT_BATCH.
+ * Handle a few hundred items at most. The view must be renewed. Returns a result of step.h, and PL_STEP_FINISHES when the backfill
+ * is over, or this group's part of it. After an error the step may be repeated. PL_ESCRIPT: its function is no longer loaded.
  */
 int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer);
 

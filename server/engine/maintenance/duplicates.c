@@ -32,9 +32,9 @@ static int await_locks(struct pl_duplicate_search *search, const struct pl_lock_
             search->awaited = (struct pl_priority){ UINT64_MAX, UINT64_MAX };
         search->is_waiting = locks != NULL && pl_lock_table_find_writer(locks, &search->awaited);
         if (search->is_waiting)
-            return PL_ETHROUGHPUT;
+            return PL_STEP_IS_BLOCKED;
     }
-    return PL_DUPLICATES_AWAIT_BATCH;
+    return PL_STEP_AWAITS_BATCH;
 }
 
 static void add_to_list(const struct step *s, const char *key, const char *value, uint64_t count)
@@ -112,7 +112,7 @@ static int report(const struct step *s)
     uint64_t now_ns = pl_clock_monotonic_ns(s->writer->clock);
 
     if (now_ns < s->search->next_report_ns)
-        return PL_ETHROUGHPUT;
+        return PL_STEP_IS_BLOCKED;
     s->search->next_report_ns = now_ns + REPORT_AGAIN_MS * PL_MS_NS;
     return s->writer->stop_fill(s->writer, pl_index_fill_id(s->index));
 }
@@ -128,7 +128,7 @@ int pl_duplicate_search_step(struct pl_duplicate_search *search, struct pl_write
     if (search->waits_done < WAITS)
         return await_locks(search, writer->locks);
     if (pl_walk_is_over(&search->walk))
-        return search->found == 0 ? 1 : report(&s);
+        return search->found == 0 ? PL_STEP_FINISHES : report(&s);
     rc = pl_writer_owns(writer, search->walk.partition) ? search_partition(&s) : PL_ENOTFOUND;
     if (rc != PL_ENOTFOUND)
         return rc;

@@ -3,6 +3,7 @@
 #define PL_ENGINE_MAINTENANCE_DUPLICATES_H
 
 #include "engine/execute/writer.h"
+#include "engine/maintenance/step.h"
 #include "engine/maintenance/walk.h"
 #include "engine/records/left_out.h"
 
@@ -22,11 +23,8 @@ struct pl_duplicate_search {
     uint64_t next_report_ns;
 };
 
-/** A step's result: the next one must wait until all changes so far are applied. */
-enum { PL_DUPLICATES_AWAIT_BATCH = 2 };
-
 /**
- * `search` begins as zeroes; free its `walk` in the end. Returns as pl_backfill_step(), and 1 only if there are no duplicates.
+ * `search` begins as zeroes; free its `walk` in the end. Returns as pl_backfill_step(), and finishes only if there are no duplicates.
  * Otherwise it asks for the end of the backfill (`stop_fill` of the writer), which may free `table`.
  */
 int pl_duplicate_search_step(struct pl_duplicate_search *search, struct pl_writer *writer,

@@ -90,7 +90,7 @@ static int check_lock(const struct step *s, struct pl_bytes key, struct pl_bytes
     intents = (struct pl_fields){ .rest = lock.intents };
     while (pl_intent_take(&intents, &intent))
         if (intent.table_id == s->source->id && intent.table_version < s->target->origin.cut_version)
-            return PL_ETHROUGHPUT;
+            return PL_STEP_IS_BLOCKED;
     return 0;
 }
 

@@ -3,6 +3,7 @@
 #define PL_ENGINE_MAINTENANCE_RESTORE_H
 
 #include "engine/execute/writer.h"
+#include "engine/maintenance/step.h"
 #include "engine/maintenance/walk.h"
 
 /**
@@ -21,7 +22,7 @@
 
 /**
  * Handle about a thousand records of the walk's partition, or move the walk to the next one. The previous step must be
- * applied. `walk->done` counts the records. PL_ETHROUGHPUT: a transaction must be resolved first. After an error the step may
+ * applied. `walk->done` counts the records. PL_STEP_IS_BLOCKED: a transaction must be resolved first. After an error the step may
  * be repeated.
  */
 int pl_restore_step(struct pl_walk *walk, const struct pl_table *target, struct pl_writer *writer);

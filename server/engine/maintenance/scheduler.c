@@ -132,10 +132,10 @@ static bool choose_background_work(struct pl_maintenance *m, const struct pl_wri
     return m->background_batch <= conditions->applied_batch;
 }
 
-/* A failure is logged once, however often the step is retried. */
-static void fail_background_work(struct pl_maintenance *m, int rc, uint64_t now_ns)
+/* The step is blocked or has failed. A failure is logged once, however often the step is retried. */
+static void postpone_background_work(struct pl_maintenance *m, int rc, uint64_t now_ns)
 {
-    if (rc != m->background_failure && rc != PL_ETHROUGHPUT)
+    if (rc < 0 && rc != m->background_failure)
         pl_log(m->options.logger, PL_LOG_WARN,
                m->background != PL_BACKGROUND_FILLING ? "what was dropped cannot be swept for now"
                : m->backfill.is_restore               ? "a restore or backup cannot continue for now"
@@ -145,14 +145,14 @@ static void fail_background_work(struct pl_maintenance *m, int rc, uint64_t now_
     m->failed_ns = now_ns;
 }
 
-/* Returns 1, or PL_ENOMEM. */
+/* Returns PL_STEP_FINISHES, or PL_ENOMEM. */
 static int note_finished(struct pl_maintenance *m)
 {
     bool is_backfill = m->background == PL_BACKGROUND_FILLING;
     int rc =
         pl_finished_add(&m->finished, is_backfill ? m->backfill.fill_id : m->cleanup.space.id, is_backfill);
 
-    return rc != 0 ? rc : 1;
+    return rc != 0 ? rc : PL_STEP_FINISHES;
 }
 
 static bool step_background_work(struct pl_maintenance *m, struct pl_writer *writer,
@@ -170,14 +170,14 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
                                                     : pl_cleanup_step(&m->cleanup, writer);
     if (writer->last_batch != 0)
         m->background_batch = writer->last_batch;
-    else if (rc > 0)
+    else if (rc == PL_STEP_FINISHES || rc == PL_STEP_AWAITS_BATCH)
         m->background_batch = conditions->newest_batch;
-    if (rc == PL_DUPLICATES_AWAIT_BATCH)
-        rc = 0;
-    if (rc == 1 && writer->shares_catalog)
+    if (rc == PL_STEP_AWAITS_BATCH)
+        rc = PL_STEP_CONTINUES;
+    if (rc == PL_STEP_FINISHES && writer->shares_catalog)
         rc = note_finished(m);
     /* An index whose module was removed waits for it, but must not hold up the others. */
-    if (rc == 1 || rc == PL_ESCRIPT) {
+    if (rc == PL_STEP_FINISHES || rc == PL_ESCRIPT) {
         end_background_work(m);
         rc = 0;
     }
@@ -185,7 +185,7 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
     if (rc == 0)
         m->background_failure = 0;
     else
-        fail_background_work(m, rc, pl_clock_monotonic_ns(writer->clock));
+        postpone_background_work(m, rc, pl_clock_monotonic_ns(writer->clock));
     return rc == 0 && m->background_batch <= conditions->applied_batch;
 }
 
@@ -317,7 +317,7 @@ static bool step_timed_work(struct pl_maintenance *m, struct pl_writer *writer,
 
 static void pace_migrations(struct pl_maintenance *m, int rc, uint64_t start_ns, uint64_t end_ns)
 {
-    if (rc < 0 && rc != m->migration_failure && rc != PL_ETHROUGHPUT)
+    if (rc < 0 && rc != m->migration_failure)
         pl_log(m->options.logger, PL_LOG_WARN, "timed work has failed for now", "cannot=migrate items %s",
                pl_reason_text(NULL, rc));
     m->migration_failure = rc < 0 ? rc : 0;

@@ -642,7 +642,7 @@ static void a_restore_waits_only_for_the_locks_from_before_its_cut(void)
     begin_history();
     lock_the_item("ADD V 1");
     target.origin.source_id = items_of(&participant)->id;
-    CHECK(pl_restore_step(&walk, &target, &participant.turn.writer) == PL_ETHROUGHPUT);
+    CHECK(pl_restore_step(&walk, &target, &participant.turn.writer) == PL_STEP_IS_BLOCKED);
     target.origin.cut_version = 2;
     CHECK(pl_restore_step(&walk, &target, &participant.turn.writer) == 0 && pl_walk_is_over(&walk));
 }
