@@ -2,6 +2,7 @@
 #include "cli/cluster/admin.h"
 
 #include "model/json/tree.h"
+#include "model/matched_words.h"
 
 #include <signal.h>
 #include <stdarg.h>
@@ -92,7 +93,7 @@ bool pl_admin_has_code(const struct pl_reason *reply, int error)
 /* Of several nodes, one may be about to restart with other TLS settings. */
 bool pl_admin_is_refused(const struct pl_admin *admin, int rc, const struct pl_reason *why)
 {
-    if (rc == PL_ECONFIG || strstr(why->text, "this port requires TLS") != NULL)
+    if (rc == PL_ECONFIG || strstr(why->text, PL_WORDS_REQUIRES_TLS) != NULL)
         return strchr(admin->options.addresses, ',') == NULL;
     return rc == PL_EAUTH || rc == PL_EMISMATCH || pl_admin_has_code(why, PL_EAUTH) ||
            pl_admin_has_code(why, PL_ENEEDAUTH) || pl_admin_has_code(why, PL_EDENIED);

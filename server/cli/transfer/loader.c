@@ -2,6 +2,7 @@
 #include "cli/transfer/loader.h"
 
 #include "model/json/json.h"
+#include "model/matched_words.h"
 
 enum { WINDOW_MAX = 4096, QUEUE_BYTES_MAX = 4 << 20, SEND_BYTES = 64 << 10 };
 
@@ -165,7 +166,8 @@ static int complete_first(struct pl_loader *loader, struct pl_reason *why)
         }
         row.has_replaced = rc == 0 && record_outcome(loader, loader->first, &reply);
     }
-    if (rc == PL_ESYNTAX && !loader->lacks_count && strstr(refusal.text, "does not take 'COUNT'") != NULL) {
+    if (rc == PL_ESYNTAX && !loader->lacks_count &&
+        strstr(refusal.text, PL_WORDS_LACKS_CLAUSE "'COUNT'") != NULL) {
         loader->lacks_count = true;
         go_back(loader, end, rc);
         return 0;

@@ -9,6 +9,7 @@
 #include "engine/catalog/catalog.h"
 #include "engine/execute/expiry.h"
 #include "model/json/tree.h"
+#include "model/matched_words.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -354,7 +355,7 @@ static int restore_table(struct restore *restore)
     rc = complete == NULL ? PL_ENOMEM : make_table(restore, definition, complete);
     if (restore->has_refused_item && cJSON_GetArraySize(pl_json_get(definition, "indexes")) > 0)
         rc = make_table_with_backfill(restore, definition, complete);
-    if (rc == PL_EINVALID && strstr(restore->why->text, "a table cannot be renamed") != NULL)
+    if (rc == PL_EINVALID && strstr(restore->why->text, PL_WORDS_NO_RENAMING) != NULL)
         rc = make_table_in_place(restore, definition, complete);
     cJSON_free(complete);
     cJSON_free(restore->late_indexes);

@@ -5,6 +5,7 @@
 #include "daemon/http/dax_shared.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/http/exchange.h"
+#include "model/matched_words.h"
 #include "protocol/dynamo/call.h"
 
 enum {
@@ -430,7 +431,7 @@ static void describe(const struct pl_client *client, struct pl_client_activity *
 static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why)
 {
     pl_dax_write_error(to, pl_error_code(rc),
-                       rc == PL_ESYNTAX ? "this port requires TLS: use daxs://" : pl_reason_text(why, rc));
+                       rc == PL_ESYNTAX ? PL_WORDS_REQUIRES_TLS ": use daxs://" : pl_reason_text(why, rc));
 }
 
 const struct pl_client_kind pl_dax_connection_kind = {

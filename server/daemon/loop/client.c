@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/client.h"
 
+#include "model/matched_words.h"
 #include "protocol/access/key_set.h"
 #include "protocol/net/link_batch.h"
 #include "protocol/net/tls.h"
@@ -573,7 +574,7 @@ static void ended(struct pl_link *link, int rc)
 /* A client that speaks plain text is told so in its own protocol. Nothing that it sends is read as a request. */
 static void tls_failed(struct pl_link *link, int rc, const struct pl_reason *why)
 {
-    static const struct pl_reason advice = { "this port requires TLS: use --tls, or https://" };
+    static const struct pl_reason advice = { PL_WORDS_REQUIRES_TLS ": use --tls, or https://" };
     struct pl_client *c = of_link(link);
 
     pl_client_log_closing(c, pl_reason_text(why, rc));

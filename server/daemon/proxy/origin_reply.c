@@ -2,6 +2,7 @@
 #include "daemon/proxy/origin_reply.h"
 
 #include "daemon/proxy/urls.h"
+#include "model/matched_words.h"
 #include "protocol/dynamo/replies.h"
 
 enum { QUOTED_BYTES_MAX = 200 };
@@ -41,8 +42,7 @@ static enum pl_origin_verdict check_body(const struct pl_origin_exchange *x, str
         return PL_ORIGIN_UNREADABLE;
     }
     reply->error = error.rc == PL_EINVALID && reply->status >= 500 ? PL_EIO : error.rc;
-    if (x->proxy->origin_tls == NULL &&
-        pl_bytes_has_prefix(error.message, pl_str("this port requires TLS"))) {
+    if (x->proxy->origin_tls == NULL && pl_bytes_has_prefix(error.message, pl_str(PL_WORDS_REQUIRES_TLS))) {
         explain(x, "it requires TLS, so --origin must begin with https://", why);
         return PL_ORIGIN_MISCONFIGURED;
     }

@@ -4,6 +4,7 @@
 #include "engine/catalog/schema.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
+#include "model/matched_words.h"
 
 /* Streams and triggers are found by their table's name. A table that is being restored has neither yet. */
 static int check_name(const struct pl_catalog *catalog, const struct pl_table *table, struct pl_bytes name,
@@ -13,7 +14,7 @@ static int check_name(const struct pl_catalog *catalog, const struct pl_table *t
         return 0;
     if (table->stream_id != 0 || memmem(table->name.data, table->name.len, PL_CATALOG_INCOMPLETE,
                                         strlen(PL_CATALOG_INCOMPLETE)) == NULL)
-        return pl_operation_refuse(op, PL_EINVALID, "table: a table cannot be renamed");
+        return pl_operation_refuse(op, PL_EINVALID, "table: " PL_WORDS_NO_RENAMING);
     if (pl_tables_find(catalog->tables, name) != NULL)
         return pl_operation_refuse(op, PL_EINUSE, "Table already exists: %.*s", (int)name.len, name.data);
     return 0;
