@@ -84,11 +84,24 @@ bool pl_link_batch_has_uring(const struct pl_link_batch *batch)
     return batch->has_uring;
 }
 
-/* These errors are about io_uring and not about the socket, and no byte has moved. */
-static bool is_refusal(int result)
+static bool is_connected(const struct pl_link *link)
 {
-    return result == -EPERM || result == -EACCES || result == -EINVAL || result == -EOPNOTSUPP ||
-           result == -ENOSYS || result == -ECANCELED;
+    struct sockaddr_storage peer;
+
+    return getpeername(pl_link_socket(link), (struct sockaddr *)&peer, &(socklen_t){ sizeof peer }) == 0;
+}
+
+/*
+ * True if io_uring has refused the transfer, so that no byte has moved. A connection that times out can end with one of
+ * the same errors, because Linux then reports the last error of its route.
+ */
+static bool is_refused(const struct transfer *transfer)
+{
+    int error = -transfer->result;
+
+    return (error == EPERM || error == EACCES || error == EINVAL || error == EOPNOTSUPP || error == ENOSYS ||
+            error == ECANCELED) &&
+           is_connected(transfer->link);
 }
 
 /*
@@ -114,7 +127,7 @@ static int collect(struct io_uring *uring, struct transfer *transfers, int count
             return rc;
         transfer = io_uring_cqe_get_data(completion);
         transfer->result = completion->res;
-        transfer->is_done = !is_refusal(transfer->result);
+        transfer->is_done = !is_refused(transfer);
         if (!transfer->is_done)
             failure = transfer->result;
         io_uring_cqe_seen(uring, completion);

@@ -291,11 +291,28 @@ static void a_failure_of_io_uring_loses_and_repeats_nothing(void)
     failing_submit = 0;
 }
 
+/* Reading a local socket without a peer gives EINVAL, as a timeout behind a blackhole route does. */
+static void the_error_of_one_socket_ends_only_its_connection(void)
+{
+    int broken = socket(AF_UNIX, SOCK_STREAM, 0);
+
+    stage_open(4);
+    CHECK(dup2(broken, pl_link_socket(&stage.echoes[1].link)) >= 0 && close(broken) == 0);
+    say(&stage.echoes[2], 10);
+    for (size_t i = 0; i < stage.count; i++)
+        CHECK(pl_link_batch_add(stage.batch, &stage.echoes[i].link));
+    pl_link_batch_receive(stage.batch);
+    CHECK(stage.echoes[1].ended_rc == PL_EIO && stage.echoes[2].received == 10);
+    CHECK(pl_link_batch_has_uring(stage.batch) == uses_uring);
+    stage_close();
+}
+
 static void run_all(void)
 {
     RUN(a_batch_takes_one_submit_in_each_direction);
     RUN(a_crowd_is_served_in_one_turn);
     RUN(slow_readers_get_every_byte_in_order);
+    RUN(the_error_of_one_socket_ends_only_its_connection);
     RUN(peers_that_vanish_disturb_no_others);
     RUN(a_link_that_was_closed_in_the_turn_gets_no_bytes);
 }
