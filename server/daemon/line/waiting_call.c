@@ -128,9 +128,9 @@ static bool take_outcome(struct waiting_call *call)
 
     if (pl_call_is_interrupted(&call->attempt->op)) {
         call->unsure_attempts = 0;
-        return call->client->has_left && end_without_client(call->request);
+        return pl_client_has_left(call->client) && end_without_client(call->request);
     }
-    if (rc == PL_EUNSURE && call->has_token && !call->client->has_left &&
+    if (rc == PL_EUNSURE && call->has_token && !pl_client_has_left(call->client) &&
         call->unsure_attempts++ < UNSURE_ATTEMPTS_MAX)
         return false;
     if (rc != 0 && call->unsure_attempts > 0 && !proves_token_unused(rc))
@@ -225,7 +225,12 @@ static bool begin_attempt(struct waiting_call *call)
     attempt->may_redirect = call->attempts++ < REDIRECTED_ATTEMPTS_MAX;
     attempt->done = came_back;
     attempt->owner = call;
-    return pl_request_run(attempt) && !forward_if_refused(attempt);
+    if (pl_request_run(attempt))
+        return !forward_if_refused(attempt);
+    if (request->loop->options.backend == NULL)
+        pl_procedure_watch_client(&attempt->op, pl_client_socket_has_hung_up,
+                                  pl_link_socket(&call->client->link));
+    return false;
 }
 
 /* True: the request has its reply. */

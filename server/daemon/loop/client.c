@@ -150,12 +150,16 @@ static void note_departure(struct pl_client *c)
     c->loop->has_departures |= c->waiting_calls > 0;
 }
 
-/* A blocked client is not read, so its link does not notice the end. */
-static bool has_hung_up(const struct pl_client *c)
+bool pl_client_socket_has_hung_up(int socket)
 {
-    struct pollfd socket = { .fd = pl_link_socket(&c->link), .events = POLLRDHUP };
+    return poll(&(struct pollfd){ .fd = socket, .events = POLLRDHUP }, 1, 0) > 0;
+}
 
-    return poll(&socket, 1, 0) > 0;
+bool pl_client_has_left(struct pl_client *c)
+{
+    if (!c->has_left && pl_client_socket_has_hung_up(pl_link_socket(&c->link)))
+        note_departure(c);
+    return c->has_left;
 }
 
 void pl_client_set_key(struct pl_client *c, const struct pl_access_key *key)
@@ -455,9 +459,10 @@ static size_t consume(struct pl_client *c, struct pl_bytes in)
     return c->ignores_input ? in.len : used;
 }
 
+/* A client with waiting calls is read at once. If it has left, they are withdrawn before this turn's writes are sent. */
 static bool readable(struct pl_link *link)
 {
-    return pl_link_batch_add(of_link(link)->loop->batch, link);
+    return of_link(link)->waiting_calls == 0 && pl_link_batch_add(of_link(link)->loop->batch, link);
 }
 
 static void received(struct pl_link *link, struct pl_bytes bytes)
@@ -630,8 +635,8 @@ void pl_client_tick(struct pl_client *c, uint64_t now)
 
     if (c->link.closing)
         return;
-    if (c->waiting_calls > 0 && !c->link.reading && has_hung_up(c))
-        note_departure(c);
+    if (c->waiting_calls > 0 && !c->link.reading)
+        (void)pl_client_has_left(c); /* a blocked client is not read, so its link does not notice the end */
     if (c->lingers_since_ms != 0) {
         if (now > c->lingers_since_ms + LINGER_MS)
             pl_client_cut(c);

@@ -183,4 +183,10 @@ static inline void pl_client_check_replies(struct pl_client *client)
 /** A reply has come from another thread, so this turn has something to finish. */
 void pl_client_heard(struct pl_client *client);
 
+/** True if the other end has closed the socket or its sending half, even if bytes are still unread. Any thread. */
+bool pl_client_socket_has_hung_up(int socket);
+
+/** Ask the kernel, and return the updated `has_left`. */
+bool pl_client_has_left(struct pl_client *c);
+
 #endif

@@ -29,6 +29,8 @@ struct pl_wait {
     size_t used_bytes; /* about what its runs have left in the call's arena */
     atomic_bool
         is_withdrawn; /* it is interrupted, instead of being parked or woken. Any thread may set this */
+    bool (*_Atomic has_hung_up)(int socket); /* NULL: the client is not connected to this node */
+    int client_socket;
 
     /* Of the last run. */
     int64_t began_ms; /* by the wall clock */
@@ -45,5 +47,13 @@ struct pl_wait {
     struct pl_digest cohort;       /* from which a watch has woken it */
     uint64_t watch_hash, watch_id; /* that has woken it, and awaits its outcome. An id of 0: none */
 };
+
+/** Ask before a call runs again. The client's own thread may be too busy to have withdrawn it yet. This can take a system call. */
+static inline bool pl_wait_has_lost_client(const struct pl_wait *wait)
+{
+    bool (*has_hung_up)(int socket) = wait->has_hung_up;
+
+    return (has_hung_up != NULL && has_hung_up(wait->client_socket)) || atomic_load(&wait->is_withdrawn);
+}
 
 #endif

@@ -133,7 +133,8 @@ static bool wake(struct pl_shard *shard, struct pl_wait *wait)
 {
     struct pl_operation *call = wait->call;
 
-    if (must_be_interrupted(wait) || (wait->was_woken && wait->used_bytes > PL_WAIT_USED_BYTES_MAX)) {
+    if (must_be_interrupted(wait) || pl_wait_has_lost_client(wait) ||
+        (wait->was_woken && wait->used_bytes > PL_WAIT_USED_BYTES_MAX)) {
         interrupt(shard, wait);
         return false;
     }

@@ -145,7 +145,7 @@ static bool retry_after_wait(struct pl_operation *op)
     call->conflicts = call->restarts = 0;
     call->wait->is_wanted = false;
     call->wait->was_woken = true;
-    if (!atomic_load(&call->wait->is_withdrawn) && call->wait->used_bytes <= PL_WAIT_USED_BYTES_MAX)
+    if (!pl_wait_has_lost_client(call->wait) && call->wait->used_bytes <= PL_WAIT_USED_BYTES_MAX)
         return true;
     op->reply.rc = pl_operation_refuse(op, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
     return false;

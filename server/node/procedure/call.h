@@ -50,6 +50,18 @@ static inline void pl_procedure_withdraw(struct pl_operation *op)
         atomic_store(&pl_procedure_call_of(op)->wait->is_withdrawn, true);
 }
 
+/** Have a waiting call ask `has_hung_up` before each further run, on any thread. For the same caller as pl_procedure_withdraw(). */
+static inline void pl_procedure_watch_client(struct pl_operation *op, bool (*has_hung_up)(int socket),
+                                             int socket)
+{
+    struct pl_wait *wait = op->plan.commit != NULL ? pl_procedure_call_of(op)->wait : NULL;
+
+    if (wait == NULL)
+        return;
+    wait->client_socket = socket;
+    wait->has_hung_up = has_hung_up;
+}
+
 /**
  * Run the procedure once. `script` may be NULL, and `scratch` is any buffer. With 0 the caller submits `op` to
  * the shard; the only error is PL_ENOMEM. Either way the caller then ends the runner's run.

@@ -232,6 +232,23 @@ for _, way in ipairs { "server #threads", "cache #long", "follower #long", "ring
       assert.are.equal(1, db:call("take", { q = "left" }))
     end)
 
+    if kind == "server" then
+      it("takes no job that is put after its client has left, although the server sees both at once", function()
+        for n = 1, 6 do
+          local producer, worker = connect(), park 'CALL take {"q":"both"}'
+          producer:ask "PING"
+          server.pause(front.pid)
+          producer:send "PING"
+          if n % 2 == 0 then worker:send "PING" end -- The end of the connection is then behind unread bytes.
+          table.remove(clients):close()
+          producer:send('PUT Jobs {"Q":"both","N":%d}', n)
+          server.execute("kill -CONT " .. front.pid)
+          await_parked(0)
+          eventually("the job is there", function() return db:call("take", { q = "both" }) == n end)
+        end
+      end)
+    end
+
     if kind == "server" or kind == "cache" then
       it("takes Prefer: wait", function()
         local pipe <close> = curl('a="b,wait=x", Wait = 600; c', "peek", '{"q":"http"}')
