@@ -2,6 +2,7 @@
 #include "engine/execute/write_warnings.h"
 
 #include "base/deadline.h"
+#include "model/record.h"
 
 /* Once an hour for each event and a table's or an index's `id`. */
 static void warn_of_item(struct pl_evaluator *e, uint32_t id, const char *event, const struct pl_reason *text)
@@ -58,4 +59,53 @@ void pl_warn_of_entry(const struct pl_index_work *work, const struct pl_index *i
 
     pl_item_mistake_add_key(work->table, item, &keyed);
     warn_of_item(work->warn_state, index->id, "an item is missing from an index", &keyed);
+}
+
+static bool is_crowded(struct pl_bytes record)
+{
+    enum { MANY = 32, MANY_IF_LARGE = 8, LARGE_BYTES = 256 << 10 };
+    uint32_t lacking = record.len >= LARGE_BYTES ? MANY_IF_LARGE : MANY;
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+
+    if (pl_record_open(record, &cursor) != 0)
+        return false;
+    while (lacking > 0 && pl_record_next(&cursor, &entry))
+        lacking--;
+    return lacking == 0;
+}
+
+/* `index` is NULL for the table's own keys. */
+static void warn_of_keys(struct pl_evaluator *e, const struct pl_table *table, const struct pl_index *index)
+{
+    struct pl_bytes name = index != NULL ? index->name : pl_str("");
+    struct pl_reason text;
+
+    pl_reason_set(
+        &text, 0,
+        "%.*s%s%.*s: keys that share about their first 490 bytes are stored together, so each write "
+        "rewrites them all. Shorten their common beginning, or move it into the partition key",
+        (int)table->name.len, table->name.data, index != NULL ? "/" : "", (int)name.len, name.data);
+    warn_of_item(e, index != NULL ? index->id : table->id, "long keys that begin alike slow writes down",
+                 &text);
+}
+
+void pl_warn_of_shared_record(struct pl_evaluator *e, const struct pl_tables *tables, struct pl_bytes key,
+                              struct pl_bytes record)
+{
+    uint8_t kind = (uint8_t)key.data[PL_KEY_KIND_BYTES - 1];
+    uint32_t id = pl_get_be32(key.data + PL_KEY_KIND_BYTES);
+
+    if ((kind != PL_KIND_ITEM && kind != PL_KIND_LOCAL_INDEX && kind != PL_KIND_GLOBAL_INDEX) ||
+        !is_crowded(record))
+        return;
+    for (uint32_t t = 0; t < tables->count; t++) {
+        const struct pl_table *table = tables->tables[t];
+
+        if (table->id == id)
+            warn_of_keys(e, table, NULL);
+        for (uint32_t i = 0; i < table->index_count; i++)
+            if (table->indexes[i].id == id)
+                warn_of_keys(e, table, &table->indexes[i]);
+    }
 }

@@ -2,6 +2,7 @@
 #include "engine/shard/pipeline.h"
 
 #include "base/deadline.h"
+#include "engine/execute/write_warnings.h"
 #include "engine/records/change.h"
 #include "engine/records/front.h"
 #include "engine/records/history.h"
@@ -172,6 +173,9 @@ static int show_in_overlay(struct pl_shard *shard, struct pl_bytes change)
             note_for_count(shard, count, &effect);
         if (effect.kind == PL_EFFECT_PUT)
             pl_fronts_note_put(&shard->pipeline->fronts, effect.key);
+        if (effect.key.len == PL_KEY_BYTES_MAX && effect.kind == PL_EFFECT_PUT)
+            pl_warn_of_shared_record(&shard->evaluator, pl_shard_catalog(shard)->tables, effect.key,
+                                     effect.value);
         rc = pl_inflight_set(shard->inflight, shard->pipeline->gathering->number, effect.key, effect.value,
                              effect.kind == PL_EFFECT_DELETE);
         if (rc != 0)
