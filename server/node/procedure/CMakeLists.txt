@@ -1,5 +1,6 @@
 add_library(pl_node_procedure STATIC
   additions.c
+  appends.c
   autocommit.c
   call.c
   fetch.c

@@ -327,7 +327,7 @@ static void note_addition(struct pl_additions *additions, const struct pl_operat
 
 /* A part that is invalid neither adds nor guards, because its request will fail. */
 static int parse_part(struct pl_additions *additions, const struct pl_tables *tables,
-                      const struct pl_operation *part, struct guards *guards)
+                      const struct pl_operation *part, bool appends, struct guards *guards)
 {
     struct pl_operation parsed;
     int rc;
@@ -336,7 +336,7 @@ static int parse_part(struct pl_additions *additions, const struct pl_tables *ta
     parsed.asked = part->asked;
     parsed.plan.update = part->plan.update; /* a simple one may have no text */
     rc = pl_operation_parse(&parsed);
-    if (rc == 0 && pl_update_accumulates(parsed.plan.update))
+    if (rc == 0 && (appends || pl_update_accumulates(parsed.plan.update)))
         note_addition(additions, &parsed);
     if (rc == 0 && has_guard(&parsed))
         note_guard(guards, tables, &parsed);
@@ -345,7 +345,8 @@ static int parse_part(struct pl_additions *additions, const struct pl_tables *ta
 }
 
 int pl_additions_check(struct pl_additions *additions, const struct pl_tables *tables,
-                       struct pl_operation *request, int64_t now_ms, struct pl_addition_check *out)
+                       struct pl_operation *request, const bool *appends, int64_t now_ms,
+                       struct pl_addition_check *out)
 {
     struct pl_bytes token =
         request->name == PL_OP_TRANSACT_WRITE ? request->asked.token : (struct pl_bytes){ 0 };
@@ -359,7 +360,7 @@ int pl_additions_check(struct pl_additions *additions, const struct pl_tables *t
         count > PL_TRANSACTION_CHILDREN_MAX)
         return 0;
     for (uint32_t i = 0; i < count; i++)
-        if (parse_part(additions, tables, &parts[i], &guards) != 0)
+        if (parse_part(additions, tables, &parts[i], appends[i], &guards) != 0)
             return PL_ENOMEM;
     count = additions->wanted_count;
     additions->wanted_count = 0;

@@ -63,9 +63,13 @@ void pl_additions_clear(struct pl_additions *additions);
 /** Learn a mark of an earlier attempt. `state` is the additions, as for pl_addition_marks_each(). PL_ENOMEM. */
 int pl_additions_learn(void *state, const struct pl_addition_mark *mark);
 
-/** Check an unprepared request. Call it once for each request of the run, in order. PL_ENOMEM. */
+/**
+ * Check an unprepared request. Call it once for each request of the run, in order. `appends` says for each of its parts whether
+ * it appends by an index (appends.h). PL_ENOMEM.
+ */
 int pl_additions_check(struct pl_additions *additions, const struct pl_tables *tables,
-                       struct pl_operation *request, int64_t now_ms, struct pl_addition_check *out);
+                       struct pl_operation *request, const bool *appends, int64_t now_ms,
+                       struct pl_addition_check *out);
 
 /** The marks in `wanted` have been stored, or removed again. */
 void pl_additions_note_marks(struct pl_additions *additions, bool are_stored);

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "model/expr/sum.h"
+#include "node/procedure/appends.h"
 #include "node/procedure/repeat.h"
 
 /*
@@ -30,17 +31,44 @@ static void note_commit(struct pl_runner *runner, int rc, bool adds)
     runner->has_added = runner->has_added || adds;
 }
 
+/* Another writer may have shortened a list just before one of its elements was set. Then the record is flagged afterwards. */
+static int check_appends_again(struct pl_runner *runner, struct pl_appends *appends, int rc)
+{
+    if ((rc != 0 && rc != PL_EUNSURE) || runner->has_added || !pl_appends_find(appends, runner->executor))
+        return rc;
+    if (rc == 0)
+        rc = runner->failure = runner->options.flush(runner->options.state, true, &runner->why);
+    runner->has_added = true;
+    return rc;
+}
+
+static int commit_buffer(struct pl_runner *runner, struct pl_appends *appends, bool will_add)
+{
+    const struct pl_write_buffer *buffer = &runner->buffer;
+    bool adds = false;
+    int rc;
+
+    for (uint32_t i = 0; i < buffer->count && !adds && !runner->has_added; i++)
+        adds = pl_update_accumulates(buffer->writes[i].plan.update);
+    if (!adds && !runner->has_added) {
+        if (pl_appends_collect(appends, buffer->writes, buffer->count) != 0)
+            return pl_reason_set(&runner->why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        adds = pl_appends_find(appends, runner->executor);
+    }
+    rc = runner->options.flush(runner->options.state, adds || will_add, &runner->why);
+    note_commit(runner, rc, adds);
+    return check_appends_again(runner, appends, rc);
+}
+
 static int flush(struct pl_runner *runner, bool will_add)
 {
-    uint32_t count = runner->buffer.count;
-    bool adds = false;
+    struct pl_appends appends = { 0 };
 
-    for (uint32_t i = 0; i < count && !adds && !runner->has_added; i++)
-        adds = pl_update_accumulates(runner->buffer.writes[i].plan.update);
-    if (count > 0 || will_add)
-        runner->failure = runner->options.flush(runner->options.state, adds || will_add, &runner->why);
-    if (count > 0)
-        note_commit(runner, runner->failure, adds);
+    if (runner->buffer.count > 0)
+        runner->failure = commit_buffer(runner, &appends, will_add);
+    else if (will_add)
+        runner->failure = runner->options.flush(runner->options.state, true, &runner->why);
+    pl_appends_deinit(&appends);
     return runner->failure;
 }
 
@@ -203,17 +231,39 @@ static int send_with_marks(struct pl_runner *runner, struct pl_operation *reques
 
 /* ---- requests --------------------------------------------------------------------------------------- */
 
-/* A record that is flagged needs no further marks. So only earlier marks are a reason to go on checking. */
-static int check_additions(struct pl_runner *runner, struct pl_operation *request,
+/* In autocommit mode, the buffered writes commit first, because they may change the lists. */
+static int find_appends(struct pl_runner *runner, struct pl_operation *request, struct pl_appends *appends)
+{
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(request, &count);
+    int rc = pl_appends_collect(appends, parts, count);
+
+    if (rc == 0 && appends->writes != NULL && runner->options.flush != NULL && !pl_write_is_blind(request))
+        rc = flush(runner, false);
+    if (rc == 0)
+        pl_appends_find(appends, runner->executor);
+    return rc;
+}
+
+/*
+ * A record that is flagged needs no further marks. So only earlier marks are a reason to go on checking.
+ * Without those, the lists of a blind write are read later, together with those of its whole batch.
+ */
+static int check_additions(struct pl_runner *runner, struct pl_operation *request, struct pl_appends *appends,
                            struct pl_addition_check *out)
 {
     const struct pl_runner_options *options = &runner->options;
+    int rc = 0;
 
     *out = (struct pl_addition_check){ 0 };
     if (runner->has_added && !options->additions->has_earlier)
         return 0;
+    if (options->additions->has_earlier || !pl_write_is_blind(request))
+        rc = find_appends(runner, request, appends);
+    if (rc != 0)
+        return rc;
     return pl_additions_check(options->additions, runner->executor->tables(runner->executor), request,
-                              pl_clock_wall_ms(options->clock), out);
+                              appends->found, pl_clock_wall_ms(options->clock), out);
 }
 
 /*
@@ -242,19 +292,22 @@ static int note_result(struct pl_runner *runner, const struct pl_addition_check 
 int pl_runner_buffer_write_once(struct pl_runner *runner, struct pl_operation *request,
                                 struct pl_call_site site)
 {
+    struct pl_appends appends = { 0 };
     struct pl_addition_check check;
-    int rc = check_additions(runner, request, &check);
+    int rc = check_additions(runner, request, &appends, &check);
 
+    pl_appends_deinit(&appends);
     if (rc == 0 && !(check.is_marked && pl_write_is_blind(request)))
         rc = pl_runner_buffer_write(runner, request, site);
     return rc == 0 && check.is_marked ? stop_repeat(runner, request, site) : note_result(runner, &check, rc);
 }
 
-int pl_runner_run_alone(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+static int run_alone(struct pl_runner *runner, struct pl_operation *request, struct pl_appends *appends,
+                     struct pl_call_site site)
 {
     const struct pl_additions *additions = runner->options.additions;
     struct pl_addition_check check;
-    int rc = check_additions(runner, request, &check);
+    int rc = check_additions(runner, request, appends, &check);
     uint64_t began_ns;
     bool gets_marks;
 
@@ -264,10 +317,21 @@ int pl_runner_run_alone(struct pl_runner *runner, struct pl_operation *request, 
         return rc;
     gets_marks =
         check.adds && check.is_guarded && !runner->has_added && additions->wanted_count <= additions->room;
-    if (!check.is_marked && !gets_marks)
-        return note_result(runner, &check, send_request(runner, request, check.adds));
+    if (!check.is_marked && !gets_marks) {
+        rc = note_result(runner, &check, send_request(runner, request, check.adds));
+        return check_appends_again(runner, appends, rc);
+    }
     began_ns = pl_clock_monotonic_ns(runner->options.clock);
     rc = check.is_marked ? test_marked(runner, request, site) : send_with_marks(runner, request, site);
     excuse_time(runner, began_ns);
     return note_result(runner, &check, rc);
+}
+
+int pl_runner_run_alone(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+{
+    struct pl_appends appends = { 0 };
+    int rc = run_alone(runner, request, &appends, site);
+
+    pl_appends_deinit(&appends);
+    return rc;
 }

@@ -37,6 +37,13 @@ local LARGE = [[
       db:update("Out", key, "SET L = list_append(if_not_exists(L, []), [1])",
         { condition = "attribute_exists(Id) AND NOT contains(L, 1)" })
     end,
+    beyond = function(db, key) db:update("Out", key, "SET L[99] = 1") end,
+    beyond_returns = function(db, key) db:update("Out", key, "SET L[99] = 1", { returns = "ALL_NEW" }) end,
+    beyond_transact = function(db, key) db:transact { { update = "Out", key = key, expression = "SET L[99] = 1" } } end,
+    beyond_bounded = function(db, key) db:update("Out", key, "SET L[99] = 1", { condition = "size(L) < 9" }) end,
+    beyond_guarded = function(db, key) db:update("Out", key, "SET L[99] = 1", { condition = "NOT contains(L, 1)" }) end,
+    within = function(db, key) db:update("Out", key, "SET L[0] = 1") end,
+    within_returns = function(db, key) db:update("Out", key, "SET L[0] = 1", { returns = "ALL_NEW" }) end,
     refused = function(db, key)
       add(db, { Id = "absent" }, { condition = "attribute_exists(Id)" })
       db:put("Out", { Id = key.Id, N = 1 })
@@ -155,6 +162,20 @@ for _, kind in ipairs(deployments.KINDS) do
       assert.are.equal(1, db:replay_dead_letters("Large/t", found.add.id).replayed)
       assert.are.equal(2, times "add")
       if kind == "server" then assert.matches("a trigger will repeat writes", at.node:read_log()) end
+    end)
+
+    it("takes setting an element for an addition only if that appends", function()
+      local adds = { beyond = true, beyond_returns = true, beyond_transact = true, beyond_bounded = true,
+        beyond_guarded = false, within = false, within_returns = false }
+      for id in pairs(adds) do assert(db:put("Out", { Id = id, L = { 0 } }) and db:put("Large", { Id = id })) end
+      catch_up "Large"
+      local found = letters "Large"
+      assert(db:put("Out", { Id = "open" }))
+      assert.are.equal(3, db:replay_dead_letters("Large/t").replayed)
+      for id, is_partial in pairs(adds) do
+        assert.are.equal(is_partial, found[id].error:find "^partly applied" ~= nil, id .. ": " .. found[id].error)
+        assert.are.same(id:find "^within" and { 1 } or { 0, 1 }, out(id).L, id)
+      end
     end)
 
     it("remembers that a replay has stored an addition", function()
