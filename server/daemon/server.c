@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/server.h"
 
+#include "base/crash.h"
 #include "base/descriptors.h"
 #include "base/process.h"
 #include "daemon/admin/port.h"
@@ -880,6 +881,7 @@ int pl_server_run(const struct pl_config *config, FILE *out)
     struct pl_reason why = { { 0 } };
     int rc, exit_code;
 
+    pl_crash_report_to(&logger);
     pl_descriptors_raise_limit();
     pl_heap_keep_freed_memory();
     rc = current.server.admin.host[0] == '\0'

@@ -13,13 +13,15 @@ add_library(wire MODULE support/wire.c)
 target_include_directories(wire PRIVATE ${LUA_INCLUDE_DIRS})
 set_target_properties(wire PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-# Preloaded into programs of any build, sanitized or not, so it has no sanitizer itself.
-add_library(instructions MODULE support/instructions.c)
-target_include_directories(instructions PRIVATE ${LUA_INCLUDE_DIRS})
-target_compile_options(instructions PRIVATE -fno-sanitize=all)
-target_link_options(instructions PRIVATE -fno-sanitize=all)
-set_target_properties(instructions PROPERTIES PREFIX "")
-add_dependencies(wire instructions)
+# Preloaded into programs of any build, sanitized or not, so they have no sanitizer themselves.
+foreach(library instructions crashes)
+  add_library(${library} MODULE support/${library}.c)
+  target_include_directories(${library} PRIVATE ${LUA_INCLUDE_DIRS})
+  target_compile_options(${library} PRIVATE -fno-sanitize=all)
+  target_link_options(${library} PRIVATE -fno-sanitize=all)
+  set_target_properties(${library} PROPERTIES PREFIX "")
+  add_dependencies(wire ${library})
+endforeach()
 
 # Runs a program under a seccomp filter.
 add_executable(filtered support/filtered.c)

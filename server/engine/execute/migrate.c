@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/migrate.h"
 
+#include "base/crash.h"
 #include "base/deadline.h"
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
@@ -83,6 +84,8 @@ bool pl_migrate_is_raw(const struct pl_table_script *module, struct pl_bytes nam
 static int call_function(struct run *run)
 {
     struct pl_operation *put = &run->put;
+    struct pl_crash_context running = { "migration", run->table->name, run->name };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
     struct pl_item new;
     bool is_kept;
     int rc;
@@ -90,6 +93,7 @@ static int call_function(struct run *run)
     pl_buf_clear(&put->bytes);
     rc = pl_script_migrate(run->script, run->name, &put->asked.item, &put->arena, &put->bytes, &new, &is_kept,
                            run->why);
+    pl_crash_set_context(outer);
     if (rc != 0 || is_kept)
         return rc == PL_ESCRIPT ? reject(run, run->why->text) : rc;
     new.bytes = pl_arena_copy(&put->arena, new.bytes);

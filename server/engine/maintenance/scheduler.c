@@ -338,7 +338,9 @@ static bool step_migrations(struct pl_maintenance *m, struct pl_writer *writer,
     int rc;
 
     if (m->migrations == MIGRATIONS_UNKNOWN) {
-        m->migrations = pl_migration_is_wanted(writer->catalog) ? MIGRATIONS_WALKING : MIGRATIONS_NONE;
+        m->migrations = pl_migration_is_wanted(writer->catalog) && !m->options.holds_migrations
+                            ? MIGRATIONS_WALKING
+                            : MIGRATIONS_NONE;
         m->round = (struct pl_migration_round){ 0 };
         m->migration_due_ns = 0;
         m->migration_batch = conditions->newest_batch; /* it may have items from before the migration */

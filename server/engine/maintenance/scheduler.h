@@ -23,6 +23,7 @@ struct pl_maintenance_options {
     uint32_t expiry_period_ms;
     uint32_t stream_retention_ms;
     uint32_t purge_period_ms;
+    bool holds_migrations; /* only requests migrate items */
     struct pl_backfill_options backfill;
     const struct pl_logger *logger;
 };

@@ -100,6 +100,7 @@ static struct pl_maintenance *new_maintenance(struct pl_shard *shard)
         .backfill = { .left_out = shard->left_out,
                       .logger = shard->options.logger,
                       .keeps_bookmark = shard->member },
+        .holds_migrations = settings->is_held,
         .purge_period_ms = shard->options.purge_period_ms != 0 ? shard->options.purge_period_ms : 60000,
         .logger = shard->options.logger,
     };

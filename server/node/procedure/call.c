@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/call.h"
 
+#include "base/crash.h"
 #include "base/deadline.h"
 #include "base/feature.h"
 #include "engine/execute/remote_reads.h"
@@ -115,6 +116,8 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     struct pl_routine_call arguments = {
         .args = op->asked.item, .arena = &op->arena, .buf = scratch, .budget = runner->executor->budget
     };
+    struct pl_crash_context running = { "procedure", .name = op->asked.procedure };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
     struct pl_db_callbacks db = pl_runner_begin(runner, &options);
     struct pl_reason why;
     int rc;
@@ -131,7 +134,9 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
         op->features |= PL_FEATURE_PROCEDURES;
     else if (rc == 0 && runner->buffer.count > 0)
         op->plan.partition = runner->buffer.writes[0].plan.partition;
-    return pl_runner_hand_over(runner, op, rc, &why);
+    rc = pl_runner_hand_over(runner, op, rc, &why);
+    pl_crash_set_context(outer);
+    return rc;
 }
 
 /*

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/driver.h"
 
+#include "base/crash.h"
 #include "base/deadline.h"
 #include "base/sleeper.h"
 #include "engine/shard/cross_group.h"
@@ -88,18 +89,37 @@ struct pl_driver {
     uint64_t paced_since_ns;           /* 0: writes were not paced in that round */
 };
 
+struct thread_start {
+    void *(*body)(void *);
+    void *arg;
+};
+
+static void *start_thread(void *arg)
+{
+    struct thread_start start = *(struct thread_start *)arg;
+
+    free(arg);
+    return pl_crash_run_with_signal_stack(start.body, start.arg);
+}
+
 int pl_driver_thread(pthread_t *thread, const char *name, void *(*body)(void *), void *arg)
 {
+    struct thread_start *start;
     pthread_attr_t attributes;
     int rc;
 
     if (pthread_attr_init(&attributes) != 0)
         return PL_ENOMEM;
-    rc = pthread_attr_setstacksize(&attributes, LUA_STACK_BYTES);
-    if (rc == 0)
-        rc = pthread_create(thread, &attributes, body, arg);
+    start = malloc(sizeof *start);
+    rc = start == NULL ? PL_ENOMEM : pthread_attr_setstacksize(&attributes, LUA_STACK_BYTES);
+    if (rc == 0) {
+        *start = (struct thread_start){ body, arg };
+        rc = pthread_create(thread, &attributes, start_thread, start);
+    }
     if (rc == 0)
         pthread_setname_np(*thread, name);
+    else
+        free(start);
     pthread_attr_destroy(&attributes);
     return rc == 0 ? 0 : PL_ENOMEM;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/dead_letters.h"
 
+#include "base/crash.h"
 #include "model/json/json.h"
 
 enum { PURGE_LETTERS_MAX = 500, PURGE_BYTES_MAX = 256 << 10 };
@@ -82,8 +83,11 @@ static int find(struct work *work)
 static int replay_one(struct work *work)
 {
     struct pl_reason why = { .text = "" };
+    struct pl_crash_context running = { "trigger", work->source->table->name, work->source->trigger.name };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
     int rc = pl_trigger_replay(work->context, work->source, &work->letter, &why);
 
+    pl_crash_set_context(outer);
     if (rc != 0 && !pl_trigger_is_failure(rc))
         return pl_operation_refuse(work->op, rc, "%s", pl_reason_text(&why, rc));
     work->last = work->letter;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/trigger_internal.h"
 
+#include "base/crash.h"
+
 enum { STEPS_MAX = 8 };
 
 /*
@@ -151,9 +153,12 @@ static enum pl_lane_step take_retry(struct pl_trigger_context *context,
 enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                                   struct pl_trigger_lane *at, uint64_t applied)
 {
+    struct pl_crash_context running = { "trigger", source->table->name, source->trigger.name };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
     enum pl_lane_step step =
         at->is_for_retries ? take_retry(context, source, at) : take_step(context, source, at, applied);
 
+    pl_crash_set_context(outer);
     charge(source, at);
     return step;
 }
@@ -161,6 +166,10 @@ enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const stru
 void pl_trigger_finish_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                             struct pl_trigger_lane *at, const struct pl_trigger_commit *commit)
 {
+    struct pl_crash_context running = { "trigger", source->table->name, source->trigger.name };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
+
     pl_trigger_finish_window(context, source, at, commit);
+    pl_crash_set_context(outer);
     charge(source, at);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/job.h"
 
+#include "base/crash.h"
+
 #include <xxhash.h>
 
 enum {
@@ -58,6 +60,8 @@ static int store(const struct pl_job *job, struct pl_job_record *record, enum pl
 void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *result)
 {
     struct pl_routine_call call = { .http = &job->task->http, .due_s = due_s };
+    struct pl_crash_context running = { "job", .name = pl_str(job->routine->name) };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
     int rc = pl_task_begin(job->task, 0);
 
     result->ran = rc == 0;
@@ -65,6 +69,7 @@ void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *r
     if (rc == 0)
         rc = pl_script_call_routine(job->script, job->routine, &call, &job->task->db, &result->why);
     result->rc = pl_task_end(job->task, rc, &result->why);
+    pl_crash_set_context(outer);
     result->is_stopped =
         result->rc != 0 && !pl_task_is_interrupted(result->rc) && job->task->stop != PL_TASK_GOES_ON;
     if (result->rc != 0)

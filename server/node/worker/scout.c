@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/scout.h"
 
+#include "base/crash.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "model/wire.h"
@@ -215,11 +216,14 @@ static void call_function(struct run *run, const struct pl_operation *call,
     };
     struct pl_reason why = { 0 };
     struct pl_bytes printed;
+    struct pl_crash_context running = { "procedure", .name = call->asked.procedure };
+    const struct pl_crash_context *outer = pl_crash_set_context(&running);
 
     if (pl_operation_is_eval(call))
         (void)pl_eval(source->eval, call->asked.lua_source, &arguments, &db, &printed, &why);
     else if (routine != NULL)
         (void)pl_script_call_routine(source->script, routine, &arguments, &db, &why);
+    pl_crash_set_context(outer);
     pl_arena_deinit(&arena);
     pl_buf_deinit(&result);
 }
