@@ -4,15 +4,18 @@
 The navigation is the table of contents in docs/README.md. A file outside docs/ that a page links to is copied into
 the site, under repository/. A link to a missing file or heading is a warning, and so fails the build.
 """
+import json
 import logging
 import os
 import re
+from itertools import cycle
 from pathlib import Path
 from typing import Callable
 
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
+from pygments.formatters import HtmlFormatter
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -57,6 +60,8 @@ def on_config(config: MkDocsConfig) -> None:
         unlisted -= {path for _, path in entries}
     for path in sorted(unlisted):
         log.warning(f"docs/README.md does not list {path}")
+    guides = re.findall(r"^- \[(.+?)\]\(((?:start|build|operate)/.+?)\.md\): (.*)", (DOCS / "README.md").read_text(), re.M)
+    config.extra["guides"] = [{"title": title, "location": f"{path}.html", "summary": line} for title, path, line in guides]
 
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
@@ -87,13 +92,30 @@ def on_page_markdown(markdown: str, page: Page, **_) -> str:
     return replace_links(source, markdown, address)
 
 
+def label_cells(table: re.Match) -> str:
+    """Give each cell the heading of its column, which a phone shows above it."""
+    headings = cycle(re.sub(r'<.*?>|"', "", cell) for cell in re.findall(r"<th\b.*?</th>", table[0]))
+    return re.sub(r"<td\b", lambda _: f'<td data-heading="{next(headings)}"', table[0])
+
+
 def on_page_content(html: str, page: Page, **_) -> str:
     anchors.update((Path(page.file.abs_src_path), "#" + name) for name in re.findall(r'<h\d id="([^"]*)"', html))
+    html = re.sub(r"<table>.*?</table>", label_cells, html, flags=re.S)
     # GitHub needs a backslash before a bar in a table, even in code. MkDocs would show that backslash.
     return re.sub(r"<td\b.*?</td>", lambda cell: cell[0].replace("\\|", "|"), html)
 
 
-def on_post_build(**_) -> None:
+def shorten_search_index(path: Path) -> None:
+    """Leave out the pages for developers, and each page's entry as a whole, which repeats those of its sections."""
+    index = json.loads(path.read_text())
+    left_out = ("internals/", "repository/server/", "repository/tests/", "repository/bench/", "index.html")
+    index["docs"] = [entry for entry in index["docs"] if "#" in entry["location"] and not entry["location"].startswith(left_out)]
+    path.write_text(json.dumps(index))
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    shorten_search_index(Path(config.site_dir, "search/search_index.json"))
+    Path(config.site_dir, "syntax.css").write_text(HtmlFormatter().get_style_defs(".codehilite"))
     for page, target, anchor in links_to_anchors:
         if (target, anchor) not in anchors:
             log.warning(f"{page.relative_to(ROOT)} links to {target.relative_to(ROOT)}{anchor}, which is no heading")

@@ -10,6 +10,9 @@ theme:
   custom_dir: theme
   highlightjs: false # the theme would load it from another site
   navigation_depth: 2
+markdown_extensions:
+  - codehilite:
+      guess_lang: false
 plugins:
   - search:
       separator: '[^A-Za-z0-9_]+'
