@@ -10,6 +10,7 @@ add_library(pl_cli_copy STATIC
   follow.c
   items.c
   progress_file.c
+  rejections.c
   report.c
   sample.c
   schema.c

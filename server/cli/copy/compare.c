@@ -2,6 +2,7 @@
 #include "cli/copy/compare.h"
 
 #include "cli/copy/items.h"
+#include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
@@ -36,7 +37,7 @@ static int64_t expiry_of(const struct pl_copy_table *table, int side, struct pl_
 
 static bool is_expired(const struct pl_copy_table *table, int side, struct pl_item item)
 {
-    int64_t now_s = (pl_copy_source_now_ms(table->copy) + CLOCK_ERROR_MS) / 1000,
+    int64_t now_s = (pl_copy_expiry_now_ms(table->copy) + CLOCK_ERROR_MS) / 1000,
             at_s = expiry_of(table, side, item);
 
     return at_s <= now_s && at_s >= now_s - EXPIRY_AGE_MAX_S;
@@ -194,6 +195,7 @@ static int replace(struct pl_copy_table *table, struct pl_copy_row *rows, size_t
         const char *difference = compare(table, &rows[i]).difference;
 
         if (difference == NULL) {
+            pl_copy_rejections_remove(table, rows[i].canonical_key);
             rc = pl_copy_sample_add(table, &rows[i], 1);
             continue;
         }

@@ -8,6 +8,7 @@
 #include "cli/copy/follow.h"
 #include "cli/copy/items.h"
 #include "cli/copy/progress_file.h"
+#include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
@@ -145,9 +146,11 @@ static int scan(struct pl_copy_table *table, struct pl_reason *why)
 {
     const struct pl_copy_options *options = &table->copy->options;
     enum pl_copy_side side = table->phase == PL_COPY_SCANNING_SOURCE ? PL_COPY_SOURCE : PL_COPY_TARGET;
-    int rc = options->compares ? pl_copy_compare_pages(table, side, options->writes, why)
-                               : pl_copy_items_scan(table, side, write_scanned, why);
+    int rc;
 
+    pl_copy_follow_stop_skipping(table);
+    rc = options->compares ? pl_copy_compare_pages(table, side, options->writes, why)
+                           : pl_copy_items_scan(table, side, write_scanned, why);
     table->copy->has_backlog = table->copy->has_unsaved_progress = true;
     if (rc == 0 && pl_copy_items_are_scanned(table))
         enter(table,
@@ -194,19 +197,40 @@ static int add_indexes(struct pl_copy_table *table, struct pl_reason *why)
     return rc == 0 && is_complete && table->phase == PL_COPY_INDEXING ? begin_following(table, why) : rc;
 }
 
+/* A retry can leave new writes in doubt, so it comes first. */
+static int repeat_failed_writes(struct pl_copy_table *table, struct pl_reason *why)
+{
+    int rc = pl_copy_rejections_retry(table, why);
+
+    return rc != 0 ? rc : pl_copy_follow_resolve_doubts(table, why);
+}
+
 /* The check describes both sides again, so it can also find a new index. */
 static int finish(struct pl_copy_table *table, struct pl_reason *why)
 {
     int rc = pl_copy_sample_check(table, why);
 
     if (rc == 0)
-        rc = pl_copy_follow_resolve_doubts(table, why);
+        rc = repeat_failed_writes(table, why);
     if (rc != 0 || has_index_to_add(table))
         return rc;
     pl_copy_sample_give_up(table);
     enter(table, PL_COPY_FINISHED);
     table->lag_ms = 0;
     return 0;
+}
+
+/* A target that this copy has created got the source's time to live, which its last description may not show yet. */
+static void check_clocks(struct pl_copy_table *table)
+{
+    const struct pl_copy *copy = table->copy;
+    int64_t ahead_ms = copy->clock_offsets_ms[PL_COPY_TARGET] - copy->clock_offsets_ms[PL_COPY_SOURCE];
+    bool expires_items = table->sides[PL_COPY_TARGET].ttl_attribute[0] != '\0' ||
+                         (table->creates_target && table->sides[PL_COPY_SOURCE].ttl_attribute[0] != '\0');
+
+    if (copy->options.writes && expires_items && ahead_ms > PL_COPY_CLOCK_SKEW_MS_MAX)
+        pl_copy_demand_comparison(
+            table, "the target's clock is ahead of the source's, so items may expire early there");
 }
 
 static int advance(struct pl_copy_table *table, struct pl_reason *why)
@@ -231,6 +255,10 @@ static int advance(struct pl_copy_table *table, struct pl_reason *why)
     if (rc == 0 && table->phase == PL_COPY_FOLLOWING && !has_index_to_add(table) &&
         (!follows || pl_copy_follow_is_finished(table)))
         rc = finish(table, why);
+    else if (rc == 0 && pl_progress_now_ms() >= table->rejections.next_retry_ms)
+        rc = pl_copy_rejections_retry(table, why);
+    if (rc == 0)
+        check_clocks(table);
     return rc;
 }
 
@@ -263,7 +291,7 @@ static int run_rounds(struct pl_copy *copy, struct pl_reason *why)
         copy->has_backlog = false;
         rc = for_each_table(copy, advance, why);
         if (rc == 0 && is_quiet_at(copy, begun_ms))
-            rc = for_each_table(copy, pl_copy_follow_resolve_doubts, why);
+            rc = for_each_table(copy, repeat_failed_writes, why);
         if (rc == PL_ETRIMMED)
             (void)pl_copy_progress_save(copy, NULL);
         if (rc == 0 && copy->has_unsaved_progress)
@@ -338,6 +366,7 @@ static void deinit_table(struct pl_copy_table *table)
     free(table->shards);
     pl_copy_rows_deinit(&table->suspects);
     pl_copy_rows_deinit(&table->in_doubt);
+    pl_copy_rejections_deinit(&table->rejections);
     pl_copy_report_close(table);
 }
 

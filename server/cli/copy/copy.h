@@ -19,6 +19,9 @@
  * Each step is complete before the next begins. Otherwise an item that a scan has read could overwrite a newer version whose
  * record is already consumed.
  *
+ * A record is skipped only if it was read before the scan began, so a wrong clock cannot hide a change. Only --no-scan must
+ * trust the records' times.
+ *
  * A write that has failed without a clear refusal is *in doubt*: it may still arrive, after a newer one. So its key is refreshed
  * once more later.
  *
@@ -31,7 +34,8 @@ enum {
     PL_COPY_ID_MAX = 1100,
     PL_COPY_NAME_MAX = 256,
     PL_COPY_SHARD_TEXT_MAX = 128,
-    PL_COPY_SAMPLE_SLOTS = 128
+    PL_COPY_SAMPLE_SLOTS = 128,
+    PL_COPY_CLOCK_SKEW_MS_MAX = 5 * 60000 /* if the two sides differ by more, one clock is wrong */
 };
 
 #define PL_COPY_REPAIR_WARNING "Use --repair only on a target that no application writes"
@@ -58,6 +62,23 @@ struct pl_copy_rows {
     struct pl_copy_row *all;
     size_t count, capacity;
     struct pl_arena arena; /* of the keys, and of scanned items */
+};
+
+struct pl_copy_rejection {
+    struct pl_bytes key, canonical_key; /* as in a row */
+    char *memory;                       /* of both keys */
+    bool is_delete;
+};
+
+/** See rejections.h. Zeroed memory is an empty list. */
+struct pl_copy_rejections {
+    struct pl_copy_rejection *all; /* sorted by canonical key */
+    size_t count;
+
+    /* These are not saved. */
+    uint64_t reported_count, accepted_count;
+    uint64_t next_retry_ms; /* monotonic */
+    bool is_retrying;
 };
 
 /** What is remembered of an item. Zeroes stand for an absent one. */
@@ -90,7 +111,7 @@ struct pl_copy_shard {
     char sequence
         [PL_COPY_SHARD_TEXT_MAX]; /* of the last record if `has_record`, or else where the shard starts */
     bool has_record, is_finished;
-    bool is_before_start; /* all of its records so far are older than the copy */
+    bool is_before_start; /* all of its records so far are older than the copy, and no scan has begun */
     struct pl_copy_anchor anchor;
 
     /* These are not saved. */
@@ -136,6 +157,7 @@ struct pl_copy_table {
     uint64_t scanned_count, changed_count, rejected_count, different_count;
     uint64_t unrepaired_count;    /* items that differed when --repair read them back */
     struct pl_copy_rows in_doubt; /* keys, which may repeat */
+    struct pl_copy_rejections rejections;
     struct pl_copy_sampled sample[PL_COPY_SAMPLE_SLOTS];
 
     /* The checks of the sample. */
@@ -169,10 +191,10 @@ struct pl_copy {
     cJSON *progress;
     FILE *progress_lock;
     bool has_unsaved_progress;
-    bool has_ended;                 /* nothing more will be written */
-    bool has_backlog;               /* the next round begins without a pause */
-    int64_t source_clock_offset_ms; /* from the monotonic clock */
-    uint64_t active_ms;             /* monotonic: when --until-quiet began to count */
+    bool has_ended;                               /* nothing more will be written */
+    bool has_backlog;                             /* the next round begins without a pause */
+    int64_t clock_offsets_ms[PL_COPY_SIDE_COUNT]; /* from the monotonic clock */
+    uint64_t active_ms;                           /* monotonic: when --until-quiet began to count */
     uint64_t paced_until_us, shown_ms;
 };
 

@@ -4,6 +4,7 @@
 #include "cli/client/json_member.h"
 #include "cli/copy/compare.h"
 #include "cli/copy/items.h"
+#include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/schema.h"
 #include "model/json/writer.h"
@@ -232,6 +233,7 @@ static int report_row(void *state, const struct pl_swap *swap, const char *reaso
 
     if (reason != NULL)
         return pl_copy_report_rejected(job->table, &row, reason, why);
+    pl_copy_rejections_remove(job->table, swap->key);
     for (size_t i = 0; i < job->count; i++)
         if (job->rows[i].is_refused && pl_bytes_equal(job->rows[i].canonical_key, swap->key))
             job->rows[i].is_refused = false;

@@ -173,6 +173,12 @@ int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why)
     return rc;
 }
 
+void pl_copy_follow_stop_skipping(struct pl_copy_table *table)
+{
+    for (size_t i = 0; i < table->shard_count; i++)
+        table->shards[i].is_before_start = table->shards[i].may_be_trimmed = false;
+}
+
 /* The tables are described after the listing, because deleting a table or replacing its stream also disables the stream. */
 static int list_again(struct pl_copy_table *table, struct pl_reason *why)
 {

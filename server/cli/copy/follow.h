@@ -9,6 +9,9 @@
 /** Choose the stream and the positions of a new copy, before its scan. A repair does without a stream that has ended. */
 int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why);
 
+/** Call this before a scan reads anything. Each record from then on is copied, whatever time it shows. */
+void pl_copy_follow_stop_skipping(struct pl_copy_table *table);
+
 /**
  * Read one page of each shard, and refresh its keys in the target. Shards are listed first if `next_listing_ms` has come.
  * PL_ETRIMMED: there is a gap, so changes may have been missed. After any failure the positions must not be used again.

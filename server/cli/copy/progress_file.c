@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "cli/copy/follow.h"
 #include "cli/copy/items.h"
+#include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
 #include "cli/format/output.h"
@@ -12,6 +13,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/param.h>
 
 enum { FORMAT = 1, FILE_BYTES_MAX = 256 << 20 };
 
@@ -119,6 +121,25 @@ static int read_sampled(struct pl_copy_table *table, const cJSON *saved, struct 
     return rc == 0 && slot == NULL ? PL_ENOMEM : rc;
 }
 
+/* The count can include rejections without a key: those beyond the list's limit, and those of older releases. */
+static int read_rejections(struct pl_copy_table *table, const cJSON *saved, struct pl_reason *why)
+{
+    const cJSON *each = cJSON_GetArrayItem(pl_json_get(saved, "rejections"), 0);
+    struct pl_arena arena = { 0 };
+    int rc = 0;
+
+    for (; each != NULL && rc == 0; each = each->next) {
+        struct pl_copy_row row = { 0 };
+
+        rc = pl_copy_row_set_key(&row, table, pl_str(pl_json_get_text(each, "key", "")), &arena, why);
+        if (rc == 0)
+            rc = pl_copy_rejections_add(table, &row, is_set(each, "delete"), &(bool){ false });
+    }
+    pl_arena_deinit(&arena);
+    table->rejected_count = MAX(table->rejected_count, natural(saved, "rejected"));
+    return rc;
+}
+
 static int read_lists(struct pl_copy_table *table, const cJSON *segments, const cJSON *shards)
 {
     const cJSON *each;
@@ -141,7 +162,8 @@ static int read_lists(struct pl_copy_table *table, const cJSON *segments, const 
             return PL_ENOMEM;
         shard->has_record = is_set(each, "has_record");
         shard->is_finished = is_set(each, "finished");
-        shard->is_before_start = is_set(each, "before_start");
+        /* A scan may have begun after the last save. */
+        shard->is_before_start = is_set(each, "before_start") && !table->copy->options.scans;
         pl_text_fill(shard->anchor.sequence, sizeof shard->anchor.sequence,
                      pl_json_get_text(each, "anchor", ""));
         shard->anchor.hash = read_hash(each, "anchor_hash");
@@ -164,12 +186,13 @@ static int read_position(struct pl_copy_table *table, const cJSON *saved, struct
     table->followed_ms = (int64_t)natural(saved, "followed_ms");
     table->scanned_count = natural(saved, "scanned");
     table->changed_count = natural(saved, "changed");
-    table->rejected_count = natural(saved, "rejected");
     table->different_count = natural(saved, "different");
     table->unrepaired_count = natural(saved, "unrepaired");
     table->must_compare = is_set(saved, "must_compare");
     table->may_have_unsaved_writes = !is_set(saved, "ended");
     table->wants_check = true;
+    if (read_rejections(table, saved, why) != 0)
+        return invalid(table->copy, why);
     cJSON_ArrayForEach(key, sample)
     {
         if (read_sampled(table, key, why) != 0)
@@ -244,6 +267,16 @@ static void write_sample(cJSON *sample, const struct pl_copy_table *table)
     }
 }
 
+static void write_rejections(cJSON *array, const struct pl_copy_rejections *rejections)
+{
+    for (size_t i = 0; i < rejections->count; i++) {
+        cJSON *saved = pl_json_add_object(array, NULL);
+
+        pl_json_add_bytes(saved, "key", rejections->all[i].key);
+        pl_json_add_if_true(saved, "delete", rejections->all[i].is_delete);
+    }
+}
+
 static void write_lists(cJSON *saved, const struct pl_copy_table *table)
 {
     cJSON *segments = pl_json_add_array(saved, "segments"), *shards = pl_json_add_array(saved, "shards");
@@ -290,6 +323,7 @@ static void write_position(cJSON *saved, const struct pl_copy_table *table)
     pl_json_add_number(saved, "different", (double)table->different_count);
     pl_json_add_number(saved, "unrepaired", (double)table->unrepaired_count);
     write_lists(saved, table);
+    write_rejections(pl_json_add_array(saved, "rejections"), &table->rejections);
     write_sample(pl_json_add_array(saved, "sample"), table);
 }
 

@@ -4,6 +4,7 @@
 #include "base/folder.h"
 #include "base/text.h"
 #include "cli/copy/advice.h"
+#include "cli/copy/rejections.h"
 #include "cli/copy/schema.h"
 #include "cli/transfer/progress.h"
 #include "model/json/json.h"
@@ -74,13 +75,16 @@ static int save_row(struct pl_copy_table *table, enum pl_copy_side side, const s
 int pl_copy_report_rejected(struct pl_copy_table *table, const struct pl_copy_row *row, const char *reason,
                             struct pl_reason *why)
 {
+    bool is_new;
     int rc;
 
     pthread_mutex_lock(&table->copy->lock);
-    if (table->rejected_count++ < SHOWN_REJECTIONS_MAX)
+    rc = pl_copy_rejections_add(table, row, row->items[PL_COPY_SOURCE].len == 0, &is_new);
+    if (is_new && table->rejections.reported_count++ < SHOWN_REJECTIONS_MAX)
         pl_progress_note("%s: rejected %.*s: %s", table->sides[PL_COPY_SOURCE].name, (int)row->key.len,
                          row->key.data, reason);
-    rc = save_row(table, PL_COPY_SOURCE, row, reason, why);
+    if (rc == 0 && (is_new || !table->rejections.is_retrying))
+        rc = save_row(table, PL_COPY_SOURCE, row, reason, why);
     pthread_mutex_unlock(&table->copy->lock);
     return rc;
 }
@@ -217,6 +221,9 @@ bool pl_copy_report_result(const struct pl_copy_table *table)
     if (table->phase != PL_COPY_FINISHED)
         pl_progress_note("%s: the stream is quiet but still enabled, so the source can have later changes",
                          name);
+    if (table->rejections.accepted_count > 0)
+        pl_progress_note("%s: the target has since accepted %" PRIu64 " of the items in %s.rejected", name,
+                         table->rejections.accepted_count, target);
     if (table->rejected_count > 0)
         pl_progress_note("%s: the target has refused the writes in %s.rejected. Remove the cause, and run "
                          "the command again with --repair. " PL_COPY_REPAIR_WARNING,

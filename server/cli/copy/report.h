@@ -9,7 +9,7 @@
  * TARGET.replaced are in the current folder, and are only appended to.
  */
 
-/** Save and count a row that the target has refused. Any thread may call it. */
+/** Save and count a row that the target has refused, unless only its retry has failed. Any thread may call it. */
 int pl_copy_report_rejected(struct pl_copy_table *table, const struct pl_copy_row *row, const char *reason,
                             struct pl_reason *why);
 /** Save the row's target item. */

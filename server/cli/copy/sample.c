@@ -11,8 +11,6 @@
 
 #include <xxhash.h>
 
-enum { EXPIRY_MARGIN_S = 300 }; /* the target expires an item by its own clock */
-
 void pl_copy_demand_comparison(struct pl_copy_table *table, const char *cause)
 {
     if (!table->must_compare)
@@ -92,7 +90,8 @@ int pl_copy_sample_add(struct pl_copy_table *table, const struct pl_copy_row *ro
 
 static int list_keys(const struct pl_copy_table *table, struct pl_copy_rows *rows, struct pl_reason *why)
 {
-    int64_t soon_s = pl_copy_source_now_ms(table->copy) / 1000 + EXPIRY_MARGIN_S;
+    /* The target expires an item by its own clock. */
+    int64_t soon_s = (pl_copy_expiry_now_ms(table->copy) + PL_COPY_CLOCK_SKEW_MS_MAX) / 1000;
     int rc = 0;
 
     for (size_t i = 0; i < PL_COPY_SAMPLE_SLOTS && rc == 0; i++) {

@@ -5,6 +5,8 @@
 #include "cli/aws/reply.h"
 #include "cli/transfer/progress.h"
 
+#include <sys/param.h>
+
 enum { CREATION_MS = 10 * 60000 };
 
 static cJSON *request_for(const struct pl_copy_table *table, enum pl_copy_side side)
@@ -83,9 +85,7 @@ int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side,
     cJSON_Delete(response);
     if (pl_copy_schema_find(schema->description, "KeySchema", "KeyType", "HASH") == NULL)
         return pl_copy_client_malformed(client, "KeySchema", why);
-    if (side == PL_COPY_SOURCE)
-        table->copy->source_clock_offset_ms =
-            pl_aws_reply_date_ms(&client->http) - (int64_t)pl_progress_now_ms();
+    table->copy->clock_offsets_ms[side] = pl_aws_reply_date_ms(&client->http) - (int64_t)pl_progress_now_ms();
     return identify(schema, client->endpoint->aws.host, why);
 }
 
@@ -120,7 +120,14 @@ int pl_copy_schema_describe_both(struct pl_copy_table *table, struct pl_reason *
 
 int64_t pl_copy_source_now_ms(const struct pl_copy *copy)
 {
-    return (int64_t)pl_progress_now_ms() + copy->source_clock_offset_ms;
+    return (int64_t)pl_progress_now_ms() + copy->clock_offsets_ms[PL_COPY_SOURCE];
+}
+
+int64_t pl_copy_expiry_now_ms(const struct pl_copy *copy)
+{
+    return (int64_t)pl_progress_now_ms() +
+           MIN(copy->clock_offsets_ms[PL_COPY_SOURCE],
+               copy->clock_offsets_ms[PL_COPY_TARGET] + PL_COPY_CLOCK_SKEW_MS_MAX);
 }
 
 bool pl_copy_schema_has_stream(const struct pl_copy_table *table)

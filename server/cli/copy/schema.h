@@ -27,6 +27,9 @@ int pl_copy_schema_describe_both(struct pl_copy_table *table, struct pl_reason *
 /** The time by the source's clock, as its last description gave it. It can be a second behind. */
 int64_t pl_copy_source_now_ms(const struct pl_copy *copy);
 
+/** The source's time, but not much later than the target's. So one wrong clock cannot make a missing item look expired. */
+int64_t pl_copy_expiry_now_ms(const struct pl_copy *copy);
+
 bool pl_copy_schema_has_stream(const struct pl_copy_table *table);
 
 /** Fails if the target has other keys than its source, or is itself a source. */

@@ -4,20 +4,15 @@
 #include "cli/copy/compare.h"
 #include "cli/copy/duplicates.h"
 #include "cli/copy/items.h"
+#include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
 
-/*
- * An item can be absent because the source was restored to a time before it. If it was deleted instead, that record is
- * still to come, unless the stream has ended.
- */
-static size_t drop_unproven_deletes(const struct pl_copy_table *table, struct pl_copy_row *rows, size_t count)
+size_t pl_copy_drop_unproven_deletes(struct pl_copy_row *rows, size_t count)
 {
     size_t kept_count = 0;
 
-    if (!pl_copy_schema_has_stream(table))
-        return count;
     for (size_t i = 0; i < count; i++)
         if (rows[i].items[PL_COPY_SOURCE].len > 0 || !rows[i].lacks_removal)
             rows[kept_count++] = rows[i];
@@ -45,8 +40,17 @@ int pl_copy_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t 
 
     if (rc != 0)
         return rc;
-    count = drop_unproven_deletes(table, rows, count);
-    rc = pl_copy_duplicates_write(table, rows, count, pl_copy_items_write(table, rows, count, why), why);
+    /*
+     * An item can be absent because the source was restored to a time before it. If it was deleted instead, that record is
+     * still to come, unless the stream has ended.
+     */
+    if (pl_copy_schema_has_stream(table))
+        count = pl_copy_drop_unproven_deletes(rows, count);
+    rc = pl_copy_items_write(table, rows, count, why);
+    for (size_t i = 0; i < count && rc == 0; i++)
+        if (!rows[i].is_refused)
+            pl_copy_rejections_remove(table, rows[i].canonical_key);
+    rc = pl_copy_duplicates_write(table, rows, count, rc, why);
     if (rc == 0 && table->copy->options.compares)
         rc = read_back(table, rows, count, why);
     return rc != 0 ? rc : pl_copy_sample_add(table, rows, count);

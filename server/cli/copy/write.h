@@ -11,4 +11,7 @@
  */
 int pl_copy_write(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count, struct pl_reason *why);
 
+/** Remove the rows that the source lacks, but is not known to have deleted. Returns how many are left. */
+size_t pl_copy_drop_unproven_deletes(struct pl_copy_row *rows, size_t count);
+
 #endif
