@@ -22,6 +22,8 @@ enum {
     /* Each commit costs a restore one request. A large base is not copied again to save only a few of them. */
     BASE_COMMITS_MIN = 10000,
     BASE_BYTES_PER_COMMIT = 256 << 10,
+    CLOCK_SKEW_MS_MAX = 5000, /* between two machines that run the archiver */
+    VERIFIED_LONG_AGO_MS = 1,
 };
 
 static uint64_t wall_ms(void)
@@ -223,6 +225,15 @@ const struct pl_archive_commit_base *pl_collector_sound_base(const struct pl_col
     if (!has_intact_base(&c->head) || (c->verified.id == base->id && c->verified.damaged_commit != 0))
         return NULL;
     return base;
+}
+
+uint64_t pl_collector_unverified_ms(const struct pl_archive_commit_base *base)
+{
+    uint64_t now_ms = wall_ms(), last_ms = base->verified_ms != 0 ? base->verified_ms : base->began_ms;
+
+    if (last_ms > now_ms + CLOCK_SKEW_MS_MAX)
+        return UINT64_MAX;
+    return now_ms > last_ms ? now_ms - last_ms : 0;
 }
 
 static bool is_sound_base(const struct pl_collector *c, uint64_t base_id)
@@ -577,17 +588,19 @@ static int advance(struct pl_collector *c, struct pl_reason *why)
 
 /*
  * An archiver that keeps restarting never sees a verification fail for long enough. But the archive shows that none has
- * succeeded since one was due.
+ * succeeded since one was due. The next commit records that, so that no later time on the clock can make it look recent.
  */
-static bool is_verification_overdue(const struct pl_collector *c)
+static void note_overdue_verification(struct pl_collector *c)
 {
     const struct pl_archive_commit_base *base = pl_collector_sound_base(c);
+    uint64_t limit_ms =
+        c->options->verify_interval_ms + PL_COLLECTOR_PATIENCE_INTERVALS * c->options->interval_ms;
 
-    if (base == NULL || c->verified.id != 0 || c->options->runs_once)
-        return false;
-    return wall_ms() > (base->verified_ms != 0 ? base->verified_ms : base->began_ms) +
-                           c->options->verify_interval_ms +
-                           PL_COLLECTOR_PATIENCE_INTERVALS * c->options->interval_ms;
+    if (base == NULL || c->verified.id != 0 || c->options->runs_once ||
+        pl_collector_unverified_ms(base) <= limit_ms)
+        return;
+    c->needs_proof = true;
+    c->verified = (struct pl_archive_commit_base){ .id = base->id, .verified_ms = VERIFIED_LONG_AGO_MS };
 }
 
 int pl_collector_run_round(struct pl_collector *c, struct pl_reason *why)
@@ -597,8 +610,9 @@ int pl_collector_run_round(struct pl_collector *c, struct pl_reason *why)
 
     c->has_backlog = false;
     c->skipped_rc = 0;
+    note_overdue_verification(c);
     apply_verdict(c);
-    c->needs_proof |= (c->next.base_count > 0 && !has_intact_base(&c->next)) || is_verification_overdue(c);
+    c->needs_proof |= c->next.base_count > 0 && !has_intact_base(&c->next);
     /* The database learns of a loss at once, because the storage may refuse the commit that records it. */
     rc = has_intact_base(&c->head) && !has_intact_base(&c->next) ? report(c, why) : 0;
     skips_base = c->is_stopping && pl_collector_is_whole(&c->next);

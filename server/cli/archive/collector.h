@@ -66,6 +66,9 @@ bool pl_collector_is_whole(const struct pl_archive_commit *commit);
 /** The newest base, unless one of its commits is known to be lost. Otherwise NULL. */
 const struct pl_archive_commit_base *pl_collector_sound_base(const struct pl_collector *collector);
 
+/** The time since the base was verified, or else begun. UINT64_MAX if that is in the future, because a clock is or was wrong. */
+uint64_t pl_collector_unverified_ms(const struct pl_archive_commit_base *base);
+
 /** All commits of a base were read. If it is the newest, the writes count as protected. */
 void pl_collector_take_proof(struct pl_collector *collector, uint64_t base_id);
 

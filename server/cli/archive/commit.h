@@ -31,7 +31,8 @@ struct pl_archive_commit_base {
     uint64_t bytes;         /* of its pages */
     uint64_t began_ms;      /* by the archiver's clock */
     uint64_t from_ms, until_ms;
-    uint64_t verified_ms;    /* when an archiver last read all its commits, by that clock; 0: never */
+    uint64_t
+        verified_ms; /* when an archiver last read all its commits, by that clock; 0: never; 1: too long ago */
     uint64_t damaged_commit; /* one of them that an archiver could not read; 0: none */
 };
 

@@ -13,18 +13,19 @@ typedef int (*inspect_fn)(const struct pl_archive_options *options, struct pl_ti
                           struct pl_archive_commit *head, struct pl_reason *why);
 
 static int inspect(const struct pl_archive_options *options, struct pl_timeline *timeline, inspect_fn look,
-                   struct pl_reason *why)
+                   bool *has_base, struct pl_reason *why)
 {
     struct pl_archive_commit head = { 0 };
     int rc = look(options, timeline, &head, why);
 
+    *has_base |= head.base_count > 0;
     pl_archive_commit_deinit(&head);
     return rc;
 }
 
-/* A timeline that cannot be read must not hide the others. */
+/* A timeline that cannot be read must not hide the others. Sets `*has_base` if any has a complete base. */
 static int inspect_all(const struct pl_archive_options *options, struct pl_timeline *timeline,
-                       inspect_fn look, struct pl_reason *why)
+                       inspect_fn look, bool *has_base, struct pl_reason *why)
 {
     struct pl_timeline_names names;
     size_t failed_count = 0;
@@ -32,12 +33,12 @@ static int inspect_all(const struct pl_archive_options *options, struct pl_timel
 
     if (options->timeline != NULL) {
         rc = pl_timeline_choose(timeline, options->timeline, why);
-        return rc != 0 ? rc : inspect(options, timeline, look, why);
+        return rc != 0 ? rc : inspect(options, timeline, look, has_base, why);
     }
     rc = pl_timeline_list_names(timeline, &names, why);
     for (size_t i = 0; rc == 0 && i < names.count; i++) {
         memcpy(timeline->name, names.each[i], sizeof timeline->name);
-        rc = inspect(options, timeline, look, why);
+        rc = inspect(options, timeline, look, has_base, why);
         if (rc == 0 || rc == PL_ECANCELLED || names.count == 1)
             continue;
         fflush(stdout);
@@ -260,7 +261,7 @@ static int print_timeline(const struct pl_archive_options *options, struct pl_ti
 int pl_archive_list(const struct pl_archive_options *options, struct pl_timeline *timeline,
                     struct pl_reason *why)
 {
-    return inspect_all(options, timeline, print_timeline, why);
+    return inspect_all(options, timeline, print_timeline, &(bool){ false }, why);
 }
 
 /* Replaces `head` with the newest commit. */
@@ -299,5 +300,11 @@ static int verify_timeline(const struct pl_archive_options *options, struct pl_t
 int pl_archive_verify(const struct pl_archive_options *options, struct pl_timeline *timeline,
                       struct pl_reason *why)
 {
-    return inspect_all(options, timeline, verify_timeline, why);
+    bool has_base = false;
+    int rc = inspect_all(options, timeline, verify_timeline, &has_base, why);
+
+    if (rc != 0 || has_base)
+        return rc;
+    return pl_reason_set(why, PL_ENOTFOUND, "nothing can be restored, because %s complete base",
+                         options->timeline != NULL ? "this timeline has no" : "no timeline has a");
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/archive/maintainer.h"
 
-#include "base/clock.h"
 #include "cli/format/cancel.h"
 
 #include <inttypes.h>
@@ -123,10 +122,7 @@ int pl_maintainer_verify_now(struct pl_maintainer *m, struct pl_reason *why)
 
 static bool is_due_or_cheap(const struct pl_collector *c, const struct pl_archive_commit_base *base)
 {
-    struct pl_clock clock = pl_clock_system();
-    uint64_t last_ms = base->verified_ms != 0 ? base->verified_ms : base->began_ms;
-
-    return (uint64_t)llabs(pl_clock_wall_ms(&clock) - (int64_t)last_ms) >= c->options->verify_interval_ms ||
+    return pl_collector_unverified_ms(base) >= c->options->verify_interval_ms ||
            (c->head.number - base->first_commit < CHEAP_COMMITS &&
             base->bytes + c->head.log_bytes < CHEAP_BYTES);
 }

@@ -4,6 +4,7 @@ local bucket = require "bucket"
 local cluster = require "cluster"
 local eventually = require "eventually"
 local server = require "server"
+local surroundings = require "surroundings"
 local workbench = require "workbench"
 
 local YEAR_MS = 365 * 86400 * 1000
@@ -85,6 +86,29 @@ describe("an archive whose storage fails #direct", function()
     wait_until("the lag shows", function() return lag_ms() > YEAR_MS end)
     assert.not_matches("a new base follows", store:log())
     rule ""
+    wait_until("the lag ends", function() return lag_ms() < YEAR_MS end)
+  end)
+
+  it("does not trust a verification in the future, even when that time has come", function()
+    local clock = at.folder .. "/clock"
+    surroundings.set_clock(clock, 600)
+    store.environment = store.environment .. " " .. surroundings.environment(clock)
+    for _ = 1, 3 do once() end
+    rule 'commit == 1 && error(400, "SomethingNew")'
+    for _, ahead_s in ipairs { 0, 600 } do
+      surroundings.set_clock(clock, ahead_s)
+      local archiver = store:start(at.server.address, "--interval 500ms")
+      for _ = 1, 3 do
+        local before = last_commit()
+        put()
+        wait_until("a commit follows", function() return last_commit() > before end)
+      end
+      wait_until("the lag shows", function() return lag_ms() > YEAR_MS end)
+      assert.not_matches("a new base follows", store:log())
+      store:stop(archiver, "KILL")
+    end
+    rule ""
+    store:start(at.server.address)
     wait_until("the lag ends", function() return lag_ms() < YEAR_MS end)
   end)
 

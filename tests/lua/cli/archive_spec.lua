@@ -349,7 +349,11 @@ describe("an archive in a folder #direct", function()
     store:run("restore", "whole", "restored 50 items")
     for number = last, 2, -1 do at:run("rm " .. object(number)) end
     assert.matches("restorable +nothing, until a base is complete.*base +unfinished", store:run "archive list")
+    store:fails("archive verify", "", "no timeline has a complete base")
+    local unfinished = store:timelines()[1].name
+    once()
     store:run("archive verify", "", "which has no complete base")
+    store:fails("archive verify", "--timeline " .. unfinished, "this timeline has no complete base")
   end)
 
   it("removes a file that an upload left unfinished a day ago, and no newer one", function()
