@@ -2,6 +2,7 @@
 #include "model/global.h"
 
 #include "base/fields.h"
+#include "model/global_message.h"
 
 /*
  * Numbers are little-endian, and texts have a length u32:
@@ -34,7 +35,7 @@ int pl_timestamp_compare(struct pl_timestamp a, struct pl_timestamp b)
 
 const char *pl_global_state_name(enum pl_global_state state)
 {
-    static const char *const names[] = { "joining", "copying", "active", "leaving", "detached" };
+    static const char *const names[] = { "joining", "copying", "active", "leaving", PL_GLOBAL_DETACHED_NAME };
 
     return names[state];
 }

@@ -5,11 +5,14 @@
 //   TARGET port target        the link leads to that port of 127.0.0.1
 //   DELAY port ms             in each direction
 //   STATE port up|cut|mute    cut: connections are reset. mute: they stay open, and nothing arrives
+//   HOLD port text            lines with this text are held back, while others pass
+//   HELD port                 how many lines are held
+//   RELEASE port              they are delivered, and no more are held
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
 
 /** @typedef {import("node:net").Socket} Socket */
-/** @typedef {{ target: number, delayMs: number, state: string, sockets: Set<Socket> }} Link */
+/** @typedef {{ target: number, delayMs: number, state: string, sockets: Set<Socket>, holds: string, held: (() => void)[] }} Link */
 
 const WINDOW_BYTES = 8 << 20; // on the way in one direction, like a TCP window
 
@@ -23,6 +26,16 @@ const links = new Map();
 const listen = (server) => new Promise((resolve) => server.listen(0, "127.0.0.1", () =>
   resolve(/** @type {import("node:net").AddressInfo} */ (server.address()).port)));
 
+/** @param {Link} link @param {Socket} to @param {Buffer} bytes */
+function writeOrHold(link, to, bytes) {
+  if (link.holds === "") return void to.write(bytes);
+  for (const line of bytes.toString("latin1").split(/(?<=\n)/)) {
+    const write = () => void to.write(line, "latin1");
+    if (line.includes(link.holds)) link.held.push(write);
+    else write();
+  }
+}
+
 /** @param {Link} link @param {Socket} from @param {Socket} to */
 function pass(link, from, to) {
   /** @type {{ dueMs: number, bytes: Buffer }[]} */
@@ -35,7 +48,7 @@ function pass(link, from, to) {
       const { bytes } = queue[0];
       queue.shift();
       queuedBytes -= bytes.length;
-      if (link.state === "up" && !to.destroyed) to.write(bytes);
+      if (link.state === "up" && !to.destroyed) writeOrHold(link, to, bytes);
     }
     to.uncork();
     flow();
@@ -57,7 +70,7 @@ function pass(link, from, to) {
 
 async function open() {
   /** @type {Link} */
-  const link = { target: 0, delayMs: 0, state: "up", sockets: new Set() };
+  const link = { target: 0, delayMs: 0, state: "up", sockets: new Set(), holds: "", held: [] };
   const port = await listen(createServer((from) => {
     if (link.state === "cut" || link.target === 0) return from.destroy();
     const to = connect(link.target, "127.0.0.1");
@@ -69,13 +82,18 @@ async function open() {
 }
 
 /** @param {string[]} words */
-async function obey([command, port, value]) {
+async function obey([command, port, ...rest]) {
   if (command === "OPEN") return open();
-  const link = links.get(Number(port));
+  const link = links.get(Number(port)), value = rest.join(" ");
   if (!link) throw new Error(`there is no link ${port}`);
+  if (command === "HELD") return link.held.length;
   if (command === "TARGET") link.target = Number(value);
   else if (command === "DELAY") link.delayMs = Number(value);
-  else if (value !== link.state) {
+  else if (command === "HOLD") link.holds = value;
+  else if (command === "RELEASE") {
+    link.holds = "";
+    link.held.splice(0).forEach((write) => write());
+  } else if (value !== link.state) {
     if (value !== "mute") link.sockets.forEach((socket) => socket.destroy()); // a muted connection has lost bytes
     link.state = value;
   }

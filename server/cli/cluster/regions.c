@@ -7,6 +7,7 @@
 #include "cli/cluster/admin.h"
 #include "cli/cluster/region_list.h"
 #include "cli/shell/grid.h"
+#include "model/global_message.h"
 #include "model/json/json.h"
 #include "model/json/tree.h"
 #include "model/table.h"
@@ -90,7 +91,7 @@ static bool is_final(const struct pl_admin *admin, int rc, const struct pl_reaso
     if (rc != PL_EINVALID)
         return rc == 0 || pl_admin_is_refused(admin, rc, why);
     if (pl_admin_has_code(why, PL_ECLOSED))
-        return strstr(why->text, " is detached") != NULL;
+        return strstr(why->text, PL_GLOBAL_IS_DETACHED) != NULL;
     return !pl_admin_has_code(why, PL_ENOTLEADER) && !pl_admin_has_code(why, PL_EUNSURE);
 }
 

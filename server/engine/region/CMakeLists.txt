@@ -7,6 +7,7 @@ add_library(pl_engine_region STATIC
   identity.c
   lifecycle.c
   list.c
+  membership.c
   message.c
   notes.c
   regions.c

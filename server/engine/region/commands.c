@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/commands.h"
 
-#include "engine/catalog/schema_region.h"
 #include "engine/region/confirm.h"
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
@@ -10,308 +9,110 @@
 #include "engine/region/settings.h"
 
 struct command {
-    struct pl_region_view view; /* of the region that asks */
-    bool has_begun;             /* an earlier attempt has sent its request, or blocked the table */
-    bool is_forced, drops, always_stores;
-    bool has_token;   /* it has renewed the token */
-    bool has_founded; /* it has made the table global */
-    bool has_added_stream, has_probed;
-    uint64_t tokens;           /* what `command_tokens` is, unless another command has renewed one */
-    uint32_t invitations;      /* the JOINs that it has sent */
-    struct pl_reason refusal;  /* of the newcomer, while the table is made local again; empty: none */
-    uint32_t refusals;         /* of its request */
-    uint32_t doubts;           /* attempts in which another region has not confirmed the token */
-    uint64_t token_at_address; /* of the region that asks; 0: unknown */
+    bool has_begun; /* an earlier attempt has sent its request */
+    bool is_forced, drops;
+    bool has_token;    /* it has renewed the token */
+    uint32_t refusals; /* of its request */
+    uint32_t doubts;   /* attempts in which another region has not confirmed the token */
+
+    /* What an ADD needs in order to undo its changes. */
+    uint64_t founder;         /* the incarnation with which it has made the table global; 0: none */
+    uint32_t stream_table_id; /* of the table to which it has added a stream; 0: none */
+    bool is_inviting;         /* its JOIN has no reply yet */
+    bool may_have_newcomer;   /* a JOIN of this or a concurrent ADD has ended without a refusal */
+    int failure_rc;           /* not 0: it is undoing, and will then fail with this and `failure` */
+    struct pl_reason failure;
 };
 
-static bool has_incarnation(const struct pl_table *table)
+/* ---- undoing an ADD ----------------------------------------------------------------------------------- */
+
+/*
+ * An ADD makes the table global, and may add a stream, before it sends JOIN. Any failure undoes that, unless a region may
+ * have joined. Such a region is listed here only later. So an ADD does not undo while another waits for the reply to its JOIN,
+ * and sends no JOIN while another undoes.
+ */
+
+enum { UNDO_DEADLINE = 300 }; /* in tenths of `hello_ms`: enough for another ADD's JOIN, and an election */
+
+static bool is_inviting(const struct command *command)
 {
-    return table != NULL && table->global != NULL && table->global->own != 0;
+    return command->is_inviting;
 }
 
-/* ---- requests of other regions ------------------------------------------------------------------------ */
-
-/* NULL: the flow has failed. */
-static struct command *take_view(struct pl_flow *flow)
+static bool is_undoing(const struct command *command)
 {
-    struct command *command = pl_flow_state(flow, sizeof *command);
-    struct pl_reason why;
-    int rc;
-
-    if (command == NULL)
-        return NULL;
-    rc = pl_region_view_read(flow, &flow->request, flow->region, &command->view, &why);
-    if (rc == 0)
-        return command;
-    pl_flow_refuse(flow, rc, &why);
-    return NULL;
+    return command->failure_rc != 0;
 }
 
-/* A region counts the items here before it asks this one to join. It also learns why that would be refused. */
-static void put_obstacle(struct pl_flow *flow)
+static bool any_add(const struct pl_flow *flow, bool (*holds)(const struct command *command))
 {
-    struct pl_reason why;
-    int rc = 0;
-
-    if (!pl_message_flag(&flow->request, "count") || has_incarnation(flow->table))
-        return;
-    if (pl_regions_index(flow->regions, flow->region) == PL_REGION_UNKNOWN)
-        rc = pl_region_refuse_unlisted(flow, flow->region, &why);
-    else if (flow->table != NULL)
-        rc = pl_schema_check_may_be_global(flow->table, &why);
-    if (rc != 0)
-        pl_message_put_text(&flow->out, "obstacle", pl_str(why.text));
-}
-
-static void answer_view(struct pl_flow *flow)
-{
-    const struct command *command = flow->state;
-
-    pl_flow_begin_reply(flow);
-    pl_region_view_write(flow);
-    if (command != NULL)
-        pl_region_settings_offer(flow, &command->view);
-    if (command != NULL && command->token_at_address != 0)
-        pl_message_put_number(&flow->out, "your_token", command->token_at_address);
-    if (flow->partitions != NULL)
-        pl_message_put_number(&flow->out, "items", pl_flow_items(flow));
-    put_obstacle(flow);
-    pl_flow_reply(flow);
-}
-
-static void count_and_answer(struct pl_flow *flow)
-{
-    if (flow->table != NULL && pl_message_flag(&flow->request, "count"))
-        pl_flow_survey(flow, false, answer_view);
-    else
-        answer_view(flow);
-}
-
-/* After KNOW all groups act on the list. An earlier change may be in the catalog here, but not yet there: storing it again waits. */
-static void store_and_answer(struct pl_flow *flow, const struct pl_global *global)
-{
-    if (((const struct command *)flow->state)->always_stores)
-        pl_flow_change(flow, PL_REGION_SET, global, pl_str(""), count_and_answer);
-    else
-        pl_flow_store(flow, global, count_and_answer);
-}
-
-static void merge_and_answer(struct pl_flow *flow)
-{
-    struct command *command = flow->state;
-    struct pl_global global = *flow->table->global;
-    struct pl_region_view view;
-    struct pl_reason why;
-    int rc = pl_region_identity_view(flow, &view, &why);
-
-    if (rc != 0 && !command->always_stores) {
-        count_and_answer(flow);
-        return;
-    }
-    if (rc == 0 && view.global.own == command->view.global.own && view.global.state != PL_GLOBAL_DETACHED)
-        command->token_at_address = view.token != 0 ? view.token : command->view.token;
-    if (rc == 0)
-        rc = pl_region_merge(flow, &global, &view, &why);
-    if (rc == 0)
-        store_and_answer(flow, &global);
-    else
-        pl_flow_refuse(flow, rc, &why);
-}
-
-static bool has_news(const struct pl_global *global, const struct pl_global *theirs)
-{
-    for (uint32_t i = 0; i < theirs->incarnation_count; i++) {
-        const struct pl_incarnation *news = &theirs->incarnations[i], *old = pl_global_find(global, news->id);
-
-        if (old == NULL || news->is_removed > old->is_removed ||
-            (news->id != global->own && news->state > old->state))
+    for (const struct pl_flow *add = NULL; (add = pl_flow_next_alike(flow, add)) != NULL;)
+        if (holds(add->state))
             return true;
-    }
     return false;
 }
 
-/* The request may come from a copy of that region. So its view is only a reason to ask the address for one: see identity.h. */
-static void serve_view(struct pl_flow *flow, bool always_stores)
+static void end_undo(struct pl_flow *flow)
 {
-    struct command *command = take_view(flow);
-    const struct pl_global *global;
-    int index;
+    const struct command *command = flow->state;
 
-    if (command == NULL)
-        return;
-    if (!has_incarnation(flow->table)) {
-        count_and_answer(flow);
+    flow->on_failure = NULL;
+    pl_flow_refuse(flow, command->failure_rc, &command->failure);
+}
+
+static void undo(struct pl_flow *flow)
+{
+    const struct command *command = flow->state;
+    const struct pl_table *table = flow->table;
+    bool is_founder = pl_region_has_incarnation(table) && table->global->own == command->founder;
+    bool may_undo = pl_region_has_incarnation(table) && !command->may_have_newcomer &&
+                    (is_founder ? !pl_global_has_others(table->global)
+                                : pl_region_find_live(table->global, flow->words[0]) == NULL);
+
+    if (may_undo && any_add(flow, is_inviting))
+        pl_flow_retry(flow);
+    else if (may_undo && table->id == command->stream_table_id && table->stream != PL_STREAM_OFF &&
+             !pl_table_is_defined_by_module(table))
+        pl_flow_change(flow, PL_REGION_SET, table->global, pl_str("{\"stream\":null}"), pl_flow_begin);
+    else if (may_undo && is_founder && !pl_region_is_wanted(flow->regions, table))
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), end_undo);
+    else
+        end_undo(flow);
+}
+
+static void undo_failed(struct pl_flow *flow, int rc, const char *message)
+{
+    const struct command *command = flow->state;
+
+    if (!pl_flow_is_late(flow)) {
+        pl_flow_sleep(flow, pl_flow_begin);
         return;
     }
-    global = flow->table->global;
-    index = pl_regions_index(flow->regions, flow->region);
-    command->always_stores = always_stores;
-    command->token_at_address = 0;
-    if (index >= 0 && (always_stores || flow->regions->links[index].is_up) &&
-        pl_region_is_related(global, &command->view) && global->state != PL_GLOBAL_DETACHED &&
-        !pl_region_is_removed(global, command->view.global.own) &&
-        (has_news(global, &command->view.global) ||
-         (command->view.global.state != PL_GLOBAL_DETACHED && !pl_region_identity_is_known(flow)))) {
-        pl_region_identity_ask(flow);
-        pl_flow_then(flow, merge_and_answer);
-    } else {
-        if (pl_region_is_related(global, &command->view) && pl_region_identity_is_known(flow))
-            command->token_at_address = command->view.token;
-        store_and_answer(flow, global);
-    }
+    flow->on_failure = NULL;
+    pl_flow_fail(flow, rc, "%s. The changes to %.*s here may not have been undone: %s", command->failure.text,
+                 PL_SHOWN(flow->name), message);
 }
 
-void pl_region_serve_sync(struct pl_flow *flow)
-{
-    serve_view(flow, false);
-}
-
-void pl_region_serve_know(struct pl_flow *flow)
-{
-    serve_view(flow, true);
-}
-
-static void refuse_items(struct pl_flow *flow)
-{
-    pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s has items of its own", PL_SHOWN(flow->name),
-                 PL_SHOWN(flow->regions->options.name));
-}
-
-/* The items are counted again once clients are refused, because one may have written in between. */
-static void join_if_empty(struct pl_flow *flow)
+static void begin_undo(struct pl_flow *flow, int rc, const char *message)
 {
     struct command *command = flow->state;
 
-    if (pl_flow_items(flow) > 0 && flow->table->global != NULL && command->has_begun) {
-        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), refuse_items);
-    } else if (pl_flow_items(flow) > 0) {
-        refuse_items(flow);
-    } else if (flow->table->global == NULL) {
-        command->has_begun = true;
-        pl_region_block(flow, pl_flow_begin);
-    } else {
-        pl_region_join(flow, &command->view, PL_REGION_SET, pl_str(""), answer_view);
-    }
+    command->failure_rc = pl_reason_set(&command->failure, rc, "%s", message);
+    flow->on_failure = undo_failed;
+    pl_flow_extend(flow, UNDO_DEADLINE);
+    pl_flow_sleep(flow, pl_flow_begin);
 }
 
-static void join(struct pl_flow *flow)
+static void fail_without_undo(struct pl_flow *flow, int rc, const char *message)
 {
-    const struct command *command = flow->state;
-    const struct pl_global *global = flow->table != NULL ? flow->table->global : NULL;
-    struct pl_reason why;
-    int rc = 0;
-
-    if (command->view.global.state != PL_GLOBAL_ACTIVE)
-        rc = pl_reason_set(&why, PL_EINVALID, "only an active region can add another");
-    else if (global != NULL && global->state == PL_GLOBAL_DETACHED)
-        rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s is detached: rejoin or drop it there",
-                           PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name));
-    else if (!has_incarnation(flow->table))
-        rc = pl_region_check_joining(flow, &command->view, &why);
-    if (rc != 0)
-        pl_flow_refuse(flow, rc, &why);
-    else if (flow->table == NULL)
-        pl_region_join(flow, &command->view, PL_REGION_CREATE, pl_message_text(&flow->request, "definition"),
-                       answer_view);
-    else if (!has_incarnation(flow->table))
-        pl_flow_survey(flow, true, join_if_empty);
-    else if (pl_region_is_related(global, &command->view))
-        answer_view(flow);
+    flow->on_failure = NULL;
+    if (rc == PL_EINVALID || rc == PL_ENOTABLE)
+        pl_flow_fail(flow, rc, "%s", message);
     else
-        refuse_items(flow);
-}
-
-static void refuse_copy(struct pl_flow *flow)
-{
-    pl_flow_fail(flow, PL_EINVALID,
-                 "%.*s finds another copy of %.*s at the address of %.*s, or a node there has just started: "
-                 "run the command at that address",
-                 PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->name), PL_SHOWN(flow->region));
-}
-
-/*
- * The address has no token while a node of an older release leads there. If it does not answer, the table's other regions have
- * confirmed the request. A table that the request has made global is unrelated to any other copy, so nothing is ever pulled unless
- * the address has it. Otherwise the request says "unconfirmed", and the address must answer.
- */
-static void join_if_confirmed(struct pl_flow *flow)
-{
-    const struct pl_region_view *asker = &((const struct command *)flow->state)->view;
-    struct pl_region_view view;
-    struct pl_reason why;
-    int rc = pl_region_identity_view(flow, &view, &why);
-
-    if (rc != 0 && pl_message_flag(&flow->request, "unconfirmed"))
-        pl_flow_fail(flow, PL_EREGION, "%.*s cannot confirm the request at the address of %.*s: %s",
-                     PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region), why.text);
-    else if (rc == 0 &&
-             (view.global.own != asker->global.own || (view.token != 0 && view.token != asker->token)))
-        refuse_copy(flow);
-    else
-        join(flow);
-}
-
-void pl_region_serve_join(struct pl_flow *flow)
-{
-    const struct command *command = take_view(flow);
-
-    if (command == NULL)
-        return;
-    if (command->view.token == 0) {
-        join(flow);
-    } else {
-        pl_region_identity_ask(flow);
-        pl_flow_then(flow, join_if_confirmed);
-    }
-}
-
-static void leave_if_confirmed(struct pl_flow *flow)
-{
-    uint64_t token = pl_message_number(&flow->request, "token", UINT64_MAX);
-    struct pl_region_view view;
-    struct pl_reason why;
-    int rc = pl_region_identity_view(flow, &view, &why);
-
-    if (rc != 0)
-        pl_flow_refuse(flow, rc, &why);
-    else if (view.token != token || view.global.state == PL_GLOBAL_DETACHED)
-        refuse_copy(flow);
-    else
-        pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
-}
-
-/* Older releases do not name their incarnation. */
-static bool is_from_member(struct pl_flow *flow)
-{
-    uint64_t id = pl_message_number(&flow->request, "incarnation", UINT64_MAX);
-    const struct pl_global *global = flow->table->global;
-    const struct pl_incarnation *asker =
-        id != 0 ? pl_global_find(global, id) : pl_region_find_live(global, flow->region);
-
-    return asker != NULL && !asker->is_removed && pl_bytes_equal(asker->region, flow->region);
-}
-
-/* The request may be repeated after the table has left. A region that was removed by force may not know that yet. */
-void pl_region_serve_leave(struct pl_flow *flow)
-{
-    const struct pl_global *global = has_incarnation(flow->table) ? flow->table->global : NULL;
-
-    if (global != NULL && global->own == pl_message_number(&flow->request, "source", UINT64_MAX) &&
-        pl_region_is_removed(global, global->own)) {
-        answer_view(flow);
-        return;
-    }
-    if (pl_region_refuses_source(flow))
-        return;
-    if (!is_from_member(flow)) {
-        pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s does not count %.*s among its regions",
-                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
-    } else if (pl_message_number(&flow->request, "token", UINT64_MAX) == 0) {
-        pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
-    } else {
-        pl_region_identity_ask(flow);
-        pl_flow_then(flow, leave_if_confirmed);
-    }
+        pl_flow_fail(
+            flow, rc,
+            "%s. It is unknown whether %.*s has joined, so nothing was undone: see perilune region list",
+            message, PL_SHOWN(flow->words[0]));
 }
 
 /* ---- ADD ---------------------------------------------------------------------------------------------- */
@@ -356,83 +157,77 @@ static void token_renewed(struct pl_flow *flow)
 /* True: the step has ended, and the flow begins again with a token that only this database has. */
 static bool renews_token(struct pl_flow *flow)
 {
-    struct command *command = flow->state;
+    const struct command *command = flow->state;
 
     if (command->has_token || flow->regions->options.name_count == 0)
         return false;
-    flow->regions->command_tokens++;
-    command->tokens++;
     pl_region_identity_renew(flow, token_renewed);
     return true;
-}
-
-/*
- * A region that has accepted a JOIN is listed here only later. That JOIN can be one whose reply was lost, or one of another
- * command, which has then renewed the token first.
- */
-static bool may_have_newcomer(const struct pl_flow *flow)
-{
-    const struct command *command = flow->state;
-
-    return pl_global_has_others(flow->table->global) || command->invitations != command->refusals ||
-           command->tokens != flow->regions->command_tokens;
-}
-
-/* The newcomer has refused after all. Unless a region may have joined meanwhile, the table becomes what it was. */
-static void undo_founding(struct pl_flow *flow)
-{
-    struct command *command = flow->state;
-
-    if (!has_incarnation(flow->table) || may_have_newcomer(flow))
-        pl_flow_refuse(flow, PL_EINVALID, &command->refusal);
-    else if (command->has_added_stream && flow->table->stream != PL_STREAM_OFF)
-        pl_flow_change(flow, PL_REGION_SET, flow->table->global, pl_str("{\"stream\":null}"), pl_flow_begin);
-    else if (command->has_founded)
-        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), undo_founding);
-    else
-        pl_flow_refuse(flow, PL_EINVALID, &command->refusal);
 }
 
 static void joined(struct pl_flow *flow)
 {
     struct command *command = flow->state;
 
+    command->is_inviting = false;
+    /* The reply may have used up the time that is needed to store it, or to ask again with the current token. */
+    if (command->refusals == 0 && !command->may_have_newcomer)
+        pl_flow_extend(flow, PL_FLOW_DEADLINE);
+    if (flow->calls->rc != PL_EINVALID) {
+        flow->on_failure = fail_without_undo;
+        for (struct pl_flow *add = NULL; (add = pl_flow_next_alike(flow, add)) != NULL;)
+            ((struct command *)add->state)->may_have_newcomer = true;
+    }
     if (must_repeat(flow))
         pl_flow_retry(flow);
-    else if (flow->calls->rc == PL_EINVALID &&
-             pl_flow_explain(flow->calls, flow->words[0], &command->refusal) != 0)
-        undo_founding(flow);
     else
         store_reply(flow, pl_flow_end);
+}
+
+/* If another ADD makes the table local again, it must remove this stream first. */
+static void stream_added(struct pl_flow *flow)
+{
+    for (struct pl_flow *add = NULL; (add = pl_flow_next_alike(flow, add)) != NULL;)
+        ((struct command *)add->state)->stream_table_id = flow->table->id;
+    if (flow->on_failure == NULL)
+        flow->on_failure = begin_undo;
+    pl_flow_begin(flow);
 }
 
 static void invite(struct pl_flow *flow)
 {
     struct command *command = flow->state;
 
-    if (!has_incarnation(flow->table)) {
+    if (!pl_region_has_incarnation(flow->table) || any_add(flow, is_undoing)) {
         pl_flow_retry(flow);
         return;
     }
     /* The stream comes first, so that the newcomer has it from its first write on. */
     if (flow->words[1].len > 0 && flow->table->stream == PL_STREAM_OFF &&
         !pl_table_is_defined_by_module(flow->table)) {
-        command->has_added_stream = true;
         pl_flow_change(flow, PL_REGION_SET, flow->table->global,
-                       pl_str("{\"stream\":\"new_and_old_images\"}"), pl_flow_begin);
+                       pl_str("{\"stream\":\"new_and_old_images\"}"), stream_added);
         return;
     }
     if (renews_token(flow))
         return;
-    command->has_begun = true;
-    command->invitations++;
+    command->has_begun = command->is_inviting = true;
     pl_flow_begin_request(flow, "JOIN", flow->words[0]);
     pl_message_put_flag(&flow->out, "unconfirmed",
-                        !command->has_founded && !pl_global_has_others(flow->table->global));
+                        command->founder != flow->table->global->own &&
+                            !pl_global_has_others(flow->table->global));
     pl_region_view_write(flow);
     pl_region_put_definition(&flow->out, flow->table);
     pl_flow_send(flow, flow->words[0]);
     pl_flow_then(flow, joined);
+}
+
+static void founded(struct pl_flow *flow)
+{
+    if (pl_region_has_incarnation(flow->table))
+        ((struct command *)flow->state)->founder = flow->table->global->own;
+    flow->on_failure = begin_undo;
+    invite(flow);
 }
 
 /* A newcomer could not begin to copy while a region is missing. */
@@ -529,11 +324,10 @@ static void check_and_invite(struct pl_flow *flow)
         rc = check_others(flow, &why);
     if (rc == 0 && view.obstacle.len > 0)
         rc = pl_reason_set(&why, PL_EINVALID, "%.*s", (int)view.obstacle.len, view.obstacle.data);
-    ((struct command *)flow->state)->has_founded |= global == NULL;
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
     else if (global == NULL)
-        pl_region_found(flow, invite);
+        pl_region_found(flow, founded);
     else
         invite_if_confirmed(flow);
 }
@@ -541,11 +335,7 @@ static void check_and_invite(struct pl_flow *flow)
 static void probe(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
-    struct command *command = flow->state;
 
-    if (!command->has_probed)
-        command->tokens = flow->regions->command_tokens;
-    command->has_probed = true;
     if (global != NULL && renews_token(flow))
         return;
     pl_region_view_exchange(flow, "SYNC", flow->words[0], true);
@@ -582,13 +372,15 @@ void pl_region_serve_add(struct pl_flow *flow)
     bool is_listed;
     int index;
 
+    if (command != NULL && is_undoing(command)) {
+        undo(flow);
+        return;
+    }
     if (command == NULL || pl_flow_lacks_table(flow))
         return;
     index = pl_regions_index(flow->regions, flow->words[0]);
     is_listed = pl_region_find_live(flow->table->global, flow->words[0]) != NULL;
-    if (command->refusal.text[0] != '\0')
-        undo_founding(flow);
-    else if (flow->words[1].len > 0 && !pl_region_is_word(flow->words[1], "STREAM"))
+    if (flow->words[1].len > 0 && !pl_region_is_word(flow->words[1], "STREAM"))
         pl_flow_fail(flow, PL_ESYNTAX, "expected REGION ADD table region [STREAM]");
     else if (index == PL_REGION_UNKNOWN)
         pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
@@ -773,7 +565,7 @@ void pl_region_serve_rejoin(struct pl_flow *flow)
 
 static void found_kept(struct pl_flow *flow)
 {
-    if (flow->table != NULL && !has_incarnation(flow->table))
+    if (flow->table != NULL && !pl_region_has_incarnation(flow->table))
         pl_region_found(flow, pl_flow_end);
     else
         pl_flow_end(flow);

@@ -2,11 +2,12 @@
 #include "engine/region/flow.h"
 
 #include "engine/region/view.h"
+#include "model/global_message.h"
 
 #include <stdlib.h>
 
 /* In tenths of `hello_ms`. */
-enum { DEADLINE = 100, REQUEST_TIMEOUT = 140 };
+enum { REQUEST_TIMEOUT = 140 };
 
 struct pl_flow *pl_flow_new(struct pl_regions *regions, struct pl_bytes table, pl_flow_step *begin)
 {
@@ -18,7 +19,7 @@ struct pl_flow *pl_flow_new(struct pl_regions *regions, struct pl_bytes table, p
     flow->name = pl_bytes(memcpy(flow + 1, table.data, table.len), table.len);
     flow->region = pl_str("");
     flow->begin = begin;
-    flow->deadline_ms = pl_regions_after(regions, DEADLINE);
+    flow->deadline_ms = pl_regions_after(regions, PL_FLOW_DEADLINE);
     flow->link = &regions->flows;
     flow->next = regions->flows;
     if (flow->next != NULL)
@@ -36,6 +37,15 @@ void *pl_flow_state(struct pl_flow *flow, size_t size)
     else
         flow->state = state;
     return state;
+}
+
+struct pl_flow *pl_flow_next_alike(const struct pl_flow *flow, const struct pl_flow *previous)
+{
+    struct pl_flow *next = previous != NULL ? previous->next : flow->regions->flows;
+
+    while (next != NULL && (next->begin != flow->begin || !pl_bytes_equal(next->name, flow->name)))
+        next = next->next;
+    return next;
 }
 
 /* ---- ends --------------------------------------------------------------------------------------------- */
@@ -91,7 +101,10 @@ static void finish(struct pl_flow *flow, int rc, struct pl_bytes text)
 
 void pl_flow_refuse(struct pl_flow *flow, int rc, const struct pl_reason *why)
 {
-    finish(flow, rc, pl_str(pl_reason_text(why, rc)));
+    if (flow->on_failure != NULL && !flow->regions->is_stopped && !flow->lacks_memory)
+        flow->on_failure(flow, rc, pl_reason_text(why, rc));
+    else
+        finish(flow, rc, pl_str(pl_reason_text(why, rc)));
 }
 
 struct pl_buf *pl_flow_begin_reply(struct pl_flow *flow)
@@ -123,7 +136,7 @@ void pl_flow_fail(struct pl_flow *flow, int rc, const char *format, ...)
     va_start(args, format);
     pl_reason_vset(&why, rc, format, args);
     va_end(args);
-    finish(flow, rc, pl_str(why.text));
+    pl_flow_refuse(flow, rc, &why);
 }
 
 int pl_flow_explain(const struct pl_region_call *call, struct pl_bytes region, struct pl_reason *why)
@@ -164,7 +177,7 @@ bool pl_flow_lacks_global(struct pl_flow *flow)
 
 void pl_flow_fail_state(struct pl_flow *flow)
 {
-    pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s is %s", PL_SHOWN(flow->name),
+    pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s" PL_GLOBAL_IS("%s"), PL_SHOWN(flow->name),
                  PL_SHOWN(flow->regions->options.name), pl_global_state_name(flow->table->global->state));
 }
 
@@ -210,6 +223,11 @@ void pl_flow_sleep(struct pl_flow *flow, pl_flow_step *step)
 bool pl_flow_is_late(const struct pl_flow *flow)
 {
     return pl_regions_now_ms(flow->regions) >= flow->deadline_ms;
+}
+
+void pl_flow_extend(struct pl_flow *flow, uint32_t tenths)
+{
+    flow->deadline_ms = pl_regions_after(flow->regions, tenths);
 }
 
 void pl_flow_retry(struct pl_flow *flow)

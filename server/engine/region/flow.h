@@ -14,7 +14,10 @@ struct pl_flow;
 
 typedef void pl_flow_step(struct pl_flow *flow);
 
-enum { PL_FLOW_WORDS_MAX = 3 };
+enum {
+    PL_FLOW_WORDS_MAX = 3,
+    PL_FLOW_DEADLINE = 100, /* in tenths of `hello_ms` */
+};
 
 struct pl_flow {
     struct pl_regions *regions;
@@ -23,6 +26,9 @@ struct pl_flow {
     struct pl_arena arena;
     struct pl_buf out; /* the reply; a step may use it for a request in between */
     void *state;       /* see pl_flow_state() */
+
+    /* If set, a failure continues the flow with this step instead of ending it, unless the node stops or lacks memory. */
+    void (*on_failure)(struct pl_flow *flow, int rc, const char *message);
 
     /* What is asked, and by whom. */
     struct pl_bytes words[PL_FLOW_WORDS_MAX]; /* an operator's, after the table */
@@ -57,8 +63,14 @@ void *pl_flow_state(struct pl_flow *flow, size_t size);
 /** Continue the flows that have slept long enough, or after pl_regions_stop() end them. */
 void pl_flow_tick(struct pl_regions *regions);
 
-/** Whether the flow's deadline has passed, which is ten times `hello_ms` after its start. */
+/** Whether the flow's deadline has passed, which at first is PL_FLOW_DEADLINE after its start. */
 bool pl_flow_is_late(const struct pl_flow *flow);
+
+/** Move the deadline to so many tenths of `hello_ms` from now. */
+void pl_flow_extend(struct pl_flow *flow, uint32_t tenths);
+
+/** Iterate over the flows of this node that have the same table and first step, including `flow`. Begin with NULL. */
+struct pl_flow *pl_flow_next_alike(const struct pl_flow *flow, const struct pl_flow *previous);
 
 /* Calls. They belong to the flow, and have their outcome in the next step. NULL: there will be no next step. */
 

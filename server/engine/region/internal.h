@@ -72,7 +72,6 @@ struct pl_regions {
     struct pl_tables *tables; /* that the watches follow */
     struct pl_region_watch *watches;
     struct pl_flow *flows;
-    uint64_t command_tokens;      /* how often commands have begun to renew the token of any table */
     uint64_t page_bytes;          /* of replies that wait to be applied */
     unsigned clock_confirmations; /* of an operator, as far as they were acted on */
     bool is_stopped;

@@ -4,6 +4,7 @@
 #include "engine/region/channel.h"
 #include "engine/region/commands.h"
 #include "engine/region/list.h"
+#include "engine/region/membership.h"
 #include "engine/region/verify.h"
 #include "engine/region/wait.h"
 

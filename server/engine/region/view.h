@@ -88,4 +88,10 @@ void pl_region_find_obstacle(const struct pl_regions *regions, const struct pl_t
 /** Whether the table's definition asks this server to make it global. */
 bool pl_region_is_wanted(const struct pl_regions *regions, const struct pl_table *table);
 
+/** `table` may be NULL. */
+static inline bool pl_region_has_incarnation(const struct pl_table *table)
+{
+    return table != NULL && table->global != NULL && table->global->own != 0;
+}
+
 #endif

@@ -136,6 +136,27 @@ function regions.set_links(state, a, b, one_way)
   end
 end
 
+--- Hold back the requests to a region that contain `text`, until regions.release().
+---@param region string
+---@param text string
+function regions.hold(region, text)
+  for _, link in ipairs(links) do
+    if link.to == region then tell_wan("HOLD %s %s", link.port, text) end
+  end
+end
+
+---@return boolean
+function regions.is_holding()
+  for _, link in ipairs(links) do
+    if tell_wan("HELD %s", link.port) ~= "0" then return true end
+  end
+  return false
+end
+
+function regions.release()
+  for _, link in ipairs(links) do tell_wan("RELEASE %s", link.port) end
+end
+
 --- Delay all links.
 ---@param ms integer in each direction
 function regions.delay(ms)
