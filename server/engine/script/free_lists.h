@@ -16,12 +16,12 @@ enum {
     PL_SIZE_CLASS_COUNT = 12,
 };
 
-/** The limit for all lists of one state. A test that makes malloc() fail sets it to 0 before it starts any thread, so that Lua meets every failure. */
+/** The limit for all lists of a small state. A test that makes malloc() fail sets it to 0 before it starts any thread, so that Lua meets every failure. */
 extern size_t pl_free_lists_bytes_max;
 
 struct pl_free_lists {
     void *first[PL_SIZE_CLASS_COUNT]; /* each block begins with the address of the next */
-    size_t bytes;
+    size_t bytes, bytes_max;
 };
 
 /* The classes have 8, 24, 40, ... bytes, which are the sizes that malloc() gives anyway. */
@@ -65,7 +65,7 @@ static inline bool pl_free_lists_keep(struct pl_free_lists *lists, void *block, 
 {
     size_t size_class = pl_size_class(size);
 
-    if (size_class >= PL_SIZE_CLASS_COUNT || lists->bytes >= pl_free_lists_bytes_max)
+    if (size_class >= PL_SIZE_CLASS_COUNT || lists->bytes >= lists->bytes_max)
         return false;
     *(void **)block = lists->first[size_class];
     lists->first[size_class] = block;

@@ -178,7 +178,7 @@ describe("an interrupted run", function()
   end)
 
   it("gets one warning if a draw makes a large module load again and again", function()
-    for value, warnings in pairs { ["perilune.now()"] = 1, ["tostring {}"] = 1, ["1"] = 0 } do
+    for value, warnings in pairs { ["perilune.now()"] = 1, ["tostring {}"] = 1, ["tostring(assert)"] = 0 } do
       local folder = scratch.scripts { ["lua/m.lua"] = module("local at, t = " .. value ..
         ", {} for i = 1, 10000 do t[i] = 0 end", "t[1] = at", "return 1"), ["program.lua"] = [[
         local db <close> = assert(require("perilune").open { memory = true, scripts = arg[1] })
