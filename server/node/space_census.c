@@ -5,10 +5,14 @@
 #include "engine/records/progress.h"
 #include "storage/store/footprint.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #define NO_TABLE  UINT32_MAX
 #define LAST_SPAN ((UINT64_C(1) << 8 * PL_SPAN_BYTES) - 1)
+#define TOLERANCE 0.02 /* of the store's used bytes */
+
+enum { SAMPLE_SIZE_MIN = 4096, SAMPLE_SIZE_MAX = 2 << 20, SAMPLE_GROWTH = 8 };
 
 /* ---- whose a keyspace is ------------------------------------------------------------------------------ */
 
@@ -65,8 +69,9 @@ int pl_space_census_init(struct pl_space_census *census, struct pl_tables *table
     struct pl_buf *keyspaces = &census->keyspaces;
     const struct pl_table *table;
 
-    *census =
-        (struct pl_space_census){ .tables = tables, .rows = calloc(tables->count + 1, sizeof *census->rows) };
+    *census = (struct pl_space_census){ .tables = tables,
+                                        .rows = calloc(tables->count + 1, sizeof *census->rows),
+                                        .sample_size = SAMPLE_SIZE_MIN };
     if (census->rows == NULL)
         return PL_ENOMEM;
     for (uint32_t i = 0; i < tables->count; i++)
@@ -183,16 +188,13 @@ static void count(struct pl_space_census *census, uint32_t table, enum pl_space_
 
     census->bytes[part] += bytes;
     census->recent_bytes += footprint->recent_bytes;
+    census->overflow_bytes += footprint->overflow_bytes;
+    census->overflow_variance += footprint->overflow_variance;
     if (table != NO_TABLE)
         census->rows[table].bytes[part] += bytes;
 }
 
-bool pl_space_census_is_done(const struct pl_space_census *census)
-{
-    return census->span >= LAST_SPAN;
-}
-
-int pl_space_census_step(struct pl_space_census *census, struct pl_snapshot *snapshot)
+static int measure_span(struct pl_space_census *census, struct pl_snapshot *snapshot)
 {
     char first[PL_SPAN_BYTES + 1], end[PL_SPAN_BYTES + 1];
     struct keyspace keyspace = find_keyspace(census);
@@ -204,7 +206,8 @@ int pl_space_census_step(struct pl_space_census *census, struct pl_snapshot *sna
         return section_count;
     sections[section_count].from = prefix_of(census->span + 1, end);
     for (int i = 0; i < section_count; i++) {
-        int rc = pl_snapshot_footprint(snapshot, sections[i].from, sections[i + 1].from, &footprints[i]);
+        struct pl_footprint_range range = { sections[i].from, sections[i + 1].from, census->sample_size };
+        int rc = pl_snapshot_footprint(snapshot, range, &footprints[i]);
 
         if (rc != 0)
             return rc;
@@ -214,4 +217,50 @@ int pl_space_census_step(struct pl_space_census *census, struct pl_snapshot *sna
         census->span = footprints[i].next_span;
     }
     return 0;
+}
+
+/* ---- the whole ---------------------------------------------------------------------------------------- */
+
+/*
+ * Writes change the total during the census, so anything between its first and last value is right. The variance shows
+ * an excess in one table that hides a lack in another.
+ */
+static bool needs_larger_sample(const struct pl_space_census *census, struct pl_footprint_totals totals)
+{
+    double tolerance = TOLERANCE * (double)totals.used_bytes;
+    double first = census->first_overflow_bytes, last = (double)totals.overflow_bytes;
+
+    if (census->sample_size >= totals.leaf_count || census->sample_size >= SAMPLE_SIZE_MAX)
+        return false;
+    return census->overflow_bytes < fmin(first, last) - tolerance ||
+           census->overflow_bytes > fmax(first, last) + tolerance ||
+           census->overflow_variance > tolerance * tolerance;
+}
+
+static void begin_with_larger_sample(struct pl_space_census *census)
+{
+    for (uint32_t i = 0; i < census->tables->count; i++)
+        memset(census->rows[i].bytes, 0, sizeof census->rows[i].bytes);
+    *census = (struct pl_space_census){ .rows = census->rows,
+                                        .tables = census->tables,
+                                        .keyspaces = census->keyspaces,
+                                        .sample_size = census->sample_size * SAMPLE_GROWTH };
+}
+
+bool pl_space_census_is_done(const struct pl_space_census *census)
+{
+    return census->span >= LAST_SPAN;
+}
+
+int pl_space_census_step(struct pl_space_census *census, struct pl_snapshot *snapshot)
+{
+    int rc;
+
+    if (census->span == 0)
+        census->first_overflow_bytes = (double)pl_snapshot_footprint_totals(snapshot).overflow_bytes;
+    rc = measure_span(census, snapshot);
+    if (pl_space_census_is_done(census) &&
+        needs_larger_sample(census, pl_snapshot_footprint_totals(snapshot)))
+        begin_with_larger_sample(census);
+    return rc;
 }

@@ -8,6 +8,9 @@
 /**
  * A *census* goes over all keyspaces of a replica, and adds the disk space of each (storage/store/footprint.h) to a
  * part of its table. It advances one span at a time, and each step may use another snapshot.
+ *
+ * One leaf can point to 40 MB of long values, so a sample of the leaves can miss most of a table, or count it several times.
+ * The tree knows the total size of those values. A census that does not explain it begins again, with a larger sample.
  */
 enum pl_space_part {
     /* Of a table. */
@@ -40,6 +43,9 @@ struct pl_space_census {
 
     struct pl_buf keyspaces;
     uint64_t span; /* the next one */
+    uint64_t sample_size;
+    double overflow_bytes, overflow_variance; /* the sums of the footprints */
+    double first_overflow_bytes;              /* the exact total at the first step */
 };
 
 /** Takes the reference to `tables`. Call pl_space_census_deinit() after a failure too. PL_ENOMEM. */

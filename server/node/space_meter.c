@@ -241,7 +241,7 @@ static int measure_free(struct pl_replica *replica, double *out)
 
     if (rc == 0)
         rc = pl_snapshot_renew(snapshot);
-    used_bytes = rc == 0 ? pl_snapshot_used_bytes(snapshot) : 0;
+    used_bytes = rc == 0 ? pl_snapshot_footprint_totals(snapshot).used_bytes : 0;
     pl_snapshot_close(snapshot);
     if (rc == 0)
         rc = pl_store_room(replica->store, &room);

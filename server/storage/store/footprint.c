@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 enum {
-    SAMPLED_LEAVES = 4096,  /* of the whole tree. A smaller one is read completely */
     LEAVES_PER_BRANCH = 64, /* roughly */
     SYSTEM_PAGE_BYTES_MIN = 4096,
     DEPTH_MAX = 32,           /* LMDB's limit */
@@ -20,6 +19,7 @@ enum {
 struct walk {
     struct pl_txn *txn;
     struct pl_bytes from, to;
+    uint64_t sample_size;
     double leaf_bytes; /* a page, and its share of the branches */
     double stride;     /* so many leaves are represented by one that is read */
     struct pl_footprint sum;
@@ -111,6 +111,9 @@ static int add_leaf(struct walk *walk, const uint8_t *page, struct visit visit)
     if (own_bytes > 0)
         walk->sum.stored_bytes +=
             visit.weight * (walk->leaf_bytes * (double)own_bytes / (double)all_bytes + (double)long_bytes);
+    walk->sum.overflow_bytes += visit.weight * (double)long_bytes;
+    walk->sum.overflow_variance +=
+        visit.weight * (visit.weight - 1) * (double)long_bytes * (double)long_bytes;
     return 0;
 }
 
@@ -224,7 +227,7 @@ static int add_tree(struct walk *walk)
     if (mdb_stat(walk->txn->mdb, walk->txn->store->dbi, &pages) != 0 || pages.ms_leaf_pages == 0 ||
         tree->depth == 0 || tree->depth > DEPTH_MAX)
         return PL_ECORRUPT;
-    walk->stride = (double)pages.ms_leaf_pages / SAMPLED_LEAVES;
+    walk->stride = (double)pages.ms_leaf_pages / (double)walk->sample_size;
     walk->leaf_bytes = tree->page_bytes * (1 + (double)pages.ms_branch_pages / (double)pages.ms_leaf_pages);
     return add_page(walk, (struct visit){ tree->root, tree->depth, true, true, 1 });
 }
@@ -292,9 +295,13 @@ static void add_memtable(struct walk *walk, const struct pl_memtable *table)
 }
 
 int pl_txn_footprint(struct pl_txn *txn, struct pl_memtable *const *tables, size_t table_count,
-                     struct pl_bytes from, struct pl_bytes to, struct pl_footprint *out)
+                     struct pl_footprint_range range, struct pl_footprint *out)
 {
-    struct walk walk = { .txn = txn, .from = from, .to = to, .sum.next_span = PL_SPAN_NONE };
+    struct walk walk = { .txn = txn,
+                         .from = range.from,
+                         .to = range.to,
+                         .sample_size = range.sample_size,
+                         .sum.next_span = PL_SPAN_NONE };
     int rc = pl_guard_run(add_stored, &walk);
 
     if (rc != 0)
@@ -306,11 +313,16 @@ int pl_txn_footprint(struct pl_txn *txn, struct pl_memtable *const *tables, size
     return 0;
 }
 
-uint64_t pl_txn_used_bytes(struct pl_txn *txn)
+struct pl_footprint_totals pl_txn_footprint_totals(struct pl_txn *txn)
 {
     MDB_stat pages = { 0 };
 
     (void)mdb_stat(txn->mdb, txn->store->dbi, &pages);
-    return (pages.ms_branch_pages + pages.ms_leaf_pages + pages.ms_overflow_pages) * pages.ms_psize +
-           (txn->runs == NULL ? 0 : pl_run_list_bytes(txn->runs));
+    return (struct pl_footprint_totals){
+        .used_bytes =
+            (pages.ms_branch_pages + pages.ms_leaf_pages + pages.ms_overflow_pages) * pages.ms_psize +
+            (txn->runs == NULL ? 0 : pl_run_list_bytes(txn->runs)),
+        .overflow_bytes = pages.ms_overflow_pages * pages.ms_psize,
+        .leaf_count = pages.ms_leaf_pages,
+    };
 }

@@ -462,15 +462,15 @@ int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *wh
     return pl_txn_verify_pieces(snapshot->txn, why);
 }
 
-int pl_snapshot_footprint(struct pl_snapshot *snapshot, struct pl_bytes from, struct pl_bytes to,
+int pl_snapshot_footprint(struct pl_snapshot *snapshot, struct pl_footprint_range range,
                           struct pl_footprint *out)
 {
-    return pl_txn_footprint(snapshot->txn, snapshot->tables, TABLES, from, to, out);
+    return pl_txn_footprint(snapshot->txn, snapshot->tables, TABLES, range, out);
 }
 
-uint64_t pl_snapshot_used_bytes(struct pl_snapshot *snapshot)
+struct pl_footprint_totals pl_snapshot_footprint_totals(struct pl_snapshot *snapshot)
 {
-    return pl_txn_used_bytes(snapshot->txn);
+    return pl_txn_footprint_totals(snapshot->txn);
 }
 
 int pl_snapshot_verify_dictionaries(struct pl_snapshot *snapshot)

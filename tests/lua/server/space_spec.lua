@@ -5,6 +5,7 @@ local server = require "server"
 local space = require "space"
 
 local MB = 1e6
+local SEED = tonumber(os.getenv "PL_SEED") or os.time()
 local MODULE = [[
 return {
   table = "Orders", partition_key = "Id:N", stream = "new_image",
@@ -155,6 +156,33 @@ describe("the disk space of a server #direct", function()
     assert(stats.sorted_runs > 0)
     expect("Few", "items", 1 * MB, 3 * MB)
     expect("Many", "items", 4 * MB, 12 * MB)
+  end)
+
+  it(("is within a tenth of the files for random mixes of sizes (PL_SEED=%d) #long"):format(SEED), function()
+    math.randomseed(SEED)
+    start("--runs", "off", "--partitions", "4")
+    local function put(name, id, count, bytes)
+      local requests, text = {}, ("x"):rep(bytes)
+      for part = 1, count do
+        requests[part] = ('PUT %s {"Id":%d,"Part":%d,"Text":"%s"}'):format(name, id or part, part, text)
+      end
+      space.run(node, requests)
+    end
+    local names, expected = { "First", "Second" }, {}
+    for _, name in ipairs(names) do
+      create(name, '"sort_key":"Part:N"')
+      put(name, nil, 16000, math.random(1400, 1900)) -- more leaves than a first sample reads
+    end
+    expect_explained()
+    for _, name in ipairs(names) do expected[name] = space.ask(node, "STATS " .. name).space_bytes.items_bytes end
+    for round = 1, tonumber(os.getenv "PL_ROUNDS") or 4 do
+      local name, bytes = names[math.random(2)], math.random(20000, 390000)
+      local count = math.random(5 * MB, 20 * MB) // bytes
+      put(name, -math.random(1000) - 1000 * round, count, bytes)
+      expected[name] = expected[name] + count * (bytes + 2048)
+      expect_explained()
+      for each, size in pairs(expected) do expect(each, "items", size * 0.9 // 1, size * 1.1 // 1) end
+    end
   end)
 
   it("estimates a large tree from samples #long", function()
