@@ -3,6 +3,7 @@
 
 #include "node/internal.h"
 #include "node/node_clock.h"
+#include "storage/store/findings.h"
 
 #include <math.h>
 
@@ -86,7 +87,7 @@ static void read_membership(struct pl_node *node, uint32_t replica_count, double
 /* Only a member of a cluster has damage in its role. */
 static bool is_damaged(struct pl_node *node, struct pl_host *const *hosts, uint32_t count)
 {
-    return pl_node_is_corrupt(node) || (count > 0 && pl_store_is_corrupt(hosts[0]->replica->store));
+    return pl_node_is_corrupt(node) || (count > 0 && pl_store_has_findings(hosts[0]->replica->store));
 }
 
 static double scrub_age_ms(const struct pl_node *node, struct pl_host *const *hosts, uint32_t count)

@@ -8,6 +8,7 @@
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
+#include "storage/store/findings.h"
 #include "storage/store/flush.h"
 
 #include <errno.h>
@@ -320,9 +321,16 @@ void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns)
 
 void pl_shard_report_damage(struct pl_shard *shard)
 {
-    if (shard->health->has_reported_damage || !pl_store_is_corrupt(shard->files.store))
+    bool is_damaged = pl_store_has_findings(shard->files.store);
+
+    if (shard->health->has_reported_damage == is_damaged)
         return;
-    shard->health->has_reported_damage = true;
+    shard->health->has_reported_damage = is_damaged;
+    if (!is_damaged) {
+        pl_log(shard->options.logger, PL_LOG_INFO, "a scrub has found no more damage", "file=%s",
+               pl_store_path(shard->files.store));
+        return;
+    }
     pl_log(shard->options.logger, PL_LOG_ERROR, "the store is damaged",
            "a read in %s failed its checksum: CHECK tells where, and a backup restores the data",
            pl_datadir_path(shard->options.dir));

@@ -6,6 +6,7 @@
 #include "node/backup/snapshot_sum.h"
 #include "node/comparison.h"
 #include "node/internal.h"
+#include "storage/store/findings.h"
 
 #include <stdlib.h>
 
@@ -17,7 +18,7 @@ enum {
     COMPARE_PAUSE_MS = 250,  /* the last record of a step can add 400 KB */
     CHECK_BYTES = 8 << 20,
     LOOK_MS = 1000,
-    FIRST_MS_MAX = 3600 * 1000, /* a node that restarts every day must be scrubbed too */
+    SOON_MS = 3600 * 1000,
     UNFINISHED = 1,
 };
 
@@ -33,6 +34,9 @@ struct scrub {
     uint16_t group, id;
     struct pl_buf position; /* the next key; empty at first */
     size_t step_bytes;      /* that the last step has read. One large record is more than STEP_BYTES */
+    uint64_t finding_count; /* of the store, when the scrub began */
+    bool has_read_records;
+    uint64_t piece_number; /* the pieces from this number on are verified */
 };
 
 static uint32_t list_scrubs(struct pl_node *node, struct scrub out[PL_RING_HELD_MAX])
@@ -41,7 +45,9 @@ static uint32_t list_scrubs(struct pl_node *node, struct scrub out[PL_RING_HELD_
     uint32_t count = pl_host_hold_all(node, hosts);
 
     for (uint32_t i = 0; i < count; i++) {
-        out[i] = (struct scrub){ .group = hosts[i]->group, .id = hosts[i]->replica->member_id };
+        out[i] = (struct scrub){ .group = hosts[i]->group,
+                                 .id = hosts[i]->replica->member_id,
+                                 .piece_number = UINT64_MAX };
         pl_host_release(hosts[i]);
     }
     return count;
@@ -76,22 +82,45 @@ static int read_records(struct pl_snapshot *snapshot, struct scrub *scrub)
     return pl_buf_status(&scrub->position) != 0 ? PL_ENOMEM : UNFINISHED;
 }
 
-/* Returns UNFINISHED, 0 after the last record, or an error. */
+static int begin_scrub(struct pl_snapshot *snapshot, const struct pl_store *store, struct scrub *scrub)
+{
+    int rc;
+
+    scrub->finding_count = pl_store_count_findings(store);
+    rc = pl_snapshot_verify_names(snapshot, NULL);
+    return rc != 0 ? rc : pl_snapshot_verify_dictionaries(snapshot);
+}
+
+/* An earlier finding may be in a part of a sorted run that no current record needs. */
+static int read_piece(struct pl_snapshot *snapshot, struct scrub *scrub)
+{
+    int rc = pl_snapshot_verify_older_piece(snapshot, &scrub->piece_number, &scrub->step_bytes);
+
+    if (rc == PL_ENOTFOUND)
+        return 0;
+    return rc != 0 ? rc : UNFINISHED;
+}
+
+/* Returns UNFINISHED, 0 at the end, or an error. */
 static int scrub_step(struct pl_host *host, struct scrub *scrub)
 {
+    struct pl_store *store = host->replica->store;
     struct pl_snapshot *snapshot = NULL;
     int rc = pl_snapshot_open(host->replica->state, &snapshot);
 
     if (rc == 0)
         rc = pl_snapshot_renew(snapshot);
-    if (rc == 0 && scrub->position.len == 0)
-        rc = pl_snapshot_verify_names(snapshot, NULL);
-    if (rc == 0 && scrub->position.len == 0)
-        rc = pl_snapshot_verify_dictionaries(snapshot);
-    if (rc == 0)
+    if (rc == 0 && !scrub->has_read_records && scrub->position.len == 0)
+        rc = begin_scrub(snapshot, store, scrub);
+    if (rc == 0 && !scrub->has_read_records)
         rc = read_records(snapshot, scrub);
+    scrub->has_read_records = rc == 0;
+    if (rc == 0 && pl_store_has_findings(store))
+        rc = read_piece(snapshot, scrub);
     pl_snapshot_close(snapshot);
     if (rc == 0)
+        pl_store_clear_findings(store, scrub->finding_count);
+    if (rc == 0 || (rc == PL_ECORRUPT && pl_store_has_findings(store)))
         atomic_store(&host->scrubbed_ns, now_ns(host->node));
     return rc;
 }
@@ -125,12 +154,12 @@ static bool is_due(const struct pl_scrubber *scrubber, struct pl_host *host)
 {
     uint64_t last_ns = atomic_load(&host->scrubbed_ns), ms = scrubber->interval_ms;
 
-    if (pl_role_is_corrupt(host->replica->role) || pl_store_is_corrupt(host->replica->store))
+    if (pl_role_is_corrupt(host->replica->role))
         return false;
-    if (last_ns != 0)
-        return pl_deadline_passed(now_ns(host->node), last_ns, ms);
-    return pl_deadline_passed(now_ns(host->node), host->replica->opened_ns,
-                              ms < FIRST_MS_MAX ? ms : FIRST_MS_MAX);
+    /* A node that restarts every day must be scrubbed too, and an alert should end soon after its cause. */
+    if (ms > SOON_MS && (last_ns == 0 || pl_store_has_findings(host->replica->store)))
+        ms = SOON_MS;
+    return pl_deadline_passed(now_ns(host->node), last_ns != 0 ? last_ns : host->replica->opened_ns, ms);
 }
 
 /* Afterwards the replicas that have taken part to the end are no longer due. */

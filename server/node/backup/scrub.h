@@ -6,15 +6,15 @@
 
 /**
  * A *scrub* reads every record of a replica, to verify its checksum. Otherwise damage to rarely read data would show only
- * when the data is needed. A store that meets damage marks itself, and is not scrubbed again. A single server then reports
- * it as after any other read, and a node of a cluster is rebuilt (daemon/membership/rebuild.h). A replica that is still
+ * when the data is needed. A scrub ends at its first finding. A node of a cluster is then rebuilt (daemon/membership/rebuild.h).
+ * A single server reports the damage until a later scrub finds nothing (storage/store/findings.h). A replica that is still
  * being copied is left out. A leader's scrub is a comparison of its whole group (node/comparison.h).
  */
 
 /** A thread that scrubs one replica after the other, at a low rate. */
 struct pl_scrubber;
 
-/** Each replica is scrubbed every `interval_ms`, and first within an hour after it was opened. PL_ENOMEM. */
+/** Each replica is scrubbed every `interval_ms`, but within an hour after it was opened, and while it is damaged. PL_ENOMEM. */
 int pl_scrubber_start(struct pl_node *node, uint64_t interval_ms, struct pl_scrubber **out);
 
 /** Call it before the node is closed. NULL is allowed. */

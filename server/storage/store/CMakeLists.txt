@@ -8,6 +8,7 @@ add_library(pl_storage_store STATIC
   dictionary_files.c
   discards.c
   filter.c
+  findings.c
   flush.c
   flush_spans.c
   footprint.c

@@ -4,6 +4,7 @@
 #include "storage/store/codec.h"
 #include "storage/store/compression.h"
 #include "storage/store/deleted_ranges.h"
+#include "storage/store/findings.h"
 #include "storage/store/flush.h"
 #include "storage/store/footprint.h"
 #include "storage/store/store_internal.h"
@@ -460,6 +461,11 @@ int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why
 int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why)
 {
     return pl_txn_verify_pieces(snapshot->txn, why);
+}
+
+int pl_snapshot_verify_older_piece(struct pl_snapshot *snapshot, uint64_t *number, size_t *size_bytes)
+{
+    return pl_txn_verify_older_piece(snapshot->txn, number, size_bytes);
 }
 
 int pl_snapshot_footprint(struct pl_snapshot *snapshot, struct pl_footprint_range range,

@@ -567,7 +567,8 @@ int pl_store_guard_write(struct pl_store *store, int (*body)(void *arg), void *a
 
     if (!store->is_unwritable)
         store->is_stranded = pl_guard_run(run_write, &guarded) != 0;
-    store->is_unwritable = guarded.rc == PL_ECORRUPT;
+    if (guarded.rc == PL_ECORRUPT)
+        store->is_unwritable = true;
     return pl_store_note_read(store, guarded.rc);
 }
 

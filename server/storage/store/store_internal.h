@@ -47,18 +47,19 @@ struct pl_store {
     struct pl_discards discards;
     uint64_t
         purge_from; /* the span at which the tree may next have discarded records; PL_SPAN_NONE: it has none */
-    bool is_partly_flushed; /* a flush has made some of its commits */
-    bool is_unwritable;     /* a write has met damage, and nothing was discarded since */
-    uint64_t refused_span;  /* see pl_flush_refused_span() */
+    bool is_partly_flushed;    /* a flush has made some of its commits */
+    atomic_bool is_unwritable; /* a write has met damage, and nothing was discarded since */
+    uint64_t refused_span;     /* see pl_flush_refused_span() */
     struct pl_write_check write_check;
     bool
         is_stranded; /* a read error has interrupted LMDB within a write, so its state must not be touched again */
 
     atomic_uint holders;
     atomic_bool growing;
-    atomic_bool forked;  /* this is a child's copy after fork(): do not use it */
-    atomic_bool broken;  /* the map is lost, or a commit has spread damage */
-    atomic_bool corrupt; /* see pl_store_is_corrupt() */
+    atomic_bool forked;                 /* this is a child's copy after fork(): do not use it */
+    atomic_bool broken;                 /* the map is lost, or a commit has spread damage */
+    atomic_uint_fast64_t finding_count; /* see findings.h */
+    atomic_uint_fast64_t cleared_count;
     atomic_bool wants_read_around;
     atomic_bool has_read_around; /* the advice that the current map was given */
     pthread_mutex_t gate;
@@ -198,7 +199,7 @@ int pl_store_error_from_mdb(int rc);
 static inline int pl_store_note_read(struct pl_store *store, int rc)
 {
     if (rc == PL_ECORRUPT)
-        atomic_store(&store->corrupt, true);
+        atomic_fetch_add(&store->finding_count, 1);
     return rc;
 }
 

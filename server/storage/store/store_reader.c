@@ -22,7 +22,7 @@ int pl_store_verify(struct pl_bytes key, struct pl_bytes stored, struct pl_bytes
 
 bool pl_store_is_corrupt(const struct pl_store *store)
 {
-    return atomic_load(&store->corrupt);
+    return atomic_load(&store->finding_count) > 0;
 }
 
 struct lookup {
