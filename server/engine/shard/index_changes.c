@@ -34,6 +34,15 @@ bool pl_index_change_pauses_unique(const struct pl_table *before, const struct p
     return false;
 }
 
+static void log_pause(const struct pl_logger *logger, const struct pl_table *table,
+                      const struct pl_index *index)
+{
+    pl_log(logger, PL_LOG_WARN, "the rule of a unique index pauses",
+           "table %.*s, index %.*s: until it is active again, a write is compared only with the "
+           "items that its backfill has reached",
+           NAME(table->name), NAME(index->name));
+}
+
 void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_logger *logger,
                                const struct pl_tables *next)
 {
@@ -44,10 +53,25 @@ void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_log
             before = pl_tables_find_id(pl_shard_catalog(shard)->tables, table->id);
         for (uint32_t i = 0; before != NULL && i < table->index_count; i++)
             if (pl_index_change_pauses_unique(before, table, &table->indexes[i]))
-                pl_log(logger, PL_LOG_WARN, "the rule of a unique index pauses",
-                       "table %.*s, index %.*s: until it is active again, a write is compared only with the "
-                       "items that its backfill has reached",
-                       NAME(table->name), NAME(table->indexes[i].name));
+                log_pause(logger, table, &table->indexes[i]);
+    }
+}
+
+bool pl_index_is_rule_paused(const struct pl_index *index)
+{
+    return index->is_unique && !pl_index_has_all_counts(index) && !index->has_duplicates;
+}
+
+void pl_shard_log_unfilled_rules(const struct pl_shard *shard)
+{
+    const struct pl_tables *tables = pl_shard_catalog(shard)->tables;
+
+    for (uint32_t t = 0; shard->is_meta && t < tables->count; t++) {
+        const struct pl_table *table = tables->tables[t];
+
+        for (uint32_t i = 0; i < table->index_count; i++)
+            if (pl_index_is_rule_paused(&table->indexes[i]))
+                log_pause(shard->options.logger, table, &table->indexes[i]);
     }
 }
 
@@ -83,6 +107,16 @@ static bool may_renew(const struct pl_shard *shard)
     return pl_shard_check_space(shard) == 0 && pl_shard_is_upgraded(shard);
 }
 
+/* A unique index has counted the old terms, so it does not know an item's new value until the rebuild reaches that item. */
+static void log_renewal(const struct pl_logger *logger, const struct pl_table *table)
+{
+    pl_log(logger, PL_LOG_INFO, "indexes are rebuilt after an upgrade",
+           "table %.*s: its module may use perilune.terms, whose results have changed", NAME(table->name));
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].is_unique && table->indexes[i].projection == PL_PROJECT_FUNCTION)
+            log_pause(logger, table, &table->indexes[i]);
+}
+
 int pl_shard_renew_terms(const struct pl_shard *shard, struct pl_script *script,
                          const struct pl_logger *logger, struct pl_catalog *next, struct pl_buf *change)
 {
@@ -95,9 +129,7 @@ int pl_shard_renew_terms(const struct pl_shard *shard, struct pl_script *script,
 
         rc = pl_schema_rebuild_computed(next, table, pl_shard_catalog(shard)->next_id, change);
         if (rc == 1)
-            pl_log(logger, PL_LOG_INFO, "indexes are rebuilt after an upgrade",
-                   "table %.*s: its module may use perilune.terms, whose results have changed",
-                   NAME(pl_tables_find_id(next->tables, id)->name));
+            log_renewal(logger, pl_tables_find_id(next->tables, id));
         if (rc >= 0)
             rc = pl_catalog_set_current_terms(next, id, change);
     }

@@ -18,6 +18,12 @@ bool pl_index_change_pauses_unique(const struct pl_table *before, const struct p
 void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_logger *logger,
                                const struct pl_tables *next);
 
+/** True for a unique index that accepts duplicates, because its backfill has not reached all items. */
+bool pl_index_is_rule_paused(const struct pl_index *index);
+
+/** At the start, warn of each such index. A salvage leaves them behind, and so does a stop during a backfill. */
+void pl_shard_log_unfilled_rules(const struct pl_shard *shard);
+
 /**
  * Release 0.4.0 has corrected perilune.terms. Rebuild in `next` the computed indexes of each module of `script` that may
  * use it, unless the catalog says that this was done. It waits until no older node can write entries. PL_ENOMEM.

@@ -32,6 +32,19 @@ for _, kind in ipairs { "embedded", "ring" } do
       end)
     end
 
+    it("warns that a unique index pauses while it is rebuilt for perilune.terms", function()
+      local function slugs(value)
+        return module("Slugs", 'indexes = { BySlug = { unique = true, sort_key = "Slug:S", version = 1, ',
+          "project = function(i) return { Slug = ", value, " } end } }")
+      end
+      at:reload(slugs "i.Title")
+      scratch.write_scripts(at.scripts, slugs "perilune.terms(i.Title)[1]")
+      local events = {}
+      for _, warning in ipairs(assert(db:check_reload()).warnings or {}) do events[warning.event] = true end
+      scratch.write_scripts(at.scripts, slugs "i.Title")
+      assert.is_true(events["the rule of a unique index pauses"])
+    end)
+
     it("has RELOAD CHECK find duplicates, and say when the rule of a unique index pauses", function()
       local function unique(fields) return module("Staff", "indexes = { ByMail = { unique = true, ", fields, " } }") end
       local function check(fields)
