@@ -159,6 +159,14 @@ static int next_stray_item(void *state, struct pl_item *out, struct pl_reason *w
     return strays->rc == PL_ENOTFOUND ? 0 : strays->rc;
 }
 
+static struct pl_bytes name_table(const struct pl_backup_manifest *manifest, uint32_t id)
+{
+    for (size_t i = 0; i < manifest->table_count; i++)
+        if (manifest->tables[i].id == id)
+            return manifest->tables[i].definition->name;
+    return pl_str("not in the backup");
+}
+
 static int export_strays(struct pl_rescue *rescue, struct pl_reason *why)
 {
     struct strays strays = { .rescue = rescue };
@@ -166,10 +174,13 @@ static int export_strays(struct pl_rescue *rescue, struct pl_reason *why)
     const struct pl_write_job job = {
         .path = path, .format = PL_FORMAT_JSON, .next = next_stray_item, .state = &strays
     };
-    int rc = 0;
+    struct pl_backup_reader reader;
+    int rc = pl_backup_reader_open(&reader, rescue->folder, why);
 
     strays.rc = pl_stray_walk_step(&strays.walk, rescue);
     while (rc == 0 && strays.rc == 0) {
+        struct pl_bytes table = name_table(&reader.manifest, strays.walk.table_id);
+
         strays.id = strays.walk.table_id;
         strays.count = 0;
         rc = pl_path_format(path, why, "%s/uncertain-%u.jsonl", rescue->folder, strays.id);
@@ -177,10 +188,12 @@ static int export_strays(struct pl_rescue *rescue, struct pl_reason *why)
             rc = pl_format_write(&job, why);
         pl_buf_append_format(&rescue->report,
                              "uncertain-%u.jsonl has %llu readable item%s that may be outdated or deleted: "
-                             "look at the file before you import it with --if-absent\n",
-                             strays.id, strays.count, strays.count == 1 ? "" : "s");
+                             "look at the file before you import it with --if-absent. Its table is %.*s\n",
+                             strays.id, strays.count, strays.count == 1 ? "" : "s", (int)table.len,
+                             table.data);
     }
     pl_stray_walk_end(&strays.walk);
+    pl_backup_reader_close(&reader);
     return rc != 0 || strays.rc == PL_ENOTFOUND ? rc : strays.rc;
 }
 
@@ -218,9 +231,9 @@ static int fill_by_salvage(struct pl_database_options options, struct pl_bytes m
         rc = export_orphan(rescue, pl_get_le32(rescue->orphans.data + at), why);
     if (rc == 0)
         rc = export_strays(rescue, why);
-    if (rc == 0 && rescue->losses.len == 0 && rescue->cause.text[0] != '\0')
+    if (rc == 0 && !pl_rescue_has_losses(rescue) && rescue->cause.text[0] != '\0')
         pl_progress_note("warning: %s. Nothing is lost", rescue->cause.text);
-    return rc == 0 && rescue->losses.len > 0 ? report_losses(rescue, why) : rc;
+    return rc == 0 && pl_rescue_has_losses(rescue) ? report_losses(rescue, why) : rc;
 }
 
 /* A salvage has no `db` yet, because it needs the new folder for its copy of the store. */
@@ -257,7 +270,7 @@ int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, st
 
     salvage.database.directory.rescue = &rescue;
     rc = pl_transfer_backup(&salvage, NULL, why);
-    *is_partial = rescue.losses.len > 0;
+    *is_partial = pl_rescue_has_losses(&rescue);
     pl_rescue_deinit(&rescue);
     return rc;
 }

@@ -4,6 +4,7 @@ add_library(pl_engine_shard STATIC
   archive_log.c
   archive_replay.c
   backup.c
+  backup_losses.c
   backup_orphans.c
   backup_overlay.c
   backup_salvage.c

@@ -4,7 +4,7 @@
 #include "base/deadline.h"
 #include "engine/execute/expiry.h"
 #include "engine/records/change.h"
-#include "engine/shard/backup_salvage.h"
+#include "engine/shard/backup_losses.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/health.h"

@@ -6,6 +6,7 @@
 #include "engine/catalog/sync.h"
 #include "engine/records/transit.h"
 #include "engine/script/pack.h"
+#include "engine/shard/backup_losses.h"
 #include "engine/shard/backup_overlay.h"
 #include "engine/shard/backup_salvage.h"
 #include "engine/shard/features.h"
@@ -147,11 +148,23 @@ static bool is_left_out(struct pl_bytes key)
            pl_discard_is_marker(key) || pl_archive_is_in(key);
 }
 
+/*
+ * A restore must know the tables before it meets their records (pl_catalog_restore_record()). So a changed record of the
+ * catalog keeps its place in the walk, while the overlay's other records come last.
+ */
+static bool is_replaced_in_place(const struct pl_backup *backup, struct pl_bytes key)
+{
+    struct pl_bytes unused;
+
+    return key.len > 2 && key.data[2] == PL_KIND_CATALOG &&
+           pl_snapshot_get(backup->snapshot, key, &unused) == 0;
+}
+
 static void add_overlaid(void *state, struct pl_bytes key, struct pl_bytes value)
 {
     struct pl_backup *backup = state;
 
-    if (backup->items.id == 0 ? !is_left_out(key)
+    if (backup->items.id == 0 ? !is_left_out(key) && !is_replaced_in_place(backup, key)
                               : pl_key_in_partition(key, &backup->items, pl_get_be16(key.data)))
         pl_state_transfer_add_record(&backup->extra, key, value);
 }
@@ -319,6 +332,8 @@ static int open_backup(struct pl_shard *shard, const struct pl_backup_plan *plan
         rc = pl_snapshot_renew(backup->snapshot);
     if (rc == 0)
         rc = read_ownership(backup, shard, plan, is_part);
+    if (rc == 0 && !is_part)
+        rc = pl_shard_accept_losses(shard, &backup->ownership);
     if (rc == 0)
         rc = pl_backup_overlay_init(&backup->overlay, shard);
     if (rc == 0 && plan->prepares.len > 0)
@@ -394,13 +409,18 @@ static bool is_overlaid(const struct pl_backup *backup, struct pl_bytes key)
 /* Returns 1 if the walk stands on a record of the backup. Otherwise it takes a step towards the next one. */
 static int approach(struct pl_backup *backup)
 {
-    struct pl_bytes key = backup->key;
+    struct pl_bytes key = backup->key, changed;
 
     if (backup->items.id != 0 &&
         !(owns(backup, backup->partition) && pl_key_in_partition(key, &backup->items, backup->partition)))
         return enter_next_partition(backup);
     if (key.len > 2 && key.data[2] != PL_KIND_JOB && !owns(backup, pl_get_be16(key.data)))
         return skip_foreign(backup);
+    if (key.len > 2 && key.data[2] == PL_KIND_CATALOG &&
+        pl_inflight_get(backup->overlay.records, key, &changed) == PL_INFLIGHT_VALUE) {
+        backup->value = changed; /* see is_replaced_in_place() */
+        return 1;
+    }
     if (!is_left_out(key) && !is_overlaid(backup, key) &&
         (key.len <= 2 || key.data[2] != PL_KIND_JOB || owns(backup, 0)))
         return 1;

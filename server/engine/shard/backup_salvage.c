@@ -5,27 +5,21 @@
 #include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
 #include "engine/records/token.h"
+#include "engine/shard/backup_losses.h"
 #include "engine/shard/backup_orphans.h"
 #include "engine/shard/internal.h"
 #include "model/record.h"
 #include "storage/store/rescue.h"
 
-/* With the id 0, the prefix of the whole kind. The result is a view of `room`. */
-static struct pl_bytes prefix_of(uint16_t partition, enum pl_key_kind kind, uint32_t id,
-                                 char room[PL_KEY_SPACE_BYTES])
-{
-    pl_put_be16(room, partition);
-    room[2] = (char)kind;
-    pl_put_be32(room + PL_KEY_KIND_BYTES, id);
-    return pl_bytes(room, id == 0 ? PL_KEY_KIND_BYTES : PL_KEY_SPACE_BYTES);
-}
-
+/* All parts of a backup get the same answer, so they make the same changes to the catalog. */
 static bool may_lack(const struct pl_shard *shard, uint16_t partition, enum pl_key_kind kind, uint32_t id)
 {
     char room[PL_KEY_SPACE_BYTES];
 
-    return pl_shard_has_losses(shard) &&
-           pl_rescue_may_lack(shard->options.recovery.rescue, prefix_of(partition, kind, id, room));
+    for (const struct pl_rescue_source *s = shard->options.recovery.rescue->sources; s != NULL; s = s->next)
+        if (pl_rescue_may_lack(&s->accepted, pl_loss_prefix(partition, kind, id, room)))
+            return true;
+    return false;
 }
 
 /* In any partition. The id 0 stands for a keyspace that the table does not have. */
@@ -35,36 +29,6 @@ static bool is_affected(const struct pl_shard *shard, enum pl_key_kind kind, uin
         if (may_lack(shard, (uint16_t)p, kind, id))
             return true;
     return false;
-}
-
-/* ---- at the start ---- */
-
-bool pl_shard_has_losses(const struct pl_shard *shard)
-{
-    return shard->options.recovery.rescue != NULL && shard->options.recovery.rescue->losses.len > 0;
-}
-
-bool pl_shard_is_partial(const struct pl_shard *shard)
-{
-    return pl_shard_has_losses(shard) &&
-           pl_rescue_is_partial(shard->options.recovery.rescue, shard->files.store);
-}
-
-int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why)
-{
-    if (!shard->member || !(may_lack(shard, 0, PL_KIND_CATALOG, 0) || may_lack(shard, 0, PL_KIND_GROUP, 0) ||
-                            may_lack(shard, 0, PL_KIND_OWNER, 0)))
-        return 0;
-    return pl_reason_set(why, PL_ECORRUPT,
-                         "%s may have lost the definitions of the tables or of the cluster, so it cannot be "
-                         "salvaged: use the other nodes' directories without this one, or restore a backup",
-                         pl_datadir_store_path(shard->options.dir, shard->options.number));
-}
-
-void pl_shard_repair_head(struct pl_shard *shard, uint16_t partition, uint64_t index)
-{
-    if (shard->heads[partition].last == 0 && may_lack(shard, partition, PL_KIND_HEAD, 0))
-        shard->heads[partition].last = shard->heads[partition].applied = index - 1;
 }
 
 /* ---- counters ---- */
@@ -102,7 +66,7 @@ static int recount(const struct pl_backup_salvage *salvage, uint16_t partition, 
 {
     const struct pl_shard *shard = salvage->shard;
     char room[PL_KEY_SPACE_BYTES];
-    struct pl_bytes prefix = prefix_of(partition, kind, id, room), key, value;
+    struct pl_bytes prefix = pl_loss_prefix(partition, kind, id, room), key, value;
     struct pl_count found = { 0 }, counted = pl_counters_sum(shard->counters, id, partition, partition);
     int rc;
 
@@ -178,7 +142,8 @@ static int name_neighbour(const struct part *part, struct pl_bytes bound, bool i
 
 static int name_ranges(const struct part *part, struct pl_buf *report)
 {
-    struct pl_fields losses = { .rest = pl_buf_view(&part->salvage->shard->options.recovery.rescue->losses) };
+    struct pl_fields losses = { .rest =
+                                    pl_buf_view(&pl_shard_rescue_source(part->salvage->shard)->accepted) };
     struct pl_rescue_loss loss;
     int rc = 0;
 
@@ -274,7 +239,8 @@ static int pair_tokens(const struct pl_backup_salvage *salvage, uint16_t partiti
     char room[PL_KEY_SPACE_BYTES];
     struct pl_buf change = { 0 };
     struct pl_bytes key, value;
-    int rc = pl_snapshot_seek(salvage->snapshot, prefix_of(partition, PL_KIND_TOKEN, 0, room), &key, &value);
+    int rc =
+        pl_snapshot_seek(salvage->snapshot, pl_loss_prefix(partition, PL_KIND_TOKEN, 0, room), &key, &value);
 
     while (rc == 0 && pl_token_is_in(key) && pl_get_be16(key.data) == partition) {
         rc = pair_token(salvage, key, value, &change);
@@ -382,7 +348,7 @@ static int salvage_table(const struct pl_backup_salvage *salvage, const struct p
         if (!pl_shard_is_partial(salvage->shard) || pl_ownership_epoch(salvage->ownership, p) == 0)
             continue;
         rc = recount_items(&(struct part){ salvage, table, (uint16_t)p,
-                                           prefix_of((uint16_t)p, PL_KIND_ITEM, table->id, room) });
+                                           pl_loss_prefix((uint16_t)p, PL_KIND_ITEM, table->id, room) });
         if (rc == 0)
             rc = recount_other_records(salvage, table, (uint16_t)p);
     }

@@ -5,7 +5,6 @@
 #include "engine/move/move.h"
 #include "engine/records/transit.h"
 #include "engine/shard/applier.h"
-#include "engine/shard/backup_salvage.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
@@ -70,6 +69,8 @@ static int survey(struct pl_shard *shard, struct pl_snapshot *snapshot, struct p
 
     if (rc == 0)
         rc = rank_copies(shard, snapshot, &ownership, out->ranks);
+    for (uint32_t p = 0; rc == 0 && p < shard->partition_count; p++)
+        rc = pl_shard_count_remains(shard, snapshot, (uint16_t)p, &out->remains[p]);
     if (rc == 0)
         rc = pl_transit_each(snapshot, NULL, shard->partition_count, add_prepares, prepares);
     if (rc == 0)
@@ -85,8 +86,11 @@ int pl_backup_survey(struct pl_shard *shard, struct pl_buf *prepares, struct pl_
     int rc;
 
     out->ranks = calloc(shard->partition_count, sizeof *out->ranks);
-    if (out->ranks == NULL || pl_shard_is_receiving(shard))
-        return out->ranks == NULL ? PL_ENOMEM : 0;
+    out->remains = calloc(shard->partition_count, sizeof *out->remains);
+    if (out->ranks == NULL || out->remains == NULL)
+        return PL_ENOMEM;
+    if (pl_shard_is_receiving(shard))
+        return 0;
     out->is_partial = pl_shard_is_partial(shard);
     pl_shard_drop_view(shard);
     rc = pl_shard_renew_view(shard);
@@ -99,5 +103,6 @@ int pl_backup_survey(struct pl_shard *shard, struct pl_buf *prepares, struct pl_
 void pl_backup_survey_deinit(struct pl_backup_survey *survey)
 {
     free(survey->ranks);
+    free(survey->remains);
     pl_buf_deinit(&survey->catalog);
 }

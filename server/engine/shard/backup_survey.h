@@ -2,7 +2,7 @@
 #ifndef PL_ENGINE_SHARD_BACKUP_SURVEY_H
 #define PL_ENGINE_SHARD_BACKUP_SURVEY_H
 
-#include "engine/shard/shard.h"
+#include "engine/shard/backup_losses.h"
 
 /** Where the log of a replica at rest ends. */
 struct pl_backup_log {
@@ -21,6 +21,7 @@ struct pl_backup_survey {
      * An odd rank is that of a copy that was handed off.
      */
     uint64_t *ranks;
+    struct pl_remains *remains; /* by partition */
     uint64_t applied_entry;
     uint64_t catalog_version;
     struct pl_buf catalog; /* see pl_catalog_pack() */

@@ -3,7 +3,7 @@
 
 #include "base/feature.h"
 #include "engine/records/change.h"
-#include "engine/shard/backup_salvage.h"
+#include "engine/shard/backup_losses.h"
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
@@ -141,13 +141,11 @@ static int check_joining(const struct pl_shard *shard, struct pl_reason *why)
  */
 static int accept_lost_journal(struct pl_shard *shard, struct pl_reason *why)
 {
-    struct pl_rescue *rescue = shard->options.recovery.rescue;
+    struct pl_rescue_source *source = pl_shard_rescue_source(shard);
     bool is_alone = shard->stored.members.voter_count <= 1;
     int rc =
-        pl_rescue_lose_journal(rescue, pl_datadir_journal_path(shard->options.dir, shard->options.number));
+        pl_rescue_lose_journal(source, pl_datadir_journal_path(shard->options.dir, shard->options.number));
 
-    if (rc == 0)
-        rc = pl_rescue_mark_partial(rescue, shard->files.store);
     shard->stored.flush_index = 0;
     return rc != 0 || is_alone ? rc : pl_shard_check_losses(shard, why);
 }

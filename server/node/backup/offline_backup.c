@@ -113,10 +113,16 @@ static int add_sources(struct pl_offline_backup *backup, struct pl_node *node, s
 /* An intact copy wins only if it is as new, because it would otherwise pass older values for the newest. */
 static bool is_better(const struct pl_backup_survey *a, const struct pl_backup_survey *b, uint32_t partition)
 {
+    struct pl_remains of_a = a->remains[partition], of_b = b->remains[partition];
+
     if (a->ranks[partition] != b->ranks[partition])
         return a->ranks[partition] > b->ranks[partition];
     if (a->applied_entry != b->applied_entry)
         return a->applied_entry > b->applied_entry;
+    if (of_a.item_records != of_b.item_records)
+        return of_a.item_records > of_b.item_records;
+    if (of_a.other_records != of_b.other_records)
+        return of_a.other_records > of_b.other_records;
     return b->is_partial && !a->is_partial;
 }
 
@@ -225,25 +231,42 @@ int pl_offline_backup_prepare(struct pl_node *node, bool *may_lack_writes, struc
 
 /* ---- opening ------------------------------------------------------------------------------------------ */
 
+static int accept_losses(const struct pl_offline_backup *backup)
+{
+    int rc = 0;
+
+    for (const struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+        struct pl_ownership taken = { .epochs = pl_buf_view(&s->epochs) };
+
+        rc = s->epochs.failed ? PL_ENOMEM : pl_shard_accept_losses(s->shard, &taken);
+    }
+    return rc;
+}
+
+static bool have_same_state(const struct source *a, const struct source *b)
+{
+    return a->host->group == b->host->group && a->survey.applied_entry == b->survey.applied_entry;
+}
+
 /* Items may belong to any table of the newest catalog, so all parts use that one. */
 static struct pl_backup_plan make_plan(const struct pl_offline_backup *backup, struct pl_bytes table)
 {
     struct pl_backup_plan plan = { .table = table, .prepares = pl_buf_view(&backup->prepares) };
-    const struct pl_backup_survey *newest = NULL;
+    const struct source *newest = NULL;
     bool do_catalogs_differ = false, is_lagging = plan.prepares.len > 0;
 
     for (const struct source *s = backup->sources; s != NULL; s = s->next) {
         if (!s->is_chosen)
             continue;
-        plan.is_mixed = newest != NULL && !backup->is_cut;
+        plan.is_mixed |= newest != NULL && !backup->is_cut && !have_same_state(s, newest);
         is_lagging |= s->survey.has_queued;
-        do_catalogs_differ |= newest != NULL && s->survey.catalog_version != newest->catalog_version;
-        if (newest == NULL || s->survey.catalog_version > newest->catalog_version)
-            newest = &s->survey;
+        do_catalogs_differ |= newest != NULL && s->survey.catalog_version != newest->survey.catalog_version;
+        if (newest == NULL || s->survey.catalog_version > newest->survey.catalog_version)
+            newest = s;
     }
     plan.rebuilds_indexes = plan.is_mixed || is_lagging || do_catalogs_differ;
     if (do_catalogs_differ)
-        plan.catalog = pl_buf_view(&newest->catalog);
+        plan.catalog = pl_buf_view(&newest->survey.catalog);
     return plan;
 }
 
@@ -252,14 +275,14 @@ static int open_parts(struct pl_offline_backup *backup, struct pl_bytes table, s
 {
     struct pl_backup_plan plan = make_plan(backup, table);
     struct pl_buf manifest = { 0 };
-    int rc = 0;
+    int rc = accept_losses(backup);
 
     for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
         if (!s->is_chosen)
             continue;
         plan.epochs = pl_buf_view(&s->epochs);
         pl_buf_clear(&manifest);
-        rc = s->epochs.failed ? PL_ENOMEM : pl_backup_open_part(s->shard, &plan, &manifest, &s->part, why);
+        rc = pl_backup_open_part(s->shard, &plan, &manifest, &s->part, why);
         if (rc == 0)
             rc = pl_snapshot_sum_manifest(sum, pl_buf_view(&manifest));
     }

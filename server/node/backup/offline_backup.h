@@ -6,7 +6,7 @@
 
 /**
  * A backup from the replicas of a cluster's directories at rest. It takes each partition from the newest copy that is owned or
- * handed off, and resolves the locks that any COMMIT record names. Unless one replica has everything, the result is not of one
+ * handed off, and resolves the locks that any COMMIT record names. Unless one group has everything, the result is not of one
  * moment, and its global indexes are marked for rebuilding.
  *
  * The nodes have no threads. They are `node` and its `options.companions`, and belong to the calling thread.

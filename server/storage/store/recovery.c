@@ -464,20 +464,26 @@ static int open_rescued_copy(struct recovery *r)
 {
     char identity[IDENTITY_BYTES] = { 0 }, *path = pl_disk_join(r->options.rescue->folder, "salvage.mdb");
     struct pl_store_run_options options = run_options(r, identity);
-    size_t losses_len = r->options.rescue->losses.len;
+    struct pl_reason failure = { 0 };
     struct pl_store *copy = NULL;
     int rc;
 
     if (path == NULL)
         return PL_ENOMEM;
-    rc = pl_store_open(path, &(struct pl_store_options){ .create = true }, &copy, r->why);
+    rc = pl_store_open(path, &(struct pl_store_options){ .create = true }, &copy, &failure);
     if (rc == 0)
-        rc = pl_rescue_copy(r->options.rescue, r->store_path, &r->facts, &options, copy, r->why);
+        rc = pl_rescue_copy(r->options.rescue, r->store_path, &r->facts, &options, copy, &failure);
     pl_store_close(copy);
     if (rc == 0)
         rc = open_store(r, path);
-    if (rc == 0 && r->options.rescue->losses.len > losses_len)
-        rc = pl_rescue_mark_partial(r->options.rescue, r->done.store);
+    else if (rc == PL_EFULL)
+        pl_reason_set(r->why, rc,
+                      "the disk is full: the backup's folder needs space for a temporary copy of %s",
+                      r->store_path);
+    else
+        pl_reason_set(r->why, rc, "%s", pl_reason_text(&failure, rc));
+    if (rc == 0)
+        r->options.rescue->sources->copy = r->done.store;
     unlink(path);
     free(path);
     return rc;

@@ -8,36 +8,44 @@
 #include "storage/store/store_internal.h"
 #include "storage/store/strays.h"
 
+#include <stdlib.h>
+
 enum { DIRTY_BYTES_MAX = 32 << 20 };
 
 /* ---- losses: kinds u64 ▸ from ▸ to, each with its length ---- */
 
 void pl_rescue_deinit(struct pl_rescue *rescue)
 {
-    pl_buf_deinit(&rescue->losses);
-    pl_buf_deinit(&rescue->stores);
+    for (struct pl_rescue_source *source; (source = rescue->sources) != NULL;) {
+        rescue->sources = source->next;
+        pl_buf_deinit(&source->losses);
+        pl_buf_deinit(&source->accepted);
+        pl_buf_deinit(&source->report);
+        free(source);
+    }
     pl_buf_deinit(&rescue->report);
     pl_buf_deinit(&rescue->orphans);
     pl_store_close(rescue->strays);
 }
 
-static int add_loss(struct pl_rescue *rescue, struct pl_rescue_loss loss)
+static int add_loss(struct pl_buf *losses, struct pl_rescue_loss loss)
 {
-    pl_fields_put(&rescue->losses, loss.kinds, 8);
-    pl_fields_put_sized(&rescue->losses, loss.from);
-    pl_fields_put_sized(&rescue->losses, loss.to);
-    return pl_buf_status(&rescue->losses);
+    pl_fields_put(losses, loss.kinds, 8);
+    pl_fields_put_sized(losses, loss.from);
+    pl_fields_put_sized(losses, loss.to);
+    return pl_buf_status(losses);
 }
 
-int pl_rescue_lose_journal(struct pl_rescue *rescue, const char *path)
+int pl_rescue_lose_journal(struct pl_rescue_source *source, const char *path)
 {
-    pl_reason_set(&rescue->cause, PL_ECORRUPT, "the journal %s is damaged", path);
+    pl_reason_set(&source->cause, PL_ECORRUPT, "the journal %s is damaged", path);
     pl_buf_append_format(
-        &rescue->report,
+        &source->report,
         "%s is damaged, and a checkpoint was unfinished. The writes before the damage are saved. "
         "Later writes may be missing, and later transactions may be incomplete\n",
         path);
-    return add_loss(rescue, (struct pl_rescue_loss){ UINT64_MAX, pl_str(""), pl_str(PL_RUN_LIST_KEY) });
+    return add_loss(&source->losses,
+                    (struct pl_rescue_loss){ UINT64_MAX, pl_str(""), pl_str(PL_RUN_LIST_KEY) });
 }
 
 bool pl_rescue_take_loss(struct pl_fields *losses, struct pl_rescue_loss *out)
@@ -57,29 +65,82 @@ bool pl_rescue_loss_touches(const struct pl_rescue_loss *loss, struct pl_bytes p
            (pl_bytes_compare(loss->from, prefix) < 0 || pl_bytes_has_prefix(loss->from, prefix));
 }
 
-bool pl_rescue_may_lack(const struct pl_rescue *rescue, struct pl_bytes prefix)
+bool pl_rescue_may_lack(const struct pl_buf *losses, struct pl_bytes prefix)
 {
-    struct pl_fields losses = { .rest = pl_buf_view(&rescue->losses) };
+    struct pl_fields rest = { .rest = pl_buf_view(losses) };
     struct pl_rescue_loss loss;
 
-    while (pl_rescue_take_loss(&losses, &loss))
+    while (pl_rescue_take_loss(&rest, &loss))
         if (pl_rescue_loss_touches(&loss, prefix))
             return true;
     return false;
 }
 
-int pl_rescue_mark_partial(struct pl_rescue *rescue, const struct pl_store *copy)
+/* Take the next loss that overlaps `range`, cut to that range. */
+static bool take_loss_in(struct pl_fields *losses, struct pl_rescue_loss range, struct pl_rescue_loss *out)
 {
-    pl_fields_put(&rescue->stores, (uintptr_t)copy, 8);
-    return pl_buf_status(&rescue->stores);
+    while (pl_rescue_take_loss(losses, out)) {
+        out->kinds &= range.kinds;
+        if (pl_bytes_compare(out->from, range.from) < 0)
+            out->from = range.from;
+        if (pl_bytes_compare(out->to, range.to) > 0)
+            out->to = range.to;
+        if (out->kinds != 0 && pl_bytes_compare(out->from, out->to) < 0)
+            return true;
+    }
+    return false;
 }
 
-bool pl_rescue_is_partial(const struct pl_rescue *rescue, const struct pl_store *copy)
+bool pl_rescue_may_lack_any(const struct pl_buf *losses, struct pl_rescue_loss range)
 {
-    struct pl_fields stores = { .rest = pl_buf_view(&rescue->stores) };
+    struct pl_rescue_loss unused;
 
-    while (pl_fields_remain(&stores))
-        if (pl_fields_take_u64(&stores) == (uintptr_t)copy)
+    return take_loss_in(&(struct pl_fields){ .rest = pl_buf_view(losses) }, range, &unused);
+}
+
+/* ---- sources ---- */
+
+static int add_source(struct pl_rescue *rescue)
+{
+    struct pl_rescue_source *source = calloc(1, sizeof *source);
+
+    if (source == NULL)
+        return PL_ENOMEM;
+    source->next = rescue->sources;
+    source->number = source->next == NULL ? 0 : source->next->number + 1;
+    rescue->sources = source;
+    return 0;
+}
+
+struct pl_rescue_source *pl_rescue_find_source(const struct pl_rescue *rescue, const struct pl_store *copy)
+{
+    struct pl_rescue_source *source = rescue == NULL ? NULL : rescue->sources;
+
+    while (source != NULL && source->copy != copy)
+        source = source->next;
+    return source;
+}
+
+int pl_rescue_accept(struct pl_rescue *rescue, struct pl_rescue_source *source, struct pl_rescue_loss range)
+{
+    struct pl_fields losses = { .rest = pl_buf_view(&source->losses) };
+    struct pl_rescue_loss loss;
+    int rc = pl_buf_status(&source->report);
+
+    while (rc == 0 && take_loss_in(&losses, range, &loss)) {
+        if (source->accepted.len == 0) {
+            rescue->cause = source->cause;
+            pl_buf_append_bytes(&rescue->report, pl_buf_view(&source->report));
+        }
+        rc = add_loss(&source->accepted, loss);
+    }
+    return rc;
+}
+
+bool pl_rescue_has_losses(const struct pl_rescue *rescue)
+{
+    for (const struct pl_rescue_source *source = rescue->sources; source != NULL; source = source->next)
+        if (source->accepted.len > 0)
             return true;
     return false;
 }
@@ -94,6 +155,7 @@ struct bound {
 
 struct copy {
     struct pl_rescue *rescue;
+    struct pl_rescue_source *source;
     struct pl_store *store;
     struct pl_txn *txn;           /* NULL after a failure */
     struct pl_run_list *list;     /* of the original; NULL: none was found yet */
@@ -134,7 +196,7 @@ static void open_gap(void *arg, const char *sentence)
     struct copy *copy = arg;
 
     copy->is_in_gap = true;
-    pl_reason_set(&copy->rescue->cause, PL_ECORRUPT, "%s", sentence);
+    pl_reason_set(&copy->source->cause, PL_ECORRUPT, "%s", sentence);
 }
 
 /* The copy's key that `next` has just passed. */
@@ -187,8 +249,9 @@ static int close_gap(struct copy *copy, struct pl_bytes to)
     copy->may_lack_dictionaries |= is_loss && pl_store_is_own_key(to);
     if (!is_loss || pl_store_is_own_key(view_of(&copy->next)))
         return 0;
-    if (add_loss(copy->rescue, (struct pl_rescue_loss){ copy->piece == NULL ? UINT64_MAX : copy->list->kinds,
-                                                        view_of(&copy->next), to }) != 0)
+    if (add_loss(&copy->source->losses,
+                 (struct pl_rescue_loss){ copy->piece == NULL ? UINT64_MAX : copy->list->kinds,
+                                          view_of(&copy->next), to }) != 0)
         return PL_ENOMEM;
     return copy->piece == NULL ? 0 : delete_older(copy, to);
 }
@@ -278,11 +341,12 @@ static int copy_runs(struct copy *copy, const struct pl_piece_folder *folder)
 static int lose_runs(struct copy *copy, const char *path)
 {
     struct pl_rescue *rescue = copy->rescue;
-    int rc =
-        add_loss(rescue, (struct pl_rescue_loss){ rescue->run_kinds, pl_str(""), pl_str(PL_RUN_LIST_KEY) });
+    struct pl_rescue_source *source = copy->source;
+    int rc = add_loss(&source->losses,
+                      (struct pl_rescue_loss){ rescue->run_kinds, pl_str(""), pl_str(PL_RUN_LIST_KEY) });
 
     pl_buf_append_format(
-        &rescue->report,
+        &source->report,
         "%s has lost its list of sorted runs, without which old values cannot be told from new ones. "
         "Of its items, only those in the journal are saved: take the others from an earlier backup\n",
         path);
@@ -298,7 +362,7 @@ static int lose_span(struct copy *copy, uint64_t span)
 {
     char from[PL_SPAN_BYTES + 1], to[PL_SPAN_BYTES + 1];
 
-    return add_loss(copy->rescue,
+    return add_loss(&copy->source->losses,
                     (struct pl_rescue_loss){ UINT64_MAX, pl_span_start(span, from),
                                              pl_bytes(pl_span_start(span + 1, to).data, PL_SPAN_BYTES) });
 }
@@ -338,14 +402,17 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     const struct pl_piece_folder folder = { options->disk, path, pl_filter_hash(options->identity) };
     struct copy copy = { .rescue = rescue, .store = to };
     struct pl_stray_search strays = { .rescue = rescue, .folder = &folder, .facts = facts };
-    size_t earlier_len = rescue->losses.len;
     bool is_searched = true;
-    int rc = pl_txn_begin(to, &copy.txn);
+    int rc = add_source(rescue);
 
+    if (rc != 0)
+        return rc;
+    strays.source = copy.source = rescue->sources;
+    rc = pl_txn_begin(to, &copy.txn);
     if (rc == 0)
         rc = pl_leaf_search_visit(options->disk, path, facts,
                                   &(struct pl_store_visitor){ take_from_tree, open_gap, &copy }, &is_searched,
-                                  &rescue->cause, why);
+                                  &copy.source->cause, why);
     /* The list is the tree's last record. */
     strays.in_pieces = copy.is_in_gap && copy.list == NULL && options->may_have_pieces;
     strays.in_tree = strays.in_pieces || !is_searched;
@@ -358,11 +425,12 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     pl_run_list_free(copy.list, NULL);
     if (rc == 0 && copy.may_lack_dictionaries && options->may_be_compressed)
         rc = delete_undecodable(&copy, &folder);
-    if (rc == 0 && strays.in_tree && rescue->item_kind != 0 && rescue->losses.len > earlier_len) {
-        strays.losses = pl_bytes(rescue->losses.data + earlier_len, rescue->losses.len - earlier_len);
+    if (rc == 0 && strays.in_tree && rescue->item_kind != 0 && copy.source->losses.len > 0) {
         strays.copy = copy.txn;
         rc = pl_strays_collect(&strays, why);
     }
+    if (copy.source->cause.text[0] != '\0')
+        rescue->cause = copy.source->cause;
     if (rc == 0)
         rc = pl_txn_put_identity(copy.txn, options->identity);
     if (rc == 0)

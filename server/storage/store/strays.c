@@ -11,8 +11,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A stray's key:  table id u32 ▸ hash of the item's key u64 ▸ hash of the record u64 */
-enum { TABLE_ID_BYTES = 4, STRAY_KEY_BYTES = TABLE_ID_BYTES + 8 + 8, DIRTY_BYTES_MAX = 32 << 20 };
+/* A stray's key:  table id u32 ▸ the source's number u32 ▸ the item's span ▸ hash of the item's key u64 ▸ hash of the record u64 */
+enum { SOURCE_AT = 4, SPAN_AT = 8, HASHES_AT = SPAN_AT + PL_SPAN_BYTES, STRAY_KEY_BYTES = HASHES_AT + 8 + 8 };
+
+enum { DIRTY_BYTES_MAX = 32 << 20 };
 
 struct collector {
     const struct pl_stray_search *search;
@@ -24,15 +26,9 @@ struct collector {
 
 static bool is_lost_item(const struct pl_stray_search *search, struct pl_bytes key)
 {
-    struct pl_fields losses = { .rest = search->losses };
-    struct pl_rescue_loss loss;
-
-    if (pl_span_of(key) == PL_SPAN_NONE || (uint8_t)key.data[PL_STORE_KIND_AT] != search->rescue->item_kind)
-        return false;
-    while (pl_rescue_take_loss(&losses, &loss))
-        if (pl_rescue_loss_touches(&loss, key))
-            return true;
-    return false;
+    return pl_span_of(key) != PL_SPAN_NONE &&
+           (uint8_t)key.data[PL_STORE_KIND_AT] == search->rescue->item_kind &&
+           pl_rescue_may_lack(&search->source->losses, key);
 }
 
 static int keep(struct collector *collector, struct pl_bytes key, struct pl_bytes record)
@@ -41,8 +37,10 @@ static int keep(struct collector *collector, struct pl_bytes key, struct pl_byte
     int rc;
 
     pl_put_be32(name, (uint32_t)pl_span_of(key));
-    pl_put_le64(name + TABLE_ID_BYTES, pl_xxh3(key));
-    pl_put_le64(name + TABLE_ID_BYTES + 8, pl_xxh3(record));
+    pl_put_be32(name + SOURCE_AT, collector->search->source->number);
+    memcpy(name + SPAN_AT, key.data, PL_SPAN_BYTES);
+    pl_put_le64(name + HASHES_AT, pl_xxh3(key));
+    pl_put_le64(name + HASHES_AT + 8, pl_xxh3(record));
     rc = pl_txn_put(collector->txn, pl_bytes(name, sizeof name), record);
     if (rc != 0 || pl_txn_dirty_bytes(collector->txn) < DIRTY_BYTES_MAX)
         return rc;
@@ -236,6 +234,16 @@ int pl_strays_collect(const struct pl_stray_search *search, struct pl_reason *wh
     return rc;
 }
 
+/* False if the backup has taken the stray's partition from another store. */
+static bool is_accepted(const struct pl_rescue *rescue, struct pl_bytes name)
+{
+    const struct pl_rescue_source *source = rescue->sources;
+
+    while (source->number != pl_get_be32(name.data + SOURCE_AT))
+        source = source->next;
+    return pl_rescue_may_lack(&source->accepted, pl_bytes(name.data + SPAN_AT, PL_SPAN_BYTES));
+}
+
 int pl_stray_walk_step(struct pl_stray_walk *walk, const struct pl_rescue *rescue)
 {
     struct pl_bytes key;
@@ -253,6 +261,8 @@ int pl_stray_walk_step(struct pl_stray_walk *walk, const struct pl_rescue *rescu
         if (rc == 0)
             rc = pl_cursor_seek(walk->cursor, pl_bytes("", 1), &key, &walk->record);
     }
+    while (rc == 0 && !is_accepted(rescue, key))
+        rc = pl_cursor_next(walk->cursor, &key, &walk->record);
     if (rc == 0)
         walk->table_id = pl_get_be32(key.data);
     return rc;

@@ -15,8 +15,8 @@
  */
 struct pl_stray_search {
     struct pl_rescue *rescue;
-    struct pl_bytes losses; /* those of this store. Only records in their ranges are collected */
-    struct pl_txn *copy;    /* has the dictionaries, and gets those that only their files still have */
+    const struct pl_rescue_source *source; /* only records within its losses are collected */
+    struct pl_txn *copy; /* has the dictionaries, and gets those that only their files still have */
     const struct pl_piece_folder *folder;
     const struct pl_checkpoint_facts *facts;
     bool in_tree, in_pieces; /* where to look */
@@ -25,7 +25,7 @@ struct pl_stray_search {
 /** Damage is passed over. Failures are PL_ENOMEM, and those of pl_store_open() and pl_txn_commit(). */
 int pl_strays_collect(const struct pl_stray_search *search, struct pl_reason *why);
 
-/** Visits the strays table by table. The versions of an item follow each other, in no particular order. */
+/** Visits the strays within accepted losses, table by table. The versions of an item follow each other, in no particular order. */
 struct pl_stray_walk {
     uint32_t table_id;
     struct pl_bytes record; /* not compressed; a view until the next step */

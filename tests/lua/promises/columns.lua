@@ -4,6 +4,7 @@ local cluster = require "cluster"
 local definitions = require "promises.definitions"
 local server = require "server"
 local site = require "promises.site"
+local store = require "store"
 
 --- An exception lists patterns for the labels of cells, such as "AttachedOrders triggers.hook.deliver: the backlog".
 --- It has one of these fields. A report is a pattern for a line of a log, a reply or a command's output.
@@ -384,6 +385,29 @@ add { name = "restoring a backup of a stopped server #long", uses = "backup rest
     restore_region(db, "backup")
   end }
 
+-- Each table but the throttled ones loses an item that no probe needs, so its indexes are filled again.
+add { name = "restoring a salvage #long", uses = "backup restore", HELD_BACK, NEW_IDS,
+  { "recovery_days: an earlier", reported = "TABLE: cannot be restored to a time before this backup" },
+  { "%.unique$", reported = function(db, name, index)
+    cluster.says(db:reports(), ("warning: the unique index %s/%s accepts duplicates until"):format(name, index))
+    cluster.says(db:reports(), ("the rule of a unique index pauses: table %s, index %s:"):format(name, index))
+    db.here:refuses("unique index", 'PUT %s {"Org":"firm1","Id":"twin","Mail":"ada@example.org"}', name)
+  end },
+  NEW_INDEX,
+  run = function(db)
+    for _, subject in ipairs(db.subjects) do
+      if not subject.definition.throughput then
+        db.here:must('PUT %s {"Org":"victim","Id":"x","Text":"to-be-damaged"} RAW', subject.name)
+      end
+    end
+    db:stop "us"
+    store.spoil(db.folder .. "/us", "to-be-damaged")
+    local said, exit_code = server.execute(db:command_line "backup --salvage --data us --scripts us.tables backup")
+    assert.are.equal(3, exit_code, said)
+    db.said[#db.said + 1] = said
+    restore_region(db, "backup")
+  end }
+
 add { name = "restoring the archive #long", uses = "archive restore ARCHIVE", HELD_BACK, NEW_IDS,
   run = function(db, probe_guards)
     run_probing(db, probe_guards, "archive run archive --unencrypted --once --connect %s", db.here.address)
@@ -502,7 +526,6 @@ add { name = "a cache in front #long", uses = "cache INVALIDATE WATCH", run = fu
 end }
 
 add { name = "an upgrade #long", uses = "serve", is_upgrade = true,
-  { "wait_for_handler", does_not_apply = "0.3.0 lacks the field" },
   run = function(db, probe_guards)
     db.program = server.program
     for _, name in ipairs { "us", "eu" } do

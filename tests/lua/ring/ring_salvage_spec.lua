@@ -31,11 +31,11 @@ local function fill_and_stop()
   cluster.stop "n1"
 end
 
-local function salvage(to, ...)
+local function salvage(expected_code, to, ...)
   local words = { "backup", "--salvage", folder .. to }
   for _, name in ipairs { ... } do words[#words + 1] = ("--data=%s/%s"):format(folder, name) end
   local said, code = server.run(table.unpack(words))
-  assert.are.equal(3, code, said)
+  assert.are.equal(expected_code, code, said)
   return said
 end
 
@@ -46,9 +46,9 @@ describe("the salvage of a ring #direct", function()
     fill_and_stop()
     server.execute(("cd %s && cp -a n1 intact1 && cp -a n2 intact2"):format(folder))
     store.spoil(folder .. "/n?", "text-7-")
-    cluster.says(salvage("/first", "intact1", "intact2", "n1", "n2"), "no item is lost")
-    cluster.says(salvage("/last", "n1", "n2", "intact1", "intact2"), "no item is lost")
-    cluster.says(salvage("/saved", "n1", "n2"), "Logs: lost 1 item in partition")
+    cluster.says(salvage(0, "/first", "intact1", "intact2", "n1", "n2"), "Nothing is lost")
+    cluster.says(salvage(0, "/last", "n1", "n2", "intact1", "intact2"), "Nothing is lost")
+    cluster.says(salvage(3, "/saved", "n1", "n2"), "Logs: lost 1 item in partition")
 
     local said, code = server.run("restore", folder .. "/saved", folder .. "/restored")
     assert.are.equal(0, code, said)

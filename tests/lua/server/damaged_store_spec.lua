@@ -1,6 +1,7 @@
 --- The ways out of a damaged store: dropping the table, and a salvage.
 local cluster = require "cluster"
 local line_client = require "line_client"
+local mount = require "mount"
 local server = require "server"
 local store = require "store"
 
@@ -299,6 +300,17 @@ describe("a damaged store #direct", function()
     end
   end)
 
+  it("is not salvaged to a disk that is too small, and says so", function()
+    local disk, why = mount.new("tmpfs", 1)
+    if not disk then return pending(why) end
+    finally(function() disk:remove() end)
+    fill(STORES.LMDB)
+    assert.is_nil(store.each(client, 201, 400, function(id) return put_log(id, "old") end))
+    stop()
+    says(disk:execute(("%s backup --salvage --data %s %s/saved"):format(server.program, data, disk.path)),
+      "the disk is full: the backup's folder needs space")
+  end)
+
   it("is salvaged only when its server has stopped", function()
     fill(STORES.LMDB)
     says(server.run("backup", "--salvage", folder .. "/saved"), "requires --data")
@@ -414,6 +426,7 @@ describe("a damaged store #direct", function()
     stop()
     store.spoil(data, "\0\0\15\132") -- the list begins with the bits of the kinds in runs
     says(salvage(3), "has lost its list of sorted runs")
+    assert.matches("%-1%.jsonl [^\n]* Its table is Logs\n", (server.execute("cat " .. folder .. "/saved/*.txt")))
     assert.are.equal(0, serve_restored())
   end)
 

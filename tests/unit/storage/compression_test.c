@@ -318,7 +318,7 @@ static int salvage(void)
     snapshot = take_snapshot(state);
     lost = count_failures(snapshot, &r->model, PL_ENOTFOUND);
     for (uint32_t n = 0; n < RECORDS && lost > 0; n++)
-        CHECK(r->model.versions[n] == 0 || pl_rescue_may_lack(&rescue, text_key(n, key)) ||
+        CHECK(r->model.versions[n] == 0 || pl_rescue_may_lack(&rescue.sources->losses, text_key(n, key)) ||
               pl_snapshot_get(snapshot, text_key(n, key), &value) == 0);
     pl_snapshot_close(snapshot);
     pl_state_free(state);

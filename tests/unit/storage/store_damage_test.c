@@ -363,7 +363,7 @@ static int compare_copy(struct pl_store *copy, const struct pl_rescue *rescue)
             CHECK(r->model.versions[n] != 0);
             expect_record(&r->model, n, key_of(n, key), value);
         } else if (r->model.versions[n] != 0) {
-            CHECK_MSG(pl_rescue_may_lack(rescue, key_of(n, key)), "key %u", n);
+            CHECK_MSG(pl_rescue_may_lack(&rescue->sources->losses, key_of(n, key)), "key %u", n);
             lost++;
         }
     }
@@ -489,7 +489,8 @@ static void a_salvage_takes_the_leaves_below_a_damaged_branch_only_if_they_are_c
         lost = compare_copy(copy, &rescue);
         CHECK_MSG(other >= FREE_LIST_TOO ? lost > KEYS / 2 : lost < KEYS / 16, "round %d lost %d", round,
                   lost);
-        CHECK(rescue.cause.text[0] != '\0' && (rescue.losses.len == 0) == (other == NO_OTHER_DAMAGE));
+        CHECK(rescue.cause.text[0] != '\0' &&
+              (rescue.sources->losses.len == 0) == (other == NO_OTHER_DAMAGE));
         pl_store_close(copy);
         pl_rescue_deinit(&rescue);
         scratch_remove(r->folder);
