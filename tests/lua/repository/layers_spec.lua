@@ -52,7 +52,7 @@ local FOLDERS = {
     "node/stream", "node/replica", "node/router" },
   { "node", "storage/disk", "storage/store", "storage/ring", "engine/script", "engine/records", "engine/execute",
     "engine/shard", "node/router", "node/procedure", "node/stream", "node/replica", "node/worker" },
-  { "node/backup", "storage/disk", "engine/verify", "engine/shard", "node/replica", "node" },
+  { "node/backup", "storage/disk", "storage/store", "engine/verify", "engine/shard", "node/replica", "node" },
   { "node/archive", "storage/disk", "engine/archive", "engine/shard", "node/replica", "node", "node/backup" },
   { "node/embed", "storage/disk", "engine/script", "engine/records", "node/procedure", "node", "node/backup" },
 
