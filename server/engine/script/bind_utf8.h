@@ -5,8 +5,8 @@
 #include <lua.h>
 
 /**
- * The utf8 library for scripts, as in the manual but strict (no `lax`), with one more function: sub(s, i [, j])
- * counts in characters. A text that is cut by bytes is often invalid, and cannot be stored.
+ * The utf8 library for scripts, as in Lua's manual, with one more function: sub(s, i [, j]) counts in characters.
+ * A text that is cut by bytes is often invalid, and cannot be stored.
  */
 void pl_utf8_library_push(lua_State *L);
 

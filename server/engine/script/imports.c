@@ -255,7 +255,7 @@ static bool hides_library(const struct window *w, bool is_in_parameters)
 
 bool pl_imports_need_definitions_4(struct pl_bytes text)
 {
-    struct names hidden = { 0 };
+    struct names hidden = { 0 }, aliases = { 0 };
     bool is_in_head = false; /* of a function */
 
     for (struct window w = { .text = text }; slide(&w);) {
@@ -265,8 +265,10 @@ bool pl_imports_need_definitions_4(struct pl_bytes text)
         if (is(w.after[0], "=") && pl_source_is_among(field, " __close __gc __mode "))
             return true;
         is_in_head = is(w.token, "function") || (is_in_head && !is(w.token, ")"));
-        if (!pl_imports_is_standard(w.token) || has_name(&hidden, w.token))
+        if (!(pl_imports_is_standard(w.token) || has_name(&aliases, w.token)) || has_name(&hidden, w.token))
             continue;
+        if (is(w.before[0], "=") && !pl_source_is_among(w.after[0], " . [ , } "))
+            add_name(&aliases, w.before[1]);
         if (hides_library(&w, is_in_head && pl_source_is_among(w.before[0], " ( , ")))
             add_name(&hidden, w.token);
         else if (reads_variable(&w) && (adds_to_library(&w) || is(member_at(w.after), "difftime") ||

@@ -31,19 +31,25 @@ struct matcher {
     const char *subject, *subject_end;
     const char *pattern_end;
     int depth;
-    int steps;
+    size_t steps;
     int capture_count;
     struct capture captures[CAPTURES_MAX];
 };
 
 static const char *match(struct matcher *m, const char *s, const char *p);
 
+static void take_steps(struct matcher *m, size_t count)
+{
+    m->steps += count;
+    if (m->steps < STEPS_A_CHARGE)
+        return;
+    pl_sandbox_charge(m->L, m->steps * STEP_BYTES);
+    m->steps = 0;
+}
+
 static void step(struct matcher *m)
 {
-    if (++m->steps < STEPS_A_CHARGE)
-        return;
-    m->steps = 0;
-    pl_sandbox_charge(m->L, STEPS_A_CHARGE * STEP_BYTES);
+    take_steps(m, 1);
 }
 
 static bool is_upper(unsigned char c)
@@ -171,7 +177,7 @@ static bool matches_one(struct matcher *m, const char *s, const char *p, const c
 {
     unsigned char c;
 
-    step(m);
+    take_steps(m, 1 + (size_t)(end - p) / STEP_BYTES); /* a set can be of any length */
     if (s >= m->subject_end)
         return false;
     c = (unsigned char)*s;
@@ -288,6 +294,7 @@ static const char *match_frontier(struct matcher *m, const char *s, const char *
     if (p >= m->pattern_end || *p != '[')
         luaL_error(m->L, "missing '[' after '%%f' in pattern");
     end = item_end(m, p);
+    take_steps(m, (size_t)(end - p) / STEP_BYTES);
     before = s == m->subject ? 0 : (unsigned char)s[-1];
     here = s == m->subject_end ? 0 : (unsigned char)*s;
     *next = end;

@@ -136,6 +136,8 @@ static void only_what_0_4_0_cannot_run_needs_definitions_4(void)
         "x = string['pack']",
         "function string.trim() end",
         "math.round = f",
+        "local s = string s.trim = f",
+        "os.difftime(a, b)",
         "table[name] = f",
         "table.unpack = table.unpack or unpack",
         "x = { __mode = 'k' }",
