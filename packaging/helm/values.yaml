@@ -28,6 +28,9 @@ zones:
 # The source of each Lua module, by its path without ".lua", such as "orders" or "lib/money".
 modules: {}
 
+# Libraries from LuaRocks: the output of `tar -czh lua_modules/share | base64`.
+rocks: ""
+
 # The permissions of each access key, by its ID. "" revokes a key. The key "admin" always exists.
 keys:
   app: read=* write=* call=*

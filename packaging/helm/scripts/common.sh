@@ -59,4 +59,5 @@ unpack_modules() {
     path=${file##*/} && path=${path%.lua}
     install -D -m 644 "$file" "$2/${path//./\/}.lua" || return
   done
+  [ ! -e "$1/rocks.base64" ] || base64 -d "$1/rocks.base64" | tar -xz --no-same-owner -C "$2" --no-anchored lua_modules/share/lua/5.4
 }

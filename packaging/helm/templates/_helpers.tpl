@@ -67,12 +67,15 @@ annotations: {{ merge (last .) ($values.podAnnotations | default dict) | toJson 
 {{- end }}
 
 {{- define "perilune.modulesChecksum" -}}
-{{ toJson .Values.modules | sha256sum }}
+{{ print (toJson .Values.modules) (.Values.rocks | default "") | sha256sum }}
 {{- end }}
 
 {{/* The data of a ConfigMap. The chart's own module tells a hook which modules the database runs. */}}
 {{- define "perilune.modules" -}}
 helm_checksum.lua: 'return { procedures = { helm_checksum = function() return "{{ include "perilune.modulesChecksum" . }}" end } }'
+{{- with .Values.rocks }}
+rocks.base64: {{ nospace . | quote }}
+{{- end }}
 {{- range $path, $source := .Values.modules }}
 {{- if $source }}
 {{ print (replace "/" "." $path) ".lua" | quote }}: {{ toJson $source }}

@@ -103,9 +103,18 @@
   {{- end }}
 {{- end }}
 
+{{- with .Values.rocks }}
+  {{- if not (regexMatch "^H4sI[A-Za-z0-9+/=\\s]+$" .) }}
+    {{- fail "rocks must be the output of: tar -czh lua_modules/share | base64" }}
+  {{- end }}
+  {{- if gt (len .) 280000 }}
+    {{- fail (printf "rocks has %d bytes, and Helm can store about 280000: leave out the files that you do not use" (len .)) }}
+  {{- end }}
+{{- end }}
+
 {{- $last := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-modules") }}
 {{- if and $last (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
-  {{- if and (gt (len $last.data) 1) (not .Values.modules) }}
+  {{- if and (gt (len (omit $last.data "rocks.base64")) 1) (not .Values.modules) }}
     {{- fail "the database has Lua modules, but the values have none: pass them or --reuse-values, or set a module to \"\" to remove it" }}
   {{- end }}
   {{- $nodes := get $last.metadata.annotations "perilune/nodes" | int }}

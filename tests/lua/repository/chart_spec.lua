@@ -176,6 +176,19 @@ describe("the Helm chart #long", function()
     end)
     after_each(function() at:close() end)
 
+    it("with the rocks of the values, which change the checksum and restart no pod", function()
+      local source = "require 'a.b' " .. table_of("Prices", KEY)
+      check(1, source, "do not load")
+      at:run [[mkdir -p lua_modules/share/lua/5.4/a && seq -f 'A = %g' 500 >lua_modules/share/lua/5.4/a/b.lua &&
+        tar -czh lua_modules/share | base64 >rocks]]
+      local flags = ("--set-file rocks=%s/rocks"):format(at.folder)
+      local rendered = render(flags)
+      at:write("chart/rocks.base64", rendered:match 'rocks.base64: "(.-)"')
+      check(0, source)
+      assert.are_not.equal(render "":match "helm_checksum.lua: .-\n", rendered:match "helm_checksum.lua: .-\n")
+      assert.are.equal(pod_template "", pod_template(flags))
+    end)
+
     it("other keys, also than those of a table without a module", function()
       at:ask 'CREATE Prices {"partition_key":"Id:S","sort_key":"At:N"}'
       check(1, table_of("Prices", KEY), "would refuse the Lua modules")
@@ -231,6 +244,7 @@ describe("the Helm chart #long", function()
     ["image="] = "image", ["nodes=0"] = "nodes", ["nodes=2"] = "nodes", ["nodes=three"] = "nodes",
     ["nodes=129"] = "nodes", ["replicas=3"] = "replicas", ["storage.size=10GB"] = "size",
     ["tls.enabled=true"] = "enabled", ["zones.names[0]=a b"] = "names", ["modules.orders.lua=x"] = "orders",
+    ["rocks=penlight"] = "rocks must be the output of",
     ["modules./a=x"] = "/a", ["keys.app=everything"] = "app", ["keys.admin=read=T"] = "admin",
     ["settings.join=db:7891"] = "decides join", ["settings.slow_ms=1"] = "slow_ms", ["cache.replicas=-1"] = "replicas",
     ["archive.enabled=true"] = "archive.url", ["archive.url=/tmp/a"] = "url", ["restore.enabled=true"] = "archive.url",
