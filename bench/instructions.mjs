@@ -10,6 +10,7 @@
 // the server while a cache watches the table Bench.
 // With TABLES=N, the database has so many other tables, which are older. With TAILS=N, so many of those have an idle TAIL.
 // With ALIAS=1, the module of the operations whose names begin with "Lua" keeps _G in a variable.
+// With PENLIGHT=1, the module of the procedures requires Debian's Penlight, and does not use it.
 //
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
@@ -34,7 +35,7 @@ const CALLERS = 64; // connections that call a procedure of bench/procedures tog
 const ACCOUNTS = 10000;
 const PAGES = 50; // partition keys with a hundred items each
 
-const { KEY, CACHE, ALIAS } = process.env;
+const { KEY, CACHE, ALIAS, PENLIGHT } = process.env;
 const TABLES = Number(process.env.TABLES ?? 0), TAILS = Number(process.env.TAILS ?? 0);
 const SECRET = "5".repeat(40);
 const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest();
@@ -315,6 +316,12 @@ async function fill() {
   await server.stop();
 }
 
+function requirePenlight(module) {
+  cpSync("/usr/share/lua/5.4/pl", `${directory}/tables/lua_modules/share/lua/5.4/pl`, { recursive: true, dereference: true });
+  const requires = ["class", "List", "pretty", "stringx", "tablex"].map((part) => `require "pl.${part}" `);
+  writeFileSync(module, requires.join("") + readFileSync(module, "utf8"));
+}
+
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 cpSync("bench/tables", `${directory}/tables`, { recursive: true });
@@ -323,6 +330,7 @@ if (Object.keys(operations).some((name) => name.startsWith("Lua") && wanted(name
   writeFileSync(`${directory}/tables/bench_hook.lua`, HOOK);
 }
 if (hasProcedures) cpSync("bench/procedures/tables/workloads.lua", `${directory}/tables/workloads.lua`);
+if (hasProcedures && PENLIGHT) requirePenlight(`${directory}/tables/workloads.lua`);
 if (Object.keys(operations).some((name) => name.startsWith("five") && wanted(name)))
   for (const [file, text] of Object.entries(FIVE)) writeFileSync(`${directory}/tables/${file}`, text);
 await fill();
