@@ -81,6 +81,8 @@
             "seconds over which a ring measures the load of its groups")                                     \
     CLUSTER(balance_min_writes, NUMBER, FOR_RINGS, "balance-min-writes", "1000", 1, 1000000000, "N",         \
             "writes per second that a group must have before a ring moves partitions because of its load")   \
+    SERVER(index_wait_ms, NUMBER, FOR_RINGS, "index-wait-ms", "3000", 0, 3000, "MS",                         \
+           "how long a plain write waits for global indexes in other groups of a ring")                      \
     SERVER(scrub_every_ms, SECONDS, FOR_DURABLE, "scrub-every-s", "86400", 0, 31536000, "S",                 \
            "seconds between two reads of all data, which find damage early; 0: never")                       \
     CLUSTER(groups, TEXT, FOR_RINGS, "groups", "", 0, 0, "N",                                                \
@@ -346,6 +348,8 @@ struct pl_engine_settings {
     PL_ENGINE_SETTINGS(PL_SETTING_FIELD)
     struct pl_bytes
         account; /* a server's --account, for the ARNs that Lambda handlers get; empty when embedded */
+    const uint64_t
+        *index_wait_ms; /* a server's --index-wait-ms, for which 0 is not the default; NULL: the default */
 };
 
 /** The rows of ENGINE, with their places in struct pl_engine_settings. The last one has no name. */

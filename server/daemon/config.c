@@ -775,7 +775,7 @@ static const struct {
     { "Cluster",
       " peer join bootstrap-expect advertise advertise-peer found rejoin name cluster-secret voters "
       "copy-bytes-per-second election-timeout-ms " },
-    { "Ring", " zone ring replace-after-s balance-window-s balance-min-writes groups " },
+    { "Ring", " zone ring replace-after-s balance-window-s balance-min-writes index-wait-ms groups " },
     { "Regions", " region regions region-user region-ca tombstone-round-ms " },
     { "Other", "" },
 };

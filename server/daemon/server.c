@@ -187,6 +187,7 @@ static int open_node(struct server *server)
     int rc;
 
     if (server->cluster != NULL) {
+        options.settings.index_wait_ms = &config->server.index_wait_ms;
         options.cluster = pl_cluster_node(server->cluster);
         server->front.clock = &options.cluster->clock;
         if (pl_cluster_partitions(server->cluster) != 0)

@@ -207,6 +207,7 @@ static struct pl_metric_values of_shard(const struct pl_node *node, const struct
         [PL_METRIC_SUM_index_queued] = (double)across->outbox.records,
         [PL_METRIC_SUM_index_queued_bytes] = (double)across->outbox.bytes,
         [PL_METRIC_LARGEST_index_lag_ms] = (double)across->outbox.lag_ms,
+        [PL_METRIC_LARGEST_index_age_ms] = (double)across->outbox.age_ms,
         [PL_METRIC_SUM_locks] = across->locks,
         [PL_METRIC_SUM_lock_waits] = (double)across->lock_waits,
         [PL_METRIC_SUM_shared_adds] = (double)across->shared_adds,

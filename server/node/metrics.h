@@ -87,6 +87,7 @@ struct pl_host;
     X(index_queued, GAUGE, SUM, RING, "Changes of global indexes in outboxes.")                              \
     X(index_queued_bytes, GAUGE, SUM, RING, "Size of the changes in outboxes.")                              \
     X(index_lag_ms, GAUGE, LARGEST, RING, "Longest time for which an outbox has not advanced.")              \
+    X(index_age_ms, GAUGE, LARGEST, RING, "Age of the oldest change in an outbox.")                          \
     X(locks, GAUGE, SUM, RING, "Locks of transactions across groups.")                                       \
     X(lock_waits, COUNTER, SUM, RING, "Requests that waited for a lock.")                                    \
     X(shared_adds, COUNTER, SUM, RING, "Updates that were prepared under a shared lock.")                    \

@@ -17,12 +17,18 @@ enum {
     REMOVE_RECORDS_MAX = 4096,
     TIMEOUT_MS = 50,
     TIMEOUT_DOUBLINGS_MAX = 4,
+    AGE_STEP_MS = 10, /* records that are queued within this time share a struct mark */
 };
 
 struct wait {
     struct wait *next;
     struct pl_outbox_waiter *waiter;
     uint64_t number, since_ns;
+};
+
+/* When the record with this number was queued. */
+struct mark {
+    uint64_t number, at_ns;
 };
 
 struct queue {
@@ -40,6 +46,11 @@ struct queue {
     bool
         is_own; /* this replica leads, and its group owns the source. Otherwise the queue is kept only for its waits */
     struct wait *waits, **waits_end;
+    uint32_t limited_waits; /* those with `limit_ms` */
+    uint64_t oldest_ns;     /* when the oldest record that is not acknowledged was queued */
+    uint64_t marked_ns;     /* the time of the newest mark, or `oldest_ns` */
+    struct pl_buf
+        marks; /* of later records, at most one for each. Without memory for them, the age is too high */
 };
 
 struct pl_outbox {
@@ -62,14 +73,16 @@ struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_co
     return outbox;
 }
 
-static void end_oldest_wait(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+static void end_wait(struct pl_outbox *outbox, struct queue *queue, struct wait **at,
+                     const struct pl_leader_turn *turn)
 {
-    struct wait *wait = queue->waits;
+    struct wait *wait = *at;
     struct pl_outbox_waiter *waiter = wait->waiter;
 
-    queue->waits = wait->next;
-    if (queue->waits == NULL)
-        queue->waits_end = &queue->waits;
+    *at = wait->next;
+    if (*at == NULL)
+        queue->waits_end = at;
+    queue->limited_waits -= waiter->limit_ms != 0;
     outbox->stats.waits--;
     free(wait);
     if (--waiter->pending == 0)
@@ -81,7 +94,8 @@ void pl_outbox_free(struct pl_outbox *outbox)
     for (struct queue *queue = outbox == NULL ? NULL : outbox->queues, *next; queue != NULL; queue = next) {
         next = queue->next;
         while (queue->waits != NULL)
-            end_oldest_wait(outbox, queue, NULL);
+            end_wait(outbox, queue, &queue->waits, NULL);
+        pl_buf_deinit(&queue->marks);
         free(queue);
     }
     free(outbox);
@@ -127,13 +141,45 @@ static void set_bytes(struct pl_outbox *outbox, struct queue *queue, uint64_t by
     queue->bytes = bytes;
 }
 
+/* All that the queue holds counts as queued now. */
+static void restart_clocks(struct queue *queue, uint64_t now_ns)
+{
+    queue->advanced_ns = queue->oldest_ns = queue->marked_ns = now_ns;
+    pl_buf_clear(&queue->marks);
+}
+
+static void mark_next_record(struct queue *queue, uint64_t now_ns)
+{
+    struct mark mark = { queue->drawn + 1, now_ns };
+
+    if (now_ns - queue->marked_ns < AGE_STEP_MS * PL_MS_NS)
+        return;
+    queue->marked_ns = now_ns;
+    pl_buf_append(&queue->marks, &mark, sizeof mark);
+}
+
+static void drop_acknowledged_marks(struct queue *queue)
+{
+    struct mark mark;
+    size_t at = 0;
+
+    for (; at < queue->marks.len; at += sizeof mark) {
+        memcpy(&mark, queue->marks.data + at, sizeof mark);
+        if (mark.number > queue->acknowledged + 1)
+            break;
+        queue->oldest_ns = mark.at_ns;
+    }
+    if (at > 0)
+        pl_buf_consume(&queue->marks, at);
+}
+
 static void adopt(struct pl_outbox *outbox, struct queue *queue, const struct pl_outbox_head *head,
                   uint64_t now_ns)
 {
     queue->removed = queue->acknowledged = queue->sent = head->removed;
     queue->drawn = head->drawn;
     queue->gate = queue->timeout_ns = 0;
-    queue->advanced_ns = now_ns;
+    restart_clocks(queue, now_ns);
     queue->is_own = true;
     set_bytes(outbox, queue, head->bytes);
 }
@@ -232,7 +278,9 @@ void pl_outbox_note(struct pl_outbox *outbox, struct pl_bytes change, uint64_t n
         if (head.drawn <= queue->drawn)
             continue;
         if (queue->acknowledged == queue->drawn)
-            queue->advanced_ns = now_ns;
+            restart_clocks(queue, now_ns);
+        else
+            mark_next_record(queue, now_ns);
         queue->drawn = head.drawn;
         outbox->stats.is_delivering = outbox->stats.is_delivering || !queue->is_lagging;
         touch(outbox, queue);
@@ -284,6 +332,7 @@ bool pl_outbox_await(struct pl_outbox *outbox, struct pl_outbox_waiter *waiter, 
         *wait = (struct wait){ .waiter = waiter, .number = queue->drawn, .since_ns = now_ns };
         *queue->waits_end = wait;
         queue->waits_end = &wait->next;
+        queue->limited_waits += waiter->limit_ms != 0;
         waiter->pending++;
         outbox->stats.waits++;
     }
@@ -317,7 +366,21 @@ static void end_waits(struct pl_outbox *outbox, struct queue *queue, const struc
             queue->is_lagging = true;
         else if (is_late && !queue->is_lagging && !is_moot(wait, turn))
             return;
-        end_oldest_wait(outbox, queue, turn);
+        end_wait(outbox, queue, &queue->waits, turn);
+    }
+}
+
+/* These may be behind a wait without a limit. */
+static void end_limited_waits(struct pl_outbox *outbox, struct queue *queue,
+                              const struct pl_leader_turn *turn)
+{
+    for (struct wait **at = &queue->waits; queue->limited_waits > 0 && *at != NULL;) {
+        uint64_t limit_ms = (*at)->waiter->limit_ms;
+
+        if (limit_ms != 0 && turn->now_ns >= (*at)->since_ns + limit_ms * PL_MS_NS)
+            end_wait(outbox, queue, at, turn);
+        else
+            at = &(*at)->next;
     }
 }
 
@@ -411,6 +474,7 @@ void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn,
     last = last < queue->drawn ? last : queue->drawn;
     if (last > queue->acknowledged) {
         queue->acknowledged = last;
+        drop_acknowledged_marks(queue);
         queue->advanced_ns = turn->now_ns;
         queue->timeouts = 0;
         queue->timeout_ns = last < queue->sent ? turn->now_ns + TIMEOUT_MS * PL_MS_NS : 0;
@@ -494,9 +558,16 @@ static void advance(struct pl_outbox *outbox, struct queue *queue, struct pl_lea
         probe(outbox, queue, turn);
 }
 
+/* A record may have been queued after the turn has read the clock. */
+static uint64_t ms_since(uint64_t then_ns, uint64_t now_ns)
+{
+    return now_ns > then_ns ? (now_ns - then_ns) / PL_MS_NS : 0;
+}
+
 static void count(struct pl_outbox_stats *stats, const struct queue *queue, uint64_t now_ns)
 {
-    uint64_t lag_ms = (now_ns - queue->advanced_ns) / PL_MS_NS;
+    uint64_t lag_ms = ms_since(queue->advanced_ns, now_ns);
+    uint64_t age_ms = ms_since(queue->oldest_ns, now_ns);
 
     if (!queue->is_own || queue->acknowledged >= queue->drawn)
         return;
@@ -506,6 +577,7 @@ static void count(struct pl_outbox_stats *stats, const struct queue *queue, uint
     stats->records += queue->drawn - queue->acknowledged;
     stats->bytes += queue->bytes;
     stats->lag_ms = lag_ms > stats->lag_ms ? lag_ms : stats->lag_ms;
+    stats->age_ms = age_ms > stats->age_ms ? age_ms : stats->age_ms;
 }
 
 static bool is_over(const struct queue *queue)
@@ -522,6 +594,7 @@ static void step_queues(struct pl_outbox *outbox, struct pl_leader_turn *turn, b
         else if (!is_over(queue))
             advance(outbox, queue, turn, removes);
         end_waits(outbox, queue, turn);
+        end_limited_waits(outbox, queue, turn);
         count(&outbox->stats, queue, turn->now_ns);
         if (!is_over(queue)) {
             at = &queue->next;
@@ -530,6 +603,7 @@ static void step_queues(struct pl_outbox *outbox, struct pl_leader_turn *turn, b
         *at = queue->next;
         *slot_of(outbox, queue->pair) = queue->next_in_bucket;
         outbox->stats.queues--;
+        pl_buf_deinit(&queue->marks);
         free(queue);
     }
 }

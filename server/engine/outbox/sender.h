@@ -50,6 +50,8 @@ struct pl_outbox_waiter {
     void (*done)(struct pl_outbox_waiter *waiter, const struct pl_leader_turn *turn);
     /** Its reply is held back. The wait outlasts the leadership unless it has failed. NULL: the wait ends with that. */
     const struct pl_operation *op;
+    /** The wait ends after this time, without making a queue lag. 0: no such limit. */
+    uint32_t limit_ms;
     uint32_t pending; /* private; begins as 0 */
 };
 
@@ -79,6 +81,8 @@ struct pl_outbox_stats {
     bool is_delivering; /* a queue that is not lagging has records that are not acknowledged */
     uint64_t records, bytes;
     uint64_t lag_ms; /* the longest time since a queue with records has advanced */
+    uint64_t
+        age_ms; /* of the oldest record that is not acknowledged. One that was loaded counts from then on */
 };
 struct pl_outbox_stats pl_outbox_stats(const struct pl_outbox *outbox);
 

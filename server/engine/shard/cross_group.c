@@ -388,22 +388,36 @@ static void release_reply(struct pl_outbox_waiter *waiter, const struct pl_leade
         pl_shard_finish(turn->writer.state, pl_container_of(waiter, struct held_reply, waiter)->op);
 }
 
+/* Jobs, and triggers in autocommit mode, also send writes of single items. The flag is only for those of clients. */
+static uint32_t index_wait_ms(const struct pl_shard *shard, const struct pl_operation *op)
+{
+    const uint64_t *flag = shard->options.settings.index_wait_ms;
+    bool is_plain = (op->name == PL_OP_PUT || op->name == PL_OP_UPDATE || op->name == PL_OP_DELETE) &&
+                    (op->asked.actor == PL_ACTOR_CLIENT || op->asked.actor == PL_ACTOR_RAW);
+
+    return is_plain && flag != NULL ? (uint32_t)*flag : PL_CROSS_GROUP_WAIT_MS;
+}
+
 /* The sender of a function's commit does not know its partitions, so it is told the same as of writes to other groups. */
 void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_cross_group *x = shard->cross_group;
     bool is_function = is_transaction(op) && op->plan.commit != NULL;
+    uint32_t wait_ms = index_wait_ms(shard, op);
     struct held_reply *held;
 
     if (is_function && op->plan.commit->awaits_indexes)
         pl_outbox_touch(x->outbox, PL_OUTBOX_ALL);
     op->reply.crosses_groups = pl_outbox_is_touched(x->outbox) ||
                                (is_function && (op->child_count > 0 || op->plan.commit->awaits_indexes));
-    held =
-        pl_outbox_is_touched(x->outbox) && !x->is_stopping ? pl_arena_alloc(&op->arena, sizeof *held) : NULL;
+    if (!pl_outbox_is_touched(x->outbox) || x->is_stopping || wait_ms == 0)
+        return;
+    held = pl_arena_alloc(&op->arena, sizeof *held);
     if (held == NULL)
         return;
     *held = (struct held_reply){ .waiter = { .done = release_reply, .op = op }, .op = op };
+    if (wait_ms < PL_CROSS_GROUP_WAIT_MS)
+        held->waiter.limit_ms = wait_ms;
     op->holds += pl_outbox_await(x->outbox, &held->waiter, pl_shard_now_ns(shard));
 }
 

@@ -42,9 +42,10 @@ end
 
 ---@param count integer of the nodes
 ---@param groups integer of each node
-local function start_ring(count, groups)
+---@param ... string more flags
+local function start_ring(count, groups, ...)
   nodes = select(2, ring.open("--voters", "1", "--groups", tostring(groups), "--partitions", "8",
-    "--election-timeout-ms", "1000"))
+    "--election-timeout-ms", "1000", ...))
   ring.start("n1", "--ring", "--bootstrap-expect", "1")
   for i = 2, count do ring.start("n" .. i) end
   cluster.wait_until("all groups are led at home", function()
@@ -208,6 +209,37 @@ describe("the nodes of a ring #long", function()
     local last, rows = ask("n2", 'QUERY Things/ByG WHERE G = "%s"', key_at.n2)
     assert.are.same({ ('{"G":"%s","P":"%s","V":%d}'):format(key_at.n2, key_at.n1, COUNT) }, rows, last)
   end)
+end)
+
+describe("--index-wait-ms", function()
+  after_each(ring.close)
+
+  -- A plain write that waited for the index would be answered after the transaction, which is queued first.
+  for _, ms in ipairs { "0", "100" } do
+    it(ms .. " answers plain writes before their index has them, but no transaction #long", function()
+      start_ring(2, 1, "--index-wait-ms", ms)
+      must("n1", 'CREATE Things {"partition_key":"P:S","sort_key":"S:N","indexes":{"ByG":{"partition_key":"G:S"}}}')
+      local key_at, i = {}, 0
+      while not (key_at.n1 and key_at.n2) do
+        i = i + 1
+        key_at[cluster.ask("n1", ('RING WHERE Things {"P":"k%d","S":0}'):format(i)).leader] = "k" .. i
+      end
+      local function item(s) return ('{"G":"%s","P":"%s","S":%d}'):format(key_at.n2, key_at.n1, s) end
+      cluster.kill "n2"
+      local client <close> = line_client.connect(nodes.n1.address)
+      client:send('#transaction TRANSACT [{"put":"Things","item":%s}]', item(1))
+      cluster.wait_until("its entry is queued", function() return ask("n1", "STATS"):find '"index_queued":1,' end)
+      says(client:send("#put PUT Things %s", item(2)):reply(), "#put OK")
+      says(client:send('#batch BATCH WRITE {"Things":{"put":[%s]}}', item(3)):reply(), "#batch OK")
+      says(client:reply(), "#transaction OK")
+      assert.are.equal("OK", (ask("n1", "PUT Things %s", item(4))))
+      assert.is_true(cluster.ask("n1", "STATS").index_age_ms >= 2900)
+      ring.start "n2"
+      cluster.wait_until("nothing is left", function() return cluster.ask("n1", "STATS").index_age_ms == 0 end)
+      local last, rows = ask("n2", 'QUERY Things/ByG WHERE G = "%s"', key_at.n2)
+      assert.are.equal(4, #rows, last)
+    end)
+  end
 end)
 
 describe("the catalog of a ring", function()

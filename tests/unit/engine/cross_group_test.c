@@ -452,6 +452,47 @@ static void nobody_waits_for_a_queue_that_lags(void)
     CHECK(!pl_outbox_await(participant.outbox, &(struct pl_outbox_waiter){ 0 }, participant.turn.now_ns));
 }
 
+static void the_age_is_that_of_the_oldest_entry_that_has_not_arrived(void)
+{
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    rig_pass_ms(&participant, 20);
+    carry(&participant, &coordinator);
+    CHECK(write_item("ADD V 1") == 0);
+    rig_pass_ms(&participant, 15);
+    CHECK(pl_outbox_stats(participant.outbox).age_ms == 35);
+    carry(&coordinator, &participant);
+    rig_pass_ms(&participant, 10);
+    CHECK(pl_outbox_stats(participant.outbox).records == 1 &&
+          pl_outbox_stats(participant.outbox).age_ms == 25);
+    exchange();
+    CHECK(pl_outbox_stats(participant.outbox).age_ms == 0);
+}
+
+static void ignore_end(struct pl_outbox_waiter *waiter, const struct pl_leader_turn *turn)
+{
+    (void)waiter;
+    (void)turn;
+}
+
+static void a_wait_with_a_limit_ends_alone_and_makes_no_queue_lag(void)
+{
+    struct pl_outbox_waiter patient = { .done = ignore_end },
+                            limited = { .done = ignore_end, .limit_ms = 20 };
+
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    pl_outbox_touch(participant.outbox, PL_OUTBOX_ALL);
+    CHECK(pl_outbox_await(participant.outbox, &patient, participant.turn.now_ns));
+    CHECK(pl_outbox_await(participant.outbox, &limited, participant.turn.now_ns));
+    rig_pass_ms(&participant, 10);
+    CHECK(limited.pending == 1);
+    rig_pass_ms(&participant, 10);
+    CHECK(limited.pending == 0 && patient.pending == 1 && !pl_outbox_stats(participant.outbox).is_lagging);
+    exchange();
+    CHECK(patient.pending == 0);
+}
+
 /* The rig has only one real pair of partitions, so the record for a second one is made up. */
 static bool second_queue_is_awaited_after(uint32_t ms)
 {
@@ -897,6 +938,8 @@ int main(void)
     RUN(a_target_with_an_older_catalog_takes_nothing);
     RUN(an_entry_of_a_dropped_index_only_moves_the_number);
     RUN(nobody_waits_for_a_queue_that_lags);
+    RUN(the_age_is_that_of_the_oldest_entry_that_has_not_arrived);
+    RUN(a_wait_with_a_limit_ends_alone_and_makes_no_queue_lag);
     RUN(a_silent_group_is_awaited_only_once);
     RUN(a_write_gets_its_version_when_it_is_resolved_even_if_it_changes_nothing);
     RUN(a_page_waits_for_the_locks_on_its_items);
