@@ -201,6 +201,65 @@ static void reads_go_to_the_leader_until_an_own_write_is_applied(void)
     end(&s);
 }
 
+static void add_table(struct member *m, const char *definition)
+{
+    struct pl_tables *before = m->stage.standin.tables;
+    struct pl_table *table;
+
+    CHECK(pl_table_from_text(pl_str(definition), false, &table, NULL) == 0);
+    m->stage.standin.tables = pl_tables_with(before, 0, table);
+    pl_tables_unref(before);
+    pl_table_unref(table);
+}
+
+static void write_at(struct scene *s, const char *line, uint64_t entry)
+{
+    say(s->client, line);
+    say(s->client, "\n");
+    if (s->leader < 0)
+        s->leader = be_leader(&s->m);
+    say_reply(s->leader, asked(s->leader, line),
+              (struct pl_rpc_reply){ .outcome = PL_OUTCOME_WRITTEN, .term = 1, .entry = entry }, "OK\n");
+    hear(s->client, "OK\n");
+}
+
+static void read_at_leader(struct scene *s, const char *line)
+{
+    say(s->client, line);
+    say(s->client, "\n");
+    answered(s->leader, asked(s->leader, line), "END leader\n");
+    hear(s->client, "END leader\n");
+}
+
+static void only_the_reads_that_a_write_concerns_go_to_the_leader(void)
+{
+    struct scene s = { .leader = -1 };
+
+    member_init(&s.m);
+    add_table(&s.m, "{\"table\":\"Things\",\"partition_key\":\"id:N\",\"indexes\":{\"ByG\":{\"partition_"
+                    "key\":\"G:N\"}}}");
+    member_start(&s.m);
+    elect(&s.m, 2);
+    s.client = stage_client(&s.m.stage);
+    write_at(&s, PUT(9), 6); /* the first write with these tables counts for all keys */
+    apply(&s.m, 6);
+    write_at(&s, PUT(1), 7);
+    write_at(&s, "TRANSACT [{\"put\":\"Things\",\"item\":{\"id\":3}}]", 8);
+    say(s.client, GET(2) "\n");
+    hear(s.client, "OK\n");
+    read_at_leader(&s, GET(1));
+    read_at_leader(&s, "QUERY Things WHERE id = 3");
+    read_at_leader(&s, "QUERY Things/ByG WHERE G = 2");
+    read_at_leader(&s, "SCAN Things");
+    write_at(&s, "CALL any {}", 9);
+    read_at_leader(&s, GET(2));
+    apply(&s.m, 9);
+    write_at(&s, PUT(1), 10);
+    say(s.client, "#q QUERY Things WHERE id = 2\n");
+    hear(s.client, "#q ");
+    end(&s);
+}
+
 static void a_change_of_tables_is_acknowledged_when_it_is_applied_here(void)
 {
     struct pl_rpc_reply reply = { .outcome = PL_OUTCOME_ALTERED, .term = 1, .entry = 7 };
@@ -531,7 +590,7 @@ static void a_request_that_is_too_long_for_a_frame_is_told_where_to_go(void)
     static char padding[(1 << 20) + 1];
     struct scene s;
 
-    memset(padding, 'x', sizeof padding - 1);
+    memset(padding, ' ', sizeof padding - 1);
     member_init(&s.m);
     s.m.stage.options.settings.line_bytes_max = 64 << 20;
     member_start(&s.m);
@@ -540,7 +599,7 @@ static void a_request_that_is_too_long_for_a_frame_is_told_where_to_go(void)
     say(s.client, "PUT Things ");
     for (int i = 0; i < 40; i++)
         say(s.client, padding);
-    say(s.client, "\n" PUT(2) "\n");
+    say(s.client, "{\"id\":1}\n" PUT(2) "\n");
     s.leader = be_leader(&s.m);
     written(s.leader, asked(s.leader, PUT(2)), "OK\n");
     hear(s.client,
@@ -693,6 +752,7 @@ int main(void)
     RUN(rows_that_were_read_here_in_vain_are_dropped);
     RUN(a_reload_carries_the_modules_of_this_node);
     RUN(reads_go_to_the_leader_until_an_own_write_is_applied);
+    RUN(only_the_reads_that_a_write_concerns_go_to_the_leader);
     RUN(a_change_of_tables_is_acknowledged_when_it_is_applied_here);
     RUN(a_node_that_is_far_behind_or_not_whole_leaves_reads_to_the_leader);
     RUN(nothing_reaches_a_new_leader_while_anything_is_open_at_the_old_one);

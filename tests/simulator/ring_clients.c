@@ -342,11 +342,11 @@ static uint16_t choose_reader(struct ring *ring, const struct ring_client *clien
 {
     const struct machine *machine = client->home->machine;
     const struct pl_ring_group *group = pl_ring_find_group(&machine->local.ring, port->group);
-    bool is_current;
+    uint64_t applied_entry;
 
     if (group != NULL && ring_chance(ring, 2) == 0)
         return group->replicas[ring_chance(ring, group->replica_count)].node;
-    return pl_role_serves_reads(&port->role) ? machine->number : pl_role_nearby(&port->role, &is_current);
+    return pl_role_serves_reads(&port->role) ? machine->number : pl_role_nearby(&port->role, &applied_entry);
 }
 
 /* Returns the node; 0: nobody leads. */

@@ -6,6 +6,7 @@ add_library(pl_daemon_forward STATIC
   relayed.c
   remote_operation.c
   remote_tail.c
+  request_keys.c
   ring_search.c
   ring_walk.c
   scatter.c

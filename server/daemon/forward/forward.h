@@ -3,6 +3,7 @@
 #define PL_DAEMON_FORWARD_FORWARD_H
 
 #include "daemon/forward/remote_operation.h"
+#include "daemon/forward/request_keys.h"
 #include "daemon/forward/scatter.h"
 #include "daemon/rpc/port.h"
 #include "model/wire.h"
@@ -29,8 +30,8 @@ enum pl_forward_rule {
 };
 
 /** No router has seen `op`. Inline, because every request asks. */
-static inline enum pl_forward_form pl_forward_choose(const struct pl_loop *loop,
-                                                     const struct pl_operation *op, unsigned rules)
+static inline enum pl_forward_form pl_forward_choose(struct pl_loop *loop, struct pl_operation *op,
+                                                     unsigned rules)
 {
     if (loop->role == NULL)
         return PL_RUN_HERE;
@@ -41,6 +42,8 @@ static inline enum pl_forward_form pl_forward_choose(const struct pl_loop *loop,
         return PL_SEND_LEGS;
     if (!pl_rpc_client_takes(loop->role, op) &&
         ((rules & PL_FORWARD_BEHIND) == 0 || !pl_rpc_client_needs_leader(op)))
+        return PL_RUN_HERE;
+    if (!pl_rpc_client_needs_leader(op) && pl_request_keys_are_current(loop, op))
         return PL_RUN_HERE;
     /* A leader of an older release takes a CALL only as the client's bytes. */
     if (!pl_role_is_ring(loop->role) || (rules & PL_FORWARD_AS_BYTES) != 0 || op->name == PL_OP_CALL)
@@ -53,11 +56,16 @@ static inline enum pl_forward_form pl_forward_choose(const struct pl_loop *loop,
  * pl_remote_operation_prepare(). After PL_ENOMEM nothing is sent, and `forward->done` is not called.
  */
 static inline int pl_forward_operation(struct pl_loop *loop, struct pl_retry_queue *queue,
-                                       struct pl_forward *forward, const struct pl_operation *op,
+                                       struct pl_forward *forward, struct pl_operation *op,
                                        const struct pl_tables *tables, struct pl_buf *bytes)
 {
-    int rc = pl_remote_operation_prepare(forward, loop->role, op, tables, bytes);
+    int rc;
 
+    /* The keys of a read that the replica here could not answer were looked at already. */
+    if (pl_operation_kind(op->name) == PL_OPERATION_WRITE ||
+        (!pl_rpc_client_needs_leader(op) && !pl_role_is_whole(loop->role)))
+        forward->keys = pl_request_keys(loop, op);
+    rc = pl_remote_operation_prepare(forward, loop->role, op, tables, bytes);
     if (rc == 0)
         pl_rpc_client_add(&loop->meta->rpc_client, queue, forward);
     return rc;

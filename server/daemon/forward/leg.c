@@ -18,7 +18,7 @@
  *  3. The leader checks that it has the same table definitions as the sender and still owns the partition. It evaluates
  *     the write, and replies when a majority has stored it and the leader has applied it.
  *  4. returned() puts the reply into the operation, and calls `done`. learn() notes the partition's *epoch*, which
- *     counts its owners. The RPC client has raised the group's *watermark* to the write's log entry. This node's later
+ *     counts its owners. The RPC client has raised the key's *watermark* to the write's log entry. This node's later
  *     reads carry both, and a replica that is behind them refuses, so a client reads its own writes.
  *
  * Refusals. The routing table may be out of date, so a group may answer PL_EMOVED, or have no leader. Nothing was done
@@ -41,9 +41,8 @@
 #include "daemon/forward/call_key.h"
 #include "daemon/forward/key_predictor.h"
 #include "daemon/forward/remote_operation.h"
+#include "daemon/forward/request_keys.h"
 #include "daemon/forward/stamped.h"
-#include "engine/execute/prepare.h"
-#include "engine/execute/prepare_transaction.h"
 #include "engine/execute/read.h"
 #include "model/call_wait.h"
 #include "model/wire.h"
@@ -62,9 +61,6 @@ enum {
      */
     FIRST_META_GROUP_TRY = 2,
     META_GROUP_TRY_PERIOD = 5,
-
-    /* Any odd number but 1: with a plain sum, keys whose two parts are swapped would have the same hash. */
-    SORT_KEY_HASH_FACTOR = 3,
 };
 
 static uint32_t partition_count(const struct pl_loop *loop)
@@ -78,44 +74,6 @@ static bool is_transaction(const struct pl_operation *op)
 }
 
 /* ---- which partitions it needs ------------------------------------------------------------------------ */
-
-bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
-                     bool with_sort_key, uint64_t *out)
-{
-    bool has_key = op->name == PL_OP_PUT || op->name == PL_OP_GET || op->name == PL_OP_UPDATE ||
-                   op->name == PL_OP_DELETE;
-    const struct pl_table *table = has_key ? pl_tables_find(tables, op->asked.table_name) : NULL;
-    struct pl_buf *pk = &loop->key_parts[0], *tail = &loop->key_parts[1];
-
-    pl_buf_clear(pk);
-    pl_buf_clear(tail);
-    if (table == NULL || pl_key_schema_encode(&table->keys, op->asked.item, pk, tail, NULL) != PL_KEY_WHOLE ||
-        pl_buf_status(pk) != 0 || pl_buf_status(tail) != 0)
-        return false;
-    *out = pl_key_hash(pl_buf_view(pk)) +
-           (with_sort_key ? SORT_KEY_HASH_FACTOR * pl_key_hash(pl_buf_view(tail)) : 0);
-    return true;
-}
-
-/* Preparing an operation finds its partitions, but also changes it. `op` is still to be sent, so a copy is prepared. */
-static int prepare_copy(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
-                        struct pl_operation *copy)
-{
-    struct pl_buf bytes = { 0 };
-    struct pl_reason why;
-    int rc;
-
-    pl_wire_write_request(op, &bytes);
-    rc = pl_buf_status(&bytes) != 0 ? PL_ENOMEM : pl_wire_read_request(pl_buf_view(&bytes), copy, &why);
-    pl_buf_deinit(&bytes);
-    if (rc != 0)
-        return rc;
-    if (is_transaction(op))
-        return pl_prepare_transaction(copy, tables, partition_count(loop));
-    if (pl_leg_is_batch(op))
-        return pl_prepare_batch(copy, tables, partition_count(loop));
-    return pl_prepare(copy, tables, partition_count(loop));
-}
 
 static int note_children(struct pl_leg *leg, const struct pl_operation *copy)
 {
@@ -131,8 +89,9 @@ static int locate_copy(struct pl_leg *leg, struct pl_span *out)
     int rc;
 
     pl_operation_init(&copy, PL_OP_GET);
-    rc = prepare_copy(leg->loop, leg->tables, leg->op, &copy);
+    rc = pl_request_keys_prepare_copy(leg->loop, leg->tables, leg->op, &copy);
     leg->is_valid_batch = rc == 0 && pl_leg_is_batch(&copy) && copy.child_count > 0;
+    leg->has_key = rc == 0 && pl_request_keys_hash_query(&copy, &leg->key_hash);
     if (rc == 0)
         *out = pl_read_span(&copy, partition_count(leg->loop));
     if (rc == 0 && is_transaction(&copy))
@@ -238,13 +197,13 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
 {
     const struct pl_operation *op = leg->op;
     uint32_t count = partition_count(leg->loop);
-    uint64_t hash;
 
     *out = (struct pl_span){ 0 };
     leg->partitions = NULL;
     leg->is_valid_batch = false;
-    if (pl_leg_hash_key(leg->loop, leg->tables, op, false, &hash))
-        out->first = out->last = pl_key_partition(hash, count);
+    leg->has_key = pl_request_keys_hash(leg->loop, leg->tables, op, false, &leg->key_hash);
+    if (leg->has_key)
+        out->first = out->last = pl_key_partition(leg->key_hash, count);
     else if (op->name == PL_OP_RECORDS)
         out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;
     else if (op->name == PL_OP_REGION_READ || op->name == PL_OP_REGION_WRITE)
@@ -384,7 +343,8 @@ static void returned(struct pl_forward *forward, int rc, const struct pl_reason 
 
 /*
  * After a write that may have reached other groups, this node's watermarks do not cover it. The next eventual read of each
- * group therefore goes to its leader, whose reply raises the watermark.
+ * group therefore goes to its leader, whose reply raises the watermark. If only global indexes have changed in other groups, a read
+ * of one partition key need not.
  */
 static bool lacks_watermark(struct pl_leg *leg, const struct pl_port *port)
 {
@@ -392,7 +352,19 @@ static bool lacks_watermark(struct pl_leg *leg, const struct pl_port *port)
     leg->crossings = atomic_load(&leg->loop->routing->crossings);
     if (pl_rpc_client_needs_leader(leg->op) || leg->crossings == atomic_load(&port->role->crossings))
         leg->crossings = 0;
-    return leg->crossings != 0;
+    leg->index_crossings = atomic_load(&leg->loop->routing->index_crossings);
+    if (leg->has_key || pl_rpc_client_needs_leader(leg->op) ||
+        leg->index_crossings == atomic_load(&port->role->index_crossings))
+        leg->index_crossings = 0;
+    return leg->crossings != 0 || leg->index_crossings != 0;
+}
+
+/* The reply to a read that covers crossings stands for writes of any key. Those of global indexes concern no key at all. */
+static struct pl_role_keys keys_of(struct pl_leg *leg)
+{
+    if (leg->crossings != 0 || (!leg->has_key && leg->index_crossings == 0))
+        return (struct pl_role_keys){ 0 };
+    return (struct pl_role_keys){ pl_wire_tables_digest(leg->tables), &leg->key_hash, leg->has_key ? 1 : 0 };
 }
 
 static int encode(struct pl_leg *leg, const struct pl_role *role)
@@ -420,6 +392,7 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
         .client = leg->client, .is_routed = true, .reply = &leg->reply, .done = returned
     };
     leg->forward.raises_watermark = lacks_watermark(leg, port);
+    leg->forward.keys = keys_of(leg);
     leg->op->asked.needs_lease = leg->forward.raises_watermark || needs_lease;
     rc = encode(leg, port->role);
     leg->op->asked.needs_lease = needs_lease;
@@ -474,19 +447,20 @@ void pl_leg_deinit(struct pl_leg *leg)
 /* ---- direct gets -------------------------------------------------------------------------------------- */
 
 /* A get without an RPC needs the same checks that write_request() asks for and pl_remote_operation_serve() makes. */
-static bool may_read_here(struct pl_port *port, const struct pl_operation *op, const struct pl_tables *tables)
+static bool may_read_here(struct pl_port *port, const struct pl_operation *op, const struct pl_tables *tables,
+                          uint64_t hash)
 {
     struct pl_role *role = port->role;
     bool has_watermark = atomic_load(&port->loop->routing->crossings) == atomic_load(&role->crossings);
-    uint64_t digest;
+    uint64_t digest = pl_wire_tables_digest(tables);
+    struct pl_role_keys keys = { digest, &hash, 1 };
 
     if (pl_rpc_client_needs_leader(op) ? pl_role_lead_term(role) == 0 : !has_watermark)
         return false;
-    if (!pl_role_serves_others(role, pl_role_watermark(role)) || pl_port_attach(port) != 0)
+    if (!pl_role_serves_others(role, pl_role_watermark_of(role, &keys)) || pl_port_attach(port) != 0)
         return false;
     port->loop->touched = true; /* the end of the turn releases the router's tables and snapshot */
     pl_router_renew_tables(port->router);
-    digest = pl_wire_tables_digest(tables);
     return digest != 0 && digest == pl_wire_tables_digest(pl_router_tables(port->router));
 }
 
@@ -501,12 +475,12 @@ bool pl_leg_get_directly(struct pl_loop *loop, struct pl_operation *op)
     bool is_done;
 
     if (op->asked.read_seed != 0 || op->plan.table != NULL ||
-        !pl_leg_hash_key(loop, tables, op, false, &hash))
+        !pl_request_keys_hash(loop, tables, op, false, &hash))
         return false;
     partition = pl_key_partition(hash, partition_count(loop));
     route = pl_routing_table_route(loop->routing, partition, 0);
     port = pl_port_of(loop, route.group);
-    if (port == NULL || !may_read_here(port, op, tables))
+    if (port == NULL || !may_read_here(port, op, tables, hash))
         return false;
     pl_put_le32(epoch, route.epoch);
     op->asked.run = (struct pl_asked_run){ .first = partition, .epochs = pl_bytes(epoch, sizeof epoch) };
@@ -526,9 +500,10 @@ static void learn(struct pl_leg *leg)
     struct pl_routing_table *routing = leg->loop->routing;
 
     if (op->reply.crosses_groups || op->reply.rc == PL_EUNSURE)
-        atomic_fetch_add(&routing->crossings, 1);
-    if (leg->crossings != 0)
-        pl_role_cover_crossings(leg->role, leg->crossings);
+        atomic_fetch_add(leg->has_key && op->reply.rc == 0 ? &routing->index_crossings : &routing->crossings,
+                         1);
+    if (leg->forward.raises_watermark)
+        pl_role_cover_crossings(leg->role, leg->crossings, leg->index_crossings);
     if (!may_run_anywhere(op))
         pl_routing_table_learn(routing, (uint16_t)leg->partition, leg->group, op->reply.epoch);
     for (uint32_t i = 0; leg->partitions != NULL && i < op->child_count; i++)

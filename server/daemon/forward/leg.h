@@ -33,9 +33,12 @@ struct pl_leg {
     struct pl_forward forward;
     struct pl_buf request, reply;
     struct pl_tables *tables;
-    uint16_t *partitions; /* of a transaction's children */
-    struct pl_role *role; /* in `group` */
-    uint64_t crossings;   /* that its reply makes the watermark cover; 0: none */
+    uint16_t *partitions;     /* of a transaction's children */
+    struct pl_role *role;     /* in `group` */
+    uint64_t crossings;       /* that its reply makes the watermark cover; 0: none */
+    uint64_t index_crossings; /* the same */
+    bool has_key;             /* it concerns one partition key of a table or local index */
+    uint64_t key_hash;
     uint32_t refusals;
     uint32_t token_steps;
     uint64_t begun_ms;
@@ -55,13 +58,6 @@ bool pl_leg_get_directly(struct pl_loop *loop, struct pl_operation *op);
 
 /** As `leg->next`, but past the runs of `group`. Each run of a group without a leader would wait for one. */
 uint32_t pl_leg_next_without(const struct pl_leg *leg, uint16_t group);
-
-/**
- * The hash of the partition key of a PUT, GET, UPDATE or DELETE, or one of its whole key. False: it is another operation, or
- * its table or key is not valid.
- */
-bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
-                     bool with_sort_key, uint64_t *out);
 
 static inline bool pl_leg_is_batch(const struct pl_operation *op)
 {

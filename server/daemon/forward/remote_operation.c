@@ -16,7 +16,8 @@ int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role
     forward->request =
         (struct pl_rpc_request){ .protocol = PL_RPC_OPERATION,
                                  .body = pl_buf_view(bytes),
-                                 .watermark = forward->is_eventual ? pl_role_watermark(role) : 0,
+                                 .watermark =
+                                     forward->is_eventual ? pl_role_watermark_of(role, &forward->keys) : 0,
                                  .tables_digest = tables == NULL ? 0 : pl_wire_tables_digest(tables) };
     return tables != NULL && forward->request.tables_digest == 0 ? PL_ENOMEM : pl_buf_status(bytes);
 }

@@ -43,6 +43,20 @@ enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call)
     return pl_dynamo_only_reads(&call->dynamo) ? PL_FORWARD_READ : PL_FORWARD_WRITE;
 }
 
+/* A statement's meaning depends on the tables, and the leader's may be newer. Other calls are their one operation. */
+struct pl_role_keys pl_api_call_keys(struct pl_api_call *call)
+{
+    struct pl_dynamo_request *dynamo = &call->dynamo;
+    bool is_one_write = dynamo->call == &pl_dynamo_put_item || dynamo->call == &pl_dynamo_update_item ||
+                        dynamo->call == &pl_dynamo_delete_item ||
+                        dynamo->call == &pl_dynamo_batch_write_item ||
+                        dynamo->call == &pl_dynamo_transact_write_items;
+
+    if (!is_one_write || dynamo->op.reply.rc != PL_ENOTLEADER)
+        return (struct pl_role_keys){ 0 };
+    return pl_request_keys(call->loop, &dynamo->op);
+}
+
 /* The codec goes by this node's tables, and the leader's may be newer. So a follower keeps only answers to reads that it has done. */
 static bool is_for_leader(const struct pl_api_call *call)
 {

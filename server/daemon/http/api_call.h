@@ -48,4 +48,7 @@ void pl_api_call_audit(const struct pl_api_call *call);
 /** Of one that was refused. */
 enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call);
 
+/** The keys that a refused call will write at the leader, as pl_request_keys(). */
+struct pl_role_keys pl_api_call_keys(struct pl_api_call *call);
+
 #endif

@@ -315,6 +315,7 @@ static void done(struct pl_api_call *call)
     }
     x->forward = (struct pl_forward){ .request = call->asked,
                                       .kind = pl_api_call_kind(call),
+                                      .keys = pl_api_call_keys(call),
                                       .client = &x->client->link,
                                       .reply = &call->dynamo.body,
                                       .done = forwarded };

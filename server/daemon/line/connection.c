@@ -222,16 +222,12 @@ enum { PAGE_BYTES = 1 << 20, FORWARDED_BYTES_MAX = 8 << 20 };
 /* A large item is forgotten so slowly that no regular mix of sizes puts more than the limit on its way. */
 enum { ITEM_DECAY = 16 };
 
-/* A write may travel unparsed. Its last clause tells then, as in RETURN ALL_OLD. */
 static bool may_return_item(const struct pl_request *request)
 {
     const struct pl_operation *op = &request->op;
-    struct pl_bytes line = request->line.text;
-    const char *end = line.len < 4 ? "" : line.data + line.len - 4;
 
     return op->name == PL_OP_GET || (op->name == PL_OP_CALL && pl_call_wait_ms(op) == 0) ||
-           op->asked.returns != PL_RETURN_NONE || strncasecmp(end, "_OLD", 4) == 0 ||
-           strncasecmp(end, "_NEW", 4) == 0;
+           op->asked.returns != PL_RETURN_NONE || op->asked.return_old_on_failure;
 }
 
 static size_t expected_item_bytes(const struct pl_connection *c)

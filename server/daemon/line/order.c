@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/order.h"
 
-#include "daemon/forward/leg.h"
+#include "daemon/forward/request_keys.h"
+#include "daemon/rpc/rpc_client.h"
 
 bool pl_order_add(struct pl_order *order, struct pl_request *request)
 {
@@ -10,8 +11,8 @@ bool pl_order_add(struct pl_order *order, struct pl_request *request)
 
     own->is_eventual = !pl_rpc_client_needs_leader(&request->op);
     own->has_key = order->scope != PL_LINE_ORDER_ALL &&
-                   pl_leg_hash_key(request->loop, pl_loop_tables(request->loop), &request->op,
-                                   order->scope == PL_LINE_ORDER_ITEM, &own->key);
+                   pl_request_keys_hash(request->loop, pl_loop_tables(request->loop), &request->op,
+                                        order->scope == PL_LINE_ORDER_ITEM, &own->key);
     order->strict += !own->is_eventual;
     if (!own->has_key) {
         order->keyless++;

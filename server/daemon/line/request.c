@@ -272,7 +272,7 @@ static void resume(struct pl_operation *op)
 }
 
 /* The pages of a COUNT are read where the data is, and it goes on as it has begun. */
-static inline enum pl_forward_form form_of(const struct pl_request *request)
+static inline enum pl_forward_form form_of(struct pl_request *request)
 {
     unsigned rules =
         (request->behind_forwarded ? PL_FORWARD_BEHIND : 0) | (request->kept ? 0 : PL_FORWARD_AS_BYTES);
@@ -353,21 +353,6 @@ void pl_request_count_on(struct pl_request *request)
 
 /* --- from line to reply --- */
 
-/*
- * The leader parses what is forwarded. Of the most frequent writes the verb alone tells that they will be. But the leader
- * checks no permissions, so a line that may need more than the key has is parsed here too.
- */
-static bool travels_unparsed(struct pl_request *request)
-{
-    if (request->loop->role == NULL || pl_role_is_ring(request->loop->role) ||
-        !(is_verb(request, PL_VERB_PUT) || is_verb(request, PL_VERB_UPDATE) || is_verb(request, PL_VERB_DEL)))
-        return false;
-    request->op.name = request->line.verb->operation;
-    return form_of(request) != PL_RUN_HERE &&
-           (request->authenticated == NULL ||
-            pl_line_is_surely_allowed(&request->line, request->authenticated->key));
-}
-
 /* A leader of an older release closes the link for a verb that it does not know, but only refuses a wrong CALL. */
 static int write_as_call(struct pl_request *request, const char *words)
 {
@@ -401,8 +386,6 @@ static bool run(struct pl_request *request)
 {
     if (!ends_at_once(request) && keep_line(request) != 0)
         return pl_request_end(request, PL_ENOMEM);
-    if (travels_unparsed(request))
-        return pl_request_end(request, PL_ENOTLEADER);
     if (!parse(request))
         return true;
     if (request->authenticated != NULL &&
@@ -551,6 +534,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     request->is_rpc = false;
     forward->is_eventual = false;
     forward->kind = kind_of(request);
+    if (request->line.verb->kind == PL_VERB_OPERATION && forward->kind != PL_FORWARD_READ)
+        forward->keys = pl_request_keys(request->loop, &request->op);
     forward->may_wait = request->is_attempt;
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
     if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH) || request->is_attempt)

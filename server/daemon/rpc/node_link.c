@@ -239,24 +239,31 @@ static void close_when_outdated(struct pl_node_link *link, struct pl_leader lead
         offer_more_time(link, now);
 }
 
-uint16_t pl_node_link_nearby(const struct pl_node_link *link, bool *is_current)
+static bool is_nearby_here(const struct pl_node_link *link)
 {
-    if (!link->loop->is_spread || !pl_role_is_whole(link->port->role))
-        return pl_role_nearby(link->port->role, is_current);
-    *is_current = pl_role_serves_reads(link->port->role);
-    return options_of(link)->self;
+    return link->loop->is_spread && pl_role_is_whole(link->port->role);
+}
+
+bool pl_node_link_nearby_serves(const struct pl_node_link *link, uint64_t watermark)
+{
+    uint64_t applied_entry;
+
+    if (is_nearby_here(link))
+        return pl_role_serves_read(link->port->role, watermark);
+    return pl_role_nearby(link->port->role, &applied_entry) != 0 && applied_entry >= watermark;
 }
 
 static struct pl_leader target_of(const struct pl_node_link *link)
 {
     struct pl_leader leader = pl_role_leader(link->port->role);
-    bool is_current;
-    uint16_t nearby = link->is_nearby ? pl_node_link_nearby(link, &is_current) : 0;
+    uint64_t applied_entry;
+    uint16_t nearby;
 
     if (link->port->node != 0)
         return (struct pl_leader){ .term = PL_RPC_ANY_TERM, .node = link->port->node };
     if (!link->is_nearby)
         return leader;
+    nearby = is_nearby_here(link) ? options_of(link)->self : pl_role_nearby(link->port->role, &applied_entry);
     return (struct pl_leader){ .term = PL_RPC_ANY_TERM, .node = nearby == leader.node ? 0 : nearby };
 }
 

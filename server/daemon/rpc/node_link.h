@@ -41,8 +41,8 @@ struct pl_node_link {
 /** Close a link that is outdated or silent, and if one is `wanted`, make it. Returns whether requests may be sent now. */
 bool pl_node_link_update(struct pl_node_link *link, bool wanted);
 
-/** The node that the second link should lead to, as pl_role_nearby(). With several groups that may be this node. */
-uint16_t pl_node_link_nearby(const struct pl_node_link *link, bool *is_current);
+/** Of the second link: is its replica known to serve a read with this watermark? With several groups it may be on this node. */
+bool pl_node_link_nearby_serves(const struct pl_node_link *link, uint64_t watermark);
 
 /** True if it has dialled `node`, and waits for the socket. */
 bool pl_node_link_awaits(const struct pl_node_link *link, uint16_t node);

@@ -206,8 +206,10 @@ static bool is_abandoned(const struct pl_forward *forward)
 /* What the nearby replica has refused or lost goes to the leader. */
 static struct pl_node_link *link_for(struct pl_rpc_client *rpc_client, const struct pl_forward *forward)
 {
-    return forward->is_eventual && !forward->retried && rpc_client->nearby_ready ? &rpc_client->nearby
-                                                                                 : &rpc_client->link;
+    bool is_nearby = forward->is_eventual && !forward->retried && rpc_client->nearby_ready &&
+                     pl_node_link_nearby_serves(&rpc_client->nearby, forward->request.watermark);
+
+    return is_nearby ? &rpc_client->nearby : &rpc_client->link;
 }
 
 static void send_queue(struct pl_rpc_client *rpc_client, struct pl_retry_queue *queue)
@@ -276,7 +278,8 @@ static void finish(struct pl_rpc_client *rpc_client, struct pl_forward *forward)
         pl_node_tell_leader(rpc_client->loop->options.node, &who_leads);
         pl_forward_fail(forward, PL_ENOTLEADER, &who_leads);
     }
-    pl_role_acknowledge(rpc_client->role, forward->entry);
+    if (forward->entry != 0)
+        pl_role_acknowledge_keys(rpc_client->role, &forward->keys, forward->entry);
     if (may_have_crossed_groups(forward))
         atomic_fetch_add(&rpc_client->loop->routing->crossings, 1);
     if (forward->outcome == PL_OUTCOME_ALTERED)
@@ -300,11 +303,7 @@ static bool finish_queue(struct pl_rpc_client *rpc_client, struct pl_retry_queue
 
 static void update_nearby(struct pl_rpc_client *rpc_client)
 {
-    bool is_current;
-
-    pl_node_link_nearby(&rpc_client->nearby, &is_current);
-    rpc_client->nearby_ready =
-        pl_node_link_update(&rpc_client->nearby, rpc_client->has_nearby_reads) && is_current;
+    rpc_client->nearby_ready = pl_node_link_update(&rpc_client->nearby, rpc_client->has_nearby_reads);
     rpc_client->has_nearby_reads = false;
 }
 

@@ -16,7 +16,7 @@ struct pl_rpc_client {
     bool is_closed; /* and its memory may be freed */
     struct pl_node_link link, nearby;
     bool has_nearby_reads;         /* since the last turn */
-    bool nearby_ready;             /* like `ready`, and its replica has reached the watermark */
+    bool nearby_ready;             /* like `ready` */
     bool ready;                    /* the link was, at the end of the last turn */
     uint64_t served_ms;            /* when a request last found that so, or nobody before it */
     struct pl_retry_queue *queues; /* those that are not empty, oldest first */

@@ -3,6 +3,8 @@
 
 enum { NODE_BITS = 16, BEHIND_MS_MAX = 10000 };
 
+#define DIGEST_IS_CHANGING UINT64_MAX
+
 void pl_role_init(struct pl_role *role)
 {
     *role = (struct pl_role){ 0 };
@@ -111,18 +113,65 @@ static void raise_to(atomic_uint_fast64_t *word, uint64_t entry)
 void pl_role_acknowledge(struct pl_role *role, uint64_t entry)
 {
     raise_to(&role->acknowledged_entry, entry);
+    raise_to(&role->keyless_entry, entry);
 }
 
-void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings)
+static bool are_known(const struct pl_role_keys *keys)
+{
+    return keys->tables_digest != 0 && keys->tables_digest != DIGEST_IS_CHANGING;
+}
+
+/*
+ * A table may be created again with another partition key, and this node may hear of that late. So hashes are compared only if
+ * they come from the same tables. Before readers see another digest, all earlier writes count as writes of any key. That
+ * includes those of other threads, because each raises `acknowledged_entry` before it looks at the digest.
+ */
+void pl_role_acknowledge_keys(struct pl_role *role, const struct pl_role_keys *keys, uint64_t entry)
+{
+    uint_fast64_t digest;
+
+    raise_to(&role->acknowledged_entry, entry);
+    digest = atomic_load(&role->keys_digest);
+    if (are_known(keys) && digest == keys->tables_digest) {
+        for (uint32_t i = 0; i < keys->count; i++)
+            raise_to(&role->key_entries[keys->hashes[i] % PL_ROLE_KEY_SLOTS], entry);
+    } else if (are_known(keys) && digest != DIGEST_IS_CHANGING &&
+               atomic_compare_exchange_strong(&role->keys_digest, &digest, DIGEST_IS_CHANGING)) {
+        raise_to(&role->keyless_entry, atomic_load(&role->acknowledged_entry));
+        atomic_store(&role->keys_digest, keys->tables_digest);
+    } else {
+        raise_to(&role->keyless_entry, entry);
+    }
+}
+
+void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings, uint64_t index_crossings)
 {
     raise_to(&role->crossings, crossings);
+    raise_to(&role->index_crossings, index_crossings);
+}
+
+static uint64_t at_least(uint64_t entry, const atomic_uint_fast64_t *word)
+{
+    uint64_t other = atomic_load(word);
+
+    return entry > other ? entry : other;
 }
 
 uint64_t pl_role_watermark(const struct pl_role *role)
 {
-    uint64_t applied = pl_role_applied(role), acknowledged = atomic_load(&role->acknowledged_entry);
+    return at_least(pl_role_applied(role), &role->acknowledged_entry);
+}
 
-    return applied > acknowledged ? applied : acknowledged;
+uint64_t pl_role_watermark_of(const struct pl_role *role, const struct pl_role_keys *keys)
+{
+    uint64_t watermark;
+
+    if (!are_known(keys) || keys->tables_digest != atomic_load(&role->keys_digest))
+        return pl_role_watermark(role);
+    watermark = at_least(pl_role_applied(role), &role->keyless_entry);
+    for (uint32_t i = 0; i < keys->count; i++)
+        watermark = at_least(watermark, &role->key_entries[keys->hashes[i] % PL_ROLE_KEY_SLOTS]);
+    return watermark;
 }
 
 void pl_role_acknowledge_tables(struct pl_role *role, uint64_t entry)
@@ -164,7 +213,12 @@ static bool is_reliable(const struct pl_role *role)
 
 bool pl_role_serves_reads(const struct pl_role *role)
 {
-    return pl_role_is_whole(role) && pl_role_has_own_writes(role) &&
+    return pl_role_serves_read(role, atomic_load(&role->acknowledged_entry));
+}
+
+bool pl_role_serves_read(const struct pl_role *role, uint64_t watermark)
+{
+    return pl_role_is_whole(role) && watermark <= pl_role_applied(role) &&
            (is_reliable(role) || pl_role_is_isolated(role));
 }
 
@@ -174,10 +228,10 @@ bool pl_role_serves_others(const struct pl_role *role, uint64_t watermark)
            (pl_role_lead_term(role) != 0 || (is_reliable(role) && pl_role_leader(role).node != 0));
 }
 
-uint16_t pl_role_nearby(const struct pl_role *role, bool *is_current)
+uint16_t pl_role_nearby(const struct pl_role *role, uint64_t *applied_entry)
 {
     uint64_t word = atomic_load(&role->nearby);
 
-    *is_current = word >> NODE_BITS >= pl_role_watermark(role);
+    *applied_entry = word >> NODE_BITS;
     return (uint16_t)word;
 }

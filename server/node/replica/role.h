@@ -6,6 +6,9 @@
 #include "engine/shard/shard.h"
 #include "node/replica/watch.h"
 
+/** Partition keys that share a slot share a watermark, which only sends more reads to the leader. */
+enum { PL_ROLE_KEY_SLOTS = 8192 };
+
 /**
  * A node's role in a group, for the threads that serve clients: who leads, and how far the log is applied here. The replica's
  * thread publishes it. In a ring the node may have no replica, and then knows the leader from other nodes. Each request looks
@@ -21,13 +24,25 @@ struct pl_role {
     atomic_bool whole, lags, corrupt, isolated, disk_hangs;
     /* Only in a ring. */
     atomic_bool is_ring, retired;
-    atomic_bool is_unfit;              /* see struct pl_role_news */
-    atomic_uint_fast64_t crossings;    /* those of the routing table that the watermark covers */
-    atomic_bool is_dissolved;          /* the group has left the ring */
-    atomic_uint_fast64_t heard_leader; /* like `leader` */
-    atomic_uint_fast64_t nearby;       /* the entry that it has applied, and in the lowest 16 bits the node */
-    struct pl_shared_time time;        /* for the archive */
-    struct pl_watchers watchers;       /* notified when the leader or the applied entry changes */
+    atomic_bool is_unfit;                 /* see struct pl_role_news */
+    atomic_uint_fast64_t crossings;       /* those of the routing table that the watermark covers */
+    atomic_uint_fast64_t index_crossings; /* the same for its `index_crossings` */
+    atomic_bool is_dissolved;             /* the group has left the ring */
+    atomic_uint_fast64_t heard_leader;    /* like `leader` */
+    atomic_uint_fast64_t nearby; /* the entry that it has applied, and in the lowest 16 bits the node */
+    struct pl_shared_time time;  /* for the archive */
+    struct pl_watchers watchers; /* notified when the leader or the applied entry changes */
+    /* `acknowledged_entry` in parts, for reads whose partition keys are known. */
+    atomic_uint_fast64_t keyless_entry; /* of writes that may have changed any key */
+    atomic_uint_fast64_t keys_digest;   /* of the tables by which the keys of the next field were found */
+    atomic_uint_fast64_t key_entries[PL_ROLE_KEY_SLOTS];
+};
+
+/** The partition keys of all items that a request reads or writes. Zeroes: they are not known. */
+struct pl_role_keys {
+    uint64_t tables_digest; /* of the tables by which they were found */
+    const uint64_t *hashes; /* pl_key_hash() of each */
+    uint32_t count;
 };
 
 struct pl_leader {
@@ -80,11 +95,17 @@ uint64_t pl_role_applied(const struct pl_role *role);
 /** A client of this node is about to be told of a write that the log has up to `entry`. */
 void pl_role_acknowledge(struct pl_role *role, uint64_t entry);
 
+/** The same, but reads of other partition keys need not see that entry. */
+void pl_role_acknowledge_keys(struct pl_role *role, const struct pl_role_keys *keys, uint64_t entry);
+
 /** A read under the leader's lease has raised the watermark. It was sent when the routing table had so many crossings. */
-void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings);
+void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings, uint64_t index_crossings);
 
 /** Each eventual read that this node sends to another carries it. It covers the writes that it has made as a leader. */
 uint64_t pl_role_watermark(const struct pl_role *role);
+
+/** The same for a read of only these keys. It is never higher. */
+uint64_t pl_role_watermark_of(const struct pl_role *role, const struct pl_role_keys *keys);
 
 /** Also call this if that write has changed tables. */
 void pl_role_acknowledge_tables(struct pl_role *role, uint64_t entry);
@@ -107,10 +128,13 @@ bool pl_role_has_own_writes(const struct pl_role *role);
  */
 bool pl_role_serves_reads(const struct pl_role *role);
 
+/** The same for one read, which has this watermark. */
+bool pl_role_serves_read(const struct pl_role *role, uint64_t watermark);
+
 /** May an eventual read of another node, which carries `watermark`, be answered here? */
 bool pl_role_serves_others(const struct pl_role *role, uint64_t watermark);
 
-/** The node in this zone that serves eventual reads; 0: none. `*is_current` says whether it had reached the watermark. */
-uint16_t pl_role_nearby(const struct pl_role *role, bool *is_current);
+/** The node in this zone that serves eventual reads; 0: none. `*applied_entry` gets what it has last reported. */
+uint16_t pl_role_nearby(const struct pl_role *role, uint64_t *applied_entry);
 
 #endif

@@ -64,27 +64,6 @@ int pl_line_authorize(struct pl_access *access, const struct pl_line *line, stru
                                                  : authorize_other(access, line, op);
 }
 
-/* memchr() is several times faster than memmem() for a word this short. */
-static bool has_word(const char *at, const char *end, struct pl_bytes word)
-{
-    for (; (at = memchr(at, word.data[0], (size_t)(end - at))) != NULL; at++)
-        if ((size_t)(end - at) >= word.len && memcmp(at, word.data, word.len) == 0)
-            return true;
-    return false;
-}
-
-/* Only the clauses RAW, RETURN and ELSE make a write need more than `write`. */
-bool pl_line_is_surely_allowed(const struct pl_line *line, const struct pl_access_key *key)
-{
-    const char *end = line->rest.data + line->rest.len;
-    struct pl_bytes table = pl_line_word_at(pl_line_skip_space(line->rest.data, end), end);
-    const char *at = table.data + table.len;
-
-    return pl_key_may(key, PL_PERMISSION_WRITE, table) && !has_word(at, end, pl_str("RAW")) &&
-           (pl_key_may(key, PL_PERMISSION_READ, table) ||
-            (!has_word(at, end, pl_str("RETURN")) && !has_word(at, end, pl_str("ELSE"))));
-}
-
 /* --- TABLES --- */
 
 /* A table's name needs no escaping in JSON. */

@@ -17,6 +17,7 @@ struct pl_routing_table {
     atomic_bool has_token_pointers; /* a reply has shown that the ring has PL_FEATURE_RING_TRANSACTIONS */
     atomic_ullong
         crossings; /* counts this node's writes that may have reached other groups than the one that replied */
+    atomic_ullong index_crossings; /* counts those instead that have changed only global indexes there */
     atomic_ushort nodes[UINT16_MAX + 1];          /* by replica id; 0: not known */
     atomic_ullong owners[PL_RING_PARTITIONS_MAX]; /* epoch << 16 | group */
     atomic_uint targets[PL_RING_PARTITIONS_MAX];  /* 1 + the group that it moves to; 0: none */

@@ -81,8 +81,52 @@ static void a_replica_that_has_missed_a_leader_is_not_read(void)
     pl_role_deinit(&role);
 }
 
+static void a_write_raises_the_watermarks_of_its_keys_and_of_reads_without_one(void)
+{
+    static const uint64_t hashes[] = { 1, 2 };
+    const struct pl_role_keys one = { 7, &hashes[0], 1 }, other = { 7, &hashes[1], 1 },
+                              both = { 7, hashes, 2 }, unknown = { 0 };
+    struct pl_role role;
+
+    pl_role_init(&role);
+    pl_role_acknowledge_keys(&role, &one, 10);
+    pl_role_acknowledge_keys(&role, &other, 20);
+    CHECK(pl_role_watermark_of(&role, &one) == 10 && pl_role_watermark_of(&role, &other) == 20);
+    CHECK(pl_role_watermark_of(&role, &both) == 20 && pl_role_watermark_of(&role, &unknown) == 20);
+    pl_role_acknowledge_keys(&role, &both, 30);
+    CHECK(pl_role_watermark_of(&role, &one) == 30 && pl_role_watermark_of(&role, &other) == 30);
+    pl_role_acknowledge_keys(&role, &unknown, 40);
+    CHECK(pl_role_watermark_of(&role, &one) == 40);
+
+    /* What the node has written as a leader is only in its applied entry. */
+    pl_role_publish(&role, &(struct pl_shard_role){ .applied_entry = 50 });
+    CHECK(pl_role_watermark_of(&role, &one) == 50);
+    pl_role_clear(&role);
+    CHECK(pl_role_watermark_of(&role, &one) == 50);
+    pl_role_deinit(&role);
+}
+
+static void keys_that_come_from_other_tables_count_as_any_key(void)
+{
+    static const uint64_t hashes[] = { 1, 2 };
+    const struct pl_role_keys old = { 7, &hashes[0], 1 }, new = { 8, &hashes[1], 1 };
+    struct pl_role role;
+
+    pl_role_init(&role);
+    pl_role_acknowledge_keys(&role, &old, 10);
+    pl_role_acknowledge_keys(&role, &old, 30);
+    CHECK(pl_role_watermark_of(&role, &new) == 30);
+    pl_role_acknowledge_keys(&role, &new, 20);
+    CHECK(pl_role_watermark_of(&role, &new) == 30);
+    pl_role_acknowledge_keys(&role, &old, 40);
+    CHECK(pl_role_watermark_of(&role, &new) == 40);
+    pl_role_deinit(&role);
+}
+
 int main(void)
 {
+    RUN(a_write_raises_the_watermarks_of_its_keys_and_of_reads_without_one);
+    RUN(keys_that_come_from_other_tables_count_as_any_key);
     RUN(removing_a_replica_waits_for_its_last_user);
     RUN(a_retired_replica_is_not_read_and_later_reads_are_no_older);
     RUN(a_replica_that_has_missed_a_leader_is_not_read);
