@@ -133,6 +133,7 @@ static int begin_pending(struct pl_stream_reader *reader, const struct pl_stream
     pending->options.table_name = pl_bytes(memcpy(pending->words, name.data, name.len), name.len);
     pending->options.from = pl_bytes(memcpy(pending->words + name.len, from.data, from.len), from.len);
     pending->options.partitions = options->partitions;
+    pending->options.watermark = options->watermark;
     pending->since_ns = pl_clock_monotonic_ns(&reader->node->options.clock);
     reader->pending = pending;
     atomic_fetch_add(&reader->node->pending_readers, 1);
@@ -155,11 +156,13 @@ static int try_again(struct pl_stream_reader *reader)
     int rc;
 
     pending->why.text[0] = '\0';
-    rc = begin(reader, &pending->options, &pending->why);
-    if (rc == 0)
-        end_pending(reader);
-    if (rc == 0 || caught_up || !may_be_early(rc, pending->options.from))
-        return rc;
+    if (pl_role_applied(reader->replica->role) >= pending->options.watermark) {
+        rc = begin(reader, &pending->options, &pending->why);
+        if (rc == 0)
+            end_pending(reader);
+        if (rc == 0 || caught_up || !may_be_early(rc, pending->options.from))
+            return rc;
+    }
     if (pl_clock_monotonic_ns(&reader->node->options.clock) - pending->since_ns < PENDING_MS_MAX * PL_MS_NS)
         return 0;
     return pl_reason_set(&pending->why, PL_ECLOSED,
@@ -185,8 +188,8 @@ int pl_stream_reader_open(struct pl_attachment *attachment, const struct pl_stre
     reader->ready = options->ready;
     reader->state = options->state;
     reader->watch.notified = notified;
-    rc = begin(reader, options, why);
-    if (!newest && may_be_early(rc, options->from))
+    rc = options->watermark != 0 ? 0 : begin(reader, options, why);
+    if (options->watermark != 0 || (!newest && may_be_early(rc, options->from)))
         rc = begin_pending(reader, options, why);
     if (rc == 0 && reader->ready != NULL) /* a pending reader does not know its stream yet */
         rc = pl_stream_watch_add(attachment, reader->table != NULL ? reader->table->stream_id : 0,

@@ -19,6 +19,7 @@ struct pl_stream_reader_options {
     struct pl_bytes table_name;
     struct pl_bytes from;      /* "oldest", "latest" or a position */
     struct pl_buf *partitions; /* as in struct pl_feed_source; lent until the reader is closed */
+    uint64_t watermark;        /* not 0: the reader is pending until the replica has applied this entry */
     /**
      * There may be more to read, or the stream may have ended. Called from within pl_attachment_deliver().
      * NULL: the caller asks when it likes.

@@ -65,11 +65,20 @@ static bool is_elsewhere(int rc)
     return rc == PL_ENOTLEADER || rc == PL_EMOVED;
 }
 
-static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remote, struct pl_reason *why)
+/* A page must have the records of this node's earlier writes, and "latest" must lie after them. */
+static uint64_t missing_entry(const struct pl_role *role)
 {
-    struct pl_stream_reader_options options = {
-        .table_name = pl_buf_view(&tail->table), .from = from, .ready = ready, .state = tail
-    };
+    return role == NULL || pl_role_has_own_writes(role) ? 0 : pl_role_watermark(role);
+}
+
+static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remote, uint64_t watermark,
+                       struct pl_reason *why)
+{
+    struct pl_stream_reader_options options = { .table_name = pl_buf_view(&tail->table),
+                                                .from = from,
+                                                .watermark = watermark,
+                                                .ready = ready,
+                                                .state = tail };
     struct pl_attachment *attachment =
         tail->owner.guest != NULL ? tail->owner.guest->attachment : loop_of(tail)->attachment;
     int rc = is_remote ? PL_ENOTLEADER : pl_stream_reader_open(attachment, &options, &tail->reader, why);
@@ -84,6 +93,7 @@ int pl_tail_begin(const struct pl_tail_owner *owner, struct pl_bytes tag, struct
 {
     struct pl_tail *tail = calloc(1, sizeof *tail);
     const struct pl_role *role = owner->client->loop->role;
+    uint64_t watermark = missing_entry(role);
     int rc;
 
     if (tail == NULL)
@@ -95,12 +105,12 @@ int pl_tail_begin(const struct pl_tail_owner *owner, struct pl_bytes tag, struct
     if (rc == 0)
         rc = open_reader(tail, from,
                          owner->client->loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)),
-                         why);
+                         watermark, why);
     if (rc != 0) {
         free_tail(tail);
         return rc;
     }
-    tail->opening = tail->remote != NULL;
+    tail->opening = tail->remote != NULL || watermark != 0;
     *owner->slot = tail;
     pl_client_hold(owner->client);
     enlist(tail);
@@ -186,6 +196,13 @@ void pl_tail_end(struct pl_tail *tail)
     end(tail, NULL);
 }
 
+static void end_opening(struct pl_tail *tail)
+{
+    if (tail->opening)
+        pl_client_defer(tail->owner.client);
+    tail->opening = false;
+}
+
 static void fail(struct pl_tail *tail, int rc, const char *sentence)
 {
     struct pl_reason why = { .text = "" };
@@ -195,6 +212,7 @@ static void fail(struct pl_tail *tail, int rc, const char *sentence)
     else if (rc == PL_ETRIMMED)
         pl_reason_set(&why, rc, "records that were not told yet are kept no longer: start from oldest");
     pl_line_write_error(out(tail), pl_buf_view(&tail->tag), rc, &why);
+    end_opening(tail);
     pl_client_mark_dirty(tail->owner.client);
     leave(tail);
 }
@@ -214,7 +232,7 @@ static int move_to_leaders(struct pl_tail *tail)
     int rc;
 
     pl_stream_reader_position(tail->reader, &position);
-    rc = pl_buf_status(&position) != 0 ? PL_ENOMEM : open_reader(tail, pl_buf_view(&position), true, NULL);
+    rc = pl_buf_status(&position) != 0 ? PL_ENOMEM : open_reader(tail, pl_buf_view(&position), true, 0, NULL);
     pl_buf_deinit(&position);
     if (rc != 0)
         return rc;
@@ -223,25 +241,17 @@ static int move_to_leaders(struct pl_tail *tail)
     return 0;
 }
 
-static int read_remotely(struct pl_tail *tail, struct pl_stream_reader_progress *progress)
-{
-    struct pl_client *client = tail->owner.client;
-    int rc = pl_remote_tail_read_json(tail->remote, is_last(tail), tell_record, tail, progress);
-
-    if (tail->opening && !progress->pending) {
-        tail->opening = false;
-        pl_client_defer(client);
-    }
-    return rc;
-}
-
 static int read_records(struct pl_tail *tail, struct pl_stream_reader_progress *progress)
 {
     int rc = tail->reader == NULL ? 0 : pl_stream_reader_read_json(tail->reader, tell_record, tail, progress);
 
     if (is_elsewhere(rc))
         rc = move_to_leaders(tail);
-    return rc == 0 && tail->reader == NULL ? read_remotely(tail, progress) : rc;
+    if (rc == 0 && tail->reader == NULL)
+        rc = pl_remote_tail_read_json(tail->remote, is_last(tail), tell_record, tail, progress);
+    if (!progress->pending)
+        end_opening(tail);
+    return rc;
 }
 
 /* A page ends with the read that fills it. */

@@ -37,7 +37,7 @@ struct pl_tail {
     struct pl_stream_reader *reader; /* NULL: no replica here has all partitions, and `remote` reads */
     struct pl_remote_tail *remote;
     struct pl_buf tag, table;
-    bool opening;    /* the leaders have not answered yet, so the client's next line must wait */
+    bool opening;    /* its first position is not known yet, so the client's next line must wait */
     uint64_t count;  /* records told */
     uint64_t cut_ms; /* when `reader` found the node isolated; 0: it is not */
     bool listed;     /* on the loop's list */

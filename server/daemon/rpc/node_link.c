@@ -336,6 +336,10 @@ void pl_node_link_flush(struct pl_node_link *link)
 
     if (rc != 0)
         break_off(link, pl_error_sentence(rc));
+}
+
+void pl_node_link_report_commit(struct pl_node_link *link)
+{
     if (link->commit_entry > pl_role_applied(link->port->role))
         pl_node_learn_commit(link->loop->options.node, link->port->group, link->commit_term,
                              link->commit_entry);

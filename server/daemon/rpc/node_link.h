@@ -35,7 +35,7 @@ struct pl_node_link {
 
     struct pl_node_link_slot *slots; /* open requests by their numbers, from 1 */
     uint32_t slot_count, free_slot, open;
-    uint64_t commit_term, commit_entry; /* the newest that a write's reply has named in this turn */
+    uint64_t commit_term, commit_entry; /* the newest that a write's reply has named, until it is reported */
 };
 
 /** Close a link that is outdated or silent, and if one is `wanted`, make it. Returns whether requests may be sent now. */
@@ -55,6 +55,9 @@ void pl_node_link_send(struct pl_node_link *link, struct pl_forward *forward);
 
 /** At the end of a turn: send what was gathered, and tell the shard what replies have said to be committed. */
 void pl_node_link_flush(struct pl_node_link *link);
+
+/** Tell the replica here what the replies have shown to be committed, so that it need not wait for the leader's next message. */
+void pl_node_link_report_commit(struct pl_node_link *link);
 
 /** Open requests are lost. Its memory is given back when the state is PL_NODE_LINK_NONE again. */
 void pl_node_link_close(struct pl_node_link *link);

@@ -9,7 +9,7 @@
 /**
  * A request that is forwarded to the leader, and the queue in which it keeps its order.
  *
- *     waiting ─▸ sent ─┬▸ answered ─▸ (this node has applied what it wrote) ─▸ done
+ *     waiting ─▸ sent ─┬▸ answered ─▸ (this node has applied a change of tables) ─▸ done
  *        ▴ │           ├▸ lost with its link, and must not be done twice ─▸ failed: PL_EUNSURE
  *        └─│───────────┘  refused, or lost and may be repeated
  *          └▸ nobody leads in time ─▸ failed: PL_ENOTLEADER
@@ -66,7 +66,7 @@ struct pl_forward {
     enum pl_outcome outcome;     /* so far: a write that was lost with its link may have been written */
     int rc;                      /* when it has failed */
     const struct pl_reason *why; /* lent until `done`; may be NULL */
-    uint64_t entry;              /* of the log: it is done when this node has applied so much */
+    uint64_t entry;              /* of the log: it covers what was written */
     uint64_t since_ms;           /* it waits, for a leader or for that entry */
     bool retried;
     bool counted; /* among those that wait for a leader */

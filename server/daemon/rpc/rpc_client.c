@@ -9,7 +9,6 @@ enum {
     TICK_MS = 10,
     RETRY_PAUSE_MS = 5,
     LINKING_MS = 300,
-    APPLY_MS = 50, /* then the reply goes out, and eventual reads go to the leader until the write is here */
 };
 
 static struct pl_link_pool *shared(const struct pl_rpc_client *rpc_client)
@@ -40,10 +39,10 @@ static void ticked(uv_timer_t *timer)
     pl_container_of(timer, struct pl_rpc_client, timer)->loop->touched = true;
 }
 
-/* Routed requests wait for no entry here, so each one that is applied need not wake the loop. */
+/* Each entry that is applied wakes the watchers of the role, so the loop watches only while it waits for an entry or a leader. */
 static void watch(struct pl_rpc_client *rpc_client, bool wanted)
 {
-    bool needs_role = wanted && (!rpc_client->loop->is_spread || !rpc_client->ready);
+    bool needs_role = wanted && (rpc_client->awaits_entry || !rpc_client->ready);
 
     if (needs_role && rpc_client->watcher.watches == NULL)
         pl_watcher_add(&rpc_client->watcher, &rpc_client->watch);
@@ -237,15 +236,17 @@ static bool waits_in_vain(const struct pl_rpc_client *rpc_client, const struct p
            has_waited(rpc_client, forward, pl_link_pool_options(shared(rpc_client))->wait_ms);
 }
 
-/* TABLES and TAIL are answered from the replica here, so a change of tables is waited for longer than one of items. */
+/*
+ * After a write of items, the watermark keeps reads from a replica that lacks it. But requests are parsed with the tables of the
+ * replica here, so a change of tables is waited for.
+ */
 static bool waits_for_entry(const struct pl_rpc_client *rpc_client, const struct pl_forward *forward)
 {
-    uint32_t ms =
-        forward->outcome == PL_OUTCOME_ALTERED ? pl_link_pool_options(shared(rpc_client))->wait_ms : APPLY_MS;
-
-    if (forward->is_routed || (pl_role_is_ring(rpc_client->role) && !pl_role_is_whole(rpc_client->role)))
+    if (forward->outcome != PL_OUTCOME_ALTERED || forward->is_routed ||
+        (pl_role_is_ring(rpc_client->role) && !pl_role_is_whole(rpc_client->role)))
         return false;
-    return forward->entry > pl_role_applied(rpc_client->role) && !has_waited(rpc_client, forward, ms);
+    return forward->entry > pl_role_applied(rpc_client->role) &&
+           !has_waited(rpc_client, forward, pl_link_pool_options(shared(rpc_client))->wait_ms);
 }
 
 static bool is_over(const struct pl_rpc_client *rpc_client, const struct pl_forward *forward)
@@ -298,6 +299,8 @@ static bool finish_queue(struct pl_rpc_client *rpc_client, struct pl_retry_queue
         more = queue->first != NULL;
         finish(rpc_client, forward);
     }
+    if (more && queue->first->state == PL_FORWARD_ANSWERED)
+        rpc_client->awaits_entry = true;
     return more;
 }
 
@@ -315,7 +318,7 @@ void pl_rpc_client_end_turn(struct pl_rpc_client *rpc_client)
     pl_watcher_deliver(&rpc_client->watcher);
     rpc_client->ready =
         pl_node_link_update(&rpc_client->link, rpc_client->queues != NULL || rpc_client->is_expected);
-    rpc_client->is_expected = false;
+    rpc_client->is_expected = rpc_client->awaits_entry = false;
     if (is_ring)
         update_nearby(rpc_client);
     queue = rpc_client->queues;
@@ -329,8 +332,11 @@ void pl_rpc_client_end_turn(struct pl_rpc_client *rpc_client)
         else if (finish_queue(rpc_client, queue))
             enlist(rpc_client, queue);
     }
+    watch(rpc_client, pl_rpc_client_is_busy(rpc_client));
+    /* While more replies are to come, so are more entries, which tell the replica without waking it once more. */
+    if (rpc_client->awaits_entry || rpc_client->queues == NULL)
+        pl_node_link_report_commit(&rpc_client->link);
     pl_node_link_flush(&rpc_client->link);
     if (is_ring)
         pl_node_link_flush(&rpc_client->nearby);
-    watch(rpc_client, pl_rpc_client_is_busy(rpc_client));
 }

@@ -6,12 +6,13 @@
 
 /**
  * The requests that one loop forwards to one group (link_pool.h). At the end of each turn it sends what may be sent, and finishes what is
- * over. Requests wait while nobody leads. A write's reply waits until this node has applied it, so that its client reads it here.
+ * over. Requests wait while nobody leads. A write's reply raises the node's watermark, so that its client's later reads see it.
  */
 struct pl_rpc_client {
     struct pl_loop *loop;
     struct pl_role *role; /* in its group */
     bool is_expected;     /* requests may come soon, so the link is made now */
+    bool awaits_entry;    /* a reply is held back until this node has applied its entry */
     bool is_ticking;
     bool is_closed; /* and its memory may be freed */
     struct pl_node_link link, nearby;

@@ -22,7 +22,7 @@
 enum {
     BATCH_BYTES_MAX = 4 << 20,
     BATCH_OPERATIONS_MAX = 4096,
-    SMALL_BATCH_BYTES = 32 << 10,
+    SMALL_BATCH_BYTES = 128 << 10,
     UNCOMMITTED_BYTES_MAX = 64 << 20,
     MARK_AFTER_MS = 1000,
     DURABLE_FILE_INTERVAL_MS = 1000,
@@ -301,8 +301,8 @@ static bool close_entry(struct pl_shard *shard)
 
     batch->term = pl_shard_lead_term(shard);
     if (batch->change_count > 0) {
-        bool is_crowded = shard->is_spread && batch->operation_count > 1 &&
-                          batch->size_bytes < SMALL_BATCH_BYTES && !pl_group_is_alone(shard->group);
+        bool is_crowded = batch->operation_count > 1 && batch->size_bytes < SMALL_BATCH_BYTES &&
+                          !pl_group_is_alone(shard->group);
 
         pl_group_set_lazy(shard->group, is_crowded);
         batch->entry = pl_group_close(shard->group, pl_shard_now_ns(shard));

@@ -13,10 +13,10 @@
  * While one batch is in flight on the sync worker, the next one gathers. An operation waits in its batch until that
  * is applied, so no client learns of a write that is not durable.
  *
- * An entry costs syncs and messages on every member, however few writes it has. In a ring with several groups, an entry is *crowded*
+ * An entry costs syncs and messages on every member, however few writes it has. An entry is *crowded*
  * if it is small and has several operations, which shows that many clients write a little each. One follower gets it late
  * (pl_consensus_set_lazy()), and the next small batch gathers until it is applied. The entries of a lone client and large entries are
- * not delayed. Neither are those of an only group: its batches are large enough, and its followers' clients wait for their own node.
+ * not delayed.
  */
 struct pl_pipeline;
 

@@ -398,7 +398,7 @@ static void only_the_leader_does_what_nobody_asks_for(void)
 /* Returns how many entries the puts have added to the log, while no follower answers. */
 static uint64_t entries_for(struct rig *r, struct pl_operation *ops, int count, int digits)
 {
-    static char item[50 << 10];
+    static char item[140 << 10];
     static int key;
     uint64_t before = pl_shard_stats(r->shard).last_entry;
 
@@ -411,25 +411,9 @@ static uint64_t entries_for(struct rig *r, struct pl_operation *ops, int count, 
     return pl_shard_stats(r->shard).last_entry - before;
 }
 
-static void small_writes_of_an_only_group_never_wait(void)
-{
-    struct pl_operation ops[3];
-    struct rig r;
-
-    begin_one_of_three(&r);
-    elect(&r);
-    create_things(&r);
-    CHECK(entries_for(&r, &ops[0], 2, 1) == 1);
-    CHECK(entries_for(&r, &ops[2], 1, 1) == 1);
-    CHECK(follow(&r) && drop_finished(&r) == 3);
-    for (int i = 0; i < 3; i++)
-        pl_operation_deinit(&ops[i]);
-    end(&r);
-}
-
 static void small_writes_gather_until_a_crowded_entry_is_applied(void)
 {
-    const int small = 1, large = 40 << 10;
+    const int small = 1, large = 130 << 10;
     struct pl_operation ops[11];
     uint64_t last;
     struct rig r;
@@ -437,7 +421,6 @@ static void small_writes_gather_until_a_crowded_entry_is_applied(void)
     begin_one_of_three(&r);
     elect(&r);
     create_things(&r);
-    r.shard->is_spread = true;
     CHECK(entries_for(&r, &ops[0], 1, small) == 1);
     CHECK(entries_for(&r, &ops[1], 2, small) == 1); /* nothing waits for a lone write */
     CHECK(entries_for(&r, &ops[3], 1, small) == 0);
@@ -1038,7 +1021,6 @@ int main(void)
     RUN(a_reply_without_an_entry_waits_for_a_lease);
     RUN(a_write_whose_entry_was_cut_may_still_happen);
     RUN(only_the_leader_does_what_nobody_asks_for);
-    RUN(small_writes_of_an_only_group_never_wait);
     RUN(small_writes_gather_until_a_crowded_entry_is_applied);
     RUN(a_write_whose_place_another_entry_has_taken_did_not_happen);
     RUN(a_follower_is_not_current_until_its_new_leader_has_committed);
