@@ -14,12 +14,23 @@ import { BINARY, run, startCache } from "../lib/server.js";
 const WAN = fileURLToPath(new URL("../../disturbed/wan.mjs", import.meta.url));
 const MODULES = fileURLToPath(new URL("cached", import.meta.url));
 const SURROUNDINGS = resolve(process.env.PL_BUILD ?? "build/sanitize", "tests/cluster/surroundings.so");
-const DETOURS_AT = 20, SURROUNDINGS_BYTES = 40; // see tests/cluster/surroundings.h
+const SYNC_US_AT = 8, DETOURS_AT = 20, SURROUNDINGS_BYTES = 40; // see tests/cluster/surroundings.h
 
 export const MAX_STALE_MS = 300;
 
 export const pick = (list) => list[Math.floor(Math.random() * list.length)];
 const portOf = (address) => /\d+$/.exec(address)[0];
+
+const surroundedBy = (file) =>
+  ({ LD_PRELOAD: SURROUNDINGS, PL_SURROUNDINGS: file, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` });
+
+/** The environment of a node whose syncs take this long. It writes `file`. */
+export function withSlowSyncs(file, ms) {
+  const bytes = Buffer.alloc(SURROUNDINGS_BYTES);
+  bytes.writeUInt32LE(1000 * ms, SYNC_US_AT);
+  writeFileSync(file, bytes);
+  return surroundedBy(file);
+}
 
 /** All lines of the reply to one request, on a connection of its own. */
 export async function askOnce({ line }, request) {
@@ -46,20 +57,22 @@ export class Origin {
   #cables = [];
 
   /**
-   * @param {number} size 1 or 3 nodes
-   * @param {{ flags?: string[], groups?: number, hasRegion?: boolean, hasCables?: boolean }} [more] `hasRegion`: Things is shared
-   *   with `this.region`. `hasCables`: the nodes reach each other through links too, for setCables()
+   * @param {number} size the number of nodes
+   * @param {{ flags?: string[], groups?: number, hasRegion?: boolean, hasCables?: boolean, modules?: string, adjust?: Function }} [more] `hasRegion`: Things is shared
+   *   with `this.region`. `hasCables`: the nodes reach each other through links too, for setCables(). `adjust` gets each node and a
+   *   folder before the start, and may set its `program`, `zone` and `environment`
    */
-  async start(size, { flags = [], groups = 0, hasRegion = false, hasCables = false } = {}) {
+  async start(size, { flags = [], groups = 0, hasRegion = false, hasCables = false, modules = MODULES, adjust } = {}) {
     this.#control = await openLine(`127.0.0.1:${Number((await once(this.#wan.stdout, "data"))[0])}`);
     this.isRing = groups > 0;
     const common = ["--partitions", "8", "--ttl-sweep-ms", "50", ...flags];
     for (let i = 0; i < size; i++) this.nodes.push(await this.#plan(`n${i + 1}`, common));
-    this.nodes[0].flags.push("--scripts", MODULES);
+    this.nodes[0].flags.push("--scripts", modules);
     if (hasRegion) await this.#planRegion();
     if (hasCables) await this.#planCables();
     for (const node of this.nodes) {
-      if (size > 1) node.flags.push("--peer", "127.0.0.1:0", "--name", node.name, "--zone", node.name, "--advertise", `127.0.0.1:${node.links.line}`);
+      adjust?.(node, this.#folder);
+      if (size > 1) node.flags.push("--peer", "127.0.0.1:0", "--name", node.name, "--zone", node.zone ?? node.name, "--advertise", `127.0.0.1:${node.links.line}`);
       if (this.isRing) node.flags.push("--ring", "--groups", `${groups / size}`);
       await this.startNode(node, ...(size > 1 && node === this.nodes[0] ? ["--bootstrap-expect", "1"] : []));
     }
@@ -97,7 +110,7 @@ export class Origin {
       bytes.set(new Uint8Array(Uint16Array.from(detours).buffer), DETOURS_AT);
       writeFileSync(file, bytes);
       from.flags.push("--advertise-peer", `127.0.0.1:${from.links.peer}`);
-      from.environment = { LD_PRELOAD: SURROUNDINGS, PL_SURROUNDINGS: file, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` };
+      from.environment = surroundedBy(file);
     }
   }
 
@@ -120,7 +133,7 @@ export class Origin {
   /** Start a node, or start it again. It gets new ports, and keeps its links. */
   async startNode(node, ...more) {
     const peers = node === this.region ? [] : this.running().map(({ links, peer }) => (links.peer ? `127.0.0.1:${links.peer}` : peer));
-    const { line, endpoint, peer, ...process } = await run(BINARY, ["serve", "--data", join(this.#folder, node.name), "--io-threads", "1",
+    const { line, endpoint, peer, ...process } = await run(node.program ?? BINARY, ["serve", "--data", join(this.#folder, node.name), "--io-threads", "1",
       "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...(peers.length > 0 ? ["--join", peers.join()] : []), ...node.flags, ...more],
     undefined, node.environment);
     Object.assign(node, { line, endpoint, peer, process });

@@ -10,7 +10,7 @@ import { openLine } from "../lib/line.js";
 import { askOnce, MAX_STALE_MS, pick } from "./cache_origin.js";
 
 const KEYS = 32, READERS = 2, TableName = "Things";
-const INTERRUPTED = /ServiceUnavailable|NotLeader|may or may not|TransactionC|the connection ended|fetch failed|terminated|ECONN|EPIPE/;
+export const INTERRUPTED = /ServiceUnavailable|NotLeader|may or may not|TransactionC|the connection ended|fetch failed|terminated|ECONN|EPIPE/;
 const ARRIVAL_MS = 3000; // after this, the write of a trigger, of expiry or of another region counts as one with an unknown outcome
 
 const all = Array.from({ length: KEYS }, (_, key) => key);
@@ -19,12 +19,12 @@ const neighbour = (key) => (key + KEYS / 2) % KEYS; // has the same partition ke
 const groupsOf = (key) => [`a${key}`, `b${key}`];
 const json = JSON.stringify;
 const mapValues = (object, change) => Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value)]));
-const typed = (item) => mapValues(item, (value) => (typeof value === "string" ? { S: value } : { N: `${value}` }));
+export const typed = (item) => mapValues(item, (value) => (typeof value === "string" ? { S: value } : { N: `${value}` }));
 const plain = (item) => mapValues(item, (value) => value.S ?? Number(value.N));
-const keyIn = ({ P, S }) => ({ P, S });
+export const keyIn = ({ P, S }) => ({ P, S });
 
 /** One request at a time, over either protocol. An error is thrown. */
-class Client {
+export class Client {
   #lines = new Map();
 
   /** The items of the reply. */
@@ -74,7 +74,7 @@ const READS = {
 const isOfIndex = (how) => how.endsWith("index");
 
 // A write gets as many items as it has parameters for.
-const WRITES = {
+export const WRITES = {
   PUT: (c, at, item) => c.line(at, `PUT Things ${json(item)}`),
   UPDATE: (c, at, item) => c.line(at, `UPDATE Things ${json(keyIn(item))} SET V = ${item.V}, G = "${item.G}"`),
   DEL: (c, at, item) => c.line(at, `DEL Things ${json(keyIn(item))}`),
