@@ -66,6 +66,8 @@ function listPlants({ world, operator, load }) {
     ["reads", "a stale consistent read", falsifying(/^GET Items/, older), inOrder(write, () => items.read(item))],
     ["errors", "a write that is applied twice", async (what, pass) => /^Update/i.test(what) ? pass(what).then(() => pass(what)) : pass(what), write],
     ["cache", "a cache that misses its own write", falsifying(/^GET Items/, older), inOrder(() => write(world.cache), () => items.readCached(item))],
+    ["own writes", "a stale eventual read", falsifying(/^(GET|QUERY|SCAN) Items/, ({ value, rows }) => ({ ...older({ value: rows[0] ?? value }), rows: [] })),
+      inOrder(() => items.writeAndRead(item))],
     ["indexes", "a missing entry of a global index", falsifyingRows(/^SCAN Items\/Global/, (rows) => rows.slice(1)), () => items.audit()],
     ["indexes", "one of an item's entries is missing", falsifyingRows(/^SCAN Items\/Recent/, (rows) => rows.slice(1)), () => items.audit()],
     ["indexes", "a stale entry of a local index", falsifyingRows(/^SCAN Items\/Local/, ofFirst((row) => ({ ...row, V: 0 }))), () => items.audit()],

@@ -21,6 +21,7 @@ import { Clients, SECRET, USER } from "./clients.mjs";
  */
 
 const HAS_DEFAULT_GROUPS = process.env.PL_GROUPS === "default";
+const INDEX_WAIT_MS = process.env.PL_INDEX_WAIT_MS;
 const FEWEST_NODES = HAS_DEFAULT_GROUPS ? 6 : 4; // so that there are several groups
 export const MOST_NODES = FEWEST_NODES + 1;
 export const PARTITIONS = 16;
@@ -83,7 +84,7 @@ export class World {
       return [...serve, "--region", "eu-west-1", "--regions", places.map((to) => `us-east-1=${address(to.line)}`).join()];
     return [...serve, "--regions", `eu-west-1=${address(this.eu.line)}`, "--ring", "--name", machine.name,
       "--peer", address(machine.peer), "--join", this.nodes.map(({ peer }) => address(peer)).join(), "--cluster-secret", `${folder}/secret`,
-      "--scrub-every-s", "120", ...HAS_DEFAULT_GROUPS ? [] : ["--groups", "1"]];
+      "--scrub-every-s", "120", ...HAS_DEFAULT_GROUPS ? [] : ["--groups", "1"], ...INDEX_WAIT_MS ? ["--index-wait-ms", INDEX_WAIT_MS] : []];
   }
 
   /** @param {Machine} machine */

@@ -44,7 +44,7 @@ export class Registers {
     Object.assign(this, { world, table, region });
     this.all = Array.from({ length: count }, (_, i) => new Register(`${region}${i}`));
     this.clients = this.all.map((register) => async () => {
-      await attempt(this.write(register));
+      await attempt(pick([this.write, this.writeAndRead]).call(this, register));
       await attempt(pick([this.read, this.read, this.readCached, this.readAbroad]).call(this, register));
     });
   }
@@ -93,6 +93,15 @@ export class Registers {
     const at = this.home(), version = await this.#get(at, register), write = register.writes[version];
     register.expect("reads", `${this.table} at ${at.name}`, version, register.floor());
     write.knownMs = Math.min(write.knownMs, Date.now());
+  }
+
+  /** A node that has restarted promises nothing about earlier writes. @param {Register} register */
+  async writeAndRead(register) {
+    const at = this.home(), life = at.process, { table } = this, where = `P = "${register.name}"`;
+    const line = pick([`GET ${table} ${register.key}`, `QUERY ${table} WHERE ${where}`, `QUERY ${table}/Local WHERE ${where}`, `SCAN ${table} FILTER ${where}`]);
+    await this.write(register, at);
+    const { value, rows } = await this.world.clients.ask(at, line);
+    if (life && at.process === life) register.expect("own writes", `${line} at ${at.name}`, (rows[0] ?? value)?.V ?? 0, register.floor());
   }
 
   /** @param {Register} register */
