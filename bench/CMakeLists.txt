@@ -4,8 +4,11 @@ add_executable(load load/load.c load/histogram.c load/request.c load/reply.c loa
 target_include_directories(load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS PkgConfig::XXHASH m)
 add_executable(nothing http/nothing.c)
-add_executable(floor floor/floor.c)
+add_executable(floor floor/floor.c floor/sockets.c)
 target_link_libraries(floor PRIVATE PkgConfig::URING)
+add_executable(quorum floor/quorum.c floor/sockets.c)
+add_executable(delay replicated/delay.c floor/sockets.c)
+target_include_directories(delay PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 if(PL_TESTS)
   add_executable(load_test load/load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c

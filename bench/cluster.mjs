@@ -72,7 +72,7 @@ async function rest() {
   /** @type {number[][]} */
   const percents = [[], []];
   for (let round = 0; round < ROUNDS; round++) {
-    const before = pids.map(cpuSeconds);
+    const before = pids.map((pid) => cpuSeconds(pid));
     await pause(1000 * IDLE_SECONDS);
     pids.forEach((pid, i) => percents[i].push(100 * (cpuSeconds(pid) - before[i]) / IDLE_SECONDS));
   }

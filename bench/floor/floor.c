@@ -6,10 +6,10 @@
  * All reads of a turn are one io_uring_enter(), and its sends are another. A connection's first letter decides
  * whether it gets the reply of a GET or of a QUERY.
  */
+#include "sockets.h"
+
 #include <errno.h>
 #include <liburing.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,14 +32,6 @@ struct floor {
     const struct reply *replies[FDS_MAX]; /* by descriptor; NULL before the first request */
     char inputs[EVENTS_MAX][INPUT_BYTES];
 };
-
-static void check(bool holds, const char *what, int error)
-{
-    if (holds)
-        return;
-    fprintf(stderr, "floor: %s: %s\n", what, strerror(error != 0 ? error : errno));
-    exit(1);
-}
 
 static struct reply repeat(const char *text, int len)
 {
@@ -75,38 +67,13 @@ static void open_ring(struct floor *f)
     check(rc == 0, "io_uring", -rc);
 }
 
-static void watch(struct floor *f, int fd)
-{
-    struct epoll_event event = { .events = EPOLLIN, .data.fd = fd };
-
-    check(epoll_ctl(f->poll_fd, EPOLL_CTL_ADD, fd, &event) == 0, "epoll_ctl", 0);
-}
-
-static void listen_on_loopback(struct floor *f)
-{
-    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-    socklen_t len = sizeof address;
-
-    f->poll_fd = epoll_create1(0);
-    f->listener = socket(AF_INET, SOCK_STREAM, 0);
-    check(f->poll_fd >= 0 && f->listener >= 0 && bind(f->listener, (struct sockaddr *)&address, len) == 0 &&
-              listen(f->listener, FDS_MAX) == 0 &&
-              getsockname(f->listener, (struct sockaddr *)&address, &len) == 0,
-          "listen", 0);
-    watch(f, f->listener);
-    printf("%u\n", ntohs(address.sin_port));
-    fflush(stdout);
-}
-
 static void accept_client(struct floor *f)
 {
-    int fd = accept(f->listener, NULL, NULL);
+    int fd = accept_socket(f->listener);
 
-    check(fd >= 0, "accept", 0);
     check(fd < FDS_MAX, "accept", EMFILE);
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
     f->replies[fd] = NULL;
-    watch(f, fd);
+    watch(f->poll_fd, fd);
 }
 
 /* Run the `count` prepared calls. Each result goes to the place that its user data names. */
@@ -169,7 +136,9 @@ int main(void)
 
     make_replies(&f);
     open_ring(&f);
-    listen_on_loopback(&f);
+    f.poll_fd = epoll_create1(0);
+    f.listener = listen_on_loopback();
+    watch(f.poll_fd, f.listener);
     for (;;) {
         struct epoll_event events[EVENTS_MAX];
         int ready = epoll_wait(f.poll_fd, events, EVENTS_MAX, -1), fds[EVENTS_MAX];

@@ -44,6 +44,8 @@ struct options {
     enum operation operation;
     const char *host;
     const char *template;      /* replaces `operation`; NULL: none */
+    const char *pattern;       /* replaces the text of `operation`; NULL: none */
+    uint32_t more_commands;    /* in `pattern`, after its first */
     const char *user;          /* the id of an access key; NULL: none */
     SSL_CTX *tls;              /* NULL: plain text */
     uint16_t ports[PORTS_MAX]; /* connections take them in turn */
@@ -80,7 +82,8 @@ struct load {
     struct reply_totals totals;
 };
 
-static const char *const protocols[] = { "line", "resp", "grpc", "memcached", "iproto", "postgres", NULL };
+static const char *const protocols[] = { "line", "resp",   "grpc",     "memcached",
+                                         "http", "iproto", "postgres", NULL };
 
 /* As options and results name them, in the order of enum operation. */
 static const char *const operations[] = { "put",
@@ -366,6 +369,7 @@ static void open_connections(struct load *l)
         if (connection_open(c, &address, l->options.protocol, l->options.pipeline, request_bytes) != 0 ||
             epoll_ctl(l->poll_fd, EPOLL_CTL_ADD, c->fd, &event) != 0)
             die("%s:%u: %s", l->options.host, ntohs(address.sin_port), strerror(errno));
+        c->replies.more_commands = l->options.more_commands;
         prepare_connection(&l->options, c);
     }
 }
@@ -499,6 +503,9 @@ static const char usage[] =
     "--protocol grpc is for etcd, with --operation put or get-consistent. memcached has put and get.\n"
     "--template TEXT replaces --operation: see bench/load/template.h. It also works with --protocol iproto\n"
     "(Tarantool) and postgres.\n"
+    "--pattern TEXT is sent as it is, with a key and a value: see bench/load/request.h. --protocol http "
+    "needs it.\n"
+    "--commands N says how many commands of --protocol resp it has.\n"
     "--rate sends at fixed times, and counts latency from them. --zipf skews the keys as YCSB does.\n"
     "--writes mixes puts into --operation get, or inserts into query-from. --window adds results over time.\n"
     "--holds has 0 or 1 for each partition. The port before it gets only keys of Bench that are in those "
@@ -565,6 +572,8 @@ static struct options parse_options(int argc, char **argv)
         { "protocol", required_argument, NULL, 'P' },
         { "operation", required_argument, NULL, 'o' },
         { "template", required_argument, NULL, 'e' },
+        { "pattern", required_argument, NULL, 'a' },
+        { "commands", required_argument, NULL, 'C' },
         { "host", required_argument, NULL, 'h' },
         { "user", required_argument, NULL, 'u' },
         { "tls-ca", required_argument, NULL, 't' },
@@ -605,6 +614,12 @@ static struct options parse_options(int argc, char **argv)
         case 'e':
             o.template = optarg;
             o.operation = OPERATION_TEMPLATE;
+            break;
+        case 'a':
+            o.pattern = optarg;
+            break;
+        case 'C':
+            o.more_commands = (uint32_t)number_option("commands", optarg, 1, 100) - 1;
             break;
         case 'u':
             o.user = optarg;
@@ -680,6 +695,10 @@ static struct options parse_options(int argc, char **argv)
         die("--template: not valid for --protocol %s; see bench/load/template.h", protocols[o.protocol]);
     if (o.protocol >= PROTOCOL_IPROTO && (o.template == NULL || o.tls != NULL))
         die("--protocol %s: needs --template, and has no TLS", protocols[o.protocol]);
+    if (o.protocol == PROTOCOL_HTTP && o.pattern == NULL)
+        die("--protocol http: needs --pattern");
+    if (o.pattern != NULL && (o.operation != OPERATION_PUT || o.protocol == PROTOCOL_GRPC))
+        die("--pattern: only for --operation put, and not with --protocol grpc");
     if (o.protocol == PROTOCOL_GRPC)
         check_grpc(&o);
     if (o.protocol == PROTOCOL_MEMCACHED && o.operation > OPERATION_GET)
@@ -723,7 +742,10 @@ int main(int argc, char **argv)
                      o->operation == OPERATION_GET ? OPERATION_PUT : OPERATION_FILL_RANGES,
                      o->value_bytes) != 0)
         die("out of memory");
-    if (o->template == NULL && request_init(&l.request, o->protocol, o->operation, o->value_bytes) != 0)
+    if (o->pattern != NULL && request_init_pattern(&l.request, o->pattern, o->value_bytes) != 0)
+        die("--pattern: too many keys and values");
+    if (o->template == NULL && o->pattern == NULL &&
+        request_init(&l.request, o->protocol, o->operation, o->value_bytes) != 0)
         die("out of memory");
     open_connections(&l);
     run(&l);

@@ -160,6 +160,13 @@ static void resp_replies_count_however_they_are_cut(void)
                  (struct reply_totals){ .errors = 1, .first_error = "-ERR no\r\n" }));
 }
 
+static void http_replies_count_however_they_are_cut(void)
+{
+    CHECK(counts(PROTOCOL_HTTP,
+                 "HTTP/1.1 200 OK\r\nContent-Length: 3\r\nA: b\r\n\r\n{\n}HTTP/1.1 400 No\r\n\r\n", 2,
+                 (struct reply_totals){ .errors = 1, .first_error = "HTTP/1.1 400 No\r\n" }));
+}
+
 static void memcached_replies_count_however_they_are_cut(void)
 {
     CHECK(request_is(PROTOCOL_MEMCACHED, OPERATION_GET, "get k0000042\r\n"));
@@ -251,6 +258,7 @@ int main(void)
     RUN(requests_are_as_the_protocols_write_them);
     RUN(line_replies_count_however_they_are_cut);
     RUN(resp_replies_count_however_they_are_cut);
+    RUN(http_replies_count_however_they_are_cut);
     RUN(memcached_replies_count_however_they_are_cut);
     RUN(grpc_replies_count_however_they_are_cut);
     RUN(framed_replies_count_however_they_are_cut);

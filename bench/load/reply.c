@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static void note_error(struct reply_reader *r, struct reply_totals *totals)
 {
@@ -122,7 +123,7 @@ static int take_header(struct reply_reader *r, struct reply_totals *totals)
     long number;
 
     if (r->elements == 0)
-        r->elements = 1;
+        r->elements = 1 + r->more_commands;
     r->head[r->head_len] = '\0';
     number = strtol(r->head + 1, NULL, 10);
     switch (r->head[0]) {
@@ -152,8 +153,31 @@ static int take_header(struct reply_reader *r, struct reply_totals *totals)
     }
 }
 
-static int64_t count_resp_replies(struct reply_reader *r, const char *data, size_t len,
-                                  struct reply_totals *totals)
+/* The same for a line of an HTTP head. A response is one element. */
+static int take_http_line(struct reply_reader *r, struct reply_totals *totals)
+{
+    static const char length[] = "content-length:";
+
+    r->head[r->head_len] = '\0';
+    if (r->elements == 0) {
+        if (!head_is(r, "HTTP/1.1 "))
+            return -1;
+        if (!head_is(r, "HTTP/1.1 200"))
+            note_error(r, totals);
+        r->elements = 1;
+        r->content_length = 0;
+    } else if (strncasecmp(r->head, length, sizeof length - 1) == 0) {
+        r->content_length = strtoull(r->head + sizeof length - 1, NULL, 10);
+    } else if (head_is(r, "\r\n")) {
+        r->skip = r->content_length;
+        return r->skip == 0 && element_is_last(r);
+    }
+    return 0;
+}
+
+/* In RESP and HTTP, lines announce how many bytes follow them. */
+static int64_t count_sized_replies(struct reply_reader *r, const char *data, size_t len,
+                                   struct reply_totals *totals)
 {
     int64_t replies = 0;
 
@@ -173,7 +197,7 @@ static int64_t count_resp_replies(struct reply_reader *r, const char *data, size
             reply_add_to_head(r, data, piece);
             if (end == NULL)
                 return replies;
-            rc = take_header(r, totals);
+            rc = r->protocol == PROTOCOL_HTTP ? take_http_line(r, totals) : take_header(r, totals);
             if (rc < 0)
                 return -1;
             replies += rc;
@@ -242,6 +266,7 @@ int64_t reply_count(struct reply_reader *r, const char *data, size_t len, struct
         return count_framed_replies(r, data, len, totals);
     if (r->protocol == PROTOCOL_GRPC)
         return grpc_count_replies(r, data, len, totals);
-    return r->protocol != PROTOCOL_RESP ? count_line_replies(r, data, len, totals)
-                                        : count_resp_replies(r, data, len, totals);
+    if (r->protocol == PROTOCOL_RESP || r->protocol == PROTOCOL_HTTP)
+        return count_sized_replies(r, data, len, totals);
+    return count_line_replies(r, data, len, totals);
 }

@@ -22,11 +22,13 @@ struct reply_totals {
  */
 struct reply_reader {
     enum protocol protocol;
-    char head[240]; /* the first bytes of the current line or frame; all of a RESP header */
+    uint32_t more_commands; /* RESP: in a request, after its first. Their replies count as one */
+    char head[240];         /* the first bytes of the current line or frame; all of a RESP header */
     uint32_t head_len;
     uint64_t line_len;
-    uint64_t skip;     /* RESP: bytes of a bulk string still to come, its line end included */
-    uint64_t elements; /* still missing from the current reply. gRPC: messages whose streams are open */
+    uint64_t skip; /* RESP: bytes of a bulk string still to come, its line end included. HTTP: of a body */
+    uint64_t elements;       /* still missing from the current reply. gRPC: messages whose streams are open */
+    uint64_t content_length; /* HTTP */
 };
 
 /** Count more bytes of the current line or frame, and keep those that fit into `head`. */

@@ -50,9 +50,8 @@ static void write_transaction_pattern(char *pattern, size_t size, int items)
     snprintf(pattern + len, size - len, "]\n");
 }
 
-/* How many values are in it, at most. */
-static uint32_t write_pattern(char *pattern, size_t size, enum protocol protocol, enum operation operation,
-                              uint32_t value_bytes)
+static void write_pattern(char *pattern, size_t size, enum protocol protocol, enum operation operation,
+                          uint32_t value_bytes)
 {
     int items = operation == OPERATION_TRANSACT_2    ? 2
                 : operation == OPERATION_TRANSACT_10 ? TRANSACTION_ITEMS_MAX
@@ -62,7 +61,6 @@ static uint32_t write_pattern(char *pattern, size_t size, enum protocol protocol
         write_transaction_pattern(pattern, size, items);
     else
         snprintf(pattern, size, single_pattern(protocol, operation), value_bytes);
-    return items > 0 ? (uint32_t)items : 2;
 }
 
 static void add_slot(struct request *r, enum slot_kind kind, uint32_t digits)
@@ -106,13 +104,15 @@ static int init_for_etcd(struct request *r, bool is_put, uint32_t value_bytes)
     return 0;
 }
 
-static int init_from_pattern(struct request *r, enum protocol protocol, enum operation operation,
-                             uint32_t value_bytes)
+int request_init_pattern(struct request *r, const char *pattern, uint32_t value_bytes)
 {
-    char pattern[PATTERN_BYTES];
-    uint32_t values = write_pattern(pattern, sizeof pattern, protocol, operation, value_bytes);
+    size_t slots = 0;
 
-    *r = (struct request){ .bytes = malloc(sizeof pattern + values * (value_bytes + KEY_DIGITS) + 64) };
+    for (const char *p = pattern; (p = strpbrk(p, "\1\2\3\4")) != NULL; p++)
+        slots++;
+    if (slots > sizeof r->slots / sizeof r->slots[0])
+        return -1;
+    *r = (struct request){ .bytes = malloc(strlen(pattern) + slots * value_bytes + 1) };
     if (r->bytes == NULL)
         return -1;
     for (const char *p = pattern; *p != '\0'; p++) {
@@ -140,8 +140,12 @@ static int init_from_pattern(struct request *r, enum protocol protocol, enum ope
 
 int request_init(struct request *r, enum protocol protocol, enum operation operation, uint32_t value_bytes)
 {
-    return protocol == PROTOCOL_GRPC ? init_for_etcd(r, operation == OPERATION_PUT, value_bytes)
-                                     : init_from_pattern(r, protocol, operation, value_bytes);
+    char pattern[PATTERN_BYTES];
+
+    if (protocol == PROTOCOL_GRPC)
+        return init_for_etcd(r, operation == OPERATION_PUT, value_bytes);
+    write_pattern(pattern, sizeof pattern, protocol, operation, value_bytes);
+    return request_init_pattern(r, pattern, value_bytes);
 }
 
 void request_deinit(struct request *r)

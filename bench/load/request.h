@@ -10,6 +10,7 @@ enum protocol {
     PROTOCOL_RESP,
     PROTOCOL_GRPC,
     PROTOCOL_MEMCACHED,
+    PROTOCOL_HTTP,
     PROTOCOL_IPROTO,
     PROTOCOL_POSTGRES
 };
@@ -65,6 +66,11 @@ struct request {
 
 /** 0, or -1 when there is no memory. */
 int request_init(struct request *r, enum protocol protocol, enum operation operation, uint32_t value_bytes);
+/**
+ * The same for any text, in which the byte 1 stands for the key's digits, and the byte 3 for the value. -1 also if it has too many of
+ * them.
+ */
+int request_init_pattern(struct request *r, const char *pattern, uint32_t value_bytes);
 void request_deinit(struct request *r);
 
 /** Write request number `sequence` for `key` and `sort` to `out`, which has room for `r->len` bytes. */

@@ -38,12 +38,13 @@ export async function startPerilune(directory, scripts, program = PROGRAM, optio
 
 /**
  * @param {string} directory
+ * @param {string[]} options more of them
  * @returns {Promise<Contender>}
  */
-export async function startRedis(directory, isDurable = true, program = "redis-server") {
+export async function startRedis(directory, isDurable = true, program = "redis-server", options = []) {
   const port = await freePort();
   const { lines, ...redis } = launch([program, "--port", `${port}`, "--bind", "127.0.0.1", "--dir", directory, "--save", "",
-    "--appendonly", isDurable ? "yes" : "no", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]);
+    "--appendonly", isDurable ? "yes" : "no", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0", ...options]);
   let log = "";
   await new Promise((resolve, reject) => {
     lines.on("line", (line) => (line.includes("Ready to accept connections") ? resolve(line) : (log += `${line}\n`)));

@@ -53,9 +53,11 @@ export const memory = (pid, name) =>
 /**
  * Seconds of the processor that all threads of a process have used. What /proc/PID/stat has is too coarse for one at rest.
  * @param {number} pid
+ * @param {RegExp} [except] matches the names of threads that do not count
  */
-export const cpuSeconds = (pid) => readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => {
+export const cpuSeconds = (pid, except) => readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => {
   try {
+    if (except?.test(readFileSync(`/proc/${pid}/task/${thread}/comm`, "latin1"))) return sum;
     return sum + parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1")) / 1e9;
   } catch {
     return sum; // the thread has just ended

@@ -104,7 +104,7 @@ async function measureCpu(six) {
   for (const { name, workload, target } of rowsOf("cpu")) {
     for (const ring of rings) await warmUp(ring, workload);
     const { medians, ratio } = await measurePairs(RUNS, async (which) => {
-      const pids = [...rings[which].nodes.running.values()].map(({ pid }) => pid), before = pids.map(cpuSeconds);
+      const pids = [...rings[which].nodes.running.values()].map(({ pid }) => pid), before = pids.map((pid) => cpuSeconds(pid));
       const done = await load(rings[which], workload, 96, RUN_MS);
       return Math.max(...pids.map((pid, i) => cpuSeconds(pid) - before[i])) * 1e6 / done;
     });
