@@ -8,6 +8,7 @@
 #include "daemon/forward/remote_tail.h"
 #include "daemon/http/api_call.h"
 #include "daemon/line/request.h"
+#include "daemon/rpc/named.h"
 #include "daemon/rpc/port.h"
 #include "daemon/rpc_operation.h"
 #include "node/backup/backup.h"
@@ -251,6 +252,11 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
 
 /* --- choosing --- */
 
+static const struct pl_named_handler named_handlers[] = {
+    { 0 },
+};
+
+/* Older releases send and expect the forms that have no name, so those stay. */
 static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, struct pl_reason *why)
 {
     const struct pl_port *port = pl_rpc_server_port(c);
@@ -264,7 +270,10 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
         pl_remote_operation_serve(c, frame->request, &asked, true);
         return 0;
     }
-    if (asked.protocol == PL_RPC_SNAPSHOT && pl_bytes_has_prefix(asked.head, pl_str(PL_ARCHIVE_RPC_HEAD)))
+    if (asked.protocol == PL_RPC_NAMED)
+        pl_named_serve(named_handlers, c, frame->request, &asked);
+    else if (asked.protocol == PL_RPC_SNAPSHOT &&
+             pl_bytes_has_prefix(asked.head, pl_str(PL_ARCHIVE_RPC_HEAD)))
         pl_archive_route_serve(c, frame->request, &asked);
     else if (asked.protocol == PL_RPC_SNAPSHOT)
         pl_remote_part_serve(c, frame->request, &asked);

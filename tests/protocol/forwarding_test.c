@@ -2,6 +2,9 @@
 /* A node that forwards, between its clients and a leader that the test plays. */
 #include "cluster_stage.h"
 
+#include "daemon/rpc/named.h"
+#include "daemon/rpc/port.h"
+
 #define UNSURE     "ERR InternalServerError the write may or may not have happened\n"
 #define NOBODY     "ERR NotLeaderException " STANDIN_NOBODY_LEADS "\n"
 #define WITH_TOKEN "TRANSACT TOKEN \"t\" [{\"put\":\"Things\",\"item\":{\"id\":1}}]"
@@ -743,6 +746,81 @@ static void a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_en
     end(&s);
 }
 
+struct named {
+    struct pl_loop_errand errand;
+    struct pl_forward forward;
+    struct pl_buf reply;
+    int rc;
+    atomic_bool is_done;
+};
+
+static void named_done(struct pl_forward *forward, int rc, const struct pl_reason *why)
+{
+    struct named *named = pl_container_of(forward, struct named, forward);
+
+    (void)rc;
+    (void)why;
+    named->rc = pl_named_result(forward, &(struct pl_reason){ 0 });
+    pl_buf_deinit(&named->reply);
+    atomic_store(&named->is_done, true);
+}
+
+static void add_named(struct pl_loop_errand *errand, struct pl_loop *loop)
+{
+    pl_rpc_client_add(&loop->meta->rpc_client, NULL, &pl_container_of(errand, struct named, errand)->forward);
+}
+
+static void send_named(struct scene *s, struct named *named)
+{
+    *named = (struct named){ .errand.run = add_named,
+                             .forward = { .request = { .protocol = PL_RPC_NAMED, .head = pl_str("new") },
+                                          .reply = &named->reply,
+                                          .done = named_done } };
+    CHECK(pl_loop_send_errand(s->m.stage.loop, &named->errand) == 0);
+}
+
+static int result_of(struct named *named)
+{
+    WAIT_UNTIL(atomic_load(&named->is_done));
+    return named->rc;
+}
+
+/* be_leader() answers as 0.4.0 does. */
+static void a_named_request_is_sent_only_on_a_link_that_has_announced_it(void)
+{
+    struct pl_buf announcement = { 0 };
+    struct named named;
+    struct scene s;
+    uint32_t put;
+
+    begin(&s, PUT(1) "\n");
+    put = asked(s.leader, PUT(1));
+    send_named(&s, &named);
+    CHECK(result_of(&named) == PL_EUNKNOWN && is_silent(s.leader));
+    pl_buf_append_bytes(&announcement, pl_str(PL_RPC_TAKES_NAMED));
+    say_frame(s.leader, PL_FRAME_OPEN, 0, &announcement);
+    written(s.leader, put, "OK\n");
+    hear(s.client, "OK\n");
+
+    send_named(&s, &named);
+    say_reply(s.leader, asked(s.leader, "new"), (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED }, "");
+    CHECK(result_of(&named) == 0);
+    send_named(&s, &named);
+    say_reply(s.leader, asked(s.leader, "new"),
+              (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED, .status = PL_RPC_FAILED },
+              (char[]){ -PL_EUNKNOWN, 0 });
+    CHECK(result_of(&named) == PL_EUNKNOWN);
+
+    send_named(&s, &named);
+    asked(s.leader, "new");
+    close(s.leader);
+    s.leader = be_leader(&s.m); /* it comes back with the older release */
+    CHECK(result_of(&named) == PL_EUNKNOWN);
+    close(s.leader);
+    close(s.client);
+    member_close(&s.m);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -776,5 +854,6 @@ int main(void)
     RUN(a_call_travels_with_what_its_answer_needs_of_this_node);
     RUN(without_a_leader_calls_and_health_checks_are_unavailable);
     RUN(a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_entry);
+    RUN(a_named_request_is_sent_only_on_a_link_that_has_announced_it);
     return test_summary();
 }

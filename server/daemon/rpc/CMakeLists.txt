@@ -1,6 +1,7 @@
 add_library(pl_daemon_rpc STATIC
   link_pool.c
   long_poll.c
+  named.c
   node_link.c
   port.c
   retry_queue.c

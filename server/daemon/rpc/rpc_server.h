@@ -12,6 +12,7 @@
  *   - Requests begin in the order in which they come, and each is answered when it is done.
  *   - They run only while this node leads in the term that the link was opened for. Else they are refused, and never
  *     forwarded again. Only a link for PL_RPC_ANY_TERM may end at a follower, which serves eventual reads on it.
+ *     The handler of a named request decides that for itself (named.h).
  *   - Access keys were checked where the client is connected.
  *   - Nothing is read while too many requests are under way, or too many replies are unsent.
  *   - A loop that stops answers what it has begun, and says that it has not done the rest.

@@ -104,7 +104,7 @@ int pl_rpc_read_request(struct pl_bytes payload, struct pl_rpc_request *out, str
 
     if (!take_fields(&rest, &request))
         return pl_reason_set(why, PL_ESYNTAX, "a forwarded request is cut short");
-    if ((uint8_t)payload.data[0] > PL_RPC_SNAPSHOT ||
+    if ((uint8_t)payload.data[0] > PL_RPC_NAMED ||
         rest.len != (payload.data[0] == PL_RPC_OPERATION ? ROUTE_BYTES : 0))
         return pl_reason_set(why, PL_ESYNTAX, "a forwarded request is of no known form");
     if (rest.len > 0) {

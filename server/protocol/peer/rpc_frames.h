@@ -6,9 +6,10 @@
 
 /**
  * What two nodes say on a link for requests: the payloads of its frames (protocol/peer/frame.h). A request is either a client's own
- * bytes, which the leader reads with the parsers that it has for its own clients, or an RPC. Only a ring uses RPCs.
+ * bytes, which the leader reads with the parsers that it has for its own clients, or an RPC.
  *
- *     OPEN     term u64, origin u32, and group u16 unless it is 0. The node repeats it until the leader, who judges in that term, sends it back
+ *     OPEN     term u64, origin u32, and group u16 unless it is 0. The node repeats it until the leader of that term answers with
+ *              an OPEN. That has PL_RPC_TAKES_NAMED, or up to 0.4.0 the same payload
  *     REQUEST  protocol u8, table delay u32, then head, body, host, region and account, each behind its length as a varint.
  *              An operation ends with watermark u64 and tables digest u64
  *     REPLY    outcome u8, status u16, term u64, entry u64, then the reply's bytes. The frame has its request's number
@@ -29,6 +30,10 @@ struct pl_rpc_open {
 /** The origin of a link that replaces no other. */
 #define PL_RPC_NO_ORIGIN UINT32_MAX
 
+/** Announces that PL_RPC_NAMED may be sent on this link. Releases up to 0.4.0 do not read the answer to their OPEN. */
+#define PL_RPC_TAKES_NAMED "named"
+
+/** A node closes the link for a protocol that it does not know. So a new kind of request gets a name, and no number. */
 enum pl_rpc_protocol {
     PL_RPC_LINE,
     PL_RPC_HTTP,
@@ -36,6 +41,7 @@ enum pl_rpc_protocol {
     PL_RPC_TAIL,      /* daemon/forward/remote_tail.h */
     PL_RPC_BACKUP,    /* daemon/backup/remote_backup.h */
     PL_RPC_SNAPSHOT,  /* daemon/backup/remote_part.h */
+    PL_RPC_NAMED,     /* daemon/rpc/named.h */
 };
 
 /** The status of the reply to an RPC. */
@@ -48,7 +54,7 @@ enum pl_rpc_status {
 
 struct pl_rpc_request {
     enum pl_rpc_protocol protocol;
-    struct pl_bytes head; /* the line with its tag; X-Amz-Target */
+    struct pl_bytes head; /* the line with its tag; X-Amz-Target; the name */
     struct pl_bytes body; /* the packed modules of a RELOAD; the unpacked body */
     /* HTTP: the answer is that of the node which the client has asked, so these are that node's. */
     struct pl_bytes host, region, account;
