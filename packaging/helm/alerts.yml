@@ -248,6 +248,16 @@ groups:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has {{ $value }} dead letters"
           description: Fix the cause, then replay or purge them with DEADLETTERS.
 
+      - alert: PeriluneJobFailing
+        expr: >-
+          sum by (job, name) (increase(perilune_job_failures_total[15m])) > 0
+          unless sum by (job, name) (increase((perilune_job_runs_total - perilune_job_failures_total)[15m:1m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Job {{ $labels.name }} has failed, and has not succeeded for 15 minutes"
+          description: PROBLEMS has the error. Fix the cause, and run the job with JOB.
+
       - alert: PeriluneMigrationStopped
         expr: sum by (job, table) (perilune_table_migration_errors) > 0
         for: 5m

@@ -7,6 +7,7 @@
 #include "daemon/backup/remote_part.h"
 #include "daemon/forward/remote_tail.h"
 #include "daemon/http/api_call.h"
+#include "daemon/line/problems.h"
 #include "daemon/line/request.h"
 #include "daemon/rpc/named.h"
 #include "daemon/rpc/port.h"
@@ -253,6 +254,8 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
 /* --- choosing --- */
 
 static const struct pl_named_handler named_handlers[] = {
+    { PL_PROBLEMS_REQUEST, pl_problems_serve },
+    { PL_SCRIPT_LOG_REQUEST, pl_problems_serve_log },
     { 0 },
 };
 

@@ -26,8 +26,10 @@ add_library(pl_node STATIC
   node.c
   node_clock.c
   node_instance.c
+  owned.c
   placement.c
   probe.c
+  problems.c
   reload.c
   reload_report.c
   reload_trials.c

@@ -2,11 +2,11 @@
 #include "node/exposition.h"
 
 #include "base/prometheus.h"
-#include "engine/records/ownership.h"
 #include "engine/script/sandbox.h"
 #include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/metrics.h"
+#include "node/owned.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
 #include "node/space_meter.h"
@@ -111,32 +111,6 @@ static void add_each(struct exposition *e, enum pl_metric_scope scope, const cha
 
 /* ---- tables ------------------------------------------------------------------------------------------- */
 
-/* The partitions that a group owns. */
-struct owned {
-    struct pl_host *host;
-    struct pl_snapshot *snapshot;
-    struct pl_span *spans;
-    uint32_t span_count;
-};
-
-static int find_spans(struct owned *owned)
-{
-    struct pl_ownership ownership;
-    int rc = pl_snapshot_renew(owned->snapshot);
-
-    if (rc == 0)
-        rc = pl_ownership_read(owned->snapshot, owned->host->group, &ownership);
-    for (uint32_t p = 0; rc == 0 && p < owned->host->node->partition_count; p++) {
-        if (pl_ownership_epoch(&ownership, p) == 0)
-            continue;
-        if (p == 0 || pl_ownership_epoch(&ownership, p - 1) == 0)
-            owned->spans[owned->span_count++].first = (uint16_t)p;
-        owned->spans[owned->span_count - 1].last = (uint16_t)p;
-    }
-    pl_snapshot_reset(owned->snapshot);
-    return rc;
-}
-
 /* As in STATS table, but without what names keys. NULL: no memory. */
 static cJSON *describe(struct pl_host *host, const struct pl_table *table, struct pl_span span)
 {
@@ -149,7 +123,7 @@ static cJSON *describe(struct pl_host *host, const struct pl_table *table, struc
     return NULL;
 }
 
-static int sum_spans(const struct owned *owned, struct pl_table *table, struct pl_metrics_sum *sum)
+static int sum_spans(const struct pl_owned *owned, struct pl_table *table, struct pl_metrics_sum *sum)
 {
     struct pl_host *host = owned->host;
     int rc = 0;
@@ -169,7 +143,7 @@ static int sum_spans(const struct owned *owned, struct pl_table *table, struct p
     return rc;
 }
 
-static void add_contents(struct exposition *e, const struct owned *owned, struct pl_table *table)
+static void add_contents(struct exposition *e, const struct pl_owned *owned, struct pl_table *table)
 {
     struct pl_metrics_sum sum = { 0 };
 
@@ -185,7 +159,7 @@ static void add_contents(struct exposition *e, const struct owned *owned, struct
     pl_metrics_sum_deinit(&sum);
 }
 
-static void add_throughput(struct exposition *e, const struct owned *owned, struct pl_table *table)
+static void add_throughput(struct exposition *e, const struct pl_owned *owned, struct pl_table *table)
 {
     cJSON *json = describe(owned->host, table, (struct pl_span){ 0 });
     const cJSON *index;
@@ -202,7 +176,7 @@ static void add_throughput(struct exposition *e, const struct owned *owned, stru
     cJSON_Delete(json);
 }
 
-static void add_regions(struct exposition *e, const struct owned *owned, struct pl_table *table)
+static void add_regions(struct exposition *e, const struct pl_owned *owned, struct pl_table *table)
 {
     cJSON *json;
 
@@ -217,8 +191,8 @@ static void add_regions(struct exposition *e, const struct owned *owned, struct 
     cJSON_Delete(json);
 }
 
-static void visit_tables(struct exposition *e, const struct owned *owned,
-                         void (*visit)(struct exposition *e, const struct owned *owned,
+static void visit_tables(struct exposition *e, const struct pl_owned *owned,
+                         void (*visit)(struct exposition *e, const struct pl_owned *owned,
                                        struct pl_table *table))
 {
     struct pl_tables *tables = pl_replica_tables(owned->host->replica);
@@ -235,16 +209,13 @@ static void visit_tables(struct exposition *e, const struct owned *owned,
 /* If the store cannot be read, only these metrics are left out: the others show what is wrong. */
 static void add_owned(struct exposition *e, struct pl_host *host)
 {
-    struct owned owned = { .host = host, .spans = calloc(e->node->partition_count, sizeof *owned.spans) };
+    struct pl_owned owned;
+    int rc = pl_owned_open(host, &owned);
 
-    if (owned.spans == NULL) {
-        e->has_failed = true;
-    } else if (pl_snapshot_open(host->replica->state, &owned.snapshot) == 0) {
-        if (find_spans(&owned) == 0)
-            visit_tables(e, &owned, add_contents);
-        pl_snapshot_close(owned.snapshot);
-    }
-    free(owned.spans);
+    if (rc == 0)
+        visit_tables(e, &owned, add_contents);
+    e->has_failed = e->has_failed || owned.spans == NULL;
+    pl_owned_close(&owned);
 }
 
 /* ---- the node ----------------------------------------------------------------------------------------- */
@@ -293,9 +264,9 @@ static void add_all(struct exposition *e)
     add_values(e, pl_metrics_of_node(e->node, hosts, count));
     add_procedures(e);
     if (count > 0) /* all replicas of a node share their allowances */
-        visit_tables(e, &(struct owned){ .host = hosts[0] }, add_throughput);
+        visit_tables(e, &(struct pl_owned){ .host = hosts[0] }, add_throughput);
     if (count > 0 && e->node->add_regions != NULL)
-        visit_tables(e, &(struct owned){ .host = hosts[0] }, add_regions);
+        visit_tables(e, &(struct pl_owned){ .host = hosts[0] }, add_regions);
     for (uint32_t i = 0; i < count; i++) {
         add_group(e, hosts[i]);
         if (hosts[i]->group == PL_META_GROUP)

@@ -821,6 +821,36 @@ static void a_named_request_is_sent_only_on_a_link_that_has_announced_it(void)
     member_close(&s.m);
 }
 
+static void problems_gives_up_on_a_node_that_is_alive_and_never_answers(void)
+{
+    struct pl_buf announcement = { 0 }, alive = { 0 };
+    struct member m;
+    int client, other;
+
+    member_init(&m);
+    m.stage.standin.nodes =
+        "[{\"node\":\"n1\"},{\"node\":\"n2\",\"number\":2},{\"node\":\"n3\",\"state\":\"gone\"}]";
+    member_start(&m);
+    elect(&m, SELF);
+    client = stage_client(&m.stage);
+    say(client, "PROBLEMS\n");
+    WAIT_UNTIL(atomic_load(&m.dialled) == 2);
+    other = link_to(&m, 2, 1);
+    pl_buf_append_bytes(&announcement, pl_str(PL_RPC_TAKES_NAMED));
+    say_frame(other, PL_FRAME_OPEN, 0, &announcement);
+    asked(other, "problems");
+    pl_frame_append(&alive, &(struct pl_frame){ .kind = PL_FRAME_ALIVE });
+    for (int rounds = 0; is_silent(client); rounds++) {
+        CHECK(rounds < PATIENCE_MS / 100);
+        (void)send(other, alive.data, alive.len, MSG_NOSIGNAL);
+    }
+    hear(client, "END {\"count\":0,\"unanswered\":[\"n2\"],\"incomplete\":\"n2 has not answered\"}\n");
+    pl_buf_deinit(&alive);
+    close(other);
+    close(client);
+    member_close(&m);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -855,5 +885,6 @@ int main(void)
     RUN(without_a_leader_calls_and_health_checks_are_unavailable);
     RUN(a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_entry);
     RUN(a_named_request_is_sent_only_on_a_link_that_has_announced_it);
+    RUN(problems_gives_up_on_a_node_that_is_alive_and_never_answers);
     return test_summary();
 }

@@ -8,6 +8,7 @@
 #include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
 #include "node/node_instance.h"
+#include "node/problems.h"
 #include "node/settle.h"
 #include "node/stats.h"
 #include "node/stream_reader.h"
@@ -23,6 +24,7 @@ void standin_init(struct standin *s)
 {
     memset(s, 0, sizeof *s);
     s->tables = pl_tables_new();
+    s->nodes = "[]";
 }
 
 void standin_deinit(struct standin *s)
@@ -56,7 +58,8 @@ void pl_attachment_close(struct pl_attachment *attachment)
 {
     struct standin *s = (struct standin *)attachment;
 
-    atomic_fetch_sub(&s->attached, 1);
+    if (s != NULL)
+        atomic_fetch_sub(&s->attached, 1);
 }
 
 static struct pl_item item_at(struct standin *s, uint32_t i)
@@ -483,6 +486,15 @@ int pl_node_run_command(struct pl_attachment *attachment, const struct pl_node_c
     return PL_EOVERLOAD;
 }
 
+int pl_node_report_problems(struct pl_attachment *attachment, enum pl_problems_subject subject,
+                            pl_node_report_fn done, void *state)
+{
+    (void)attachment;
+    (void)subject;
+    done(state, 0, pl_str("{\"rows\":[]}"));
+    return 0;
+}
+
 int pl_node_check(struct pl_attachment *attachment, pl_node_report_fn done, void *state)
 {
     (void)attachment;
@@ -571,8 +583,7 @@ void pl_node_learn_commit(struct pl_node *node, uint16_t group, uint64_t term, u
 
 void pl_node_nodes(struct pl_node *node, struct pl_buf *out)
 {
-    (void)node;
-    pl_buf_append_bytes(out, pl_str("[]"));
+    pl_buf_append_bytes(out, pl_str(((struct standin *)node)->nodes));
 }
 
 void pl_node_ring(struct pl_node *node, struct pl_buf *out)

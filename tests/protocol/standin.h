@@ -35,6 +35,7 @@ struct standin {
     void *reload_state;
     struct pl_arena arena;
     struct pl_buf key;
+    const char *nodes; /* the reply to NODES */
 
     /* Between the test and the loop's thread. */
     atomic_bool hold;

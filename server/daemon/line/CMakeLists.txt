@@ -8,6 +8,8 @@ add_library(pl_daemon_line STATIC
   line_metrics.c
   live_settings.c
   order.c
+  problem_list.c
+  problems.c
   reload.c
   request.c
   simple_gets.c

@@ -7,6 +7,7 @@
 #include "daemon/forward/scatter.h"
 #include "daemon/line/clients.h"
 #include "daemon/line/live_settings.h"
+#include "daemon/line/problems.h"
 #include "daemon/line/reload.h"
 #include "daemon/line/status.h"
 #include "daemon/line/sync.h"
@@ -377,6 +378,7 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_METRICS].run = pl_line_status_run_metrics,
     [PL_VERB_CLIENTS].run = pl_clients_run,
     [PL_VERB_CONFIG].run = pl_live_settings_run,
+    [PL_VERB_PROBLEMS].run = pl_problems_run,
 
     [PL_VERB_TAIL].answer = begin_tail,
     [PL_VERB_BACKUP].answer = begin_backup,

@@ -383,6 +383,7 @@ static void add_node(cJSON *row, const struct pl_roster *roster, const struct pl
     add_holdings(row, roster, node, &held);
     pl_json_add_text(row, "address", node->clients);
     pl_json_add_text(row, "peer_address", node->address);
+    pl_json_add_number(row, "number", node->node);
     pl_json_add_text(row, "release", node->release);
     pl_json_add_if_true(row, "self", node == roster->each);
     if (node->connected && node->status_ms != 0)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/log.h"
 
+#include "engine/script/log_recent.h"
 #include "model/table.h"
 
 #include <pthread.h>
@@ -16,7 +17,7 @@ struct kind {
     char table[PL_TABLE_NAME_MAX + 1], function[PL_TABLE_NAME_MAX + 32];
     char place[128]; /* "orders.lua:12:"; empty: the sentence names no place */
     uint64_t count, held_back;
-    uint64_t written_ns;
+    uint64_t written_ns, last_ns;
     int64_t last_ms;
     struct pl_reason last;
 };
@@ -38,6 +39,8 @@ struct pl_script_log {
     struct kind *kinds[PL_SCRIPT_LOG_KINDS_MAX];
     uint32_t kind_count;
     struct voice *voices;
+    struct pl_script_message *messages[PL_SCRIPT_LOG_RECENT_MESSAGES]; /* a circular buffer; NULL: unused */
+    uint32_t oldest_message;
 };
 
 int pl_script_log_new(const struct pl_logger *logger, struct pl_clock clock, struct pl_script_log **out)
@@ -162,11 +165,14 @@ static void note(struct pl_script_log *log, bool repeats, enum pl_log_level leve
     now_ns = pl_clock_monotonic_ns(&log->clock);
     pthread_mutex_lock(&log->lock);
     kind = find_kind(log, event, table, function, sentence);
+    if (kind != NULL) {
+        kind->last_ns = now_ns;
+        kind->last_ms = pl_clock_wall_ms(&log->clock);
+    }
     if (kind != NULL && (repeats || kind->count == 0)) {
         kind->level = level;
         kind->count++;
         kind->held_back++;
-        kind->last_ms = pl_clock_wall_ms(&log->clock);
         pl_reason_set(&kind->last, 0, "%s", sentence);
         if (is_due(kind, now_ns))
             write_kind(log, kind, now_ns);
@@ -186,6 +192,16 @@ void pl_script_log_once(struct pl_script_log *log, const char *event, struct pl_
     note(log, false, PL_LOG_WARN, event, pl_str(""), function, sentence);
 }
 
+static struct pl_script_failure failure_of(const struct kind *kind)
+{
+    return (struct pl_script_failure){ .function = kind->function,
+                                       .event = kind->event,
+                                       .level = kind->level,
+                                       .count = kind->count,
+                                       .last_ms = kind->last_ms,
+                                       .sentence = kind->last.text };
+}
+
 void pl_script_log_failures(struct pl_script_log *log, struct pl_bytes table,
                             void (*show)(void *state, const struct pl_script_failure *failure), void *state)
 {
@@ -194,15 +210,29 @@ void pl_script_log_failures(struct pl_script_log *log, struct pl_bytes table,
     pthread_mutex_lock(&log->lock);
     for (uint32_t i = 0; i < log->kind_count; i++) {
         const struct kind *kind = log->kinds[i];
-        struct pl_script_failure failure = { .function = kind->function,
-                                             .event = kind->event,
-                                             .level = kind->level,
-                                             .count = kind->count,
-                                             .last_ms = kind->last_ms,
-                                             .sentence = kind->last.text };
+        struct pl_script_failure failure = failure_of(kind);
 
         if (is_text(kind->table, table))
             show(state, &failure);
+    }
+    pthread_mutex_unlock(&log->lock);
+}
+
+void pl_script_log_recent_failures(struct pl_script_log *log,
+                                   void (*show)(void *state, const char *table, const char *place,
+                                                const struct pl_script_failure *failure),
+                                   void *state)
+{
+    uint64_t now_ns = pl_clock_monotonic_ns(&log->clock);
+
+    pthread_mutex_lock(&log->lock);
+    for (uint32_t i = 0; i < log->kind_count; i++) {
+        const struct kind *kind = log->kinds[i];
+        struct pl_script_failure failure = failure_of(kind);
+
+        if (kind->last_ns + PL_SCRIPT_LOG_RECENT_S * SECOND_NS > now_ns &&
+            strcmp(kind->event, PL_SCRIPT_LOG_TRACEBACK) != 0)
+            show(state, kind->table, kind->place, &failure);
     }
     pthread_mutex_unlock(&log->lock);
 }
@@ -250,6 +280,22 @@ static void tell_left_out(struct pl_script_log *log, struct voice *voice, uint64
     voice->told_ns = now_ns;
 }
 
+/* Without memory, the message is only written. */
+static void keep_message(struct pl_script_log *log, enum pl_log_level level, const char *text)
+{
+    size_t size = strlen(text) + 1;
+    struct pl_script_message *message = malloc(sizeof *message + size);
+
+    if (message == NULL)
+        return;
+    message->at_ms = pl_clock_wall_ms(&log->clock);
+    message->level = level;
+    memcpy(message->text, text, size);
+    free(log->messages[log->oldest_message]);
+    log->messages[log->oldest_message] = message;
+    log->oldest_message = (log->oldest_message + 1) % PL_SCRIPT_LOG_RECENT_MESSAGES;
+}
+
 void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, const char *text)
 {
     struct voice *voice;
@@ -263,11 +309,27 @@ void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, c
     if (voice != NULL && may_speak(voice, now_ns)) {
         voice->allowed--;
         pl_log(&log->logger, level, "script", "%s", text);
+        keep_message(log, level, text);
     } else if (voice != NULL) {
         voice->left_out++;
     }
     if (voice != NULL)
         tell_left_out(log, voice, now_ns);
+    pthread_mutex_unlock(&log->lock);
+}
+
+void pl_script_log_recent_messages(struct pl_script_log *log,
+                                   void (*show)(void *state, const struct pl_script_message *message),
+                                   void *state)
+{
+    pthread_mutex_lock(&log->lock);
+    for (uint32_t i = 0; i < PL_SCRIPT_LOG_RECENT_MESSAGES; i++) {
+        const struct pl_script_message *message =
+            log->messages[(log->oldest_message + i) % PL_SCRIPT_LOG_RECENT_MESSAGES];
+
+        if (message != NULL)
+            show(state, message);
+    }
     pthread_mutex_unlock(&log->lock);
 }
 
@@ -314,6 +376,8 @@ void pl_script_log_free(struct pl_script_log *log)
     write_held_back(log, UINT64_MAX);
     for (uint32_t i = 0; i < log->kind_count; i++)
         free(log->kinds[i]);
+    for (uint32_t i = 0; i < PL_SCRIPT_LOG_RECENT_MESSAGES; i++)
+        free(log->messages[i]);
     while (log->voices != NULL) {
         struct voice *voice = log->voices;
 

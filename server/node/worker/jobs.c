@@ -29,6 +29,9 @@ struct pl_job_entry {
 
     uint64_t runs, failures;
     int64_t last_due_s;
+    int64_t last_ended_ms;
+    uint64_t last_term;          /* in which the latest run began */
+    uint64_t failure_streak;     /* failed runs since the last one that succeeded on this node */
     struct pl_reason last_error; /* empty if the latest run succeeded */
 };
 
@@ -315,6 +318,9 @@ static void record_result(struct pl_job_entry *entry, const struct pl_trigger_co
         entry->runs++;
         entry->failures += failed;
         entry->last_due_s = result->due_s;
+        entry->last_ended_ms = pl_clock_wall_ms(&context->clock);
+        entry->last_term = entry->work.term;
+        entry->failure_streak = failed ? entry->failure_streak + 1 : 0;
         pl_script_log_redact(context->script_log, error, &entry->last_error);
     }
     pthread_mutex_unlock(&entry->jobs->lock);
@@ -422,4 +428,23 @@ int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, cJSON *json)
         add_stats(entry, term, pl_json_add_object(all, entry->name));
     pthread_mutex_unlock(&jobs->lock);
     return pl_json_status(json);
+}
+
+void pl_jobs_last_runs(struct pl_jobs *jobs, cJSON *rows)
+{
+    pthread_mutex_lock(&jobs->lock);
+    for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
+        cJSON *row;
+
+        if (entry->runs == 0 || entry->removed)
+            continue;
+        row = pl_json_add_object(rows, NULL);
+        pl_json_add_text(row, "kind", "job");
+        pl_json_add_text(row, "name", entry->name);
+        pl_json_add_number(row, "term", entry->last_term);
+        pl_json_add_number(row, "count", entry->failure_streak);
+        pl_json_add_number(row, "last_at", (double)entry->last_ended_ms / MS_PER_S);
+        pl_json_add_text(row, "error", entry->last_error.text);
+    }
+    pthread_mutex_unlock(&jobs->lock);
 }

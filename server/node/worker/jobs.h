@@ -44,6 +44,9 @@ int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term
 /** Add "jobs" to the node's STATS, if there are any. PL_ENOMEM. */
 int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, struct cJSON *json);
 
+/** Add a row to the array `rows` for each job that has run on this node (node/problems.h). */
+void pl_jobs_last_runs(struct pl_jobs *jobs, struct cJSON *rows);
+
 /** Let each job read its record again. */
 void pl_jobs_replan(struct pl_jobs *jobs);
 

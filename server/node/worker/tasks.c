@@ -319,6 +319,12 @@ int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json)
     return tasks == NULL ? 0 : pl_jobs_stats(&tasks->jobs, lead_term(tasks), json);
 }
 
+void pl_tasks_last_runs(struct pl_tasks *tasks, struct cJSON *rows)
+{
+    if (tasks != NULL)
+        pl_jobs_last_runs(&tasks->jobs, rows);
+}
+
 /* ---- modules ---------------------------------------------------------------------------------------- */
 
 static bool has_deliveries(const struct pl_script *script)

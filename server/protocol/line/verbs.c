@@ -365,6 +365,13 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "show what this server logs, or change that until its next start",
         .example = "CONFIG SET slow-ms 100",
     },
+    [PL_VERB_PROBLEMS] = {
+        .word = "PROBLEMS", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_PROBLEMS }, .permission = PL_PERMISSION_ADMIN,
+        .flags = PL_VERB_STAYS_ON_NODE | PL_VERB_WRITES_LINES,
+        .grammar = "PROBLEMS [LOG]",
+        .summary = "list failing jobs, triggers, migrations and scripts of all nodes, or the scripts' log",
+        .example = "PROBLEMS",
+    },
 };
 
 const struct pl_verb *pl_verb_find(struct pl_bytes word)

@@ -54,6 +54,7 @@ enum pl_verb_name {
     PL_VERB_SYNC,
     PL_VERB_CLIENTS,
     PL_VERB_CONFIG,
+    PL_VERB_PROBLEMS,
     PL_VERB_TOTAL
 };
 
@@ -85,6 +86,7 @@ enum pl_argument {
     PL_ARGUMENT_WATCH,        /* a JSON object, which daemon/line/watch.h reads */
     PL_ARGUMENT_CLIENTS,      /* CLOSE and a connection's ID; may be left out */
     PL_ARGUMENT_CONFIG,       /* SET, a setting's name and its value; may be left out */
+    PL_ARGUMENT_PROBLEMS,     /* LOG, which becomes the line's `word`; may be left out */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */
 };

@@ -110,6 +110,8 @@ const LINES = [
   ["NODE LIST", []],
   ["HEALTH", []],
   ["METRICS", [SERVER]],
+  ["PROBLEMS", [SERVER]],
+  ["PROBLEMS LOG", [SERVER]],
   ["CLIENTS", [SERVER]],
   ["CLIENTS CLOSE 999999999", [SERVER], { fails: "ResourceNotFoundException" }],
   ["CONFIG", [SERVER]],

@@ -19,7 +19,7 @@ local WITHOUT_COLUMN = {
   ["it reads or writes items, as the probes do"] = "shell PUT GET UPDATE DEL QUERY SCAN COUNT SEARCH BATCH TRANSACT " ..
     "CALL EVAL TAIL",
   ["probes use it, and it changes no definition"] = "DEADLETTERS JOB",
-  ["it only reports"] = "version help top TABLES DESCRIBE NODES STATS HEALTH METRICS HELP",
+  ["it only reports"] = "version help top TABLES DESCRIBE NODES STATS HEALTH METRICS PROBLEMS HELP",
   ["it concerns only one connection"] = "PING HELLO AUTH WHOAMI ORDER SYNC QUIT CLIENTS",
   ["it changes only what is logged"] = "CONFIG",
   ["it touches no existing database"] = "new local key secret",

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/log.h"
 
+#include "engine/script/log_recent.h"
 #include "failing_allocation.h"
 #include "test.h"
 
@@ -221,6 +222,36 @@ static void without_memory_it_stays_whole(void)
     CHECK(failures > 2);
 }
 
+static void count_failure(void *count, const char *table, const char *place,
+                          const struct pl_script_failure *failure)
+{
+    (void)table, (void)place, (void)failure;
+    ++*(int *)count;
+}
+
+static int count_recent(void)
+{
+    int count = 0;
+
+    pl_script_log_recent_failures(script_log, count_failure, &count);
+    return count;
+}
+
+static void a_failure_is_recent_for_ten_minutes_after_it_last_happened(void)
+{
+    begin();
+    fail("before_write", "orders.lua:3: one");
+    pl_script_log_once(script_log, "it is odd", pl_str("Lua"), "orders.lua:4: two");
+    pass(599);
+    CHECK(count_recent() == 2);
+    pl_script_log_once(script_log, "it is odd", pl_str("Lua"), "orders.lua:4: two");
+    pass(1);
+    CHECK(count_recent() == 1);
+    pass(599);
+    CHECK(count_recent() == 0);
+    end();
+}
+
 int main(void)
 {
     RUN(a_failure_is_written_at_once_and_then_once_a_minute_with_its_count);
@@ -231,5 +262,6 @@ int main(void)
     RUN(a_module_that_logs_too_much_is_cut_and_the_rest_counted);
     RUN(what_the_level_hides_takes_nobodys_place);
     RUN(without_memory_it_stays_whole);
+    RUN(a_failure_is_recent_for_ten_minutes_after_it_last_happened);
     return test_summary();
 }

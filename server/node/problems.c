@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/problems.h"
+
+#include "base/text.h"
+#include "engine/script/log_recent.h"
+#include "model/json/tree.h"
+#include "node/internal.h"
+#include "node/owned.h"
+#include "node/router/table_stats.h"
+
+#include <stdlib.h>
+
+enum { LAG_MS_MAX = 60000 }; /* beyond a trigger's batch window */
+
+struct report {
+    struct pl_attachment_job job;
+    struct pl_node *node;
+    enum pl_problems_subject subject;
+    struct pl_buf text;
+    pl_node_report_fn done;
+    void *state;
+};
+
+static cJSON *add_row(cJSON *rows, const char *kind, struct pl_bytes table, struct pl_bytes name)
+{
+    cJSON *row = pl_json_add_object(rows, NULL);
+
+    pl_json_add_text(row, "kind", kind);
+    if (table.len > 0)
+        pl_json_add_bytes(row, "table", table);
+    pl_json_add_bytes(row, "name", name);
+    return row;
+}
+
+/* ---- what the node leads ------------------------------------------------------------------------------ */
+
+/* NULL: the trigger keeps up. `stats` is its part of STATS. */
+static const char *state_of(const struct pl_trigger *trigger, const cJSON *stats)
+{
+    bool is_late = pl_json_get_number(stats, "lag_ms", 0) > LAG_MS_MAX + trigger->batch_window_ms;
+
+    if (pl_json_get(stats, "lag_ms") == NULL)
+        return "unknown";
+    if (pl_json_get(stats, "paused") != NULL)
+        return is_late ? "paused" : NULL;
+    if (pl_json_get_number(stats, "waiting", 0) > 0 || pl_json_get_number(stats, "failing_ms", 0) > 0)
+        return "failing";
+    return is_late ? "lagging" : NULL;
+}
+
+static void add_trigger(cJSON *rows, const struct pl_table *table, const struct pl_trigger *trigger,
+                        const cJSON *stats)
+{
+    const char *state = state_of(trigger, stats);
+    double dead_letters = pl_json_get_number(stats, "dead_letters", 0);
+    cJSON *row;
+
+    if (dead_letters > 0)
+        pl_json_add_number(add_row(rows, "dead_letters", table->name, trigger->name), "count", dead_letters);
+    if (state == NULL)
+        return;
+    row = add_row(rows, "trigger", table->name, trigger->name);
+    pl_json_add_text(row, "state", state);
+    if (pl_json_get(stats, "lag_ms") == NULL)
+        return;
+    pl_json_add_number(row, "count", pl_json_get_number(stats, "lag_records", 0));
+    pl_json_add_number(row, "lag_ms", pl_json_get_number(stats, "lag_ms", 0));
+}
+
+/* The counter of a migration has its errors in the place of a size. */
+static void add_migration(cJSON *rows, const struct pl_owned *owned, const struct pl_table *table,
+                          struct pl_span span)
+{
+    struct pl_counters *counters = owned->host->replica->counters;
+    uint32_t id = pl_table_migration_id(table);
+    struct pl_reason redacted;
+    const char *error;
+    cJSON *row, *stats;
+
+    if (id == 0 || pl_counters_sum(counters, id, span.first, span.last).size_bytes == 0)
+        return;
+    row = add_row(rows, "migration", table->name, table->migrations[table->migration_count - 1].name);
+    stats = cJSON_CreateObject();
+    if (pl_table_stats_add_migration(table, counters, span, owned->snapshot, stats) != 0)
+        pl_json_fail(rows);
+    error = pl_json_get_text(pl_json_get(stats, "migration"), "error", NULL);
+    if (error != NULL)
+        pl_json_add_text(row, "error", pl_script_log_redact(owned->host->node->script_log, error, &redacted));
+    cJSON_Delete(stats);
+}
+
+static void add_triggers(cJSON *rows, const struct pl_owned *owned, struct pl_table *table,
+                         struct pl_span span)
+{
+    cJSON *stats = cJSON_CreateObject();
+
+    if (pl_triggers_stats(owned->host->triggers, table, owned->host->replica->counters, span, owned->snapshot,
+                          stats) != 0)
+        pl_json_fail(rows);
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        add_trigger(rows, table, &table->triggers[i],
+                    pl_json_find(pl_json_get(stats, "triggers"), table->triggers[i].name));
+    cJSON_Delete(stats);
+}
+
+static void add_table(cJSON *rows, const struct pl_owned *owned, struct pl_table *table)
+{
+    for (uint32_t i = 0; i < owned->span_count; i++) {
+        add_triggers(rows, owned, table, owned->spans[i]);
+        add_migration(rows, owned, table, owned->spans[i]);
+    }
+    for (uint32_t i = 0; owned->host->group == PL_META_GROUP && i < table->index_count; i++) {
+        const struct pl_index *index = &table->indexes[i];
+
+        if (index->has_duplicates || (index->is_unique && !pl_index_has_all_counts(index)))
+            pl_json_add_text(add_row(rows, "index", table->name, index->name), "state",
+                             index->has_duplicates ? "duplicates" : "paused");
+    }
+}
+
+/* If the store cannot be read, its partitions are not listed, and so the reply is incomplete. */
+static void add_group(cJSON *json, struct pl_host *host)
+{
+    struct pl_tables *tables = pl_replica_tables(host->replica);
+    struct pl_owned owned;
+
+    if (pl_owned_open(host, &owned) == 0) {
+        for (uint32_t i = 0; i < tables->count; i++)
+            add_table(pl_json_get(json, "rows"), &owned, tables->tables[i]);
+        for (uint32_t i = 0; i < owned.span_count; i++)
+            for (uint32_t p = owned.spans[i].first; p <= owned.spans[i].last; p++)
+                pl_json_add_number(pl_json_get(json, "partitions"), NULL, p);
+        pl_json_add_if_true(json, "leads_jobs", host->group == PL_META_GROUP);
+    }
+    pl_owned_close(&owned);
+    pl_tables_unref(tables);
+}
+
+static void add_replicas(cJSON *json, struct pl_node *node)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+
+    pl_json_add_array(json, "partitions");
+    for (uint32_t i = 0; i < count; i++) {
+        const struct pl_replica *replica = hosts[i]->replica;
+
+        if (replica->lease == NULL || pl_role_lead_term(replica->role) != 0)
+            add_group(json, hosts[i]);
+        if (hosts[i]->group == PL_META_GROUP)
+            pl_tasks_last_runs(hosts[i]->tasks, pl_json_get(json, "rows"));
+        pl_host_release(hosts[i]);
+    }
+}
+
+/* ---- what its scripts have logged --------------------------------------------------------------------- */
+
+static void add_failure(void *rows, const char *table, const char *place,
+                        const struct pl_script_failure *failure)
+{
+    cJSON *row = add_row(rows, failure->level == PL_LOG_ERROR ? "script" : "warning", pl_str(table),
+                         pl_str(failure->function));
+
+    pl_json_add_text(row, "event", failure->event);
+    pl_json_add_text(row, "place", place);
+    pl_json_add_number(row, "count", failure->count);
+    pl_json_add_number(row, "last_at", (double)failure->last_ms / 1000);
+    pl_json_add_text(row, "error", failure->sentence);
+}
+
+static void add_message(void *rows, const struct pl_script_message *message)
+{
+    cJSON *row = pl_json_add_object(rows, NULL);
+
+    pl_json_add_number(row, "at", (double)message->at_ms / 1000);
+    pl_json_add_text(row, "level", pl_log_level_name(message->level));
+    pl_json_add_text(row, "message", message->text);
+}
+
+/* ---- the report --------------------------------------------------------------------------------------- */
+
+static int64_t started_ms(const struct pl_node *node)
+{
+    const struct pl_clock *clock = &node->options.clock;
+
+    return pl_clock_wall_ms(clock) - (int64_t)((pl_clock_monotonic_ns(clock) - node->opened_ns) / 1000000);
+}
+
+static void make_report(struct pl_attachment_job *job)
+{
+    struct report *report = pl_container_of(job, struct report, job);
+    cJSON *json = cJSON_CreateObject(), *rows = pl_json_add_array(json, "rows");
+    int64_t since_s = started_ms(report->node) / 1000;
+    struct pl_buf raw = { 0 };
+
+    pl_json_add_number(json, "since", (double)since_s);
+    if (report->subject == PL_PROBLEMS_LOG) {
+        pl_script_log_recent_messages(report->node->script_log, add_message, rows);
+    } else {
+        add_replicas(json, report->node);
+        pl_script_log_recent_failures(report->node->script_log, add_failure, rows);
+    }
+    if (pl_json_print_and_delete(json, &raw) == 0)
+        pl_text_escape(&report->text, pl_buf_view(&raw)); /* a script's text need not be UTF-8 */
+    else
+        report->text.failed = true;
+    pl_buf_deinit(&raw);
+    pl_attachment_post(&job->message);
+}
+
+static void deliver_report(struct pl_attachment_job *job)
+{
+    struct report *report = pl_container_of(job, struct report, job);
+
+    report->done(report->state, pl_buf_status(&report->text), pl_buf_view(&report->text));
+    pl_buf_deinit(&report->text);
+    free(report);
+}
+
+int pl_node_report_problems(struct pl_attachment *attachment, enum pl_problems_subject subject,
+                            pl_node_report_fn done, void *state)
+{
+    struct report *report = malloc(sizeof *report);
+    int rc;
+
+    if (report == NULL)
+        return PL_ENOMEM;
+    *report = (struct report){ .job = { .body = make_report, .done = deliver_report },
+                               .node = pl_attachment_node(attachment),
+                               .subject = subject,
+                               .done = done,
+                               .state = state };
+    rc = pl_attachment_start_job(attachment, &report->job);
+    if (rc != 0)
+        free(report);
+    return rc;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_PROBLEMS_H
+#define PL_NODE_PROBLEMS_H
+
+#include "node/node.h"
+
+/**
+ * One node's part of the reply to PROBLEMS, which daemon/line/problem_list.h merges with the others. Nodes of different releases
+ * exchange these reports, so fields may only be added:
+ *
+ *     since        when the node started, in seconds since 1970
+ *     partitions   the numbers of those that it leads, and has examined
+ *     leads_jobs   true at the leader of group 0
+ *     rows         as in the reply, without `node` and `summary`. Several may describe the same thing
+ *
+ * Each job that has run here has a row, with the leader's `term`. Its `count` is 0 after a success, which cancels the failures
+ * that former leaders report. A script's failure has the `place` in its file.
+ *
+ * The report for PROBLEMS LOG has only `since` and `rows`.
+ */
+enum pl_problems_subject { PL_PROBLEMS_LIST, PL_PROBLEMS_LOG };
+
+/**
+ * Make the report on another thread. After 0, `done` is called once on the attachment's thread, and in a node without threads
+ * before this returns. PL_ENOMEM.
+ */
+int pl_node_report_problems(struct pl_attachment *attachment, enum pl_problems_subject subject,
+                            pl_node_report_fn done, void *state);
+
+#endif
