@@ -61,7 +61,7 @@ describe("PROBLEMS #direct", function()
     send "JOB agenda"
     send "DEADLETTERS Orders/mail PURGE ALL"
     problems.wait_for(running, "script jobs.agenda, script procedures.broken, script Orders/triggers.mail, " ..
-      "script Orders/triggers.stuck, script Prices/migrations.cents")
+      "script Orders/triggers.mail, script Orders/triggers.stuck, script Prices/migrations.cents")
   end)
 
   it("shows a paused trigger once its records are old", function()
