@@ -13,7 +13,7 @@ RUN groupadd --system --gid 999 perilune && \
     useradd --system --uid 999 --gid 999 --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune && \
     install -d -o 999 -g 999 /home/dynamodblocal /home/dynamodblocal/data
 RUN --mount=type=bind,from=build,source=/perilune.deb,target=/tmp/perilune.deb \
-    apt-get update && apt-get install -y --no-install-recommends /tmp/perilune.deb libcurl4t64 ca-certificates curl && \
+    apt-get update && apt-get install -y --no-install-recommends /tmp/perilune.deb libcurl4t64 ca-certificates curl tzdata tzdata-legacy && \
     rm -rf /var/lib/apt/lists/*
 # The configuration has no secret here, and a platform may choose any user.
 RUN chmod a+r /etc/perilune/*.conf

@@ -44,7 +44,9 @@ set(CPACK_PACKAGE_CONTACT "The Perilune developers <perilune@localhost>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Database server with DynamoDB's data model, scripted in Lua")
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "passwd, libssl3t64 | libssl3") # see server/protocol/net/openssl.h
+# Debian 13 has old names of zones, such as Asia/Calcutta, in tzdata-legacy. Debian 12, with its older libc6, has them in tzdata.
+set(zone_data "tzdata, tzdata-legacy | libc6 (<< 2.37)")
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "passwd, ${zone_data}, libssl3t64 | libssl3") # see server/protocol/net/openssl.h
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libcurl4t64 | libcurl4, ca-certificates") # see server/node/task/http_client.h
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -149,6 +149,60 @@ function perilune.writer() end
 ---@return any never it raises, so it can follow `or`
 function perilune.refuse(message) end
 
+---@class perilune.date
+---@field year integer
+---@field month integer
+---@field day integer
+---@field hour? integer
+---@field min? integer
+---@field sec? number      with its fraction
+---@field offset? integer  seconds east of UTC
+---@field wday? integer    Sunday is 1
+---@field yday? integer
+---@field isdst? boolean
+
+---@class perilune.duration
+---@field years? integer
+---@field months? integer
+---@field weeks? integer
+---@field days? integer
+---@field hours? number
+---@field minutes? number
+---@field seconds? number
+
+---@class perilune.time_options
+---@field ambiguous? "compatible"|"earlier"|"later"|"reject" for a local time that the clocks skip or repeat
+
+---A time is a number of seconds since 1970. A zone is a name such as "Europe/Berlin", and UTC by default.
+perilune.time = {}
+---@param text string such as "2027-03-28 09:00". It needs an offset, unless a zone is given
+---@param zone? string
+---@param options? perilune.time_options
+---@return number? time
+---@return string? problem
+function perilune.time.parse(text, zone, options) end
+---@param time number
+---@param zone? string
+---@param pattern? string as for os.date. Without it, the text follows RFC 3339
+---@return string
+function perilune.time.format(time, zone, pattern) end
+---@param time number
+---@param zone? string
+---@return perilune.date
+function perilune.time.fields(time, zone) end
+---@param date perilune.date
+---@param zone? string
+---@param options? perilune.time_options
+---@return number
+function perilune.time.make(date, zone, options) end
+---Years, months, weeks and days follow the zone's calendar. Smaller units are exact.
+---@param time number
+---@param duration perilune.duration
+---@param zone? string
+---@param options? perilune.time_options
+---@return number
+function perilune.time.add(time, duration, zone, options) end
+
 perilune.json = {}
 ---Keeps all digits, null, sets, binaries, and empty lists and maps. Members are sorted by name.
 ---@param value perilune.value?
@@ -509,7 +563,8 @@ function database:tail(table, options) end
 ---@field run perilune.procedure
 
 ---@class perilune.job_definition
----@field cron string                  such as "0 3 * * *", in UTC
+---@field cron? string                 such as "0 3 * * *". Without it, the job runs only on request
+---@field zone? string                 of the schedule, such as "Europe/Berlin". UTC by default
 ---@field run fun(db: table, http: perilune.http, due: integer): any, string?
 ---@field retries? integer             5 by default
 ---@field atomic? boolean

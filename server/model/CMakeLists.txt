@@ -4,6 +4,7 @@ add_library(pl_model STATIC
   builder.c
   capacity.c
   cron.c
+  date_text.c
   declared_types.c
   definition_fields.c
   definition_indexes.c
@@ -33,12 +34,14 @@ add_library(pl_model STATIC
   table_properties.c
   table_stored.c
   tables.c
+  tzdata.c
   transaction.c
   version.c
   wire_format.c
   wire_reply.c
   wire_request.c
   wire_tables.c
+  zone.c
   expr/apply.c
   expr/check.c
   expr/condition.c

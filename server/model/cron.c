@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/cron.h"
 
+#include <stdlib.h>
 #include <strings.h>
 #include <time.h>
 
 enum { FIELD_COUNT = 6, NAME_LEN = 3, QUOTED_MAX = 40, MINUTE_S = 60, HOUR_S = 3600, DAY_S = 86400 };
-enum { DAY_FIELD = 3, WEEKDAY_FIELD = 5 };
-#define TIME_MAX_S INT64_C(253402300799) /* the end of 9999 */
+enum { MINUTE_FIELD = 1, HOUR_FIELD = 2, DAY_FIELD = 3, WEEKDAY_FIELD = 5 };
+#define TIME_MAX_S   INT64_C(253402300799) /* the end of 9999 */
+#define SEARCH_MAX_S (INT64_C(100) * 366 * DAY_S)
 
 static const struct field {
     const char *title;
@@ -172,6 +174,8 @@ int pl_cron_parse(struct pl_bytes text, struct pl_cron *out, struct pl_reason *w
     cron.weekdays = (cron.weekdays | cron.weekdays >> 7) & 0x7f; /* 7 is Sunday too */
     cron.either_day = !pl_bytes_has_prefix(words[DAY_FIELD], pl_str("*")) &&
                       !pl_bytes_has_prefix(words[WEEKDAY_FIELD], pl_str("*"));
+    cron.has_fixed_times = !pl_bytes_has_prefix(words[MINUTE_FIELD], pl_str("*")) &&
+                           !pl_bytes_has_prefix(words[HOUR_FIELD], pl_str("*"));
     if (!has_a_date(&cron))
         return pl_reason_set(why, PL_EINVALID, "the job would never run: none of its months has such a day");
     *out = cron;
@@ -199,15 +203,54 @@ static int64_t mismatch_s(const struct pl_cron *cron, int64_t time_s)
     return has(cron->seconds, date.tm_sec) ? 0 : 1;
 }
 
-/* This ends because the parser refuses dates that never come. The longest gap is 40 years. */
+/*
+ * The nearest time at which the zone's clocks match. The parser refuses dates that never come, and the others come within 40 years.
+ * Only a schedule that the clocks skip each time reaches the limit.
+ */
+static int64_t search_clock(const struct pl_cron *cron, const struct pl_zone *zone, int64_t time_s,
+                            bool forward)
+{
+    for (int64_t from_s = time_s; llabs(time_s - from_s) < SEARCH_MAX_S;) {
+        int64_t local_s = time_s + pl_zone_offset_at(zone, time_s).east_s;
+        int64_t unit_s = mismatch_s(cron, local_s), start_s;
+
+        if (unit_s == 0)
+            return time_s;
+        start_s = time_s - (local_s % unit_s + unit_s) % unit_s;
+        time_s = pl_zone_find_change(zone, time_s, forward ? start_s + unit_s : start_s - 1);
+    }
+    return forward ? TIME_MAX_S : 0;
+}
+
+static int64_t time_of_fixed(const struct pl_zone *zone, int64_t local_s)
+{
+    struct pl_zone_readings readings = pl_zone_read_local(zone, local_s);
+
+    return readings.is_skipped ? pl_zone_find_change(zone, readings.earlier_s, readings.later_s)
+                               : readings.earlier_s;
+}
+
+/* After a change of the clocks, the search begins with the offset that leaves out no local time. */
+static int64_t search_fixed(const struct pl_cron *cron, int64_t time_s, bool forward)
+{
+    int32_t now_s = pl_zone_offset_at(cron->zone, time_s).east_s,
+            before_s = pl_zone_offset_at(cron->zone, time_s - DAY_S).east_s;
+
+    for (int64_t local_s = time_s + ((now_s < before_s) == forward ? now_s : before_s);;
+         local_s += forward ? 1 : -1) {
+        int64_t found_s;
+
+        local_s = search_clock(cron, NULL, local_s, forward);
+        found_s = time_of_fixed(cron->zone, local_s);
+        if (forward ? found_s >= time_s : found_s <= time_s)
+            return found_s;
+    }
+}
+
 static int64_t search(const struct pl_cron *cron, int64_t time_s, bool forward)
 {
-    for (int64_t unit_s = mismatch_s(cron, time_s); unit_s != 0; unit_s = mismatch_s(cron, time_s)) {
-        int64_t start_s = time_s - (time_s % unit_s + unit_s) % unit_s;
-
-        time_s = forward ? start_s + unit_s : start_s - 1;
-    }
-    return time_s;
+    return cron->has_fixed_times ? search_fixed(cron, time_s, forward)
+                                 : search_clock(cron, cron->zone, time_s, forward);
 }
 
 static int64_t clamp(int64_t time_s)

@@ -2,6 +2,7 @@
 #include "node/stats.h"
 
 #include "model/json/tree.h"
+#include "model/tzdata.h"
 #include "node/internal.h"
 #include "node/metrics.h"
 #include "node/node_clock.h"
@@ -99,6 +100,8 @@ static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *
     pl_space_meter_add_node(node, json);
     if (pl_node_explain_clock(node, paused) != PL_PAUSES_NOTHING)
         cJSON_AddStringToObject(json, "clock_problem", paused);
+    if (pl_tzdata_version() != NULL)
+        pl_json_add_text(json, "tzdata", pl_tzdata_version());
     if (host != NULL)
         add_defined_procedures(json, host);
     rc = host == NULL ? 0 : pl_tasks_stats(host->tasks, json);

@@ -143,7 +143,8 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
     pl_feature_set features = library_features(text) | (uses_wait(text) ? PL_FEATURE_LIBRARY_3 : 0);
     struct pl_imports imports = { .needs_feature = (features & PL_FEATURE_LIBRARY) != 0,
                                   .uses_library_2 = (features & PL_FEATURE_LIBRARY_2) != 0,
-                                  .uses_library_3 = (features & PL_FEATURE_LIBRARY_3) != 0 };
+                                  .uses_library_3 = (features & PL_FEATURE_LIBRARY_3) != 0,
+                                  .uses_time = (features & PL_FEATURE_DEFINITIONS_4) != 0 };
     struct window w = { .text = text };
     bool has_own_require = false;
     struct pl_bytes name;

@@ -15,6 +15,7 @@ struct pl_imports {
     bool uses_standard_lua; /* PL_FEATURE_STANDARD_LUA: it names _ENV, or requires a standard library */
     bool uses_library_2;    /* PL_FEATURE_LIBRARY_2 */
     bool uses_library_3;    /* PL_FEATURE_LIBRARY_3 */
+    bool uses_time;         /* perilune.time, which needs PL_FEATURE_DEFINITIONS_4 */
     bool names_terms;       /* it names a field "terms", which may be perilune.terms */
 };
 

@@ -6,6 +6,7 @@
 #include "engine/script/bind_json.h"
 #include "engine/script/bind_number.h"
 #include "engine/script/bind_refusal.h"
+#include "engine/script/bind_time.h"
 #include "engine/script/bind_unicode.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/call_keys.h"
@@ -248,6 +249,8 @@ static bool is_among(const luaL_Reg *list, struct pl_bytes name)
 
 pl_feature_set pl_library_feature(struct pl_bytes name)
 {
+    if (pl_bytes_equal(name, pl_str("time")))
+        return PL_FEATURE_DEFINITIONS_4;
     return is_among(members, name)          ? PL_FEATURE_LIBRARY
            : is_among(later_members, name)  ? PL_FEATURE_LIBRARY_2
            : is_among(latest_members, name) ? PL_FEATURE_LIBRARY_3
@@ -265,6 +268,8 @@ void pl_library_push(lua_State *L, lua_CFunction setting)
     pl_key_condition_register(L);
     pl_json_library_push(L);
     lua_setfield(L, -2, "json");
+    pl_time_library_push(L);
+    lua_setfield(L, -2, "time");
     lua_pushcfunction(L, setting);
     lua_setfield(L, -2, "setting");
     lua_getfield(L, -1, "decimal");

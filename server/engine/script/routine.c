@@ -32,7 +32,7 @@ static bool is_identifier(const char *name)
 
 static int read_job_options(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
 {
-    static const char *const known[] = { "cron", "run", "retries", "paused", "region", NULL };
+    static const char *const known[] = { "cron", "run", "retries", "paused", "region", "zone", NULL };
     struct pl_definition_reader reader = { .why = why };
     struct pl_definition_place jobs = { .name = "jobs" }, at = { .outer = &jobs, .name = job->string },
                                paused = { .outer = &at, .name = "paused" };
@@ -60,6 +60,22 @@ static int read_job_region(const cJSON *job, struct pl_routine *out, struct pl_r
     return 0;
 }
 
+static int read_job_zone(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+{
+    const cJSON *zone = pl_json_get(job, "zone");
+
+    if (zone == NULL)
+        return 0;
+    if (!cJSON_IsString(zone) || zone->valuestring[0] == '\0' || strlen(zone->valuestring) > PL_ZONE_NAME_MAX)
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.zone: expected a time zone such as \"Europe/Berlin\"",
+                             job->string);
+    if (pl_json_get(job, "cron") == NULL)
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.zone: it applies to a schedule, so add cron",
+                             job->string);
+    snprintf(out->zone, sizeof out->zone, "%s", zone->valuestring);
+    return 0;
+}
+
 static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
 {
     const cJSON *cron = pl_json_get(job, "cron");
@@ -67,11 +83,15 @@ static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *
 
     if (!cJSON_IsObject(job) || is_function(job))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s: expected a table with cron and run", job->string);
-    if (read_job_options(job, out, why) != 0 || read_job_region(job, out, why) != 0)
+    if (read_job_options(job, out, why) != 0 || read_job_region(job, out, why) != 0 ||
+        read_job_zone(job, out, why) != 0)
         return PL_EINVALID;
     if (!is_function(pl_json_get(job, "run")))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s.run: expected a function", job->string);
-    if (cron == NULL || !cJSON_IsString(cron))
+    out->has_schedule = cron != NULL;
+    if (cron == NULL)
+        return 0;
+    if (!cJSON_IsString(cron))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s.cron: expected a schedule such as \"0 3 * * *\"",
                              job->string);
     if (pl_cron_parse(pl_str(cron->valuestring), &out->cron, &problem) != 0)

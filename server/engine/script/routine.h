@@ -5,6 +5,7 @@
 #include "model/cron.h"
 #include "model/declared_types.h"
 #include "model/global.h"
+#include "model/tzdata.h"
 
 struct cJSON;
 
@@ -16,8 +17,10 @@ enum { PL_ROUTINE_NAME_MAX = 64 };
 struct pl_routine {
     enum pl_routine_kind kind;
     char name[PL_ROUTINE_NAME_MAX + 1];
-    struct pl_declared_types args;       /* of a procedure; `all` is NULL if it is a plain function */
-    struct pl_cron cron;                 /* the schedule of a job */
+    struct pl_declared_types args; /* of a procedure; `all` is NULL if it is a plain function */
+    struct pl_cron cron;           /* the schedule of a job */
+    bool has_schedule;
+    char zone[PL_ZONE_NAME_MAX + 1];     /* of the schedule; empty: UTC. This machine may lack it */
     uint32_t retries;                    /* how often a job's failed run is repeated */
     bool paused;                         /* the job runs only on request */
     char region[PL_REGION_NAME_MAX + 1]; /* the only one in which the job is scheduled; empty: all */

@@ -12,6 +12,7 @@
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
 #include "engine/script/variables.h"
+#include "engine/script/zones.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -319,6 +320,8 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
     rc = load(script, out, why);
     if (rc == 0 && pl_require_has_run_rock(pl_sandbox_state(script->sandbox)))
         script->files.needs_definitions_4 = true; /* the texts do not show every computed name */
+    if (rc == 0)
+        pl_zones_warn(script, &script->files, log);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL) {
             warn_of_typed_ttl(&script->tables[i]);
@@ -436,6 +439,9 @@ pl_feature_set pl_script_features(const struct pl_script *script)
         for (uint32_t j = 0; j < routines->count; j++) {
             if (routines->all[j].region[0] != '\0')
                 features |= PL_FEATURE_GLOBAL_TABLES;
+            if (routines->all[j].kind == PL_ROUTINE_JOB &&
+                (!routines->all[j].has_schedule || routines->all[j].zone[0] != '\0'))
+                features |= PL_FEATURE_DEFINITIONS_4;
             if (routines->all[j].args.all != NULL)
                 features |= PL_FEATURE_DECLARED_TYPES;
         }

@@ -8,6 +8,7 @@
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/script/pack.h"
+#include "engine/script/zones.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/features.h"
@@ -149,7 +150,7 @@ static int check_jobs(struct pl_shard *shard, const struct pl_script *script, co
             return pl_reason_set(why, PL_EINVALID, "%s", problem.text);
         pl_log(logger, PL_LOG_WARN, "a job names an unknown region", "%s: %s", job->name, problem.text);
     }
-    return 0;
+    return pl_zones_check_jobs(script, why);
 }
 
 /* While an older node remains, an index is filled at once, as that node expects. */

@@ -95,19 +95,22 @@ static int run_recorded(const struct pl_job *job, struct pl_job_record *record, 
 
 /* ---- deciding --------------------------------------------------------------------------------------- */
 
-static uint64_t hash_schedule(const struct pl_cron *cron)
+/* The hash is stored. If it changed for the same schedule, an upgrade would drop a missed run. */
+static uint64_t hash_schedule(const struct pl_routine *job)
 {
+    const struct pl_cron *cron = &job->cron;
     uint64_t fields[] = { cron->seconds, cron->minutes,  cron->hours,     cron->days,
                           cron->months,  cron->weekdays, cron->either_day };
+    uint64_t hash = XXH3_64bits(fields, sizeof fields);
 
-    return XXH3_64bits(fields, sizeof fields);
+    return job->zone[0] == '\0' ? hash : XXH3_64bits_withSeed(job->zone, strlen(job->zone), hash);
 }
 
-static int advance(const struct pl_job *job, struct pl_job_record *record, struct pl_job_result *result,
-                   struct pl_reason *why)
+static int advance(const struct pl_job *job, const struct pl_cron *cron, struct pl_job_record *record,
+                   struct pl_job_result *result, struct pl_reason *why)
 {
-    int64_t now_s = now_ms(job) / MS_PER_S, latest_s = pl_cron_latest(&job->routine->cron, now_s);
-    uint64_t schedule = hash_schedule(&job->routine->cron);
+    int64_t now_s = now_ms(job) / MS_PER_S, latest_s = pl_cron_latest(cron, now_s);
+    uint64_t schedule = hash_schedule(job->routine);
 
     if (record->state == PL_JOB_STARTED)
         return run_recorded(job, record, result, why);
@@ -135,22 +138,25 @@ static bool belongs_elsewhere(const struct pl_job *job)
 
 int pl_job_step(const struct pl_job *job, struct pl_job_result *result, struct pl_reason *why)
 {
+    struct pl_cron cron = job->routine->cron;
     struct pl_job_record record;
     int rc;
 
-    if (job->routine->paused || belongs_elsewhere(job)) {
+    if (!job->routine->has_schedule || job->routine->paused || belongs_elsewhere(job)) {
         result->next_ms = INT64_MAX;
         return 0;
     }
-    rc = load(job, &record);
+    rc = job->routine->zone[0] == '\0' ? 0 : pl_tzdata_find(pl_str(job->routine->zone), &cron.zone, why);
     if (rc == 0)
-        rc = advance(job, &record, result, why);
+        rc = load(job, &record);
+    if (rc == 0)
+        rc = advance(job, &cron, &record, result, why);
     if (rc != 0)
         return rc;
-    result->next_ms = pl_cron_next(&job->routine->cron, record.due_s) * MS_PER_S;
+    result->next_ms = pl_cron_next(&cron, record.due_s) * MS_PER_S;
     if (record.state == PL_JOB_RETRYING && record.retry_ms < result->next_ms)
         result->next_ms = record.retry_ms;
-    if (record.schedule != hash_schedule(&job->routine->cron))
+    if (record.schedule != hash_schedule(job->routine))
         result->next_ms =
             now_ms(job); /* a run of the previous schedule was repeated; the next step switches */
     return 0;

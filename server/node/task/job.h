@@ -30,7 +30,7 @@ struct pl_job_result {
     int rc;
     struct pl_reason why;
     int64_t
-        next_ms; /* wall time at which the next step is due; INT64_MAX: the job is paused, or another region's */
+        next_ms; /* wall time at which the next step is due; INT64_MAX: the job runs only on request, or is another region's */
 };
 
 /**

@@ -13,6 +13,7 @@ const TYPES = { ".html": "text/html", ".js": "text/javascript", ".css": "text/cs
 const FIRST_RESULTS = {
   trigger: "build/triggers",
   ttl: "build/tables",
+  timezone: "build/dates",
   "db:batch_get": "reference/db",
   "ERR ValidationException orders.lua:7: a transaction can make at most 100 writes": "troubleshoot/lua",
 };

@@ -103,6 +103,8 @@ end
 --- An older server lacks the fields that were added since.
 ---@param db Database
 local function leave_out_later_fields(db)
+  if db.program == require("server").program then return end
+  for _, subject in ipairs(db.subjects) do (subject.definition.jobs or {}).zoned = nil end
   if release.version_of(db.program) ~= "0.3.0" then return end
   for _, subject in ipairs(db.subjects) do (subject.definition.triggers or {}).waiting = nil end
 end

@@ -86,6 +86,9 @@ local function triggers(form)
   }
 end
 
+-- Of a zone that is 12 hours ahead. In UTC, these hours do not come during a test.
+local COMING_HOURS = ("11,12,13,14,15"):gsub("%d+", function(ahead) return (os.time() // 3600 + ahead) % 24 end)
+
 ---@return table<string, table>
 local function jobs()
   local all = {
@@ -93,6 +96,7 @@ local function jobs()
     asked = { cron = "0 0 29 2 *" },
     resting = { cron = "* * * * * *", paused = true },
     abroad = { cron = "* * * * * *", region = "eu" },
+    zoned = { cron = ("* * %s * * *"):format(COMING_HOURS), zone = "Etc/GMT-12" },
     failing = { cron = "* * * * *", retries = 0 },
   }
   for name, job in pairs(all) do

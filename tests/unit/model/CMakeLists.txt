@@ -1,5 +1,6 @@
 pl_unit_test(json_test pl_model)
 target_link_options(json_test PRIVATE ${FAILING_ALLOCATION})
+pl_unit_test(zone_test pl_model)
 pl_unit_test(cron_test pl_model)
 pl_unit_test(allowance_test pl_model Threads::Threads)
 pl_unit_test(limiters_test pl_model Threads::Threads)

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_MODEL_DATE_TEXT_H
+#define PL_MODEL_DATE_TEXT_H
+
+#include "base/bytes.h"
+
+#include <time.h>
+
+/** A date and time as ISO 8601, RFC 3339 and SQL write them. */
+struct pl_date_text {
+    struct tm fields; /* from the year to the second. Their ranges are not checked */
+    int32_t microseconds;
+    bool has_offset;
+    int32_t east_s;
+};
+
+/** False: `text` has another form. Digits after the microseconds are dropped, and a leap second becomes the second before it. */
+bool pl_date_text_parse(struct pl_bytes text, struct pl_date_text *out);
+
+#endif
