@@ -2,6 +2,8 @@
 #ifndef PL_ENGINE_SCRIPT_BIND_METATABLE_H
 #define PL_ENGINE_SCRIPT_BIND_METATABLE_H
 
+#include "engine/script/files.h"
+
 #include <lua.h>
 
 /**
@@ -13,5 +15,8 @@
 
 /** Add both functions to the table at `globals`, which is a positive index. May raise. */
 void pl_bind_metatable_open(lua_State *L, int globals);
+
+/** Warn if the text of `file` assigns to __gc or __mode. setmetatable cannot see a field that is set later. May raise. */
+void pl_bind_metatable_check_text(lua_State *L, const struct pl_lua_file *file);
 
 #endif

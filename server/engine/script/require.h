@@ -20,6 +20,13 @@ void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, in
 /** Push what `file` returns, or true if that is nil. It runs unless it has already run without an error. */
 void pl_require_file(lua_State *L, const struct pl_lua_file *file);
 
+/** The files of this state. NULL: it has no `require`. */
+const struct pl_lua_files *pl_require_files(lua_State *L);
+
+/** The innermost of the files that have begun to run and have not returned, or NULL; and whether `file` is among them. */
+const struct pl_lua_file *pl_require_running_file(lua_State *L);
+bool pl_require_is_running(lua_State *L, const struct pl_lua_file *file);
+
 /** True if a file of a rock has run in this state. Never raises. */
 bool pl_require_has_run_rock(lua_State *L);
 

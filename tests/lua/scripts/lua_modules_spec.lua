@@ -84,6 +84,47 @@ describe("lua_modules", function()
     end
   end)
 
+  it("does not blame the sandbox for missing data", function()
+    assert.matches("%(field 'package'%)$", (select(2, run("({}).package.weight", {}))))
+    assert.matches("%(field 'status'%)$", (select(2, run("require 'a'", { ["@a.lua"] = "return ({}).status.code" }))))
+    assert.matches("%(global 'Lost'%)$", (select(2, run("require 'a', Lost()", { ["@a.lua"] = "List = {}" }))))
+  end)
+
+  it("explains a library's globals and the metatable of strings", function()
+    for _, text in ipairs { "List = print", "setmetatable(_G, { __index = { List = print } })" } do
+      fails("variables of " .. ROCKS .. "a.lua are not visible", run("require 'a', List()", { ["@a.lua"] = text }))
+    end
+    local long = ("a"):rep(60)
+    fails("the metatable of strings is protected",
+      run(("require %q"):format(long), { ["@" .. long .. ".lua"] = "\ngetmetatable('').__mod = function()\nend" }))
+  end)
+
+  it("names the module's line if a library fails while that loads", function()
+    fails("(called from main.lua:2): in the sandbox, debug is only a stand-in", open(scratch.scripts {
+      ["main.lua"] = "local a = require 'a'\na()", [ROCKS .. "a.lua"] = "return function() debug.getinfo(2) end" }))
+  end)
+
+  it("honours a library's random seed, but only in libraries and until the load or call ends", function()
+    math.randomseed(7)
+    local first, second = math.random(1 << 50), math.random(1 << 50)
+    local db = scratch.open { scripts = scratch.scripts {
+      [ROCKS .. "draw.lua"] = "math.added = 1 return function() return math.random(1 << 50) end",
+      [ROCKS .. "a.lua"] = "math.randomseed(7) return { drawn = require 'draw' (), seed = math.randomseed }",
+      ["main.lua"] = [[local a, draw = require "a", require "draw"
+        local after_load = draw()
+        return { procedures = {
+          load = function() return { a.drawn, after_load } end,
+          call = function() a.seed(7) return { draw(), math.random(math.added << 50) } end,
+          later = function() pcall(a.seed, {}) return draw() end } }]] } }
+    for _, name in ipairs { "load", "call" } do
+      local drawn = assert(db:call(name))
+      assert.are.equal(first, drawn[1])
+      assert.are_not.equal(second, drawn[2])
+    end
+    assert.are_not.equal(second, assert(db:call "later"))
+    fails("the server seeds the generator", run("math.randomseed(1)", {}))
+  end)
+
   it("names a C library, a rock for another Lua, and a link that is not followed", function()
     local function with(name) return scratch.scripts { ["main.lua"] = "require 'a.core'", [name] = "" } end
     fails("lua_modules/lib/lua/5.4/a/core.so is a C library", open(with "lua_modules/lib/lua/5.4/a/core.so"))

@@ -49,6 +49,18 @@ describe("a metatable", function()
     assert.matches("KiB of memory: a weak table (__mode) keeps its entries", select(2, db:call "m"), 1, true)
   end)
 
+  it("gets a warning for a __gc or __mode that is set later #direct", function()
+    local folder = scratch.scripts {
+      ["a.lua"] = module("a", "local m = {} m.__gc = nil m.x = m.__mode == 'k' -- m.__mode = 'k'", ""),
+      ["b.lua"] = module("b", "local m = {} setmetatable({}, m)\nfunction m:__gc() end\nm['__mode'] = 'k'", ""),
+      ["c.lua"] = module("c", "local m = {} setmetatable({}, m) m.__gc = print", "") }
+    local node = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder))
+    assert.are.equal(0, node:stop())
+    local warned = {}
+    for place in node:read_log():gmatch "(%S+ %S+) has no effect" do warned[#warned + 1] = place end
+    assert.are.same({ "b.lua:2: __gc", "b.lua:3: __mode", "c.lua:1: __gc" }, warned)
+  end)
+
   it("with __gc or __mode gets one warning #direct", function()
     local folder = scratch.scripts { ["m.lua"] = module("m",
       "for _ = 1, 3 do setmetatable({}, { __gc = print })\nsetmetatable({}, { __mode = 'k' }) end",
