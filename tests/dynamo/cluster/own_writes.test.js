@@ -107,6 +107,8 @@ class Checker {
   slowestWriteMs = 0;
   /** The checks that have ended since the test last cleared this. */
   done = new Set();
+  /** A call, a SYNC or a transaction across groups sends all reads of its node to the leader, which hides mistakes with keys. So these have their own phase. */
+  isKeyless = false;
   #client = new Client();
   #key = serial++;
 
@@ -114,12 +116,15 @@ class Checker {
     Object.assign(this, { origin, at });
   }
 
-  // A cache promises nothing for global indexes. In older releases, a TAIL does not wait for the node's writes, and SYNC may be missing.
-  names = () => Object.keys(CHECKS).filter((name) => !(this.at.isCache && /global|SYNC|TAIL/.test(name)) && !(this.at.program && /TAIL|SYNC/.test(name)));
+  // A cache promises nothing for global indexes and streams. In older releases, a TAIL does not wait for the node's writes, and SYNC may be missing.
+  names = () => Object.keys(CHECKS).filter((name) => (this.isKeyless || !name.includes("SYNC")) &&
+    !(this.at.isCache && /global|SYNC|TAIL|GetRecords/.test(name)) && !(this.at.program && /TAIL|SYNC/.test(name)));
+
+  #puts = () => PUTS.filter((how) => (this.origin.isRing ? /CALL|^transact/i : /CALL/).test(how) === this.isKeyless);
 
   async run(signal) {
     for (let turn = 7 * this.#key; !signal.aborted; turn++, await setTimeout(PACE_MS))
-      if (this.at.isCache || this.at.process) await this.#check(this.names()[turn % this.names().length], pick(PUTS));
+      if (this.at.isCache || this.at.process) await this.#check(this.names()[turn % this.names().length], pick(this.#puts()));
     this.#client.close();
   }
 
@@ -184,6 +189,7 @@ for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMEN
   for (let round = 0; round < (process.env.PL_ROUNDS ?? 1); round++) for (const name of Object.keys(FAULTS).filter(applies)) it(`reads its own writes through ${name}`, async () => {
     for (const node of origin.nodes) await must(node, `CALL put_both ${json({ one: { P: "first", S: 0 }, other: { P: "second", S: 0 } })}`);
     if (!origin.nodes[0].program) cache ??= Object.assign(await origin.startCache(), { name: "the cache", isCache: true });
+    await setTimeout(5 * SLOW_SYNC_MS);
     const teams = [...origin.nodes, ...cache ? [cache] : []].map((at) => Array.from({ length: CLIENTS_PER_NODE }, () => new Checker(origin, at)));
     const checkers = teams.flat(), stop = new AbortController(), running = checkers.map((checker) => checker.run(stop.signal));
     const untilChecked = () => {
@@ -193,6 +199,8 @@ for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMEN
     };
     try {
       await FAULTS[name](origin, untilChecked);
+      await untilChecked();
+      for (const checker of checkers) checker.isKeyless = true;
       await untilChecked();
     } finally {
       stop.abort();
