@@ -144,8 +144,14 @@ function perilune.terms(text) end
 ---Where the write comes from. Only while before_write runs.
 ---@return "client"|"procedure"|"trigger"|"migration"
 function perilune.writer() end
----Refuse the running write or call with this message.
----@param message string
+
+---@class perilune.refusal
+---@field code string      for the client's program, such as "taken"
+---@field message? string  by default the code
+---@field data? any
+
+---Refuse the running write or call with this message, or with a code and data.
+---@param message string|perilune.refusal
 ---@return any never it raises, so it can follow `or`
 function perilune.refuse(message) end
 
@@ -341,6 +347,7 @@ local database = {}
 ---@return string? sentence
 ---@return string? code
 ---@return perilune.item? old
+---@return perilune.refusal? refusal
 function database:put(table, item, options) end
 ---@param table string
 ---@param key perilune.item
@@ -357,6 +364,7 @@ function database:get(table, key, options) end
 ---@return string? sentence
 ---@return string? code
 ---@return perilune.item? old
+---@return perilune.refusal? refusal
 function database:update(table, key, changes, options) end
 ---@param table string
 ---@param key perilune.item
@@ -365,6 +373,7 @@ function database:update(table, key, changes, options) end
 ---@return string? sentence
 ---@return string? code
 ---@return perilune.item? old
+---@return perilune.refusal? refusal
 function database:delete(table, key, options) end
 
 ---An iterator over all pages. Raises when the request is refused.
@@ -449,6 +458,7 @@ function database:load(table, items, options) end
 ---@field code string                 "None", "ConditionalCheckFailed", "ValidationError", ...
 ---@field message? string
 ---@field item? perilune.item
+---@field refusal? perilune.refusal
 
 ---Up to 100 items, all or none. Writes return true, or nil and the failure, with a reason for each item in order.
 ---Gets return the items in order, all as of one moment. A missing item is nil, and `n` is the number of gets.
@@ -458,6 +468,7 @@ function database:load(table, items, options) end
 ---@return string? sentence
 ---@return string? code
 ---@return perilune.cancellation_reason[]? reasons
+---@return perilune.refusal? refusal  of the first reason that has one
 ---@overload fun(self: perilune.database, body: fun(db: perilune.database): ...): ...
 function database:transact(items, options) end
 
@@ -471,6 +482,8 @@ function database:transact(items, options) end
 ---@return any result  true if the procedure returned nothing; nil if it failed
 ---@return string? message
 ---@return string? code
+---@return table? duplicate
+---@return perilune.refusal? refusal
 function database:call(name, args, options) end
 
 ---In a procedure: discard this run, and run again when something that it has read changes, or at `time`.

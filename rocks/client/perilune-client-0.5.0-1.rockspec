@@ -39,6 +39,7 @@ build = {
     ["perilune.client.options"] = "lua/perilune/client/options.lua",
     ["perilune.client.partition"] = "lua/perilune/client/partition.lua",
     ["perilune.client.position"] = "lua/perilune/client/position.lua",
+    ["perilune.client.refusal"] = "lua/perilune/client/refusal.lua",
     ["perilune.client.reply"] = "lua/perilune/client/reply.lua",
     ["perilune.client.routes"] = "lua/perilune/client/routes.lua",
     ["perilune.client.scout"] = "lua/perilune/client/scout.lua",

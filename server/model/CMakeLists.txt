@@ -24,6 +24,7 @@ add_library(pl_model STATIC
   pending_gaps.c
   record.c
   recovery.c
+  refusal.c
   region_request.c
   rows.c
   scope.c

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/operation.h"
 
+#include "model/refusal.h"
+
 enum pl_operation_kind pl_operation_kind(enum pl_operation_name name)
 {
     static const enum pl_operation_kind kinds[] = {
@@ -90,7 +92,7 @@ int pl_operation_fail(struct pl_operation *op, int rc, const struct pl_reason *w
 {
     op->reply.rc = rc;
     if (why != NULL && why != op->reply.why && why->text[0] != '\0')
-        pl_operation_refuse(op, rc, "%s", why->text);
+        pl_reason_copy(pl_operation_why(op), rc, why);
     return rc;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/wire.h"
 
+#include "model/refusal.h"
 #include "model/vector/hits.h"
 #include "model/wire_format.h"
 
@@ -277,6 +278,8 @@ static void put_result(struct pl_buf *out, const struct pl_operation *request, c
     /* It travels as the item, for which older nodes have a field. Their clients expect none after a single write. */
     if (reply->rc == PL_EREJECTED && reply->duplicate != NULL && (op != request || op->asked.shows_duplicate))
         reply->item = *reply->duplicate;
+    else if (reply->rc == PL_EREJECTED)
+        pl_reason_details(reply->why, reply->rc, &reply->item);
     reply->last_key = item_if(reply->has_last_key, reply->last_key);
     if (request->asked.report == PL_CAPACITY_NONE || reply->capacity.index_count == 0)
         reply->capacity = (struct pl_capacity){ .table_halves = pl_capacity_total(&reply->capacity),
@@ -367,10 +370,16 @@ static bool is_parent(const struct pl_operation *op)
            op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL;
 }
 
-static void take_duplicate(struct pl_wire_reader *r, struct pl_reply *reply)
+/* The item of a refusal has its code and data, or else the duplicate. */
+static void take_refusal(struct pl_wire_reader *r, struct pl_reply *reply)
 {
-    struct pl_item *duplicate = pl_wire_alloc(r, 1, sizeof *duplicate);
+    struct pl_item *duplicate = NULL;
+    struct pl_value code;
 
+    if (r->rc == 0 && pl_item_find(reply->item, pl_str("code"), &code))
+        pl_reason_set_details(reply->why, reply->item.bytes);
+    else
+        duplicate = pl_wire_alloc(r, 1, sizeof *duplicate);
     if (duplicate != NULL)
         *duplicate = reply->item;
     reply->duplicate = duplicate;
@@ -387,7 +396,7 @@ static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables
     op->reply.rc = -(int)result.error;
     op->reply.has_item = op->reply.item.bytes.data != NULL;
     if (op->reply.has_item && op->reply.rc == PL_EREJECTED)
-        take_duplicate(r, &op->reply);
+        take_refusal(r, &op->reply);
     op->reply.has_last_key = op->reply.last_key.bytes.data != NULL;
     pl_wire_require(r, op->name != PL_OP_SEARCH || pl_hits_are_valid(op->reply.text), "a hit is malformed");
     pl_wire_require(r, op->reply.unprocessed <= op->child_count, "it leaves out more than was asked for");

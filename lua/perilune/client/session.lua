@@ -7,7 +7,9 @@
 -- A write that may have been applied, and whose outcome no later attempt has shown, fails with UnknownOutcomeException.
 local Connector = require "perilune.client.connector"
 local Scout = require "perilune.client.scout"
+local decode = require "perilune.client.decode"
 local failure = require "perilune.client.failure"
+local refusal = require "perilune.client.refusal"
 local reply = require "perilune.client.reply"
 local transport = require "perilune.client.transport"
 
@@ -18,7 +20,8 @@ local transport = require "perilune.client.transport"
 ---@field key? table          has that attribute. It may be the program's own table, so it is good only during the call
 ---@field has_token? boolean
 ---@field results fun(answer: perilune.reply): perilune.results  for a reply that is not ERR
----@field detail? fun(row: string): any  makes the fourth result from a row before ERR
+---@field detail? fun(row: string): any, any  makes the fourth and fifth results from a row before ERR
+---@field asks_for_refusal? boolean  the session adds the clause for that
 ---@field receive? fun(connection: perilune.connection): perilune.reply?, perilune.failure?  for TAIL
 ---@field wait_ms? integer  is added to the time-out
 ---@field sends_wait? boolean    each attempt gets a WAIT with what is left of `wait_ms`
@@ -69,7 +72,11 @@ local function interpret(request, answer)
   if answer.kind ~= "ERR" then return request.results(answer) end
   local code, message = answer.text:match "^(%a+) (.*)$"
   failure.expect(code, "a code and a message after ERR")
-  if request.detail and answer.rows[1] then return reply.results(nil, message, code, request.detail(answer.rows[1])) end
+  local row = answer.rows[1]
+  if row and code == "WriteRejectedException" and row:find '^{"refusal":' then
+    return reply.results(nil, message, code, nil, refusal.decode(decode.json(row).refusal, message))
+  end
+  if row and request.detail then return reply.results(nil, message, code, request.detail(row)) end
   return reply.results(nil, message, code)
 end
 
@@ -96,12 +103,15 @@ end
 ---@param connection perilune.connection
 ---@param requests perilune.request[]
 local function exchange(connection, requests)
-  local lines = {}
-  for i, request in ipairs(requests) do lines[i] = request.line .. wait_clause(request) .. "\n" end
+  local lines, else_clause = {}, refusal.clause(connection.address)
+  for i, request in ipairs(requests) do
+    lines[i] = request.line .. (request.asks_for_refusal and else_clause or "") .. wait_clause(request) .. "\n"
+  end
   local problem = connection:send(table.concat(lines))
   for _, request in ipairs(requests) do
     if not problem then request.outcome, problem = receive(connection, request) end
     if problem then request.outcome = reply.failed(problem) end
+    if request.asks_for_refusal and else_clause ~= "" then refusal.fall_back(connection.address, request.outcome) end
     local says_so = request.outcome[3] == "InternalServerError" and request.outcome[2]:find(IN_DOUBT, 1, true)
     if request.writes and (problem or says_so) then request.is_in_doubt = true end
   end

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/commit.h"
 
+#include "model/refusal.h"
+
 #include <stdio.h>
 
 void pl_request_set_actor(struct pl_operation *request, enum pl_actor actor, uint8_t cascade_depth)
@@ -36,6 +38,13 @@ const struct pl_operation *pl_commit_find_refused(const struct pl_operation *op,
     return op;
 }
 
+int pl_commit_report_failure(struct pl_operation *op, const struct pl_commit *commit)
+{
+    pl_operation_refuse(op, commit->failure, "%s", commit->message);
+    pl_reason_set_details(op->reply.why, commit->details);
+    return commit->failure;
+}
+
 static const char *action_of(enum pl_operation_name name)
 {
     switch (name) {
@@ -66,7 +75,7 @@ int pl_commit_explain(const struct pl_operation *request, struct pl_call_site si
     char at[PL_REASON_MAX] = "";
 
     if (request->reply.is_verbatim)
-        return pl_reason_set(why, rc, "%s", pl_reason_text(request->reply.why, rc));
+        return pl_reason_copy(why, rc, request->reply.why);
     if (site.line > 0)
         snprintf(at, sizeof at, "%.*s:%u: ", (int)site.file.len, site.file.data, site.line);
     return pl_reason_set(why, rc, "%s%s%.*s%s%s", at, action_of(request->name), (int)table.len,

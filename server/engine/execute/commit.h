@@ -17,8 +17,9 @@
 struct pl_commit {
     struct pl_bytes reads; /* the entries of a read set */
     uint64_t seed;
-    int failure;         /* not 0: the function has failed. This is the reply if the read set is valid */
-    const char *message; /* of `failure` */
+    int failure;             /* not 0: the function has failed. This is the reply if the read set is valid */
+    const char *message;     /* of `failure` */
+    struct pl_bytes details; /* if that is a refusal with a code (model/refusal.h) */
     struct pl_dry_run *dry_run;
     struct pl_index_preview *preview; /* a DRY_RUN has this instead of `dry_run`: see index_preview.h */
     bool exceeds_limit; /* out: the writes are too large, or their hooks too slow, for one transaction */
@@ -90,5 +91,8 @@ const struct pl_operation *pl_commit_find_refused(const struct pl_operation *op,
 /** Write "orders.lua:12: put to Ledger: " and the request's own error message to `why`. Returns `rc`. */
 int pl_commit_explain(const struct pl_operation *request, struct pl_call_site site, int rc,
                       struct pl_reason *why);
+
+/** Give `op` the message and details of the function's failure, and return that failure. */
+int pl_commit_report_failure(struct pl_operation *op, const struct pl_commit *commit);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/bind_item.h"
+#include "engine/script/bind_refusal.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
@@ -165,6 +166,8 @@ static void push_reason(lua_State *L, const struct pl_reply *reply)
         pl_item_push_copy(L, *reply->duplicate);
         lua_setfield(L, -2, "duplicate");
     }
+    if (pl_refusal_push_fields(L, reply->rc, reply->why))
+        lua_setfield(L, -2, "refusal");
     if (!reply->has_item)
         return;
     pl_item_push_copy(L, reply->item);
@@ -175,6 +178,7 @@ static void push_reason(lua_State *L, const struct pl_reply *reply)
 static int push_cancellation(lua_State *L, struct pl_call *call)
 {
     const struct pl_operation *op = call->op;
+    bool has_code = false;
 
     pl_buf_clear(call->rows);
     pl_transaction_write_sentence(call->rows, op);
@@ -188,8 +192,10 @@ static int push_cancellation(lua_State *L, struct pl_call *call)
         push_reason(L, &op->children[i].reply);
         lua_rawseti(L, -2, (lua_Integer)i + 1);
     }
+    for (uint32_t i = 0; i < op->child_count && !has_code; i++)
+        has_code = pl_refusal_push_fields(L, op->children[i].reply.rc, op->children[i].reply.why);
     pl_call_end(call);
-    return 4;
+    return has_code ? 5 : 4;
 }
 
 /* True when it writes, has no item with a condition, and does not ask for the capacity used. */

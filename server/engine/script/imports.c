@@ -265,6 +265,9 @@ bool pl_imports_need_definitions_4(struct pl_bytes text)
         pl_source_unquote(field, &field);
         if (is(w.after[0], "=") && pl_source_is_among(field, " __close __gc __mode "))
             return true;
+        if (is(w.token, "refuse") && is(w.before[0], ".") && is(w.before[1], "perilune") &&
+            is(w.after[is(w.after[0], "(")], "{"))
+            return true;
         is_in_head = is(w.token, "function") || (is_in_head && !is(w.token, ")"));
         if (!(pl_imports_is_standard(w.token) || has_name(&aliases, w.token)) || has_name(&hidden, w.token))
             continue;

@@ -13,6 +13,7 @@
 #include "engine/script/source.h"
 #include "engine/script/variables.h"
 #include "engine/script/zones.h"
+#include "model/refusal.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -196,10 +197,23 @@ void pl_script_redact(const struct pl_script *script, struct pl_reason *why)
         pl_script_settings_redact(script->limits.settings, pl_str(why->text), redacted, sizeof redacted));
 }
 
+/* Like a result, the details go only to the caller, and stay as they are. */
+static void redact_refusal(const struct pl_script *script, struct pl_reason *why)
+{
+    struct pl_reason original = *why;
+    struct pl_item details;
+
+    pl_script_redact(script, why);
+    if (pl_reason_details(&original, PL_EREJECTED, &details))
+        pl_reason_set_details(why, details.bytes);
+}
+
 /* For messages that a script has returned, or that quote its values. The sandbox does this for raised errors. */
 static int redact(const struct pl_script *script, int rc, struct pl_reason *why)
 {
-    if (rc == PL_EREJECTED || rc == PL_ECONFIG)
+    if (rc == PL_EREJECTED && why != NULL)
+        redact_refusal(script, why);
+    else if (rc == PL_ECONFIG)
         pl_script_redact(script, why);
     return rc;
 }

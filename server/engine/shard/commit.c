@@ -70,7 +70,7 @@ int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op)
     if (rc == 0 && commit != NULL && !commit->is_current)
         rc = pl_read_set_validate(commit->reads, commit->seed, &shard->evaluator.view);
     if (rc == 0 && commit != NULL && commit->failure != 0)
-        return pl_operation_refuse(op, commit->failure, "%s", commit->message);
+        return pl_commit_report_failure(op, commit);
     if (rc == 0)
         rc = pl_shard_refresh_writes(shard, op);
     if (rc != 0)

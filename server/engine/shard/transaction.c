@@ -140,7 +140,7 @@ int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, str
     if (op->name == PL_OP_TRANSACT_GET)
         return pl_transact_conclude_get(&shard->evaluator, op);
     if (function != NULL && function->failure != 0)
-        return pl_operation_refuse(op, function->failure, "%s", function->message);
+        return pl_commit_report_failure(op, function);
     pl_buf_clear(&shard->transact.change);
     pl_buf_append_bytes(&shard->transact.change, record);
     return op->name == PL_OP_UPDATE_PROGRESS ? pl_shard_commit_progress(shard, op)

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "model/expr/sum.h"
+#include "model/refusal.h"
 #include "node/procedure/appends.h"
 #include "node/procedure/repeat.h"
 
@@ -108,7 +109,7 @@ static int evaluate(struct pl_runner *runner, struct pl_operation *request, stru
         request->asked.token = asked.token;
     runner->options = options;
     if (runner->failure != 0)
-        rc = pl_operation_refuse(request, runner->failure, "%s", runner->why.text);
+        rc = pl_reason_copy(pl_operation_why(request), runner->failure, &runner->why);
     runner->failure = 0;
     return rc;
 }

@@ -5,6 +5,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/wait.h"
 #include "engine/records/place.h"
+#include "model/refusal.h"
 #include "model/vector/hits.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/guesses.h"
@@ -669,7 +670,7 @@ int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
     }
     if (runner->failure != 0)
-        return pl_reason_set(why, runner->failure, "%s", runner->why.text);
+        return pl_reason_copy(why, runner->failure, &runner->why);
     if (rc == 0 && runner->buffer.count > 0 && runner->unvalidated.text[0] != '\0')
         return pl_reason_set(why, PL_EINVALID, "%s", runner->unvalidated.text);
     if (rc == 0 && runner->overlooked.text[0] != '\0')
@@ -729,7 +730,7 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     if (runner->options.flush != NULL && op->child_count > 0)
         pl_repeat_commit(runner->executor, op, runner->has_added, &runner->paused_ms);
     if (op->reply.rc != 0)
-        pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
+        pl_reason_copy(why, op->reply.rc, op->reply.why);
     runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;
     if (runner->options.history != NULL)
         *runner->options.history = commit.history;
@@ -760,6 +761,7 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
     struct pl_write_buffer *buffer = &runner->buffer;
     struct pl_commit *commit = op->plan.commit;
     const char *message = rc == 0 ? "" : pl_reason_text(why, rc);
+    struct pl_item details;
 
     if (rc != 0)
         pl_write_buffer_clear(buffer);
@@ -774,6 +776,11 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
                             .failure = rc,
                             .message =
                                 pl_arena_copy(&op->arena, pl_bytes(message, strlen(message) + 1)).data };
+    if (rc != 0 && pl_reason_details(why, rc, &details)) {
+        commit->details = pl_arena_copy(&op->arena, details.bytes);
+        if (commit->details.data == NULL)
+            return PL_ENOMEM;
+    }
     op->children = pl_arena_alloc(&op->arena, buffer->count * sizeof *op->children);
     if (commit->reads.data == NULL || commit->message == NULL || op->children == NULL)
         return PL_ENOMEM;

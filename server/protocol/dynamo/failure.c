@@ -2,6 +2,7 @@
 #include "protocol/dynamo/failure.h"
 
 #include "model/json/writer.h"
+#include "model/refusal.h"
 #include "protocol/dynamo/description.h"
 #include "protocol/dynamo/wording.h"
 
@@ -85,7 +86,7 @@ static void write_throttling(struct pl_dynamo_request *request)
     pl_buf_append_bytes(out, pl_str("\"}]"));
 }
 
-void pl_dynamo_duplicate_write(struct pl_buf *out, const struct pl_operation *op)
+static void write_duplicate(struct pl_buf *out, const struct pl_operation *op)
 {
     const struct pl_item *duplicate = pl_operation_duplicate(op);
     struct pl_json_writer w = { .out = out, .needs_comma = true };
@@ -100,6 +101,24 @@ void pl_dynamo_duplicate_write(struct pl_buf *out, const struct pl_operation *op
     pl_json_put_bytes(&w, "IndexName", index.payload);
     pl_json_put_item(&w, "Key", PL_JSON_TYPED, (struct pl_item){ .bytes = key.payload });
     pl_json_end_object(&w);
+}
+
+void pl_dynamo_refusal_write(struct pl_buf *out, const struct pl_operation *op)
+{
+    struct pl_item details;
+    struct pl_value value;
+
+    write_duplicate(out, op);
+    if (!pl_reason_details(op->reply.why, op->reply.rc, &details) ||
+        !pl_item_find(details, pl_str("code"), &value))
+        return;
+    pl_buf_append_bytes(out, pl_str(",\"Refusal\":{\"Code\":"));
+    pl_json_write_value(out, PL_JSON_PLAIN, value);
+    if (pl_item_find(details, pl_str("data"), &value)) {
+        pl_buf_append_bytes(out, pl_str(",\"Data\":"));
+        pl_json_write_value(out, PL_JSON_TYPED, value);
+    }
+    pl_buf_append_byte(out, '}');
 }
 
 static void write_body(struct pl_dynamo_request *request, const char *type, size_t known, int rc)
@@ -117,7 +136,7 @@ static void write_body(struct pl_dynamo_request *request, const char *type, size
         pl_json_write_item(out, PL_JSON_TYPED, request->op.reply.item);
     }
     if (rc == PL_EREJECTED)
-        pl_dynamo_duplicate_write(out, &request->op);
+        pl_dynamo_refusal_write(out, &request->op);
     if (rc == PL_ETHROUGHPUT)
         write_throttling(request);
     pl_buf_append_bytes(out, request->more);

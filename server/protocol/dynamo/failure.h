@@ -14,7 +14,7 @@
  */
 void pl_dynamo_failure_write(struct pl_dynamo_request *request, int rc);
 
-/** Append the member "Duplicate", after a comma, if a unique index has refused `op`. */
-void pl_dynamo_duplicate_write(struct pl_buf *out, const struct pl_operation *op);
+/** Append the member "Duplicate", after a comma, if a unique index has refused `op`, or "Refusal" if the refusal has a code. */
+void pl_dynamo_refusal_write(struct pl_buf *out, const struct pl_operation *op);
 
 #endif

@@ -373,7 +373,7 @@ void pl_dynamo_reason_write(struct pl_buf *out, const struct pl_dynamo_request *
         pl_buf_append_bytes(out, pl_str(",\"Item\":"));
         pl_json_write_item(out, PL_JSON_TYPED, reply->item);
     }
-    pl_dynamo_duplicate_write(out, op);
+    pl_dynamo_refusal_write(out, op);
     pl_buf_append_byte(out, '}');
 }
 

@@ -132,7 +132,7 @@ static int take_returns(struct pl_line_parser *p)
 
 static int take_else(struct pl_line_parser *p)
 {
-    static const char *const words[] = { "ALL_OLD", "DUPLICATE", NULL };
+    static const char *const words[] = { "ALL_OLD", "DUPLICATE", "REFUSAL", NULL };
     uint32_t choice;
     int rc;
 

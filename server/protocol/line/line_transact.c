@@ -396,7 +396,7 @@ static int take_call_else(struct pl_line_parser *p)
     if (!is_at_else(p))
         return 0;
     p->at = pl_line_skip_space(p->at + strlen("ELSE"), p->end);
-    p->op->asked.shows_duplicate = pl_line_take_keyword(p, "DUPLICATE");
+    p->op->asked.shows_duplicate = pl_line_take_keyword(p, "DUPLICATE") || pl_line_take_keyword(p, "REFUSAL");
     return p->op->asked.shows_duplicate ? 0 : pl_line_expected(p, "DUPLICATE after ELSE");
 }
 

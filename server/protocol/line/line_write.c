@@ -5,6 +5,7 @@
 #include "protocol/line/line_parser.h"
 
 #include "model/json/writer.h"
+#include "model/refusal.h"
 static void write_tag(struct pl_buf *out, struct pl_bytes tag)
 {
     pl_buf_append_bytes(out, tag);
@@ -252,6 +253,7 @@ static void write_end(struct pl_buf *out, struct pl_bytes tag, const struct pl_o
 static void write_reason(struct pl_buf *out, const struct pl_operation *child)
 {
     const struct pl_reply *reply = &child->reply;
+    struct pl_item details;
 
     pl_buf_append_bytes(out, pl_str("{\"code\":"));
     pl_json_write_string(out, pl_transaction_reason_code(reply->rc));
@@ -264,6 +266,10 @@ static void write_reason(struct pl_buf *out, const struct pl_operation *child)
     if (reply->rc != 0 && reply->has_item) {
         pl_buf_append_bytes(out, pl_str(",\"item\":"));
         pl_json_write_item(out, PL_JSON_PLAIN, reply->item);
+    }
+    if (pl_reason_details(reply->why, reply->rc, &details)) {
+        pl_buf_append_bytes(out, pl_str(",\"refusal\":"));
+        pl_json_write_item(out, PL_JSON_PLAIN, details);
     }
     if (pl_operation_duplicate(child) != NULL) {
         pl_buf_append_bytes(out, pl_str(",\"duplicate\":"));
@@ -332,6 +338,20 @@ static void write_printed(struct pl_buf *out, struct pl_bytes tag, struct pl_byt
     }
 }
 
+static void write_refusal(struct pl_buf *out, struct pl_bytes tag, const struct pl_operation *op)
+{
+    struct pl_item details;
+
+    if (pl_operation_duplicate(op) != NULL) {
+        pl_line_write_row(out, tag, op, *pl_operation_duplicate(op));
+    } else if (pl_reason_details(op->reply.why, op->reply.rc, &details)) {
+        begin(out, tag, "ROW " PL_REFUSAL_ROW_START);
+        pl_json_write_item(out, PL_JSON_PLAIN, details);
+        pl_buf_append_byte(out, '}');
+        end(out);
+    }
+}
+
 void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct pl_operation *op)
 {
     const struct pl_reply *reply = &op->reply;
@@ -345,8 +365,8 @@ void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct p
     if (reply->rc != 0) {
         if (reply->has_item)
             pl_line_write_row(out, tag, op, reply->item);
-        else if (op->asked.shows_duplicate && pl_operation_duplicate(op) != NULL)
-            pl_line_write_row(out, tag, op, *pl_operation_duplicate(op));
+        else if (op->asked.shows_duplicate)
+            write_refusal(out, tag, op);
         pl_line_write_error(out, tag, reply->rc, reply->why);
         return;
     }

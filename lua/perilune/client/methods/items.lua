@@ -34,6 +34,7 @@ end
 ---@return perilune.request
 local function write(start, given, placeholders)
   local returns = given.returns ~= "NONE" and given.returns
+  local has_else = given.on_failure == "DUPLICATE" or given.condition and given.on_failure == "ALL_OLD"
   return {
     line = start .. clauses.condition(given) .. clauses.optional("RETURN", returns)
       .. clauses.closing(given, placeholders or clauses.placeholders(given)),
@@ -43,7 +44,8 @@ local function write(start, given, placeholders)
       failure.expect(returns or not item, "no item")
       return reply.results(item or returns and {} or true)
     end,
-    detail = reply.item,
+    detail = has_else and reply.item or nil,
+    asks_for_refusal = not has_else,
   }
 end
 

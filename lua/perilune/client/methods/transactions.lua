@@ -5,6 +5,7 @@ local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
 local options = require "perilune.client.options"
+local refusal = require "perilune.client.refusal"
 local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"
 local update = require "perilune.client.update"
@@ -73,13 +74,16 @@ end
 
 ---@param row string
 ---@return perilune.cancellation_reason[]
+---@return perilune.refusal? first
 local function decode_reasons(row)
-  local reasons = {}
+  local reasons, first = {}, nil
   for i, reason in ipairs(decode.list(decode.object(decode.json(row)).reasons)) do
     if decode.object(reason).item ~= nil then reason.item = decode.item(reason.item) end
     if reason.duplicate ~= nil then reason.duplicate = decode.item(reason.duplicate) end
-    reasons[i] = reason
+    if reason.refusal ~= nil then reason.refusal = refusal.decode(reason.refusal, reason.message) end
+    reasons[i], first = reason, first or reason.refusal
   end
+  if first then return reasons, first end
   return reasons
 end
 
@@ -141,6 +145,7 @@ function transactions.call(name, args, given)
   local request = call_request("CALL " .. syntax.name(name, "procedure's name"), args, given, call_results)
   if given.on_failure == "ALL_OLD" then failure.misuse "on_failure: expected one of DUPLICATE; got ALL_OLD" end
   if given.on_failure then request.line, request.detail = request.line .. " ELSE DUPLICATE", reply.item end
+  request.asks_for_refusal = not request.detail
   request.wait_ms, request.sends_wait = given.wait_ms, (given.wait_ms or 0) > 0
   return request
 end
