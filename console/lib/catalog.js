@@ -9,7 +9,7 @@ import { attribute, visibleText } from "./values.js";
 
 /** @typedef {Record<string, any>} Description the reply of DESCRIBE */
 /** @typedef {{ name: string, type: string }} Key */
-/** @typedef {{ name: string, module?: string, args?: Record<string, string> }} Procedure */
+/** @typedef {{ name: string, module?: string, args?: Record<string, string>, args_schema?: object, result_schema?: object }} Procedure */
 
 const LISTED_MAX = 200;
 const NAME_ORDER = new Intl.Collator("en", { numeric: true });

@@ -5,6 +5,7 @@ import { listProcedures } from "../lib/catalog.js";
 import { card, dataTable, fill, h, heading } from "../lib/dom.js";
 import { FieldError, button, field, form, input } from "../lib/forms.js";
 import { address } from "../lib/route.js";
+import { blankOf, rulesOf } from "../lib/schema.js";
 import { empty } from "../lib/states.js";
 import { membersOf, parseValue, toJson } from "../lib/values.js";
 import { runLine, showReply } from "./workbench_results.js";
@@ -38,7 +39,7 @@ function callForm(procedure, replies, signal) {
   const required = Object.entries(procedure.args ?? {}).filter(([, type]) => !type.endsWith("?"));
   const name = input(procedure.name), token = input("", { placeholder: "none" });
   const args = h("textarea", { rows: 6, spellcheck: "false", autofocus: procedure.name !== "" },
-    toJson(Object.fromEntries(required.map(([argument, type]) => [argument, BLANKS[type]])), ""));
+    toJson(procedure.args_schema ? blankOf(procedure.args_schema) : Object.fromEntries(required.map(([argument, type]) => [argument, BLANKS[type]])), ""));
   function readArguments() {
     try {
       return toJson(membersOf(parseValue("M", args.value.trim() || "{}")));
@@ -46,8 +47,10 @@ function callForm(procedure, replies, signal) {
       throw new FieldError(args, /** @type {Error} */ (error).message);
     }
   }
+  const rules = [...rulesOf(procedure.args_schema, ""), ...rulesOf(procedure.result_schema, "(result)")];
   const element = form([
     field("Procedure", name), field("Arguments as JSON", args, procedure.args && "An argument whose type has a question mark is optional."),
+    rules.length > 0 && dataTable("Declared types", ["Value", "Must be"], rules),
     field("Token", token, "A call that is repeated with the same token runs only once."),
   ], button("Call", "submit", { kind: "primary" }), async () => {
     if (!/^\s*\w+\s*$/.test(name.value)) throw new FieldError(name, "Enter the name of a procedure.");

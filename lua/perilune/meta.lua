@@ -571,8 +571,20 @@ function database:tail(table, options) end
 ---@field request fun(request: perilune.http_request): perilune.http_response?, string?, perilune.http_response?
 ---@field escape fun(text: string): string percent-encoding
 
+---@alias perilune.declared_type string|perilune.refined_type  such as "S", or "L?" for an optional list
+
+---@class (exact) perilune.refined_type
+---@field type string
+---@field integer? boolean
+---@field min? number                 of a number, or else of a length
+---@field max? number
+---@field one_of? string[]|number[]
+---@field of? perilune.declared_type  of a list's elements, or of a map's values
+---@field fields? table<string, perilune.declared_type>
+
 ---@class perilune.procedure_definition
----@field args table<string, string>  types such as "S", or "L?" for an optional list
+---@field args? table<string, perilune.declared_type>
+---@field result? perilune.declared_type
 ---@field run perilune.procedure
 
 ---@class perilune.job_definition

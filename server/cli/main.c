@@ -13,6 +13,7 @@
 #include "cli/key.h"
 #include "cli/local/command_line.h"
 #include "cli/local/seed_files.h"
+#include "cli/openapi.h"
 #include "cli/project.h"
 #include "cli/shell/shell.h"
 #include "cli/top/command.h"
@@ -284,6 +285,8 @@ static const struct command commands[] = {
       "copy every change to S3 or a folder, to restore any moment from there", archive },
     { "check", "perilune check [--cut-journal] DATA",
       "verify a backup, or a data directory that is not in use", check },
+    { "openapi", "perilune openapi --scripts DIR [--script-settings FILE]",
+      "print an OpenAPI document for the procedures of Lua modules", pl_openapi_main },
     { "key", "perilune key new ID PERMISSION=NAMES... [--keys-file FILE]",
       "create an access key with the permissions read, write, call, replicate or admin", pl_key_main },
     { "secret", "perilune secret FILE",
@@ -337,6 +340,8 @@ static void print_command(const void *subject, FILE *out)
         pl_copy_print_flags(out);
     else if (command->run == pl_key_main)
         pl_key_print_flags(out);
+    else if (command->run == pl_openapi_main)
+        pl_openapi_print_flags(out);
     else if (command->run == check)
         fprintf(out, "  %-36s %s\n", "--cut-journal",
                 "truncate the journal at the first damaged record; all later writes are lost");

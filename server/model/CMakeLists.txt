@@ -28,6 +28,9 @@ add_library(pl_model STATIC
   region_request.c
   rows.c
   scope.c
+  signature.c
+  signature_check.c
+  signature_schema.c
   stream_json.c
   table.c
   table_describe.c

@@ -46,22 +46,37 @@ int pl_declared_types_drop_nulls(struct pl_declared_types types, struct pl_buf *
 
 /* ---- definitions ------------------------------------------------------------------------------------ */
 
-static int take_type(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
-                     const cJSON *json, struct pl_arena *arena, struct pl_declared_type *out)
+int pl_definition_take_type(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                            const cJSON *json, struct pl_declared_type *out)
 {
-    struct pl_definition_place at = { .outer = outer, .name = json->string };
-    struct pl_bytes name = pl_str(json->string), type = pl_str(cJSON_IsString(json) ? json->valuestring : "");
+    struct pl_bytes type = pl_str(cJSON_IsString(json) ? json->valuestring : "");
 
-    if (name.len == 0 || name.len > PL_KEY_ATTRIBUTE_NAME_MAX || !pl_bytes_is_utf8(name))
-        return pl_definition_wrong(l, outer, "expected names of 1 to %d bytes of UTF-8",
-                                   PL_KEY_ATTRIBUTE_NAME_MAX);
     out->is_optional = type.len > 0 && type.data[type.len - 1] == '?';
     out->type = pl_type_from_name(pl_bytes(type.data, type.len - out->is_optional));
     if (out->type == 0 || out->type == PL_TYPE_NULL)
         return pl_definition_expected(
-            l, &at, "S, N, B, BOOL, L, M, SS, NS or BS, followed by ? if it is optional", json);
-    out->name = pl_arena_copy(arena, name);
-    return out->name.data == NULL ? PL_ENOMEM : 0;
+            l, at, "S, N, B, BOOL, L, M, SS, NS or BS, followed by ? if it is optional", json);
+    return 0;
+}
+
+int pl_definition_check_typed_names(const struct pl_definition_reader *l,
+                                    const struct pl_definition_place *at, const cJSON *json)
+{
+    int count = cJSON_GetArraySize(json);
+
+    if (!pl_definition_is_object(json) || pl_definition_is_function(json))
+        return pl_definition_expected(l, at, "a type such as \"S\" or \"N?\" under each name", json);
+    if (count > PL_DECLARED_TYPES_MAX)
+        return pl_definition_wrong(l, at, "expected at most %d names, found %d", PL_DECLARED_TYPES_MAX,
+                                   count);
+    for (const cJSON *child = json->child; child != NULL; child = child->next) {
+        struct pl_bytes name = pl_str(child->string);
+
+        if (name.len == 0 || name.len > PL_KEY_ATTRIBUTE_NAME_MAX || !pl_bytes_is_utf8(name))
+            return pl_definition_wrong(l, at, "expected names of 1 to %d bytes of UTF-8",
+                                       PL_KEY_ATTRIBUTE_NAME_MAX);
+    }
+    return 0;
 }
 
 _Static_assert(offsetof(struct pl_declared_type, name) == 0, "see pl_definition_sort()");
@@ -69,20 +84,23 @@ _Static_assert(offsetof(struct pl_declared_type, name) == 0, "see pl_definition_
 int pl_definition_take_types(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                              const cJSON *json, struct pl_arena *arena, struct pl_declared_types *out)
 {
-    int count = cJSON_GetArraySize(json), rc = 0;
+    int count = cJSON_GetArraySize(json), rc;
 
     if (json == NULL)
         return 0;
-    if (!pl_definition_is_object(json) || pl_definition_is_function(json))
-        return pl_definition_expected(l, at, "a type such as \"S\" or \"N?\" under each name", json);
-    if (count > PL_DECLARED_TYPES_MAX)
-        return pl_definition_wrong(l, at, "expected at most %d names, found %d", PL_DECLARED_TYPES_MAX,
-                                   count);
+    rc = pl_definition_check_typed_names(l, at, json);
+    if (rc != 0)
+        return rc;
     *out = (struct pl_declared_types){ .all = pl_arena_zalloc(arena, (size_t)count, sizeof *out->all) };
     if (out->all == NULL)
         return PL_ENOMEM;
-    for (const cJSON *child = json->child; child != NULL && rc == 0; child = child->next)
-        rc = take_type(l, at, child, arena, &out->all[out->count++]);
+    for (const cJSON *child = json->child; child != NULL && rc == 0; child = child->next) {
+        struct pl_definition_place inner = { .outer = at, .name = child->string };
+        struct pl_declared_type *type = &out->all[out->count++];
+
+        type->name = pl_arena_copy(arena, pl_str(child->string));
+        rc = type->name.data == NULL ? PL_ENOMEM : pl_definition_take_type(l, &inner, child, type);
+    }
     return rc != 0 ? rc : pl_definition_sort(l, at, out->all, out->count, sizeof *out->all);
 }
 
@@ -132,8 +150,7 @@ static bool is_meant_as_list(const struct pl_declared_type *declared, struct pl_
     return declared->type == PL_TYPE_L && value.type == PL_TYPE_M && value.payload.len == 0;
 }
 
-static int refuse(const char *noun, struct pl_bytes owner, const struct pl_declared_type *declared,
-                  struct pl_value value, struct pl_reason *why)
+const char *pl_type_phrase(enum pl_type type)
 {
     static const char *const phrases[] = {
         [0] = "missing",
@@ -149,10 +166,16 @@ static int refuse(const char *noun, struct pl_bytes owner, const struct pl_decla
         [PL_TYPE_BS] = "a binary set (BS)",
     };
 
-    return pl_reason_set(why, PL_EINVALID, "the %s %.*s of %.*s must be %s, but it is %s%s", noun,
-                         NAME(declared->name), NAME(owner), phrases[declared->type], phrases[value.type],
-                         is_meant_as_list(declared, value) ? ". In Lua, an empty list is perilune.list()"
-                                                           : "");
+    return phrases[type];
+}
+
+static int refuse(const char *noun, struct pl_bytes owner, const struct pl_declared_type *declared,
+                  struct pl_value value, struct pl_reason *why)
+{
+    return pl_reason_set(
+        why, PL_EINVALID, "the %s %.*s of %.*s must be %s, but it is %s%s", noun, NAME(declared->name),
+        NAME(owner), pl_type_phrase(declared->type), pl_type_phrase(value.type),
+        is_meant_as_list(declared, value) ? ". In Lua, an empty list is perilune.list()" : "");
 }
 
 int pl_declared_types_check_item(struct pl_declared_types types, struct pl_bytes table, struct pl_item item,

@@ -11,7 +11,8 @@
  *     table_json.c            the table, field by field
  *     definition_indexes.c    keys, throughput and indexes
  *     definition_triggers.c   triggers
- *     declared_types.c        the types of attributes and arguments
+ *     declared_types.c        the types of attributes
+ *     signature.c             the types of a procedure's arguments and result
  *     definition_fields.c     names, numbers, functions; the sentence about a mistake
  *
  * Each function is told the place at which it reads. It returns 0; PL_ENOMEM; or PL_EINVALID with
@@ -88,7 +89,18 @@ int pl_definition_take_throughput(const struct pl_definition_reader *l,
 int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON *json);
 int pl_definition_take_triggers(const struct pl_definition_reader *l, const cJSON *json);
 
-/** The field "attributes", or a procedure's "args", with its memory in `arena`. Without `json` (NULL) `*out` stays as it is. */
+/** A type such as "S?". The name in `out` stays as it is. */
+int pl_definition_take_type(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                            const cJSON *json, struct pl_declared_type *out);
+
+/** Check the names of an object that has a type under each. */
+int pl_definition_check_typed_names(const struct pl_definition_reader *l,
+                                    const struct pl_definition_place *at, const cJSON *json);
+
+/** For error messages: "a string (S)", or "missing" for 0. */
+const char *pl_type_phrase(enum pl_type type);
+
+/** The field "attributes", with its memory in `arena`. Without `json` (NULL) `*out` stays as it is. */
 int pl_definition_take_types(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                              const cJSON *json, struct pl_arena *arena, struct pl_declared_types *out);
 

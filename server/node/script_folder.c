@@ -4,6 +4,7 @@
 #include "engine/script/imports.h"
 #include "engine/script/pack.h"
 #include "engine/script/require.h"
+#include "engine/script/settings.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -256,4 +257,18 @@ void pl_script_folder_explain(const char *path, struct pl_reason *why)
             return;
         }
     }
+}
+
+int pl_script_settings_read(struct pl_script_settings *settings, const char *path, struct pl_reason *why)
+{
+    struct pl_buf text = { 0 };
+    int rc;
+
+    if (path == NULL)
+        return 0;
+    rc = pl_script_file_read(path, PL_SCRIPT_SETTINGS_BYTES_MAX, &text, why);
+    if (rc == 0)
+        rc = pl_script_settings_parse(settings, path, pl_buf_view(&text), why);
+    pl_buf_deinit(&text);
+    return rc == PL_EIO ? PL_ECONFIG : rc;
 }

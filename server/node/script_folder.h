@@ -20,4 +20,9 @@ void pl_script_folder_explain(const char *path, struct pl_reason *why);
 /** Read a file into the empty `text`. Reading stops once `text` is longer than `bytes_max`. */
 int pl_script_file_read(const char *path, size_t bytes_max, struct pl_buf *text, struct pl_reason *why);
 
+struct pl_script_settings;
+
+/** Replace `settings` by those of a `--script-settings` file, unless `path` is NULL. PL_ECONFIG or PL_ENOMEM. */
+int pl_script_settings_read(struct pl_script_settings *settings, const char *path, struct pl_reason *why);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "engine/script/pack.h"
 #include "model/json/tree.h"
+#include "model/signature.h"
 #include "node/internal.h"
 #include "node/script_folder.h"
 
@@ -11,32 +12,17 @@ int pl_scripts_read(struct pl_scripts *scripts, const char *path, struct pl_reas
     return pl_script_folder_pack(path, &scripts->packed, why);
 }
 
-static int read_settings(const struct pl_node *node, struct pl_script_settings *settings,
-                         struct pl_reason *why)
-{
-    const char *path = node->options.settings.script_settings;
-    struct pl_buf text = { 0 };
-    int rc;
-
-    if (path == NULL)
-        return 0;
-    rc = pl_script_file_read(path, PL_SCRIPT_SETTINGS_BYTES_MAX, &text, why);
-    if (rc == 0)
-        rc = pl_script_settings_parse(settings, path, pl_buf_view(&text), why);
-    pl_buf_deinit(&text);
-    return rc == PL_EIO ? PL_ECONFIG : rc;
-}
-
 int pl_node_read_script_settings(struct pl_node *node, struct pl_reason *why)
 {
-    return read_settings(node, node->script_settings, why);
+    return pl_script_settings_read(node->script_settings, node->options.settings.script_settings, why);
 }
 
 int pl_scripts_read_settings(struct pl_scripts *scripts, const struct pl_node *node, struct pl_reason *why)
 {
     int rc = node->options.settings.script_settings == NULL ? 0 : pl_script_settings_new(&scripts->settings);
 
-    return rc != 0 ? rc : read_settings(node, scripts->settings, why);
+    return rc != 0 ? rc
+                   : pl_script_settings_read(scripts->settings, node->options.settings.script_settings, why);
 }
 
 bool pl_node_script_setting(struct pl_node *node, struct pl_bytes name, struct pl_bytes *value)
@@ -69,6 +55,10 @@ static int describe_procedures(struct pl_scripts *scripts)
         pl_json_add_text(json, "module", procedure->file);
         if (procedure->args.all != NULL)
             pl_declared_types_describe(procedure->args, json, "args");
+        if (pl_signature_is_detailed(procedure->signature)) {
+            pl_value_type_add_schema(&procedure->signature->args, json, "args_schema");
+            pl_value_type_add_schema(procedure->signature->result, json, "result_schema");
+        }
     }
     if (pl_buf_status(&scripts->procedure_names) != 0)
         pl_json_fail(all);

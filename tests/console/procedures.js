@@ -52,3 +52,23 @@ suite("procedures", () => {
     await page.getByText("before_write").waitFor();
   });
 });
+
+const TYPED = `return { procedures = { hold = { result = "S", run = function(_, args) return "held " .. args.kind end, args = {
+  kind = { type = "S", one_of = { "firm", "soft" } }, weeks = { type = "N", integer = true, min = 1 },
+  guests = { type = "L", max = 2, of = { type = "M", fields = { Name = "S", Age = "N?" } } },
+} } } }`;
+
+suite("a procedure with nested types", () => {
+  const at = sharedPage(() => startNode("--scripts", folderWith({ "hold.lua": TYPED })));
+
+  it("shows its rules, and begins with arguments that keep them", async () => {
+    const { page } = at;
+    await visit(page, "#/procedures/hold");
+    await eventually(() => cellsOf(page, "Declared types"), [
+      ["guests", "array, length at most 2"], ["guests[]", "object"], ["guests[].Age", "number, optional"], ["guests[].Name", "string"],
+      ["kind", '"firm" or "soft"'], ["weeks", "integer, at least 1"], ["(result)", "string"],
+    ]);
+    await press(page, "Call");
+    await page.getByText("held firm").waitFor();
+  });
+});

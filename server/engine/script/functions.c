@@ -10,6 +10,7 @@
 #include "engine/script/sandbox.h"
 #include "engine/script/sentence.h"
 #include "engine/script/spelling.h"
+#include "model/signature.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -724,6 +725,27 @@ static int routine_body(lua_State *L)
     return 0;
 }
 
+static int run_with_signature(struct call *call, const struct pl_routine *routine)
+{
+    const struct pl_signature *signature = routine->signature;
+    struct pl_reason problem;
+    struct pl_signature_check check = { .procedure = routine->name,
+                                        .arena = call->routine->arena,
+                                        .why = call->why };
+    int rc = signature->refines_args ? pl_signature_check_args(signature, &check, &call->routine->args) : 0;
+
+    call->routine->has_wrong_args = rc == PL_EINVALID;
+    if (rc == 0)
+        rc = run(call, routine_body);
+    if (rc != 0 || signature->result == NULL)
+        return rc;
+    check.why = &problem;
+    rc = pl_signature_check_result(signature, &check, &call->routine->result);
+    return rc != PL_EINVALID ? rc
+                             : pl_reason_set(call->why, PL_ESCRIPT, "%s:%u: %s", routine->file, routine->line,
+                                             problem.text);
+}
+
 int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
@@ -744,5 +766,8 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
     arguments->has_wrong_args =
         routine->args.count > 0 &&
         pl_declared_types_check_args(routine->args, pl_str(routine->name), arguments->args, why) != 0;
-    return arguments->has_wrong_args ? PL_EINVALID : run(&call, routine_body);
+    if (arguments->has_wrong_args)
+        return PL_EINVALID;
+    return pl_signature_is_detailed(routine->signature) ? run_with_signature(&call, routine)
+                                                        : run(&call, routine_body);
 }

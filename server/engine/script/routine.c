@@ -3,6 +3,7 @@
 
 #include "model/definition_reader.h"
 #include "model/json/tree.h"
+#include "model/signature.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,10 +103,10 @@ static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *
 static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct pl_routine *out,
                           struct pl_reason *why)
 {
-    static const char *const known[] = { "args", "run", NULL };
+    static const char *const known[] = { "args", "run", "result", NULL };
     struct pl_definition_reader reader = { .functions = true, .why = why };
     struct pl_definition_place all = { .name = "procedures" }, at = { .outer = &all, .name = out->name },
-                               args = { .outer = &at, .name = "args" }, run = { .outer = &at, .name = "run" };
+                               run = { .outer = &at, .name = "run" };
     int rc;
 
     if (is_function(procedure))
@@ -115,15 +116,18 @@ static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct
         return pl_definition_wrong(
             &reader, &at,
             "expected a function, or a table with args and run: write \"run =\" before the function");
-    if (pl_json_get(procedure, "args") == NULL)
+    if (pl_json_get(procedure, "args") == NULL && pl_json_get(procedure, "result") == NULL)
         return pl_definition_wrong(&reader, &at, "expected a function%s",
                                    cJSON_IsObject(procedure) ? ", or a table with args and run" : "");
     rc = pl_definition_check_fields(&reader, &at, procedure, known);
     if (rc == 0)
         rc = pl_definition_check_function(&reader, &run, pl_json_get(procedure, "run"));
-    return rc != 0
-               ? rc
-               : pl_definition_take_types(&reader, &args, pl_json_get(procedure, "args"), arena, &out->args);
+    if (rc != 0)
+        return rc;
+    out->signature = pl_arena_alloc(arena, sizeof *out->signature);
+    if (out->signature == NULL)
+        return PL_ENOMEM;
+    return pl_signature_read(&reader, &at, procedure, arena, &out->args, out->signature);
 }
 
 static int read_routine(const cJSON *value, enum pl_routine_kind kind, struct pl_arena *arena,

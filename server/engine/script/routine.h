@@ -17,8 +17,9 @@ enum { PL_ROUTINE_NAME_MAX = 64 };
 struct pl_routine {
     enum pl_routine_kind kind;
     char name[PL_ROUTINE_NAME_MAX + 1];
-    struct pl_declared_types args; /* of a procedure; `all` is NULL if it is a plain function */
-    struct pl_cron cron;           /* the schedule of a job */
+    struct pl_declared_types args;  /* of a procedure; `all` is NULL if it declares none */
+    struct pl_signature *signature; /* NULL for a job or a plain function */
+    struct pl_cron cron;            /* the schedule of a job */
     bool has_schedule;
     char zone[PL_ZONE_NAME_MAX + 1];     /* of the schedule; empty: UTC. This machine may lack it */
     uint32_t retries;                    /* how often a job's failed run is repeated */
@@ -38,7 +39,7 @@ struct pl_routine {
 struct pl_routines {
     struct pl_routine *all;
     uint32_t count;
-    struct pl_arena arena; /* for their `args` */
+    struct pl_arena arena; /* for their `args` and `signature` */
 };
 
 /** The field of a module that holds routines of this kind: "procedures" or "jobs". */

@@ -14,6 +14,7 @@
 #include "engine/script/variables.h"
 #include "engine/script/zones.h"
 #include "model/refusal.h"
+#include "model/signature.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -455,6 +456,8 @@ pl_feature_set pl_script_features(const struct pl_script *script)
                 features |= PL_FEATURE_GLOBAL_TABLES;
             if (routines->all[j].kind == PL_ROUTINE_JOB &&
                 (!routines->all[j].has_schedule || routines->all[j].zone[0] != '\0'))
+                features |= PL_FEATURE_DEFINITIONS_4;
+            if (pl_signature_is_detailed(routines->all[j].signature))
                 features |= PL_FEATURE_DEFINITIONS_4;
             if (routines->all[j].args.all != NULL)
                 features |= PL_FEATURE_DECLARED_TYPES;

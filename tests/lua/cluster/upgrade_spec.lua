@@ -326,7 +326,11 @@ describe("a cluster of the previous release #long", function()
     run "mkdir -p scripts/lua_modules/share/lua/5.4 && echo 'return 7' >scripts/lua_modules/share/lua/5.4/seven.lua"
     write ""
     cluster.wait_until("the reload", function() return nodes.n1:shell("-c", "RELOAD") == "OK\n" end)
-    for _, prologue in ipairs { "local function _() require 'seven' end", "require('se' .. 'ven')" } do
+    for _, prologue in ipairs { "local function _() require 'seven' end", "require('se' .. 'ven')",
+      "local function _() perilune.refuse { code = 'c' } end",
+      "do return { procedures = { run = { result = 'N', run = function() end } } } end",
+      "do return { procedures = { run = { args = { name = { type = 'S' } }, run = function() end } } } end",
+      "require 'seven'" } do
       write(prologue)
       refused("n1", "RELOAD", "the feature definitions-4 cannot be enabled while node n3")
     end

@@ -22,7 +22,7 @@ local WITHOUT_COLUMN = {
   ["it only reports"] = "version help top TABLES DESCRIBE NODES STATS HEALTH METRICS PROBLEMS HELP",
   ["it concerns only one connection"] = "PING HELLO AUTH WHOAMI ORDER SYNC QUIT CLIENTS",
   ["it changes only what is logged"] = "CONFIG",
-  ["it touches no existing database"] = "new local key secret",
+  ["it touches no existing database"] = "new local key secret openapi",
 }
 
 local function set_of(text, pattern, prefix, set)

@@ -131,7 +131,9 @@ function MAKERS.Orders(form)
       ByShelf = has_module and { partition_key = "Shelf:S", version = 1,
         project = definitions.versioned_projection(1) } or nil,
     },
-    procedures = { double = { args = { n = "N" }, run = code "function(_, args) return { twice = args.n * 2 } end" } },
+    procedures = { double = { args = { n = "N" }, run = code "function(_, args) return { twice = args.n * 2 } end" },
+      typed = { args = { n = { type = "N", max = 5 } }, result = "L",
+        run = code "function(_, args) return args.n > 0 and {} or perilune.refuse { code = 'low', data = 1 } end" } },
     triggers = triggers(form), jobs = jobs(), regions = form == "global" and { "us", "eu" } or nil,
   }, {
     { Org = "shop", Id = "a", City = "Oslo", Rank = 2, Total = 5, At = { 3, 4 }, Title = "TEA", Secret = "s" },

@@ -526,6 +526,13 @@ add("procedures.double.run", doubles, { instead = definitions.code "function() e
 add("procedures.double.args", function(db, name)
   db.here:refuses("must be a number", 'CALL %s_double {"n":"2"}', name)
 end, { instead = { n = "S" } })
+add("procedures.typed.args: a range", function(db, name)
+  db.here:refuses("must be at most 5", 'CALL %s_typed {"n":6}', name)
+end, { instead = { n = "N" } })
+add("procedures.typed.result", function(db, name) same("OK []", (db.here:ask('CALL %s_typed {"n":1}', name))) end)
+add("procedures.typed.run: a refusal with a code", function(db, name)
+  same({ '{"refusal":{"code":"low","data":1}}' }, (select(2, db.here:ask('CALL %s_typed {"n":0} ELSE REFUSAL', name))))
+end, { instead = definitions.code "function() perilune.refuse 'low' end" })
 
 -- ---- storage settings ----
 

@@ -107,7 +107,7 @@ local FOLDERS = {
   { "cli/local", "storage/disk", "protocol/dynamo", "daemon/local", "daemon", "cli/format", "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
     "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
-    "cli/cluster", "cli/top", "cli/transfer", "cli/archive", "cli/copy", "cli/local" },
+    "cli/cluster", "cli/top", "cli/transfer", "cli/archive", "cli/copy", "cli/local", "engine/script", "node/replica" },
 }
 
 local function part_of(folder)
