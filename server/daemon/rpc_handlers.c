@@ -9,6 +9,7 @@
 #include "daemon/http/api_call.h"
 #include "daemon/line/problems.h"
 #include "daemon/line/request.h"
+#include "daemon/line/waiting_call.h"
 #include "daemon/rpc/named.h"
 #include "daemon/rpc/port.h"
 #include "daemon/rpc_operation.h"
@@ -59,6 +60,8 @@ static void answer_line(struct pl_rpc_server *c, struct pl_request *request, siz
 {
     struct pl_rpc_reply reply = { .outcome = pl_request_outcome(request) };
 
+    if (request->wants_working_time && reply.outcome != PL_OUTCOME_REFUSED)
+        pl_waiting_call_write_time(&request->op, pl_rpc_server_out(c));
     if (reply.outcome != PL_OUTCOME_REFUSED)
         pl_request_write_reply(request, pl_rpc_server_out(c));
     if (!pl_rpc_server_try_reply(c, begun, request->number, reply)) {
@@ -101,7 +104,7 @@ static void line_done(struct pl_request *request)
 
 /* Reads are not deferred: unless it is parked, each is answered before the next begins, so unsent replies can hold the link in time. */
 static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_line *line,
-                     struct pl_bytes modules)
+                     struct pl_bytes body)
 {
     struct pl_request *request = pl_request_take(pl_rpc_server_loop(c));
     size_t begun;
@@ -111,7 +114,9 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
         return;
     }
     request->line = *line;
-    request->modules = modules;
+    request->modules = body;
+    request->wants_working_time =
+        line->verb == &pl_verbs[PL_VERB_CALL] && pl_bytes_equal(body, pl_str(PL_WORKING_TIME_REQUEST));
     request->is_from_node = true;
     request->is_broadcast = pl_rpc_server_term(c) == PL_RPC_ANY_TERM;
     request->link = pl_rpc_server_link(c);
@@ -284,8 +289,7 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
              pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
         rc = serve_line(c, frame->request, &asked, why); /* see broadcast.h */
     else if (asked.protocol == PL_RPC_LINE && term == PL_RPC_ANY_TERM && asked.body.len > 0)
-        rc =
-            serve_line(c, frame->request, &asked, why); /* only RELOAD has a body: see daemon/line/reload.h */
+        rc = serve_line(c, frame->request, &asked, why); /* a RELOAD: see daemon/line/reload.h */
     else if (term != pl_role_lead_term(port->role))
         pl_rpc_server_fail(c, frame->request, PL_ENOTLEADER, NULL);
     else if (asked.protocol == PL_RPC_OPERATION)

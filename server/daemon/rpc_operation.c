@@ -5,6 +5,7 @@
 #include "daemon/forward/remote_operation.h"
 #include "daemon/forward/stamped.h"
 #include "daemon/line/request.h"
+#include "daemon/line/waiting_call.h"
 #include "daemon/region/region_poll.h"
 #include "daemon/rpc/port.h"
 #include "engine/execute/read_set.h"
@@ -102,6 +103,8 @@ static void done(struct pl_operation *op)
 
     pl_request_end_hold(request, request->frame_bytes);
     begun = pl_rpc_server_begin_reply(request->owner);
+    if (op->name == PL_OP_CALL)
+        pl_waiting_call_note_time(op);
     if (op->plan.has_waited)
         pl_router_read_after_wait(pl_rpc_server_port(request->owner)->router, op);
     answer(request, begun);

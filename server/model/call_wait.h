@@ -48,6 +48,20 @@ static inline void pl_call_set_wait_ms(struct pl_operation *call, uint32_t wait_
     call->asked.walk.limit = wait_ms;
 }
 
+/**
+ * The *working time* of such a call that has its reply: its time at the node that has run it, without the time in which
+ * it was parked. It travels in a field that an older release ignores in a CALL. 0: it is not known.
+ */
+static inline uint64_t pl_call_working_ns(const struct pl_operation *call)
+{
+    return call->reply.scanned;
+}
+
+static inline void pl_call_set_working_ns(struct pl_operation *call, uint64_t working_ns)
+{
+    call->reply.scanned = working_ns;
+}
+
 /** Ask for an interruption if the call has reached a group that lacks its key, so that the sender can choose a better one. */
 static inline void pl_call_allow_redirect(struct pl_operation *call)
 {

@@ -11,6 +11,7 @@ add_library(pl_daemon_http STATIC
   endpoint.c
   exchange.c
   http_connection.c
+  http_metrics.c
   http_shared.c
   local_endpoint.c
   procedure_endpoint.c

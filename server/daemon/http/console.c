@@ -2,6 +2,7 @@
 #include "daemon/http/console.h"
 
 #include "daemon/http/endpoint.h"
+#include "daemon/http/http_metrics.h"
 #include "daemon/http/local_endpoint.h"
 #include "daemon/http/web_origin.h"
 #include "daemon/line/line_call.h"
@@ -223,6 +224,7 @@ static bool verify(struct pl_exchange *x)
         return true;
     if (refusal.key_id.len > 0)
         pl_audit_wrong_key(loop_of(x), &x->client->link, refusal.key_id);
+    pl_http_metrics_count_refusal(x->client, x, refusal.type);
     pl_buf_append_format(scratch(x), "ERR %s %.*s\n", refusal.type, (int)strcspn(refusal.sentence, "\r\n"),
                          refusal.sentence);
     answer_with(x, 200, PLAIN, scratch(x));
@@ -286,6 +288,7 @@ static bool admit(struct pl_exchange *x)
     if (check_origin(x, &why) != 0) {
         pl_log(loop_of(x)->options.logger, PL_LOG_WARN, "refused a web page", "%.*s may not use the console",
                (int)origin.len, origin.len > 0 ? origin.data : "");
+        pl_http_metrics_count_refusal(x->client, x, pl_error_code(PL_EDENIED));
         answer_error(x, 403, PL_EDENIED, &why);
         return false;
     }

@@ -79,6 +79,8 @@ static void finish(struct connection *c, struct pl_bytes error_type)
                                               .needs_names = true };
 
         pl_request_meter_count(meter, &metered);
+        for (const struct pl_dax_table *table = c->call.tables; c->call.part_count > 1 && table != NULL;)
+            pl_request_meter_count_table(meter, &metered, pl_dax_take_table_name(&table));
     }
     pl_dax_call_reset(&c->call);
     c->state = IDLE;
@@ -320,6 +322,13 @@ static void count_gathered(struct connection *c, size_t len)
 /* Nobody knows where the next request begins. */
 static void close_with_error(struct connection *c, const char *type, const char *message)
 {
+    struct pl_metered_request metered = { .client = &c->client,
+                                          .protocol = PL_METERED_DAX,
+                                          .index = PL_DYNAMO_CALL_TOTAL,
+                                          .error_code = pl_str(type) };
+
+    if (c->client.loop->options.meter != NULL)
+        pl_request_meter_count(c->client.loop->options.meter, &metered);
     count_gathered(c, 0);
     pl_dax_write_error(out(c), type, message);
     pl_client_finish(&c->client);

@@ -3,6 +3,7 @@
 
 #include "daemon/forward/forward.h"
 #include "daemon/http/console.h"
+#include "daemon/http/http_metrics.h"
 #include "daemon/http/local_endpoint.h"
 #include "daemon/http/procedure_endpoint.h"
 #include "daemon/line/line_call.h"
@@ -19,18 +20,6 @@ static struct pl_loop *loop_of(const struct pl_exchange *x)
 static struct pl_http_shared *shared(const struct pl_exchange *x)
 {
     return loop_of(x)->http_shared;
-}
-
-/* The body of a failure begins with {"__type":"prefix#Code", unless there was no memory for it. */
-static struct pl_bytes error_code_of(const struct pl_dynamo_request *call)
-{
-    const char *hash;
-
-    if (call->status == 200)
-        return pl_str("");
-    hash = call->body.len == 0 ? NULL : memchr(call->body.data, '#', call->body.len);
-    return hash == NULL ? pl_str(pl_error_code(PL_ENOMEM))
-                        : pl_bytes(hash + 1, call->body.len - (size_t)(hash + 1 - call->body.data));
 }
 
 static struct pl_bytes table_in_input(const struct pl_dynamo_request *call)
@@ -50,48 +39,6 @@ static const struct pl_dynamo_node *tables_of_batch(const struct pl_dynamo_reque
                : NULL;
 }
 
-/* A call that was denied, or that a cache has passed on, has no operation. */
-static void name_subject(const struct pl_dynamo_request *call, struct pl_metered_request *metered)
-{
-    const struct pl_operation *op = &call->op;
-
-    if (op->name == PL_OP_CALL) {
-        metered->kind = PL_TALLY_PROCEDURE;
-        metered->name = op->asked.procedure;
-    } else if (op->name <= PL_OP_SEARCH && op->plan.table != NULL) {
-        metered->table = op->plan.table;
-        return;
-    } else {
-        metered->name = (op->child_count > 0 ? &op->children[0] : op)->asked.table_name;
-    }
-    if (metered->name.len == 0)
-        metered->name = tables_of_batch(call) != NULL ? tables_of_batch(call)->name : table_in_input(call);
-    metered->needs_names = call->call != NULL && (call->call == &pl_dynamo_execute_statement ||
-                                                  pl_dynamo_effect_of(call) == PL_DYNAMO_ITEM_READ ||
-                                                  pl_dynamo_effect_of(call) == PL_DYNAMO_ITEM_WRITE ||
-                                                  pl_dynamo_effect_of(call) == PL_DYNAMO_PAGE_READ);
-}
-
-static void count_call(struct pl_exchange *x, struct pl_bytes error_code)
-{
-    struct pl_request_meter *meter = loop_of(x)->options.meter;
-    const struct pl_dynamo_request *call = &x->call.dynamo;
-    struct pl_metered_request metered = { .client = x->client,
-                                          .protocol = PL_METERED_HTTP,
-                                          .index = x->call_index,
-                                          .error_code = error_code,
-                                          .duration_ns = uv_hrtime() - x->began_ns };
-
-    x->began_ns = 0;
-    name_subject(call, &metered);
-    pl_request_meter_count(meter, &metered);
-    if (metered.table != NULL)
-        return;
-    pl_request_meter_count_children(meter, &metered, &call->op);
-    for (const struct pl_dynamo_node *table = tables_of_batch(call); table != NULL; table = table->next)
-        pl_request_meter_count_table(meter, &metered, table->name);
-}
-
 void pl_endpoint_describe(const struct pl_exchange *x, struct pl_client_activity *out)
 {
     const struct pl_dynamo_request *call = &x->call.dynamo;
@@ -108,7 +55,7 @@ void pl_endpoint_describe(const struct pl_exchange *x, struct pl_client_activity
 static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes content_type, struct pl_bytes body)
 {
     if (x->began_ns != 0)
-        count_call(x, error_code_of(&x->call.dynamo));
+        pl_http_metrics_count_call(x, 0);
     x->reply.status = status;
     x->reply.content_type = content_type;
     x->answer = body;
@@ -158,6 +105,7 @@ static void redirect_to_console(struct pl_exchange *x)
 
 static void answer_not_found(struct pl_exchange *x)
 {
+    pl_http_metrics_count_status(x->client, x, 404);
     answer(x, 404, pl_bytes(NULL, 0), pl_str("<UnknownOperationException/>\n"));
 }
 
@@ -278,7 +226,7 @@ static void conclude(struct pl_exchange *x)
 static void fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
 {
     if (x->began_ns != 0) /* while the call still has its names */
-        count_call(x, pl_str(pl_error_code(rc)));
+        pl_http_metrics_count_call(x, rc);
     pl_dynamo_request_reset(&x->call.dynamo);
     pl_dynamo_fail(&x->call.dynamo, rc, why);
     /* Behind a name of several nodes the next connection may meet one that is not cut off. */
@@ -432,7 +380,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     struct pl_sigv4_refusal refusal;
 
     if (loop_of(x)->options.meter != NULL) {
-        x->began_ns = uv_hrtime();
+        x->began_ns = pl_client_read_ns(x->client);
         x->call_index = pl_dynamo_call_index(target);
     }
     if (loop_of(x)->options.backend != NULL && is_from_cache(&x->head)) {
@@ -495,6 +443,7 @@ void pl_endpoint_refuse(struct pl_exchange *x, unsigned status)
 {
     static const struct pl_reason broken = { "The request's body could not be unpacked" };
 
+    pl_http_metrics_count_status(x->client, x, status);
     if (status != 500) {
         answer(x, status, pl_bytes(NULL, 0), pl_bytes(NULL, 0));
         return;

@@ -4,6 +4,7 @@
 #include "daemon/http/console.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/http/exchange.h"
+#include "daemon/http/http_metrics.h"
 #include "daemon/http/procedure_endpoint.h"
 #include "daemon/http/web_origin.h"
 #include "daemon/line/line_call.h"
@@ -73,12 +74,13 @@ static void refuse(struct pl_http_connection *c, unsigned status)
     struct pl_buf more = { 0 };
 
     pl_http_shared_write_request_id(shared(c), id);
-    reply.request_id = pl_bytes(id, sizeof id);
+    reply.request_id = c->client.request_id = pl_bytes(id, sizeof id);
+    pl_http_metrics_count_status(&c->client, c->exchange, status);
     name_limits(c, status, &more);
     reply.more = pl_buf_view(&more);
     pl_http_write_head(out(c), &reply);
     pl_buf_deinit(&more);
-    drop_gathered(&c->client);
+    drop_gathered(&c->client); /* which also forgets the ID */
     pl_client_finish(&c->client);
 }
 
@@ -180,6 +182,7 @@ static void refuse_page(struct pl_http_connection *c, struct pl_exchange *x)
 
     pl_log(c->client.loop->options.logger, PL_LOG_WARN, "refused a web page", "%.*s is not in --http-origins",
            (int)origin.len, origin.data);
+    pl_http_metrics_count_refusal(&c->client, x, pl_error_code(PL_EDENIED));
     if (pl_procedure_endpoint_is_for(x)) {
         pl_procedure_endpoint_fail(x, PL_EDENIED, &why);
         return;
@@ -253,8 +256,10 @@ static unsigned begin(struct pl_http_connection *c, struct pl_bytes in, size_t h
     x->client = &c->client;
     x->answered = pl_http_connection_answer;
     status = pl_http_head_read(&x->head, pl_bytes(in.data, head_len));
-    if (status != 0)
+    if (status != 0) {
+        drop_gathered(&c->client); /* so that nobody looks at half a head */
         return status;
+    }
     if (x->head.content_length > shared(c)->options->body_bytes_max)
         return 413;
     *used = head_len;
@@ -337,6 +342,16 @@ static size_t receive(struct pl_http_connection *c, struct pl_bytes in)
     return used;
 }
 
+static bool waits_for_work(const struct pl_http_connection *c)
+{
+    const struct pl_line_call *line = c->running ? c->exchange->line_call : NULL;
+    struct pl_client_activity activity = { .state = PL_CLIENT_RUNS };
+
+    if (line != NULL)
+        pl_line_call_describe(line, &activity);
+    return c->running ? activity.state == PL_CLIENT_RUNS : c->client.deferred;
+}
+
 /* A client with many requests delays the others by this time at most. */
 enum { SLICE_NS = 5 * 1000 * 1000 };
 
@@ -361,6 +376,7 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
             break;
         }
     }
+    client->backlog_ns = used < in.len && waits_for_work(c) ? pl_client_read_ns(client) : 0;
     return used;
 }
 

@@ -95,8 +95,7 @@ static struct pl_bytes name_of(const struct pl_exchange *x)
     return pl_bytes(path.data + strlen(ROOT), path.len - strlen(ROOT));
 }
 
-/* A call that runs is counted as its line is. One that never becomes a line is counted here. */
-static void refuse_with_code(struct pl_exchange *x, unsigned status, const char *code, const char *message)
+void pl_procedure_endpoint_count_refusal(const struct pl_exchange *x, const char *code)
 {
     struct pl_metered_request metered = { .client = x->client,
                                           .protocol = PL_METERED_LINE,
@@ -108,6 +107,11 @@ static void refuse_with_code(struct pl_exchange *x, unsigned status, const char 
     pl_client_set_key(x->client, x->call.dynamo.access.key);
     if (loop_of(x)->options.meter != NULL)
         pl_request_meter_count(loop_of(x)->options.meter, &metered);
+}
+
+static void refuse_with_code(struct pl_exchange *x, unsigned status, const char *code, const char *message)
+{
+    pl_procedure_endpoint_count_refusal(x, code);
     answer_error(x, status, pl_str(code), pl_str(message), pl_str(""));
 }
 

@@ -16,6 +16,9 @@ bool pl_procedure_endpoint_is_for(const struct pl_exchange *exchange);
 /** As pl_endpoint_serve(). */
 void pl_procedure_endpoint_serve(struct pl_exchange *exchange, struct pl_bytes body);
 
+/** Count a call that never becomes a line. One that runs is counted as its line is. */
+void pl_procedure_endpoint_count_refusal(const struct pl_exchange *exchange, const char *code);
+
 /** Answer with an error. `why` may be NULL. */
 void pl_procedure_endpoint_fail(struct pl_exchange *exchange, int rc, const struct pl_reason *why);
 

@@ -83,14 +83,12 @@ static void add_row(struct tour *tour, const struct pl_client *client)
     struct pl_json_writer w = { .out = &tour->text };
     struct row row = { .id = client->id, .offset = tour->text.len };
     uint64_t now_ms = uv_now(&client->loop->uv);
-    struct pl_remote remote;
 
-    pl_link_remote(&client->link, &remote);
     pl_json_begin_object(&w, NULL);
     pl_json_put_uint(&w, "id", client->id);
     pl_json_put_text(&w, "protocol", client->kind->protocol);
-    pl_json_put_text(&w, "address", remote.host);
-    pl_json_put_uint(&w, "port", remote.port);
+    pl_json_put_text(&w, "address", client->remote.host);
+    pl_json_put_uint(&w, "port", client->remote.port);
     if (client->key != NULL)
         pl_json_put_bytes(&w, "key", client->key->id);
     pl_json_put_uint(&w, "age_ms", since(now_ms, client->opened_ms));

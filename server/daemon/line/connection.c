@@ -730,12 +730,28 @@ static void answer_waiting_gets(struct pl_loop *loop)
         pl_router_flush(loop->router);
 }
 
+/* Of a connection with input left. See `backlog_ns`. */
+static bool waits_for_work(const struct pl_connection *c)
+{
+    const struct pl_client *client = &c->client;
+
+    if (!client->blocked)
+        return client->deferred;
+    if (c->tail != NULL || c->backup != NULL)
+        return false;
+    if (client->in_order)
+        return c->first != NULL && !pl_line_waits_on_purpose(c->first);
+    return client->waiting_calls == 0 &&
+           (client->in_flight >= loop_of(c)->options.settings.in_flight_max || has_forwarded_enough(c));
+}
+
 static size_t consume(struct pl_client *client, struct pl_bytes in)
 {
     struct pl_connection *c = of_client(client);
-    uint64_t start_ns = c->read_ns = uv_hrtime();
+    uint64_t start_ns = uv_hrtime();
     size_t used = 0, len;
 
+    c->read_ns = client->backlog_ns != 0 ? client->backlog_ns : start_ns;
     ignore_if_abandoned(c);
     for (uint32_t lines = 1; used < in.len && !client->ignores_input; lines++) {
         len = consume_line(c, pl_bytes(in.data + used, in.len - used));
@@ -749,6 +765,7 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
             break;
         }
     }
+    client->backlog_ns = used < in.len && waits_for_work(c) ? c->read_ns : 0;
     return used;
 }
 

@@ -62,7 +62,7 @@ static int run_request(struct pl_line_call *call, const struct pl_line *line)
     request->guest = call->guest;
     request->eval = &call->eval;
     request->deferrable = request->may_park = true;
-    request->began_ns = uv_hrtime();
+    request->began_ns = pl_client_read_ns(client);
     request->done = came_back;
     request->owner = call;
     call->request = request;
@@ -156,6 +156,7 @@ void pl_line_call_run(struct pl_line_call *call, struct pl_bytes text)
     if (rc == 0)
         return;
     pl_line_write_error(&call->reply, line.tag, rc, &why);
+    pl_request_meter_refuse_line(call->auth.client, line.verb, rc);
     call->done(call);
 }
 

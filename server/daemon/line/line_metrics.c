@@ -38,7 +38,7 @@ void pl_line_describe_request(const struct pl_request *request, struct pl_client
 {
     const struct pl_verb *verb = request->line.verb;
 
-    out->state = request->waits || (verb->flags & PL_VERB_LONG_POLL) != 0 ? PL_CLIENT_WAITS : PL_CLIENT_RUNS;
+    out->state = pl_line_waits_on_purpose(request) ? PL_CLIENT_WAITS : PL_CLIENT_RUNS;
     out->operation = verb->word;
     out->kind = kind_of(verb);
     out->began_ns = request->began_ns;
@@ -86,6 +86,8 @@ __attribute__((noinline)) static void count(struct pl_request_meter *meter, cons
                                           .index = (uint32_t)(verb - pl_verbs),
                                           .error_code = error_code_of(request),
                                           .duration_ns = uv_hrtime() - request->began_ns,
+                                          .is_untimed =
+                                              request->is_untimed || (verb->flags & PL_VERB_LONG_POLL) != 0,
                                           .kind = kind_of(verb),
                                           .needs_names = verb->kind == PL_VERB_OPERATION };
     bool has_children = op->child_count > 0 && has_line(request);

@@ -13,6 +13,11 @@ void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_r
 /** A line that is no `struct pl_request` was answered with `rc`. `verb` may be NULL. */
 void pl_request_meter_refuse_line(struct pl_client *client, const struct pl_verb *verb, int rc);
 
+static inline bool pl_line_waits_on_purpose(const struct pl_request *request)
+{
+    return request->waits || (request->line.verb->flags & PL_VERB_LONG_POLL) != 0;
+}
+
 /* For the `describe` of a client's kind. */
 void pl_line_describe_request(const struct pl_request *request, struct pl_client_activity *out);
 void pl_line_describe_tail(const struct pl_tail *tail, struct pl_client_activity *out);

@@ -542,6 +542,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
         forward->request.head = pl_buf_view(&request->text);
     if (is_verb(request, PL_VERB_RELOAD))
         forward->request.body = pl_buf_view(&request->answer);
+    if (request->is_attempt)
+        forward->request.body = pl_str(PL_WORKING_TIME_REQUEST);
     pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);
 }
 

@@ -27,14 +27,15 @@ struct pl_request {
     struct pl_buf *rows;               /* they are appended within pl_request_run(), or just before `done` */
     struct pl_auth *authenticated;     /* whose key must allow the request; NULL: nothing is checked */
     const struct pl_loop_guest *guest; /* whose tables it uses; NULL: those of the loop's node */
-    const unsigned *eval;  /* replaces the loop's setting, which is for the line port; may be NULL */
-    bool is_from_node;     /* which has checked what its client may do */
-    bool is_attempt;       /* of a waiting call (waiting_call.h) */
-    bool may_redirect;     /* see pl_call_allow_redirect() */
-    uint32_t wait_left_ms; /* of an attempt: it replaces the time in the line's WAIT clause */
-    bool is_broadcast;     /* another node has sent it to all (broadcast.h) */
-    bool deferrable;       /* a GET may wait for the end of the turn */
-    bool may_park;         /* it may wait for the disk elsewhere (node/router/parking.h) */
+    const unsigned *eval;    /* replaces the loop's setting, which is for the line port; may be NULL */
+    bool is_from_node;       /* which has checked what its client may do */
+    bool is_attempt;         /* of a waiting call (waiting_call.h) */
+    bool may_redirect;       /* see pl_call_allow_redirect() */
+    uint32_t wait_left_ms;   /* of an attempt: it replaces the time in the line's WAIT clause */
+    bool wants_working_time; /* see waiting_call.h */
+    bool is_broadcast;       /* another node has sent it to all (broadcast.h) */
+    bool deferrable;         /* a GET may wait for the end of the turn */
+    bool may_park;           /* it may wait for the disk elsewhere (node/router/parking.h) */
     struct pl_operation_sequence *sequence; /* see struct pl_operation */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
@@ -64,6 +65,7 @@ struct pl_request {
     bool is_scattered; /* see scatter.h. Its rows wait in `answer` */
     bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
     bool waits;        /* it is a call with WAIT (waiting_call.h) */
+    bool is_untimed;   /* such a call whose working time is not known */
     bool kept;         /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
     struct pl_buf

@@ -61,6 +61,7 @@ struct waiting_call {
     struct pl_request *request; /* the client's, which gets the reply */
     struct pl_request *attempt; /* the one that is under way */
     uint64_t began_ns, deadline_ns;
+    uint64_t working_ns;       /* of the attempts that have ended (model/call_wait.h) */
     struct pl_bytes procedure; /* a view into the request's `text` */
     uint32_t attempts;
     uint32_t unsure_attempts; /* with an unknown outcome, since the token was last found unused */
@@ -82,13 +83,62 @@ static void count_memory(struct pl_loop *loop, size_t bytes)
 static void free_call(struct waiting_call *call)
 {
     struct pl_request *request = call->request;
+    uint64_t waited_ns = uv_hrtime() - call->began_ns;
 
-    request->began_ns = uv_hrtime(); /* so that the latency metrics leave out the wait */
+    /* The metrics leave out the time in which it was parked. */
+    request->began_ns += waited_ns > call->working_ns ? waited_ns - call->working_ns : 0;
     count_memory(request->loop, request->loop->waiting_share.total_bytes - bytes_of(request));
     call->client->waiting_calls--;
     call->client->parked_calls -= call->counts_as_parked;
     pl_list_remove(&call->link);
     free(call);
+}
+
+/* --- the working time --- */
+
+/* Before a forwarded reply: a byte with which no line begins, and the nanoseconds as a little-endian u64. */
+enum { TIME_MARK = 1, TIME_BYTES = 9 };
+
+void pl_waiting_call_note_time(struct pl_operation *op)
+{
+    const struct pl_wait *wait = op->plan.commit != NULL ? pl_procedure_call_of(op)->wait : NULL;
+    uint64_t total_ns;
+
+    if (wait == NULL)
+        return;
+    total_ns = pl_clock_monotonic_ns(&wait->clock) - wait->began_ns;
+    pl_call_set_working_ns(op, total_ns > wait->total_parked_ns ? total_ns - wait->total_parked_ns : 1);
+}
+
+void pl_waiting_call_write_time(struct pl_operation *op, struct pl_buf *out)
+{
+    char bytes[TIME_BYTES] = { TIME_MARK };
+
+    pl_waiting_call_note_time(op);
+    pl_put_le64(bytes + 1, pl_call_working_ns(op));
+    pl_buf_append(out, bytes, sizeof bytes);
+}
+
+/* 0: the reply has none. */
+static uint64_t take_working_ns(struct pl_buf *reply)
+{
+    uint64_t working_ns;
+
+    if (reply->len < TIME_BYTES || reply->data[0] != TIME_MARK)
+        return 0;
+    working_ns = pl_get_le64(reply->data + 1);
+    pl_buf_consume(reply, TIME_BYTES);
+    return working_ns;
+}
+
+/* An origin, or a leader of an older release, reports no time. An attempt that has none left cannot be parked. */
+static void add_working_time(struct waiting_call *call)
+{
+    const struct pl_request *attempt = call->attempt;
+
+    call->working_ns +=
+        attempt->wait_left_ms == 0 ? uv_hrtime() - attempt->began_ns : pl_call_working_ns(&attempt->op);
+    call->request->is_untimed = call->working_ns == 0;
 }
 
 /* --- the end of an attempt --- */
@@ -145,6 +195,7 @@ static bool end_attempt(struct waiting_call *call)
 {
     bool has_reply = take_outcome(call);
 
+    add_working_time(call);
     pl_request_release(call->attempt);
     call->attempt = NULL;
     return has_reply;
@@ -167,13 +218,16 @@ static void attempt_ended(struct waiting_call *call)
 static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason *why)
 {
     struct pl_request *attempt = pl_container_of(forward, struct pl_request, forward);
+    struct waiting_call *call = attempt->owner;
 
+    if (rc == 0 && !attempt->is_rpc)
+        call->working_ns += take_working_ns(&attempt->reply);
     if (rc == 0)
         rc = pl_request_complete_forward(attempt);
     attempt->written = rc == 0;
     if (rc != 0)
         pl_operation_fail(&attempt->op, rc, why);
-    attempt_ended(attempt->owner);
+    attempt_ended(call);
 }
 
 /* --- the beginning of an attempt --- */
@@ -205,6 +259,7 @@ static bool forward_if_refused(struct pl_request *attempt)
 
 static void came_back(struct pl_request *attempt)
 {
+    pl_waiting_call_note_time(&attempt->op);
     if (!forward_if_refused(attempt))
         attempt_ended(attempt->owner);
 }
@@ -221,6 +276,7 @@ static bool begin_attempt(struct waiting_call *call)
     attempt->authenticated = request->authenticated;
     attempt->guest = request->guest;
     attempt->is_attempt = true;
+    attempt->began_ns = uv_hrtime();
     attempt->wait_left_ms = time_left_ms(call);
     attempt->may_redirect = call->attempts++ < REDIRECTED_ATTEMPTS_MAX;
     attempt->done = came_back;

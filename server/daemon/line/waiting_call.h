@@ -21,4 +21,15 @@ void pl_waiting_calls_tick(struct pl_loop *loop);
 /** The loop has new access keys. Close the connections whose waiting calls they do not allow. */
 void pl_waiting_calls_check_keys(struct pl_loop *loop);
 
+/* --- at the node that runs an attempt --- */
+
+/** An attempt that is forwarded as a line asks for its working time with this body, which older releases ignore. */
+#define PL_WORKING_TIME_REQUEST "TIME"
+
+/** Give a CALL that has just come back from a router its working time (model/call_wait.h), if it was allowed to wait. */
+void pl_waiting_call_note_time(struct pl_operation *op);
+
+/** The same for a line that has asked for it. The time is appended to `out`, and the reply must follow it. */
+void pl_waiting_call_write_time(struct pl_operation *op, struct pl_buf *out);
+
 #endif

@@ -3,6 +3,7 @@ add_library(pl_daemon_loop STATIC
   auth_delay.c
   balance.c
   budget.c
+  census.c
   client.c
   client_tls.c
   listener.c

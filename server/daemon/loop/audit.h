@@ -7,7 +7,10 @@
 struct pl_link;
 struct pl_loop;
 
-/** Log lines that say what an access key has done. `link` is the client's, and `request` a verb or the name of a call. */
+/**
+ * Log lines that say what an access key has done. `link` is that of a struct pl_client, and `request` a verb or the name
+ * of a call.
+ */
 
 /** A proof or signature was wrong. `id` is what the client has sent. */
 void pl_audit_wrong_key(const struct pl_loop *loop, const struct pl_link *link, struct pl_bytes id);

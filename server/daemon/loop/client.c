@@ -62,6 +62,8 @@ static void enter(struct pl_client *c, struct pl_loop *loop, int fd)
         pl_log(loop->options.logger, PL_LOG_ERROR, "refused a connection", "%s", pl_error_sentence(rc));
         return;
     }
+    if (c->remote.host[0] == '\0')
+        pl_link_remote(&c->link, &c->remote);
     pl_link_use_tls(&c->link, c->tls);
     if (pl_budget_is_crowded(&loop->budget, atomic_load(&loop->connection_count)))
         pl_link_limit_kernel_queue(&c->link);
@@ -175,11 +177,8 @@ void pl_client_set_key(struct pl_client *c, const struct pl_access_key *key)
 
 void pl_client_log_closing(struct pl_client *c, const char *text)
 {
-    struct pl_remote remote;
-
-    pl_link_remote(&c->link, &remote);
     pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection", "client %s: %s",
-           remote.host[0] != '\0' ? remote.host : "that is gone", text);
+           c->remote.host[0] != '\0' ? c->remote.host : "that is gone", text);
 }
 
 /* --- the budget of memory --- */

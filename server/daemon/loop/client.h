@@ -58,6 +58,13 @@ struct pl_client {
     const struct pl_access_key *key; /* of its latest request; NULL: none. See pl_client_set_key() */
     struct pl_key_set *keys;         /* a reference to the set that has `key`; NULL without a keys file */
     struct pl_bytes request_id;      /* that the reply to its running request will have; empty: none */
+
+    /*
+     * When `input` was read, while it waits for the work of earlier requests; else 0. The kind sets it. A wait that the
+     * client has chosen, as behind a call with WAIT or behind unread replies, is no part of a request's time.
+     */
+    uint64_t backlog_ns;
+    struct pl_remote remote; /* from the opening, because a socket that was reset has no address */
 };
 
 /** The oldest request of a client that has no reply yet. Its views are good until the client's loop goes on. */
@@ -148,6 +155,12 @@ static inline struct pl_buf *pl_client_out(struct pl_client *client)
 static inline bool pl_client_is_open(const struct pl_client *client)
 {
     return !client->gone && !client->link.closing;
+}
+
+/** In consume(): when the time of a request begins. */
+static inline uint64_t pl_client_read_ns(const struct pl_client *client)
+{
+    return client->backlog_ns != 0 ? client->backlog_ns : uv_hrtime();
 }
 
 /** There is output to send this turn. */

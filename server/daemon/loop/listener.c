@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/listener.h"
 
+#include "daemon/loop/census.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -104,6 +106,14 @@ static void refuse(struct pl_listener *listener, int fd, int rc, const struct pl
     pl_buf_deinit(&out);
 }
 
+static void log_holders(struct pl_listener *listener)
+{
+    if (uv_now(listener->uv) < listener->next_census_ms || !pl_log_is_on(listener->logger, PL_LOG_WARN))
+        return;
+    listener->next_census_ms = uv_now(listener->uv) + PL_LOG_PERIOD_MS;
+    pl_census_log(listener->loops, listener->loop_count);
+}
+
 static uint32_t connection_count(const struct pl_listener *listener)
 {
     uint32_t count = 0;
@@ -138,6 +148,7 @@ static bool refuse_for_want_of_descriptors(struct pl_listener *listener, int fro
     if (fd >= 0) {
         pl_log(listener->logger, PL_LOG_ERROR, "refused a connection",
                "no file descriptor left: see ulimit -n");
+        log_holders(listener);
         refuse(listener, fd, PL_ELIMIT, &why);
     }
     listener->reserve_fd = keep_reserve();
@@ -167,6 +178,7 @@ static void welcome(struct pl_listener *listener, int fd)
                       listener->connections_max);
         pl_log(listener->logger, PL_LOG_WARN, "refused a connection", "limit of %u reached",
                listener->connections_max);
+        log_holders(listener);
         refuse(listener, fd, rc, &why);
         return;
     }

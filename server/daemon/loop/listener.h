@@ -26,6 +26,7 @@ struct pl_listener {
     struct pl_loop **loops;
     uint32_t loop_count, open_loop_count, turn;
     uint32_t connections_max;
+    uint64_t next_census_ms; /* before then, a refusal does not log who holds the connections */
     const struct pl_logger *logger;
     uint32_t open_handles;
     void (*closed)(struct pl_listener *listener);

@@ -39,7 +39,6 @@ static void copy_text(char *to, size_t size, struct pl_bytes text)
 static void make_record(const struct pl_logged_request *request, struct pl_request_record *out)
 {
     const struct pl_client *client = request->client;
-    struct pl_remote remote;
 
     *out = (struct pl_request_record){ .duration_ns = request->duration_ns,
                                        .ended_ns = uv_hrtime(),
@@ -48,8 +47,7 @@ static void make_record(const struct pl_logged_request *request, struct pl_reque
                                        .operation = request->operation,
                                        .outcome = pl_reply_class_name(request->outcome),
                                        .kind = request->kind };
-    pl_link_remote(&client->link, &remote);
-    copy_text(out->address, sizeof out->address, pl_str(remote.host));
+    copy_text(out->address, sizeof out->address, pl_str(client->remote.host));
     copy_text(out->request_id, sizeof out->request_id, client->request_id);
     if (pl_tally_is_name(request->name))
         copy_text(out->name, sizeof out->name, request->name);

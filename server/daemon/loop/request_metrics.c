@@ -179,12 +179,17 @@ static inline void count_operation(struct pl_request_meter *meter, uint32_t oper
 
 /* `entry` is NULL for a name that is not counted. */
 static inline void count_name(struct pl_request_meter *meter, struct pl_tally_entry *entry,
-                              enum pl_reply_class outcome, uint64_t duration_ns)
+                              enum pl_reply_class outcome, const struct pl_metered_request *request)
 {
     if (entry == NULL || entry->request_number == meter->tally.request_number)
         return;
     entry->request_number = meter->tally.request_number;
-    pl_tally_count_call(entry, duration_ns);
+    if (request->is_untimed) {
+        pl_counter_add(&entry->calls, 1);
+        pl_counter_add(&entry->untimed, 1);
+    } else {
+        pl_tally_count_call(entry, request->duration_ns);
+    }
     if (outcome == PL_CLASS_OK)
         return;
     pl_counter_add(&entry->errors, 1);
@@ -233,8 +238,7 @@ void pl_request_meter_count(struct pl_request_meter *meter, const struct pl_mete
     const struct pl_access_key *key = request->client->key;
     uint32_t operation = operation_of(request);
     enum pl_reply_class outcome = outcome_of(request);
-    uint64_t working_ns = waits_on_purpose(operation) ? 0 : request->duration_ns;
-    bool is_slow = pl_request_log_is_slow(meter->log, working_ns);
+    bool is_slow = pl_request_log_is_slow(meter->log, request->duration_ns) && !request->is_untimed;
 
     meter->burst_left = 0;
     meter->tally.request_number++;
@@ -243,9 +247,9 @@ void pl_request_meter_count(struct pl_request_meter *meter, const struct pl_mete
     count_name(meter,
                request->table != NULL ? pl_tally_meter_table(&meter->tally, request->table)
                                       : entry_of(meter, request, request->name),
-               outcome, working_ns);
+               outcome, request);
     if (key != NULL)
-        count_name(meter, pl_tally_meter_key(&meter->tally, key), outcome, working_ns);
+        count_name(meter, pl_tally_meter_key(&meter->tally, key), outcome, request);
     if (is_slow || outcome != PL_CLASS_OK)
         log_request(meter->log, request, is_slow);
 }
@@ -253,7 +257,7 @@ void pl_request_meter_count(struct pl_request_meter *meter, const struct pl_mete
 void pl_request_meter_count_table(struct pl_request_meter *meter, const struct pl_metered_request *request,
                                   struct pl_bytes name)
 {
-    count_name(meter, entry_of(meter, request, name), outcome_of(request), request->duration_ns);
+    count_name(meter, entry_of(meter, request, name), outcome_of(request), request);
 }
 
 void pl_request_meter_count_children(struct pl_request_meter *meter, const struct pl_metered_request *request,

@@ -47,6 +47,7 @@ struct pl_metered_request {
     uint32_t index;             /* in pl_verbs or pl_dynamo_calls. The length of that list means "unknown" */
     struct pl_bytes error_code; /* as the client sees it, and other text may follow. Empty: success */
     uint64_t duration_ns;
+    bool is_untimed; /* it has waited on purpose, and nobody knows for how long it has worked */
 
     enum pl_tally_kind kind;
     struct pl_bytes name; /* of its procedure or first table, as the client has sent it; may be empty */
@@ -56,7 +57,7 @@ struct pl_metered_request {
 
 void pl_request_meter_count(struct pl_request_meter *meter, const struct pl_metered_request *request);
 
-/** Count the request that was just counted for another of its tables. Naming a table again does no harm. */
+/** Count the request that was just counted for another name of its `kind`. Naming one again does no harm. */
 void pl_request_meter_count_table(struct pl_request_meter *meter, const struct pl_metered_request *request,
                                   struct pl_bytes name);
 

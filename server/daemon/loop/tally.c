@@ -125,6 +125,7 @@ static int merge_entry(struct pl_tally *sum, const struct pl_tally_entry *from)
     if (to == NULL && (to = add_unlocked(sum, pl_tally_name(from))) == NULL)
         return PL_ENOMEM;
     pl_counter_add(&to->rejected, from->rejected);
+    pl_counter_add(&to->untimed, from->untimed);
     pl_counter_add(&to->errors, from->errors);
     pl_counter_add(&to->calls, from->calls);
     pl_counter_add(&to->total_ns, from->total_ns);

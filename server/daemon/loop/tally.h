@@ -25,6 +25,7 @@ struct pl_tally_entry {
     _Atomic uint64_t calls, total_ns, max_ns;
     _Atomic uint64_t errors;
     _Atomic uint64_t rejected; /* the errors that came from a condition or a Lua function's refusal */
+    _Atomic uint64_t untimed;  /* the calls whose time is not known */
 
     /* Which request was last counted here, so that a batch counts once for each table. Not read by other threads. */
     uint64_t request_number;

@@ -49,6 +49,8 @@ static void put_entry(struct pl_json_writer *w, const struct pl_tally_entry *ent
     pl_json_put_uint(w, "rejected", entry->rejected);
     put_ms(w, "total_ms", entry->total_ns);
     put_ms(w, "max_ms", entry->max_ns);
+    if (entry->untimed > 0)
+        pl_json_put_uint(w, "untimed", entry->untimed);
     pl_json_end_object(w);
 }
 

@@ -24,7 +24,7 @@ struct pl_wait {
     struct pl_operation *call;
     struct pl_wait_counts *counts;
     struct pl_clock clock;
-    uint64_t deadline_ns;
+    uint64_t began_ns, deadline_ns;
     uint64_t reloads;  /* of `counts`, before the first run */
     size_t used_bytes; /* about what its runs have left in the call's arena */
     atomic_bool
@@ -43,7 +43,8 @@ struct pl_wait {
     bool was_woken;
     struct pl_list link, token_link; /* in its cohort, and among the calls with similar token hashes */
     uint64_t token_hash;
-    uint64_t parked_ns;
+    uint64_t parked_ns;            /* when it was last parked */
+    uint64_t total_parked_ns;      /* for how long it was parked so far */
     struct pl_digest cohort;       /* from which a watch has woken it */
     uint64_t watch_hash, watch_id; /* that has woken it, and awaits its outcome. An id of 0: none */
 };

@@ -108,6 +108,7 @@ static void unpark(struct pl_parked_calls *parked, struct pl_wait *wait)
 {
     pl_list_remove(&wait->link);
     pl_list_remove(&wait->token_link);
+    wait->total_parked_ns += pl_clock_monotonic_ns(&wait->clock) - wait->parked_ns;
     parked->count--;
     parked->used_bytes -= wait->used_bytes;
     atomic_fetch_sub(&wait->counts->parked, 1);

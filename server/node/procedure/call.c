@@ -42,14 +42,15 @@ int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count)
 int pl_procedure_allow_wait(struct pl_operation *op, struct pl_clock clock, struct pl_wait_counts *counts)
 {
     struct pl_wait *wait = pl_arena_alloc(&op->arena, sizeof *wait);
+    uint64_t now_ns = pl_clock_monotonic_ns(&clock);
 
     if (wait == NULL)
         return PL_ENOMEM;
     *wait = (struct pl_wait){ .call = op,
                               .counts = counts,
                               .clock = clock,
-                              .deadline_ns =
-                                  pl_clock_monotonic_ns(&clock) + (uint64_t)pl_call_wait_ms(op) * PL_MS_NS,
+                              .began_ns = now_ns,
+                              .deadline_ns = now_ns + (uint64_t)pl_call_wait_ms(op) * PL_MS_NS,
                               .reloads = atomic_load(&counts->reloads) };
     pl_procedure_call_of(op)->wait = op->plan.commit->wait = wait;
     return 0;

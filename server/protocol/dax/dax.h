@@ -54,6 +54,9 @@ int pl_dax_call_begin(struct pl_dax_call *call, const struct pl_dax_frame *frame
 void pl_dax_call_reset(struct pl_dax_call *call);
 void pl_dax_call_deinit(struct pl_dax_call *call);
 
+/** The name of one of a call's `tables`. `*table` must not be NULL, and moves on to the next one. */
+struct pl_bytes pl_dax_take_table_name(const struct pl_dax_table **table);
+
 /**
  * Write the request as `json`, for the methods up to PL_DAX_KEY_SCHEMA. `tables` and `key` may be NULL. A table counts as
  * unknown if the key may not describe it. PL_ENOTABLE; PL_ESYNTAX; PL_EINVALID; PL_ENOMEM.

@@ -36,6 +36,14 @@ void pl_dax_call_reset(struct pl_dax_call *call)
     call->capacity_count = 0;
 }
 
+struct pl_bytes pl_dax_take_table_name(const struct pl_dax_table **table)
+{
+    struct pl_bytes name = (*table)->name;
+
+    *table = (*table)->next;
+    return name;
+}
+
 int pl_dax_call_begin(struct pl_dax_call *call, const struct pl_dax_frame *frame)
 {
     call->method = frame->method;

@@ -38,6 +38,7 @@ add_library(pl_protocol_dynamo STATIC
   statement.c
   stream_names.c
   streams.c
+  subjects.c
   table_shapes.c
   tables.c
   tags.c

@@ -21,6 +21,7 @@
  */
 struct pl_dynamo_call;
 struct pl_dynamo_leniency;
+struct pl_dynamo_named;
 struct pl_dynamo_node;
 struct pl_dynamo_parsed;
 
@@ -74,6 +75,7 @@ struct pl_dynamo_request {
     struct pl_bytes region;                /* of the context, for rows that name it */
     void *state;                           /* the call's own data, in `arena` */
     const struct pl_dynamo_parsed *parsed; /* statements that were parsed ahead, and are not yet read */
+    struct pl_dynamo_named *first_named, *last_named; /* of the statements that were parsed so far */
 };
 
 void pl_dynamo_request_init(struct pl_dynamo_request *request);

@@ -91,13 +91,44 @@ static int keep_keys(struct pl_dynamo_request *request, struct pl_dynamo_stateme
     return s->keys.partition[0].name.data != NULL && s->keys.sort[0].name.data != NULL ? 0 : PL_ENOMEM;
 }
 
+/* Statements are parsed in their order, but some more than once. */
+static int note_name(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                     const struct pl_partiql *partiql)
+{
+    struct pl_dynamo_named *last = request->last_named, *named;
+
+    if (last != NULL && last->structure->next != structure)
+        return 0;
+    named = pl_arena_zalloc(&request->arena, 1, sizeof *named);
+    if (named == NULL)
+        return PL_ENOMEM;
+    named->structure = structure;
+    named->is_procedure = partiql->verb == PL_PARTIQL_CALL;
+    named->name = named->is_procedure ? partiql->procedure : partiql->table;
+    *(last == NULL ? &request->first_named : &last->next) = request->last_named = named;
+    return 0;
+}
+
 static int parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                  enum pl_partiql_call call, struct pl_partiql *out)
 {
     struct pl_partiql_source source = { .text = pl_dynamo_get_text(structure, "Statement"), .call = call };
     int rc = take_parameters(request, structure, &source);
 
-    return rc != 0 ? rc : pl_partiql_parse(&source, &request->arena, out, pl_operation_why(&request->op));
+    if (rc == 0)
+        rc = pl_partiql_parse(&source, &request->arena, out, pl_operation_why(&request->op));
+    return note_name(request, structure, out) != 0 ? PL_ENOMEM : rc;
+}
+
+void pl_dynamo_statements_name_rest(struct pl_dynamo_request *request)
+{
+    const struct pl_dynamo_node *at =
+        request->last_named == NULL ? NULL : request->last_named->structure->next;
+    bool is_batch = request->call == &pl_dynamo_batch_execute_statement;
+
+    for (; at != NULL; at = at->next)
+        (void)parse(request, at, is_batch ? PL_PARTIQL_IN_BATCH : PL_PARTIQL_IN_TRANSACTION,
+                    &(struct pl_partiql){ 0 });
 }
 
 int pl_dynamo_statements_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *first,

@@ -40,6 +40,17 @@ struct pl_dynamo_parsed {
 int pl_dynamo_statements_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *first,
                                enum pl_partiql_call call);
 
+/** The table or procedure of a statement, which every parsing notes in the request for subjects.h. */
+struct pl_dynamo_named {
+    const struct pl_dynamo_node *structure;
+    struct pl_bytes name; /* empty: the parser has not come so far */
+    bool is_procedure;
+    struct pl_dynamo_named *next;
+};
+
+/** Note those of the statements after the last that was parsed. The request is answered, and has met its constraints. */
+void pl_dynamo_statements_name_rest(struct pl_dynamo_request *request);
+
 /**
  * Check its parameters, parse it, and find its table and its item. PL_EINVALID with the sentence in
  * request->op.reply.why; PL_ENOMEM; PL_ENOTABLE, and then `out->partiql` is complete.

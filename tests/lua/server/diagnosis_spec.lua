@@ -338,6 +338,25 @@ describe("a server #direct", function()
     assert.is_nil((root:reply()))
   end)
 
+  it("knows the address of a client that has gone before its request ends", function()
+    local node = start("--log-rejected", "on")
+    local root = connect(node, "root")
+    connect(node, "shop"):send "CALL sleep WAIT 600000"
+    root:ask("CLIENTS CLOSE %d", find_client(root, { procedure = "sleep" }).id)
+    cluster.wait_for("one", "procedure=sleep outcome=unavailable address=127.0.0.1 key=shop")
+  end)
+
+  it("logs who holds the connections of all threads when it refuses one #threads", function()
+    local node = start("--max-connections", "7")
+    local root = connect(node, "root")
+    for _ = 1, 3 do connect(node, "shop") end
+    connect(node, "shop"):send "CALL sleep WAIT 600000"
+    for _ = 1, 2 do connect(node):ask "PING" end
+    find_client(root, { procedure = "sleep" })
+    assert.matches("limit of 7 connections", connect(node):reply())
+    cluster.wait_for("one", "connections by client: total=7 idle=6 addresses=127.0.0.1(7) keys=shop(4),-(2),root(1)")
+  end)
+
   it("has a cache that reports on its own clients", function()
     local origin = start()
     nodes.cache = assert(server.start_cache(folder .. "/cache.log", origin, "--access-keys", "root:" .. SECRET))
