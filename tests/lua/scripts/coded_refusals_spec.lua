@@ -1,6 +1,7 @@
 --- A refusal's code and data reach every client that asks for them, and nothing else.
 local deployments = require "deployments"
 local line_client = require "line_client"
+local mock = require "client.mock"
 local perilune = require "perilune"
 local scratch = require "scratch"
 local server = require "server"
@@ -105,6 +106,16 @@ describe("a refusal with a code, embedded,", function()
       assert.matches("^rooms.lua:%d+: refuse: .*" .. message, (select(2, db:call("any", { with = with }))))
     end
     assert.error_matches(function() perilune.refuse { code = "c", data = { f = print } } end, "data.f")
+  end)
+end)
+
+describe("the Lua client", function()
+  it("stops asking for refusals when an older leader does not know the clause", function()
+    local node <close> = mock { identity = 'one","version":"0.5.0',
+      { "ERR SerializationException DEL expected ALL_OLD after ELSE, found 'DUPLICATE'\n" }, { "OK\n" } }
+    local db <close> = assert(perilune.connect(node.address))
+    assert.is_true(db:delete("Rooms", { Id = 1 }))
+    assert.are.same({ { 'DEL Rooms {"Id":1} ELSE DUPLICATE' }, { 'DEL Rooms {"Id":1}' } }, node:requests())
   end)
 end)
 
