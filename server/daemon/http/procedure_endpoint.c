@@ -7,6 +7,7 @@
 #include "model/call_wait.h"
 #include "model/json/foreign.h"
 #include "model/json/json.h"
+#include "model/refusal.h"
 #include "model/transaction.h"
 #include "protocol/line/line_reply.h"
 
@@ -67,7 +68,7 @@ static void answer(struct pl_exchange *x, unsigned status)
 }
 
 static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes code,
-                         struct pl_bytes message, struct pl_bytes duplicate)
+                         struct pl_bytes message, struct pl_bytes row)
 {
     struct pl_buf *body = &x->call.dynamo.body;
 
@@ -75,8 +76,10 @@ static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes
     pl_json_write_string(body, code);
     pl_buf_append_bytes(body, pl_str(",\"message\":"));
     pl_json_write_string(body, message);
-    if (duplicate.len > 0)
-        pl_buf_append_format(body, ",\"duplicate\":%.*s", (int)duplicate.len, duplicate.data);
+    if (pl_bytes_has_prefix(row, pl_str(PL_REFUSAL_ROW_START)))
+        pl_buf_append_format(body, ",%.*s", (int)row.len - 2, row.data + 1);
+    else if (row.len > 0)
+        pl_buf_append_format(body, ",\"duplicate\":%.*s", (int)row.len, row.data);
     pl_buf_append_byte(body, '}');
     answer(x, status);
 }
@@ -332,8 +335,8 @@ static bool repeats_without_clause(struct pl_exchange *x, struct pl_reply_line r
     return true;
 }
 
-/* Of a refused call, only the duplicate is a row. */
-static struct pl_bytes duplicate_of(struct pl_bytes lines)
+/* The only row of a refused call has the duplicate, or the code and data. */
+static struct pl_bytes row_of(struct pl_bytes lines)
 {
     const char *end = lines.len == 0 ? NULL : memchr(lines.data, '\n', lines.len);
     struct pl_reply_line first =
@@ -353,7 +356,7 @@ static void answer_reply(struct pl_exchange *x, struct pl_bytes lines)
         answer(x, 200);
     } else if (reply.kind == PL_REPLY_ERR) {
         answer_error(x, status_of(reply.code), reply.code, reply.message,
-                     pl_reply_line_has_code(&reply, PL_EREJECTED) ? duplicate_of(lines) : pl_str(""));
+                     pl_reply_line_has_code(&reply, PL_EREJECTED) ? row_of(lines) : pl_str(""));
     } else {
         pl_procedure_endpoint_fail(x, PL_EUNSURE, NULL);
     }

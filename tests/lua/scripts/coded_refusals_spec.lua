@@ -67,6 +67,8 @@ local function check_protocols(node)
   end
   client:close()
   assert.matches("taken", (node:shell("-c", "CALL direct ELSE REFUSAL")))
+  assert.are.equal(('{"code":"%s","message":"not free",%s}'):format(REJECTED, JSON),
+    (server.execute(("curl -s %s/call/direct -H 'Content-Type: application/json' -d {}"):format(node.http))))
   for target, body in pairs(DYNAMO) do
     local curl = [[curl -s %s --aws-sigv4 aws:amz:us-east-1:dynamodb -u a:b -H 'X-Amz-Target: DynamoDB_20120810.%s' \
       -H 'Content-Type: application/x-amz-json-1.0' -d %s]]
