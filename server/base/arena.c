@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/arena.h"
 
+#include "base/sanitizer.h"
 #include "base/small_arena.h"
 
 #include <stdalign.h>
 #include <stdlib.h>
 
 enum { FIRST_CHUNK_BYTES = 4096, ORDINARY_CHUNK_BYTES = 64 * 1024 };
+
+/* At least this much stays poisoned after each piece. */
+enum { GAP_BYTES = PL_SANITIZED ? 8 : 0 };
 
 struct pl_arena_chunk {
     struct pl_arena_chunk *older;
@@ -27,6 +31,7 @@ static struct pl_arena_chunk *grow(struct pl_arena *arena, size_t len)
     chunk = malloc(sizeof *chunk + size);
     if (chunk == NULL)
         return NULL;
+    PL_POISON(chunk->data, size);
     chunk->older = arena->chunks;
     chunk->size_bytes = size;
     arena->chunks = chunk;
@@ -37,7 +42,7 @@ static struct pl_arena_chunk *grow(struct pl_arena *arena, size_t len)
 void *pl_arena_alloc(struct pl_arena *arena, size_t len)
 {
     struct pl_arena_chunk *chunk = arena->chunks;
-    size_t rounded = (len + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
+    size_t rounded = (len + GAP_BYTES + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
     void *at;
 
     if (rounded < len)
@@ -49,6 +54,7 @@ void *pl_arena_alloc(struct pl_arena *arena, size_t len)
     }
     at = chunk->data + arena->used_bytes;
     arena->used_bytes += rounded;
+    PL_UNPOISON(at, len);
     return at;
 }
 
@@ -90,6 +96,10 @@ void pl_arena_reset(struct pl_arena *arena)
     }
     if (kept != NULL)
         kept->older = NULL;
+    if (PL_SANITIZED && kept != NULL && arena->used_bytes > 0) {
+        kept = pl_sanitizer_move(kept, sizeof *kept + kept->size_bytes, sizeof *kept);
+        PL_POISON(kept->data, kept->size_bytes);
+    }
     arena->chunks = kept;
     arena->used_bytes = 0;
 }
@@ -101,15 +111,21 @@ size_t pl_arena_kept_bytes(const struct pl_arena *arena)
 
 void pl_arena_deinit(struct pl_arena *arena)
 {
-    pl_arena_reset(arena);
-    free(arena->chunks);
-    *arena = (struct pl_arena){ 0 };
+    while (arena->chunks != NULL) {
+        struct pl_arena_chunk *chunk = arena->chunks;
+
+        arena->chunks = chunk->older;
+        free(chunk);
+    }
+    arena->used_bytes = 0;
 }
 
 void pl_arena_begin_small(struct pl_arena *arena, size_t size_bytes)
 {
     pl_arena_deinit(arena);
     arena->chunks = malloc(sizeof *arena->chunks + size_bytes);
-    if (arena->chunks != NULL)
-        *arena->chunks = (struct pl_arena_chunk){ .size_bytes = size_bytes };
+    if (arena->chunks == NULL)
+        return;
+    *arena->chunks = (struct pl_arena_chunk){ .size_bytes = size_bytes };
+    PL_POISON(arena->chunks->data, size_bytes);
 }

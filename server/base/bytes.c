@@ -2,8 +2,10 @@
 #include "base/bytes.h"
 
 #include "base/error.h"
+#include "base/sanitizer.h"
 #include "base/wide.h"
 
+#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,9 +164,29 @@ bool pl_bytes_is_utf8(struct pl_bytes text)
     return true;
 }
 
+/*
+ * With AddressSanitizer, a small buffer's `capacity` is only what has been reserved, although its block has the usual size.
+ * So each append beyond that comes to pl_buf_grow(), which moves the block. These limits bound the cost.
+ */
+enum { MOVING_BYTES_MAX = 512, MOVING_BLOCK_BYTES_MAX = 16 * 1024 };
+
+static size_t block_bytes_of(const struct pl_buf *buf)
+{
+    return PL_SANITIZED && buf->data != NULL ? malloc_usable_size(buf->data) : buf->capacity;
+}
+
+static void set_block(struct pl_buf *buf, char *block, size_t block_bytes, size_t reserved_bytes)
+{
+    bool moves = PL_SANITIZED && reserved_bytes <= MOVING_BYTES_MAX && block_bytes <= MOVING_BLOCK_BYTES_MAX;
+
+    buf->data = block;
+    buf->capacity = moves ? reserved_bytes : block_bytes;
+    PL_POISON(block + buf->capacity, block_bytes - buf->capacity);
+}
+
 char *pl_buf_grow(struct pl_buf *buf, size_t len)
 {
-    size_t capacity = buf->capacity;
+    size_t block_bytes = block_bytes_of(buf), capacity = block_bytes;
     char *data;
 
     if (buf->failed)
@@ -177,13 +199,15 @@ char *pl_buf_grow(struct pl_buf *buf, size_t len)
         capacity = 64;
     while (capacity - buf->len < len)
         capacity *= 2;
-    data = realloc(buf->data, capacity);
+    if (PL_SANITIZED && capacity == block_bytes)
+        data = pl_sanitizer_move(buf->data, capacity, buf->capacity);
+    else
+        data = realloc(buf->data, capacity);
     if (data == NULL) {
         buf->failed = true;
         return NULL;
     }
-    buf->data = data;
-    buf->capacity = capacity;
+    set_block(buf, data, capacity, buf->len + len);
     return data + buf->len;
 }
 
@@ -246,6 +270,8 @@ int pl_buf_status(const struct pl_buf *buf)
 
 void pl_buf_clear(struct pl_buf *buf)
 {
+    if (PL_SANITIZED && buf->capacity > 0 && buf->capacity <= MOVING_BLOCK_BYTES_MAX)
+        set_block(buf, buf->data, block_bytes_of(buf), 0);
     buf->len = 0;
     buf->failed = false;
 }

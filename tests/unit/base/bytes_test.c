@@ -2,6 +2,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/error.h"
+#include "base/sanitizer.h"
 
 #include "test.h"
 
@@ -109,6 +110,53 @@ static void an_arena_hands_out_memory_that_does_not_overlap(void)
     pl_arena_deinit(&arena);
 }
 
+static void appends_within_a_reservation_do_not_move_a_buffer(void)
+{
+    struct pl_buf buf = { 0 };
+    const char *start = pl_buf_reserve(&buf, 100);
+
+    for (uint8_t i = 0; i < 100; i++)
+        pl_buf_append_byte(&buf, i);
+    CHECK(buf.data == start && start[99] == 99);
+    pl_buf_deinit(&buf);
+}
+
+#if PL_SANITIZED
+static void the_sanitizer_sees_a_view_after_an_append_or_a_clear(void)
+{
+    struct pl_buf buf = { 0 };
+
+    CHECK(pl_buf_reserve(&buf, 5000) != NULL); /* as a pooled buffer, which has room to spare */
+    pl_buf_clear(&buf);
+    for (uint8_t i = 0; i < 100; i++) {
+        const char *view = buf.data;
+
+        pl_buf_append_byte(&buf, i);
+        CHECK(__asan_address_is_poisoned(view) && __asan_address_is_poisoned(buf.data + buf.len));
+        CHECK(buf.data[i / 2] == i / 2);
+    }
+    pl_buf_clear(&buf);
+    CHECK(__asan_address_is_poisoned(buf.data));
+    pl_buf_deinit(&buf);
+}
+
+static void the_sanitizer_sees_a_read_past_a_piece_or_after_a_reset(void)
+{
+    struct pl_arena arena = { 0 };
+
+    for (size_t len = 1; len < 70; len++) {
+        char *piece = pl_arena_alloc(&arena, len);
+
+        CHECK(pl_arena_alloc(&arena, len) != NULL);
+        CHECK(__asan_region_is_poisoned(piece, len + 1) == piece + len);
+        pl_arena_reset(&arena);
+        CHECK(pl_arena_alloc(&arena, 1000) != NULL && __asan_address_is_poisoned(piece));
+        pl_arena_reset(&arena);
+    }
+    pl_arena_deinit(&arena);
+}
+#endif
+
 static void a_reason_is_cut_between_characters(void)
 {
     struct pl_reason why = { 0 };
@@ -156,6 +204,11 @@ int main(void)
     RUN(a_buffer_remembers_that_memory_ran_out);
     RUN(no_room_in_an_empty_buffer_is_no_failure);
     RUN(an_arena_hands_out_memory_that_does_not_overlap);
+    RUN(appends_within_a_reservation_do_not_move_a_buffer);
+#if PL_SANITIZED
+    RUN(the_sanitizer_sees_a_view_after_an_append_or_a_clear);
+    RUN(the_sanitizer_sees_a_read_past_a_piece_or_after_a_reset);
+#endif
     RUN(a_reason_is_cut_between_characters);
     RUN(texts_are_shortened_between_characters);
     RUN(blanks_at_the_ends_are_trimmed);
