@@ -101,6 +101,11 @@ pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility/ GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
 pl_schedule(compatibility/server GROUPS ci)
 
+# Generated programs need the sanitizers to find a read of freed memory.
+pl_schedule(lua/generated/server_spec SECONDS 15 IN_MEMORY)
+pl_schedule(lua/generated/embedded_spec GROUPS slow SECONDS 10 IN_MEMORY)
+pl_schedule(lua/generated/ring_spec GROUPS slow WEIGHT 8 SECONDS 60 IN_MEMORY)
+
 # Every promise with every operation. Each column, and each probe's own test, starts two servers.
 pl_schedule(lua/promises/promises_spec GROUPS ci long WEIGHT 6 SECONDS 60 DEADLINE 1800 IN_MEMORY)
 pl_schedule(lua/promises/probes_spec GROUPS long WEIGHT 4 SECONDS 300 DEADLINE 1800 IN_MEMORY)

@@ -77,7 +77,13 @@ local TRIGGER = {
 
 function definitions.trigger(given) return (draw.fields("trigger", TRIGGER, given)) end
 
-local JOB = { cron = always '"0 0 29 2 *"', retries = "0", paused = "true", region = "site.region" }
+local JOB = {
+  cron = '"0 0 29 2 *"',
+  zone = with("cron", '"Europe/Berlin"'),
+  paused = with("cron", "true"),
+  region = with("cron", "site.region"),
+  retries = "0",
+}
 
 function definitions.job(run) return (draw.fields("job", JOB, { run = run })) end
 
