@@ -12,6 +12,7 @@ import { address, go, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
 import { showActivity } from "./activity.js";
 import { showPlots } from "./plots.js";
+import { showProblems } from "./problems.js";
 import { nodeCard, ringCard } from "./ring.js";
 
 const POLL_MS = 2000;
@@ -58,7 +59,7 @@ function showServer(signal) {
         ["Connections", count(state.connections)],
         ["Tables", count(state.tables)],
         state.disk_bytes > 0 && ["Free disk space", `${bytes(state.disk_free_bytes)} of ${bytes(state.disk_bytes)}`],
-        ["Background work", state.chore],
+        ["Maintenance", state.chore],
         !session.server.clustered && ["Cluster", "none"],
       ])));
   }
@@ -158,6 +159,6 @@ export function show(view) {
     const tables = (await listTables(signal)).map((row) => row.table);
     return [showHotKeys(tables.filter((table) => may("read", table)), view), showRegions(tables, signal)];
   });
-  return [heading("Health", may("admin") && nodeChooser(signal)), session.server.clustered && showCluster(signal), may("admin") && showServer(signal), plots,
-    may("admin") && showActivity(signal), ofTables];
+  return [heading("Health", may("admin") && nodeChooser(signal)), showProblems(signal), session.server.clustered && showCluster(signal),
+    may("admin") && showServer(signal), plots, may("admin") && showActivity(signal), ofTables];
 }

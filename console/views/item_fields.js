@@ -29,6 +29,14 @@ function textArea(text, attributes, maxRows = 10) {
   return element;
 }
 
+/** In a value of one line, Enter saves, as it does in an input. Shift+Enter begins a second line. @param {KeyboardEvent} event */
+function saveOnEnter(event) {
+  const area = /** @type {HTMLTextAreaElement} */ (event.target), isPlain = !(event.shiftKey || event.ctrlKey || event.metaKey || event.isComposing);
+  if (event.key !== "Enter" || !isPlain || area.readOnly || area.value.includes("\n")) return;
+  event.preventDefault();
+  area.form?.requestSubmit();
+}
+
 /**
  * @param {string} firstName
  * @param {import("../lib/values.js").Value} firstValue undefined for an attribute without a value yet
@@ -42,7 +50,7 @@ function attributeRow(firstName, firstValue, { keys, isNew, readonly }, remove) 
   const name = input(firstName, { "aria-label": "Attribute", placeholder: "Name", readonly: readonly || Boolean(key), oninput: label });
   const type = select(TYPE_NAMES, key?.type ?? firstType, { disabled: readonly || Boolean(key), onchange: label });
   const text = firstValue === undefined ? "" : isQuoted ? toJson(firstValue) : editableText(firstValue);
-  const value = textArea(text, { readonly: readonly || (Boolean(key) && !isNew), hidden: text.length > SHOWN_CHARACTERS });
+  const value = textArea(text, { readonly: readonly || (Boolean(key) && !isNew), hidden: text.length > SHOWN_CHARACTERS, onkeydown: saveOnEnter });
   const reveal = button(`Show ${count(text.length)} characters`, () => (unhide(), value.focus()));
   const unhide = () => (reveal.remove(), (value.hidden = false));
   type.addEventListener("change", unhide);

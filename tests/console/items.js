@@ -38,6 +38,16 @@ suite("items", () => {
   });
   after(() => server?.stop());
 
+  it("saves a value of one line with Enter, and adds a line break only on request", async (t) => {
+    await put("enter", '"One":"a","Many":"a"');
+    const page = await open(t, server, addressOf("Things", { Id: "enter" }));
+    for (const key of ["End", "Shift+Enter", "b", "Enter", "c"]) await valueOf(page, "Many").press(key);
+    for (const key of ["End", "b", "Enter"]) await valueOf(page, "One").press(key);
+    await closed(page);
+    assert.deepEqual(jsonOf(await stored("enter")), { Id: "enter", One: "ab", Many: "a\nb\nc" });
+    await run(server, 'DEL Things {"Id":"enter"}');
+  });
+
   it("pages through scans and queries, with filters, and keeps them in the address", async (t) => {
     const page = await open(t, server, "#/items/Orders?consistent=1"), status = page.getByText(/read units?/);
     const numbers = async () => (await cellsOf(page, "Items")).map((cells) => Number(cells[1]));

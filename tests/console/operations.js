@@ -158,6 +158,27 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await inspectOnce(page, "live-jobs");
   });
 
+  it("begins Health with the problems, and never calls an incomplete list healthy", async () => {
+    await ask(at.server, "JOB report");
+    const page = await at.show("#/health");
+    await until(async () => (await rowOf(page, "Problems", "job"))[2]?.endsWith(HOSTILE));
+    assert.equal((await textsOf(page, "main h2"))[0], "Problems");
+    await press(page, "Show the scripts' log");
+    await page.getByText("The scripts have logged nothing.").waitFor();
+    await inspectOnce(page, "health-problems");
+
+    // ring_problems_spec.lua tests when the server gives these replies.
+    for (const incomplete of [undefined, "n2 has not answered"]) {
+      const body = `END ${JSON.stringify({ count: 0, incomplete })}\n`;
+      await visit(page, "#/tables");
+      await page.route("**/lines", (route) => route.request().postData() === "PROBLEMS" ? route.fulfill({ body }) : route.fallback());
+      await visit(page, "#/health");
+      await page.getByText(incomplete ?? "No job, trigger").waitFor();
+      assert.equal(await page.locator(".all-clear").count(), incomplete ? 0 : 1);
+      await page.unroute("**/lines");
+    }
+  });
+
   it("plots requests and errors from when the page was opened, and finds a hot key", async () => {
     const page = await at.show("#/tables");
     let samples = 0;
