@@ -1,6 +1,7 @@
 add_library(pl_cli_top STATIC
   command.c
   probe.c
+  problems.c
   sections.c
   sheet.c
   terminal.c)

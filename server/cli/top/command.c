@@ -90,6 +90,12 @@ static void deinit_sheets(struct pl_sheet sheets[PL_TOP_SECTION_COUNT])
         pl_sheet_deinit(&sheets[i]);
 }
 
+/* The problems take no space while there are none. */
+static int first_section(const struct pl_sheet *sheets)
+{
+    return pl_sheet_row_count(&sheets[PL_TOP_PROBLEMS]) > 0 ? PL_TOP_PROBLEMS : PL_TOP_NODES;
+}
+
 /* Under the lock. True if each node has given two samples, or has failed. */
 static bool has_rates(const struct pl_top_probes *probes)
 {
@@ -124,14 +130,15 @@ static int print_once(struct command *command, struct pl_reason *why)
     int rc;
 
     pthread_mutex_lock(&probes->lock);
-    while ((now_ms = pl_machine_uptime_ms()) < until_ms && !has_rates(probes)) {
+    while ((now_ms = pl_machine_uptime_ms()) < until_ms &&
+           !(has_rates(probes) && probes->has_asked_problems)) {
         pthread_mutex_unlock(&probes->lock);
         usleep(POLL_US);
         pthread_mutex_lock(&probes->lock);
     }
     rc = pl_top_sections_fill(probes, now_ms, sheets);
-    for (int i = 0; rc == 0 && i < PL_TOP_SECTION_COUNT; i++) {
-        fputs(i > 0 ? "\n" : "", stdout);
+    for (int first = first_section(sheets), i = first; rc == 0 && i < PL_TOP_SECTION_COUNT; i++) {
+        fputs(i > first ? "\n" : "", stdout);
         pl_sheet_print(&sheets[i], i == PL_TOP_NODES ? SIZE_MAX : command->rows, UNLIMITED_WIDTH, false,
                        stdout);
     }
@@ -144,9 +151,13 @@ static int print_once(struct command *command, struct pl_reason *why)
 
 /* ---- live --------------------------------------------------------------------------------------------- */
 
-/* The sections take turns until the lines are used up. Returns how many are left. */
+/* The problems get up to a third. Then the sections take turns until the lines are used up. Returns how many are left. */
 static int share_lines(const struct pl_sheet *sheets, int lines, size_t rows[PL_TOP_SECTION_COUNT])
 {
+    size_t problems = pl_sheet_row_count(&sheets[PL_TOP_PROBLEMS]), third = (size_t)lines / 3;
+
+    rows[PL_TOP_PROBLEMS] = problems < third ? problems : third;
+    lines -= (int)rows[PL_TOP_PROBLEMS];
     for (int before = -1; lines > 0 && lines != before;) {
         before = lines;
         for (int i = PL_TOP_SECTION_COUNT - 1; i >= 0 && lines > 0; i--) {
@@ -164,11 +175,12 @@ static int print_overview(struct pl_sheet *sheets, int width, int lines, FILE *o
 {
     size_t rows[PL_TOP_SECTION_COUNT] = { 0 };
     bool is_spacious = lines >= SPACIOUS_HEIGHT - 1;
-    int count = lines < PL_TOP_SECTION_COUNT ? lines : PL_TOP_SECTION_COUNT;
+    int first = lines < PL_TOP_SECTION_COUNT ? PL_TOP_NODES : first_section(sheets);
+    int count = lines < PL_TOP_SECTION_COUNT - first ? lines : PL_TOP_SECTION_COUNT - first;
 
     lines = share_lines(sheets, lines - count - (is_spacious ? count - 1 : 0), rows);
-    for (int i = 0; i < count; i++) {
-        fputs(is_spacious && i > 0 ? "\n" : "", out);
+    for (int i = first; i < first + count; i++) {
+        fputs(is_spacious && i > first ? "\n" : "", out);
         pl_sheet_print(&sheets[i], rows[i], width, true, out);
     }
     return lines;
@@ -188,7 +200,7 @@ static void print_screen(struct pl_sheet *sheets, int view, const struct pl_term
     }
     while (lines-- > 0)
         fputc('\n', out);
-    pl_sheet_print_text("0 all  1 nodes  2 procs  3 tables  4 keys  5 slow  6 clients  7 disk  q quit",
+    pl_sheet_print_text("0 all 1 nodes 2 procs 3 tables 4 keys 5 slow 6 clients 7 disk 8 problems q quit",
                         terminal->width, out);
 }
 
@@ -235,7 +247,7 @@ static int show_live(struct pl_top_probes *probes, struct pl_terminal *terminal)
         uint64_t changes = changes_of(probes), now_ms = pl_machine_uptime_ms();
 
         if (key >= '0' && key <= '0' + PL_TOP_SECTION_COUNT)
-            view = key - '1';
+            view = key == '0' ? OVERVIEW : key == '8' ? PL_TOP_PROBLEMS : key - '0';
         if (key == PL_TERMINAL_NOTHING && changes == drawn_changes && now_ms - drawn_ms < REDRAW_MS)
             continue;
         rc = draw(probes, view, terminal);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 enum { LATE_MS = 3000, STOP_WAIT_NS = 300 * 1000 * 1000, SECOND_NS = 1000 * 1000 * 1000 };
+enum { PROBLEMS_PAUSE_MS_MIN = 5000, FIRST_SAMPLE_PAUSE_MS = 50 };
 
 /* ---- asking ------------------------------------------------------------------------------------------- */
 
@@ -30,8 +31,9 @@ static void add_row(cJSON *rows, struct pl_bytes text)
         cJSON_Delete(row);
 }
 
-/* `out` gets what follows OK, or an array of the rows. PL_EINVALID: the reply is ERR. */
-static int ask(struct pl_shell_client *client, const char *request, cJSON **out, struct pl_reason *why)
+/* `out` gets what follows OK, or an array of the rows. `end` may be NULL, and gets what follows END. PL_EINVALID: the reply is ERR. */
+static int ask(struct pl_shell_client *client, const char *request, cJSON **out, cJSON **end,
+               struct pl_reason *why)
 {
     struct pl_reply_line line = { .kind = PL_REPLY_ROW };
     cJSON *rows = cJSON_CreateArray();
@@ -41,6 +43,8 @@ static int ask(struct pl_shell_client *client, const char *request, cJSON **out,
         add_row(rows, line.text);
     if (rc == 0 && line.kind == PL_REPLY_END) {
         *out = rows;
+        if (end != NULL)
+            *end = cJSON_ParseWithLength(line.text.data, line.text.len);
         return 0;
     }
     cJSON_Delete(rows);
@@ -55,7 +59,7 @@ static int ask(struct pl_shell_client *client, const char *request, cJSON **out,
 static int ask_if_known(struct pl_shell_client *client, const char *request, cJSON **out,
                         struct pl_reason *why)
 {
-    int rc = ask(client, request, out, why);
+    int rc = ask(client, request, out, NULL, why);
 
     return rc == PL_EINVALID ? 0 : rc;
 }
@@ -63,7 +67,7 @@ static int ask_if_known(struct pl_shell_client *client, const char *request, cJS
 /* A cache would list the nodes of its origin. */
 static int take_sample(struct pl_shell_client *client, struct pl_top_sample *sample, struct pl_reason *why)
 {
-    int rc = ask(client, "STATS", &sample->stats, why);
+    int rc = ask(client, "STATS", &sample->stats, NULL, why);
 
     sample->at_ms = pl_machine_uptime_ms();
     if (rc == 0 && !cJSON_IsObject(sample->stats))
@@ -220,6 +224,15 @@ static int visit(const struct pl_top_probe *probe, struct pl_connector *connecto
     return rc;
 }
 
+/* Under the lock. */
+static void pause_for(struct pl_top_probes *probes, uint32_t ms)
+{
+    struct timespec until = pl_deadline_in(ms * PL_MS_NS);
+
+    while (!probes->stops && pthread_cond_timedwait(&probes->wake, &probes->lock, &until) == 0)
+        continue;
+}
+
 static void *run_probe(void *arg)
 {
     struct pl_top_probe *probe = arg;
@@ -232,7 +245,6 @@ static void *run_probe(void *arg)
         struct pl_address address = probe->address;
         struct pl_top_sample sample = { 0 };
         struct pl_reason why = { { 0 } };
-        struct timespec until;
         int rc;
 
         if (!probe->has_left) {
@@ -241,12 +253,59 @@ static void *run_probe(void *arg)
             pthread_mutex_lock(&all->lock);
             publish(probe, sample, rc == 0 ? "" : pl_reason_text(&why, rc));
         }
-        until = pl_deadline_in(all->interval_ms * PL_MS_NS);
-        while (!all->stops && pthread_cond_timedwait(&all->wake, &all->lock, &until) == 0)
-            continue;
+        pause_for(all, all->interval_ms);
     }
     pthread_mutex_unlock(&all->lock);
     pl_shell_client_close(&client);
+    return NULL;
+}
+
+/* ---- the thread for PROBLEMS -------------------------------------------------------------------------- */
+
+/*
+ * Under the lock. Nodes are tried in turn, because older releases refuse the request. What refuses METRICS is not tried. The
+ * connection is not kept, so that it is not shown among the clients.
+ */
+static void ask_problems(struct pl_top_probes *all, struct pl_connector *connector)
+{
+    cJSON *rows = NULL, *end = NULL;
+    bool has_heard_all = true;
+
+    for (const struct pl_top_probe *probe = all->first; probe != NULL && rows == NULL; probe = probe->next) {
+        struct pl_address address = probe->address;
+        struct pl_shell_client client = { .fd = -1 };
+        struct pl_reason why;
+
+        if (!probe->has_left && probe->now.stats == NULL && probe->problem.text[0] == '\0')
+            has_heard_all = false;
+        if (probe->now.metrics == NULL || !pl_top_probe_is_current(probe, pl_machine_uptime_ms()))
+            continue;
+        pthread_mutex_unlock(&all->lock);
+        if (pl_connector_connect_to(connector, &address, PL_SHELL_PROBE_MS, &client, &why) == 0)
+            (void)ask(&client, "PROBLEMS", &rows, &end, &why);
+        pl_shell_client_close(&client);
+        pthread_mutex_lock(&all->lock);
+    }
+    cJSON_Delete(all->problems);
+    cJSON_Delete(all->problems_end);
+    all->problems = rows;
+    all->problems_end = end;
+    all->has_asked_problems = all->has_asked_problems || rows != NULL || has_heard_all;
+    all->changes += rows != NULL;
+}
+
+static void *watch_problems(void *arg)
+{
+    struct pl_top_probes *all = arg;
+    struct pl_connector connector = *all->connector;
+    uint32_t pause_ms = all->interval_ms > PROBLEMS_PAUSE_MS_MIN ? all->interval_ms : PROBLEMS_PAUSE_MS_MIN;
+
+    pthread_mutex_lock(&all->lock);
+    while (!all->stops) {
+        ask_problems(all, &connector);
+        pause_for(all, all->has_asked_problems ? pause_ms : FIRST_SAMPLE_PAUSE_MS);
+    }
+    pthread_mutex_unlock(&all->lock);
     return NULL;
 }
 
@@ -286,6 +345,9 @@ int pl_top_probes_start(struct pl_top_probes *probes, struct pl_connector *conne
     if (rc == 0)
         rc = add_first_probes(probes, &client.address, &sample);
     deinit_sample(&sample);
+    if (rc == 0 && pthread_create(&probes->problems_thread, NULL, watch_problems, probes) != 0)
+        rc = PL_ENOMEM;
+    probes->has_problems_thread = rc == 0;
     return rc;
 }
 
@@ -312,6 +374,10 @@ bool pl_top_probes_stop(struct pl_top_probes *probes)
     for (struct pl_top_probe *probe = probes->first; probe != NULL; probe = probe->next)
         if (pthread_timedjoin_np(probe->thread, NULL, &until) != 0)
             return false;
+    if (probes->has_problems_thread && pthread_timedjoin_np(probes->problems_thread, NULL, &until) != 0)
+        return false;
+    cJSON_Delete(probes->problems);
+    cJSON_Delete(probes->problems_end);
     for (struct pl_top_probe *probe = probes->first, *next; probe != NULL; probe = next) {
         next = probe->next;
         deinit_sample(&probe->now);

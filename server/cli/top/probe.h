@@ -34,15 +34,20 @@ struct pl_top_probe {
 };
 
 struct pl_top_probes {
-    pthread_mutex_t lock; /* hold it to read the probes and `changes` */
+    pthread_mutex_t lock; /* hold it to read the probes, `changes` and the problems */
     struct pl_top_probe *first;
     uint64_t changes; /* grows whenever a probe has news */
     uint32_t interval_ms;
 
+    /* One node answers PROBLEMS for all. That can take seconds, so it has a thread of its own. */
+    struct cJSON *problems, *problems_end; /* the rows, and what follows END. NULL: no node has answered */
+    bool has_asked_problems;
+
     /* Private. */
     const struct pl_connector *connector;
     pthread_cond_t wake;
-    bool stops;
+    pthread_t problems_thread;
+    bool has_problems_thread, stops;
 };
 
 /**

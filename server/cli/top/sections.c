@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/top/sections.h"
 
+#include "cli/top/problems.h"
 #include "model/json/tree.h"
 
 #include <math.h>
@@ -437,7 +438,7 @@ int pl_top_sections_fill(const struct pl_top_probes *probes, uint64_t now_ms,
         [PL_TOP_SLOW_REQUESTS] = slow_columns, [PL_TOP_CONNECTIONS] = client_columns,
         [PL_TOP_SPACE] = space_columns,
     };
-    int rc = 0;
+    int rc = pl_top_problems_fill(probes, &sheets[PL_TOP_PROBLEMS]);
 
     for (const struct pl_top_probe *probe = probes->first; probe != NULL; probe = probe->next) {
         if (probe->has_left)
@@ -450,7 +451,7 @@ int pl_top_sections_fill(const struct pl_top_probes *probes, uint64_t now_ms,
     for (int i = PL_TOP_PROCEDURES; i <= PL_TOP_KEYS; i++)
         finish_requests(&sheets[i]);
     finish_space(&sheets[PL_TOP_SPACE]);
-    for (int i = 0; i < PL_TOP_SECTION_COUNT; i++) {
+    for (int i = PL_TOP_NODES; i < PL_TOP_SECTION_COUNT; i++) {
         sheets[i].columns = columns[i];
         rc = rc != 0 ? rc : pl_buf_status(&sheets[i].rows);
     }

@@ -7,6 +7,7 @@
 
 /** What `perilune top` shows, added up over all nodes that answer. A rate is that between a node's last two samples. */
 enum pl_top_section {
+    PL_TOP_PROBLEMS,
     PL_TOP_NODES,
     PL_TOP_PROCEDURES,
     PL_TOP_TABLES,

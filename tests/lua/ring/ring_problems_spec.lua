@@ -52,6 +52,11 @@ describe("PROBLEMS in a ring of six nodes", function()
     end
   end)
 
+  it("comes first in perilune top", function()
+    assert.matches("^PROBLEM .*\nagenda +job +n%d +has failed 1 time +orders.lua:1: no agenda\nOrders/stuck .*\nNODE ",
+      (server.run("top", "--connect", nodes.n6.address, "--interval", "0.1")))
+  end)
+
   it("merges the scripts' logs", function()
     for i = 1, 6 do ring.must("n" .. i, ('CALL chatty {"word":"from%d","lines":1}'):format(i)) end
     assert.matches("from1.*from2.*from3.*from4.*from5.*from6", (select(3, problems.ask(nodes.n4, "PROBLEMS LOG"))))
@@ -99,6 +104,7 @@ describe("PROBLEMS with a node of an older release #long", function()
         end)
       end
     end
+    assert.matches("n1 runs an older", (server.run("top", "--connect", nodes.n1.address, "--interval", "0.1")))
     assert.does_not.match("no known form", cluster.logs())
     cluster.stop "n1"
     ring.programs.n1 = nil
