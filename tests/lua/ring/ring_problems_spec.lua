@@ -1,5 +1,6 @@
 --- PROBLEMS on several nodes.
 local cluster = require "cluster"
+local line_client = require "line_client"
 local problems = require "problems"
 local release = require "release"
 local ring = require "ring"
@@ -81,6 +82,23 @@ describe("PROBLEMS in a ring of six nodes", function()
       return said:find(("has %d dead letters.*no cents"):format(ORDERS)), said
     end)
     wait_for_gap "n6"
+  end)
+end)
+
+describe("PROBLEMS in a cluster without a ring", function()
+  it("answers many clients at once, also while some leave and the node stops", function()
+    local _, nodes = cluster.open()
+    finally(cluster.close)
+    cluster.start_three()
+    problems.wait_for(nodes.n2, "")
+    local clients = {}
+    for i = 1, 32 do clients[i] = line_client.connect(nodes.n2.address) end
+    for _, client in ipairs(clients) do client:send "PROBLEMS" end
+    for _, client in ipairs(clients) do assert.matches('^END {"count":0,"unanswered":%[%]', (client:reply())) end
+    for _, client in ipairs(clients) do client:send "PROBLEMS" end
+    for i = 1, 16 do clients[i]:close() end
+    cluster.stop "n2"
+    for i = 17, 32 do clients[i]:close() end
   end)
 end)
 
