@@ -10,8 +10,11 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
+enum form { FAILURE, SINGLE_WARNING, TRACEBACK };
+
 /* Failures of one kind. */
 struct kind {
+    enum form form;
     enum pl_log_level level;
     const char *event; /* a literal */
     char table[PL_TABLE_NAME_MAX + 1], function[PL_TABLE_NAME_MAX + 32];
@@ -152,7 +155,7 @@ const char *pl_script_log_redact(const struct pl_script_log *log, const char *te
     return copy->text;
 }
 
-static void note(struct pl_script_log *log, bool repeats, enum pl_log_level level, const char *event,
+static void note(struct pl_script_log *log, enum form form, enum pl_log_level level, const char *event,
                  struct pl_bytes table, struct pl_bytes function, const char *sentence)
 {
     struct pl_reason redacted;
@@ -169,7 +172,8 @@ static void note(struct pl_script_log *log, bool repeats, enum pl_log_level leve
         kind->last_ns = now_ns;
         kind->last_ms = pl_clock_wall_ms(&log->clock);
     }
-    if (kind != NULL && (repeats || kind->count == 0)) {
+    if (kind != NULL && (form != SINGLE_WARNING || kind->count == 0)) {
+        kind->form = form;
         kind->level = level;
         kind->count++;
         kind->held_back++;
@@ -183,13 +187,18 @@ static void note(struct pl_script_log *log, bool repeats, enum pl_log_level leve
 void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, const char *event,
                            struct pl_bytes table, struct pl_bytes function, const char *sentence)
 {
-    note(log, true, level, event, table, function, sentence);
+    note(log, FAILURE, level, event, table, function, sentence);
 }
 
 void pl_script_log_once(struct pl_script_log *log, const char *event, struct pl_bytes function,
                         const char *sentence)
 {
-    note(log, false, PL_LOG_WARN, event, pl_str(""), function, sentence);
+    note(log, SINGLE_WARNING, PL_LOG_WARN, event, pl_str(""), function, sentence);
+}
+
+void pl_script_log_traceback(struct pl_script_log *log, const char *function, const char *calls)
+{
+    note(log, TRACEBACK, PL_LOG_ERROR, "traceback of an error", pl_str(""), pl_str(function), calls);
 }
 
 static struct pl_script_failure failure_of(const struct kind *kind)
@@ -230,8 +239,7 @@ void pl_script_log_recent_failures(struct pl_script_log *log,
         const struct kind *kind = log->kinds[i];
         struct pl_script_failure failure = failure_of(kind);
 
-        if (kind->last_ns + PL_SCRIPT_LOG_RECENT_S * SECOND_NS > now_ns &&
-            strcmp(kind->event, PL_SCRIPT_LOG_TRACEBACK) != 0)
+        if (kind->last_ns + PL_SCRIPT_LOG_RECENT_S * SECOND_NS > now_ns && kind->form != TRACEBACK)
             show(state, kind->table, kind->place, &failure);
     }
     pthread_mutex_unlock(&log->lock);

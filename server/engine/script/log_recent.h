@@ -10,8 +10,8 @@
  */
 enum { PL_SCRIPT_LOG_RECENT_S = 600, PL_SCRIPT_LOG_RECENT_MESSAGES = 200 };
 
-/** This event only adds details to another failure. */
-#define PL_SCRIPT_LOG_TRACEBACK "traceback of an error"
+/** As pl_script_log_failure(). A traceback only adds details to another failure, so it is not among the recent ones. */
+void pl_script_log_traceback(struct pl_script_log *log, const char *function, const char *calls);
 
 /** Show each kind of failure of the last PL_SCRIPT_LOG_RECENT_S. `place` is its file and line. That and `table` may be empty. */
 void pl_script_log_recent_failures(struct pl_script_log *log,
