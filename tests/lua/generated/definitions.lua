@@ -87,11 +87,23 @@ local JOB = {
 
 function definitions.job(run) return (draw.fields("job", JOB, { run = run })) end
 
-local PROCEDURE = { args = '{ key = "S?", may_wait = "BOOL?" }' }
+--- The argument `sample` is { n = 1 }.
+local RULES = { min = "1", max = "9", integer = "true", one_of = "{ 1, 2 }" }
+
+local function typed(kind) return (draw.fields("rules of " .. kind, RULES, { type = ('"%s?"'):format(kind) })) end
+
+function RULES.of() return typed "N" end
+
+function RULES.fields() return ("{ n = %s }"):format(typed "N") end
+
+local PROCEDURE = {
+  args = function() return ('{ key = "S?", sample = %s }'):format(typed "M") end,
+  result = '"S?"',
+}
 
 function definitions.procedure(run)
   local source, fields = draw.fields("procedure", PROCEDURE, { run = run })
-  return fields.args and source or run
+  return (fields.args or fields.result) and source or run
 end
 
 --- These triggers only read, so that they change no result.

@@ -125,7 +125,7 @@ end
 function Site:run(way)
   local runs, seen, results = {}, {}, {}
   for id, program in ipairs(self.suite.programs) do
-    runs[id] = { id = id, key = ("%s/%d"):format(way.id, id) }
+    runs[id] = { id = id, key = ("%s/%d"):format(way.id, id), sample = { n = 1 } }
     for flag in way.flags:gmatch "%S+" do runs[id][flag] = true end
     program.seed(self.db, runs[id])
   end

@@ -58,7 +58,7 @@ end
 
 --- A procedure runs directly after a call that has needed a dry run. A scan keeps it on a worker.
 local PROCEDURE = [[function(db, run)
-  if not run.key then return db:delete("Notes", { Key = "none" }, { returns = "ALL_OLD" }) and true end
+  if not run.key then return db:delete("Notes", { Key = "none" }, { returns = "ALL_OLD" }) and "" end
   if run.on_worker then db:count("Fixed", nil, { limit = 1, unvalidated = true }) end
   return program(db, run)
 end]]

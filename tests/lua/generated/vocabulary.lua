@@ -6,6 +6,8 @@ local scratch = require "scratch"
 
 local KEY, NOPE = { P = "p" }, { nope = 1 }
 
+local function with_argument(rules) return { procedures = { any = { args = { n = rules }, run = function() end } } } end
+
 --- For each list, a method and arguments with an unknown word.
 local PROBES = {
   ["db:put"] = { "put", "Any", KEY, NOPE },
@@ -22,6 +24,8 @@ local PROBES = {
   ["db:batch_write"] = { "batch_write", { Any = { put = { KEY } } }, NOPE },
   ["db:transact"] = { "transact", { { put = "Any", item = KEY } }, NOPE },
   ["db:call"] = { "call", "any", {}, NOPE },
+  ["rules of N"] = { "define", with_argument { type = "N", nope = 1 } },
+  ["rules of M"] = { "define", with_argument { type = "M", nope = 1 } },
   action = { "transact", { NOPE } },
   batch = { "batch_write", { Any = { nope = {} } } },
   clause = { "update", "Any", KEY, NOPE },
@@ -37,9 +41,10 @@ local function words_in(text, pattern)
 end
 
 local function listed_by(db, method, ...)
-  local _, said = pcall(function(...) db[method](db, ...)() end, ...) -- an iterator reads its options when it is called
+  -- An iterator reads its options when it is called.
+  local _, said = pcall(function(...) assert(db[method](db, ...))() end, ...)
   said = tostring(said):gsub("[,;] got .*", ""):gsub("one of ", "")
-  return words_in(assert(said:match "there are:(.*)" or said:match "expected (.*)", said), "[%w_]+")
+  return words_in(assert(said:match "here are(.*)" or said:match "expected (.*)", said), "[%w_]+")
 end
 
 --- A module's `db` hides its metatable, so it is asked for each method of the embedded database.

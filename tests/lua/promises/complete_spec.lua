@@ -2,7 +2,7 @@
 local cells = require "promises.cells"
 local columns = require "promises.columns"
 local definitions = require "promises.definitions"
-local perilune = require "perilune"
+local known_fields = require "known_fields"
 local rows = require "promises.rows"
 local server = require "server"
 
@@ -45,29 +45,21 @@ local function expect_places(known, placed)
   assert.are.same({}, wrong)
 end
 
---- For each kind of object: the paths of its fields, and a definition in which it has an unknown one.
+--- For each kind of object: the paths of its fields.
 local KINDS = {
-  { "vector index", "^indexes%.Near%.([%w_]+)$", { indexes = { Any = { vector = "V", nope = 1 } } } },
-  { "index", "^indexes%.%w+%.([%w_]+)$", { indexes = { Any = { nope = 1 } } } },
-  { "trigger", "^triggers%.[%w_]+%.([%w_]+)$", { stream = "keys_only", triggers = { any = { nope = 1 } } } },
-  { "job", "^jobs%.%w+%.([%w_]+)$", { jobs = { any = { nope = 1 } } } },
-  { "procedure", "^procedures%.%w+%.([%w_]+)$",
-    { procedures = { any = { args = { n = "N" }, run = function() end, nope = 1 } } } },
-  { "migration", "^migrations%.1%.([%w_]+)$", { migrations = { { nope = 1 } } } },
-  { "throughput", "^throughput%.([%w_]+)$", { throughput = { nope = 1 } } },
-  { "table", "^([%w_]+)$", { nope = 1 } },
+  { "vector index", "^indexes%.Near%.([%w_]+)$" },
+  { "index", "^indexes%.%w+%.([%w_]+)$" },
+  { "trigger", "^triggers%.[%w_]+%.([%w_]+)$" },
+  { "job", "^jobs%.%w+%.([%w_]+)$" },
+  { "procedure", "^procedures%.%w+%.([%w_]+)$" },
+  { "migration", "^migrations%.1%.([%w_]+)$" },
+  { "throughput", "^throughput%.([%w_]+)$" },
+  { "table", "^([%w_]+)$" },
 }
 
---- The fields that the program lists when it refuses an unknown one.
-local function known_fields()
-  local db <close> = assert(perilune.open { memory = true })
+local function known_fields_and_settings()
   local known = {}
-  for _, kind in ipairs(KINDS) do
-    local definition = kind[3]
-    definition.table, definition.partition_key = "Tries", "P:S"
-    local said = tostring(select(2, pcall(function() assert(db:define(definition)) end)))
-    set_of(assert(said:match "known here are ([^\n]+)", said), "[%w_]+", kind[1] .. " ", known)
-  end
+  for kind, fields in pairs(known_fields()) do set_of(table.concat(fields, " "), "%S+", kind .. " ", known) end
   return set_of(assert(server.run("help", "serve"):match "\nStorage:(.-)\n\n"), "\n  (%-%-[%w-]+)", "", known)
 end
 
@@ -85,7 +77,7 @@ describe("the table of promises", function()
   it("has a row for each field and storage setting", function()
     local placed = excused(WITHOUT_ROW)
     for _, cell in ipairs(all) do placed[field_of(cell.row)] = true end
-    expect_places(known_fields(), placed)
+    expect_places(known_fields_and_settings(), placed)
   end)
 
   it("probes each row at some table", function()
