@@ -290,7 +290,7 @@ local database = {}
 ---@field names? table<string, string>           { n = "attribute" } for #n
 ---@field values? table<string, perilune.value>  { v = value } for :v
 ---@field returns? "NONE"|"ALL_OLD"|"UPDATED_OLD"|"ALL_NEW"|"UPDATED_NEW"
----@field on_failure? "ALL_OLD"|"DUPLICATE" the fourth result: the item that failed a condition, or a refused value
+---@field on_failure? "RETURN"|"ALL_OLD"|"DUPLICATE" return a refusal: alone, with the item, or with the refused value
 ---@field capacity? perilune.capacity
 
 ---@class perilune.changes            each name is one top-level attribute
@@ -451,7 +451,7 @@ function database:load(table, items, options) end
 ---@field args? perilune.value        for "@name"
 ---@field names? table<string, string>
 ---@field values? table<string, perilune.value>
----@field on_failure? "ALL_OLD"       the reason of a failed condition has the item
+---@field on_failure? "RETURN"|"ALL_OLD"|"DUPLICATE" return a refusal. With "ALL_OLD", its reason has the item
 ---@field project? string|string[]
 
 ---@class perilune.cancellation_reason
@@ -592,11 +592,11 @@ function database:tail(table, options) end
 ---@field zone? string                 of the schedule, such as "Europe/Berlin". UTC by default
 ---@field run fun(db: table, http: perilune.http, due: integer): any, string?
 ---@field retries? integer             5 by default
----@field atomic? boolean
 ---@field paused? boolean
 ---@field region? string               the only region in which it is scheduled
 
 ---@class perilune.trigger_definition
+---@field atomic? boolean             `run` never uses autocommit mode. True by default in the edition
 ---@field on? ("insert"|"modify"|"remove"|"conflict")[]
 ---@field from? "here"|"all"          in a global table: whose writes it gets. "here" by default
 ---@field region? string              the only region in which it runs
@@ -617,6 +617,7 @@ function database:tail(table, options) end
 
 ---Modules and define may have functions; create_table and alter_table take data.
 ---@class perilune.table_definition
+---@field edition? 2027                the safe rules of docs/reference/editions.md
 ---@field table string
 ---@field attach? true                only adds functions to a table that is defined elsewhere
 ---@field partition_key? string       "Name:S", "Name:N" or "Name:B". Required without attach
@@ -677,6 +678,7 @@ function database:run_triggers() end
 function database:run_due() end
 
 ---@class perilune.routines           a definition without a table
+---@field edition? 2027                the safe rules of docs/reference/editions.md
 ---@field procedures? table<string, perilune.procedure|perilune.procedure_definition>
 ---@field jobs? table<string, perilune.job_definition>
 

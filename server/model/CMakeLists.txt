@@ -51,6 +51,7 @@ add_library(pl_model STATIC
   expr/condition.c
   expr/key.c
   expr/lexer.c
+  expr/mistakes.c
   expr/parser.c
   expr/path.c
   expr/placeholder.c

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "node/reload_report.h"
+#include "node/reload_trials.h"
 
 #include <stdlib.h>
 
@@ -53,10 +54,12 @@ static void finish_reload(struct pl_attachment_job *job)
 static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, switching);
-    int rc;
+    int rc = pl_reload_trials_check_edition(
+        shard, reload->scripts.script, pl_buf_view(&reload->scripts.packed), pl_operation_why(&reload->op));
 
     pl_reload_gate_begin(&reload->host->reload_gate);
-    rc = pl_scripts_install(&reload->scripts, reload->host, shard, &reload->op);
+    if (rc == 0)
+        rc = pl_scripts_install(&reload->scripts, reload->host, shard, &reload->op);
     if (rc == 0)
         return;
     pl_reload_gate_end(&reload->host->reload_gate);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/reload_trials.h"
 
+#include "engine/script/edition.h"
+#include "engine/script/script_modules.h"
 #include "engine/shard/migrations.h"
 #include "model/json/tree.h"
 
@@ -8,7 +10,8 @@ struct report {
     struct pl_shard *shard;
     struct pl_script *script;
     struct pl_bytes others;
-    cJSON *migrations, *samples;
+    cJSON *migrations, *samples; /* NULL: nothing is reported */
+    struct pl_reason *why;
 };
 
 static void add_error(const struct report *r, cJSON *to, struct pl_reason *error)
@@ -126,6 +129,19 @@ static struct pl_bytes find_others(const struct report *r, const struct pl_table
     return (struct pl_bytes){ 0 };
 }
 
+static int refuse_edition_error(const struct report *r, const struct pl_trial *trial)
+{
+    const struct pl_reason *error =
+        trial->edition_errors.items > 0 ? &trial->edition_errors.error : &trial->migration.error;
+
+    if (trial->before == trial->after || !pl_edition_has_raised(error))
+        return 0;
+    pl_reason_set(r->why, PL_ECONFIG, "the table %.*s has an item for which its module would fail: %s",
+                  (int)trial->after->name.len, trial->after->name.data, error->text);
+    pl_script_redact(r->script, r->why);
+    return PL_ECONFIG;
+}
+
 static int try_table(const struct report *r, const struct pl_table *before, const struct pl_table *after)
 {
     struct pl_trial trial;
@@ -134,10 +150,12 @@ static int try_table(const struct report *r, const struct pl_table *before, cons
     if (rc == 1) {
         trial.migration.others = find_others(r, before);
         rc = pl_shard_run_trial(r->shard, r->script, &trial);
-        if (pl_table_migration_id(after) != 0)
+        if (r->migrations != NULL && pl_table_migration_id(after) != 0)
             add_migration(r, after, &trial.migration);
-        if (trial.tried > 0 || rc == 1)
+        if (r->samples != NULL && (trial.tried > 0 || rc == 1))
             add_sample(r, &trial, rc == 1);
+        if (rc >= 0)
+            rc = refuse_edition_error(r, &trial);
     }
     pl_trial_deinit(&trial);
     return rc < 0 ? rc : 0;
@@ -152,9 +170,10 @@ static int write_list(const char *field, cJSON *list, struct pl_buf *out)
 }
 
 int pl_reload_trials_write(struct pl_shard *shard, struct pl_script *script, const struct pl_tables *before,
-                           const struct pl_tables *after, struct pl_bytes samples, struct pl_buf *out)
+                           const struct pl_tables *after, struct pl_bytes samples, struct pl_buf *out,
+                           struct pl_reason *why)
 {
-    struct report r = { shard, script, samples, cJSON_CreateArray(), cJSON_CreateArray() };
+    struct report r = { shard, script, samples, cJSON_CreateArray(), cJSON_CreateArray(), why };
     int rc = 0;
 
     for (uint32_t i = 0; i < after->count && rc == 0; i++) {
@@ -170,4 +189,39 @@ int pl_reload_trials_write(struct pl_shard *shard, struct pl_script *script, con
     cJSON_Delete(r.migrations);
     cJSON_Delete(r.samples);
     return rc;
+}
+
+static bool has_table_in_edition(struct pl_script *script)
+{
+    struct pl_script_module each;
+
+    for (uint32_t i = 0; pl_script_module(script, i, &each); i++)
+        if (each.module->has_edition && each.module->table != NULL)
+            return true;
+    return false;
+}
+
+int pl_reload_trials_check_edition(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                                   struct pl_reason *why)
+{
+    struct report r = { .shard = shard, .script = script, .why = why };
+    struct pl_logger silent = { 0 };
+    struct pl_tables *before, *after;
+    pl_feature_set features;
+    struct pl_reason unused = { 0 }; /* the reload itself reports such a failure */
+    int rc = 0;
+
+    if (!has_table_in_edition(script) ||
+        pl_shard_preview_load(shard, script, packed, &silent, &after, &features, &unused) != 0)
+        return 0;
+    before = pl_shard_newest_tables(shard);
+    for (uint32_t i = 0; i < after->count && rc != PL_ECONFIG; i++) {
+        const struct pl_table *table = after->tables[i], *current = pl_tables_find(before, table->name);
+
+        if (current != NULL && current != table && pl_script_has_edition(script, table->name))
+            rc = try_table(&r, current, table);
+    }
+    pl_tables_unref(before);
+    pl_tables_unref(after);
+    return rc == PL_ECONFIG ? rc : 0; /* a damaged item must not prevent every reload */
 }

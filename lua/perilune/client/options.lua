@@ -100,8 +100,10 @@ function options.accepting(names)
     any_table(given, "options")
     for name, value in next, given do
       if not rules[name] then failure.misuse("there is no option '%s' here; there are: %s", tostring(name), names) end
-      rules[name](value, name)
-      checked[name] = value
+      if name ~= "on_failure" or value ~= "RETURN" then -- a client always returns the error
+        rules[name](value, name)
+        checked[name] = value
+      end
     end
     if checked.args ~= nil and not (checked.condition or ""):find "^@." then
       failure.warn 'args is ignored without a named condition: add condition = "@name", or use values'

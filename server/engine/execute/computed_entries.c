@@ -3,6 +3,7 @@
 
 #include "engine/execute/item_mistakes.h"
 #include "engine/script/bind_item.h"
+#include "engine/script/edition.h"
 #include "engine/script/sentence.h"
 #include "model/json/json.h"
 
@@ -464,7 +465,7 @@ static int compute_with_nulls(const struct pl_index_work *work, const struct pl_
     struct pl_buf bytes = { 0 };
     int rc = compute(work, index, item, hidden, false, out, why), dropped;
 
-    if (rc != PL_ESCRIPT)
+    if (rc != PL_ESCRIPT || pl_edition_has_raised(why))
         return rc;
     dropped = pl_declared_types_drop_nulls(work->table->attributes, &bytes, &without_nulls);
     if (dropped == 1) {

@@ -4,6 +4,7 @@
 #include "engine/catalog/schema.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/execute/admission.h"
+#include "engine/execute/computed_index.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
 #include "engine/execute/item_mistakes.h"
@@ -132,9 +133,9 @@ static int grow_collection(struct pl_backfill *job, const struct pl_index_work *
     return rc;
 }
 
-/* Leave the item out of the index. The first such items are listed with the reason for the index's author. */
+/* The item gets no new entry. The first such items are listed with the reason for the index's author. */
 static int leave_out(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
-                     struct pl_item item, const struct pl_reason *why)
+                     struct pl_item item, bool keeps_entry, const struct pl_reason *why)
 {
     const struct pl_table *table = work->table;
     struct pl_buf key = { 0 };
@@ -143,11 +144,13 @@ static int leave_out(struct pl_backfill *job, const struct pl_index_work *work, 
     if (rc == 0 && pl_left_out_add(job->options.left_out, index->id, key.data, why->text)) {
         struct pl_bytes told = pl_bytes_shortened(pl_str(key.data), KEY_BYTES_TOLD);
 
-        pl_log(job->options.logger, PL_LOG_WARN, "an item has no entry in the new index",
+        pl_log(job->options.logger, PL_LOG_WARN,
+               keeps_entry ? "an item keeps its old index entry" : "an item has no entry in the new index",
                "%.*s/%.*s, item %.*s: %s", (int)table->name.len, table->name.data, (int)index->name.len,
                index->name.data, (int)told.len, told.data, why->text);
     }
     job->failed += rc == 0;
+    job->has_kept |= keeps_entry;
     pl_buf_deinit(&key);
     return rc;
 }
@@ -157,13 +160,14 @@ static void tell_left_out(const struct pl_backfill *job, const struct pl_table *
 {
     if (job->failed > 0)
         pl_log(job->options.logger, PL_LOG_WARN, "a new index is filled, but for some items",
-               "%.*s/%.*s has no entry for %llu of %llu items: see STATS %.*s", (int)table->name.len,
-               table->name.data, (int)index->name.len, index->name.data, (unsigned long long)job->failed,
-               (unsigned long long)job->walk.done, (int)table->name.len, table->name.data);
+               "%.*s/%.*s has no %sentry for %llu of %llu items: see STATS %.*s", (int)table->name.len,
+               table->name.data, (int)index->name.len, index->name.data, job->has_kept ? "new " : "",
+               (unsigned long long)job->failed, (unsigned long long)job->walk.done, (int)table->name.len,
+               table->name.data);
 }
 
 /*
- * A rebuild ends with the entries that a new index would have, so an item that is left out loses its old entry. That of a vector
+ * A rebuild ends with the entries that a new index would have, so an item that is left out usually loses its old entry. That of a vector
  * index only adds entries.
  */
 static int fill_index(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
@@ -183,13 +187,13 @@ static int fill_index(struct pl_backfill *job, const struct pl_index_work *work,
         pl_log(job->options.logger, PL_LOG_WARN, "an index waits for a feature", "%.*s/%.*s: %s",
                (int)work->table->name.len, work->table->name.data, (int)index->name.len, index->name.data,
                why.text);
-    if (is_left_out && !is_rebuild)
-        return leave_out(job, work, index, item, &why);
+    if (is_left_out && (!is_rebuild || pl_computed_index_keeps_entries_after(&why)))
+        return leave_out(job, work, index, item, is_rebuild, &why);
     if (is_left_out)
         rc = pl_index_replace(work, index, &item, true, NULL);
     if (rc == 0 && pl_index_is_local(index))
         rc = grow_collection(job, work, item);
-    return rc == 0 && is_left_out ? leave_out(job, work, index, item, &why) : rc;
+    return rc == 0 && is_left_out ? leave_out(job, work, index, item, false, &why) : rc;
 }
 
 static int count_collection(struct pl_backfill *job, const struct pl_index_work *work,

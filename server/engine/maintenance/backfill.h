@@ -33,6 +33,7 @@ struct pl_backfill_options {
 struct pl_backfill {
     struct pl_backfill_options options;
     uint32_t fill_id; /* pl_index_fill_id(), or the id of the expiries, versions or restore */
+    bool has_kept;    /* some of the failed items have kept their old entries */
     bool has_warned;  /* of an entry that the index does not get */
     bool is_restore;
     uint32_t index_id;                     /* 0: no index is filled, or no step has run */

@@ -5,6 +5,7 @@
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "engine/script/sandbox.h"
 #include "model/call_wait.h"
 
@@ -200,13 +201,17 @@ static const struct pl_call_engine engine = {
 /* ipairs(db) would find nothing, so a trigger with swapped arguments would use up its records. */
 static int read_absent_method(lua_State *L)
 {
+    static const char before[] = "db has no method or field ", after[] = ": check the name; " ARGUMENTS;
+
     if (lua_type(L, 2) == LUA_TNUMBER) {
         lua_pushliteral(L, "db is not a list: " ARGUMENTS);
         return lua_error(L);
     }
-    if (lua_type(L, 2) == LUA_TSTRING)
-        pl_diagnostics_warn(L, "db has no method or field ", lua_tostring(L, 2),
-                            ": check the name; " ARGUMENTS);
+    if (lua_type(L, 2) != LUA_TSTRING)
+        return 0;
+    if (pl_edition_is_on(L))
+        pl_edition_raise(L, before, lua_tostring(L, 2), after);
+    pl_diagnostics_warn(L, before, lua_tostring(L, 2), after);
     return 0;
 }
 
@@ -237,8 +242,8 @@ static int64_t check_time_ms(lua_State *L, int arg)
         ms++;
     luaL_argcheck(L, !isnan(ms), arg, "the time is not a number");
     if (ms > 0 && ms < earliest_ms)
-        pl_diagnostics_warn_caller(L, "db:wait takes a time, and this one is in 1970: to wait for N seconds, "
-                                      "use db:wait(perilune.now() + N)");
+        pl_edition_raise_or_warn(L, "db:wait takes a time, and this one is in 1970: to wait for N seconds, "
+                                    "use db:wait(perilune.now() + N)");
     return ms < 1 ? 1 : (int64_t)(ms < latest_ms ? ms : latest_ms);
 }
 

@@ -18,6 +18,8 @@
 
 struct pl_sandbox;
 
+enum { PL_CALL_GOOD_CONDITIONS = 32 };
+
 struct pl_call {
     const struct pl_call_engine *engine;
     bool open;   /* begun and not ended */
@@ -30,6 +32,8 @@ struct pl_call {
     bool skips_blind_writes;    /* see struct pl_db_callbacks */
     bool is_of_procedure;
     const void *db_type; /* the engine's, kept from one call to the next */
+    uint64_t good_conditions
+        [PL_CALL_GOOD_CONDITIONS]; /* hashes of texts that call_mistakes.c has checked, also kept */
 };
 
 /**

@@ -248,7 +248,7 @@ static int batch_write(lua_State *L)
         pl_call_end(call);
         return rc;
     }
-    if (rc != 0 && !pl_options_ask_back(L, OPTIONS))
+    if (rc != 0 && !pl_options_handle_refusal(L, OPTIONS))
         pl_call_refused(L, call, rc);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);

@@ -33,7 +33,7 @@ static int answer_write(lua_State *L, struct pl_call *call, int options, int rc)
 {
     if (rc == 0)
         rc = pl_call_run(L, call);
-    if (rc != 0 && !pl_options_ask_back(L, options))
+    if (rc != 0 && !pl_options_handle_refusal(L, options))
         pl_call_refused(L, call, rc);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);

@@ -3,7 +3,9 @@
 
 #include "engine/script/bind_item.h"
 #include "engine/script/call.h"
-#include "engine/script/diagnostics.h"
+#include "engine/script/call_mistakes.h"
+#include "engine/script/edition.h"
+#include "model/blind_write.h"
 #include "model/call_wait.h"
 
 #include <lauxlib.h>
@@ -242,6 +244,8 @@ static int take_name_list(lua_State *L, struct pl_call *call)
             pl_bytes(name, (size_t)snprintf(name, sizeof name, "#perilune_project_%lld", (long long)i)));
         rc = placeholder.data == NULL ? PL_ENOMEM
                                       : pl_call_text(L, -1, call, "attribute's name in project", &attribute);
+        if (rc == 0 && pl_name_looks_like_path(attribute))
+            pl_call_report_path(L, "project", attribute, "", "");
         if (rc == 0)
             rc = pl_options_add_name(call, placeholder, attribute);
         if (i > 1)
@@ -266,11 +270,19 @@ static int take_condition(lua_State *L, struct pl_call *call)
 
     if (rc != 0)
         return rc;
-    if (text.len > 1 && text.data[0] == '@')
+    if (text.len > 1 && text.data[0] == '@') {
         call->op->asked.condition_name = pl_bytes(text.data + 1, text.len - 1);
-    else
-        call->op->asked.condition_text = text;
-    return 0;
+        return 0;
+    }
+    call->op->asked.condition_text = text;
+    return pl_call_check_condition(L, call, "condition", text);
+}
+
+static int take_filter(lua_State *L, struct pl_call *call)
+{
+    int rc = take_expression(L, "filter", call, &call->op->asked.filter_text);
+
+    return rc != 0 ? rc : pl_call_check_condition(L, call, "filter", call->op->asked.filter_text);
 }
 
 static int take_after(lua_State *L, struct pl_call *call)
@@ -318,8 +330,14 @@ static enum pl_select take_select(lua_State *L)
 static bool asks_for_old_item(lua_State *L, const struct pl_operation *op)
 {
     static const char *const words[] = { "ALL_OLD", "DUPLICATE", NULL };
+    static const char *const of_edition[] = { "ALL_OLD", "DUPLICATE", "RETURN", NULL };
     bool has_old = op->name != PL_OP_CALL;
 
+    /* "RETURN" works everywhere, so that code can be shared. The message without the edition is a released one. */
+    if (lua_type(L, -1) == LUA_TSTRING && strcmp(lua_tostring(L, -1), "RETURN") == 0)
+        return false;
+    if (has_old && pl_edition_is_on(L))
+        return take_choice(L, "on_failure", of_edition) == 0;
     return take_choice(L, "on_failure", has_old ? words : words + 1) == 0 && has_old;
 }
 
@@ -350,7 +368,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.walk.select = take_select(L);
         break;
     case PL_LUA_FILTER:
-        return take_expression(L, "filter", call, &op->asked.filter_text);
+        return take_filter(L, call);
     case PL_LUA_LIMIT:
         op->asked.walk.limit = take_count(L, "limit", 1, INT32_MAX);
         break;
@@ -446,6 +464,7 @@ static int check_segment(lua_State *L, int index, struct pl_call *call)
 int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *call)
 {
     int rc = 0, top = lua_gettop(L);
+    bool has_on_failure = false;
 
     call->op->asked.params.arena = &call->op->arena;
     call->op->asked.params.literals = true;
@@ -455,15 +474,20 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
     luaL_checkstack(L, 12, NULL);
     lua_pushnil(L);
     while (rc == 0 && lua_next(L, index) != 0) {
-        rc = take_option(L, find_option(L, -2, allowed), call);
+        enum pl_lua_option option = find_option(L, -2, allowed);
+
+        has_on_failure |= option == PL_LUA_ON_FAILURE;
+        rc = take_option(L, option, call);
         lua_pop(L, 1);
     }
     lua_settop(L, top);
     if (rc != 0)
         return rc;
     if (call->op->asked.condition_args != NULL && call->op->asked.condition_name.len == 0)
-        pl_diagnostics_warn_caller(
+        pl_edition_raise_or_warn(
             L, "args is ignored without a named condition: add condition = \"@name\", or use values");
+    if (has_on_failure && pl_write_is_blind(call->op) && pl_edition_is_on(L))
+        pl_call_refuse_on_failure(L);
     return check_segment(L, index, call);
 }
 
@@ -479,6 +503,20 @@ bool pl_options_ask_back(lua_State *L, int index)
            (lua_getfield(L, index, "returns") == LUA_TSTRING && strcmp(lua_tostring(L, -1), "NONE") != 0);
     lua_settop(L, top);
     return asks;
+}
+
+bool pl_options_have_on_failure(lua_State *L, int index)
+{
+    int top = lua_gettop(L);
+    bool has = lua_istable(L, index) && lua_getfield(L, index, "on_failure") != LUA_TNIL;
+
+    lua_settop(L, top);
+    return has;
+}
+
+bool pl_options_handle_refusal(lua_State *L, int index)
+{
+    return pl_options_ask_back(L, index) && (!pl_edition_is_on(L) || pl_options_have_on_failure(L, index));
 }
 
 /* ---- capacity --------------------------------------------------------------------------------------- */

@@ -73,6 +73,11 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
  */
 bool pl_options_ask_back(lua_State *L, int index);
 
+bool pl_options_have_on_failure(lua_State *L, int index);
+
+/** True if the function may go on after such a write was refused. In the edition that also takes `on_failure`. */
+bool pl_options_handle_refusal(lua_State *L, int index);
+
 /** Add what the call used to the table in `options.capacity`, if there is one. */
 void pl_options_charge(lua_State *L, int index, const struct pl_call *call);
 

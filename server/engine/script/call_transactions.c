@@ -4,9 +4,11 @@
 #include "engine/script/bind_value.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
+#include "engine/script/call_mistakes.h"
 #include "engine/script/call_options.h"
 #include "engine/script/call_update.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "model/exceeded.h"
 #include "model/transaction.h"
 
@@ -212,9 +214,46 @@ static bool counts_on_success(lua_State *L)
     return writes && !asks;
 }
 
+/* `i` counts from 0. */
+static bool has_on_failure(lua_State *L, uint32_t i)
+{
+    bool has;
+
+    lua_rawgeti(L, REQUEST, (lua_Integer)i + 1);
+    has = pl_options_have_on_failure(L, -1);
+    lua_pop(L, 1);
+    return has;
+}
+
+static void check_on_failure(lua_State *L, const struct pl_operation *op)
+{
+    uint32_t i = 0;
+
+    while (i < op->child_count && !has_on_failure(L, i))
+        i++;
+    if (i < op->child_count && counts_on_success(L))
+        pl_call_refuse_on_failure(L);
+}
+
+/* For the edition. The function's error names the first refused action, so the handled ones before it lose their reasons. */
+static bool has_unhandled_refusal(lua_State *L, struct pl_operation *op, int rc)
+{
+    uint32_t i = 0;
+
+    if (op->name != PL_OP_TRANSACT_WRITE || rc != PL_ECANCELLED)
+        return op->name == PL_OP_TRANSACT_WRITE;
+    while (i < op->child_count && (op->children[i].reply.rc == 0 || has_on_failure(L, i)))
+        i++;
+    if (i == op->child_count)
+        return false;
+    while (i > 0)
+        op->children[--i].reply.rc = 0;
+    return true;
+}
+
 static int refuse(lua_State *L, struct pl_call *call, int rc)
 {
-    if (counts_on_success(L))
+    if (counts_on_success(L) || (pl_edition_is_on(L) && has_unhandled_refusal(L, call->op, rc)))
         pl_call_refused(L, call, rc);
     if (rc != PL_ECANCELLED)
         return pl_call_fail_reply(L, call, rc);
@@ -259,6 +298,8 @@ static int transact(lua_State *L)
     rc = pl_options_read(L, OPTIONS, PL_LUA_BIT(TOKEN) | PL_LUA_BIT(CAPACITY), call);
     if (rc == 0)
         rc = take(L, call);
+    if (rc == 0 && pl_edition_is_on(L))
+        check_on_failure(L, call->op);
     if (rc == 0)
         rc = pl_call_run(L, call);
     if (rc != 0)

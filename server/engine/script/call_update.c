@@ -2,8 +2,10 @@
 #include "engine/script/call_update.h"
 
 #include "engine/script/bind_flat.h"
+#include "engine/script/call_mistakes.h"
 #include "engine/script/call_options.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "model/blind_write.h"
 #include "model/expr/simple_update.h"
 
@@ -14,11 +16,12 @@
 /* In the order of enum pl_action_kind. lua/perilune/client/update.lua writes the same expression for a server. */
 static const struct clause {
     const char *field, *word;
-    const char *sign; /* between an attribute and its value; NULL: the field is a list of names */
-} clauses[] = { { "set", "SET ", "=" },
-                { "remove", "REMOVE ", NULL },
-                { "add", "ADD ", " " },
-                { "delete", "DELETE ", " " } };
+    const char *sign;    /* between an attribute and its value; NULL: the field is a list of names */
+    const char *example; /* what follows a path in the string form */
+} clauses[] = { { "set", "SET ", "=", " = :value" },
+                { "remove", "REMOVE ", NULL, "" },
+                { "add", "ADD ", " ", " :value" },
+                { "delete", "DELETE ", " ", " :value" } };
 
 enum { CLAUSE_COUNT = sizeof clauses / sizeof clauses[0], ATTRIBUTES_MAX = 255, PLACEHOLDER_MAX = 16 };
 
@@ -134,13 +137,24 @@ static int write_value(lua_State *L, struct pl_bytes attribute, struct writer *w
     return rc != 0 ? rc : pl_options_add_value(w->call, placeholder, value);
 }
 
+static void report_path(lua_State *L, const struct clause *clause, struct pl_bytes name)
+{
+    pl_call_report_path(L, clause->field, name, clause->word, clause->example);
+}
+
+#define NOTHING_ADDED "update: nothing is added: check whether the number is nil"
+
 static int write_clause(lua_State *L, const struct clause *clause, struct writer *w)
 {
     struct pl_bytes names[ATTRIBUTES_MAX], placeholder;
     uint32_t count = 0;
     int rc = read_names(L, clause, w, names, &count);
 
+    if (rc == 0 && count == 0 && clause == &clauses[PL_ACTION_ADD] && pl_edition_is_on(L))
+        pl_edition_raise(L, NOTHING_ADDED, "", ", or leave out add");
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
+        if (pl_name_looks_like_path(names[i]))
+            report_path(L, clause, names[i]);
         append(w, pl_str(i > 0 ? "," : w->count > 0 ? " " : ""));
         append(w, pl_str(i > 0 ? "" : clause->word));
         w->count++;
@@ -172,7 +186,7 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
     if (rc == 0 && w.count == 0) {
         lua_pushliteral(L, "add");
         if (lua_rawget(L, index) == LUA_TTABLE)
-            pl_diagnostics_warn_caller(L, "update: nothing is added: check whether the number is nil");
+            pl_diagnostics_warn_caller(L, NOTHING_ADDED);
         lua_pop(L, 1);
     }
     if (rc != 0 || w.count == 0)
@@ -181,7 +195,7 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
     return asked->update_text.data == NULL ? PL_ENOMEM : 0;
 }
 
-/* ---- simple updates, which need no text. Whatever gets an error or a warning is left to take_table() ---- */
+/* ---- simple updates, which need no text. Whatever gets an error is left to take_table() ---- */
 
 struct simple {
     struct pl_call *call;
@@ -216,6 +230,11 @@ static bool take_action(lua_State *L, struct simple *s, enum pl_action_kind kind
         !(kind == PL_ACTION_REMOVE ? lua_isinteger(L, -2) && pl_flat_read_name(L, -1, &action.name)
                                    : pl_flat_read_name(L, -2, &action.name) && take_operand(L, s, &action)))
         return false;
+    if (pl_name_looks_like_path(action.name)) {
+        if (pl_edition_is_on(L))
+            return false;
+        report_path(L, &clauses[kind], action.name);
+    }
     for (; at > 0 && comes_before(&action, &s->actions[at - 1]); at--)
         s->actions[at] = s->actions[at - 1];
     s->actions[at] = action;
@@ -228,12 +247,15 @@ static bool take_actions(lua_State *L, int index, struct simple *s)
 {
     for (lua_pushnil(L); lua_next(L, index) != 0; lua_pop(L, 1)) {
         int clause = find_clause(L, -2);
+        uint32_t count_before = s->count;
 
         if (clause == CLAUSE_COUNT || !lua_istable(L, -1))
             return false;
         for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1))
             if (!take_action(L, s, (enum pl_action_kind)clause))
                 return false;
+        if (s->count == count_before && clause == PL_ACTION_ADD && pl_edition_is_on(L))
+            return false;
     }
     return s->count > 0;
 }

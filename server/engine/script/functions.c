@@ -6,6 +6,7 @@
 #include "engine/script/bind_record.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/sentence.h"
@@ -35,7 +36,8 @@ struct call {
 
     struct pl_routine_call *routine;
     struct pl_declared_types declared_args;
-    struct pl_db *db; /* a routine's first argument */
+    bool has_strict_args; /* they are declared, in the edition */
+    struct pl_db *db;     /* a routine's first argument */
 
     struct pl_arena *arena;
     struct pl_buf *buf;
@@ -49,14 +51,18 @@ struct call {
 static int run_closure(struct call *call, lua_CFunction body)
 {
     const struct pl_db *db = call->batch != NULL ? call->batch->db : call->db;
-    struct pl_program *program = call->functions->definition->program;
+    const struct pl_program_definition *definition = call->functions->definition;
+    struct pl_program *program = definition->program;
+    struct pl_rules outer_rules = program->rules;
     const char *outer_writer = program->writer;
     int rc;
 
+    program->rules = (struct pl_rules){ .module = definition->module.has_edition ? &definition->file : NULL };
     program->writer = call->writer;
     program->log = call->functions->log;
     rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
     program->writer = outer_writer;
+    program->rules = outer_rules;
     if (call->batch != NULL && db->callbacks->aborted != NULL && *db->callbacks->aborted)
         pl_script_log_once(program->log, "a closure was interrupted", pl_str(call->what),
                            "a trigger of db:define may run again with what its interrupted run has left in "
@@ -695,6 +701,16 @@ static void push_arguments(lua_State *L, struct pl_item args, struct pl_declared
         pl_spelling_watch_arguments(L);
 }
 
+/* The arguments are on top of the stack. */
+static void forbid_undeclared_reads(lua_State *L, const struct call *call)
+{
+    struct pl_rules *rules = pl_edition_rules(L);
+
+    rules->args = &call->declared_args;
+    rules->args_table = lua_topointer(L, -1);
+    pl_spelling_watch_arguments(L);
+}
+
 static int routine_body(lua_State *L)
 {
     struct call *call = lua_touserdata(L, 1);
@@ -708,6 +724,8 @@ static int routine_body(lua_State *L)
         lua_pushinteger(L, call->routine->due_s);
     } else {
         push_arguments(L, call->routine->args, call->declared_args);
+        if (call->has_strict_args)
+            forbid_undeclared_reads(L, call);
     }
     lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
     /* A procedure that returns nil, as from a get that found nothing, has a result. */
@@ -746,6 +764,29 @@ static int run_with_signature(struct call *call, const struct pl_routine *routin
                                              problem.text);
 }
 
+static int refuse_undeclared_args(const struct pl_routine *routine, struct pl_item args,
+                                  struct pl_reason *why)
+{
+    struct pl_value value;
+    struct pl_bytes name;
+
+    while (pl_attribute_take(&args.bytes, &name, &value)) {
+        if (pl_declared_types_find(routine->args, name) != NULL)
+            continue;
+        name = pl_bytes_shortened(name, PL_ROUTINE_NAME_MAX);
+        return pl_reason_set(why, PL_EINVALID,
+                             "the procedure %s has no argument %.*s: check the spelling, or add it to args",
+                             routine->name, (int)name.len, name.data);
+    }
+    return 0;
+}
+
+static bool has_edition(struct pl_sandbox *sandbox, const struct pl_routine *routine)
+{
+    return routine->definition != NULL ? routine->definition->module.has_edition
+                                       : pl_sandbox_rules(sandbox)->module != NULL;
+}
+
 int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
@@ -760,12 +801,15 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          .function = routine->function,
                          .routine = arguments,
                          .declared_args = routine->args,
+                         .has_strict_args = routine->args.all != NULL && has_edition(sandbox, routine),
                          .db = db,
                          .why = why };
 
     arguments->has_wrong_args =
         routine->args.count > 0 &&
         pl_declared_types_check_args(routine->args, pl_str(routine->name), arguments->args, why) != 0;
+    if (call.has_strict_args && !arguments->has_wrong_args)
+        arguments->has_wrong_args = refuse_undeclared_args(routine, arguments->args, why) != 0;
     if (arguments->has_wrong_args)
         return PL_EINVALID;
     return pl_signature_is_detailed(routine->signature) ? run_with_signature(&call, routine)

@@ -2,6 +2,7 @@
 #include "engine/script/globals.h"
 
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
 #include "engine/script/variables.h"
@@ -25,6 +26,7 @@ static const char changed_key; /* variables ─▸ saved values, if this call ha
 static const char exposed_key; /* table of globals ─▸ saved values */
 static const char hidden_key;  /* in the metatable of hidden globals: their saved values */
 static const char counts_key;  /* those saved values ─▸ their number */
+static const char strict_key;  /* the set of files that have the edition */
 
 static void push_registry_table(lua_State *L, const char *key)
 {
@@ -96,11 +98,14 @@ static int restore(lua_State *L)
     return 0;
 }
 
-/* __newindex of a table of globals. Its upvalues are the variables and their saved values. */
+/* __newindex of a table of globals. Its upvalues are the variables, their saved values and the file. */
 static int assign(lua_State *L)
 {
     int variables = lua_upvalueindex(1), saved = lua_upvalueindex(2);
 
+    if (pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(3)))
+        pl_edition_raise(L, "a call cannot assign the global variable ",
+                         lua_isstring(L, 2) ? lua_tostring(L, 2) : "?", ": declare it with local");
     lua_pushvalue(L, 2);
     lua_rawget(L, variables);
     lua_pushvalue(L, 2);
@@ -117,6 +122,16 @@ static int assign(lua_State *L)
     }
     lua_settop(L, 3);
     lua_rawset(L, variables);
+    return 0;
+}
+
+/* __index of the variables of a file in the edition, which is its upvalue. */
+static int read_undefined(lua_State *L)
+{
+    if (pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(1)) &&
+        lua_type(L, 2) == LUA_TSTRING && pl_edition_is_read_by_lua(L))
+        pl_edition_raise(L, "the variable ", lua_tostring(L, 2),
+                         " is not defined: check the spelling, or declare it with local above this function");
     return 0;
 }
 
@@ -222,13 +237,26 @@ static int pairs_of_hidden(lua_State *L)
     return 2;
 }
 
-static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
+static void watch_reads(lua_State *L, const struct pl_lua_file *file, int variables)
+{
+    push_registry_table(L, &strict_key);
+    if (lua_rawgetp(L, -1, file) != LUA_TNIL) {
+        lua_createtable(L, 0, 1);
+        lua_pushlightuserdata(L, (void *)file);
+        lua_pushcclosure(L, read_undefined, 1);
+        lua_setfield(L, -2, "__index");
+        lua_setmetatable(L, variables);
+    }
+    lua_pop(L, 2);
+}
+
+static void watch_assignments(lua_State *L, const struct pl_lua_file *file, int globals)
 {
     static const luaL_Reg revealing[] = { { "__len", length_of_hidden },
                                           { "__pairs", pairs_of_hidden },
                                           { NULL, NULL } };
     int metatable = lua_gettop(L) + 1, variables = metatable + 1;
-    bool hides = exposes_globals(text);
+    bool hides = exposes_globals(file->text);
 
     /* The way back must exist before a global is moved, because moving can run out of memory. */
     lua_newtable(L);
@@ -242,14 +270,16 @@ static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
     } else {
         lua_pushvalue(L, metatable);
         lua_setmetatable(L, globals);
-        move_assigned(L, text, globals, variables);
+        move_assigned(L, file->text, globals, variables);
     }
     push_copy(L, variables);
     if (hides) {
         lua_pushvalue(L, -1);
         lua_rawsetp(L, metatable, &hidden_key);
     }
-    lua_pushcclosure(L, assign, 2);
+    watch_reads(L, file, variables);
+    lua_pushlightuserdata(L, (void *)file);
+    lua_pushcclosure(L, assign, 3);
     lua_setfield(L, metatable, "__newindex");
     if (hides) {
         luaL_setfuncs(L, revealing, 0);
@@ -319,6 +349,14 @@ void pl_globals_add(lua_State *L, const struct pl_lua_file *file)
     lua_pop(L, 1);
 }
 
+void pl_globals_make_strict(lua_State *L, const struct pl_lua_file *file)
+{
+    push_registry_table(L, &strict_key);
+    lua_pushboolean(L, true);
+    lua_rawsetp(L, -2, file);
+    lua_pop(L, 1);
+}
+
 /* As after `__index = _ENV`. Lua would not find a metamethod that was moved. */
 static bool may_be_metatable(lua_State *L, int globals)
 {
@@ -345,7 +383,7 @@ void pl_globals_freeze(lua_State *L)
             push_copy(L, globals);
             compare_after_calls(L, globals);
         } else {
-            watch_assignments(L, file->text, globals);
+            watch_assignments(L, file, globals);
         }
         lua_pushvalue(L, globals);
         lua_pushnil(L);

@@ -2,6 +2,7 @@
 #include "engine/script/lint.h"
 
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "engine/script/environment.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
@@ -18,6 +19,7 @@ struct lint {
     struct pl_script_log *log;
     int definition; /* its stack index */
     uint32_t warning_count;
+    bool raises; /* the first warning is an error of the edition */
 };
 
 __attribute__((format(printf, 4, 5))) static void warn(struct lint *lint, const char *file, uint32_t line,
@@ -31,6 +33,8 @@ __attribute__((format(printf, 4, 5))) static void warn(struct lint *lint, const 
     (void)vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     pl_reason_set(&text, 0, "%s:%u: %s", file, (unsigned)line, message);
+    if (lint->raises)
+        pl_edition_raise(lint->L, text.text, "", "");
     if (lint->warning_count++ < WARNINGS_MAX)
         pl_diagnostics_log(lint->log, text.text);
 }
@@ -192,10 +196,34 @@ static void check_ttl(struct lint *lint)
     lua_pop(lint->L, 1);
 }
 
+static bool is_other_key_than_number(const struct pl_key_attribute *key, struct pl_bytes name)
+{
+    return pl_bytes_equal(key->name, name) && key->type != PL_TYPE_N;
+}
+
+/* Declaring the attribute as a number allows any name. */
+static void check_ttl_is_number(struct lint *lint, const struct pl_table *table)
+{
+    struct pl_bytes ttl = table->ttl_attribute;
+    const struct pl_declared_type *declared = pl_declared_types_find(table->attributes, ttl);
+    bool has_type = ttl.len > 2 && pl_source_is_among(pl_bytes(ttl.data + ttl.len - 2, 2), " :S :N :B ");
+
+    if (declared != NULL && declared->type == PL_TYPE_N)
+        return;
+    check_ttl(lint);
+    if (declared != NULL || has_type || is_other_key_than_number(&table->keys.partition[0], ttl) ||
+        is_other_key_than_number(&table->keys.sort[0], ttl))
+        warn(lint, lint->file->name, pl_source_line_of_field(lint->file->text, pl_str("ttl")),
+             "ttl names the attribute \"%.*s\", so no item would expire: %s", (int)ttl.len, ttl.data,
+             has_type ? "leave out the type" : "name one of the type N, with seconds since 1970");
+}
+
 static void check_unused_hook(struct lint *lint)
 {
     uint32_t line = pl_source_line_of_tokens(lint->file->text, pl_str("function"), pl_str("before_write"));
 
+    if (line == 0 && lint->raises)
+        line = pl_source_line_of_tokens(lint->file->text, pl_str("local"), pl_str("before_write"));
     if (line != 0 && has_field(lint, "table") && !has_field(lint, "before_write"))
         warn(lint, lint->file->name, line,
              "before_write is not in the table that the file returns: add before_write = before_write to it");
@@ -259,7 +287,7 @@ static void check_constructors(struct lint *lint)
             if (!add_name(L, lua_gettop(L), s.token))
                 warn_at_token(lint, s.token, "the field ",
                               " is given twice, and only the last one counts: remove or rename one");
-        } else if (add_name(L, known, s.token) && is_inside && !may_compute_globals &&
+        } else if (add_name(L, known, s.token) && is_inside && !may_compute_globals && !lint->raises &&
                    pl_source_is_among(s.before, " = { , ") && pl_source_is_among(s.after, " , ; } ")) {
             warn_at_token(lint, s.token, "the variable ",
                           " is nil here: define it above, or put it in quotes");
@@ -304,23 +332,6 @@ static bool take_tokens(struct pl_source_scan *scan, const char *const *pattern)
 #define TOKENS(...)      ((const char *const[]){ __VA_ARGS__, NULL })
 #define CALL_OF_ITERATOR " db tx ", " : ", " query scan "
 
-static void check_loops(struct lint *lint)
-{
-    for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);)
-        if ((pl_source_is_among(s.token, " for ") &&
-             take_tokens(&s, TOKENS("", " , ", "", " in ", CALL_OF_ITERATOR))) ||
-            (pl_source_is_among(s.token, " ipairs pairs ") &&
-             take_tokens(&s, TOKENS(" ( ", CALL_OF_ITERATOR))))
-            warn_at_token(lint, s.token, "a ",
-                          " is an iterator that gives only items: write for item in db:query(...) do");
-}
-
-static bool is_compared_with_numeral(struct pl_source_scan s)
-{
-    return take_tokens(&s, TOKENS(" == ~= ")) && s.after.len > 0 && s.after.data[0] >= '0' &&
-           s.after.data[0] <= '9';
-}
-
 /* Advance from a function's name to the end of its arguments. */
 static void skip_arguments(struct pl_source_scan *s)
 {
@@ -329,6 +340,30 @@ static void skip_arguments(struct pl_source_scan *s)
         if (open <= 0)
             return;
     }
+}
+
+/* As in ipairs(db:query(...)().Tags), which walks a part of the first item. */
+static bool is_iterator_called(struct pl_source_scan s)
+{
+    skip_arguments(&s);
+    return pl_source_is_among(s.after, " ( ");
+}
+
+static void check_loops(struct lint *lint)
+{
+    for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);)
+        if ((pl_source_is_among(s.token, " for ") &&
+             take_tokens(&s, TOKENS("", " , ", "", " in ", CALL_OF_ITERATOR))) ||
+            (pl_source_is_among(s.token, " ipairs pairs ") &&
+             take_tokens(&s, TOKENS(" ( ", CALL_OF_ITERATOR)) && !is_iterator_called(s)))
+            warn_at_token(lint, s.token, "a ",
+                          " is an iterator that gives only items: write for item in db:query(...) do");
+}
+
+static bool is_compared_with_numeral(struct pl_source_scan s)
+{
+    return take_tokens(&s, TOKENS(" == ~= ")) && s.after.len > 0 && s.after.data[0] >= '0' &&
+           s.after.data[0] <= '9';
 }
 
 /* Advance to where the rest of the block compares `variable` with a numeral. A new value that is not calculated from it ends the search. */
@@ -396,6 +431,18 @@ static void check_copies(struct lint *lint)
         if (is_changed_in_vain(s, variable, is_local))
             warn_at_token(lint, variable, "the changes to the copy ", " are not stored: return the copy");
     }
+}
+
+void pl_lint_edition(lua_State *L, const struct pl_lua_file *file, const struct pl_table *table)
+{
+    struct lint lint = { .L = L, .file = file, .definition = lua_gettop(L), .raises = true };
+
+    luaL_checkstack(L, 10, NULL);
+    if (table != NULL && table->ttl_attribute.len > 0)
+        check_ttl_is_number(&lint, table);
+    check_unused_hook(&lint);
+    check_constructors(&lint);
+    check_loops(&lint);
 }
 
 void pl_lint_module(lua_State *L, const struct pl_lua_file *file)

@@ -2,6 +2,8 @@
 #include "engine/script/module.h"
 
 #include "engine/script/closure_hash.h"
+#include "engine/script/edition.h"
+#include "engine/script/lint.h"
 #include "engine/script/require.h"
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
@@ -208,8 +210,8 @@ static const char *hint_for(const struct run *run, struct pl_bytes field, const 
     if (memchr(field.data, '.', field.len) != NULL || strstr(why->text, "no such field") == NULL)
         return "";
     return cJSON_HasObjectItem(run->definition, "table")
-               ? ", procedures, jobs"
-               : ", procedures, jobs. If this is shared code, require it or move it to a subfolder";
+               ? ", edition, procedures, jobs"
+               : ", edition, procedures, jobs. If this is shared code, require it or move it to a subfolder";
 }
 
 /* Other definitions may name a finished migration without its function. In a module that is a mistake. */
@@ -267,7 +269,9 @@ static int read_definition(lua_State *L, struct run *run)
 
     if (rc != 0)
         return rc;
-    rc = pl_routines_take(run->definition, &run->module->routines, &why);
+    rc = pl_edition_take(run->definition, &run->module->has_edition, &why);
+    if (rc == 0)
+        rc = pl_routines_take(run->definition, &run->module->routines, &why);
     if (rc == 0)
         rc = check_attached(run->definition, &why);
     if (rc == 0 && (run->module->routines.all == NULL || run->definition->child != NULL))
@@ -410,7 +414,7 @@ static bool has_field(lua_State *L, int index, const char *name, int type)
     return has;
 }
 
-static bool is_definition(lua_State *L, int index)
+bool pl_module_is_definition(lua_State *L, int index)
 {
     return has_field(L, index, "table", LUA_TSTRING) || has_field(L, index, "partition_key", LUA_TSTRING) ||
            has_field(L, index, "procedures", LUA_TTABLE) || has_field(L, index, "jobs", LUA_TTABLE);
@@ -422,6 +426,8 @@ static int take_module(lua_State *L, struct run *run)
     if (!run->module->is_read && (read_definition(L, run) != 0 || keep_table(run) != 0))
         return 0;
     lua_settop(L, 1);
+    if (!run->module->is_read && run->module->has_edition && pl_sandbox_of(L) != NULL)
+        pl_lint_edition(L, run->file, run->module->table);
     run->module->is_read = true;
     if (run->module->table != NULL)
         find_functions(L, run->module);
@@ -437,7 +443,7 @@ static int body(lua_State *L)
 
     lua_settop(L, 0);
     pl_require_file(L, run->file);
-    if (run->file->is_required && !is_definition(L, 1))
+    if (run->file->is_required && !pl_module_is_definition(L, 1))
         return 0; /* shared code next to the modules */
     if (!lua_istable(L, 1)) {
         wrong(run, &nowhere, "expected the file to return the table's definition");

@@ -13,6 +13,7 @@
  */
 struct pl_module {
     bool is_read;           /* the first run has succeeded */
+    bool has_edition;       /* edition.h */
     struct pl_table *table; /* owned reference; NULL: the module has only routines */
     struct pl_routines routines;
     int before_write;
@@ -37,6 +38,9 @@ int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const st
  */
 int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_file *file,
                    struct pl_reason *why);
+
+/** True if the value at `index` is meant as a definition, and not as shared code. May raise. */
+bool pl_module_is_definition(lua_State *L, int index);
 
 /** Free the module. Its references end with their state. */
 void pl_module_deinit(struct pl_module *module);

@@ -109,6 +109,13 @@ const struct pl_clock *pl_program_running_clock(lua_State *L)
     return program == NULL ? NULL : &program->clock;
 }
 
+struct pl_rules *pl_program_running_rules(lua_State *L)
+{
+    struct pl_program *program = running_program(L);
+
+    return program == NULL ? NULL : &program->rules;
+}
+
 const char *pl_program_running_writer(lua_State *L)
 {
     const struct pl_program *program = running_program(L);

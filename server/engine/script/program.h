@@ -4,6 +4,7 @@
 
 #include "engine/script/bind_db.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "engine/script/module.h"
 
 /**
@@ -43,7 +44,8 @@ struct pl_program {
     struct pl_script_log *log;     /* for warnings about those functions; may be NULL */
     struct pl_traceback traceback; /* of the last error that one has raised */
 
-    const char *writer; /* as in loan.h */
+    const char *writer;    /* as in loan.h */
+    struct pl_rules rules; /* of the innermost function */
 
     uint32_t depth;                          /* how many of them are running */
     const struct pl_db_callbacks *callbacks; /* for the innermost one's requests; NULL: it may make none */
@@ -77,7 +79,8 @@ void pl_program_lend(const struct pl_program *program, lua_State *L);
 
 /** The clock of the program whose function is running in this state, or NULL. */
 const struct pl_clock *pl_program_running_clock(lua_State *L);
-/** The same for its `writer` and its `log`. */
+/** The same for its `rules`, its `writer` and its `log`. */
+struct pl_rules *pl_program_running_rules(lua_State *L);
 const char *pl_program_running_writer(lua_State *L);
 struct pl_script_log *pl_program_running_log(lua_State *L);
 

@@ -26,6 +26,7 @@
  * is safe. Lua gets NULL only for a request that exceeds the reserve too, or for a single block of more than
  * a quarter of the limit, or in a call that should have ended but runs no instruction.
  */
+struct pl_rules;
 struct pl_sandbox;
 struct pl_traceback;
 
@@ -36,6 +37,8 @@ void pl_sandbox_free(struct pl_sandbox *sandbox);
 
 lua_State *pl_sandbox_state(const struct pl_sandbox *sandbox);
 struct pl_loan *pl_sandbox_loan(struct pl_sandbox *sandbox);
+/** The owner sets them before each call (edition.h). */
+struct pl_rules *pl_sandbox_rules(struct pl_sandbox *sandbox);
 const struct pl_clock *pl_sandbox_clock(const struct pl_sandbox *sandbox);
 
 /**
@@ -92,8 +95,14 @@ uint64_t pl_sandbox_work(const struct pl_sandbox *sandbox);
 /** What makes two runs of the same code differ. PL_DRAW_SECOND is the time of day in whole seconds. */
 enum pl_sandbox_draw { PL_DRAW_RANDOM = 1, PL_DRAW_CLOCK = 2, PL_DRAW_SECOND = 4 };
 
-/** The running code has drawn a random value or read a clock. Does nothing in the state of an embedding program. */
+/**
+ * The running code draws a random value or reads a clock. Raises where the edition forbids that. Does nothing in the state of an
+ * embedding program.
+ */
 void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw);
+
+/** Note PL_DRAW_RANDOM for a value that seldom reaches a result, such as the text of a table. Never raises. */
+void pl_sandbox_note_incidental_draw(lua_State *L);
 
 /** Replace the set of noted draws, and return the former one. `L` belongs to a sandbox. */
 unsigned pl_sandbox_swap_draws(lua_State *L, unsigned draws);

@@ -3,12 +3,14 @@
 
 #include "base/feature.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/edition.h"
 #include "engine/script/environment.h"
 #include "engine/script/globals.h"
 #include "engine/script/module.h"
 #include "engine/script/program.h"
 #include "engine/script/require.h"
 #include "engine/script/sandbox.h"
+#include "engine/script/script_modules.h"
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
 #include "engine/script/variables.h"
@@ -412,6 +414,22 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
     return NULL;
 }
 
+bool pl_script_module(const struct pl_script *script, uint32_t i, struct pl_script_module *out)
+{
+    if (i >= script->file_count || script->tables[i].definition != NULL)
+        return false;
+    *out = (struct pl_script_module){ &script->tables[i].module, script->tables[i].file, &script->files,
+                                      script->sandbox };
+    return true;
+}
+
+bool pl_script_has_edition(struct pl_script *script, struct pl_bytes table)
+{
+    const struct pl_table_script *found = script == NULL ? NULL : pl_script_table(script, table);
+
+    return found != NULL && found->module.has_edition;
+}
+
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table)
 {
     return table->module.table;
@@ -447,6 +465,8 @@ pl_feature_set pl_script_features(const struct pl_script *script)
             features |= pl_table_features(script->tables[i].module.table);
         if (script->tables[i].module.table != NULL && script->tables[i].module.table->migrations != NULL)
             features |= PL_FEATURE_MIGRATIONS; /* even if the list is empty */
+        if (script->tables[i].module.has_edition)
+            features |= PL_FEATURE_DEFINITIONS_4;
         if (script->tables[i].file->imports.needs_feature)
             features |= PL_FEATURE_LIBRARY;
         if (script->tables[i].module.table != NULL && script->tables[i].module.table->attributes.all != NULL)
@@ -470,6 +490,9 @@ pl_feature_set pl_script_features(const struct pl_script *script)
 
         if (file->imports.uses_standard_lua && (file->is_top_level || file->is_required))
             features |= PL_FEATURE_STANDARD_LUA;
+        if (pl_source_has_assignment(file->text, "on_failure", "\"RETURN\"") ||
+            pl_source_has_assignment(file->text, "on_failure", "'RETURN'"))
+            features |= PL_FEATURE_DEFINITIONS_4;
         if (file->imports.uses_library_2)
             features |= PL_FEATURE_LIBRARY_2;
         if (file->imports.uses_library_3)
@@ -529,9 +552,12 @@ static int enter(struct pl_table_script *table, struct pl_reason *why)
 {
     int rc = pl_script_refresh(table->script, why);
 
-    if (rc == 0 && table->definition == NULL)
-        pl_variables_enter(table->script->variables, table->file);
-    return rc;
+    if (rc != 0 || table->definition != NULL)
+        return rc;
+    pl_variables_enter(table->script->variables, table->file);
+    *pl_sandbox_rules(table->script->sandbox) =
+        (struct pl_rules){ .module = table->module.has_edition ? table->file : NULL };
+    return 0;
 }
 
 /* Log the failure of a function for its author too, because otherwise only a client sees it. */
@@ -589,12 +615,24 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
                       struct pl_hidden_reads *hidden, struct pl_arena *arena, struct pl_buf *buf,
                       struct pl_item *out, enum pl_projected *kind, struct pl_reason *why)
 {
+    bool is_strict = table->module.has_edition && table->definition == NULL;
+    struct pl_reason error;
     int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
+    error.text[0] = '\0';
+    if (is_strict)
+        pl_sandbox_rules(table->script->sandbox)->project_error = &error;
     rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, hidden,
                               arena, buf, out, kind, why);
+    if (is_strict)
+        pl_sandbox_rules(table->script->sandbox)->project_error = NULL;
+    /* If the function could catch this error, adding the edition would change its entries in silence. */
+    if (error.text[0] != '\0' && rc != PL_ENOMEM) {
+        pl_script_redact(table->script, &error);
+        rc = pl_reason_set(why, PL_ESCRIPT, "%s", error.text);
+    }
     return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
 }
 

@@ -11,7 +11,7 @@
  * name is present, and that causes a warning. These functions may raise.
  */
 
-/** Watch the reads of the plain table on top of the stack, which has the arguments of a procedure. */
+/** Watch the reads of the plain table on top of the stack, which has the arguments of a procedure. It also enforces pl_rules.args. */
 void pl_spelling_watch_arguments(lua_State *L);
 
 /** The same for an item. Does nothing outside of a sandbox. */

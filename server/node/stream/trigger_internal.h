@@ -151,7 +151,7 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
 /** Whether a run or its commit failed with `rc` only because it conflicted or was too large. Counts conflicts. */
 bool pl_trigger_run_did_not_fit(struct pl_trigger_run *run, int rc);
 /** The run of a single record has ended with `rc`. True: repeat it now, perhaps in autocommit mode. */
-bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_reason *why);
+bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, struct pl_reason *why);
 
 /** Prepare `record` for a Lua function. `out` has views into the record, and into what is appended to `keys`. */
 int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,

@@ -3,6 +3,7 @@
 
 #include "engine/execute/shared_lock.h"
 #include "engine/records/place.h"
+#include "engine/script/script_modules.h"
 
 #include <stdlib.h>
 
@@ -215,12 +216,25 @@ bool pl_trigger_run_is_partly_applied(const struct pl_trigger_run *run, int rc)
            (run->has_marks && rc == PL_EREJECTED && run->context->additions.would_repeat);
 }
 
-bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_reason *why)
+/* In the edition, the author may not know that the trigger is atomic. */
+static void suggest_autocommit(const struct pl_trigger_run *run, int rc, struct pl_reason *why)
+{
+    struct pl_reason cause = *why;
+
+    if (pl_script_has_edition(run->context->script, run->source->table->name))
+        pl_reason_set(why, rc,
+                      "%s. With atomic = false, the trigger would run this record without a transaction",
+                      pl_reason_text(&cause, rc));
+}
+
+bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, struct pl_reason *why)
 {
     if (run->autocommit || !pl_trigger_run_did_not_fit(run, rc))
         return false;
     if (rc == PL_ECONFLICT && ++run->lone_conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;
+    if (run->source->trigger.atomic && rc != PL_ECONFLICT)
+        suggest_autocommit(run, rc, why);
     if (run->source->trigger.atomic || run->has_rejoin_record)
         return false;
     pl_trigger_log(run->context, run->source, PL_LOG_WARN, "a trigger runs a record in autocommit mode",

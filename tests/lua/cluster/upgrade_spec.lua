@@ -327,6 +327,7 @@ describe("a cluster of the previous release #long", function()
     write ""
     cluster.wait_until("the reload", function() return nodes.n1:shell("-c", "RELOAD") == "OK\n" end)
     for _, prologue in ipairs { "local function _() require 'seven' end", "require('se' .. 'ven')",
+      "do return { edition = 2027, procedures = {} } end", "local _ = { on_failure = 'RETURN' }",
       "local function _() perilune.refuse { code = 'c' } end",
       "do return { procedures = { run = { result = 'N', run = function() end } } } end",
       "do return { procedures = { run = { args = { name = { type = 'S' } }, run = function() end } } } end",

@@ -112,6 +112,11 @@ function definitions.versioned_projection(edition)
   return code(("function(item) return item.Shelf and { Shelf = item.Shelf, Edition = %d } end"):format(edition))
 end
 
+---@return table
+local function doubling()
+  return { args = { n = "N" }, run = code "function(_, args) return { twice = args.n * 2 } end" }
+end
+
 --- What only a module can define is left out of the form "attached".
 local MAKERS = {}
 
@@ -131,7 +136,7 @@ function MAKERS.Orders(form)
       ByShelf = has_module and { partition_key = "Shelf:S", version = 1,
         project = definitions.versioned_projection(1) } or nil,
     },
-    procedures = { double = { args = { n = "N" }, run = code "function(_, args) return { twice = args.n * 2 } end" },
+    procedures = { double = doubling(),
       typed = { args = { n = { type = "N", max = 5 } }, result = "L",
         run = code "function(_, args) return args.n > 0 and {} or perilune.refuse { code = 'low', data = 1 } end" } },
     triggers = triggers(form), jobs = jobs(), regions = form == "global" and { "us", "eu" } or nil,
@@ -147,7 +152,10 @@ end
 function MAKERS.Staff()
   local items = {}
   for i = 1, 8 do items[i] = { Org = "firm" .. i, Id = "ada", Mail = "ada@example.org" } end
-  return { sort_key = "Id:S", deletion_protection = true,
+  return { sort_key = "Id:S", deletion_protection = true, edition = 2027,
+    procedures = { double = doubling(), careless = code [[function(db)
+      db:delete("Seen", { Who = "nobody", What = "nothing" }, { condition = "attribute_exists(Who)" })
+    end]] },
     indexes = { ByMail = { sort_key = "Mail:S", unique = true, project = "keys_only" } } }, items
 end
 
@@ -218,7 +226,7 @@ local function to_lua(value)
 end
 
 local ATTACHED = { attach = true, before_write = true, conditions = true, triggers = true, jobs = true,
-  procedures = true, migrations = true }
+  procedures = true, migrations = true, edition = true }
 
 --- The source of a table's module. Jobs and procedures get the prefix TABLE_, because all modules share their names.
 ---@param subject Subject

@@ -70,6 +70,8 @@ add("conditions", function(db, name)
   db.here:refuses("ConditionalCheckFailed", 'PUT %s {"Org":"a","Id":"a"} IF @agreed {"agreed":false}', name)
 end, { is_guard = true })
 
+add("edition", function(db, name) db.here:refuses("ConditionalCheckFailed", "CALL %s_careless", name) end)
+
 add("attach", function(db, name) db.here:must("ALTER %s {}", name) end, { spoil = function(db, name)
   db.subjects[name].form, db.subjects[name].definition.attach = "module", nil
   db:reload()

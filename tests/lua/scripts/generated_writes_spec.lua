@@ -10,8 +10,6 @@ local SEED = tonumber(os.getenv "PL_SEED") or os.time()
 local COUNT = tonumber(os.getenv "PL_ROUNDS") or os.getenv "PL_QUICK" and 100 or 400
 local CALLS = 4
 
-local files = write_programs.generate(SEED, COUNT)
-
 local function add(lists, id, text)
   lists[id] = lists[id] or {}
   table.insert(lists[id], text)
@@ -86,13 +84,14 @@ local function count(deployment, metric)
   return sum
 end
 
-local function run_in(kind, is_direct)
+local function run_in(files, kind, is_direct)
   local deployment = deployments.open(kind, files)
   local _ <close> = setmetatable({}, { __close = function() deployment:close() end })
   return run(deployment.node.address, is_direct), count(deployment, "eager_runs")
 end
 
-describe(("generated writes with seed %d #direct"):format(SEED), function()
+local function specify(edition)
+  local files = write_programs.generate(SEED, COUNT, edition)
   local expected
 
   local function compare(results)
@@ -105,30 +104,42 @@ describe(("generated writes with seed %d #direct"):format(SEED), function()
 
   lazy_setup(function()
     local eager_runs
-    expected, eager_runs = run_in("server", false)
+    expected, eager_runs = run_in(files, "server", false)
     assert.are.equal(0, eager_runs)
   end)
 
   it("mostly succeed on a worker, and also fail", function()
     local successes = 0
     for id = 1, COUNT do successes = successes + (expected[id][1]:find "^OK" and 1 or 0) end
-    assert(successes > COUNT / 3 and successes < COUNT, successes)
+    assert(successes > COUNT / (edition and 5 or 3) and successes < COUNT, successes)
   end)
 
   -- The calls that warm a procedure up write a table with a unique index, so they do not count as eager runs.
   for name, kind in pairs { ["a server"] = "server", ["a cluster #long"] = "cluster" } do
     it("have the same results in the eager runs of " .. name, function()
-      local results, eager_runs = run_in(kind, true)
+      local results, eager_runs = run_in(files, kind, true)
       compare(results)
       assert(eager_runs > COUNT / 10, eager_runs)
     end)
   end
 
   it("have the same results in a ring, where some runs are eager #long", function()
-    local results, eager_runs = run_in("ring", true)
+    local results, eager_runs = run_in(files, "ring", true)
     compare(results)
     assert(eager_runs > 0, eager_runs)
   end)
+
+  if edition then
+    return it("have written nothing if they fail", function()
+      for id = 1, COUNT do
+        local stored = table.concat(expected[id], "\n", CALLS + 1)
+        for i = 1, CALLS do
+          assert.are.equal(expected[id][i]:find "^OK" ~= nil, stored:find(('"N":%d,'):format(-100 - i), 1, true) ~= nil,
+            ("call %d of\n%s"):format(i, files["w" .. id .. ".lua"]))
+        end
+      end
+    end)
+  end
 
   it("have the same results in the previous release #long", function()
     local previous, folder = os.getenv "PL_PREVIOUS", scratch.directory()
@@ -143,4 +154,7 @@ describe(("generated writes with seed %d #direct"):format(SEED), function()
     end)
     compare(run(node.address, false))
   end)
-end)
+end
+
+describe(("generated writes with seed %d #direct"):format(SEED), function() specify() end)
+describe(("generated writes in the edition with seed %d #direct"):format(SEED), function() specify(2027) end)

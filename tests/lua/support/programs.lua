@@ -28,7 +28,7 @@ local INTERRUPTIONS = {
   wait = function(db) db:wait() end,
   failure = function(db) pcall(db.get, db, "Missing", { N = 1 }) end,
 }
-return { procedures = { p$ID = function(db, args)
+return { $EDITION procedures = { p$ID = function(db, args)
   if args.warm then return db:delete("Out", { P = $ID, N = 0 }, { returns = "ALL_OLD" }) and 1 end
   if args.on_worker then INTERRUPTIONS.scan(db) end
   local sum, steps, epoch = 0, 0, args.epoch
@@ -164,7 +164,8 @@ function programs.generate(id)
   locals[#locals + 1] = trait.locals
   return {
     [("p%d.lua"):format(id)] = MODULE:gsub("%$(%u+)",
-      { ID = id, BODY = body, LOCALS = table.concat(locals, "\n"), OTHER = trait.other or "1" }),
+      { ID = id, BODY = body, LOCALS = table.concat(locals, "\n"), OTHER = trait.other or "1",
+        EDITION = one_of { "", "edition = 2027," } }),
     [("lib/shared_%d.lua"):format(id)] = "return {}",
     [("lib/late_%d.lua"):format(id)] = "return {}",
   }

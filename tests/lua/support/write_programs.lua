@@ -26,7 +26,7 @@ write_programs.TABLES = {
 write_programs.INDEXES = { "Indexed/ByV", "Indexed/ByG", "Typed/ByV", "Unique/ByG", "Computed/ByV" }
 
 local MODULE = [[
-return { procedures = { w$ID = function(db, args)
+return { $EDITION procedures = { w$ID = function(db, args)
   if args.warm then return db:delete("Unique", { P = $ID, N = -2 }, { returns = "ALL_OLD" }) and 1 end
   if args.on_worker then db:count("Empty", nil, { unvalidated = true }) end
   local P, i, seen, used = $ID, args.i, perilune.list {}, {}
@@ -104,18 +104,36 @@ local function fill(text, tables)
   end))
 end
 
+local MISTAKES = { "forgotten = i", "see(misspelt)", 'db:count("Plain", { P = P }, { filter = "G <> nil" })',
+  'pcall(db.update, db, "Plain", { P = P, N = 1 }, { add = {}, remove = { "a.b", "c.d" } })',
+  'db:delete("Plain", { P = P, N = 1 }, { on_failure = "RETURN" })' }
+
+local function adapt_to_edition(lines)
+  for n, line in ipairs(lines) do
+    lines[n] = line:gsub("()condition =", function(at)
+      return not line:find("on_failure", at) and math.random(3) > 1 and 'on_failure = "RETURN", condition =' or nil
+    end)
+  end
+  if math.random(8) == 1 then lines[#lines + 1] = ("if i == 2 then %s end"):format(pick(MISTAKES)) end
+  table.insert(lines, 1, 'db:put("Plain", { P = P, N = -100 - i })')
+end
+
 --- The files of the tables and of the procedures w1 to w`count`. Most programs keep to tables that allow eager runs.
-function write_programs.generate(seed, count)
+---@param edition? integer of all modules. Each call then first puts the item -100 - i into Plain
+function write_programs.generate(seed, count, edition)
+  local field = edition and ("edition = %d,"):format(edition) or ""
   local files = { ["empty.lua"] = 'return { table = "Empty", partition_key = "P:N" }' }
   for name, fields in pairs(write_programs.TABLES) do
-    files[name .. ".lua"] = ("return { table = %q, %s, %s }"):format(name, KEYS, fields)
+    files[name .. ".lua"] = ("return { %s table = %q, %s, %s }"):format(field, name, KEYS, fields)
   end
   math.randomseed(seed)
   for id = 1, count do
     local usual, lines = { "Plain", "Indexed", "Hooked", "Typed" }, {}
     local tables = { pick(usual), pick(usual), id % 4 == 0 and pick { "Unique", "Computed" } or nil }
     for n = 1, math.random(2, 9) do lines[n] = fill("$STATEMENT", tables) end
-    files["w" .. id .. ".lua"] = MODULE:gsub("%$(%u+)", { ID = id, BODY = table.concat(lines, "\n  ") })
+    if edition then adapt_to_edition(lines) end
+    files["w" .. id .. ".lua"] = MODULE:gsub("%$(%u+)",
+      { ID = id, EDITION = field, BODY = table.concat(lines, "\n  ") })
   end
   return files
 end

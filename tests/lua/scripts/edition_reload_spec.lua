@@ -1,0 +1,86 @@
+--- Adding `edition = 2027` to a module whose table has items and a backlog.
+local deployments = require "deployments"
+local scratch = require "scratch"
+
+local MODULES = {
+  ["out.lua"] = 'return { table = "Out", partition_key = "Id:N" }',
+  ["lib/guard.lua"] = 'return function(db) db:delete("Out", { Id = -1 }, { condition = "N = 1" }) end',
+  ["notes.lua"] = [[return { table = "Notes", partition_key = "Id:N", sort_key = "No:N",
+    indexes = { ByN = { partition_key = "N:N", project = function(note)
+      if note.Odd then pcall(os.time) end
+      return { N = note.No }
+    end } } }]],
+  ["days.lua"] = [[local guard = require "lib.guard"
+    return { table = "Days", partition_key = "Id:N", stream = "new_image",
+    indexes = { ByDay = { partition_key = "Day:S", version = 1, project = function(item)
+      return { Day = os.date("%F", item.Id),
+        Hour = os.date("!%H", item.Id) }
+    end } },
+    procedures = { try = function(db)
+      db:delete("Out", { Id = -1 }, { condition = "N = 1" })
+    end },
+    triggers = {
+      count = { paused = true, run = function(records, db)
+        db:delete("Out", { Id = -1 }, { condition = "N = 1", on_failure = "RETURN" })
+        db:update("Out", { Id = 0 }, { add = { N = #records } })
+      end },
+      loose = { atomic = false, paused = true, run = function(_, db) guard(db) end },
+      large = { retries = 0, filter = function(record) return record.keys.Id == 1 end, run = function(_, db)
+        for i = 1, 150 do db:put("Out", { Id = i }) end
+        db:update("Out", { Id = 200 }, { add = { N = 1 }, set = { Seen = true } },
+          { condition = "attribute_not_exists(Seen)", on_failure = "RETURN" })
+        error "it fails late"
+      end },
+    } }]],
+}
+
+local function in_edition(name) return (MODULES[name]:gsub("return { table", "return { edition = 2027, table")) end
+
+for _, kind in ipairs { "embedded", "server", "cluster" } do
+  describe(("adding the edition, %s #direct"):format(kind == "cluster" and "cluster #long" or kind), function()
+    local deployment, db
+    lazy_setup(function()
+      deployment = deployments.open(kind, MODULES)
+      db = deployment.db
+    end)
+    lazy_teardown(function() deployment:close() end)
+
+    it("is refused if the sample meets an error, and otherwise keeps the entry of such an item", function()
+      deployment:fill("Notes", 300, function(i) return { Id = 1, No = i, Odd = i == 1 or i == 300 } end)
+      scratch.write_scripts(deployment.scripts, { ["notes.lua"] = in_edition "notes.lua" })
+      for _, method in ipairs { "check_reload", "reload" } do
+        assert.matches("notes.lua:3: project cannot use the clock", (select(2, db[method](db))))
+      end
+      assert(db:put("Notes", { Id = 1, No = 1 }))
+      assert(db:reload())
+      deployment:await("the item is reported", function()
+        return scratch.dump(assert(db:stats "Notes")):find "project cannot use the clock"
+      end)
+      assert.are.equal(300, db:count "Notes/ByN")
+      if kind == "server" then assert.matches("an item keeps its old index entry", deployment.node:read_log()) end
+      if kind == "embedded" then assert.is_true(db:check().ok) end
+      assert(db:delete("Notes", { Id = 1, No = 300 }))
+      assert.are.equal(299, db:count "Notes/ByN")
+    end)
+
+    it("is reviewed by RELOAD CHECK, and loses no record", function()
+      deployment:fill("Days", 20, function(i) return { Id = i } end)
+      deployment:await("the dead letter", function() return db:dead_letters("Days/large").items[1] end)
+      scratch.write_scripts(deployment.scripts, { ["days.lua"] = in_edition("days.lua"):gsub("paused = true,", "", 1) })
+      local report, atomic, lines = assert(db:check_reload()), {}, {}
+      for _, change in ipairs(report.changes) do
+        if change.atomic then atomic[change.name] = change end
+      end
+      assert.are.same({ 20, 0, 1, 1 },
+        { atomic.count.records, atomic.count.marked_records, atomic.large.marked_records, atomic.large.dead_letters })
+      assert.is_nil(atomic.loose)
+      for _, warning in ipairs(report.warnings) do
+        if warning.event:find "edition" then lines[#lines + 1] = warning.details:match "^%S+" end
+      end
+      assert.are.same({ "days.lua:4:", "lib/guard.lua:1:" }, lines)
+      assert(db:reload())
+      deployment:await("the backlog is handled", function() return (db:get("Out", { Id = 0 }) or {}).N == 20 end)
+      assert.are.equal(1, #db:dead_letters("Days/large").items)
+    end)
+  end)
+end
