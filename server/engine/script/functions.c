@@ -748,6 +748,7 @@ static int run_with_signature(struct call *call, const struct pl_routine *routin
     const struct pl_signature *signature = routine->signature;
     struct pl_reason problem;
     struct pl_signature_check check = { .procedure = routine->name,
+                                        .is_strict = call->has_strict_args,
                                         .arena = call->routine->arena,
                                         .why = call->why };
     int rc = signature->refines_args ? pl_signature_check_args(signature, &check, &call->routine->args) : 0;

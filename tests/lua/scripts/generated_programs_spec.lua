@@ -41,7 +41,15 @@ local function check_program(db, way, id, interruptions)
     local expected = how == "failure" and "ResourceNotFoundException" or programs.run(files, id, model)
     assert.are.equal(expected, result or code, ("in epoch %d: %s\n%s"):format(epoch, why or "", files[name .. ".lua"]))
   end
+  local function call_typed(ending)
+    return db:call("typed" .. id, { epoch = epoch, ending = ending, on_worker = way.on_worker })
+  end
   call()
+  -- Neither a refusal nor a wrong result writes anything, so the model runs only once.
+  local sum = programs.run(files, id, model)
+  assert.are.same({ code = "sum", message = "sum", data = sum }, (select(5, call_typed "refusal")))
+  assert.matches("must be at least 0", (select(2, call_typed "wrong")))
+  assert.are.same({ sum }, (call_typed "right"))
   for _, how in ipairs(interruptions) do
     local steps = select(2, programs.run(files, id, programs.model()))
     -- After a few runs with too much work, the server stops trying direct runs.

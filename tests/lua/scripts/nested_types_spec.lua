@@ -63,6 +63,14 @@ describe("a refined type", function()
     end
   end)
 
+  it("refuses an undeclared field of an argument in the edition, but not of a result", function()
+    local db, map = scratch.open { memory = true }, { type = "M", fields = { a = "M" } }
+    assert(db:define { edition = 2027, table = "Calls", partition_key = "Id:N", procedures = {
+      p = { args = { v = map }, result = map, run = function() return { a = {}, b = 1 } end } } })
+    assert.are.equal(1, call(db, '{"a":{"any":1}}').b)
+    assert.are.equal("the argument v.b of p is not declared", (select(2, call(db, '{"a":{},"b":1}'))))
+  end)
+
   it("applies to closures, which may return nothing only if the result is optional", function()
     local db, nothing = scratch.open { memory = true }, function() end
     assert(db:define { table = "Calls", partition_key = "Id:N", procedures = {

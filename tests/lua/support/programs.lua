@@ -28,7 +28,7 @@ local INTERRUPTIONS = {
   wait = function(db) db:wait() end,
   failure = function(db) pcall(db.get, db, "Missing", { N = 1 }) end,
 }
-return { $EDITION procedures = { p$ID = function(db, args)
+local function program(db, args)
   if args.warm then return db:delete("Out", { P = $ID, N = 0 }, { returns = "ALL_OLD" }) and 1 end
   if args.on_worker then INTERRUPTIONS.scan(db) end
   local sum, steps, epoch = 0, 0, args.epoch
@@ -40,7 +40,16 @@ return { $EDITION procedures = { p$ID = function(db, args)
   $BODY
   step()
   return sum, args.counts_steps and steps or nil
-end, other$ID = function() return $OTHER end } }]]
+end
+return { $EDITION procedures = { p$ID = program, other$ID = function() return $OTHER end, typed$ID = {
+  args = { epoch = { type = "N", integer = true }, ending = { type = "S", one_of = { "right", "wrong", "refusal" } },
+    on_worker = "BOOL?", warm = "BOOL?", at = "N?", counts_steps = "BOOL?" },
+  result = { type = "L", of = { type = "N", min = 0 } },
+  run = function(db, args)
+    local sum = program(db, args)
+    if args.ending == "refusal" then perilune.refuse { code = "sum", data = sum } end
+    return { args.ending == "right" and sum or -1 }
+  end } } }]]
 
 -- Each puts rows into the table `into`.
 local FILLS = {
