@@ -30,8 +30,8 @@ describe("Tasks", function()
 
   it("finishes a task only once", function()
     assert.is_true(assert(db:call("finish", { project = "web", id = "t1" })).Done)
-    local _, message = db:call("finish", { project = "web", id = "t1" })
-    assert.are.equal("the task is finished already", message)
+    local _, _, _, _, refusal = db:call("finish", { project = "web", id = "t1" })
+    assert.are.same({ code = "finished", message = "the task is finished already" }, refusal)
   end)
 
   it("deletes a finished task after a week", function()

@@ -5,6 +5,7 @@ local WEEK_S = 7 * 24 * 3600
 
 ---@type perilune.table_definition
 return {
+  edition       = 2027, -- the safe rules, which every new module should have
   table         = "Tasks",
   partition_key = "ProjectId:S",
   sort_key      = "Id:S",
@@ -19,21 +20,24 @@ return {
 
   -- A procedure is one transaction, which clients call by name: CALL finish {"project":"web","id":"t1"}
   procedures = {
-    finish = function(db, args)
-      local task = db:get("Tasks", { ProjectId = args.project, Id = args.id })
-      if not task then return nil, "there is no such task" end
-      if task.Done then return nil, "the task is finished already" end
-      task.Done, task.ExpiresAt = true, math.floor(perilune.now()) + WEEK_S
-      db:put("Tasks", task)
-      return task
-    end,
+    finish = {
+      args = { project = "S", id = "S" }, -- both are required strings
+      run = function(db, args)
+        local task = db:get("Tasks", { ProjectId = args.project, Id = args.id })
+        if not task then return nil, "there is no such task" end
+        -- A refusal can also have a code, which a client can test.
+        if task.Done then perilune.refuse { code = "finished", message = "the task is finished already" } end
+        task.Done, task.ExpiresAt = true, math.floor(perilune.now()) + WEEK_S
+        db:put("Tasks", task)
+        return task
+      end,
+    },
   },
 
   -- A trigger runs after the write. This one counts the tasks that were created in each project.
   triggers = {
     count = {
       on = { "insert" },
-      atomic = true, -- a run that meets an error writes nothing, and is retried
       run = function(records, db)
         for _, record in ipairs(records) do
           db:update("Projects", { ProjectId = record.new.ProjectId }, "ADD Created 1")
