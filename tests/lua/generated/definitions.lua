@@ -96,8 +96,11 @@ function RULES.of() return typed "N" end
 
 function RULES.fields() return ("{ n = %s }"):format(typed "N") end
 
+local OTHER_ARGS = [[id = "N?", is_transaction = "BOOL?", on_worker = "BOOL?", may_call = "BOOL?", may_wait = "BOOL?",
+  has_token = "BOOL?"]]
+
 local PROCEDURE = {
-  args = function() return ('{ key = "S?", sample = %s }'):format(typed "M") end,
+  args = function() return ('{ key = "S?", sample = %s, %s }'):format(typed "M", draw.edition and OTHER_ARGS or "") end,
   result = '"S?"',
 }
 
@@ -129,6 +132,7 @@ local function own(generator)
 end
 
 local TABLE = {
+  edition = always(function(t) return (draw.edition or t.id % 3 == 1) and "2027" end),
   attach = function(t) return t.id == 2 and "true" end,
   partition_key = always(own '"P:S"'),
   sort_key = always(own '"N:N"'),

@@ -4,7 +4,9 @@ local draw = {}
 
 local lists, used
 
-function draw.begin(vocabulary, seed)
+--- With `edition`, all modules must have that edition, and generators keep to its rules.
+function draw.begin(vocabulary, seed, edition)
+  draw.edition = edition
   lists, used = vocabulary, {}
   for list in pairs(lists) do used[list] = {} end
   math.randomseed(seed)

@@ -12,7 +12,15 @@ local RETURNS = {
   UPDATED_NEW = of_update '"UPDATED_NEW"',
 }
 
-local ON_FAILURE = { ALL_OLD = function(o) return o.method ~= "call" and '"ALL_OLD"' end, DUPLICATE = '"DUPLICATE"' }
+local ON_FAILURE = { ALL_OLD = function(o) return o.method ~= "call" and '"ALL_OLD"' end, DUPLICATE = '"DUPLICATE"',
+  RETURN = '"RETURN"' }
+
+--- In the edition, a program goes on after a refusal only with this option, and a plain write must not have it.
+local function on_failure(o)
+  local is_due = draw.one_in(3)
+  if draw.edition and o.method ~= "call" then is_due = o.condition end
+  return is_due and draw.one("on_failure", ON_FAILURE, o)
+end
 
 local SELECT = {
   ALL_ATTRIBUTES = function(o) return not o.project and '"ALL_ATTRIBUTES"' end,
@@ -37,7 +45,7 @@ return {
   names = always(function(o) return values.placeholders("#", o) end),
   values = always(function(o) return values.placeholders(":", o) end),
   returns = function(o) return draw.one("returns", RETURNS, o) end,
-  on_failure = function(o) return draw.one("on_failure", ON_FAILURE, o) end,
+  on_failure = always(on_failure),
   capacity = "{}",
   project = { { '{ "Text", "V", "U" }', '{ "X", "Tags", "List" }' }, '"#text, #list[0], X.Inner, Hits"' },
   select = function(o) return draw.one("select", SELECT, o) end,

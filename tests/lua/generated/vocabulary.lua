@@ -71,6 +71,7 @@ return function()
   end
   -- A count lists `project` among its options, but refuses each request that has it.
   lists["db:count"] = words_in(table.concat(lists["db:count"], " "):gsub("project ", ""), "%S+")
+  table.insert(lists.on_failure, "RETURN") -- only the edition's message lists it
   lists.method = methods_of_modules(db)
   lists["clause in text"] = lists.clause
   lists.range = words_in(markdown.read "server/engine/script/call_keys.c", '{ "([%l_]+)",[^\n]* PL_RANGE_')

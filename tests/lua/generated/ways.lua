@@ -17,7 +17,7 @@ local FAIL_ONCE_ON_THIS_THREAD = 'if not has_failed[run.key] then has_failed[run
 
 local FAIL_AFTER_GUARDED_ADDITION = [[assert(not db:transact {
   { put = "Notes", item = { Key = "receipt " .. run.key }, condition = "attribute_not_exists(#k)",
-    names = { k = "Key" } },
+    names = { k = "Key" }, on_failure = "RETURN" },
   { update = "Notes", key = { Key = "sum " .. run.key }, expression = "ADD Hits 1" },
 }, "once more")
 ]]
@@ -79,12 +79,12 @@ local ways = {
     trigger = { run = for_records(NOTE .. FAIL_ONCE_ON_THIS_THREAD), parallel = "10" } },
   { name = "as triggers that are retried in autocommit mode", flags = "", all = start_triggers,
     trigger = { run = for_records(LEAVE_TRANSACTION .. FAIL_AFTER_GUARDED_ADDITION .. NOTE), parallel = "10",
-      batch = "1", atomic = false } },
+      batch = "1", atomic = "false" } },
   { name = "as triggers that are replayed", flags = "is_transaction", all = replay,
     trigger = { run = for_records(NOTE .. PASS_GATE), retries = "0" } },
   { name = "as triggers that are replayed in autocommit mode", flags = "", all = replay,
     trigger = { run = for_records(LEAVE_TRANSACTION .. ADD_WITHOUT_GUARD .. NOTE .. PASS_GATE), retries = "0",
-      atomic = false } },
+      atomic = "false" } },
   { name = "as webhooks", flags = "may_call", all = start_triggers,
     trigger = { deliver = "function(record, db) local run = record.new\n" .. NOTE .. "end" } },
   { name = "as a job", flags = "may_call", all = run_job,

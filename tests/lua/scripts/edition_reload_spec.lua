@@ -1,6 +1,8 @@
 --- Adding `edition = 2027` to a module whose table has items and a backlog.
 local deployments = require "deployments"
+local markdown = require "markdown"
 local scratch = require "scratch"
+local server = require "server"
 
 local MODULES = {
   ["out.lua"] = 'return { table = "Out", partition_key = "Id:N" }',
@@ -84,3 +86,59 @@ for _, kind in ipairs { "embedded", "server", "cluster" } do
     end)
   end)
 end
+
+-- Webhooks and jobs stay paused, so only the seed and its triggers change the data.
+local VARIANT = [[local module = (function() %s
+  end)()
+  module.edition = %s
+  for _, trigger in pairs(module.triggers or {}) do trigger.paused = %s or not trigger.run end
+  for _, job in pairs(module.jobs or {}) do job.paused = job.cron and true end
+  return module]]
+
+describe("adding the edition to an example with a backlog #direct", function()
+  local function variant(folder, edition, is_paused)
+    local files = {}
+    for name in server.execute(("find %s -name '*.lua' -printf '%%P\\n'"):format(folder)):gmatch "[^\n]+" do
+      local text = markdown.read(folder .. "/" .. name)
+      files[name] = name:find "/" and text or VARIANT:format(text, edition, is_paused)
+    end
+    return files
+  end
+
+  --- The sizes of all tables and indexes after the backlog is handled, and how many records it had.
+  local function run(folder, edition)
+    local deployment = deployments.open("server", variant(folder, nil, true))
+    local _ <close> = setmetatable({}, { __close = function() deployment:close() end })
+    local db, sizes, handled = deployment.db, {}, 0
+    local said, code = server.execute(("%s shell --connect %s <%s/seed.txt")
+      :format(server.program, deployment.node.address, folder))
+    assert(code == 0, said)
+    deployment:reload(variant(folder, edition, false))
+    deployment:await("triggers and rebuilds have ended", function()
+      handled = 0
+      for _, name in ipairs(db:tables()) do
+        local description = assert(db:describe(name))
+        if scratch.dump(description):find "rebuilding" then return false end
+        for trigger, stats in pairs(assert(db:stats(name)).triggers or {}) do
+          assert.are.equal(0, stats.dead_letters)
+          if not description.triggers[trigger].paused and stats.lag_records > 0 then return false end
+          handled = handled + stats.records
+        end
+      end
+      return true
+    end)
+    for _, name in ipairs(db:tables()) do
+      sizes[name] = assert(db:count(name))
+      for index in pairs(db:describe(name).indexes or {}) do sizes[name .. index] = db:count(name .. "/" .. index) end
+    end
+    return sizes, handled
+  end
+
+  for name, has_backlog in pairs { chat = true, links = false, sessions = false, shop = true } do
+    it("gives the items and entries of " .. name .. " without it", function()
+      local sizes, handled = run("examples/" .. name, 2027)
+      assert.are.same(run("examples/" .. name, nil), sizes)
+      assert.are.equal(has_backlog, handled > 0)
+    end)
+  end
+end)
