@@ -7,6 +7,7 @@ local function beginning(text, count)
 end
 
 return {
+  edition       = 2027,
   table         = "Messages",
   partition_key = "ChatID:S",
   sort_key      = "MsgID:S",
@@ -36,11 +37,11 @@ return {
     author = function(old, new, args) return old == nil or old.UserID == args.user end,
   },
 
-  -- Runs after the write, off the stream: at least once, in order for each key, with retries.
+  -- Runs after the write, off the stream: exactly once, in order for each key, with retries.
   triggers = {
-    welcome = { on = { "insert" }, batch = 100, atomic = true,
+    welcome = { on = { "insert" }, batch = 100,
       run = function(records, db)
-        -- A user has one welcome, under their own key, so that a second run does no harm.
+        -- A user has one welcome, under their own key, so that a second message adds none.
         for _, r in ipairs(records) do db:put("Inbox", { UserID = r.new.UserID, Text = "Welcome!" }) end
       end },
   },

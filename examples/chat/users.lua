@@ -1,5 +1,6 @@
 --- Users: who may be the UserID of a message.
 return {
+  edition       = 2027,
   table         = "Users",
   partition_key = "UserID:S",
 

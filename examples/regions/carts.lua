@@ -14,13 +14,14 @@ local function merge(db, record)
 end
 
 return {
+  edition       = 2027,
   table         = "Carts",
   partition_key = "Customer:S",
   stream        = "new_and_old_images",
   regions       = { "us", "eu" },
 
   triggers = {
-    merge = { on = { "conflict" }, atomic = true, run = function(records, db)
+    merge = { on = { "conflict" }, run = function(records, db)
       for _, record in ipairs(records) do merge(db, record) end
     end },
   },

@@ -2,7 +2,6 @@
 
 ---@type perilune.procedure
 local function register(db, args)
-  if type(args.customer) ~= "string" or type(args.mail) ~= "string" then return nil, "give customer and mail" end
   local mail = args.mail:lower()
   if db:get("Customers", { CustomerID = args.customer }) then return nil, "this customer exists" end
   if db:get("Addresses", { Mail = mail }) then return nil, "this address is taken" end
@@ -11,7 +10,8 @@ local function register(db, args)
 end
 
 return {
+  edition       = 2027,
   table         = "Customers",
   partition_key = "CustomerID:S",
-  procedures    = { register = register },
+  procedures    = { register = { args = { customer = "S", mail = "S" }, run = register } },
 }

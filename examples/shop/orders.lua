@@ -28,6 +28,7 @@ local function became_paid(record)
 end
 
 return {
+  edition       = 2027,
   table         = "Orders",
   partition_key = "CustomerID:S",
   sort_key      = "OrderID:S",
@@ -61,7 +62,7 @@ return {
   },
 
   triggers = {
-    totals = { on = { "modify" }, filter = became_paid, atomic = true, run = function(records, db)
+    totals = { on = { "modify" }, filter = became_paid, run = function(records, db)
       for _, record in ipairs(records) do
         for _, line in ipairs(record.new.Lines) do
           db:update("Sales", { ProductID = line.ProductID }, "ADD Sold :n, Revenue :amount",

@@ -4,6 +4,7 @@ local function is_whole(value)
 end
 
 return {
+  edition       = 2027,
   table         = "Products",
   partition_key = "ProductID:S",
 

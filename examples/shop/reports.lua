@@ -8,10 +8,11 @@ local perilune = require "perilune"
 local function report(db, _, due)
   local gross = perilune.decimal(0)
   for product in db:scan("Sales") do gross = gross + product.Revenue end
-  db:put("Reports", { Day = os.date("!%F", due), Gross = gross, Net = money.net(gross) })
+  db:put("Reports", { Day = perilune.time.format(due, "UTC", "%F"), Gross = gross, Net = money.net(gross) })
 end
 
 return {
+  edition       = 2027,
   table         = "Reports",
   partition_key = "Day:S",
   jobs          = { report = { cron = "0 3 * * *", run = report } },

@@ -70,7 +70,9 @@ describe("the blog", function()
     refused("an article has at most 20 tags, which are strings of 1 to 40 bytes",
       db:call("publish", { user = ada, title = "A", body = "", tags = { 1 } }))
     refused("there is no such user", db:call("publish", { user = unique, title = "A", body = "" }))
-    refused("limit must be a whole number from 1 to 50", db:call("articles", { limit = 1.5 }))
+    for _, limit in ipairs { 0, 1.5, 51 } do
+      assert.are.equal("ValidationException", (select(3, db:call("articles", { limit = limit }))))
+    end
   end)
 
   it("lists articles in pages, the newest first", function()

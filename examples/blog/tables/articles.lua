@@ -30,6 +30,7 @@ local function own_article(db, args)
 end
 
 return {
+  edition = 2027,
   table = "Articles", partition_key = "Id:S", stream = "keys_only",
   attributes = { Author = "S", Title = "S", Body = "S", Tags = "L", Favourites = "N" },
 
@@ -56,8 +57,8 @@ return {
   end,
 
   triggers = {
-    -- An article can have more comments than one transaction can delete. A trigger goes on in several.
-    clean_up = { on = { "remove" }, run = function(records, db)
+    -- An article can have more comments than one transaction can delete. A retry that repeats a delete does no harm.
+    clean_up = { on = { "remove" }, atomic = false, run = function(records, db)
       for _, record in ipairs(records) do
         for name, keys in pairs { Comments = "Article, Id", Favourites = "Article, User" } do
           for key in db:query(name, { Article = record.keys.Id }, { project = keys }) do db:delete(name, key) end
@@ -85,14 +86,14 @@ return {
       db:delete("Articles", { Id = own_article(db, args).Id })
     end },
 
-    articles = { args = { tag = "S?", author = "S?", limit = "N?", before = "S?" }, run = function(db, args)
+    articles = { args = { tag = "S?", author = "S?", limit = pages.LIMIT, before = "S?" }, run = function(db, args)
       if args.tag and args.author then perilune.refuse "give a tag or an author, but not both" end
       if args.tag then return pages.read(db, "Articles/ByTag", { { Tag = perilune.lower(args.tag) } }, args) end
       if args.author then return pages.read(db, "Articles/ByAuthor", { { Author = args.author } }, args) end
       return pages.read(db, "Articles/ByPage", { { Page = "front" } }, args)
     end },
 
-    search = { args = { word = "S", limit = "N?", before = "S?" }, run = function(db, args)
+    search = { args = { word = "S", limit = pages.LIMIT, before = "S?" }, run = function(db, args)
       local words = perilune.words(args.word)
       if #words ~= 1 then perilune.refuse "search for one word" end
       return pages.read(db, "Articles/ByWord", { { Word = words[1] } }, args)

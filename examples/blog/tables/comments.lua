@@ -3,6 +3,7 @@ local pages = require "lib.pages"
 local rules = require "lib.rules"
 
 return {
+  edition = 2027,
   table = "Comments", partition_key = "Article:S", sort_key = "Id:S",
   attributes = { Author = "S", Text = "S" },
 
@@ -16,7 +17,7 @@ return {
       return id
     end },
 
-    comments = { args = { id = "S", limit = "N?", before = "S?" }, run = function(db, args)
+    comments = { args = { id = "S", limit = pages.LIMIT, before = "S?" }, run = function(db, args)
       return pages.read(db, "Comments", { { Article = args.id } }, args)
     end },
   },

@@ -5,6 +5,7 @@ local rules = require "lib.rules"
 local FOLLOWS_MAX = 200 -- a feed takes one query for each
 
 return {
+  edition = 2027,
   table = "Follows", partition_key = "User:S", sort_key = "Author:S",
   before_write = rules.only_scripts,
 
@@ -23,7 +24,7 @@ return {
       db:delete("Follows", { User = args.user, Author = args.author })
     end },
 
-    feed = { args = { user = "S", limit = "N?", before = "S?" }, run = function(db, args)
+    feed = { args = { user = "S", limit = pages.LIMIT, before = "S?" }, run = function(db, args)
       local authors = {}
       for follow in db:query("Follows", { User = args.user }) do authors[#authors + 1] = { Author = follow.Author } end
       return pages.read(db, "Articles/ByAuthor", authors, args)

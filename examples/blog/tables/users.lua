@@ -14,6 +14,7 @@ local function claim(db, name, address)
 end
 
 return {
+  edition = 2027,
   table = "Users", partition_key = "Name:S",
   attributes = { Mail = "S", Bio = "S?" },
 

@@ -19,3 +19,22 @@ describe("the shop's webhook", function()
     assert.are.equal(assert(digest:match "= (%x+)"), request.headers["X-Signature"])
   end)
 end)
+
+describe("the shop's checkout", function()
+  after_each(scratch.clean)
+
+  it("takes no stock for an order that exists, and names the product that is out of stock", function()
+    local db = scratch.open { memory = true, scripts = "examples/shop" }
+    local function checkout(quantity)
+      assert(db:put("Carts", { CustomerID = "ada", ProductID = "mug", Quantity = quantity }))
+      return db:call("checkout", { customer = "ada", order = "1" })
+    end
+    assert(db:put("Products", { ProductID = "mug", Price = 4, Stock = 3 }))
+    assert(db:call("register", { customer = "ada", mail = "ada@example.org" }))
+    assert(checkout(1))
+    scratch.refused("WriteRejectedException", "this order exists", checkout(1))
+    assert.are.equal(2, db:get("Products", { ProductID = "mug" }).Stock)
+    assert.are.same({ code = "out_of_stock", message = "mug is out of stock", data = { product = "mug" } },
+      select(5, checkout(3)))
+  end)
+end)

@@ -3,5 +3,5 @@
 local server = require "server"
 
 local path = server.execute "mktemp -d":match "[^\n]+"
-assert(os.execute(("cp examples/chat/* '%s' && sed -i 's/ atomic = true,//' '%s/messages.lua'"):format(path, path)))
+assert(os.execute(("cp examples/chat/* '%s' && sed -i '/^  edition /d' '%s'/*.lua"):format(path, path)))
 return path

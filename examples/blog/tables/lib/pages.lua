@@ -2,15 +2,11 @@
 local pages = {}
 
 ---@class blog.paging
----@field limit? number
+---@field limit? integer
 ---@field before? string the `next` of the previous page
 
----@param args blog.paging
----@return integer
-local function size(args)
-  local limit = math.tointeger(args.limit or 20)
-  return limit and limit >= 1 and limit <= 50 and limit or perilune.refuse "limit must be a whole number from 1 to 50"
-end
+--- The type of the argument `limit`.
+pages.LIMIT = { type = "N?", integer = true, min = 1, max = 50 }
 
 --- One page of the rows that several queries have together.
 ---@param db perilune.database
@@ -19,7 +15,7 @@ end
 ---@param args blog.paging
 ---@return { items: table[], next: string? }
 function pages.read(db, source, partitions, args)
-  local limit, rows = size(args), {}
+  local limit, rows = args.limit or 20, {}
   for _, where in ipairs(partitions) do
     where.Id = args.before and perilune.lt(args.before)
     -- One more row shows whether another page follows. A list enforces no rule, so writes need not conflict with it.
