@@ -188,6 +188,16 @@ describe("docs/build/recipes.md", function()
     assert.are.same({ [2020] = CLIENTS * 2020 }, sums(scan "Events", "Year", "Year"))
   end)
 
+  it("keeps an item that changes between the scan and its delete, and deletes the others #uncached", function()
+    local change = 'if event.Id %% 2 == 0 then db:put("Events", { Id = event.Id, Year = 2030 }) end %0'
+    save("events.lua", (modules["events.lua"]:gsub("db:delete", change)))
+    rows "RELOAD"
+    for id = 1, 6 do rows(('PUT Events {"Id":%d,"Year":2019}'):format(id)) end
+    rows "JOB purge"
+    local ids = sums(scan "Events", "Year", "Id")
+    assert.are.same({ 2 + 4 + 6 }, { ids[2030], ids[2019] })
+  end)
+
   it("fires a timer that is due, and none that is cancelled", function()
     rows 'CALL remind {"ticket":"cancelled","seconds":3600}'
     rows 'DEL Reminders {"Ticket":"cancelled"}'
