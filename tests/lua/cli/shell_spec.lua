@@ -63,7 +63,9 @@ subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, check=True)
 print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)]]
     local function peak_kib(count)
       write("gets", ('GET Longer {"Id":"%s"}\n'):format(("x"):rep(100)):rep(count))
-      local line = "cd %s && timeout 100 python3 -c %s %s shell --connect %s --file gets"
+      -- AddressSanitizer would keep the freed memory.
+      local line = "cd %s && ASAN_OPTIONS=$ASAN_OPTIONS:quarantine_size_mb=0 " ..
+        "timeout 100 python3 -c %s %s shell --connect %s --file gets"
       local said = server.execute(line:format(folder, server.quote(measure), server.quote(server.program),
         running.address))
       return assert(tonumber(said), said)

@@ -125,7 +125,7 @@ describe("the memory for clients #direct", function()
     cluster.wait_until("one reply is left", function()
       return select(2, node:read_log():gsub("over %-%-client%-memory%-mb", "")) == 3
     end)
-    assert.is_true(used "unsent" > LIMIT and used() < 2 * LIMIT)
+    cluster.wait_until("it is counted", function() return used "unsent" > LIMIT and used() < 2 * LIMIT end)
     assert.are.equal("OK", reader:ask 'PUT Files {"Id":0}')
     assert.are.equal('OK {"Id":0}', reader:ask 'GET Files {"Id":0}')
   end)
