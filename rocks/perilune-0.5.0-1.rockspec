@@ -44,6 +44,7 @@ build = {
       ["perilune.client.failure"] = "lua/perilune/client/failure.lua",
       ["perilune.client.handshake"] = "lua/perilune/client/handshake.lua",
       ["perilune.client.key_condition"] = "lua/perilune/client/key_condition.lua",
+      ["perilune.client.live_read"] = "lua/perilune/client/live_read.lua",
       ["perilune.client.load"] = "lua/perilune/client/load.lua",
       ["perilune.client.luasec"] = "lua/perilune/client/luasec.lua",
       ["perilune.client.luasocket"] = "lua/perilune/client/luasocket.lua",

@@ -521,6 +521,8 @@ static const luaL_Reg methods[] = {
     { "check_reload", check_reload },
     { "identity", identity },
     { "pipeline", pl_database_pipeline },
+    { "read", pl_database_read },
+    { "subscribe", pl_database_subscribe },
     { NULL, NULL },
 };
 

@@ -35,6 +35,10 @@ int pl_database_transact(lua_State *L);
 /** db:pipeline, in pipeline.c. */
 int pl_database_pipeline(lua_State *L);
 
+/** db:read and db:subscribe, in live_read.c. */
+int pl_database_read(lua_State *L);
+int pl_database_subscribe(lua_State *L);
+
 /** db:load, in load.c. */
 int pl_database_load(lua_State *L);
 

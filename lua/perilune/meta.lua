@@ -486,6 +486,28 @@ function database:transact(items, options) end
 ---@return perilune.refusal? refusal
 function database:call(name, args, options) end
 
+---Call a procedure that only reads. Modules do not have this method.
+---@param name string
+---@param args? perilune.item
+---@return any result  nil if the procedure returned nothing, or failed
+---@return string? message
+---@return string? code
+---@return nil
+---@return perilune.refusal? refusal
+function database:read(name, args) end
+
+---@class perilune.live_update
+---@field version string
+---@field result? any
+---@field refusal? { message: string, code?: string, data?: any }
+
+---Follow the result of a procedure that only reads. The iterator raises errors. Modules do not have this method.
+---@param name string
+---@param args? perilune.item
+---@param options? { from?: string, wait_ms?: integer }  a version that is known, and the longest wait for an update
+---@return fun(): perilune.live_update?
+function database:subscribe(name, args, options) end
+
 ---In a procedure: discard this run, and run again when something that it has read changes, or at `time`.
 ---It returns instead if the caller does not wait any longer, or if `time` has passed.
 ---@param time? number|perilune.decimal|false  in seconds since 1970, like `perilune.now()`

@@ -16,7 +16,7 @@ static const char *const method_names[] = {
     "batch_get",  "batch_write", "transact", "call",         "create_table",        "alter_table",
     "drop_table", "describe",    "tables",   "dead_letters", "replay_dead_letters", "purge_dead_letters",
     "run_job",    "check",       "stats",    "reload",       "check_reload",        "eval",
-    "stop_job",   "search",      NULL,
+    "stop_job",   "search",      "read",     NULL,
 };
 
 /* Replace the values from `first` to the top by a list of them, as table.pack does. */

@@ -223,7 +223,8 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.walk.legacy), .max = 1 },
     { MEMBER(asked.walk.of_statement), .max = 1 },
     { MEMBER(asked.walk.filters_entries), .max = 1 },
-    { MEMBER(asked.walk.looks_ahead), .max = 1, .operations = OP(QUERY) }, /* a scan's page would not end */
+    /* A scan's page would not end. For a CALL, see live_read.h. */
+    { MEMBER(asked.walk.looks_ahead), .max = 1, .operations = OP(QUERY) | OP(CALL) },
     { MEMBERS(asked.walk.key_conditions, asked.walk.key_condition_count), .put = put_key_conditions,
       .take = take_key_conditions },
 

@@ -9,6 +9,7 @@ local Load = require "perilune.client.load"
 local Session = require "perilune.client.session"
 local Tail = require "perilune.client.tail"
 local failure = require "perilune.client.failure"
+local live_read = require "perilune.client.live_read"
 local next = require "perilune.portable.next"
 local reply = require "perilune.client.reply"
 local settings = require "perilune.client.settings"
@@ -87,6 +88,7 @@ for _, builders in ipairs {
   (require "perilune.client.methods.items"),
   (require "perilune.client.methods.pages"),
   (require "perilune.client.methods.transactions"),
+  { read = live_read.read },
 } do
   for name, build in next, builders do
     Database[name] = function(db, ...)
@@ -180,6 +182,17 @@ function Database:tail(table_name, given)
   local group, message, code = unpack(tail:fetch(0), 1, 3)
   if not group then return nil, message, code end
   return tail
+end
+
+function Database:subscribe(name, args, given)
+  session_of(self)
+  local subscription, refusal = prepare(live_read.subscribe, name, args, given)
+  if refusal then raise(refusal.message, refusal.code) end
+  return function()
+    local update, message, code = subscription:next(session_of(self))
+    if code then raise(message, code) end
+    return update
+  end
 end
 
 function Database:load(table_name, items, ...)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/call_key.h"
 
-#include "engine/execute/commit.h"
+#include "engine/execute/live_read.h"
 
 enum { READS_MAX = 16 }; /* that are compared with the writes */
 
@@ -39,7 +39,7 @@ static struct pl_bytes key_of(const struct pl_operation *call)
             return write->plan.pk;
     }
     reads = call->plan.commit->reads;
-    if (pl_read_set_take(&reads, &read))
+    if (pl_call_is_live(call) ? pl_live_read_find_anchor(call, &read) : pl_read_set_take(&reads, &read))
         return key_of_read(&read);
     return call->child_count > 0 ? call->children[0].plan.pk : pl_str("");
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/key_predictor.h"
 
+#include "model/live_read.h"
 #include "model/number.h"
 
 #include <stdlib.h>
@@ -204,9 +205,11 @@ static void derive(struct pattern *pattern, const struct arguments *arguments, s
 
 /* ---- the interface ------------------------------------------------------------------------------------ */
 
+/* A live read may have another key than a plain call of the same procedure. */
 static uint64_t procedure_of(const struct pl_operation *call)
 {
-    return pl_key_hash(pl_operation_is_eval(call) ? call->asked.lua_source : call->asked.procedure);
+    return pl_key_hash(pl_operation_is_eval(call) ? call->asked.lua_source : call->asked.procedure) +
+           pl_call_is_live(call);
 }
 
 /* The procedure's own pattern, or else the least recently used one of its set. */

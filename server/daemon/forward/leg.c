@@ -29,7 +29,8 @@
  * if its tables differ from the sender's, or if it lacks a feature. Then every fifth try asks the meta group to enable it.
  *
  * Calls. Which items a procedure will use is not known before it runs. A call without a token goes to the group of the
- * key that key_predictor.h expects, or else to any group. A wrong guess only costs time.
+ * key that key_predictor.h expects, or else to any group. A wrong guess only costs time. A live read that
+ * must wait in another group is redirected there (model/live_read.h).
  *
  * Tokens. A request with a token goes to the partition that stores the token, its *home* (model/token_home.h). That is
  * the partition of the token's hash, unless that partition has a *pointer* to another one. If the items are in another
@@ -43,8 +44,9 @@
 #include "daemon/forward/remote_operation.h"
 #include "daemon/forward/request_keys.h"
 #include "daemon/forward/stamped.h"
+#include "daemon/loop/client.h"
 #include "engine/execute/read.h"
-#include "model/call_wait.h"
+#include "model/live_read.h"
 #include "model/wire.h"
 #include "node/stats.h"
 
@@ -166,6 +168,8 @@ static uint16_t predict_partition(const struct pl_leg *leg)
     uint16_t partition;
     uint64_t hash;
 
+    if (leg->refusals == 0 && pl_live_read_target(leg->op) != 0)
+        return (uint16_t)(pl_live_read_target(leg->op) - 1);
     if (leg->refusals > 0 || loop->key_predictor == NULL ||
         !pl_key_predictor_predict(loop->key_predictor, leg->op, &hash))
         return choose_partition(leg);
@@ -599,8 +603,8 @@ static void take_token_home(struct pl_leg *leg)
     pl_operation_deinit(&locate);
 }
 
-/* Send the next step of token_route.h. The time that a call has spent in db:wait counts against its next wait. */
-static void take_token_step(struct pl_leg *leg)
+/* The time that a call has spent in db:wait counts against its next wait. */
+static void prepare_next_step(struct pl_leg *leg)
 {
     struct pl_operation *op = leg->op;
     uint64_t spent_ms = uv_now(&leg->loop->uv) - leg->begun_ms;
@@ -610,6 +614,14 @@ static void take_token_step(struct pl_leg *leg)
         pl_call_set_wait_ms(op, wait_ms > spent_ms ? wait_ms - (uint32_t)spent_ms : 1);
     op->reply = (struct pl_reply){ 0 };
     pl_rpc_client_hurry(&leg->loop->meta->rpc_client);
+}
+
+/* Send the next step of token_route.h. */
+static void take_token_step(struct pl_leg *leg)
+{
+    struct pl_operation *op = leg->op;
+
+    prepare_next_step(leg);
     if (++leg->token_steps > TOKEN_STEPS_MAX)
         op->reply.rc = pl_operation_refuse(
             op, PL_ECLOSED,
@@ -617,6 +629,17 @@ static void take_token_step(struct pl_leg *leg)
             PL_TOKEN_COMMIT_MS / 1000);
     if (op->reply.rc != 0 || !pl_leg_send(leg))
         leg->done(leg);
+}
+
+/* Only a client's own call may wait. If that client has left, the redirect remains an ordinary interruption. */
+static void follow_redirect(struct pl_leg *leg)
+{
+    if (leg->client != NULL && !pl_container_of(leg->client, struct pl_client, link)->has_left) {
+        prepare_next_step(leg);
+        if (pl_leg_send(leg))
+            return;
+    }
+    leg->done(leg);
 }
 
 static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why)
@@ -639,6 +662,10 @@ static void returned(struct pl_forward *forward, int rc, const struct pl_reason 
         atomic_store(&leg->loop->routing->has_token_pointers, true);
     if (pl_operation_has_token(op) && pl_token_route_follow(&leg->token, hashed_partition(leg), &op->reply)) {
         take_token_step(leg);
+        return;
+    }
+    if (pl_live_read_take_redirect(op, partition_count(leg->loop))) {
+        follow_redirect(leg);
         return;
     }
     if (op->reply.rc == 0 || op->reply.rc == PL_EUNSURE)

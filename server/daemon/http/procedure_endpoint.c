@@ -14,12 +14,20 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#define ROOT "/call/"
-#define JSON "application/json"
+#define ROOT      "/call/"
+#define READ_ROOT "/read/"
+#define JSON      "application/json"
+
+_Static_assert(sizeof ROOT == sizeof READ_ROOT, "name_of() skips either");
 
 static struct pl_loop *loop_of(const struct pl_exchange *x)
 {
     return x->client->loop;
+}
+
+static bool is_live_read(const struct pl_exchange *x)
+{
+    return pl_bytes_has_prefix(pl_http_text(&x->head, x->head.path), pl_str(READ_ROOT));
 }
 
 /* --- answers --- */
@@ -186,15 +194,17 @@ static bool authenticate(struct pl_exchange *x)
 
 /* --- the line. Each part is checked, so that none can pass for another. --- */
 
-static int append_name(struct pl_buf *line, struct pl_bytes name, struct pl_reason *why)
+static int append_name(struct pl_buf *line, const struct pl_exchange *x, struct pl_reason *why)
 {
+    struct pl_bytes name = name_of(x);
     size_t len = 0;
 
     while (len < name.len && (isalnum((unsigned char)name.data[len]) || name.data[len] == '_'))
         len++;
     if (len == 0 || len < name.len)
         return pl_reason_set(why, PL_ENOTFOUND,
-                             "the path must be " ROOT "NAME, where NAME has only letters, digits and _");
+                             "the path must be %sNAME, where NAME has only letters, digits and _",
+                             is_live_read(x) ? READ_ROOT : ROOT);
     pl_buf_append_bytes(line, pl_str("CALL "));
     pl_buf_append_bytes(line, name);
     pl_buf_append_byte(line, ' ');
@@ -250,6 +260,18 @@ static int append_token(struct pl_buf *line, const struct pl_http_head *head, st
     return 0;
 }
 
+static int append_seen(struct pl_buf *line, const struct pl_http_head *head, struct pl_reason *why)
+{
+    struct pl_bytes seen = pl_http_find(head, pl_str("perilune-seen"));
+
+    seen = seen.data != NULL ? unquoted(seen) : pl_str("");
+    if (!pl_bytes_is_utf8(seen))
+        return pl_reason_set(why, PL_EINVALID, "Perilune-Seen must be the version of an earlier reply");
+    pl_buf_append_bytes(line, pl_str(" SEEN "));
+    pl_json_write_string(line, seen);
+    return 0;
+}
+
 /* Take the text before the first `separator` that is outside quotes. */
 static struct pl_bytes take_part(struct pl_bytes *rest, char separator)
 {
@@ -296,7 +318,7 @@ static int append_wait(struct pl_buf *line, const struct pl_http_head *head, str
 
 static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf *line, struct pl_reason *why)
 {
-    int rc = append_name(line, name_of(x), why);
+    int rc = append_name(line, x, why);
 
     if (rc == 0)
         rc = pl_buf_status(line);
@@ -304,6 +326,8 @@ static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf
         rc = append_arguments(line, body, &x->call.dynamo.arena, why);
     if (rc == 0)
         rc = append_token(line, &x->head, why);
+    if (rc == 0 && is_live_read(x))
+        rc = append_seen(line, &x->head, why);
     if (rc == 0)
         rc = append_wait(line, &x->head, why);
     return rc != 0 ? rc : pl_buf_status(line);
@@ -429,7 +453,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     } else if (loop_of(x)->options.local != NULL && inject_fault(x)) {
         pl_procedure_endpoint_fail(x, op->reply.rc, op->reply.why);
     } else {
-        if (line->len + strlen(ASKS_FOR_DUPLICATE) <= bytes_max)
+        if (!is_live_read(x) && line->len + strlen(ASKS_FOR_DUPLICATE) <= bytes_max)
             pl_buf_append_bytes(line, pl_str(ASKS_FOR_DUPLICATE));
         run(x, pl_buf_view(line));
     }
@@ -437,7 +461,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
 
 bool pl_procedure_endpoint_is_for(const struct pl_exchange *x)
 {
-    return pl_bytes_has_prefix(pl_http_text(&x->head, x->head.path), pl_str(ROOT));
+    return pl_bytes_has_prefix(pl_http_text(&x->head, x->head.path), pl_str(ROOT)) || is_live_read(x);
 }
 
 /* No form can send this content type, so a browser always asks first whether another page may call. */

@@ -9,6 +9,8 @@
  * so it has the same permissions, limits and metrics, and takes the same way to a leader or through a cache.
  *
  *     check ─▸ authenticate ─▸ CALL NAME {body} TOKEN "Idempotency-Key" ┄▸ the result, or {"code":..,"message":..}
+ *
+ * POST /read/NAME is a live read (model/live_read.h). Its line has SEEN "Perilune-Seen" instead of a token.
  */
 
 bool pl_procedure_endpoint_is_for(const struct pl_exchange *exchange);

@@ -21,7 +21,7 @@
  * has then done nothing, and the path continues at step 2. If the outcome is unknown, because the leader has failed,
  * only a call with a token can be repeated safely. That happens at most three times in a row, and then the client
  * gets PL_EUNSURE. When the client leaves or the server stops, the attempt is *withdrawn*, which makes its shard
- * interrupt it. No further attempt follows.
+ * interrupt it. No further attempt follows. A live read is repeated like a call with a token, but is never in doubt.
  *
  * Parked calls do not count towards --max-in-flight. But this node is not told when an attempt is parked, so it
  * normally counts none of the calls with WAIT. Only when they use much of their memory does it count the young ones.
@@ -33,6 +33,7 @@
 #include "base/small_arena.h"
 #include "daemon/line/auth.h"
 #include "daemon/loop/client.h"
+#include "model/live_read.h"
 #include "node/procedure/call.h"
 #include "protocol/access/permission.h"
 
@@ -65,7 +66,7 @@ struct waiting_call {
     struct pl_bytes procedure; /* a view into the request's `text` */
     uint32_t attempts;
     uint32_t unsure_attempts; /* with an unknown outcome, since the token was last found unused */
-    bool has_token, is_withdrawn;
+    bool has_token, is_live, is_withdrawn;
     bool counts_as_parked; /* it is among the client's `parked_calls` */
 };
 
@@ -158,6 +159,12 @@ static bool proves_token_unused(int rc)
     return rc == PL_EREJECTED || rc == PL_ECONDITION || rc == PL_ESCRIPT;
 }
 
+/* The client must not take an error as proof that nothing was written. */
+static bool is_in_doubt(const struct waiting_call *call)
+{
+    return call->unsure_attempts > 0 && !call->is_live;
+}
+
 static bool pass_reply(struct waiting_call *call)
 {
     struct pl_request *request = call->request;
@@ -180,10 +187,14 @@ static bool take_outcome(struct waiting_call *call)
         call->unsure_attempts = 0;
         return pl_client_has_left(call->client) && end_without_client(call->request);
     }
-    if (rc == PL_EUNSURE && call->has_token && !pl_client_has_left(call->client) &&
+    if (rc == PL_EUNSURE && (call->has_token || call->is_live) && !pl_client_has_left(call->client) &&
         call->unsure_attempts++ < UNSURE_ATTEMPTS_MAX)
         return false;
-    if (rc != 0 && call->unsure_attempts > 0 && !proves_token_unused(rc))
+    if (rc == PL_EUNSURE && call->is_live)
+        return pl_request_end(call->request,
+                              pl_operation_refuse(&call->request->op, PL_ECLOSED,
+                                                  "the server that ran the live read was lost: try again"));
+    if (rc != 0 && is_in_doubt(call) && !proves_token_unused(rc))
         return pl_request_end(call->request, PL_EUNSURE);
     if (rc == PL_ECLOSED && call->is_withdrawn)
         return end_without_client(call->request); /* an origin's message would be about its own client */
@@ -295,11 +306,11 @@ static bool run(struct waiting_call *call)
     const struct pl_auth *auth = call->request->authenticated;
 
     if (auth != NULL && auth->key == NULL)
-        return pl_request_end(call->request, call->unsure_attempts > 0 ? PL_EUNSURE : PL_ENEEDAUTH);
+        return pl_request_end(call->request, is_in_doubt(call) ? PL_EUNSURE : PL_ENEEDAUTH);
     do {
         call->attempt = pl_request_take(call->request->loop);
         if (call->attempt == NULL)
-            return pl_request_end(call->request, call->unsure_attempts > 0 ? PL_EUNSURE : PL_ENOMEM);
+            return pl_request_end(call->request, is_in_doubt(call) ? PL_EUNSURE : PL_ENOMEM);
         if (!begin_attempt(call))
             return false;
     } while (!end_attempt(call));
@@ -323,6 +334,7 @@ static struct waiting_call *new_call(struct pl_request *request)
                                    .request = request,
                                    .began_ns = now_ns,
                                    .deadline_ns = now_ns + (uint64_t)wait_ms * PL_MS_NS,
+                                   .is_live = pl_call_is_live(&request->op),
                                    .has_token = request->op.asked.token.data != NULL };
     call->procedure = request->op.asked.procedure;
     call->procedure.data = request->text.data + (call->procedure.data - request->line.text.data);

@@ -7,6 +7,7 @@
 #include "daemon/proxy/tables.h"
 #include "daemon/proxy/writes.h"
 #include "model/json/writer.h"
+#include "model/live_read.h"
 #include "protocol/line/line_authorize.h"
 
 /* A request that the origin answers. It lives in the operation's arena. */
@@ -29,7 +30,7 @@ static enum pl_verb_name verb_of(const struct pl_request *request)
 static bool is_write(const struct pl_request *request)
 {
     return request->line.verb->kind == PL_VERB_OPERATION &&
-           pl_operation_kind(request->op.name) != PL_OPERATION_READ;
+           pl_operation_kind(request->op.name) != PL_OPERATION_READ && !pl_call_is_live(&request->op);
 }
 
 static bool is_eventual_read(const struct pl_request *request)

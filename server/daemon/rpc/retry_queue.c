@@ -2,6 +2,7 @@
 #include "daemon/rpc/retry_queue.h"
 
 #include "model/call_wait.h"
+#include "model/live_read.h"
 #include "model/token_home.h"
 
 const struct pl_reason pl_forward_overtaken = {
@@ -15,6 +16,8 @@ enum pl_forward_kind pl_forward_kind_of(const struct pl_operation *op)
         return PL_FORWARD_READ;
     if (pl_call_wait_ms(op) > 0)
         return PL_FORWARD_WRITE; /* its sender repeats it, with the time that is left */
+    if (pl_call_is_live(op))
+        return PL_FORWARD_READ;
     return pl_operation_has_token(op) ? PL_FORWARD_IDEMPOTENT : PL_FORWARD_WRITE;
 }
 

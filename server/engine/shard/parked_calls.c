@@ -21,6 +21,7 @@
  *     again.
  *
  * Step 2 interrupts a call whose first read is of another group, if its sender allows that in order to take it there.
+ * For a live read (model/live_read.h), its first query decides.
  * A call for which the parked calls have no memory left fails with PL_EOVERLOAD.
  *
  * Steps 4 and 5 are a *wave*. If the woken call has taken the only job, the data is as it was before, and the other
@@ -40,6 +41,7 @@
 
 #include "base/deadline.h"
 #include "engine/execute/commit.h"
+#include "engine/execute/live_read.h"
 #include "engine/execute/wait.h"
 #include "engine/records/change.h"
 #include "engine/shard/catalog_state.h"
@@ -391,6 +393,18 @@ static bool is_token_used(struct pl_shard *shard, struct pl_operation *call)
     return is_used;
 }
 
+/* True if the call is a live read that should wait in another group. Its reply then says where. */
+static bool redirect_live_read(struct pl_shard *shard, struct pl_operation *call)
+{
+    struct pl_read anchor;
+
+    if (!pl_call_is_live(call) || !pl_live_read_allows_redirect(call) ||
+        !pl_live_read_find_anchor(call, &anchor) || owns(shard, &anchor))
+        return false;
+    pl_live_read_redirect(call, pl_get_be16(anchor.place.key.data));
+    return true;
+}
+
 /*
  * Validate the token and the reads of this group. Copy those reads with the shard's own seed, so that equal reads have
  * equal bytes. PL_ECONFLICT: the call must run again. PL_EMOVED: it must be interrupted.
@@ -403,13 +417,17 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
     int rc = pl_shard_renew_view(shard);
 
     pl_buf_clear(out);
+    if (redirect_live_read(shard, wait->call))
+        return PL_EMOVED;
     if (rc == 0 && wait->call->asked.token.data != NULL && is_token_used(shard, wait->call))
         return PL_ECONFLICT;
     while (rc == 0 && pl_read_set_take(&rest, &read)) {
         if (!owns(shard, &read)) {
             wait->must_poll = true;
             /* If its first read is of another group, the sender can choose that group instead. */
-            rc = out->len == 0 && pl_call_allows_redirect(wait->call) ? PL_EMOVED : 0;
+            rc = out->len == 0 && pl_call_allows_redirect(wait->call) && !pl_call_is_live(wait->call)
+                     ? PL_EMOVED
+                     : 0;
             continue;
         }
         if (is_of_dropped_table(shard, read.place.key))
@@ -425,9 +443,11 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
 static struct pl_digest signature_of(const struct pl_wait *wait, struct pl_bytes reads, uint64_t seed)
 {
     const struct pl_asked *asked = &wait->call->asked;
+    struct pl_bytes seen = pl_live_read_seen(wait->call);
     XXH128_hash_t parts[] = { XXH3_128bits_withSeed(asked->procedure.data, asked->procedure.len, seed),
                               XXH3_128bits_withSeed(asked->item.bytes.data, asked->item.bytes.len, seed),
                               XXH3_128bits_withSeed(reads.data, reads.len, seed),
+                              XXH3_128bits_withSeed(seen.data, seen.len, seed),
                               { (uint64_t)wait->until_ms, wait->reloads },
                               { wait->must_poll, 0 } };
     XXH128_hash_t hash = XXH3_128bits(parts, sizeof parts);

@@ -5,6 +5,7 @@ add_library(pl_node_procedure STATIC
   call.c
   fetch.c
   guesses.c
+  live_read.c
   migrated.c
   page.c
   page_hits.c

@@ -6,6 +6,7 @@
 #include "base/feature.h"
 #include "engine/execute/remote_reads.h"
 #include "model/token_home.h"
+#include "node/procedure/live_read.h"
 
 #include <xxhash.h>
 
@@ -61,6 +62,7 @@ static void begin_run(struct pl_wait *wait)
     if (wait->is_woken)
         pl_procedure_call_of(wait->call)->conflicts = 0;
     wait->is_wanted = wait->is_woken = wait->must_poll = false;
+    wait->until_ms = 0;
     wait->began_ms = pl_clock_wall_ms(&wait->clock);
 }
 
@@ -78,12 +80,21 @@ static int call_named(const struct pl_operation *op, struct pl_script *script,
     return pl_script_call_routine(script, routine, arguments, db, why);
 }
 
+int pl_procedure_set_result(struct pl_operation *op, struct pl_bytes encoded)
+{
+    struct pl_value *result = &pl_procedure_call_of(op)->result;
+    struct pl_bytes bytes = pl_arena_copy(&op->arena, encoded);
+
+    if (bytes.data == NULL)
+        return PL_ENOMEM;
+    op->reply.result = pl_value_take(&bytes, result) ? result : NULL;
+    return 0;
+}
+
 static int call_function(struct pl_operation *op, struct pl_script *script,
                          const struct pl_eval_options *eval, const struct pl_db_callbacks *db,
                          struct pl_routine_call arguments, struct pl_reason *why)
 {
-    struct pl_value *result = &pl_procedure_call_of(op)->result;
-    struct pl_bytes bytes;
     int rc;
 
     pl_buf_clear(arguments.buf);
@@ -91,13 +102,9 @@ static int call_function(struct pl_operation *op, struct pl_script *script,
                                   : call_named(op, script, &arguments, db, why);
     pl_procedure_call_of(op)->has_wrong_args = arguments.has_wrong_args;
     pl_procedure_call_of(op)->work = arguments.work;
-    if (rc != 0)
-        return rc;
-    bytes = pl_arena_copy(&op->arena, arguments.result.whole);
-    if (bytes.data == NULL)
-        return PL_ENOMEM;
-    op->reply.result = pl_value_take(&bytes, result) ? result : NULL;
-    return 0;
+    if (pl_call_is_live(op))
+        return pl_live_read_conclude(op, db->state, arguments.result.whole, rc, why);
+    return rc != 0 ? rc : pl_procedure_set_result(op, arguments.result.whole);
 }
 
 int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
@@ -112,6 +119,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .history = &op->plan.commit->history,
                                          .wait = op->plan.commit->wait,
                                          .wants_snapshot = pl_procedure_call_of(op)->has_only_read,
+                                         .is_live = pl_call_is_live(op),
                                          .strict = true,
                                          .fails_on_error = true };
     struct pl_routine_call arguments = {
@@ -125,6 +133,10 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
 
     why.text[0] = '\0';
     db.wait = pl_runner_wait;
+    if (options.is_live) {
+        db.wait = pl_live_read_schedule;
+        arguments.arena = &runner->arena; /* so that a parked call keeps nothing of its result */
+    }
     if (options.wait != NULL)
         begin_run(options.wait);
     rc = pl_runner_outcome(runner, call_function(op, script, eval, &db, arguments, &why), &why);

@@ -69,6 +69,9 @@ static inline void pl_procedure_watch_client(struct pl_operation *op, bool (*has
 int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
                      struct pl_runner *runner, struct pl_buf *scratch);
 
+/** Copy an encoded value into the reply. Empty bytes mean that there is no result. PL_ENOMEM. */
+int pl_procedure_set_result(struct pl_operation *op, struct pl_bytes encoded);
+
 enum { PL_PROCEDURE_RESTARTS_MAX = 8 };
 
 /**

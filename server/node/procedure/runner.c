@@ -477,6 +477,14 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
 
 /* ---- requests --------------------------------------------------------------------------------------- */
 
+static int forbid(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site,
+                  const char *message)
+{
+    pl_operation_refuse(request, PL_EINVALID, "%s", message);
+    fail_run(runner, request, PL_EINVALID, site);
+    return PL_EINVALID;
+}
+
 static int dispatch(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
     if (runner->options.flush != NULL && !pl_write_is_blind(request) && request->name != PL_OP_CALL)
@@ -496,16 +504,16 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
     case PL_OP_DELETE:
     case PL_OP_BATCH_WRITE:
     case PL_OP_TRANSACT_WRITE:
+        if (runner->options.is_live)
+            return forbid(runner, request, site,
+                          "a live read cannot write: use a plain call for this procedure");
         return runner->options.additions != NULL ? pl_runner_buffer_write_once(runner, request, site)
                                                  : pl_runner_buffer_write(runner, request, site);
     default:
-        pl_operation_refuse(
-            request, PL_EINVALID, "%s",
-            request->name == PL_OP_CALL
-                ? "db:call is not allowed inside a transaction: call the Lua function directly"
-                : "only items can be read and written inside a transaction");
-        fail_run(runner, request, PL_EINVALID, site);
-        return PL_EINVALID;
+        return forbid(runner, request, site,
+                      request->name == PL_OP_CALL
+                          ? "db:call is not allowed inside a transaction: call the Lua function directly"
+                          : "only items can be read and written inside a transaction");
     }
 }
 
@@ -636,6 +644,18 @@ static int conclude_snapshot(struct pl_runner *runner, int rc, struct pl_reason 
     return rc;
 }
 
+/*
+ * The seed also identifies a run, for its claim and for the writes that its loops see. A live read without conflicts has
+ * neither. Such runs share one seed, so that their read sets can be compared.
+ */
+static uint64_t choose_seed(struct pl_runner *runner)
+{
+    if (runner->first_seed == 0)
+        runner->first_seed = pl_random_next(&runner->executor->random);
+    return runner->first_seed +
+           (runner->options.is_live && runner->options.conflicts == 0 ? 0 : ++runner->run_count);
+}
+
 struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options)
 {
     struct pl_executor *executor = runner->executor;
@@ -646,7 +666,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
-    runner->reads.seed = runner->reads.seed != 0 ? runner->reads.seed + 1 : pl_random_next(&executor->random);
+    runner->reads.seed = choose_seed(runner);
     /* A run that fails or waits may still be validated, so every other one is exclusive. */
     if (options->wants_snapshot && options->conflicts % 2 == 0 &&
         has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))

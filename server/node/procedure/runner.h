@@ -38,6 +38,7 @@ struct pl_runner_options {
     struct pl_commit_history *history; /* which the caller keeps from one run to the next. May be NULL */
     struct pl_wait *wait;              /* of a call that may wait (engine/execute/wait.h). Otherwise NULL */
     bool wants_snapshot;               /* the last run wrote nothing */
+    bool is_live;                      /* a live read: a write fails the run */
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
     bool fails_on_error;    /* the function may handle only a failed condition or a refusal by before_write */
     bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
@@ -58,6 +59,13 @@ struct pl_runner_options {
     void (*warn)(void *state, const char *message);
     void *state;
 };
+
+/** For live_read.c, which notices results that change without a cause. */
+struct pl_recent_result {
+    uint64_t inputs, version; /* hashes of a run's name, arguments and reads, and of its result */
+    uint32_t changes;         /* of `version` in a row, with these inputs */
+};
+enum { PL_RECENT_RESULTS = 64 };
 
 struct pl_runner {
     struct pl_executor *executor;
@@ -81,9 +89,11 @@ struct pl_runner {
     uint32_t paused_ms;              /* of the current request */
     bool is_noted; /* the last request has failed, and the callback `failed` is about to report it again */
     struct pl_read_ahead ahead;
-    struct pl_reason why;         /* of `failure` */
-    struct pl_reason unvalidated; /* the error if a strict run writes; empty: it may write */
-    struct pl_reason overlooked;  /* the first refusal of a write without a condition; empty: none */
+    struct pl_reason why;           /* of `failure` */
+    struct pl_reason unvalidated;   /* the error if a strict run writes; empty: it may write */
+    struct pl_reason overlooked;    /* the first refusal of a write without a condition; empty: none */
+    uint64_t first_seed, run_count; /* for the seeds of `reads` */
+    struct pl_recent_result recent_results[PL_RECENT_RESULTS];
 };
 
 void pl_runner_deinit(struct pl_runner *runner);

@@ -4,6 +4,7 @@
 #include "base/crash.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
+#include "model/live_read.h"
 #include "model/wire.h"
 #include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
@@ -237,7 +238,7 @@ uint64_t pl_scout_run(struct pl_scout *scout, const struct pl_operation *call,
                        .reads = call->plan.commit->remote,
                        .source = source,
                        .repeats_left = REPEATS_FREE,
-                       .may_wait = call->plan.commit->wait != NULL };
+                       .may_wait = call->plan.commit->wait != NULL && !pl_call_is_live(call) };
     int64_t work = source->budget->work_left;
 
     if (pl_peek_begin(&scout->peek, source->snapshot, run.partition_count, scout->options->clock,

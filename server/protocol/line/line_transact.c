@@ -2,6 +2,7 @@
 #include "protocol/line/line_parser.h"
 
 #include "model/call_wait.h"
+#include "model/live_read.h"
 #include "model/transaction.h"
 
 #include <stdio.h>
@@ -400,6 +401,37 @@ static int take_call_else(struct pl_line_parser *p)
     return p->op->asked.shows_duplicate ? 0 : pl_line_expected(p, "DUPLICATE after ELSE");
 }
 
+static bool is_at_seen(const struct pl_line_parser *p)
+{
+    return p->at < p->end && *p->at == 'S' && !pl_operation_is_eval(p->op) &&
+           pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("SEEN"));
+}
+
+static int take_seen(struct pl_line_parser *p)
+{
+    struct pl_json_reader r;
+    struct pl_bytes seen;
+    int rc;
+
+    p->at = pl_line_skip_space(p->at + strlen("SEEN"), p->end);
+    pl_line_reader_at(p, &r);
+    if (pl_json_peek(&r) != PL_JSON_STRING)
+        return pl_line_expected(p, "a JSON string after SEEN");
+    rc = pl_line_in_argument(p, "version", pl_json_take_string(&r, &seen, p->why));
+    if (rc != 0)
+        return rc;
+    if (seen.len > PL_LIVE_VERSION_BYTES_MAX)
+        return pl_reason_set(p->why, PL_EINVALID,
+                             "the version that was seen must be empty, or come from an earlier reply");
+    pl_live_read_set_seen(p->op, seen);
+    p->at = r.at;
+    rc = take_wait(p);
+    if (rc == 0 && (p->op->asked.token.data != NULL || pl_line_take_keyword(p, "TOKEN")))
+        return pl_reason_set(p->why, PL_EINVALID,
+                             "a live read takes no token: it writes nothing, so it can always be repeated");
+    return rc;
+}
+
 static int take_arguments(struct pl_line_parser *p)
 {
     int rc = 0;
@@ -407,7 +439,7 @@ static int take_arguments(struct pl_line_parser *p)
     /* An object without blanks is one long word, which is not worth reading for each keyword. */
     if (p->at < p->end &&
         (*p->at == '{' || (!pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) &&
-                           !is_at_wait(p) && !is_at_else(p))))
+                           !is_at_wait(p) && !is_at_else(p) && !is_at_seen(p))))
         rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
     if (rc == 0)
         rc = take_wait(p);
@@ -415,6 +447,8 @@ static int take_arguments(struct pl_line_parser *p)
         rc = take_token(p);
     if (rc == 0)
         rc = take_wait(p);
+    if (rc == 0 && is_at_seen(p))
+        rc = take_seen(p);
     if (rc == 0)
         rc = take_call_else(p);
     return rc != 0 ? rc : take_wait(p); /* the Lua client appends the time that is left */

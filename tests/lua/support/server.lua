@@ -91,8 +91,9 @@ function server.start_by(line)
     return nil, code
   end
   server.keep_log(self.pid and lfs.symlinkattributes(("/proc/%d/fd/2"):format(self.pid), "target"))
-  self.address = assert(self.lines[2]:match("line protocol%s+(%S+)"))
-  self.http = self.lines[3]:match("DynamoDB API%s+(%S+)")
+  local said = table.concat(self.lines, "\n")
+  self.address = assert(said:match("line protocol%s+(%S+)"))
+  self.http = said:match("DynamoDB API%s+(%S+)")
   return self
 end
 

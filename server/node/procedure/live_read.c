@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/procedure/live_read.h"
+
+#include "model/refusal.h"
+#include "node/procedure/call.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <xxhash.h>
+
+enum {
+    VERSION_DIGITS = 32,
+    RESTLESS_RUNS = 10, /* so many new results in a row from the same data cause a warning */
+};
+
+/* What a run has answered. All are views. */
+struct answer {
+    bool is_refusal;
+    struct pl_bytes message; /* of a refusal */
+    struct pl_bytes encoded; /* the result, or the details of a refusal. May be empty */
+};
+
+bool pl_live_read_schedule(void *state, int64_t until_ms)
+{
+    struct pl_wait *wait = ((struct pl_runner *)state)->options.wait;
+
+    if (wait != NULL && until_ms > wait->began_ms && (wait->until_ms == 0 || until_ms < wait->until_ms))
+        wait->until_ms = until_ms;
+    return false;
+}
+
+static uint64_t hash_after(uint64_t earlier, struct pl_bytes bytes)
+{
+    return XXH3_64bits_withSeed(bytes.data, bytes.len, earlier);
+}
+
+/*
+ * A result that contains the time or a random value never waits, so its subscribers poll as fast as they can. One that only
+ * changes now and then has equal runs in between. Unvalidated reads may have changed without a trace.
+ */
+static void warn_if_restless(const struct pl_operation *op, struct pl_runner *runner, uint64_t version)
+{
+    struct pl_bytes name = op->asked.procedure;
+    struct pl_recent_result *recent;
+    struct pl_reason message;
+    uint64_t inputs;
+
+    if (runner->options.wait == NULL || runner->options.wait->must_poll)
+        return;
+    inputs = hash_after(hash_after(runner->options.wait->reloads, name), op->asked.item.bytes);
+    inputs = hash_after(inputs, pl_buf_view(&runner->reads.entries));
+    recent = &runner->recent_results[inputs % PL_RECENT_RESULTS];
+    recent->changes = recent->inputs == inputs && recent->version != version ? recent->changes + 1 : 0;
+    recent->inputs = inputs;
+    recent->version = version;
+    if (recent->changes != RESTLESS_RUNS)
+        return;
+    pl_reason_set(&message, 0,
+                  "the result of %.*s keeps changing although its data does not: leave the time and random "
+                  "values out of it",
+                  (int)name.len, name.data);
+    pl_script_log_once(runner->executor->script_log, "a live read never waits", name, message.text);
+}
+
+static void add_answer(struct pl_builder *b, const struct answer *answer)
+{
+    struct pl_bytes rest = answer->encoded, name;
+    struct pl_value value;
+
+    pl_builder_name(b, pl_str(answer->is_refusal ? "refusal" : "result"));
+    if (answer->is_refusal) {
+        pl_builder_begin_map(b);
+        pl_builder_name(b, pl_str("message"));
+        pl_builder_string(b, answer->message);
+        while (pl_attribute_take(&rest, &name, &value)) {
+            pl_builder_name(b, name);
+            pl_builder_value(b, value);
+        }
+        pl_builder_end(b);
+    } else if (pl_value_take(&rest, &value)) {
+        pl_builder_value(b, value);
+    } else {
+        pl_builder_null(b);
+    }
+}
+
+/* `answer` is NULL if the client has it already. */
+static int set_update(struct pl_operation *op, const char *version, const struct answer *answer,
+                      struct pl_reason *why)
+{
+    struct pl_buf bytes = { 0 };
+    struct pl_builder b;
+    struct pl_value update;
+    int rc;
+
+    pl_builder_init(&b, &bytes, &op->arena);
+    pl_builder_begin_map(&b);
+    if (answer != NULL)
+        add_answer(&b, answer);
+    pl_builder_name(&b, pl_str("version"));
+    pl_builder_string(&b, pl_str(version));
+    pl_builder_end(&b);
+    why->text[0] = '\0';
+    rc = pl_builder_finish_value(&b, &update, why);
+    if (rc == 0)
+        rc = pl_procedure_set_result(op, update.whole);
+    pl_buf_deinit(&bytes);
+    return rc;
+}
+
+int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, struct pl_bytes result, int rc,
+                          struct pl_reason *why)
+{
+    const struct pl_wait *wait = runner->options.wait;
+    struct answer answer = { .is_refusal = rc == PL_EREJECTED, .encoded = result };
+    char version[VERSION_DIGITS + 1];
+    struct pl_item details;
+    XXH128_hash_t hash;
+
+    if (runner->failure != 0 || (rc != 0 && !answer.is_refusal))
+        return rc;
+    if (answer.is_refusal) {
+        answer.message = pl_str(pl_reason_text(why, rc));
+        answer.encoded = pl_reason_details(why, rc, &details) ? details.bytes : pl_str("");
+    }
+    /* The encoding is canonical, so all nodes give equal results the same version. */
+    hash = XXH3_128bits_withSeed(answer.encoded.data, answer.encoded.len,
+                                 hash_after(answer.is_refusal, answer.message));
+    snprintf(version, sizeof version, "%016" PRIx64 "%016" PRIx64, hash.high64, hash.low64);
+    warn_if_restless(op, runner, hash.low64);
+    if (!pl_bytes_equal(pl_live_read_seen(op), pl_str(version)))
+        return set_update(op, version, &answer, why);
+    if (wait != NULL && pl_runner_wait(runner, wait->until_ms))
+        return PL_EINPROGRESS;
+    return set_update(op, version, NULL, why);
+}
