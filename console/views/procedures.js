@@ -8,6 +8,7 @@ import { address } from "../lib/route.js";
 import { blankOf, rulesOf } from "../lib/schema.js";
 import { empty } from "../lib/states.js";
 import { membersOf, parseValue, toJson } from "../lib/values.js";
+import { follow } from "./procedure_follow.js";
 import { runLine, showReply } from "./workbench_results.js";
 
 /** @typedef {import("../lib/catalog.js").Procedure} Procedure */
@@ -47,14 +48,24 @@ function callForm(procedure, replies, signal) {
       throw new FieldError(args, /** @type {Error} */ (error).message);
     }
   }
+  function readCall() {
+    if (!/^\s*\w+\s*$/.test(name.value)) throw new FieldError(name, "Enter the name of a procedure.");
+    return `CALL ${name.value.trim()} ${readArguments()}`;
+  }
+  let stopFollowing = () => {};
+  function startFollowing() {
+    const text = readCall();
+    stopFollowing();
+    stopFollowing = follow(replies, text, signal);
+  }
   const rules = [...rulesOf(procedure.args_schema, ""), ...rulesOf(procedure.result_schema, "(result)")];
   const element = form([
     field("Procedure", name), field("Arguments as JSON", args, procedure.args && "An argument whose type has a question mark is optional."),
     rules.length > 0 && dataTable("Declared types", ["Value", "Must be"], rules),
     field("Token", token, "A call that is repeated with the same token runs only once."),
-  ], button("Call", "submit", { kind: "primary" }), async () => {
-    if (!/^\s*\w+\s*$/.test(name.value)) throw new FieldError(name, "Enter the name of a procedure.");
-    const text = `CALL ${name.value.trim()} ${readArguments()}${token.value && ` TOKEN ${toJson(token.value)}`}`, reply = h("section", { class: "card reply" });
+  ], [button("Call", "submit", { kind: "primary" }), button("Follow", () => { element.attempt(startFollowing); })], async () => {
+    const text = `${readCall()}${token.value && ` TOKEN ${toJson(token.value)}`}`, reply = h("section", { class: "card reply" });
+    stopFollowing();
     fill(replies, reply);
     await showReply(reply, { text, title: text, keys: [] }, () => runLine(text, signal));
   });

@@ -72,3 +72,30 @@ suite("a procedure with nested types", () => {
     await page.getByText("held firm").waitFor();
   });
 });
+
+const LIVE = `return { table = "Notes", partition_key = "Id:S", procedures = {
+  note = function(db) return { db:get("Notes", { Id = "a" }) or perilune.refuse "no note yet" } end,
+  clear = function(db) db:delete("Notes", { Id = "a" }) end,
+} }`;
+
+suite("following a procedure", () => {
+  const at = sharedPage(() => startNode("--scripts", folderWith({ "notes.lua": LIVE })));
+
+  it("shows each result until it is stopped, and never writes", async () => {
+    const { page, server } = at, waiting = async () => (await resultOf(server, "STATS")).procedures.waiting;
+    await visit(page, "#/procedures/note");
+    await press(page, "Follow");
+    await page.getByText("no note yet").waitFor();
+    for (const text of ["first", "second"]) {
+      await resultOf(server, `UPDATE Notes {"Id":"a"} SET Words = "${text}" RETURN ALL_NEW`);
+      await eventually(() => cellsOf(page, "Rows"), [["a", text]]);
+    }
+    await eventually(waiting, 1);
+    await press(page, "Stop");
+    await eventually(waiting, 0);
+    await visit(page, "#/procedures/clear");
+    await press(page, "Follow");
+    await page.getByText("a live read cannot write").waitFor();
+    await page.getByText("No longer following.").waitFor();
+  });
+});

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: MIT
+// Shows the current result of a procedure, by one live read after another.
+import { ApiError, line } from "../lib/api.js";
+import { fill, h } from "../lib/dom.js";
+import { button } from "../lib/forms.js";
+import { poll } from "../lib/states.js";
+import { toJson } from "../lib/values.js";
+import { showReply } from "./workbench_results.js";
+
+const WAIT_MS = 25_000;
+const PAUSE_MS = 100;
+const TRANSIENT = /^(NotLeader|ServiceUnavailable|InternalServerError|TransactionConflict|RequestLimitExceeded|ProvisionedThroughput|HTTP 5)/;
+
+/**
+ * @param {HTMLElement} target
+ * @param {string} text a CALL without clauses
+ * @param {AbortSignal} viewSignal
+ * @returns {() => void} stops following
+ */
+export function follow(target, text, viewSignal) {
+  const stopper = new AbortController(), { signal } = stopper, statement = { text, title: text, keys: [] };
+  const reply = h("section", { class: "card reply" }), state = h("div", { class: "actions" });
+  let seen = "";
+  function stop() {
+    stopper.abort();
+    fill(state, h("span", { class: "muted" }, "No longer following."));
+  }
+  async function read() {
+    const { result: { version, result, refusal }, ms } = await line(`${text} SEEN ${toJson(seen)} WAIT ${WAIT_MS}`, { signal });
+    if (version === seen) return;
+    seen = version;
+    await showReply(reply, statement, async () => {
+      if (refusal) throw new ApiError(refusal.code ?? "WriteRejectedException", refusal.message);
+      return { rows: [], result, ms };
+    });
+  }
+  viewSignal.addEventListener("abort", stop, { signal });
+  fill(state, h("span", { class: "muted" }, "Following. The result changes with its data."), button("Stop", stop));
+  fill(target, state, reply);
+  poll(signal, PAUSE_MS, read, (error) => {
+    seen = ""; // so that the next result replaces the error
+    showReply(reply, statement, () => Promise.reject(error));
+    if (!(error instanceof ApiError && TRANSIENT.test(error.code))) stop();
+  });
+  return stop;
+}
