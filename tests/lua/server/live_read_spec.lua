@@ -173,7 +173,9 @@ describe("a live read #direct", function()
     if not previous then return pending "PL_PREVIOUS is not set" end
     local _, nodes = ring.open("--voters", "1", "--partitions", "8", "--scripts", scratch.scripts { ["rooms.lua"] = [[
       return { table = "Rooms", partition_key = "Id:S",
-        procedures = { writes = function(db, key) db:put("Rooms", db:get("Rooms", key) or { Id = "written" }) end } }]] })
+        procedures = { writes = function(db, key)
+          db:put("Rooms", db:get("Rooms", key) or { Id = "written" })
+        end } }]] })
     finally(ring.close)
     ring.programs = { n1 = previous, n2 = previous, n3 = previous }
     ring.keeps_default.n4 = true
