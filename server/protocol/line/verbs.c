@@ -20,7 +20,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "PUT", .kind = PL_VERB_OPERATION, .operation = PL_OP_PUT,
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_ITEM }, .clauses = GUARDED | BIT(COUNT) | BIT(RAW),
         .flags = PL_VERB_PASSES_CACHE,
-        .grammar = "PUT table {item} [IF condition | IF @name [args]] [ELSE ALL_OLD|DUPLICATE] [RETURN ALL_OLD | COUNT] "
+        .grammar = "PUT table {item} [IF condition | IF @name [args]] [ELSE ALL_OLD|DUPLICATE|REFUSAL] [RETURN ALL_OLD | COUNT] "
                    "[NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES] [RAW]",
         .summary = "store an item, replacing any item with the same key",
         .example = "PUT Messages {\"ChatID\":\"chat#123\",\"MsgID\":\"001\",\"Text\":\"Hello!\"} "
@@ -39,7 +39,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_KEY },
         .clauses = BIT(SET) | BIT(REMOVE) | BIT(ADD) | BIT(DELETE) | GUARDED, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "UPDATE table {key} [SET path = value, ...] [REMOVE path, ...] [ADD path value, ...] "
-                   "[DELETE path set, ...] [IF condition | IF @name [args]] [ELSE ALL_OLD|DUPLICATE] "
+                   "[DELETE path set, ...] [IF condition | IF @name [args]] [ELSE ALL_OLD|DUPLICATE|REFUSAL] "
                    "[RETURN ALL_OLD|ALL_NEW|UPDATED_OLD|UPDATED_NEW] [NAMES {..}] [VALUES {..}] "
                    "[CAPACITY TOTAL|INDEXES]",
         .summary = "change attributes of an item, creating the item if it does not exist",
@@ -50,7 +50,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "DEL", .kind = PL_VERB_OPERATION, .operation = PL_OP_DELETE,
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_KEY }, .clauses = GUARDED | BIT(RAW),
         .flags = PL_VERB_PASSES_CACHE,
-        .grammar = "DEL table {key} [IF condition | IF @name [args]] [ELSE ALL_OLD] [RETURN ALL_OLD] "
+        .grammar = "DEL table {key} [IF condition | IF @name [args]] [ELSE ALL_OLD|REFUSAL] [RETURN ALL_OLD] "
                    "[NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES] [RAW]",
         .summary = "delete an item by its key",
         .example = "DEL Messages {\"ChatID\":\"chat#123\",\"MsgID\":\"001\"} IF @author {\"user\":\"u_a\"}",
@@ -123,7 +123,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_CALL] = {
         .word = "CALL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_CALL },
         .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
-        .grammar = "CALL procedure [{arguments}] [TOKEN \"token\"] [SEEN \"version\"] [WAIT ms] [ELSE DUPLICATE]",
+        .grammar = "CALL procedure [{arguments}] [TOKEN \"token\"] [SEEN \"version\"] [WAIT ms] [ELSE DUPLICATE|REFUSAL]",
         .summary = "run a Lua procedure as one transaction",
         .example = "CALL checkout {\"product\":\"mug\"} TOKEN \"order-17\"",
     },
