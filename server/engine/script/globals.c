@@ -3,6 +3,7 @@
 
 #include "engine/script/diagnostics.h"
 #include "engine/script/edition.h"
+#include "engine/script/hints.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
 #include "engine/script/variables.h"
@@ -129,9 +130,14 @@ static int assign(lua_State *L)
 static int read_undefined(lua_State *L)
 {
     if (pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(1)) &&
-        lua_type(L, 2) == LUA_TSTRING && pl_edition_is_read_by_lua(L))
+        lua_type(L, 2) == LUA_TSTRING && pl_edition_is_read_by_lua(L)) {
+        const char *hint = pl_hints_for_global(L, lua_tostring(L, 2));
+
+        if (hint == NULL)
+            hint = "check the spelling, or declare it with local above this function";
         pl_edition_raise(L, "the variable ", lua_tostring(L, 2),
-                         " is not defined: check the spelling, or declare it with local above this function");
+                         lua_pushfstring(L, " is not defined: %s", hint));
+    }
     return 0;
 }
 

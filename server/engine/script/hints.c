@@ -6,6 +6,7 @@
 #include "engine/script/stand_ins.h"
 #include "engine/script/variables.h"
 
+#include <lauxlib.h>
 #include <stdlib.h>
 
 enum { LEVELS_MAX = 50 };
@@ -115,10 +116,9 @@ static const struct pl_lua_file *find_owner(lua_State *L, const struct pl_lua_fi
     return owner;
 }
 
-static const char *hint_for_nil(lua_State *L, const char *message, struct pl_bytes name)
+static const char *hint_for_nil(lua_State *L, const char *message, struct pl_bytes name, bool is_global)
 {
     struct origin origin = find_origin(L, message);
-    bool is_global = strstr(message, "(global '") != NULL;
     const char *hint = is_in_rock(origin) ? hint_for_rock(origin, name, message)
                                           : hint_for_own_file(origin, name, is_global);
     const struct pl_lua_file *owner;
@@ -150,11 +150,18 @@ const char *pl_hints_find(lua_State *L, const char *message)
     const char *quote = variable != NULL ? strchr(variable, '\'') : NULL;
 
     if (quote != NULL)
-        return hint_for_nil(L, message, pl_bytes(quote + 1, strcspn(quote + 1, "'")));
+        return hint_for_nil(L, message, pl_bytes(quote + 1, strcspn(quote + 1, "'")),
+                            strstr(message, "(global '") != NULL);
     if (strstr(message, "index a boolean value") != NULL &&
         asks_for_metatable_of_strings(find_origin(L, message)))
         return "the metatable of strings is protected, but you can add functions to string";
     return pl_stand_ins_have_library(pl_require_missing_name(message)) ? HINT_OF_FOLDER : NULL;
+}
+
+const char *pl_hints_for_global(lua_State *L, const char *name)
+{
+    luaL_where(L, 1);
+    return hint_for_nil(L, lua_tostring(L, -1), pl_str(name), true);
 }
 
 int pl_hints_add_caller(lua_State *L)

@@ -64,6 +64,7 @@ local CASES = {
   { "total = 1", "cannot assign the global variable total", in_sandbox = true },
   { "LIMIT = 1", "cannot assign the global variable LIMIT", in_sandbox = true },
   { "local _ = LIMTI", "the variable LIMTI is not defined", in_sandbox = true },
+  { "local _ = load", "load is not defined: the sandbox cannot load code", in_sandbox = true },
   { "assert(LIMIT == 5 and rawget(_G, 'jit') == nil)" },
   { "require('lib.shared').use_globals()" },
   { "require('lib.shared').guard(db, key)", "ConditionalCheckFailedException" },
