@@ -76,6 +76,16 @@ static bool parse_offset(struct pl_bytes in, struct pl_date_text *out)
     return in.len == 0 && offset.tm_hour < 24 && offset.tm_min < 60 && offset.tm_sec < 60;
 }
 
+/* Java and JavaScript write "+02:00[Europe/Berlin]". The name adds nothing to the offset, but cannot replace it. */
+static struct pl_bytes without_zone_name(struct pl_bytes offset)
+{
+    const char *bracket = memchr(offset.data, '[', offset.len);
+
+    if (bracket != NULL && bracket > offset.data && offset.data[offset.len - 1] == ']')
+        offset.len = (size_t)(bracket - offset.data);
+    return offset;
+}
+
 bool pl_date_text_parse(struct pl_bytes text, struct pl_date_text *out)
 {
     struct pl_bytes in = pl_bytes_trim(text);
@@ -83,5 +93,6 @@ bool pl_date_text_parse(struct pl_bytes text, struct pl_date_text *out)
     *out = (struct pl_date_text){ .has_offset = false };
     if (!take_date(&in, &out->fields))
         return false;
-    return in.len == 0 || (take(&in, "Tt ") && take_time(&in, out) && parse_offset(pl_bytes_trim(in), out));
+    return in.len == 0 || (take(&in, "Tt ") && take_time(&in, out) &&
+                           parse_offset(without_zone_name(pl_bytes_trim(in)), out));
 }

@@ -61,6 +61,7 @@ static const struct pl_zone *check_zone(lua_State *L, int arg)
     struct pl_reason why;
     struct pl_bytes name;
 
+    luaL_argexpected(L, lua_isnoneornil(L, arg) || lua_isstring(L, arg), arg, "the name of a time zone");
     name.data = luaL_optlstring(L, arg, "UTC", &name.len);
     if (pl_tzdata_find(name, &zone, &why) != 0) {
         pl_sandbox_charge_slow(L, name.len);
@@ -313,6 +314,7 @@ static int format(lua_State *L)
         return 1;
     }
     luaL_argcheck(L, memchr(pattern, '%', len) != NULL, 3, "expected a pattern such as \"%Y-%m-%d %H:%M\"");
+    luaL_argcheck(L, pattern[0] != '!', 3, "leave out the ! of os.date, and give \"UTC\" as the zone");
     luaL_buffinit(L, &out);
     for (size_t i = 0; i < len;) {
         pl_sandbox_charge(L, pattern[i] == '%' ? CONVERSION_COST_BYTES : 1);

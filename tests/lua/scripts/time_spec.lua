@@ -11,7 +11,7 @@ describe("perilune.time", function()
     for text, after in pairs { ["2027-03-28T09:00"] = 0, [" 2027-03-28 9:00 "] = 0, ["2027-03-28t07:00:00z"] = 0,
       ["20270328T070000Z"] = 0, ["2027-03-28 08:00:00 +0100"] = 0, ["2027-03-28 02:00-05"] = 0,
       ["2027-03-28 07:00:00 UTC"] = 0, ["2027-03-28T09:00:00.250"] = 0.25, ["2027-03-28T09:00:00,500000999"] = 0.5,
-      ["2027-03-28T09:00:60"] = 59, ["2027-03-28"] = -8 * 3600 } do
+      ["2027-03-28T09:00:60"] = 59, ["2027-03-28"] = -8 * 3600, ["2027-03-28T16:00+09:00[Asia/Tokyo]"] = 0 } do
       assert.are.equal(NINE + after, time.parse(text, BERLIN), text)
     end
     assert.are.equal("integer", math.type(time.parse "2027-03-28T07:00:00.000Z"))
@@ -20,7 +20,8 @@ describe("perilune.time", function()
   it("returns a message for any other text", function()
     for _, text in ipairs { "", "tomorrow", "28.03.2027", "2027-02-29", "2027-13-01", "2027-0328", "0000-01-01",
       "2027-03-28T", "2027-03-28T24:00", "2027-03-28 09", "2027-03-28 09:00 PM", "2027-03-28 09:00:00.", "1806217200",
-      "2027-03-28T09:00+25:00", "2027-03-28T09:00Z+01", "2027-03-28\0", "2027-03-28T09:00 01:00" } do
+      "2027-03-28T09:00+25:00", "2027-03-28T09:00Z+01", "2027-03-28\0", "2027-03-28T09:00 01:00",
+      "2027-03-28T09:00[Asia/Tokyo]", "2027-03-28T09:00Z[UTC" } do
       local parsed, problem = time.parse(text, BERLIN)
       assert.is_nil(parsed, text)
       assert.matches("is not a valid time", problem)
@@ -67,6 +68,8 @@ describe("perilune.time", function()
       { "years 1 to 9999", time.fields, 0 / 0 },
       { "seconds since 1970 expected", time.fields, "2027" },
       { "expected a pattern", time.format, 0, nil, "YYYY-MM-DD" },
+      { "leave out the !", time.format, 0, BERLIN, "!%F" },
+      { "time zone expected, got table", time.add, 0, { days = 1 }, { ambiguous = "reject" } },
       { "invalid conversion", time.format, 0, nil, "%-" },
       { "no field day: expected years", time.add, 0, { day = 1 } },
       { "days must be an integer", time.add, 0, { days = 0.5 } },
