@@ -29,7 +29,21 @@ local TYPES = {
   BS = 'perilune.set { perilune.binary "a", perilune.binary "b" }',
 }
 
-function values.any() return (draw.one("type", TYPES)) end
+--- The arguments before the zone. Berlin's clocks skip or repeat these times.
+local TIME_ARGUMENTS = {
+  parse = { '"2027-03-28 02:30"', '"2027-10-31T02:30:00.25"' },
+  format = { "1824942600", "1824946200.5" },
+  fields = "1824946200",
+  make = "{ year = 2027, month = 10, day = 31, hour = 2, offset = 3600 }",
+  add = "1806111000, { days = 1, minutes = 5 }",
+}
+
+local function date()
+  local arguments, name = draw.one("perilune.time", TIME_ARGUMENTS)
+  return ("perilune.time.%s(%s, %q)"):format(name, arguments, draw.pick { "Europe/Berlin", "Asia/Kathmandu", "UTC" })
+end
+
+function values.any() return draw.one_in(6) and date() or (draw.one("type", TYPES)) end
 
 --- An item with the key attributes `key`. No two items of a partition key have the same U.
 function values.item(key)

@@ -2,6 +2,7 @@
 -- lists what it knows when it refuses a word. The others come from its sources.
 local known_fields = require "known_fields"
 local markdown = require "markdown"
+local perilune = require "perilune"
 local scratch = require "scratch"
 
 local KEY, NOPE = { P = "p" }, { nope = 1 }
@@ -73,6 +74,9 @@ return function()
   lists["db:count"] = words_in(table.concat(lists["db:count"], " "):gsub("project ", ""), "%S+")
   table.insert(lists.on_failure, "RETURN") -- only the edition's message lists it
   lists.method = methods_of_modules(db)
+  lists["perilune.time"] = {}
+  for name in pairs(perilune.time) do table.insert(lists["perilune.time"], name) end
+  table.sort(lists["perilune.time"])
   lists["clause in text"] = lists.clause
   lists.range = words_in(markdown.read "server/engine/script/call_keys.c", '{ "([%l_]+)",[^\n]* PL_RANGE_')
   lists["function"] = words_in(markdown.read "server/model/expr/check.c", '%[PL_EXPR_FUNCTION_[%u_]+%] = { "([%l_]+)"')
