@@ -4,6 +4,7 @@
 #include "base/fields.h"
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_record.h"
+#include "engine/script/bind_refusal.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/diagnostics.h"
 #include "engine/script/edition.h"
@@ -193,6 +194,16 @@ static void take_item(lua_State *L, struct call *call, int index)
         nonsense(L, call, pl_reason_text(&why, rc));
 }
 
+/* The value at 2 was returned in place of a refusal's message. */
+static void report_wrong_message(lua_State *L, struct call *call, const char *problem)
+{
+    lua_pushliteral(L, "code");
+    if (pl_refusal_read(L, 2, NULL) || (lua_istable(L, 2) && lua_rawget(L, 2) != LUA_TNIL))
+        problem =
+            lua_pushfstring(L, "%s: pass this value to perilune.refuse instead of returning it", problem);
+    nonsense(L, call, problem);
+}
+
 /* nil or false was returned, and perhaps a reason at 2. */
 static void take_refusal(lua_State *L, struct call *call)
 {
@@ -201,7 +212,7 @@ static void take_refusal(lua_State *L, struct call *call)
     if (lua_type(L, 2) == LUA_TSTRING) {
         call->rc = pl_sentence_set(why, PL_EREJECTED, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
     } else if (!lua_isnil(L, 2)) {
-        nonsense(L, call, "the reason of a refusal is a string");
+        report_wrong_message(L, call, "the reason of a refusal is a string");
     } else if (lua_isboolean(L, 1)) {
         call->rc = pl_reason_set(why, PL_EREJECTED, "%s", pl_error_sentence(PL_EREJECTED));
     } else if (call->new == NULL) {
@@ -566,7 +577,7 @@ static void take_outcome(lua_State *L, struct call *call)
     else if (lua_type(L, 2) == LUA_TSTRING)
         call->rc = pl_sentence_set(call->why, PL_EREJECTED, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
     else if (call->routine != NULL && !lua_isnil(L, 2))
-        nonsense(L, call, "the message of a refusal must be a string");
+        report_wrong_message(L, call, "the message of a refusal must be a string");
     else
         call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s returned false", push_position(L, call),
                                  call->what);

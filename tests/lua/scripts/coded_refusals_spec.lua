@@ -10,6 +10,7 @@ local FILES = { ["rooms.lua"] = [[
 local function taken() perilune.refuse { code = "taken", message = "not free", data = { ends = 17 } } end
 return { table = "Rooms", partition_key = "Id:N", stream = "keys_only",
   before_write = function(_, new) return new and new.Free and new or taken() end,
+  conditions = { free = taken },
   triggers = { fails = { retries = 0, run = taken } },
   procedures = {
     direct = taken,
@@ -29,8 +30,13 @@ return { table = "Rooms", partition_key = "Id:N", stream = "keys_only",
       assert(caught.code == "taken" and caught.data.ends == 17 and caught.message == "" .. caught)
       perilune.refuse(caught)
     end,
+    returned = function() return pcall(taken) end,
+    returned_table = function() return nil, { code = "taken" } end,
     any = function(_, args) perilune.refuse(args.with) end,
-  } }]] }
+  } }]], ["safe.lua"] = [[
+return { edition = 2027, procedures = {
+  by_condition = function(db, args) db:put("Rooms", { Id = args.id, Free = true }, { condition = "@free" }) end,
+} }]] }
 
 local REJECTED = "WriteRejectedException"
 local REFUSAL = { code = "taken", message = "not free", data = { ends = 17 } }
@@ -44,6 +50,7 @@ local function check_lua(db)
     is_taken(db:update("Rooms", { Id = id }, "SET A = 1", { condition = "attribute_not_exists(Id)" }))
     is_taken(db:call("direct", {}, { token = "t" .. id }))
     for name in ("write across after_reads passed_on caught"):gmatch "%S+" do is_taken(db:call(name, { id = id })) end
+    is_taken(db:call("by_condition", { id = id }))
     local reasons, first = select(4,
       db:transact { { put = "Rooms", item = { Id = 0, Free = true } }, { put = "Rooms", item = { Id = id } } })
     assert.are.same({ nil, REFUSAL, REFUSAL }, { reasons[1].refusal, reasons[2].refusal, first })
@@ -106,6 +113,9 @@ describe("a refusal with a code, embedded,", function()
     for message, with in pairs { ["code must be"] = { message = "m" }, ["found date"] = { code = "c", date = 1 },
       ["message must be"] = { code = "c", message = {} }, ["without a name"] = { "c" } } do
       assert.matches("^rooms.lua:%d+: refuse: .*" .. message, (select(2, db:call("any", { with = with }))))
+    end
+    for _, name in ipairs { "returned", "returned_table" } do
+      assert.matches("^rooms.lua:%d+: .*pass this value to perilune.refuse", (select(2, db:call(name))))
     end
     assert.error_matches(function() perilune.refuse { code = "c", data = { f = print } } end, "data.f")
   end)
