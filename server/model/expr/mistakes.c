@@ -53,6 +53,10 @@ static int check_value(const struct pl_expr_node *node, bool is_strict, struct p
 
 static int check(const struct pl_expr_node *node, bool is_strict, struct pl_reason *out)
 {
+    /* In `True = Done`, the first name is the mistake. */
+    if ((node->kind == PL_EXPR_NODE_EQ || node->kind == PL_EXPR_NODE_NE) &&
+        node->children[1]->kind == PL_EXPR_NODE_PATH && check_value(node->children[0], false, out) != 0)
+        return 1;
     for (uint32_t i = 0; i < node->child_count; i++) {
         const struct pl_expr_node *child = node->children[i];
         /* After a value, as in `:now BETWEEN Starts AND Ends`, names are meant as attributes. */

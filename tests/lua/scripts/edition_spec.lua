@@ -40,6 +40,7 @@ local CASES = {
   { filter "N = 1 AND NOT (nil = 5)", "attribute_exists" },
   { filter "Closed <> null", "attribute_exists" },
   { filter "Done = True", "write true" },
+  { filter "True = Done", "write true" },
   { filter "Status <> open", "open is the name of an attribute" },
   { filter 'Status IN ("a", open)', "#name" },
   { filter "N BETWEEN 1 AND most", "most is the name" },
