@@ -126,7 +126,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
     if (rc == 0)
         rc = pl_executor_run(runner->executor, &op);
     if (rc != 0)
-        runner->failure = pl_reason_set(&runner->why, rc, "%s", pl_reply_sentence(&op.reply));
+        runner->failure = pl_reason_copy(&runner->why, rc, op.reply.why);
     /* A dry run leaves out the writes of other items, which might have made room in a full collection. */
     runner->exceeds_limit =
         commit.exceeds_limit || (runner->buffer.count > asked.write_count &&
