@@ -21,7 +21,8 @@ local transport = require "perilune.client.transport"
 ---@field has_token? boolean
 ---@field results fun(answer: perilune.reply): perilune.results  for a reply that is not ERR
 ---@field detail? fun(row: string): any, any  makes the fourth and fifth results from a row before ERR
----@field asks_for_refusal? boolean  the session adds the clause for that
+---@field detail_code? string  the only error that has such a result
+---@field asks_for_refusal? boolean|"since 0.5"  the session adds the clause for that
 ---@field receive? fun(connection: perilune.connection): perilune.reply?, perilune.failure?  for TAIL
 ---@field wait_ms? integer  is added to the time-out
 ---@field sends_wait? boolean    each attempt gets a WAIT with what is left of `wait_ms`
@@ -72,11 +73,13 @@ local function interpret(request, answer)
   if answer.kind ~= "ERR" then return request.results(answer) end
   local code, message = answer.text:match "^(%a+) (.*)$"
   failure.expect(code, "a code and a message after ERR")
-  local row = answer.rows[1]
+  local row = answer.rows[#answer.rows] -- after what an EVAL has printed
   if row and code == "WriteRejectedException" and row:find '^{"refusal":' then
     return reply.results(nil, message, code, nil, refusal.decode(decode.json(row).refusal, message))
   end
-  if row and request.detail then return reply.results(nil, message, code, request.detail(row)) end
+  if row and request.detail and code == (request.detail_code or code) then
+    return reply.results(nil, message, code, request.detail(row))
+  end
   return reply.results(nil, message, code)
 end
 
@@ -103,15 +106,16 @@ end
 ---@param connection perilune.connection
 ---@param requests perilune.request[]
 local function exchange(connection, requests)
-  local lines, else_clause = {}, refusal.clause(connection.address)
+  local lines, else_clauses = {}, {}
   for i, request in ipairs(requests) do
-    lines[i] = request.line .. (request.asks_for_refusal and else_clause or "") .. wait_clause(request) .. "\n"
+    else_clauses[i] = refusal.clause(connection.address, request, #requests == 1)
+    lines[i] = request.line .. else_clauses[i] .. wait_clause(request) .. "\n"
   end
   local problem = connection:send(table.concat(lines))
-  for _, request in ipairs(requests) do
+  for i, request in ipairs(requests) do
     if not problem then request.outcome, problem = receive(connection, request) end
     if problem then request.outcome = reply.failed(problem) end
-    if request.asks_for_refusal and else_clause ~= "" then refusal.fall_back(connection.address, request.outcome) end
+    if else_clauses[i] ~= "" then refusal.fall_back(connection.address, request.outcome) end
     local says_so = request.outcome[3] == "InternalServerError" and request.outcome[2]:find(IN_DOUBT, 1, true)
     if request.writes and (problem or says_so) then request.is_in_doubt = true end
   end

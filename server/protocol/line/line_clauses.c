@@ -136,6 +136,8 @@ static int take_else(struct pl_line_parser *p)
     uint32_t choice;
     int rc;
 
+    if (p->op->name == PL_OP_BATCH_GET)
+        return pl_reason_set(p->why, PL_ESYNTAX, "BATCH GET does not take ELSE");
     rc = take_choice(p, "ALL_OLD after ELSE", words, &choice);
     if (rc == 0 && choice == 0)
         p->op->asked.return_old_on_failure = true;
@@ -429,7 +431,7 @@ int pl_line_take_clause(struct pl_line_parser *p)
 
     if (clause == PL_CLAUSE_TOTAL || (p->verb->clauses >> clause & 1) == 0)
         return unexpected_clause(p, clause != PL_CLAUSE_TOTAL);
-    if ((p->seen >> clause & 1) != 0)
+    if ((p->seen >> clause & 1) != 0 && clause != PL_CLAUSE_ELSE)
         return pl_reason_set(p->why, PL_ESYNTAX, "%s stands twice on the line", pl_clauses[clause].word);
     p->seen |= UINT32_C(1) << clause;
     if (clause == PL_CLAUSE_RAW) {

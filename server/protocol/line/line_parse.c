@@ -668,7 +668,8 @@ static int finish(struct pl_line_parser *p)
         rc = check_pair(p, PL_CLAUSE_RETURN, PL_CLAUSE_COUNT);
     if (rc != 0)
         return rc;
-    if (p->batch_write && (p->seen & ~(UINT32_C(1) << PL_CLAUSE_CAPACITY)) != 0)
+    if (p->batch_write &&
+        (p->seen & ~(UINT32_C(1) << PL_CLAUSE_CAPACITY | UINT32_C(1) << PL_CLAUSE_ELSE)) != 0)
         return pl_reason_set(p->why, PL_ESYNTAX, "BATCH WRITE takes no clause but CAPACITY");
     if (op->asked.return_old_on_failure && !has(p, PL_CLAUSE_IF))
         return pl_reason_set(p->why, PL_ESYNTAX,

@@ -389,7 +389,7 @@ static int take_wait(struct pl_line_parser *p)
 
 static bool is_at_else(const struct pl_line_parser *p)
 {
-    return !pl_operation_is_eval(p->op) && pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("ELSE"));
+    return pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("ELSE"));
 }
 
 static int take_call_else(struct pl_line_parser *p)

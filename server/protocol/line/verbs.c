@@ -96,9 +96,11 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_BATCH] = {
         .word = "BATCH", .kind = PL_VERB_OPERATION, .operation = PL_OP_BATCH_GET,
         .arguments = { PL_ARGUMENT_BATCH },
-        .clauses = BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY), .flags = PL_VERB_PASSES_CACHE,
+        .clauses = BIT(ELSE) | BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY),
+        .flags = PL_VERB_PASSES_CACHE,
         .grammar = "BATCH GET {\"table\":[{key}, ...]} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY TOTAL] | "
-                   "BATCH WRITE {\"table\":{\"put\":[{item}, ...],\"delete\":[{key}, ...]}} [CAPACITY TOTAL|INDEXES]",
+                   "BATCH WRITE {\"table\":{\"put\":[{item}, ...],\"delete\":[{key}, ...]}} [CAPACITY TOTAL|INDEXES] "
+                   "[ELSE REFUSAL]",
         .summary = "run up to 100 reads or 25 writes, not atomically; throttled entries are returned as "
                    "\"unprocessed\" and should be sent again",
         .example = "BATCH WRITE {\"Users\":{\"put\":[{\"UserID\":\"u_a\",\"Name\":\"Ada\"}],"
@@ -130,7 +132,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_EVAL] = {
         .word = "EVAL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_EVAL },
         .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
-        .grammar = "EVAL \"lua source\" [{arguments}] [TOKEN \"token\"]",
+        .grammar = "EVAL \"lua source\" [{arguments}] [TOKEN \"token\"] [ELSE REFUSAL]",
         .summary = "run Lua code as one transaction, with the variables db and args",
         .example = "EVAL \"return args.a + 2\" {\"a\":3}",
     },

@@ -30,13 +30,23 @@ return { table = "Rooms", partition_key = "Id:N", stream = "keys_only",
       assert(caught.code == "taken" and caught.data.ends == 17 and caught.message == "" .. caught)
       perilune.refuse(caught)
     end,
+    read_back = function(db, args)
+      db:put("Rooms", { Id = args.id })
+      db:get("Rooms", { Id = args.id })
+    end,
+    queried = function(db, args)
+      db:put("Rooms", { Id = args.id })
+      db:query_page("Rooms", { Id = args.id })
+    end,
     returned = function() return pcall(taken) end,
     returned_table = function() return nil, { code = "taken" } end,
     any = function(_, args) perilune.refuse(args.with) end,
   } }]], ["safe.lua"] = [[
 return { edition = 2027, procedures = {
   by_condition = function(db, args) db:put("Rooms", { Id = args.id, Free = true }, { condition = "@free" }) end,
-} }]] }
+} }]], ["names.lua"] = [[
+return { table = "Names", partition_key = "Id:N", sort_key = "N:N",
+  indexes = { ByName = { sort_key = "Name:S", unique = true } } }]] }
 
 local REJECTED = "WriteRejectedException"
 local REFUSAL = { code = "taken", message = "not free", data = { ends = 17 } }
@@ -50,7 +60,9 @@ local function check_lua(db)
     is_taken(db:update("Rooms", { Id = id }, "SET A = 1", { condition = "attribute_not_exists(Id)" }))
     is_taken(db:call("direct", {}, { token = "t" .. id }))
     for name in ("write across after_reads passed_on caught"):gmatch "%S+" do is_taken(db:call(name, { id = id })) end
-    is_taken(db:call("by_condition", { id = id }))
+    for name in ("by_condition read_back queried"):gmatch "%S+" do is_taken(db:call(name, { id = id })) end
+    is_taken(db:put("Rooms", { Id = id }, { condition = "attribute_not_exists(Id)", on_failure = "ALL_OLD" }))
+    is_taken(db:batch_write { Rooms = { put = { { Id = id }, { Id = id + 1 } } } })
     local reasons, first = select(4,
       db:transact { { put = "Rooms", item = { Id = 0, Free = true } }, { put = "Rooms", item = { Id = id } } })
     assert.are.same({ nil, REFUSAL, REFUSAL }, { reasons[1].refusal, reasons[2].refusal, first })
@@ -68,10 +80,12 @@ local DYNAMO = {
 
 local function check_protocols(node)
   local client = line_client.connect(node.address)
-  for _, line in ipairs { 'PUT Rooms {"Id":1}', "CALL direct" } do
+  for _, line in ipairs { 'PUT Rooms {"Id":1}', "CALL direct", 'BATCH WRITE {"Rooms":{"put":[{"Id":1}]}}',
+    'PUT Rooms {"Id":1} IF attribute_not_exists(Id) ELSE ALL_OLD', [[EVAL "db:put('Rooms', { Id = 1 })"]] } do
     assert.are.same({}, (select(2, client:send(line):reply())))
     assert.are.same({ "{" .. JSON .. "}" }, (select(2, client:send(line .. " ELSE REFUSAL"):reply())))
   end
+  assert.matches("does not take ELSE", client:ask 'BATCH GET {"Rooms":[{"Id":1}]} ELSE REFUSAL')
   client:close()
   assert.matches("taken", (node:shell("-c", "CALL direct ELSE REFUSAL")))
   assert.are.equal(('{"code":"%s","message":"not free",%s}'):format(REJECTED, JSON),
@@ -84,6 +98,12 @@ local function check_protocols(node)
   end
   local db <close> = assert(perilune.connect(node.address))
   check_lua(db)
+  assert(db:put("Names", { Id = 1, N = 1, Name = "a" }))
+  assert.are.same({ REJECTED }, { select(3, -- the duplicate must not pass for the stored item
+    db:put("Names", { Id = 1, N = 2, Name = "a" },
+      { condition = "attribute_not_exists(N)", on_failure = "ALL_OLD" })) })
+  is_taken(db:eval "print 'first' db:put('Rooms', { Id = 1 })")
+  is_taken(db:call("after_reads", {}, { wait_ms = 1000 }))
 end
 
 describe("a refusal with a code, embedded,", function()
@@ -93,7 +113,6 @@ describe("a refusal with a code, embedded,", function()
 
   it("is the fifth result", function()
     check_lua(db)
-    is_taken(db:batch_write { Rooms = { put = { { Id = 1 } } } })
     is_taken(db:transact(function(tx) tx:put("Rooms", { Id = 1 }) end))
     is_taken(db:transact(function() perilune.refuse(REFUSAL) end))
     assert.are.same({ code = "c", message = "c" }, (select(5, db:call("any", { with = { code = "c" } }))))
@@ -129,6 +148,21 @@ describe("the Lua client", function()
     assert.is_true(db:delete("Rooms", { Id = 1 }))
     assert.are.same({ { 'DEL Rooms {"Id":1} ELSE DUPLICATE' }, { 'DEL Rooms {"Id":1}' } }, node:requests())
   end)
+
+  for message, request in pairs {
+    ["EVAL expected nothing more, found 'ELSE'"] = { "eval", "return", {} },
+    ["BATCH does not take 'ELSE'"] = { "batch_write", { Rooms = { delete = { { Id = 1 } } } } },
+    ["ELSE stands twice on the line"] = { "put", "Rooms", { Id = 1 }, { condition = "A = 1", on_failure = "ALL_OLD" } },
+  } do
+    it("repeats the request when a leader of 0.4.0 says: " .. message, function()
+      local node <close> = mock { identity = 'one","version":"0.5.0',
+        { "ERR SerializationException " .. message .. "\n" }, { "OK\n" } }
+      local db <close> = assert(perilune.connect(node.address))
+      assert.is_true(db[request[1]](db, table.unpack(request, 2)))
+      local sent = node:requests()
+      assert.are.equal(sent[2][1] .. " ELSE DUPLICATE", sent[1][1])
+    end)
+  end
 end)
 
 for kind, tags in pairs { server = "#direct", ring = "#direct #long" } do

@@ -34,7 +34,8 @@ end
 ---@return perilune.request
 local function write(start, given, placeholders)
   local returns = given.returns ~= "NONE" and given.returns
-  local has_else = given.on_failure == "DUPLICATE" or given.condition and given.on_failure == "ALL_OLD"
+  local wants_old = given.condition and given.on_failure == "ALL_OLD"
+  local has_else = wants_old or given.on_failure == "DUPLICATE"
   return {
     line = start .. clauses.condition(given) .. clauses.optional("RETURN", returns)
       .. clauses.closing(given, placeholders or clauses.placeholders(given)),
@@ -45,7 +46,8 @@ local function write(start, given, placeholders)
       return reply.results(item or returns and {} or true)
     end,
     detail = has_else and reply.item or nil,
-    asks_for_refusal = not has_else,
+    detail_code = wants_old and "ConditionalCheckFailedException" or nil,
+    asks_for_refusal = wants_old and "since 0.5" or not has_else,
   }
 end
 

@@ -152,13 +152,15 @@ end
 
 function transactions.eval(source, args, given)
   if type(source) ~= "string" then failure.misuse("expected the source as a string, got %s", type(source)) end
-  return call_request("EVAL " .. encode.text(source, "source"), args, eval_options(given), function(answer)
+  local request = call_request("EVAL " .. encode.text(source, "source"), args, eval_options(given), function(answer)
     for _, row in ipairs(answer.rows) do -- what it has printed
       local warning = tostring(decode.object(decode.json(row)).printed):match "^warning: (EVAL:.*)"
       if warning then failure.warn(warning) end
     end
     return call_results { kind = answer.kind, text = answer.text, rows = {} }
   end)
+  request.asks_for_refusal = "since 0.5"
+  return request
 end
 
 return transactions
