@@ -44,7 +44,6 @@ void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, 
 
 void pl_call_refuse_on_failure(lua_State *L)
 {
-    pl_edition_raise(
-        L, "on_failure has no effect on a write that nothing checks", "",
-        ": add a condition, or capacity = {} if only before_write or a unique index can refuse it");
+    pl_edition_raise(L, "on_failure has no effect on a write that nothing checks", "",
+                     ": add a condition, or capacity = {} if only before_write can refuse it");
 }

@@ -430,6 +430,17 @@ bool pl_script_has_edition(struct pl_script *script, struct pl_bytes table)
     return found != NULL && found->module.has_edition;
 }
 
+bool pl_script_procedure_has_edition(const struct pl_script *script, struct pl_bytes name)
+{
+    const struct pl_routine *routine =
+        script == NULL ? NULL : pl_script_find_routine(script, PL_ROUTINE_PROCEDURE, name);
+
+    if (routine == NULL)
+        return false;
+    return routine->definition != NULL ? routine->definition->module.has_edition
+                                       : script->tables[routine->module_index].module.has_edition;
+}
+
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table)
 {
     return table->module.table;

@@ -18,5 +18,7 @@ bool pl_script_module(const struct pl_script *script, uint32_t i, struct pl_scri
 
 /** True if `script`, which may be NULL, defines this table in the edition (edition.h). */
 bool pl_script_has_edition(struct pl_script *script, struct pl_bytes table);
+/** The same for a procedure. */
+bool pl_script_procedure_has_edition(const struct pl_script *script, struct pl_bytes name);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/deadline.h"
 #include "base/feature.h"
 #include "engine/execute/remote_reads.h"
+#include "engine/script/script_modules.h"
 #include "model/token_home.h"
 #include "node/procedure/live_read.h"
 
@@ -139,7 +140,10 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     }
     if (options.wait != NULL)
         begin_run(options.wait);
-    rc = pl_runner_outcome(runner, call_function(op, script, eval, &db, arguments, &why), &why);
+    rc = call_function(op, script, eval, &db, arguments, &why);
+    if (runner->overlooked.text[0] != '\0' && pl_script_procedure_has_edition(script, op->asked.procedure))
+        runner->overlooked.text[0] = '\0';
+    rc = pl_runner_outcome(runner, rc, &why);
     /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
     if (runner->failure != 0 && rc != PL_EREJECTED && rc != PL_EINPROGRESS && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);

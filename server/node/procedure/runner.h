@@ -77,6 +77,11 @@ struct pl_runner {
     bool has_scan;      /* or a search */
     bool has_written;   /* in autocommit mode: a write is committed, or may be */
     bool has_added;     /* such a write has an addition without a mark, which a second run would repeat */
+    /*
+     * The first refusal of a write without a condition, of which pl_runner_outcome() warns; empty: none. The caller empties it
+     * for a function in the edition, which goes on only if it has asked to.
+     */
+    struct pl_reason overlooked;
 
     /* Private. */
     struct pl_arena arena;           /* of the buffered writes, unless the options have one */
@@ -91,7 +96,6 @@ struct pl_runner {
     struct pl_read_ahead ahead;
     struct pl_reason why;           /* of `failure` */
     struct pl_reason unvalidated;   /* the error if a strict run writes; empty: it may write */
-    struct pl_reason overlooked;    /* the first refusal of a write without a condition; empty: none */
     uint64_t first_seed, run_count; /* for the seeds of `reads` */
     struct pl_recent_result recent_results[PL_RECENT_RESULTS];
 };

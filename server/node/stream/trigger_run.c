@@ -180,8 +180,13 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                                    run->partition } };
     if (rc == 0 && counts_additions)
         rc = pl_trigger_load_marks(run);
-    if (rc == 0)
-        rc = pl_runner_outcome(runner, call_function(run, batch, &db, why), why);
+    if (rc == 0) {
+        rc = call_function(run, batch, &db, why);
+        if (runner->overlooked.text[0] != '\0' &&
+            pl_script_has_edition(run->context->script, run->source->table->name))
+            runner->overlooked.text[0] = '\0';
+        rc = pl_runner_outcome(runner, rc, why);
+    }
     run->has_rejoin_record = has_rejoin_record(records, record_count);
     if (run->has_rejoin_record && may_write_twice(runner, rc))
         rc = pl_reason_set(why, PL_EREJECTED, PL_STREAM_REJOIN_ERROR);

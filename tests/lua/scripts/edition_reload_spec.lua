@@ -118,7 +118,7 @@ describe("adding the edition to an example with a backlog #direct", function()
       handled = 0
       for _, name in ipairs(db:tables()) do
         local description = assert(db:describe(name))
-        if scratch.dump(description):find "rebuilding" then return false end
+        if scratch.dump(description):find "backfilling" then return false end
         for trigger, stats in pairs(assert(db:stats(name)).triggers or {}) do
           assert.are.equal(0, stats.dead_letters)
           if not description.triggers[trigger].paused and stats.lag_records > 0 then return false end

@@ -257,6 +257,19 @@ describe("the edition", function()
     assert.is_nil(utc.node:read_log():find "time zone")
   end)
 
+  it("does not warn of a refusal that on_failure has asked for #direct", function()
+    local put = "db:put('Items', { Id = 2, Bad = 1 }, { capacity = {}, " .. RETURN .. " })"
+    local running <close> = serve("UTC", { ["items.lua"] = ITEMS,
+      ["old.lua"] = ("return { procedures = { old = function(db) %s end } }"):format(put),
+      ["new.lua"] = module(([[procedures = { new = function(db) %s db:put("Things", { Id = "a" }) end },
+        stream = "keys_only", triggers = { try = { run = function(_, db) %s end } }]]):format(put, put)) })
+    assert(running.db:call "new")
+    running.node:wait_for_triggers "Things"
+    assert.is_nil(running.node:read_log():find "after a refused write")
+    assert(running.db:call "old")
+    has("after a refused write", running.node:read_log())
+  end)
+
   it("leaves other code one warning for each place #direct", function()
     local code = filter "Closed <> nil" .. "\n" .. filter "Status <> open" ..
       "\nfor i = 1, 3 do db:update('Items', { Id = 1 }, { remove = { 'A.b' .. i } }) end"
