@@ -17,6 +17,15 @@ return { table = "Rooms", partition_key = "Id:S", ttl = "Ends", procedures = {
   end,
   echo = function(_, args) return args end,
   refuses = function() return nil, "no" end,
+  declines = function() return false end,
+  garbled = function() return nil, "a\255\n" .. ("é"):rep(900) end,
+  typed = { result = { type = "M", fields = { a = "L" } }, run = function() return { a = {} } end },
+  large = function() return ("x"):rep(409600) end,
+  nested = function(_, args)
+    local value = 1
+    for _ = 2, args.levels or 31 do value = { value } end
+    return value
+  end,
   fails = function() error "broken" end,
   writes = function(db, args) pcall(db[args.method], db, table.unpack(args.with)) end,
   is_due = function(db, args)
@@ -47,6 +56,7 @@ local function check_http(node)
   assert.are.equal(('{"version":"%s"} 200'):format(version),
     post(node, "echo", '{"a":1}', "Perilune-Seen: " .. version))
   assert.matches('^{"refusal":{"message":"no"},"version":"%x+"} 200$', post(node, "refuses", ""))
+  assert.matches('^{"result":{"a":%[%]},', post(node, "typed", ""))
   assert.matches("takes no token.* 400$", post(node, "echo", "", "Idempotency-Key: k"))
   assert.matches("earlier reply.* 400$", post(node, "echo", "", "Perilune-Seen: " .. ("a"):rep(65)))
   assert.matches("must be /read/NAME.* 404$", post(node, "a-b", ""))
@@ -70,11 +80,12 @@ for _, way in ipairs { "embedded", "server #threads", "cache", "cluster #long", 
 
     it("returns what a call returns", function()
       assert(db:put("Rooms", { Id = "shut", Closed = 5 }))
-      for _, name in ipairs { "topic", "echo", "refuses", "fails", "missing" } do
+      for name in ("topic echo refuses declines garbled typed large nested fails missing"):gmatch "%S+" do
         for _, args in ipairs { { id = "shut" }, { id = "none", n = perilune.number(("7"):rep(38)) } } do
           assert.are.same(table.pack(db:call(name, args)), table.pack(db:read(name, args)))
         end
       end
+      assert.matches("Nesting", (select(2, db:read("nested", { levels = 32 }))))
       assert.are.same({ a = 1 }, db:pipeline(function(p) p:read("echo", { a = 1 }) end)[1][1])
     end)
 
