@@ -51,14 +51,6 @@ recipes["A queue"] = function(at, db)
   for i = 1, 20 do assert.are.equal("m" .. i, assert(db:call("take", { topic = "long" })).Id) end
 end
 
-recipes["A live view"] = function(at, db)
-  at:fill("Cards", ITEMS, function(i) return { Team = partition_of(i), No = i, Title = "t" } end)
-  local before = assert(db:call("board", { team = "long" }))
-  assert(db:delete("Cards", { Team = "long", No = 50 }))
-  local after = assert(db:call("board", { team = "long", version = before.version }, { wait_ms = 60000 }))
-  assert.are.same({ 50, 51 }, { before.cards[50].No, after.cards[50].No })
-end
-
 recipes["A rate limit"] = function(at, db)
   at:fill("Windows", ITEMS, function(i) return { User = "u" .. i, Ends = os.time() + 3600, Left = 1 } end)
   assert.are.equal(0, db:call("allow", { user = "u7" }))

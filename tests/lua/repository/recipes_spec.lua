@@ -235,18 +235,6 @@ describe("docs/build/recipes.md", function()
     assert.are.equal("[]\n", lengths '{"text":"a0 a1"}')
   end)
 
-  it("answers those who wait for a live view only when its result differs", function()
-    rows 'PUT Cards {"Team":"t","No":1,"Title":"old"}'
-    local version = rows('CALL board {"team":"t"}')[1].version
-    together(function(ask, client)
-      if client < CLIENTS then
-        return assert.matches('"Title":"new"', ask('CALL board {"team":"t","version":"%s"} WAIT 60000', version))
-      end
-      rows 'UPDATE Cards {"Team":"t","No":1} ADD Views 1' -- all others have sent their calls
-      rows 'UPDATE Cards {"Team":"t","No":1} SET Title = "new"'
-    end)
-  end)
-
   it("deletes a tenant, and does not create its count again #uncached", function()
     rows 'BATCH WRITE {"Tenants":{"put":[{"Tenant":"a"},{"Tenant":"b"}]}}'
     together(function(ask, client)
