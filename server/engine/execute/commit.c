@@ -73,9 +73,8 @@ int pl_commit_explain(const struct pl_operation *request, struct pl_call_site si
     struct pl_bytes table =
         request->plan.table != NULL ? request->plan.table->name : request->asked.table_name;
     char at[PL_REASON_MAX] = "";
-    struct pl_item details;
 
-    if (request->reply.is_verbatim || pl_reason_details(request->reply.why, rc, &details))
+    if (request->reply.is_verbatim)
         return pl_reason_copy(why, rc, request->reply.why);
     if (site.line > 0)
         snprintf(at, sizeof at, "%.*s:%u: ", (int)site.file.len, site.file.data, site.line);

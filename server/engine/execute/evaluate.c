@@ -18,6 +18,7 @@
 #include "engine/records/version.h"
 #include "engine/script/sentence.h"
 #include "model/exceeded.h"
+#include "model/refusal.h"
 
 void pl_evaluator_deinit(struct pl_evaluator *evaluator)
 {
@@ -178,9 +179,10 @@ static int test_named_condition(struct write *w)
     rc = pl_script_condition_named(w->script, op->asked.condition_name, w->has_old ? &w->old : NULL,
                                    w->has_new ? &w->new : NULL, op->asked.condition_args, &holds,
                                    &w->evaluator->why);
-    if (rc != 0)
-        return rc;
-    return holds ? 0 : condition_failed(w);
+    if (rc == 0)
+        return holds ? 0 : condition_failed(w);
+    w->op->reply.is_verbatim = pl_reason_details(&w->evaluator->why, rc, &(struct pl_item){ 0 });
+    return rc;
 }
 
 /* ---- the new item ----------------------------------------------------------------------------------- */

@@ -28,15 +28,22 @@ static int take(lua_State *L, struct pl_call *call, int argument, int options, u
     return rc != 0 ? rc : pl_call_item(L, argument, call, call->op, &call->op->asked.item);
 }
 
+static int fail_write(lua_State *L, struct pl_call *call, int options, int rc)
+{
+    if (!pl_options_handle_refusal(L, options))
+        pl_call_refused(L, call, rc);
+    else if (rc == PL_EREJECTED)
+        call->op->asked.shows_duplicate = pl_options_have_on_failure(L, options); /* it expects a refusal */
+    return pl_call_fail_reply(L, call, rc);
+}
+
 /* True, or the attributes that were asked for: an empty table when there are none. */
 static int answer_write(lua_State *L, struct pl_call *call, int options, int rc)
 {
     if (rc == 0)
         rc = pl_call_run(L, call);
-    if (rc != 0 && !pl_options_handle_refusal(L, options))
-        pl_call_refused(L, call, rc);
     if (rc != 0)
-        return pl_call_fail_reply(L, call, rc);
+        return fail_write(L, call, options, rc);
     pl_options_charge(L, options, call);
     if (call->op->reply.has_item)
         pl_item_push_copy(L, call->op->reply.item);

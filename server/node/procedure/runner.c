@@ -528,7 +528,7 @@ static void warn(const struct pl_runner *runner, const struct pl_operation *requ
     runner->options.warn(runner->options.state, message.text);
 }
 
-/* Whoever only asks for `returns` or `capacity` may not expect a refusal. */
+/* Whoever only asks for `returns` or `capacity` may not expect a refusal. `on_failure` sets `shows_duplicate`. */
 static void note_refusal(struct pl_runner *runner, const struct pl_operation *write, struct pl_call_site site)
 {
     /* Only its name and message, because the warning needs file and line however the write was refused. */
@@ -537,7 +537,7 @@ static void note_refusal(struct pl_runner *runner, const struct pl_operation *wr
                                   .reply.why = write->reply.why };
 
     if (runner->overlooked.text[0] == '\0' && write->asked.condition_text.len == 0 &&
-        write->asked.condition_name.len == 0)
+        write->asked.condition_name.len == 0 && !write->asked.shows_duplicate)
         pl_commit_explain(&named, site, PL_EREJECTED, &runner->overlooked);
 }
 
@@ -559,7 +559,7 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
     else if (runner->exceeds_limit || is_no_answer(request, cause) ||
              (runner->options.fails_on_error && !is_refusal))
         fail_run(runner, request, rc, site);
-    else if (cause == PL_EREJECTED)
+    else if (cause == PL_EREJECTED && runner->is_noted) /* by now the binding has looked at `on_failure` */
         note_refusal(runner, pl_commit_find_refused(request, rc), site);
     else if ((cause == PL_EINVALID || cause == PL_ENOTABLE) && runner->options.warn != NULL &&
              runner->failure == 0 && !runner->is_noted)
