@@ -55,11 +55,14 @@ for _, kind in ipairs { "embedded", "server", "cluster" } do
       end
       assert(db:put("Notes", { Id = 1, No = 1 }))
       assert(db:reload())
-      deployment:await("the item is reported", function()
-        return scratch.dump(assert(db:stats "Notes")):find "project cannot use the clock"
+      deployment:await("the rebuild has ended, and has reported the item", function()
+        return scratch.dump(assert(db:stats "Notes").indexes.ByN):find "project cannot use the clock" and
+          db:describe("Notes").index_state.ByN.state == "active"
       end)
       assert.are.equal(300, db:count "Notes/ByN")
-      if kind == "server" then assert.matches("an item keeps its old index entry", deployment.node:read_log()) end
+      deployment:await("the log has the item", function()
+        return kind ~= "server" or deployment.node:read_log():find "an item keeps its old index entry"
+      end)
       if kind == "embedded" then assert.is_true(db:check().ok) end
       assert(db:delete("Notes", { Id = 1, No = 300 }))
       assert.are.equal(299, db:count "Notes/ByN")
