@@ -7,6 +7,7 @@
 //   STATE port up|cut|mute    cut: connections are reset. mute: they stay open, and nothing arrives
 //   HOLD port text            lines with this text are held back, while others pass
 //   HELD port                 how many lines are held
+//   DELIVER port              they are delivered
 //   RELEASE port              they are delivered, and no more are held
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
@@ -90,8 +91,8 @@ async function obey([command, port, ...rest]) {
   if (command === "TARGET") link.target = Number(value);
   else if (command === "DELAY") link.delayMs = Number(value);
   else if (command === "HOLD") link.holds = value;
-  else if (command === "RELEASE") {
-    link.holds = "";
+  else if (command === "DELIVER" || command === "RELEASE") {
+    if (command === "RELEASE") link.holds = "";
     link.held.splice(0).forEach((write) => write());
   } else if (value !== link.state) {
     if (value !== "mute") link.sockets.forEach((socket) => socket.destroy()); // a muted connection has lost bytes

@@ -11,13 +11,15 @@
 struct command {
     bool has_begun; /* an earlier attempt has sent its request */
     bool is_forced, drops;
-    bool has_token;    /* it has renewed the token */
-    uint32_t refusals; /* of its request */
-    uint32_t doubts;   /* attempts in which another region has not confirmed the token */
+    bool has_token;             /* it has renewed the token */
+    uint64_t token_incarnation; /* for which it has done that */
+    uint32_t refusals;          /* of its request */
+    uint32_t doubts;            /* attempts in which another region has not confirmed the token */
 
     /* What an ADD needs in order to undo its changes. */
     uint64_t founder;         /* the incarnation with which it has made the table global; 0: none */
     uint32_t stream_table_id; /* of the table to which it has added a stream; 0: none */
+    uint16_t generation;      /* of the token, at the first of these changes */
     bool is_inviting;         /* its JOIN has no reply yet */
     bool may_have_newcomer;   /* a JOIN of this or a concurrent ADD has ended without a refusal */
     int failure_rc;           /* not 0: it is undoing, and will then fail with this and `failure` */
@@ -29,7 +31,8 @@ struct command {
 /*
  * An ADD makes the table global, and may add a stream, before it sends JOIN. Any failure undoes that, unless a region may
  * have joined. Such a region is listed here only later. So an ADD does not undo while another waits for the reply to its JOIN,
- * and sends no JOIN while another undoes.
+ * and sends no JOIN while another undoes. An ADD at another node cannot be seen here. It advances the token's generation before
+ * its JOIN, and that rules out the undo. Both are changes of one version of the table, so they cannot overtake each other.
  */
 
 enum { UNDO_DEADLINE = 300 }; /* in tenths of `hello_ms`: enough for another ADD's JOIN, and an election */
@@ -60,6 +63,17 @@ static void end_undo(struct pl_flow *flow)
     pl_flow_refuse(flow, command->failure_rc, &command->failure);
 }
 
+static void give_up_undo(struct pl_flow *flow)
+{
+    const struct command *command = flow->state;
+
+    flow->on_failure = NULL;
+    pl_flow_fail(flow, command->failure_rc,
+                 "%s. The changes to %.*s here were not undone, because another node may be adding a region: "
+                 "see perilune region list",
+                 command->failure.text, PL_SHOWN(flow->name));
+}
+
 static void undo(struct pl_flow *flow)
 {
     const struct command *command = flow->state;
@@ -69,7 +83,9 @@ static void undo(struct pl_flow *flow)
                     (is_founder ? !pl_global_has_others(table->global)
                                 : pl_region_find_live(table->global, flow->words[0]) == NULL);
 
-    if (may_undo && any_add(flow, is_inviting))
+    if (may_undo && pl_region_identity_generation(table->global) != command->generation)
+        give_up_undo(flow);
+    else if (may_undo && any_add(flow, is_inviting))
         pl_flow_retry(flow);
     else if (may_undo && table->id == command->stream_table_id && table->stream != PL_STREAM_OFF &&
              !pl_table_is_defined_by_module(table))
@@ -154,14 +170,31 @@ static void token_renewed(struct pl_flow *flow)
     pl_flow_begin(flow);
 }
 
+/* The generation stays if it belongs to an ADD of this node, which sees the others here by itself. */
+static uint16_t next_generation(const struct pl_flow *flow)
+{
+    uint16_t current = pl_region_identity_generation(flow->table->global);
+
+    for (const struct pl_flow *add = NULL; (add = pl_flow_next_alike(flow, add)) != NULL;) {
+        const struct command *command = add->state;
+
+        if (command->generation == current &&
+            (current == 0 ? command->founder == flow->table->global->own : command->stream_table_id != 0))
+            return current;
+    }
+    return (uint16_t)(current + 1);
+}
+
 /* True: the step has ended, and the flow begins again with a token that only this database has. */
 static bool renews_token(struct pl_flow *flow)
 {
-    const struct command *command = flow->state;
+    struct command *command = flow->state;
 
+    command->has_token &= command->token_incarnation == flow->table->global->own;
+    command->token_incarnation = flow->table->global->own;
     if (command->has_token || flow->regions->options.name_count == 0)
         return false;
-    pl_region_identity_renew(flow, token_renewed);
+    pl_region_identity_renew(flow, next_generation(flow), token_renewed);
     return true;
 }
 
@@ -205,6 +238,8 @@ static void invite(struct pl_flow *flow)
     /* The stream comes first, so that the newcomer has it from its first write on. */
     if (flow->words[1].len > 0 && flow->table->stream == PL_STREAM_OFF &&
         !pl_table_is_defined_by_module(flow->table)) {
+        if (flow->on_failure == NULL)
+            command->generation = pl_region_identity_generation(flow->table->global);
         pl_flow_change(flow, PL_REGION_SET, flow->table->global,
                        pl_str("{\"stream\":\"new_and_old_images\"}"), stream_added);
         return;
@@ -224,8 +259,11 @@ static void invite(struct pl_flow *flow)
 
 static void founded(struct pl_flow *flow)
 {
+    struct command *command = flow->state;
+
     if (pl_region_has_incarnation(flow->table))
-        ((struct command *)flow->state)->founder = flow->table->global->own;
+        command->founder = flow->table->global->own;
+    command->generation = 0;
     flow->on_failure = begin_undo;
     invite(flow);
 }

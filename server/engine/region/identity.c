@@ -24,19 +24,27 @@ static struct pl_region_peer *peer_of(const struct pl_flow *flow)
 
 /* ---- the own token ------------------------------------------------------------------------------------ */
 
+enum { RANDOM_BITS = 48 };
+
+uint16_t pl_region_identity_generation(const struct pl_global *global)
+{
+    return (uint16_t)(pl_region_notes_of(global).token >> RANDOM_BITS);
+}
+
 /* Copies of a process's memory have the same random generator, but not the same timing. */
-static int draw_token(struct pl_flow *flow, struct pl_global *global)
+static int draw_token(struct pl_flow *flow, uint16_t generation, struct pl_global *global)
 {
     const struct pl_regions_options *options = &flow->regions->options;
     struct pl_region_notes notes = pl_region_notes_of(global);
+    uint64_t drawn = pl_random_next(&options->random) ^ pl_clock_monotonic_ns(&options->clock) << 1;
 
-    notes.token = (pl_random_next(&options->random) ^ pl_clock_monotonic_ns(&options->clock) << 1) | 1;
+    notes.token = (uint64_t)generation << RANDOM_BITS | drawn % (UINT64_C(1) << RANDOM_BITS) | 1;
     return pl_region_notes_set(flow, global, notes);
 }
 
 int pl_region_identity_complete(struct pl_flow *flow, struct pl_global *global)
 {
-    return pl_region_notes_of(global).token != 0 ? 0 : draw_token(flow, global);
+    return pl_region_notes_of(global).token != 0 ? 0 : draw_token(flow, 0, global);
 }
 
 static void renewed(struct pl_flow *flow)
@@ -48,13 +56,13 @@ static void renewed(struct pl_flow *flow)
 }
 
 /* A table that has just joined has no hash yet. See notes.h for why it gets no token before that. */
-void pl_region_identity_renew(struct pl_flow *flow, pl_flow_step *step)
+void pl_region_identity_renew(struct pl_flow *flow, uint16_t generation, pl_flow_step *step)
 {
     struct pl_global global = *flow->table->global;
 
     if (pl_region_notes_of(&global).hash == 0)
         pl_flow_retry(flow);
-    else if (draw_token(flow, &global) != 0)
+    else if (draw_token(flow, generation, &global) != 0)
         pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
         pl_flow_store(flow, &global, step);
@@ -63,7 +71,7 @@ void pl_region_identity_renew(struct pl_flow *flow, pl_flow_step *step)
 static void renew(struct pl_flow *flow)
 {
     if (!pl_region_duty_is_outdated(flow))
-        pl_region_identity_renew(flow, renewed);
+        pl_region_identity_renew(flow, pl_region_identity_generation(flow->table->global), renewed);
 }
 
 bool pl_region_identity_is_renewed(const struct pl_region_watch *watch)

@@ -22,8 +22,14 @@ void pl_region_identity_tick(struct pl_regions *regions, struct pl_region_watch 
 /** Give `global` a token if it has none. PL_ENOMEM. */
 int pl_region_identity_complete(struct pl_flow *flow, struct pl_global *global);
 
+/**
+ * The token's highest bits, which are 0 when a table becomes global. Only commands change them, so that an ADD can notice one at
+ * another node. Releases before 0.5.0 draw them at random, which looks like such a command.
+ */
+uint16_t pl_region_identity_generation(const struct pl_global *global);
+
 /** End a step by storing a new token, which no copy of this database has. */
-void pl_region_identity_renew(struct pl_flow *flow, pl_flow_step *step);
+void pl_region_identity_renew(struct pl_flow *flow, uint16_t generation, pl_flow_step *step);
 
 /** Whether this node has renewed the token, and `watch->table` shows that. It can be a tick older than the catalog. */
 bool pl_region_identity_is_renewed(const struct pl_region_watch *watch);

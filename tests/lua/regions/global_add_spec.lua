@@ -15,6 +15,7 @@ describe("REGION ADD", function()
     regions.hold("eu", "JOIN " .. name)
     local client = line_client.connect(nodes.us.address):send("REGION ADD %s eu STREAM", name)
     cluster.wait_until("the request is held", regions.is_holding)
+    wait_for("us", "DESCRIBE " .. name, '"stream":"') -- a follower learns of it later
     says(ask("us", "DESCRIBE " .. name), '"global":')
     return client
   end
@@ -58,6 +59,30 @@ describe("REGION ADD", function()
     refuse("Shared", client)
     says(ask("us", 'PUT Shared {"P":"later"}'), "OK")
     wait_for("ap", 'GET Shared {"P":"later"}', '{"P":"later"}')
+  end)
+
+  it("does not strand a region that has accepted another node's request, but is not listed yet", function()
+    cluster.lead "us"
+    local client <close> = begin_add "Raced"
+    cluster.lead "us3" -- an ADD runs at the node that leads when it begins
+    finally(function() cluster.lead "us" end)
+    regions.hold("ap", "JOIN Raced")
+    local other <close> = line_client.connect(nodes.us3.address):send "REGION ADD Raced ap STREAM"
+    cluster.wait_until("the other request is held", function() return regions.is_holding "ap" end)
+    regions.hold("ap", '"joining"')
+    regions.hold("us", '"joining"')
+    regions.deliver "ap"
+    wait_for("ap", "DESCRIBE Raced", '"joining"')
+    says(ask("eu", 'PUT Raced {"P":"own"}'), "OK")
+    regions.hold("eu", "")
+    regions.deliver "eu"
+    local refusal = client:reply()
+    regions.release()
+    says(other:reply(), "OK")
+    says(ask("us", 'PUT Raced {"P":"later"}'), "OK")
+    wait_for("ap", 'GET Raced {"P":"later"}', '{"P":"later"}')
+    says(ask("us", "DESCRIBE Raced"), '"stream":"')
+    says(refusal, "were not undone, because another node may be adding a region")
   end)
 
   it("changes nothing if it is refused after its ten seconds for retries #long", function()

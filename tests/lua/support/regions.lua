@@ -145,12 +145,21 @@ function regions.hold(region, text)
   end
 end
 
+---@param region string? only the links to this region count
 ---@return boolean
-function regions.is_holding()
+function regions.is_holding(region)
   for _, link in ipairs(links) do
-    if tell_wan("HELD %s", link.port) ~= "0" then return true end
+    if link.to == (region or link.to) and tell_wan("HELD %s", link.port) ~= "0" then return true end
   end
   return false
+end
+
+--- Deliver what the links to `region` have held so far. They go on holding.
+---@param region string
+function regions.deliver(region)
+  for _, link in ipairs(links) do
+    if link.to == region then tell_wan("DELIVER %s", link.port) end
+  end
 end
 
 function regions.release()
