@@ -420,9 +420,9 @@ static int add_to_contents(void *arg, struct pl_bytes key, struct pl_bytes value
     return 0;
 }
 
-static void refuse_damage(void *arg, const char *sentence)
+static void refuse_damage(void *arg, struct pl_bytes least, const char *sentence)
 {
-    (void)arg;
+    (void)arg, (void)least;
     CHECK_MSG(false, "%s", sentence);
 }
 

@@ -14,6 +14,7 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/state_receiver.h"
 #include "engine/shard/turn.h"
+#include "storage/raft/group_salvage.h"
 
 #include <stdlib.h>
 
@@ -233,11 +234,11 @@ static int unpack(struct pl_shard *shard, struct pl_bytes entry, struct pl_reaso
     return rc;
 }
 
-static int apply_entry(struct pl_shard *shard, uint64_t index, struct pl_reason *why)
+static int apply_entry(struct pl_shard *shard, struct pl_group *log, uint64_t index, struct pl_reason *why)
 {
     struct pl_applier *applier = shard->applier;
     struct pl_bytes entry;
-    int rc = pl_group_entry(shard->group, index, &entry, why);
+    int rc = pl_group_entry(log, index, &entry, why);
 
     if (rc == 0)
         rc = unpack(shard, entry, why);
@@ -371,8 +372,9 @@ static int apply_committed(struct pl_shard *shard, struct pl_reason *why)
     if (rc == 0) {
         const struct pl_batch *oldest = pl_shard_oldest_durable(shard);
 
-        rc = oldest != NULL && oldest->lost_ns == 0 && oldest->entry == next ? apply_oldest(shard)
-                                                                             : apply_entry(shard, next, why);
+        rc = oldest != NULL && oldest->lost_ns == 0 && oldest->entry == next
+                 ? apply_oldest(shard)
+                 : apply_entry(shard, shard->group, next, why);
         if (rc != 0)
             return rc;
         applier->applied.entry = next;
@@ -470,16 +472,28 @@ void pl_shard_set_applied(struct pl_shard *shard, uint64_t entry)
         shard->member ? pl_group_position(shard->group, entry) : pl_journal_end(shard->files.journal);
 }
 
-int pl_shard_apply_whole_log(struct pl_shard *shard, struct pl_reason *why)
+static int apply_log(struct pl_shard *shard, struct pl_group *log, struct pl_reason *why)
 {
-    for (uint64_t next = shard->applier->applied.entry + 1; next <= pl_group_last(shard->group); next++) {
-        int rc = apply_entry(shard, next, why);
+    for (uint64_t next = shard->applier->applied.entry + 1; next <= pl_group_last(log); next++) {
+        int rc = apply_entry(shard, log, next, why);
 
         if (rc != 0)
             return rc;
         pl_shard_set_applied(shard, next);
     }
     return pl_shard_reload_catalog(shard, why);
+}
+
+int pl_shard_apply_whole_log(struct pl_shard *shard, struct pl_reason *why)
+{
+    return apply_log(shard, shard->group, why);
+}
+
+int pl_shard_apply_log_of(struct pl_shard *shard, struct pl_shard *newer, struct pl_reason *why)
+{
+    return pl_group_continues(newer->group, shard->group, shard->applier->applied.entry)
+               ? apply_log(shard, newer->group, why)
+               : 0;
 }
 
 void pl_shard_count_applied_page(struct pl_shard *shard)

@@ -45,6 +45,9 @@ void pl_shard_set_applied(struct pl_shard *shard, uint64_t entry);
  */
 int pl_shard_apply_whole_log(struct pl_shard *shard, struct pl_reason *why);
 
+/** The same with the log of another replica of the group. Does nothing unless that log continues what is applied here. */
+int pl_shard_apply_log_of(struct pl_shard *shard, struct pl_shard *newer, struct pl_reason *why);
+
 /** A state transfer has changed the state. */
 void pl_shard_count_applied_page(struct pl_shard *shard);
 

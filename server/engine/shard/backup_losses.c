@@ -4,9 +4,12 @@
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/state_receiver.h"
+#include "storage/raft/group_salvage.h"
 #include "storage/store/rescue.h"
 
-#define JOB_KINDS (UINT64_C(1) << PL_KIND_JOB)
+#define JOB_KINDS      (UINT64_C(1) << PL_KIND_JOB)
+#define METADATA_KINDS (((UINT64_C(1) << PL_KIND_ITEM) - 1) & ~(UINT64_C(1) << PL_KIND_HEAD))
 
 struct pl_bytes pl_loss_prefix(uint16_t partition, enum pl_key_kind kind, uint32_t id,
                                char room[PL_KEY_SPACE_BYTES])
@@ -52,6 +55,59 @@ int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why)
                          "%s may have lost the definitions of the tables or of the cluster, so it cannot be "
                          "salvaged: use the other nodes' directories without this one, or restore a backup",
                          pl_datadir_store_path(shard->options.dir, shard->options.number));
+}
+
+int pl_shard_defer_metadata(struct pl_shard *shard, struct pl_reason *why)
+{
+    if (pl_shard_check_losses(shard, NULL) == 0 || pl_shard_is_receiving(shard))
+        return 0;
+    if (shard->files.scratch != NULL ||
+        (may_lack(shard, 0, PL_KIND_GROUP) &&
+         !pl_group_infer_head(shard->group, shard->files.replay_from, &shard->stored)))
+        return pl_shard_check_losses(shard, why);
+    pl_shard_rescue_source(shard)->awaits_metadata = true;
+    pl_shard_transfer(shard)->under_way = true;
+    return 0;
+}
+
+bool pl_shard_awaits_metadata(const struct pl_shard *shard)
+{
+    return pl_shard_is_partial(shard) && pl_shard_rescue_source(shard)->awaits_metadata &&
+           !pl_group_lacks_state(shard->group);
+}
+
+/* The records that are left equal the donor's, so none must be deleted. */
+static int copy_metadata(struct pl_snapshot *from, struct pl_state *to)
+{
+    char room[PL_KEY_SPACE_BYTES];
+    struct pl_bytes key, value;
+    int rc = pl_snapshot_seek(from, pl_loss_prefix(0, PL_KIND_CATALOG, 0, room), &key, &value);
+
+    while (rc == 0 && pl_bytes_compare(key, pl_loss_prefix(0, PL_KIND_ITEM, 0, room)) < 0) {
+        if (!pl_heads_is_in(key))
+            rc = pl_state_set(to, key, value, false);
+        if (rc == 0)
+            rc = pl_snapshot_next(from, &key, &value);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+int pl_shard_copy_metadata(struct pl_shard *shard, struct pl_shard *donor, struct pl_reason *why)
+{
+    struct pl_rescue_source *source = pl_shard_rescue_source(shard);
+    int rc;
+
+    pl_shard_drop_view(donor);
+    rc = pl_shard_renew_view(donor);
+    if (rc == 0)
+        rc = copy_metadata(donor->evaluator.view.snapshot, shard->state);
+    pl_shard_drop_view(donor);
+    if (rc != 0)
+        return rc;
+    pl_rescue_regain(source, METADATA_KINDS);
+    source->awaits_metadata = false;
+    pl_shard_transfer(shard)->under_way = false;
+    return pl_shard_load_catalog(shard, why);
 }
 
 void pl_shard_repair_head(struct pl_shard *shard, uint16_t partition, uint64_t index)

@@ -21,8 +21,18 @@ struct pl_rescue_source *pl_shard_rescue_source(const struct pl_shard *shard);
 /** True if this shard's own store has lost records. */
 bool pl_shard_is_partial(const struct pl_shard *shard);
 
-/** After recovery. PL_ECORRUPT: a member of a cluster may have lost its catalog, its partitions or its place in the log. */
+/** PL_ECORRUPT: a member of a cluster may have lost *metadata*: its catalog, its list of partitions or its place in the log. */
 int pl_shard_check_losses(const struct pl_shard *shard, struct pl_reason *why);
+
+/**
+ * Once the heads are loaded: if metadata may be lost, let the shard wait for that of another replica. Until then it counts as
+ * receiving a copy, so nothing reads its state. Fails as pl_shard_check_losses() if that would not help.
+ */
+int pl_shard_defer_metadata(struct pl_shard *shard, struct pl_reason *why);
+bool pl_shard_awaits_metadata(const struct pl_shard *shard);
+
+/** End that wait. `donor` is a replica that has its metadata, and has applied the same entries. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
+int pl_shard_copy_metadata(struct pl_shard *shard, struct pl_shard *donor, struct pl_reason *why);
 
 /** Before change `index` of the journal is applied: if the partition's head may be lost, let it continue there. */
 void pl_shard_repair_head(struct pl_shard *shard, uint16_t partition, uint64_t index);

@@ -15,7 +15,7 @@ struct pl_backup_log pl_backup_survey_log(const struct pl_shard *shard)
 {
     struct pl_group_head last;
 
-    if (pl_shard_is_receiving(shard))
+    if (pl_shard_is_receiving(shard) && !pl_shard_awaits_metadata(shard))
         return (struct pl_backup_log){ 0 };
     last = pl_group_head_at(shard->group, pl_group_last(shard->group));
     return (struct pl_backup_log){ .member_id = shard->options.member_id,

@@ -164,10 +164,10 @@ int pl_shard_recover(struct pl_shard *shard, struct pl_reason *why)
     if (rc == 0 && replay.count > 0)
         rc = set_pending(&replay);
     pl_arena_deinit(&replay.changes);
-    if (rc == 0 && pl_shard_is_partial(shard))
-        rc = pl_shard_check_losses(shard, why);
     if (rc == 0)
         rc = load_heads(&replay, shard->files.store);
+    if (rc == 0)
+        rc = pl_shard_defer_metadata(shard, why);
     if (rc == 0 && shard->files.scratch != NULL)
         rc = accept_lost_journal(shard, why);
     if (rc == 0)

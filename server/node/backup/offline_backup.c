@@ -19,6 +19,7 @@ struct source {
     struct pl_driver_job job;
     struct pl_shard *shard;
     struct pl_backup_log log;
+    bool is_caught_up; /* `log` is that of another replica, which was applied here */
     struct pl_backup_survey survey;
     struct pl_buf epochs;   /* not 0 for the partitions that are read here */
     bool is_chosen;         /* for any */
@@ -89,6 +90,51 @@ static bool has_newest_log(const struct pl_offline_backup *backup, const struct 
     return own->member_id != 0;
 }
 
+static bool is_level_with(const struct source *source, const struct source *newest)
+{
+    return is_in_group(source, newest->host->group) &&
+           pl_shard_applied(source->shard)->entry == newest->log.last_entry;
+}
+
+static bool has_intact_peer(const struct pl_offline_backup *backup, const struct source *newest)
+{
+    for (const struct source *s = backup->sources; s != NULL; s = s->next)
+        if (is_level_with(s, newest) && !pl_shard_is_partial(s->shard))
+            return true;
+    return false;
+}
+
+/* Nodes seldom stop at the same entry. A replica that is a little behind can still replace what the newest one has lost. */
+static int catch_up_with(struct pl_offline_backup *backup, const struct source *newest, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+        if (is_in_group(s, newest->host->group))
+            rc = pl_shard_apply_log_of(s->shard, newest->shard, why);
+        if (!is_level_with(s, newest) || has_newest_log(backup, s))
+            continue;
+        s->is_caught_up = true;
+        s->log.last_term = newest->log.last_term;
+        s->log.last_entry = newest->log.last_entry;
+        if (newest->log.members.voter_count > 0)
+            s->log.members = newest->log.members;
+    }
+    return rc;
+}
+
+static int complete_metadata(struct pl_offline_backup *backup, struct source *newest, struct pl_reason *why)
+{
+    for (const struct source *s = backup->sources; s != NULL; s = s->next) {
+        if (!is_level_with(s, newest) || pl_shard_awaits_metadata(s->shard))
+            continue;
+        if (newest->log.members.voter_count == 0)
+            newest->log.members = s->log.members;
+        return pl_shard_copy_metadata(newest->shard, s->shard, why);
+    }
+    return pl_shard_check_losses(newest->shard, why);
+}
+
 /*
  * A write is acknowledged before the journal records its commit, so the newest log of each group is applied to its end. The
  * other logs may end with entries that a later leader has replaced.
@@ -99,9 +145,15 @@ static int add_sources(struct pl_offline_backup *backup, struct pl_node *node, s
 
     for (uint32_t i = 0; i < node->options.companion_count && rc == 0; i++)
         rc = add_node(backup, node->options.companions[i]);
-    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next)
         if (has_newest_log(backup, s))
             rc = pl_shard_apply_whole_log(s->shard, why);
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next)
+        if (has_newest_log(backup, s) && !s->is_caught_up && !has_intact_peer(backup, s))
+            rc = catch_up_with(backup, s, why);
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+        if (has_newest_log(backup, s) && pl_shard_awaits_metadata(s->shard))
+            rc = complete_metadata(backup, s, why);
         if (rc == 0)
             rc = pl_backup_survey(s->shard, &backup->prepares, &s->survey);
     }

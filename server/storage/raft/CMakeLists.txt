@@ -7,6 +7,7 @@ add_library(pl_storage_raft STATIC
   followers.c
   fork.c
   group.c
+  group_salvage.c
   group_start.c
   leader_clock.c
   lease.c

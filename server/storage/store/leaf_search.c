@@ -52,10 +52,11 @@ static int ignore_record(void *arg, struct pl_bytes key, struct pl_bytes value)
     return 0;
 }
 
-static void note_damage(void *arg, const char *sentence)
+static void note_damage(void *arg, struct pl_bytes least, const char *sentence)
 {
     struct search *search = arg;
 
+    (void)least;
     search->has_damage_since = true;
     pl_reason_set(&search->cause, PL_ECORRUPT, "%s", sentence);
 }
@@ -81,9 +82,9 @@ static void note_reached_page(void *arg, const uint8_t *page, uint32_t node_coun
 
 /* ---- the scan --------------------------------------------------------------------------------------- */
 
-static void ignore_damage(void *arg, const char *sentence)
+static void ignore_damage(void *arg, struct pl_bytes least, const char *sentence)
 {
-    (void)arg, (void)sentence;
+    (void)arg, (void)least, (void)sentence;
 }
 
 static void note_scanned_page(void *arg, const uint8_t *page, uint32_t node_count)
@@ -198,7 +199,7 @@ static int visit_leaves(const struct search *search, struct pl_store_verifier *v
         uint64_t number = i < count ? leaf_at(search, i)->number : TREE_END;
 
         if (count < search->totals.leaf_count && search->successors[previous] != number)
-            visitor->damage(visitor->arg, search->cause.text);
+            visitor->damage(visitor->arg, pl_str(""), search->cause.text);
         previous = number;
         if (i < count)
             rc = pl_store_verifier_visit_page(verifier, visitor, &number);

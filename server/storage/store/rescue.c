@@ -98,6 +98,15 @@ bool pl_rescue_may_lack_any(const struct pl_buf *losses, struct pl_rescue_loss r
     return take_loss_in(&(struct pl_fields){ .rest = pl_buf_view(losses) }, range, &unused);
 }
 
+void pl_rescue_regain(struct pl_rescue_source *source, uint64_t kinds)
+{
+    struct pl_fields rest = { .rest = pl_buf_view(&source->losses) };
+    struct pl_rescue_loss loss;
+
+    for (size_t at = 0; pl_rescue_take_loss(&rest, &loss); at = source->losses.len - rest.rest.len)
+        pl_put_le64(source->losses.data + at, loss.kinds & ~kinds);
+}
+
 /* ---- sources ---- */
 
 static int add_source(struct pl_rescue *rescue)
@@ -191,12 +200,26 @@ static int write_record(struct copy *copy, const struct pl_run_record *record)
 
 /* ---- gaps ---- */
 
-static void open_gap(void *arg, const char *sentence)
+static void open_gap(struct copy *copy, const char *sentence)
 {
-    struct copy *copy = arg;
-
     copy->is_in_gap = true;
     pl_reason_set(&copy->source->cause, PL_ECORRUPT, "%s", sentence);
+}
+
+/*
+ * The metadata ends where the items of partition 0 begin. A damaged key could be anything, but it is not taken for metadata if both
+ * its place and its length say otherwise. The layout of its page has confirmed the length.
+ */
+static void open_tree_gap(void *arg, struct pl_bytes least, const char *sentence)
+{
+    struct copy *copy = arg;
+    const struct bound items = { PL_STORE_KIND_AT + 1,
+                                 { [PL_STORE_KIND_AT] = (char)copy->rescue->item_kind } };
+
+    if (!copy->is_in_gap && least.len > PL_SPAN_BYTES + 1 && pl_bytes_compare(least, view_of(&items)) > 0 &&
+        pl_bytes_compare(view_of(&copy->next), view_of(&items)) < 0)
+        copy->next = items;
+    open_gap(copy, sentence);
 }
 
 /* The copy's key that `next` has just passed. */
@@ -411,8 +434,8 @@ int pl_rescue_copy(struct pl_rescue *rescue, const char *path, const struct pl_c
     rc = pl_txn_begin(to, &copy.txn);
     if (rc == 0)
         rc = pl_leaf_search_visit(options->disk, path, facts,
-                                  &(struct pl_store_visitor){ take_from_tree, open_gap, &copy }, &is_searched,
-                                  &copy.source->cause, why);
+                                  &(struct pl_store_visitor){ take_from_tree, open_tree_gap, &copy },
+                                  &is_searched, &copy.source->cause, why);
     /* The list is the tree's last record. */
     strays.in_pieces = copy.is_in_gap && copy.list == NULL && options->may_have_pieces;
     strays.in_tree = strays.in_pieces || !is_searched;

@@ -35,6 +35,7 @@ struct pl_rescue_source {
     struct pl_buf accepted;      /* the parts of the losses that the backup has too, in the same form */
     struct pl_reason cause;      /* the last damage */
     struct pl_buf report;        /* lines that the user gets only if a loss is accepted */
+    bool awaits_metadata;        /* see engine/shard/backup_losses.h */
 };
 
 void pl_rescue_deinit(struct pl_rescue *rescue);
@@ -54,6 +55,9 @@ bool pl_rescue_loss_touches(const struct pl_rescue_loss *loss, struct pl_bytes p
 bool pl_rescue_may_lack(const struct pl_buf *losses, struct pl_bytes prefix);
 /** True if any of the `losses` overlaps `range`. */
 bool pl_rescue_may_lack_any(const struct pl_buf *losses, struct pl_rescue_loss range);
+
+/** The records of these kinds are complete again. */
+void pl_rescue_regain(struct pl_rescue_source *source, uint64_t kinds);
 
 /** The backup takes `range` from this source, with whatever is lost there. PL_ENOMEM. */
 int pl_rescue_accept(struct pl_rescue *rescue, struct pl_rescue_source *source, struct pl_rescue_loss range);

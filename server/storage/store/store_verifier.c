@@ -103,6 +103,8 @@ static bool is_spare(const struct pl_store_verifier *verifier, struct pl_bytes k
 /* Damage is no failure where nobody reads or writes any more, and nowhere with a visitor. */
 static int forgive_record(struct pl_store_verifier *verifier, struct pl_bytes key, int rc)
 {
+    const struct level *level;
+
     if (verifier->visitor_rc != 0 || (rc != PL_ECORRUPT && rc != PL_EIO))
         return rc;
     if (is_discarded(verifier) || is_spare(verifier, key)) {
@@ -111,8 +113,10 @@ static int forgive_record(struct pl_store_verifier *verifier, struct pl_bytes ke
     }
     if (verifier->visitor == NULL)
         return rc;
+    level = &verifier->levels[verifier->depth - 1];
     if (verifier->phase == MAIN_TREE)
-        verifier->visitor->damage(verifier->visitor->arg, pl_reason_text(verifier->why, rc));
+        verifier->visitor->damage(verifier->visitor->arg, key.len == 0 && level->has_low ? level->low : key,
+                                  pl_reason_text(verifier->why, rc));
     return 0;
 }
 

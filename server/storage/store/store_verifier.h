@@ -70,8 +70,8 @@ int pl_store_verify_file(const struct pl_disk *disk, const char *path,
 /** Gets the tree's records in the order of their keys, the store's own among them. */
 struct pl_store_visitor {
     int (*record)(void *arg, struct pl_bytes key, struct pl_bytes value); /* a failure ends the walk */
-    void (*damage)(void *arg,
-                   const char *sentence); /* records may be missing between the last one and the next */
+    /** Records may be missing between the last one and the next. `least` is a bound below them, which has no checksum and may be empty. */
+    void (*damage)(void *arg, struct pl_bytes least, const char *sentence);
     void *arg;
     /** May be NULL. Gets each branch, and each leaf before its records, if its layout and keys are right. */
     void (*page)(void *arg, const uint8_t *page, uint32_t node_count);

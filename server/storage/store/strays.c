@@ -73,9 +73,9 @@ static int take_record(void *arg, struct pl_bytes key, struct pl_bytes value)
 
 /* ---- the tree ---- */
 
-static void ignore_damage(void *arg, const char *sentence)
+static void ignore_damage(void *arg, struct pl_bytes least, const char *sentence)
 {
-    (void)arg, (void)sentence;
+    (void)arg, (void)least, (void)sentence;
 }
 
 static int search_tree(struct collector *collector, struct pl_reason *why)

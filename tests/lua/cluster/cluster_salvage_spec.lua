@@ -43,8 +43,6 @@ local function make_directories()
     return ("exec %s --runs off --partitions %d"):format(line, PARTITIONS)
   end)
   cluster.start_three()
-  -- These keep the damage away from the cluster's own records, whose loss makes a salvage refuse the directory.
-  for i = 1, 40 do cluster.must(('PUT Things {"P":"%d"}'):format(i)) end
   cluster.must 'CREATE Notes {"partition_key":"Id:N","indexes":{"ById":{"partition_key":"Id:N","project":"keys_only"}}}'
   put_all "old"
   restart_all(function() run "cp -a n3 older" end)
@@ -76,14 +74,24 @@ local function damage(name, ids)
   return count
 end
 
+--- Damage a definition, or the record of the place in the log, whose key follows its flags and length.
+local function damage_metadata(name)
+  local path = ("%s/work/%s/data/0.mdb"):format(folder, name)
+  local file <close> = assert(io.open(path, "r+b"))
+  local bytes, count = file:read("a"):gsub(math.random(2) == 1 and "(ById)...." or "(\0\0\3\0\0\0\3)....", "%1????")
+  assert(count > 0)
+  file:seek "set"
+  file:write(bytes)
+end
+
 --- Salvage, and compare the report and the restored items with the number that must be lost.
-local function expect_loss(count)
-  local said, code = run("%s backup --salvage --data work/n1 --data work/n2 --data older --data work/n3 work/saved",
-    server.program)
+local function expect_loss(count, directories)
+  local said, code = run("%s backup --salvage --data %s work/saved", server.program,
+    table.concat(directories or { "work/n1", "work/n2", "work/n3" }, " --data "))
   local reported = 0
   for lost in said:gmatch "Notes: lost (%d+)" do reported = reported + tonumber(lost) end
   assert.are.same({ count, count > 0 and 3 or 0 }, { reported, code }, said)
-  assert.is_nil(said:find "not of one moment" or said:find "uncertain", said)
+  assert.is_nil(said:find "not of one moment" or said:find "uncertain" or said:find "may be missing", said)
   said, code = run("%s restore work/saved work/back", server.program)
   assert.is_true(code == 0 and not said:find "faults", said)
   local items = run("%s export --data work/back Notes", server.program)
@@ -100,13 +108,44 @@ describe("the salvage of a cluster #direct", function()
     for round = 1, ROUNDS do
       copy_directories()
       local lost = 0
-      for _, ids in ipairs(ids_of) do
-        local spared, least = NAMES[math.random(round % 3 == 0 and 6 or 3)], #ids
+      for p, ids in ipairs(ids_of) do
+        local spared, least = NAMES[math.random(round % 3 == 0 and p > 1 and 6 or 3)], #ids
         for _, name in ipairs(NAMES) do least = math.min(least, name == spared and 0 or damage(name, ids)) end
         lost = lost + least
+        for _, name in ipairs(p == 1 and NAMES or {}) do -- the metadata lies in the first partition
+          if name ~= spared and math.random(3) > 1 then damage_metadata(name) end
+        end
       end
       expect_loss(lost)
     end
+  end)
+
+  it("does not take damage to the first items for a loss of the definitions", function()
+    copy_directories()
+    for _, id in ipairs(ids_of[1]) do store.spoil(folder .. "/work/n?", ("new-%d-"):format(id)) end
+    expect_loss(#ids_of[1])
+  end)
+
+  it("uses the partitions of a directory whose first page is destroyed", function()
+    copy_directories()
+    store.spoil(folder .. "/work/n1", "\0\0\3\0\0\0\3", true)
+    for _, id in ipairs(ids_of[PARTITIONS]) do store.spoil(folder .. "/work/n[23]", ("new-%d-"):format(id)) end
+    expect_loss(0)
+  end)
+
+  it("fails if no directory has the definitions", function()
+    copy_directories()
+    store.spoil(folder .. "/work/n?", "ById")
+    local said, code = run("%s backup --salvage --data work/n1 --data work/n2 work/saved", server.program)
+    cluster.says(said, "may have lost the definitions")
+    assert.are.equal(1, code)
+  end)
+
+  it("brings an older directory up to date with the log of a damaged one", function()
+    copy_directories()
+    store.spoil(folder .. "/work/n1", "new-")
+    damage_metadata "n1"
+    expect_loss(0, { "work/n1", "older" })
   end)
 
   it("offers no uncertain items of a directory that it does not use", function()
