@@ -260,7 +260,7 @@ describe("the edition", function()
   it("does not warn of a refusal that on_failure has asked for #direct", function()
     local put = "db:put('Items', { Id = 2, Bad = 1 }, { capacity = {}, " .. RETURN .. " })"
     local running <close> = serve("UTC", { ["items.lua"] = ITEMS,
-      ["old.lua"] = ("return { procedures = { old = function(db) %s end } }"):format(put),
+      ["old.lua"] = ("return { procedures = { old = function(db) %s end } }"):format(put:gsub(RETURN, "")),
       ["new.lua"] = module(([[procedures = { new = function(db) %s db:put("Things", { Id = "a" }) end },
         stream = "keys_only", triggers = { try = { run = function(_, db) %s end } }]]):format(put, put)) })
     assert(running.db:call "new")
