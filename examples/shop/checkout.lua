@@ -10,7 +10,7 @@ local function checkout(db, args)
     local id, quantity = wanted.ProductID, wanted.Quantity
     local product = db:get("Products", { ProductID = id })
     if not product or product.Stock < quantity then
-      perilune.refuse { code = "out_of_stock", message = id .. " is out of stock", data = { product = id } }
+      return perilune.refuse { code = "out_of_stock", message = id .. " is out of stock", data = { product = id } }
     end
     db:update("Products", { ProductID = id }, "SET Stock = Stock - :n", { values = { n = quantity } })
     db:delete("Carts", { CustomerID = args.customer, ProductID = id })

@@ -1,4 +1,5 @@
 // Orders the results of MkDocs's search, by replacing some of its global functions.
+export {};
 
 /** @typedef {{ location: string, title: string, text: string, summary: string }} Result */
 

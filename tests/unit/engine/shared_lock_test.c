@@ -204,6 +204,7 @@ static void a_holder_is_resolved_under_a_definition_that_ends_the_sharing(void)
     prepare("ADD V 1");
     prepare("ADD V 10");
     items()->has_before_write = true;
+    items()->properties = 0; /* a real change makes a new table */
     prepare("ADD V 100");
     CHECK(stats().locks == 2 && stats().waiters == 1);
     commit(1);

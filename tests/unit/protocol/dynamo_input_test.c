@@ -216,6 +216,7 @@ static void a_request_of_very_many_parts_is_refused_or_not_kept(void)
     text = repeated("{\"List\":[", "{}", MANY, "]}");
     read_text(&r, text);
     CHECK(r.rc == PL_EINVALID && pl_dynamo_get(r.input, "List")->count == MANY);
+    pl_buf_append_byte(&r.violations, 0);
     CHECK(strstr(r.violations.data, "Member must have length less than or equal to 2") != NULL);
     forget(&r);
     free(text);
