@@ -210,14 +210,14 @@ static char *repeated(const char *before, const char *element, int count, const 
 static void a_request_of_very_many_parts_is_refused_or_not_kept(void)
 {
     enum { MANY = 1000000 };
+    const char *too_long = "Member must have length less than or equal to 2";
     struct reading r;
     char *text;
 
     text = repeated("{\"List\":[", "{}", MANY, "]}");
     read_text(&r, text);
     CHECK(r.rc == PL_EINVALID && pl_dynamo_get(r.input, "List")->count == MANY);
-    pl_buf_append_byte(&r.violations, 0);
-    CHECK(strstr(r.violations.data, "Member must have length less than or equal to 2") != NULL);
+    CHECK(memmem(r.violations.data, r.violations.len, too_long, strlen(too_long)) != NULL);
     forget(&r);
     free(text);
     text = repeated("{", "\"Amount\":1", MANY, "}");
