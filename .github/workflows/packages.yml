@@ -29,6 +29,7 @@ jobs:
             build/package/*.deb
             build/package/*.tar.gz
             build/package/*.tgz
+            build/package/*.whl
 
   # Only this job may write, and it runs no code of the project.
   attach:

@@ -9,6 +9,8 @@ local CASES = {
   { "tsc", "bench/planted.mjs", 'import "./support/nodes.mjs";\n/** @type {number} */\nexport const count = %s;\n',
     "1", '"one"', "TS2322" },
   { "tsc", "console/planted.js", "export const title = %s.title;\n", "document", "process", "Cannot find name" },
+  { "flake8", "clients/python/planted.py", "count = %s\n", "1", "one", "F821" },
+  { "mypy", "clients/python/planted.py", "count: int = %s\n", "1", '"one"', "Incompatible types" },
   { "lua-language-server", "lua/planted.lua", "---@type integer\nlocal count = %s\nreturn count\n",
     "1", '"one"', "Cannot assign" },
 }

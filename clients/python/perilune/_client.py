@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: MIT
+"""The client for asyncio."""
+import asyncio
+import math
+import re
+import secrets
+from collections.abc import Sequence
+from typing import Any
+
+from ._errors import Refusal, UnknownOutcome, cancellation, result_or_refusal
+from ._subscription import AsyncSubscription, Poller
+from ._transport import Authority, Request, Transport
+from ._values import Args, decode, encode_args
+
+
+def choose_token(token: str | None) -> str:
+    if token is not None and not re.fullmatch("[!-~]{1,36}", token):
+        raise ValueError("a token has 1 to 36 visible ASCII characters")
+    return token or secrets.token_hex(16)
+
+
+class AsyncClient:
+    """A client for one event loop. It connects at its first request. All times are in seconds.
+
+    endpoints: the HTTP ports of one region's nodes, such as "https://db1.example.com:8000"
+    key: the ID and the secret of an access key
+    ca: the file of a private certificate authority, or an SSLContext
+    timeout: the time for a call or read with all its retries, at most 300
+    attempt_timeout: the time after which a silent endpoint is left for the next one
+    """
+
+    def __init__(self, endpoints: str | Sequence[str], *, key: tuple[str, str] | None = None, ca: Authority = None,
+                 timeout: float = 30, attempt_timeout: float = 10) -> None:
+        self._transport = Transport(endpoints, key, ca, timeout, attempt_timeout)
+        self._pollers: dict[Request, Poller] = {}
+
+    async def call(self, name: str, args: Args = None, *, token: str | None = None, wait: float = 0,
+                   timeout: float | None = None) -> Any:
+        """Calls a procedure, which takes effect at most once. `wait` is for its db:wait, and adds to the timeout.
+
+        If the task is cancelled, the CancelledError has an UnknownOutcome as its __cause__.
+        """
+        request = Request(name, encode_args(args), choose_token(token), wait_s=math.ceil(wait))
+        try:
+            return decode(await self._transport.send(request, timeout))
+        except asyncio.CancelledError as error:
+            raise error from UnknownOutcome(request.token, cancellation())
+
+    async def read(self, name: str, args: Args = None, *, timeout: float | None = None) -> Any:
+        """Calls a procedure that only reads. That needs no token, so the server writes nothing."""
+        result = result_or_refusal(await self._transport.send(Request(name, encode_args(args)), timeout))
+        if isinstance(result, Refusal):
+            raise result
+        return result
+
+    def subscribe(self, name: str, args: Args = None) -> AsyncSubscription:
+        """Follows a procedure that only reads. Subscriptions with equal names and arguments share one request."""
+        request = Request(name, encode_args(args))
+        return AsyncSubscription(lambda: self._find_poller(request))
+
+    async def close(self) -> None:
+        """Ends all subscriptions, and closes the connections."""
+        for poller in list(self._pollers.values()):
+            poller.end()
+        await self._transport.close()
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def _find_poller(self, request: Request) -> Poller:
+        if request not in self._pollers:
+            self._pollers[request] = Poller(self._transport, request, lambda: self._pollers.pop(request))
+        return self._pollers[request]
