@@ -1,19 +1,30 @@
-# Compiles the files that `perilune new` writes into the program. They are those of packaging/project, where "dot-" stands
-# for a leading dot, and the editor's types. Editing one of them configures the build again.
-function(pl_write_project_files output)
-  set(names README.md perilune.conf dot-busted dot-editorconfig dot-gitignore dot-luarc.json
-            tables/projects.lua tables/tasks.lua spec/tasks_spec.lua types/perilune.lua)
-  set(text "#include \"cli/project.h\"\n\nconst struct pl_project_file pl_project_files[] = {\n")
-  foreach(name IN LISTS names)
-    set(source ${PROJECT_SOURCE_DIR}/packaging/project/${name})
-    if(name STREQUAL "types/perilune.lua")
-      set(source ${PROJECT_SOURCE_DIR}/lua/perilune/meta.lua)
-    endif()
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
-    file(READ ${source} bytes HEX)
-    string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
-    string(REGEX REPLACE "^dot-" "." name ${name})
-    string(APPEND text "    { \"${name}\", \"${bytes}\" },\n")
+# Compiles the files that `perilune new` writes into the program. Editing one of them configures the build again.
+
+# Appends a row to `text` in the caller's scope. In a name, "dot-" stands for a leading dot.
+macro(pl_add_project_file name source)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${source})
+  file(READ ${PROJECT_SOURCE_DIR}/${source} bytes HEX)
+  string(REGEX REPLACE "(..)" [[\\x\1]] bytes "${bytes}")
+  string(REGEX REPLACE "^dot-" "." dotted ${name})
+  string(APPEND text "    { \"${dotted}\", \"${bytes}\" },\n")
+endmacro()
+
+macro(pl_add_project_files folder)
+  foreach(file ${ARGN})
+    pl_add_project_file(${file} ${folder}/${file})
   endforeach()
+endmacro()
+
+function(pl_write_project_files output)
+  set(text "#include \"cli/project.h\"\n\nconst struct pl_project_file pl_project_files[] = {\n")
+  pl_add_project_files(packaging/project README.md perilune.conf dot-busted dot-editorconfig dot-gitignore dot-luarc.json
+                       tables/projects.lua tables/tasks.lua spec/tasks_spec.lua)
+  pl_add_project_file(types/perilune.lua lua/perilune/meta.lua)
+  string(APPEND text "    { 0 },\n};\n\nconst struct pl_project_file pl_web_project_files[] = {\n")
+  pl_add_project_files(packaging/web-project README.md dot-gitignore)
+  pl_add_project_files(packaging/project perilune.conf dot-editorconfig dot-luarc.json)
+  pl_add_project_files(examples/chat-web package.json main.js server.js public/index.html public/chat.js tables/rooms.lua
+                       test/chat.test.js)
+  pl_add_project_file(types/perilune.lua lua/perilune/meta.lua)
   file(CONFIGURE OUTPUT ${output} CONTENT "${text}    { 0 },\n};\n" @ONLY)
 endfunction()

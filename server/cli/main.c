@@ -218,20 +218,25 @@ static int secret(int count, char **args)
 
 static int new_project(int count, char **args)
 {
+    bool is_flag_first = count == 2 && strcmp(args[0], "--web") == 0;
+    bool is_web = is_flag_first || (count == 2 && strcmp(args[1], "--web") == 0);
+    const struct pl_project_file *files = is_web ? pl_web_project_files : pl_project_files;
+    const char *folder = count == 1 || is_web ? args[is_flag_first ? 1 : 0] : "";
     struct pl_reason why = { { 0 } };
     int rc;
 
-    if (count != 1 || args[0][0] == '-' || args[0][0] == '\0')
+    if (folder[0] == '-' || folder[0] == '\0')
         return usage_error("new", "expected the project's folder: perilune new DIR");
-    rc = pl_project_create(args[0], &why);
+    rc = pl_project_create(folder, files, &why);
     if (rc != 0) {
         fprintf(stderr, "perilune new: %s\n", pl_reason_text(&why, rc));
         return PL_EXIT_FAILURE;
     }
-    printf("created a project in %s:\n", args[0]);
-    for (const struct pl_project_file *file = pl_project_files; file->name != NULL; file++)
+    printf("created a project in %s:\n", folder);
+    for (const struct pl_project_file *file = files; file->name != NULL; file++)
         printf("  %s\n", file->name);
-    printf("In that folder, `busted` runs its tests and `perilune serve` starts a server.\n");
+    puts(is_web ? "Its README.md says how to install the client, run the tests and start the servers."
+                : "In that folder, `busted` runs its tests and `perilune serve` starts a server.");
     return PL_EXIT_OK;
 }
 
@@ -245,7 +250,7 @@ static int version(int count, char **args)
 }
 
 static const struct command commands[] = {
-    { "new", "perilune new DIR", "create a project with tables, a procedure, a trigger and tests",
+    { "new", "perilune new DIR [--web]", "create a project with tables, a procedure, a trigger and tests",
       new_project },
     { "serve", "perilune serve [flags]", "run a server", serve },
     { "local", "perilune local [-port N] [-inMemory | -dbPath DIR] [-sharedDb] [flags]",
@@ -342,6 +347,8 @@ static void print_command(const void *subject, FILE *out)
         pl_key_print_flags(out);
     else if (command->run == pl_openapi_main)
         pl_openapi_print_flags(out);
+    else if (command->run == new_project)
+        fprintf(out, "  %-36s %s\n", "--web", "begin with a live chat that has a web server for Node.js");
     else if (command->run == check)
         fprintf(out, "  %-36s %s\n", "--cut-journal",
                 "truncate the journal at the first damaged record; all later writes are lost");

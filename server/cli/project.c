@@ -56,13 +56,13 @@ static int write_files(const char *project, const struct pl_project_file *file, 
     return rc;
 }
 
-int pl_project_create(const char *path, struct pl_reason *why)
+int pl_project_create(const char *path, const struct pl_project_file *files, struct pl_reason *why)
 {
     bool is_new;
     int rc = make_folder(path, &is_new, why);
 
     if (rc == 0)
-        rc = write_files(path, pl_project_files, why);
+        rc = write_files(path, files, why);
     if (rc != 0 && is_new)
         rmdir(path);
     return rc;

@@ -7,7 +7,7 @@ export default [
   js.configs.recommended,
   { rules: { "no-unused-vars": ["error", { argsIgnorePattern: "^_", ignoreRestSiblings: true }] } },
   { ignores: ["console/**"], languageOptions: { globals: globals.nodeBuiltin } },
-  { files: ["console/**", "tests/console/**", "bench/console.mjs", "examples/chat-web/**", "packaging/site/**"], languageOptions: { globals: globals.browser } },
+  { files: ["console/**", "tests/console/**", "bench/console.mjs", "examples/chat-web/public/**", "packaging/site/**"], languageOptions: { globals: globals.browser } },
   {
     // Stored text must reach the page only as text.
     files: ["console/**"],

@@ -1,25 +1,20 @@
 // SPDX-License-Identifier: MIT
-// The page of examples/chat-web, in two windows of headless Chromium.
-import { once } from "node:events";
-import { readFileSync } from "node:fs";
-import { createServer } from "node:http";
+// examples/chat-web, as `perilune new --web` writes it, in two windows of headless Chromium.
 import { it } from "node:test";
+import { freePort } from "../../../bench/support/nodes.mjs";
 import { HOSTILE, eventually, inspect, open, press, resultOf, serve, suite } from "../../console/browser.js";
-import { startNode } from "../lib/server.js";
-
-const EXAMPLE = "examples/chat-web";
+import { newWebProject } from "../lib/packages.js";
+import { BINARY, run } from "../lib/server.js";
 
 suite("the chat example's page", () => {
-  it("lets two windows talk, shows text as text, and reports a refusal", async (t) => {
-    const server = await serve(startNode("--scripts", EXAMPLE));
-    const site = createServer(({ url }, response) => {
-      const [file, type] = url.endsWith(".js") ? ["chat.js", "text/javascript"] : ["index.html", "text/html"];
-      response.writeHead(200, { "Content-Type": type }).end(readFileSync(`${EXAMPLE}/${file}`));
-    }).listen(0, "127.0.0.1").unref();
-    await once(site, "listening");
+  it("lets two windows talk, shows text as text, reports a refusal, and outlasts a restart", async (t) => {
+    const project = await newWebProject(), address = `127.0.0.1:${await freePort()}`;
+    const start = () => serve(run(BINARY, ["serve", "--scripts", `${project}/tables`, "--data", `${project}/data`, "--listen", "127.0.0.1:0", "--http", address]));
+    const server = await start();
+    const site = await run("node", [`${project}/main.js`], /Open (?<http>\S+)\n/, { PORT: "0", DB_ENDPOINTS: server.endpoint });
+    await serve({ stop: () => process.kill(site.pid) });
     const enter = async (name) => {
-      const page = await open(t, { endpoint: `http://127.0.0.1:${site.address().port}`, isProxy: true },
-        `?port=${new URL(server.endpoint).port}`, { expected: /^asked \S+\/call\/|status of 422/ });
+      const page = await open(t, { endpoint: site.endpoint, isProxy: true }, "../", { expected: /status of 422/ });
       await page.getByLabel("Name").fill(name);
       return page;
     };
@@ -30,15 +25,22 @@ suite("the chat example's page", () => {
     const shows = (page, ...texts) => eventually(() => page.locator("#messages p").allTextContents(), texts);
 
     const ada = await enter("Ada"), bob = await enter("Bob");
-    await eventually(async () => (await resultOf(server, "STATS")).procedures?.waiting, 2);
+    await eventually(async () => (await resultOf(server, "STATS")).procedures?.waiting, 1);
     await say(ada, "Soup or salad?");
     await shows(bob, "AdaSoup or salad?");
     await say(bob, HOSTILE);
     for (const page of [ada, bob]) await shows(page, "AdaSoup or salad?", `Bob${HOSTILE}`);
     await say(ada, " ");
-    await ada.getByText("a message has 1 to 4000 characters").waitFor();
+    await ada.getByText("a message needs a name and a text").waitFor();
     await inspect(ada, "chat");
     await bob.reload();
     await shows(bob, "AdaSoup or salad?", `Bob${HOSTILE}`);
+
+    await server.stop();
+    await bob.getByText("The database does not answer").waitFor();
+    await say(ada, "Still there?");
+    await start();
+    await shows(bob, "AdaSoup or salad?", `Bob${HOSTILE}`, "AdaStill there?");
+    await bob.getByText("The database does not answer").waitFor({ state: "hidden" });
   });
 });

@@ -73,6 +73,11 @@ describe("perilune new", function()
     assert.are.equal("bin\n", run "ls")
   end)
 
+  it("takes --web before or after the folder", function()
+    assert.matches("server.js", run "perilune new --web a && perilune new b --web && diff -r a b")
+    for _, words in ipairs { "--web", "--web --web", "--web c d" } do run("perilune new " .. words, 2) end
+  end)
+
   it("takes exactly one folder", function()
     for _, words in ipairs { "", "''", "a b", "--force" } do
       assert.matches("perilune new DIR", run("perilune new " .. words, 2))
