@@ -98,8 +98,7 @@ local function open_workspace(blocks)
   self.log = self.folder .. "/log"
   server.execute(([[
 cd %s && mkdir -p build/release tables && cp %s/examples/chat/*.lua tables && ln -s %s/examples . &&
-ln -s %s build/release/perilune && ln -s %s/tests/dynamo/node_modules .]]):format(self.folder, checkout, checkout,
-    server.program, checkout))
+ln -s %s build/release/perilune]]):format(self.folder, checkout, checkout, server.program))
   for i = #blocks, 1, -1 do -- backwards, so that the server starts with the first version of each file
     if module_name(blocks[i]) then self:save_module(blocks[i]) end
   end
@@ -242,10 +241,12 @@ function run.lua(at, block)
 end
 
 function run.python(at, block)
-  at:program(block, "program.py", "#>", "python3")
+  at:program(block, "program.py", "#>", ("PYTHONPATH=%s/clients/python /usr/bin/python3 -B"):format(checkout))
 end
 
 function run.js(at, block)
+  at:execute(([[[ -d node_modules ] || { mkdir node_modules && ln -s %s/tests/dynamo/node_modules/* node_modules &&
+    ln -s %s/clients/javascript node_modules/perilune-client; }]]):format(checkout, checkout))
   at:program(block, "program.mjs", "//>", "node")
 end
 

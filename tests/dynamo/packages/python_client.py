@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: MIT
+"""clients/python, against the servers of python.test.js. stage.js explains the faults."""
+import asyncio
+import os
+import pickle
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+from urllib.request import urlopen
+
+from perilune import AsyncClient, Client, PeriluneError, Refusal, UnknownOutcome
+
+SERVER, STAGE, SECURE, CA, CLOSED = map(os.getenv, ["SERVER", "STAGE", "SECURE", "CA", "CLOSED"])
+db = Client(SERVER)
+
+
+def faulty(name, faults, **options):
+    return Client(f"{STAGE}/{name}/{faults}", **options)
+
+
+def requests(name):
+    with urlopen(f"{STAGE}/{name}") as response:
+        return int(response.read())
+
+
+def until(holds):
+    deadline = time.monotonic() + 120
+    while not holds():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+
+
+class ClientTest(unittest.TestCase):
+    def fails(self, kind, action, *args, **options):
+        with self.assertRaises(kind) as caught:
+            action(*args, **options)
+        self.assertIs(type(caught.exception), kind)
+        return pickle.loads(pickle.dumps(caught.exception))
+
+    def test_values_stay_exact(self):
+        digits = 12345678901234567890123456789012345678
+        numbers = [digits, Decimal(f"-0.{digits}"), Decimal("19.99"), 2**53 + 1, Decimal("1e100"), Decimal("1e-100")]
+        item = {"Id": "values", "numbers": numbers, "bytes": bytes(range(256)), "__proto__": {"__class__": 1},
+                "plain": [None, False, "", "é\0\n😀", [], {}], "sets": [{"a", "b"}, set(numbers), {b"\0", b"\xff"}],
+                "markers": [{"$set": ["a"]}, {"$number": "1"}, {"$map": {"$binary": "x"}}]}
+        db.call("put", item)
+        self.assertEqual(db.read("get", {"Id": "values"}), item)
+        for args in item["markers"]:
+            self.assertEqual(db.call("echo", args), args)
+        self.assertEqual(db.call("echo", {"a": (0.1,)}), {"a": [Decimal("0.1")]})
+
+    def test_bad_input_is_not_sent(self):
+        client = faulty("unsent", "none")
+        for args in [[], {1: 2}, {"a": object()}]:
+            self.fails(TypeError, client.call, "echo", args)
+        for options in [{"args": {"a": float("nan")}}, {"args": {"a": Decimal("inf")}}, {"token": ""}, {"wait": 600}]:
+            self.fails(ValueError, client.call, "echo", **options)
+        self.assertEqual(requests("unsent"), 0)
+        for endpoints in [[], "localhost:8000", "http://localhost:port"]:
+            self.fails(ValueError, Client, endpoints)
+
+    def test_refusals_and_errors_of_scripts_are_not_retried(self):
+        client, args = faulty("refused", "none"), {"id": "refused"}
+        db.call("add", args)
+        for send in [client.call, client.read]:
+            refusal = self.fails(Refusal, send, "even", args)
+            self.assertEqual((refusal.code, str(refusal), refusal.data), ("odd", "it is odd", {"n": 1}))
+        self.assertEqual(self.fails(Refusal, client.call, "put", {"Id": "refused"}).status, 409)
+        self.assertEqual(self.fails(PeriluneError, client.call, "fail").code, "ScriptErrorException")
+        self.assertEqual(self.fails(PeriluneError, list, client.subscribe("fail")).code, "ScriptErrorException")
+        self.assertEqual(requests("refused"), 5)
+
+    def test_a_call_takes_effect_once_when_connections_break(self):
+        self.assertEqual(faulty("once", "drop,lose,down,full,hang", attempt_timeout=1).call("add", {"id": "once"}), 1)
+
+    def test_an_outcome_is_unknown_exactly_after_an_attempt_that_may_have_run(self):
+        for faults, code in {"lose,deny": "AccessDenied", "down,busy,deny": "AccessDenied", "page": "Protocol", "hang": "Timeout"}.items():
+            error = self.fails(UnknownOutcome, faulty(faults, faults).call, "add", {"id": faults}, timeout=0.3 if faults == "hang" else 60)
+            self.assertEqual(error.cause.code, f"{code}Exception")
+            self.assertEqual(db.call("add", {"id": faults}, token=error.token), 1)
+        self.fails(PeriluneError, faulty("read", "lose,deny").read, "echo")
+        self.assertEqual(self.fails(PeriluneError, Client([CLOSED, f"{STAGE}/known/busy,deny"]).call, "echo").status, 403)
+
+    def test_closing_ends_the_requests_of_other_threads(self):
+        with ThreadPoolExecutor() as pool, faulty("closed", "none") as client:
+            call = pool.submit(client.call, "first", {"id": "closed"}, wait=200)
+            results = pool.submit(list, client.subscribe("count", {"id": "closed"}))
+            until(lambda: requests("closed") >= 3)
+        self.fails(UnknownOutcome, call.result)
+        self.assertEqual(results.result(), [0])
+        self.assertEqual(self.fails(PeriluneError, client.call, "echo").code, "CancelledException")
+
+    def test_a_cancelled_task_learns_its_token(self):
+        async def cancel():
+            async with AsyncClient(f"{STAGE}/cancel/hang") as client, asyncio.timeout(0.3):
+                with self.assertRaises(asyncio.CancelledError) as caught:
+                    await client.call("add", {"id": "cancel"})
+            return caught.exception.__cause__.token
+        self.assertEqual(db.call("add", {"id": "cancel"}, token=asyncio.run(cancel())), 1)
+
+    def test_a_client_survives_a_fork(self):
+        db.call("add", {"id": "fork"})
+        if (child := os.fork()) == 0:
+            os._exit(db.call("add", {"id": "fork"}))
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 2)
+        self.assertEqual(db.call("add", {"id": "fork"}), 3)
+
+    def test_keys_and_authorities(self):
+        self.assertEqual(Client(SECURE, key=("app", "secret-of-app"), ca=CA).call("echo", {"a": "é"}), {"a": "é"})
+        self.assertEqual(self.fails(PeriluneError, Client(SECURE, key=("app", "wrong"), ca=CA).call, "echo").status, 401)
+        with self.assertLogs("perilune"), Client(SECURE, timeout=0.1).subscribe("echo") as subscription:
+            self.assertEqual(self.fails(PeriluneError, subscription.refresh).code, "TimeoutException")
+            until(lambda: "certificate" in str(subscription.outage))
+
+    def test_subscribers_share_a_poll_and_a_slow_one_gets_the_newest_result(self):
+        with faulty("shared", "none") as client:
+            slow, *others = [client.subscribe("even", {"id": "shared"}) for _ in range(100)]
+            self.assertEqual({next(each).pop() for each in [slow, *others]}, {0})
+            db.call("add", {"id": "shared"})
+            self.assertEqual({next(each).code for each in others}, {"odd"})
+            db.call("add", {"id": "shared"})
+            self.assertEqual({next(each).pop() for each in [*others, slow]}, {2})
+        self.assertLess(requests("shared"), 10)
+
+    def test_refresh_shows_an_own_write_although_the_open_poll_hangs(self):
+        with ThreadPoolExecutor(64) as pool, faulty("own", "none,hang").subscribe("count", {"id": "own"}) as counts:
+            self.assertEqual(next(counts), 0)
+            until(lambda: requests("own") == 2)
+            self.assertTrue(all(pool.map(lambda _: db.call("add", {"id": "own"}) <= counts.refresh(), range(64))))
+            self.assertEqual(next(counts), 64)
+
+    def test_a_subscription_outlasts_an_outage_and_ends_with_its_loop(self):
+        counts = faulty("outage", "none,lose,down,drop").subscribe("count", {"id": "outage"})
+        with self.assertLogs("perilune"):
+            for count in counts:
+                if count > 0:
+                    break
+                db.call("add", {"id": "outage"})
+        self.assertEqual((count, counts.outage, list(counts)), (1, None, []))
+
+
+unittest.main()
