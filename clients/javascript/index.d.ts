@@ -32,7 +32,10 @@ export interface ReadOptions {
 }
 
 export interface CallOptions extends ReadOptions {
-  /** Up to 36 visible ASCII characters. By default, each call gets a new token. */
+  /**
+   * Up to 36 visible ASCII characters. By default, each call gets a new token. An earlier call may have used a token
+   * that you give, so an outage or a refused key is then an UnknownOutcome too.
+   */
   token?: string;
   /** How long the procedure's `db:wait` may wait. It is added to the timeout, and the sum is at most 300,000. */
   waitMs?: number;

@@ -25,10 +25,10 @@ export function connect(options) {
   return {
     /** @param {string} name @param {object} args @param {import("../index.js").CallOptions} options */
     async call(name, args = {}, { token, waitMs, signal, timeoutMs } = {}) {
-      const body = encodeMap(args);
+      const body = encodeMap(args), mayBeRepeat = Boolean(token);
       token ??= await newToken();
       if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token)) throw new TypeError("a token has 1 to 36 visible ASCII characters");
-      return decode(await transport.send({ name, body, token, waitMs, signal }, timeoutMs));
+      return decode(await transport.send({ name, body, token, mayBeRepeat, waitMs, signal }, timeoutMs));
     },
 
     /** @param {string} name @param {object} args @param {import("../index.js").ReadOptions} options */

@@ -46,6 +46,9 @@ export class UnknownOutcome extends PeriluneError {
  * @property {boolean} [mayHaveRun]
  */
 
+/** Whether the failure is about the call itself. An outage or a refused key says nothing about an earlier use of its token. @param {Failure} failure */
+export const isConclusive = ({ error, mayRetry }) => !mayRetry && error.code !== "ProtocolException" && ![undefined, 401, 403, 507].includes(error.status);
+
 /** @param {unknown} [cause] */
 export const cancellation = (cause) => new PeriluneError("CancelledException", "the request was cancelled", { cause });
 

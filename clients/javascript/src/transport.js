@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Sends requests to one endpoint until it fails, and then to the next.
 import { signer } from "./crypto.js";
-import { cancellation, connectionFailure, PeriluneError, responseFailure, UnknownOutcome } from "./errors.js";
+import { cancellation, connectionFailure, isConclusive, PeriluneError, responseFailure, UnknownOutcome } from "./errors.js";
 import { parse } from "./values.js";
 
 /**
@@ -9,6 +9,7 @@ import { parse } from "./values.js";
  * @property {string} name of the procedure
  * @property {string} body
  * @property {string} [token] without one, the request is a read
+ * @property {boolean} [mayBeRepeat] the token is the caller's, so an earlier call may have used it
  * @property {string} [seen] the version that a subscription has
  * @property {number} [waitMs]
  * @property {AbortSignal} [signal]
@@ -89,18 +90,18 @@ export class Transport {
     const totalMs = checkTimeout("timeoutMs plus waitMs", checkTimeout("timeoutMs", timeoutMs) + waitMs);
     // The monotonic clock stops while the machine is suspended, but the token keeps ageing.
     const begun = performance.now(), begunAt = Date.now(), elapsedMs = () => Math.max(performance.now() - begun, Date.now() - begunAt);
-    let error, mayHaveRun = false, failures = 0;
+    let outcome, mayHaveRun = false, failures = 0;
     const first = this.current;
     do {
-      const outcome = await this.attempt({ ...request, waitMs: Math.max(waitMs - elapsedMs(), 0) }, first + failures, totalMs - elapsedMs());
+      outcome = await this.attempt({ ...request, waitMs: Math.max(waitMs - elapsedMs(), 0) }, first + failures, totalMs - elapsedMs());
       if ("json" in outcome) return outcome.json;
-      error = outcome.error;
       mayHaveRun ||= Boolean(outcome.mayHaveRun);
       const pauseMs = backoffMs(failures++);
       if (!outcome.mayRetry || elapsedMs() + 2 * pauseMs > totalMs) break; // the next attempt needs some time too
       await sleep(pauseMs, signal);
     } while (elapsedMs() < totalMs);
-    throw token && mayHaveRun ? new UnknownOutcome(token, error) : error;
+    if (request.mayBeRepeat && !isConclusive(outcome)) mayHaveRun = true;
+    throw token && mayHaveRun ? new UnknownOutcome(token, outcome.error) : outcome.error;
   }
 
   /** @param {Request} request @param {number} turn selects the endpoint @returns {Promise<Outcome>} */

@@ -10,9 +10,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from ._client import AsyncClient, choose_token
+from ._client import AsyncClient, prepare_call
 from ._errors import PeriluneError, UnknownOutcome, cancellation
-from ._transport import Authority
+from ._transport import Authority, Request
 from ._values import Args
 
 _CLOSE_S = 5
@@ -33,18 +33,18 @@ class _LoopThread(threading.Thread):
             runner.run(self._closing.wait())
             runner.run(self.client.close())
 
-    def wait_for(self, work: Coroutine[Any, Any, Any], token: str | None = None) -> Any:
+    def wait_for(self, work: Coroutine[Any, Any, Any], call: Request | None = None) -> Any:
         with self._submitting:
             if self._is_closed or self._pid != os.getpid():
                 work.close()
-                raise cancellation()
+                raise UnknownOutcome(call.token, cancellation()) if call and call.may_be_repeat else cancellation()
             future = asyncio.run_coroutine_threadsafe(work, self._loop)
         try:
             return future.result()
         except CancelledError:
-            raise (UnknownOutcome(token, cancellation()) if token else cancellation()) from None
+            raise (UnknownOutcome(call.token, cancellation()) if call else cancellation()) from None
         except KeyboardInterrupt as error:
-            raise error from (UnknownOutcome(token, cancellation()) if token else None)
+            raise error from (UnknownOutcome(call.token, cancellation()) if call else None)
         finally:
             future.cancel()
 
@@ -76,8 +76,8 @@ class Client:
     def call(self, name: str, args: Args = None, *, token: str | None = None, wait: float = 0,
              timeout: float | None = None) -> Any:
         """Calls a procedure, which takes effect at most once. `wait` is for its db:wait, and adds to the timeout."""
-        thread, token = self._thread(), choose_token(token)
-        return thread.wait_for(thread.client.call(name, args, token=token, wait=wait, timeout=timeout), token)
+        thread, request = self._thread(), prepare_call(name, args, token, wait)
+        return thread.wait_for(thread.client._send_call(request, timeout), request)
 
     def read(self, name: str, args: Args = None, *, timeout: float | None = None) -> Any:
         """Calls a procedure that only reads. That needs no token, so the server writes nothing."""

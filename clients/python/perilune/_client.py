@@ -13,10 +13,11 @@ from ._transport import Authority, Request, Transport
 from ._values import Args, decode, encode_args
 
 
-def choose_token(token: str | None) -> str:
+def prepare_call(name: str, args: Args, token: str | None, wait: float) -> Request:
     if token is not None and not re.fullmatch("[!-~]{1,36}", token):
         raise ValueError("a token has 1 to 36 visible ASCII characters")
-    return token or secrets.token_hex(16)
+    return Request(name, encode_args(args), token or secrets.token_hex(16), wait_s=math.ceil(wait),
+                   may_be_repeat=token is not None)
 
 
 class AsyncClient:
@@ -38,9 +39,12 @@ class AsyncClient:
                    timeout: float | None = None) -> Any:
         """Calls a procedure, which takes effect at most once. `wait` is for its db:wait, and adds to the timeout.
 
+        An earlier call may have used your `token`, so with one an outage or a refused key is an UnknownOutcome too.
         If the task is cancelled, the CancelledError has an UnknownOutcome as its __cause__.
         """
-        request = Request(name, encode_args(args), choose_token(token), wait_s=math.ceil(wait))
+        return await self._send_call(prepare_call(name, args, token, wait), timeout)
+
+    async def _send_call(self, request: Request, timeout: float | None) -> Any:
         try:
             return decode(await self._transport.send(request, timeout))
         except asyncio.CancelledError as error:

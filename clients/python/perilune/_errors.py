@@ -56,6 +56,11 @@ class Failure:
     may_retry: bool = False
     may_have_run: bool = False
 
+    def is_conclusive(self) -> bool:
+        """Whether it is about the call itself. An outage or a refused key says nothing about its token's past."""
+        error = self.error
+        return not (self.may_retry or error.code == "ProtocolException" or error.status in (None, 401, 403, 507))
+
 
 def cancellation() -> PeriluneError:
     return PeriluneError("CancelledException", "the request was cancelled, or its client or subscription is closed")

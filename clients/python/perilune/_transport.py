@@ -31,6 +31,7 @@ class Request:
     token: str = ""  # without one, the request is a read
     seen: str = ""  # the version that a subscription has
     wait_s: int = 0
+    may_be_repeat: bool = False  # the token is the caller's, so an earlier call may have used it
 
     def headers(self) -> dict[str, str]:
         headers = {"content-type": "application/json", "idempotency-key": self.token, "perilune-seen": self.seen,
@@ -107,6 +108,7 @@ class Transport:
             await asyncio.sleep(pause_s)
             if elapsed_s() >= total_s:
                 break
+        may_have_run |= request.may_be_repeat and not outcome.is_conclusive()
         raise UnknownOutcome(request.token, outcome.error) if request.token and may_have_run else outcome.error
 
     async def attempt(self, request: Request, turn: int, limit_s: float = math.inf) -> Any:

@@ -73,6 +73,15 @@ describe("the JavaScript client", () => {
     await assert.rejects(connect({ endpoints }).call("echo"), { code: "AccessDeniedException" });
   });
 
+  it("keeps an outcome unknown while a repeat does not reach the procedure", async () => {
+    const id = "repeat", client = faulty(id, "lose,deny,deny,busy"), down = connect({ endpoints: `http://127.0.0.1:${await freePort()}` });
+    const { token } = await client.call("add", { id }).catch((thrown) => thrown);
+    for (const [each, options] of [[client, {}], [down, { timeoutMs: 300 }], [db, { signal: AbortSignal.abort() }]])
+      await assert.rejects(each.call("add", { id }, { token, ...options }), { name: "UnknownOutcome", token });
+    await assert.rejects(client.call("even", { id }, { token: "unused" }), Refusal);
+    assert.equal(await client.call("add", { id }, { token }), 1);
+  });
+
   it("waits, and can be cancelled", async () => {
     const cancel = new AbortController(), wait = (signal) => db.call("first", { id: "wait" }, { waitMs: 200_000, signal });
     const cancelled = wait(cancel.signal), kept = wait();

@@ -82,6 +82,15 @@ class ClientTest(unittest.TestCase):
         self.fails(PeriluneError, faulty("read", "lose,deny").read, "echo")
         self.assertEqual(self.fails(PeriluneError, Client([CLOSED, f"{STAGE}/known/busy,deny"]).call, "echo").status, 403)
 
+    def test_an_outcome_stays_unknown_while_a_repeat_does_not_reach_the_procedure(self):
+        client, closed, args = faulty("repeat", "lose,deny,deny,busy"), Client(CLOSED), {"id": "repeat"}
+        closed.close()
+        token = self.fails(UnknownOutcome, client.call, "add", args).token
+        for each in [client, Client(CLOSED, timeout=0.3), closed]:
+            self.assertEqual(self.fails(UnknownOutcome, each.call, "add", args, token=token).token, token)
+        self.fails(Refusal, client.call, "even", args, token="unused")
+        self.assertEqual(client.call("add", args, token=token), 1)
+
     def test_closing_ends_the_requests_of_other_threads(self):
         with ThreadPoolExecutor() as pool, faulty("closed", "none") as client:
             call = pool.submit(client.call, "first", {"id": "closed"}, wait=200)
