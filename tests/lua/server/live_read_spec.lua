@@ -179,6 +179,59 @@ describe("a live read #direct", function()
     check_http(node)
   end)
 
+  for _, kind in ipairs { "server", "cache" } do
+    it("needs exactly the permission to call, also while it waits at a " .. kind, function()
+      local folder = scratch.scripts { keys = "viewer pw call=topic\nreader pw read=* write=* call=echo\n" }
+      local keys = { "--keys-file", folder .. "/keys", "--access-keys", "root:pw" }
+      local node = assert(server.start(folder .. "/log", "--data", folder .. "/data",
+        "--scripts", scratch.scripts(FILES), table.unpack(keys)))
+      local front = kind == "server" and node
+        or assert(server.start_cache(folder .. "/cache.log", node, table.unpack(keys)))
+      finally(function()
+        if front ~= node then front:stop() end
+        node:stop()
+      end)
+      local function curl(user, seen)
+        return assert(io.popen(("curl -s -m 60 --noproxy '*' -w ' %%{http_code} %%{exitcode}' --user %s:pw "
+          .. "--aws-sigv4 aws:amz:us-east-1:dynamodb -H 'Prefer: wait=600' -H 'Perilune-Seen: %s' "
+          .. "--json '%s' %s/read/topic"):format(user, seen, '{"id":"a"}', front.http)))
+      end
+      local root <close> = assert(perilune.connect { node.address, user = "root", secret = "pw" })
+      local viewer <close> = assert(perilune.connect { front.address, user = "viewer", secret = "pw" })
+      local reader <close> = assert(perilune.connect { front.address, user = "reader", secret = "pw" })
+      local next_update = viewer:subscribe("topic", { id = "a" }, { wait_ms = 60000 })
+      local seen = next_update().version
+      assert.error_matches(reader:subscribe("topic", { id = "a" }), "AccessDeniedException")
+      assert.matches("needs call on topic.* 403 0$", curl("reader", seen):read "a")
+      assert.matches(" 401$", post(front, "topic", '{"id":"a"}'))
+
+      local poll = curl("viewer", seen)
+      eventually("it waits", function() return root:stats().procedures.waiting == 1 end)
+      scratch.write_scripts(folder, { keys = "viewer pw call=echo\n" })
+      server.execute("kill -HUP " .. front.pid)
+      assert.matches("^ 000 5[26]$", poll:read "a") -- the connection is closed without a reply
+      assert.error_matches(next_update, "AccessDeniedException")
+    end)
+  end
+
+  it("outlasts an outage, and reports one that is longer than wait_ms", function()
+    local folder, scripts = scratch.directory(), scratch.scripts(FILES)
+    local node = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts))
+    finally(function() node:stop() end)
+    local db <close> = assert(perilune.connect { node.address, timeout_ms = 1000 })
+    local patient = db:subscribe("topic", { id = "a" }, { wait_ms = 60000 })
+    local hasty = db:subscribe("topic", { id = "a" }, { wait_ms = 50, from = patient().version })
+    assert(db:put("Rooms", { Id = "a", Topic = 1 }))
+    node:kill()
+    local _, outage = pcall(hasty)
+    local pipe = assert(io.popen(("echo $$; sleep 1.5; exec %s serve --data %s/data --scripts %s --listen %s "
+      .. "--http 127.0.0.1:0 2>/dev/null"):format(server.program, folder, scripts, node.address)))
+    node = setmetatable({ pipe = pipe, pid = tonumber(pipe:read "l") }, server)
+    assert.are.equal(1, patient().result)
+    assert.matches("ConnectionException", outage)
+    assert.are.equal(1, hasty().result)
+  end)
+
   it("never runs as a plain call on a node of the previous release #long", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "PL_PREVIOUS is not set" end
