@@ -14,6 +14,8 @@ const FIRST_RESULTS = {
   trigger: "build/triggers",
   ttl: "build/tables",
   timezone: "build/dates",
+  typescript: "build/clients",
+  realtime: "build/live",
   "db:batch_get": "reference/db",
   "ERR ValidationException orders.lua:7: a transaction can make at most 100 writes": "troubleshoot/lua",
 };
