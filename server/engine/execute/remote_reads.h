@@ -37,6 +37,7 @@ struct pl_remote_reads {
     bool is_due;            /* the shard must fetch them, instead of running or committing the call */
     bool has_failed;        /* a further round would not help */
     bool is_complete;       /* the last scouting run has found nothing new */
+    bool is_foreseen;       /* `wanted` was kept from before a wait, so no scouting run need find it */
     bool follows_reset;     /* one of its scouting runs began with fresh variables */
     bool was_cut_short;     /* the last scouting run has used up its budget */
     uint8_t scouted_rounds; /* for so many rounds there was a scouting run, even if it found nothing */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/prefetch.h"
 
+#include "model/live_read.h"
 #include "model/wire.h"
 #include "node/procedure/call.h"
 #include "node/worker/relay.h"
@@ -17,6 +18,8 @@ enum {
 
     MISSES_MAX = 8, /* a worker makes so many reads one by one */
     PAUSED_MISSES_MAX = 128,
+
+    KEPT_KEYS_MAX = 4, /* of a parked call */
 
     /* A scouting run that works much more than the real one has followed a wrong guess, or has filled a cache. */
     WASTE_FACTOR = 4,
@@ -193,8 +196,11 @@ bool pl_prefetch_scout(struct pl_prefetch *prefetch, const struct pl_scout_sourc
         pl_prefetch_begin(prefetch, NULL);
         return false;
     }
-    run_within_budget(prefetch, reads, *source);
-    atomic_fetch_add(&prefetch->counts->scouting_runs, 1);
+    if (!reads->is_foreseen || prefetch->is_interrupted) {
+        run_within_budget(prefetch, reads, *source);
+        atomic_fetch_add(&prefetch->counts->scouting_runs, 1);
+    }
+    reads->is_foreseen = false;
     reads->is_due = reads->wanted != NULL;
     reads->is_complete = !reads->is_due;
     if (reads->is_due) {
@@ -323,6 +329,40 @@ static void score_rounds(const struct pl_prefetch *prefetch, const struct pl_rem
             penalize(score_of(prefetch, round), pause_runs);
 }
 
+/* True if the run began by getting all that was fetched. Those keys then do not depend on the data that can wake it. */
+static bool began_with_fetched(const struct pl_remote_reads *reads, struct pl_bytes entries)
+{
+    struct pl_read read;
+
+    for (uint32_t i = 0; i < reads->count; i++)
+        if (!pl_read_set_take(&entries, &read) || read.is_range ||
+            pl_remote_reads_find(reads, &read.place, false) == NULL)
+            return false;
+    return true;
+}
+
+/*
+ * The next run must see what the call has waited for, so no answer is kept. A live read keeps the keys that it will get
+ * again, but parked calls leave most of the node's limit to running ones.
+ */
+static void clear_for_wait(const struct pl_prefetch *prefetch, struct pl_bytes entries)
+{
+    struct pl_remote_reads *reads = reads_of(prefetch);
+    uint64_t catalog_version = reads->catalog_version;
+    bool keeps_keys = pl_call_is_live(prefetch->call) && reads->rounds == 1 && prefetch->misses == 0 &&
+                      reads->count <= KEPT_KEYS_MAX && began_with_fetched(reads, entries) &&
+                      atomic_load(reads->node_bytes) < reads->node_bytes_max / 16;
+    uint32_t count = keeps_keys ? reads->count : 0;
+    struct pl_read read;
+
+    pl_remote_reads_clear(reads);
+    reads->catalog_version = catalog_version;
+    for (; count > 0 && pl_read_set_take(&entries, &read); count--)
+        if (pl_remote_reads_find(reads, &read.place, false) == NULL)
+            reads->is_foreseen =
+                pl_remote_reads_add(reads, &read.place, false, pl_get_be16(read.place.key.data));
+}
+
 void pl_prefetch_end(struct pl_prefetch *prefetch, const struct pl_read_set *read_set)
 {
     struct pl_remote_reads *reads = reads_of(prefetch);
@@ -335,5 +375,5 @@ void pl_prefetch_end(struct pl_prefetch *prefetch, const struct pl_read_set *rea
     if (!reads->has_failed)
         score_rounds(prefetch, reads, real_work);
     if (prefetch->call->plan.commit->wait != NULL && prefetch->call->plan.commit->wait->is_wanted)
-        pl_remote_reads_clear(reads); /* the next run must see what the call has waited for */
+        clear_for_wait(prefetch, pl_buf_view(&read_set->entries));
 }

@@ -6,8 +6,10 @@
 #include "engine/records/ownership.h"
 #include "engine/shard/fetches.h"
 #include "engine/shard/internal.h"
+#include "model/live_read.h"
 #include "node/procedure/call.h"
 #include "node/worker/prefetch.h"
+#include "node/worker/relay.h"
 
 #include "cross_group_rig.h"
 #include "test.h"
@@ -192,6 +194,37 @@ static void one_message_fetches_an_item_and_a_query(void)
     CHECK(answer() != NULL && answer()->bytes.len > 0 && !scout(GET QUERY));
 }
 
+/* Fetch the item for a live read, and end its real run with a wait. */
+static void park_live_read(bool reads_other_item_first)
+{
+    static struct pl_relay relay;
+    struct pl_wait wait = { .is_wanted = true };
+    struct pl_read_set set = { 0 };
+
+    begin();
+    f.options.relay = &relay;
+    pl_live_read_set_seen(&f.call, pl_str(""));
+    rig_require(scout(GET) && fetch() == 1);
+    if (reads_other_item_first)
+        pl_read_set_add_item(
+            &set, &(struct pl_place){ pl_str("the key of an item of this group"), pl_str("") }, NULL);
+    pl_read_set_add_item(&set, &reads()->last->place, answer());
+    f.call.plan.commit->wait = &wait;
+    pl_prefetch_end(&f.prefetch, &set);
+    f.call.plan.commit->wait = NULL;
+    pl_read_set_deinit(&set);
+}
+
+static void a_woken_live_read_fetches_its_first_items_without_scouting(void)
+{
+    for (unsigned is_second = 0; is_second <= 1; is_second++) {
+        park_live_read(is_second);
+        CHECK(answer() == NULL);
+        CHECK(scout(GET) && fetch() == 1 && answer() != NULL);
+        CHECK(f.counts.scouting_runs == 1 + is_second);
+    }
+}
+
 static void a_guess_is_no_answer(void)
 {
     static const char lua[] = "if " GET "then " QUERY "end";
@@ -364,6 +397,7 @@ static void an_answer_beyond_the_limit_of_the_node_is_dropped(void)
 int main(void)
 {
     RUN(one_message_fetches_an_item_and_a_query);
+    RUN(a_woken_live_read_fetches_its_first_items_without_scouting);
     RUN(a_guess_is_no_answer);
     RUN(what_a_scouting_run_prints_or_returns_is_not_in_the_reply);
     RUN(a_scouting_run_ends_with_its_budget);
