@@ -95,7 +95,10 @@ local function expect_compressed()
   for name, node in pairs(nodes) do
     local client <close> = line_client.connect(node.address)
     assert(stores.is_sound(client))
-    assert(stores.stat(client, "compression_ratio") >= 2, name)
+    eventually(name .. " has compressed", function() -- A follower makes its checkpoint in its own time.
+      local ratio = stores.stat(client, "compression_ratio")
+      return ratio >= 2, ratio
+    end)
   end
 end
 
