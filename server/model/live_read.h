@@ -6,14 +6,14 @@
 
 /**
  * A *live read* is a CALL that may not write, and that waits while its result is the one that its client has seen.
- * Its `reply.result` is an *update*, whose version is a hash of the rest:
+ * Its `reply.result` is an *update*, whose version begins with a hash of the rest:
  *
  *     {"version":..,"result":..}    {"version":..,"refusal":{"message":..,"code":..,"data":..}}    {"version":..}
  *
  * Like a call's wait, it travels in fields of `asked.walk`. An older release refuses `looks_ahead` in a CALL, so it never
  * runs a live read as a plain call.
  */
-enum { PL_LIVE_VERSION_BYTES_MAX = 64 };
+enum { PL_LIVE_HASH_DIGITS = 32, PL_LIVE_VERSION_BYTES_MAX = 64 };
 
 static inline bool pl_call_is_live(const struct pl_operation *op)
 {
@@ -24,6 +24,14 @@ static inline bool pl_call_is_live(const struct pl_operation *op)
 static inline struct pl_bytes pl_live_read_seen(const struct pl_operation *call)
 {
     return call->asked.walk.index_name;
+}
+
+/** The part of that version which says whether a result is new. */
+static inline struct pl_bytes pl_live_read_seen_hash(const struct pl_operation *call)
+{
+    struct pl_bytes seen = pl_live_read_seen(call);
+
+    return seen.len > PL_LIVE_HASH_DIGITS ? pl_bytes(seen.data, PL_LIVE_HASH_DIGITS) : seen;
 }
 
 /** Make the call a live read. `seen` must be UTF-8, and live as long as the call. */

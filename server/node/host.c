@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/host.h"
 
+#include "engine/shard/catalog_state.h"
 #include "engine/shard/modules.h"
 #include "node/discarded.h"
 #include "node/internal.h"
@@ -41,6 +42,15 @@ static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
         (void)pl_host_start_triggers(host); /* the next turn tries again */
 }
 
+static void follow_procedures(struct pl_host *host, struct pl_shard *shard)
+{
+    bool has_modules = pl_shard_has_modules(shard);
+
+    pl_procedures_await_modules(host->procedures, !has_modules);
+    if (has_modules && pl_shard_catalog_is_applied(shard) && pl_shard_tables_are_taken(shard))
+        pl_procedures_set_catalog_version(host->procedures, pl_shard_catalog(shard)->tables->catalog_version);
+}
+
 static void tables_changed(void *state, const struct pl_tables *before, const struct pl_tables *after)
 {
     struct pl_host *host = state;
@@ -69,7 +79,7 @@ static void shard_turned(void *state, struct pl_shard *shard)
     if (!host->node->options.no_background_work)
         pl_loader_turn(&host->loader, shard);
     if (host->group != PL_META_GROUP) /* that one leads only with its modules */
-        pl_procedures_await_modules(host->procedures, !pl_shard_has_modules(shard));
+        follow_procedures(host, shard);
     if (host->group != PL_META_GROUP && host->triggers != NULL)
         follow_triggers(host, shard);
     if (atomic_load(&host->node->routing.is_ring))

@@ -170,6 +170,9 @@ static uint16_t predict_partition(const struct pl_leg *leg)
 
     if (leg->refusals == 0 && pl_live_read_target(leg->op) != 0)
         return (uint16_t)(pl_live_read_target(leg->op) - 1);
+    /* Only the meta group accepts every version that a subscriber may have (node/procedure/live_read.h). */
+    if (leg->refusals % 2 == 1 && pl_call_is_live(leg->op) && has_leader(loop, PL_META_GROUP))
+        return 0;
     if (leg->refusals > 0 || loop->key_predictor == NULL ||
         !pl_key_predictor_predict(loop->key_predictor, leg->op, &hash))
         return choose_partition(leg);

@@ -443,7 +443,7 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
 static struct pl_digest signature_of(const struct pl_wait *wait, struct pl_bytes reads, uint64_t seed)
 {
     const struct pl_asked *asked = &wait->call->asked;
-    struct pl_bytes seen = pl_live_read_seen(wait->call);
+    struct pl_bytes seen = pl_live_read_seen_hash(wait->call);
     XXH128_hash_t parts[] = { XXH3_128bits_withSeed(asked->procedure.data, asked->procedure.len, seed),
                               XXH3_128bits_withSeed(asked->item.bytes.data, asked->item.bytes.len, seed),
                               XXH3_128bits_withSeed(reads.data, reads.len, seed),

@@ -8,10 +8,7 @@
 #include <stdio.h>
 #include <xxhash.h>
 
-enum {
-    VERSION_DIGITS = 32,
-    RESTLESS_RUNS = 10, /* so many new results in a row from the same data cause a warning */
-};
+enum { RESTLESS_RUNS = 10 }; /* so many new results in a row from the same data cause a warning */
 
 /* What a run has answered. All are views. */
 struct answer {
@@ -19,6 +16,19 @@ struct answer {
     struct pl_bytes message; /* of a refusal */
     struct pl_bytes encoded; /* the result, or the details of a refusal. May be empty */
 };
+
+uint64_t pl_live_read_seen_catalog(const struct pl_operation *call)
+{
+    struct pl_bytes seen = pl_live_read_seen(call);
+    uint64_t number = 0;
+
+    for (size_t i = PL_LIVE_HASH_DIGITS; i < seen.len; i++) {
+        if (seen.data[i] < '0' || seen.data[i] > '9' || number >= UINT64_MAX / 10)
+            return 0;
+        number = 10 * number + (uint64_t)(seen.data[i] - '0');
+    }
+    return number;
+}
 
 bool pl_live_read_schedule(void *state, int64_t until_ms)
 {
@@ -85,7 +95,7 @@ static void add_answer(struct pl_builder *b, const struct answer *answer)
 }
 
 /* `answer` is NULL if the client has it already. */
-static int set_update(struct pl_operation *op, const char *version, const struct answer *answer,
+static int set_update(struct pl_operation *op, struct pl_bytes version, const struct answer *answer,
                       struct pl_reason *why)
 {
     struct pl_buf bytes = { 0 };
@@ -98,7 +108,7 @@ static int set_update(struct pl_operation *op, const char *version, const struct
     if (answer != NULL)
         add_answer(&b, answer);
     pl_builder_name(&b, pl_str("version"));
-    pl_builder_string(&b, pl_str(version));
+    pl_builder_string(&b, version);
     pl_builder_end(&b);
     why->text[0] = '\0';
     rc = pl_builder_finish_value(&b, &update, why);
@@ -113,7 +123,7 @@ int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, str
 {
     const struct pl_wait *wait = runner->options.wait;
     struct answer answer = { .is_refusal = rc == PL_EREJECTED, .encoded = result };
-    char version[VERSION_DIGITS + 1];
+    char version[PL_LIVE_VERSION_BYTES_MAX + 1];
     struct pl_item details;
     XXH128_hash_t hash;
 
@@ -123,14 +133,16 @@ int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, str
         answer.message = pl_str(pl_reason_text(why, rc));
         answer.encoded = pl_reason_details(why, rc, &details) ? details.bytes : pl_str("");
     }
-    /* The encoding is canonical, so all nodes give equal results the same version. */
+    /* The encoding is canonical, so all nodes give equal results the same hash. */
     hash = XXH3_128bits_withSeed(answer.encoded.data, answer.encoded.len,
                                  hash_after(answer.is_refusal, answer.message));
-    snprintf(version, sizeof version, "%016" PRIx64 "%016" PRIx64, hash.high64, hash.low64);
+    /* Outside a ring the catalog version is 0, for which "%.0" prints nothing. */
+    snprintf(version, sizeof version, "%016" PRIx64 "%016" PRIx64 "%.0" PRIu64, hash.high64, hash.low64,
+             runner->executor->tables(runner->executor)->catalog_version);
     warn_if_restless(op, runner, hash.low64);
-    if (!pl_bytes_equal(pl_live_read_seen(op), pl_str(version)))
-        return set_update(op, version, &answer, why);
+    if (!pl_bytes_equal(pl_live_read_seen_hash(op), pl_bytes(version, PL_LIVE_HASH_DIGITS)))
+        return set_update(op, pl_str(version), &answer, why);
     if (wait != NULL && pl_runner_wait(runner, wait->until_ms))
         return PL_EINPROGRESS;
-    return set_update(op, version, NULL, why);
+    return set_update(op, pl_live_read_seen(op), NULL, why);
 }

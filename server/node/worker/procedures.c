@@ -5,6 +5,7 @@
 #include "engine/execute/call_queue.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
+#include "node/procedure/live_read.h"
 #include "node/procedure/migrated.h"
 #include "node/worker/direct.h"
 #include "node/worker/worker_relay.h"
@@ -28,6 +29,7 @@ struct pl_procedures {
     struct pl_procedure_counts *counts;
     struct pl_eval_options eval;
     atomic_bool awaits_modules;
+    _Atomic uint64_t catalog_version;
     uint32_t worker_count;
     struct pl_prefetch_scores scores;
     struct pl_direct
@@ -104,6 +106,11 @@ void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scr
 void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits)
 {
     atomic_store(&procedures->awaits_modules, awaits);
+}
+
+void pl_procedures_set_catalog_version(struct pl_procedures *procedures, uint64_t version)
+{
+    atomic_store_explicit(&procedures->catalog_version, version, memory_order_release);
 }
 
 /* ---- the workers ------------------------------------------------------------------------------------ */
@@ -334,6 +341,12 @@ static int allow_wait(struct pl_procedures *procedures, struct pl_operation *op)
     return rc;
 }
 
+static bool is_behind_subscriber(const struct pl_procedures *procedures, const struct pl_operation *op)
+{
+    return pl_call_is_live(op) && procedures->pool.options.attachments->replica->group != PL_META_GROUP &&
+           atomic_load(&procedures->catalog_version) < pl_live_read_seen_catalog(op);
+}
+
 /* A refused call would be sent again as it is, and so would begin its whole wait again. */
 static int interrupt_if_refused(struct pl_operation *op, int rc)
 {
@@ -354,6 +367,8 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
     if (is_new) {
         atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
+        if (rc == 0 && is_behind_subscriber(procedures, op))
+            rc = PL_EMOVED;
         if (rc == 0 && pl_call_wait_ms(op) > 0)
             rc = allow_wait(procedures, op);
     } else if (rc == PL_ECONFLICT) {

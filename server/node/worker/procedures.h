@@ -37,6 +37,12 @@ void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scr
 void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits);
 
 /**
+ * The workers have the modules and tables of this catalog version. Outside the meta group, a live read that has seen a later one
+ * gets PL_EMOVED (node/procedure/live_read.h). Any thread.
+ */
+void pl_procedures_set_catalog_version(struct pl_procedures *procedures, uint64_t version);
+
+/**
  * Take a new CALL, or one that has come back with an error. False: it will come back through pl_attachment_return().
  * True: it has its final error, or else it is new, and the caller must submit it to the shard. Any thread.
  */

@@ -5,6 +5,7 @@ local line_client = require "line_client"
 local perilune = require "perilune"
 local ring = require "ring"
 local scratch = require "scratch"
+local server = require "server"
 local socket = require "socket"
 
 local NODES, PARTITIONS, GROUPS, USERS = 6, 8, 3, 12
@@ -16,12 +17,14 @@ local TRANSIENT = { NotLeaderException = true, ServiceUnavailable = true, Transa
 -- `bump` keeps a user's N equal to that of the first post in the user's room. No node can predict the room of `feed`.
 local function modules(release, migrations)
   return { ["users.lua"] = 'return { table = "Users", partition_key = "Id:N" }', ["posts.lua"] = ([[
+    local RELEASE = %d
     local function view(db, room, user)
       local posts = db:query_page("Posts", { Room = room }).items
       return { n = posts[1].N, user_n = user and user.N, name = user and user.Name, count = #posts,
-        shape = posts[1].Shape, release = %d }
+        shape = posts[1].Shape, release = RELEASE }
     end
     return { table = "Posts", partition_key = "Room:N", sort_key = "No:N", ttl = "Ends", migrations = %s, procedures = {
+      release = function() return RELEASE end,
       room = function(db, args) return view(db, args.id * 37) end,
       feed = function(db, args)
         local user = db:get("Users", { Id = args.id })
@@ -138,6 +141,22 @@ local function reload(...)
   cluster.wait_until("the modules are reloaded", function() return db:reload() end)
 end
 
+local function update_of(line)
+  return perilune.json.decode((assert(line:match "^OK (.*)", line)))
+end
+
+--- The leader of g0, and another node that leads a group. Each runs a call without reads by itself.
+local function two_leaders()
+  local first, other
+  cluster.wait_until("two nodes lead", function()
+    local groups = cluster.ask("n1", "RING").groups
+    first, other = nodes[groups[1].leader], nodes[groups[2].leader]
+    if other == first then other = nodes[groups[3].leader] end
+    return first and other and first ~= other
+  end)
+  return first, other
+end
+
 describe(("live reads on six nodes (PL_SEED=%d) #direct"):format(SEED), function()
   lazy_setup(function()
     math.randomseed(SEED)
@@ -183,6 +202,38 @@ describe(("live reads on six nodes (PL_SEED=%d) #direct"):format(SEED), function
     await_parked()
     for id = 1, USERS do assert(db:update("Users", { Id = id }, { set = { Name = "new" } })) end
     await_all("the name", function(result, subscriber) return subscriber.name == "room" or result.name == "new" end)
+  end)
+
+  it("get no result of old modules from a group that is late for a reload", function()
+    for round, release in ipairs { 3, 4, 3, 4, 3, 1 } do
+      local first, late = two_leaders()
+      local admin <close> = line_client.connect(first.address)
+      local at_first <close> = line_client.connect(first.address)
+      local at_late <close> = line_client.connect(late.address)
+      local update = update_of(at_late:ask 'CALL release SEEN ""')
+      scratch.write_scripts(scripts, modules(release))
+      server.execute("kill -STOP " .. late.pid)
+      local is_sent, problem = pcall(function()
+        admin:send "RELOAD"
+        update = update_of(at_first:ask('CALL release SEEN "%s" WAIT 20000', update.version))
+        at_late:send('CALL release SEEN "%s" WAIT %d', update.version, round % 2 * 50)
+      end)
+      server.execute("kill -CONT " .. late.pid)
+      assert(is_sent, problem)
+      assert.are.equal(release, update.result)
+      assert.are.same({ version = update.version }, update_of(at_late:reply()))
+      assert.matches("^OK", admin:reply())
+    end
+  end)
+
+  it("go on from a version of later modules, as after a restore", function()
+    for _, node in pairs(nodes) do
+      local client <close> = line_client.connect(node.address)
+      local now = update_of(client:ask 'CALL room {"id":1} SEEN ""')
+      local same = now.version:sub(1, 32) .. "999999"
+      assert.are.same({ version = same }, update_of(client:ask('CALL room {"id":1} SEEN "%s" WAIT 50', same)))
+      assert.are.same(now.result, update_of(client:ask('CALL room {"id":1} SEEN "%s"', ("9"):rep(38))).result)
+    end
   end)
 
   it("keep their order under kills and moves, and are woken afterwards", function()
