@@ -174,7 +174,7 @@ function programs.generate(id)
   return {
     [("p%d.lua"):format(id)] = MODULE:gsub("%$(%u+)",
       { ID = id, BODY = body, LOCALS = table.concat(locals, "\n"), OTHER = trait.other or "1",
-        EDITION = one_of { "", "edition = 2027," } }),
+        EDITION = id % 2 == 0 and "edition = 2027," or "" }),
     [("lib/shared_%d.lua"):format(id)] = "return {}",
     [("lib/late_%d.lua"):format(id)] = "return {}",
   }
