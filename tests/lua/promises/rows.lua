@@ -121,6 +121,7 @@ end
 --- Write an item and delete it. The result is a time at which it existed.
 local function write_history(db, name, id)
   local function latest_ms() return db.here:must("DESCRIBE %s", name).recovery.latest_ms end
+  soon(function() assert.is_nil(db.here:must "STATS".clock_problem) end) -- Until then, the history has a gap.
   put(db, name, "history", id)
   local ms = latest_ms() + 50 -- the groups of a ring agree on the time only roughly
   soon(function() assert(latest_ms() > ms + 50) end)
