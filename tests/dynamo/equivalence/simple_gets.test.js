@@ -200,8 +200,8 @@ function writeModule(folder, more = "") {
   writeFileSync(join(folder.path, "tables", "mine.lua"), `return { table = "Migrated", partition_key = "p:S", ${more} }`);
 }
 
-/** The tests for one kind of server. `start` fills it. */
-function useDeployment(start) {
+/** A server for one suite. `start` fills it. */
+function useServer(start) {
   const world = {};
   before(async () => {
     const allowed = Object.keys(TABLES).filter((table) => table !== "Hidden");
@@ -215,6 +215,12 @@ function useDeployment(start) {
     await world.server?.stop();
     world.folder.remove();
   });
+  return world;
+}
+
+/** The tests for one kind of server. */
+function useDeployment(start) {
+  const world = useServer(start);
 
   it("give the same replies and counts on the line protocol", async () => {
     for (let seed = SEED; seed < SEED + ROUNDS; seed++) {
@@ -233,7 +239,6 @@ function useDeployment(start) {
       assert.ok(responses.filter((response) => response.includes('{"Item":')).length > 10);
     }
   });
-  return world;
 }
 
 async function filled(server, ...parts) {
@@ -255,7 +260,12 @@ async function restarted(flags, folder) {
 }
 
 describe("simple and general gets at one server", () => {
-  const world = useDeployment(restarted);
+  useDeployment(restarted);
+});
+
+// After the load of the generated gets, a server would note only a random sample for its hot keys.
+describe("simple and general gets at an idle server", () => {
+  const world = useServer(restarted);
   const ways = {
     "the line protocol": (client, table, count, path) => client.lines(Array(count).fill(`GET ${table} {"p":"a"}`), path),
     GetItem: (client, table, count, path) => client.getItems(Array(count).fill(`{"TableName":"${table}","Key":{"p":{"S":"a"}}}`), path),
