@@ -166,8 +166,12 @@ static int write_prepare(const struct pl_attempt *attempt, struct pl_prepare_mes
     return rc;
 }
 
-static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, struct pl_operation *op,
-                     uint32_t part)
+/*
+ * The own items were read with the writes that are still in flight. A validation leaves only when those are applied. Otherwise the
+ * other group could acknowledge a later write, and a get after that could still miss what this transaction has seen.
+ */
+static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, const struct pl_leader_turn *turn,
+                     struct pl_operation *op, uint32_t part)
 {
     struct pl_prepare_message prepare = {
         .attempt = attempt->id,
@@ -193,7 +197,8 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, stru
         return rc;
     }
     attempt->parts[part].state = PL_PART_SENT;
-    pl_rpc_queue_send(rpcs, attempt->parts[part].group, PL_MESSAGE_PREPARE, 0);
+    pl_rpc_queue_send(rpcs, attempt->parts[part].group, PL_MESSAGE_PREPARE,
+                      prepare.only_validates ? turn->newest_batch(turn) : 0);
     return 0;
 }
 
@@ -231,7 +236,7 @@ int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
     for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++)
         if ((first == NULL || part == first->part) && (attempt->parts[part].state == PL_PART_UNSENT ||
                                                        (again && attempt->parts[part].state == PL_PART_SENT)))
-            rc = send_part(attempt, rpcs, op, part);
+            rc = send_part(attempt, rpcs, turn, op, part);
     return rc;
 }
 

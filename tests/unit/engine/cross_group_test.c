@@ -764,6 +764,23 @@ static bool stops_own_readers(void)
     return pl_lock_table_may_block(coordinator.locks, pl_key_hash(transaction.children[0].plan.pk));
 }
 
+static void another_group_validates_only_when_the_own_reads_are_applied(void)
+{
+    begin_with_feature();
+    coordinator.is_stalled = true;
+    coordinator.batch++;
+    lock_pair(NULL, NULL);
+    for (int i = 0; i < 3; i++)
+        route(&coordinator);
+    CHECK(write_item("ADD V 1") == 0);
+    coordinator.is_stalled = false;
+    for (int i = 0; i < 3; i++) {
+        route(&coordinator);
+        route(&participant);
+    }
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == PL_ECANCELLED);
+}
+
 static void own_items_are_written_with_the_commit_record_at_its_time(void)
 {
     struct pl_history_walk walk;
@@ -947,6 +964,7 @@ int main(void)
     RUN(a_commit_is_not_older_than_the_writes_that_it_has_seen);
     RUN(a_transaction_from_before_the_history_has_no_record);
     RUN(a_restore_waits_only_for_the_locks_from_before_its_cut);
+    RUN(another_group_validates_only_when_the_own_reads_are_applied);
     RUN(own_items_are_written_with_the_commit_record_at_its_time);
     RUN(all_locks_last_until_a_commit_without_a_record_is_applied);
     RUN(a_move_or_a_new_catalog_ends_an_attempt_with_own_locks);
