@@ -362,9 +362,11 @@ static bool yield_to_compaction(struct pl_shard *shard, uint64_t now_ns)
 void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
+    bool is_paused =
+        pl_deadline_passed(now_ns, checkpointer->changed_ns, shard->options.checkpoint_interval_ms);
     int rc;
 
-    pl_state_release_some(shard->state);
+    pl_state_release_some(shard->state, is_paused ? 0 : shard->memory_limits.share_bytes);
     if (checkpointer->seen_changes != pl_shard_applied(shard)->changes) {
         checkpointer->seen_changes = pl_shard_applied(shard)->changes;
         checkpointer->changed_ns = now_ns;

@@ -68,6 +68,8 @@ struct pl_memtable {
     size_t moved;         /* the nodes of so many slots are in `larger` too */
     size_t count;
     struct chunk *chunks;
+    struct chunk *spares; /* huge chunks of earlier tables, which `size_bytes` does not count */
+    size_t spare_bytes;
     size_t used_bytes; /* of the newest chunk */
     size_t size_bytes; /* of all chunks and slots */
     uint64_t version;  /* of what is set now */
@@ -114,16 +116,39 @@ static struct pl_memtable_node *next_at(const struct pl_memtable_node *node, int
 
 /* ---- memory ----------------------------------------------------------------------------------------- */
 
+enum { HUGE_CHUNK_BYTES = PL_BLOCK_HUGE_BYTES - sizeof(struct chunk) };
+
+static void add_spare(struct pl_memtable *table, struct chunk *chunk)
+{
+    chunk->older = table->spares;
+    table->spares = chunk;
+    table->spare_bytes += PL_BLOCK_HUGE_BYTES;
+}
+
+static struct chunk *take_spare(struct pl_memtable *table)
+{
+    struct chunk *chunk = table->spares;
+
+    table->spares = chunk->older;
+    table->spare_bytes -= PL_BLOCK_HUGE_BYTES;
+    return chunk;
+}
+
 static struct chunk *grow(struct pl_memtable *table, size_t len)
 {
     size_t size = table->chunks == NULL                   ? FIRST_CHUNK_BYTES
                   : table->size_bytes < LARGE_TABLE_BYTES ? CHUNK_BYTES
-                                                          : PL_BLOCK_HUGE_BYTES - sizeof(struct chunk);
+                                                          : HUGE_CHUNK_BYTES;
     struct chunk *chunk;
 
     if (size < len)
         size = len;
-    chunk = pl_block_new(sizeof *chunk + size);
+    if (table->spares != NULL && size <= HUGE_CHUNK_BYTES) {
+        size = HUGE_CHUNK_BYTES;
+        chunk = take_spare(table);
+    } else {
+        chunk = pl_block_new(sizeof *chunk + size);
+    }
     if (chunk == NULL)
         return NULL;
     chunk->older = table->chunks;
@@ -279,9 +304,37 @@ void pl_memtable_unref(struct pl_memtable *table)
         return;
     free_slots(atomic_load_explicit(&table->slots, memory_order_relaxed));
     free(table->larger);
+    pl_memtable_limit_spares(table, 0);
     while (table->chunks != NULL)
         free_newest_chunk(table);
     free(table);
+}
+
+void pl_memtable_recycle(struct pl_memtable *table, struct pl_memtable *flushed, size_t spare_bytes_max)
+{
+    if (atomic_load_explicit(&flushed->references, memory_order_acquire) > 1)
+        return;
+    while (flushed->chunks != NULL && flushed->chunks->size_bytes == HUGE_CHUNK_BYTES &&
+           table->spare_bytes + PL_BLOCK_HUGE_BYTES <= spare_bytes_max) {
+        struct chunk *chunk = flushed->chunks;
+
+        flushed->chunks = chunk->older;
+        flushed->size_bytes -= chunk->size_bytes;
+        add_spare(table, chunk);
+    }
+}
+
+void pl_memtable_take_spares(struct pl_memtable *table, struct pl_memtable *from)
+{
+    while (from->spares != NULL)
+        add_spare(table, take_spare(from));
+}
+
+size_t pl_memtable_limit_spares(struct pl_memtable *table, size_t bytes_max)
+{
+    while (table->spares != NULL && table->spare_bytes > bytes_max)
+        pl_block_free(take_spare(table), PL_BLOCK_HUGE_BYTES);
+    return table->spare_bytes;
 }
 
 bool pl_memtable_free_some(struct pl_memtable *table, size_t bytes)

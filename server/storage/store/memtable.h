@@ -43,6 +43,16 @@ void pl_memtable_unref(struct pl_memtable *table); /* NULL is allowed; any threa
 bool pl_memtable_free_some(struct pl_memtable *table, size_t bytes);
 
 /**
+ * A table grows into its *spares* first, which are blocks of earlier tables, so that the kernel need not clear new pages. They do
+ * not count towards its size. This takes some from `flushed`, unless that still has readers. Afterwards `flushed` can only be freed.
+ * These three functions are for the writer.
+ */
+void pl_memtable_recycle(struct pl_memtable *table, struct pl_memtable *flushed, size_t spare_bytes_max);
+void pl_memtable_take_spares(struct pl_memtable *table, struct pl_memtable *from);
+/** Free the spares beyond `bytes_max`. Returns the size of those that are left. */
+size_t pl_memtable_limit_spares(struct pl_memtable *table, size_t bytes_max);
+
+/**
  * Set `key` or, with `tombstone`, delete it. Only the writer's thread. PL_ENOMEM changes nothing. `key` has
  * at most 65535 bytes.
  */

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #define DIRTY_BYTES_DEFAULT (UINT64_C(4) << 20)
+#define SPARE_BYTES_MAX     (UINT64_C(128) << 20)
 #define RELEASE_STEP_BYTES  (UINT64_C(32) << 20)
 
 struct pl_state {
@@ -23,6 +24,7 @@ struct pl_state {
     struct pl_memtable *active;
     struct pl_memtable *frozen;  /* NULL: none */
     struct pl_memtable *retired; /* flushed, and not yet freed; NULL: none */
+    size_t budget_bytes;         /* of the last pl_state_release_some() */
     size_t reserved_bytes;       /* that the active table had when the other was frozen */
     atomic_size_t flushed_count; /* of the frozen table's keys */
     bool is_flushed;             /* all of them: a second flush would add a second run */
@@ -154,6 +156,7 @@ int pl_state_freeze(struct pl_state *state)
     /* The store has no versions, so half a change must not get there. */
     PL_ASSERT(atomic_load_explicit(&state->published, memory_order_relaxed) == state->version);
     pl_memtable_set_version(fresh, state->version);
+    pl_memtable_take_spares(fresh, state->active);
     state->reserved_bytes = pl_memtable_size_bytes(fresh);
     state->is_flushed = false;
     state->progress = (struct pl_flush_progress){ 0 };
@@ -175,11 +178,20 @@ void pl_state_drop_frozen(struct pl_state *state)
     state->retired = state->frozen;
     state->frozen = NULL;
     pthread_mutex_unlock(&state->lock);
-    pl_state_release_some(state);
+    pl_state_release_some(state, state->budget_bytes);
 }
 
-void pl_state_release_some(struct pl_state *state)
+void pl_state_release_some(struct pl_state *state, size_t budget_bytes)
 {
+    size_t used_bytes = pl_state_active_bytes(state) + pl_state_frozen_bytes(state);
+    size_t spare_bytes_max = budget_bytes > used_bytes ? budget_bytes - used_bytes : 0;
+
+    if (spare_bytes_max > SPARE_BYTES_MAX)
+        spare_bytes_max = SPARE_BYTES_MAX;
+    state->budget_bytes = budget_bytes;
+    pl_memtable_limit_spares(state->active, spare_bytes_max);
+    if (state->retired != NULL)
+        pl_memtable_recycle(state->active, state->retired, spare_bytes_max);
     if (state->retired != NULL && pl_memtable_free_some(state->retired, RELEASE_STEP_BYTES))
         state->retired = NULL;
 }

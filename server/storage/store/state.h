@@ -86,7 +86,8 @@ bool pl_state_has_begun_flush(const struct pl_state *state);
 
 /** What was frozen is in the store. Its memory is released in steps: call pl_state_release_some() several times a second. */
 void pl_state_drop_frozen(struct pl_state *state);
-void pl_state_release_some(struct pl_state *state);
+/** Some is kept for later writes, as far as `budget_bytes` has room beside the active and the frozen table. */
+void pl_state_release_some(struct pl_state *state, size_t budget_bytes);
 
 /* ---- reading ---- */
 

@@ -417,8 +417,40 @@ static void a_large_table_is_freed_in_steps_after_its_last_reader(void)
     CHECK_MSG(steps >= 4 && steps <= 7, "%d", steps);
 }
 
+static void a_table_grows_into_the_blocks_of_a_flushed_one_that_has_no_readers(void)
+{
+    enum { SPARE_BYTES = 6 << 20, COUNT = 200 };
+    static const char old[100000] = "old", new[sizeof old] = "new";
+    struct pl_memtable *flushed = pl_memtable_new(1), *frozen = pl_memtable_new(1),
+                       *table = pl_memtable_new(1);
+    struct pl_memtable_entry entry;
+
+    for (uint32_t n = 0; n < COUNT; n++)
+        CHECK(pl_memtable_set(flushed, pl_bytes(&n, sizeof n), pl_bytes(old, sizeof old), false) == 0);
+    pl_memtable_recycle(frozen, pl_memtable_ref(flushed), SPARE_BYTES);
+    CHECK(pl_memtable_limit_spares(frozen, SIZE_MAX) == 0);
+    pl_memtable_unref(flushed);
+    pl_memtable_recycle(frozen, flushed, SPARE_BYTES);
+    CHECK(pl_memtable_free_some(flushed, SIZE_MAX));
+    pl_memtable_take_spares(table, frozen);
+    pl_memtable_unref(frozen);
+    CHECK(pl_memtable_limit_spares(table, SIZE_MAX) == SPARE_BYTES);
+    CHECK(pl_memtable_limit_spares(table, SPARE_BYTES - 1) == 4 << 20);
+    for (uint32_t n = 0; n < COUNT; n += 4)
+        CHECK(pl_memtable_set(table, pl_bytes(&n, sizeof n), pl_bytes(new, sizeof new), false) == 0);
+    CHECK(pl_memtable_limit_spares(table, SIZE_MAX) == 0);
+    for (uint32_t n = 0; n < COUNT; n++) {
+        struct pl_bytes key = pl_bytes(&n, sizeof n);
+
+        CHECK(pl_memtable_get(table, key, pl_memtable_hash(table, key), &entry) == (n % 4 == 0));
+        CHECK(n % 4 != 0 || pl_bytes_equal(entry.value, pl_bytes(new, sizeof new)));
+    }
+    pl_memtable_unref(table);
+}
+
 int main(void)
 {
+    RUN(a_table_grows_into_the_blocks_of_a_flushed_one_that_has_no_readers);
     RUN(a_large_table_is_freed_in_steps_after_its_last_reader);
     RUN(an_empty_table_has_no_place_to_stand_on);
     RUN(keys_stand_in_byte_order_a_prefix_first);
