@@ -133,7 +133,7 @@
     ENGINE(archive_keep_bytes, MEGABYTES, FOR_SERVERS, "archive-keep-mb", "0", 0, 1073741824, "MB",          \
            "journal that is kept for an archive that lags; 0 takes a quarter of the free disk space")        \
     ENGINE(is_held, CHOICE, FOR_SERVERS, "hold", "no", 0, 0, "no|yes",                                       \
-           "pause expiry, trimming, triggers and jobs, to inspect a restored database")                      \
+           "pause expiry, trimming, triggers, jobs and migrations, to inspect a restored database")          \
     ENGINE(vector_memory_bytes, MEGABYTES, FOR_SERVERS, "vector-memory-mb", "0", 0, 1048576, "MB",           \
            "memory for cached parts of vector indexes; 0 takes an eighth of what is available", INT64_MAX)   \
     ENGINE(compress, CHOICE, FOR_SERVERS, "compress", "off", 0, 0, "off|on",                                 \
