@@ -189,6 +189,7 @@ struct pl_asked {
         bool unvalidated; /* in a function transaction: the read does not join the read set */
         bool
             shows_duplicate; /* PUT, UPDATE, CALL: the sender wants `reply.duplicate`. Older nodes ignore it */
+        bool expects_refusal; /* set after a function's write was refused: it has `on_failure` */
     };
     /* Reads that are sent to another group. The first two apply to consistent reads in any case. */
     bool needs_lease;     /* only the leader may answer */

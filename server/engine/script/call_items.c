@@ -33,7 +33,7 @@ static int fail_write(lua_State *L, struct pl_call *call, int options, int rc)
     if (!pl_options_handle_refusal(L, options))
         pl_call_refused(L, call, rc);
     else if (rc == PL_EREJECTED)
-        call->op->asked.shows_duplicate = pl_options_have_on_failure(L, options); /* it expects a refusal */
+        call->op->asked.expects_refusal = pl_options_have_on_failure(L, options);
     return pl_call_fail_reply(L, call, rc);
 }
 

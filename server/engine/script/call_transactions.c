@@ -258,7 +258,7 @@ static int refuse(lua_State *L, struct pl_call *call, int rc)
     if (rc != PL_ECANCELLED)
         return pl_call_fail_reply(L, call, rc);
     for (uint32_t i = 0; i < call->op->child_count; i++)
-        call->op->children[i].asked.shows_duplicate = has_on_failure(L, i); /* it expects a refusal */
+        call->op->children[i].asked.expects_refusal = has_on_failure(L, i);
     call->engine->failed(L, call, rc);
     return push_cancellation(L, call);
 }

@@ -528,7 +528,7 @@ static void warn(const struct pl_runner *runner, const struct pl_operation *requ
     runner->options.warn(runner->options.state, message.text);
 }
 
-/* Whoever only asks for `returns` or `capacity` may not expect a refusal. `on_failure` sets `shows_duplicate`. */
+/* Whoever only asks for `returns` or `capacity` may not expect a refusal. */
 static void note_refusal(struct pl_runner *runner, const struct pl_operation *write, struct pl_call_site site)
 {
     /* Only its name and message, because the warning needs file and line however the write was refused. */
@@ -537,7 +537,7 @@ static void note_refusal(struct pl_runner *runner, const struct pl_operation *wr
                                   .reply.why = write->reply.why };
 
     if (runner->overlooked.text[0] == '\0' && write->asked.condition_text.len == 0 &&
-        write->asked.condition_name.len == 0 && !write->asked.shows_duplicate)
+        write->asked.condition_name.len == 0 && !write->asked.expects_refusal)
         pl_commit_explain(&named, site, PL_EREJECTED, &runner->overlooked);
 }
 
