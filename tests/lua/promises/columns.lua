@@ -187,6 +187,8 @@ add { name = "a migration", uses = "RELOAD",
 
 --- Drop all tables in both regions, as the manual says. DROP must respect `deletion_protection`.
 local function drop_tables(db)
+  -- Without its module, the other region could not take the last writes, and the table would never finish leaving.
+  db:run("region wait GlobalOrders --connect %s", db.here.address)
   db:reload {}
   for _, name in ipairs { "Staff", "AttachedStaff" } do db.here:refuses("protect", "DROP %s", name) end
   db.here:must 'ALTER AttachedStaff {"deletion_protection":false}'

@@ -121,7 +121,6 @@ end
 --- Write an item and delete it. The result is a time at which it existed.
 local function write_history(db, name, id)
   local function latest_ms() return db.here:must("DESCRIBE %s", name).recovery.latest_ms end
-  soon(function() assert.is_nil(db.here:must "STATS".clock_problem) end) -- Until then, the history has a gap.
   put(db, name, "history", id)
   local ms = latest_ms() + 50 -- the groups of a ring agree on the time only roughly
   soon(function() assert(latest_ms() > ms + 50) end)
@@ -129,7 +128,11 @@ local function write_history(db, name, id)
   return ms
 end
 
+--- If the clock jumps just after a rejoin, the history's gap lasts until the server next looks at its clock. It does
+--- so twice a second, and the test has just moved the clock.
 add("recovery_days", function(db, name)
+  local looked_at = db:now() + 2
+  soon(function() assert(db:now() >= looked_at) end)
   same({ Org = "history", Id = "now" }, item_at(db, name, "now", write_history(db, name, "now")))
 end)
 
