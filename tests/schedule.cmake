@@ -89,7 +89,7 @@ pl_schedule(lua/scripts/trigger_once_spec lua/ring/ring_acknowledged_spec GROUPS
 pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 270)
 pl_schedule(lua/server/platform_spec GROUPS long sanitized SECONDS 15)
 pl_schedule(dynamo/cluster/browser_chat dynamo/cluster/browser_site SECONDS 40) # too long for CI, which has no browser
-pl_schedule(dynamo/packages/install GROUPS long SECONDS 15) # too long for CI, which has no pip
+pl_schedule(dynamo/packages/install GROUPS long SECONDS 40) # too long for CI, which has no pip
 pl_schedule(dynamo/packages/ring GROUPS long WEIGHT 10 SECONDS 90 IN_MEMORY)
 pl_schedule(dynamo/cluster/own_writes WEIGHT 4 SECONDS 60)
 pl_schedule(dynamo/cluster/waiting_workers WEIGHT 8 SECONDS 90)

@@ -26,7 +26,10 @@ async function startDatabase(t) {
 /** @param {import("node:test").TestContext} t */
 async function startChat(t) {
   const db = await startDatabase(t), server = createChatServer(db).listen(0, "127.0.0.1");
-  t.after(() => server.close().closeAllConnections());
+  t.after(() => {
+    server.close();
+    server.closeAllConnections();
+  });
   await once(server, "listening");
   const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
   /** @param {object} message */

@@ -48,6 +48,6 @@ export async function startStage() {
     response.on("close", () => outgoing.destroy());
   }).listen(0, "127.0.0.1");
   await once(proxy, "listening");
-  const stop = () => (proxy.close().closeAllConnections(), server.stop());
+  const stop = () => (proxy.close(), proxy.closeAllConnections(), server.stop());
   return { server, counts, stop, proxy: `http://127.0.0.1:${proxy.address().port}` };
 }
