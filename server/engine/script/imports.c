@@ -246,6 +246,13 @@ static bool adds_to_library(const struct window *w)
            pl_bytes_equal(next.after[2], w->token); /* table.unpack = table.unpack or unpack */
 }
 
+/* The token names a standard library, which looks empty in 0.4.0. */
+static bool iterates_over_library(const struct window *w)
+{
+    return pl_source_is_among(w->before[1], " next pairs ") && is(w->before[0], "(") &&
+           pl_source_is_among(w->after[0], " ) , ");
+}
+
 /* A module may call a variable or parameter of its own `table` or `os`. */
 static bool hides_library(const struct window *w, bool is_in_parameters)
 {
@@ -275,8 +282,9 @@ bool pl_imports_need_definitions_4(struct pl_bytes text)
             add_name(&aliases, w.before[1]);
         if (hides_library(&w, is_in_head && pl_source_is_among(w.before[0], " ( , ")))
             add_name(&hidden, w.token);
-        else if (reads_variable(&w) && (adds_to_library(&w) || is(member_at(w.after), "difftime") ||
-                                        (is(w.before[1], "rawset") && is(w.after[0], ","))))
+        else if (reads_variable(&w) &&
+                 (adds_to_library(&w) || iterates_over_library(&w) || is(member_at(w.after), "difftime") ||
+                  (is(w.before[1], "rawset") && is(w.after[0], ","))))
             return true;
     }
     return packs_strings(text);

@@ -23,7 +23,7 @@ struct pl_imports {
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state);
 
-/** True if `text` packs strings, adds to a standard library, or uses another part of Lua that 0.4.0 refuses. */
+/** True if `text` packs strings, extends or iterates over a standard library, or uses other Lua that 0.4.0 lacks. */
 bool pl_imports_need_definitions_4(struct pl_bytes text);
 
 /** True for the name of one of Lua's own libraries that scripts have. */

@@ -2,6 +2,7 @@
 #include "engine/script/proxy.h"
 
 #include "engine/script/additions.h"
+#include "engine/script/sandbox.h"
 #include "engine/script/variables.h"
 
 #include <lauxlib.h>
@@ -50,6 +51,7 @@ static int assign(lua_State *L)
                           lua_tostring(L, KEY));
     pl_variables_push_additions(L);
     pl_additions_set(L, ADDITIONS, NAME, KEY);
+    pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     return 0;
 }
 
@@ -59,6 +61,8 @@ int pl_proxy_next(lua_State *L)
 
     lua_settop(L, KEY);
     push_library(L);
+    if (lua_toboolean(L, NAME))
+        pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     lua_pushvalue(L, KEY);
     if (lua_isnil(L, KEY) || lua_rawget(L, LIBRARY) != LUA_TNIL) {
         lua_pushvalue(L, KEY);

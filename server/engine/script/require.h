@@ -27,9 +27,6 @@ const struct pl_lua_files *pl_require_files(lua_State *L);
 const struct pl_lua_file *pl_require_running_file(lua_State *L);
 bool pl_require_is_running(lua_State *L, const struct pl_lua_file *file);
 
-/** True if a file of a rock has run in this state. Never raises. */
-bool pl_require_has_run_rock(lua_State *L);
-
 /** If `message` says that require() has not found a name, a view of that name. Otherwise it is empty. */
 struct pl_bytes pl_require_missing_name(const char *message);
 

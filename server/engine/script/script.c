@@ -335,8 +335,9 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
     if (script != NULL)
         script->outlet.log = log;
     rc = load(script, out, why);
-    if (rc == 0 && pl_require_has_run_rock(pl_sandbox_state(script->sandbox)))
-        script->files.needs_definitions_4 = true; /* the texts do not show every computed name */
+    /* The texts do not show computed names, or what a helper function does with a library. */
+    if (rc == 0 && (pl_sandbox_noted_features(script->sandbox) & PL_FEATURE_DEFINITIONS_4) != 0)
+        script->files.needs_definitions_4 = true;
     if (rc == 0)
         pl_zones_warn(script, &script->files, log);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)

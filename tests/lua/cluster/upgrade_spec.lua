@@ -329,6 +329,9 @@ describe("a cluster of the previous release #long", function()
     for _, prologue in ipairs { "local function _() require 'seven' end", "require('se' .. 'ven')",
       "do return { edition = 2027, procedures = {} } end", "local _ = { on_failure = 'RETURN' }",
       "local function _() perilune.refuse { code = 'c' } end",
+      "local function _() for _ in pairs(string) do end end",
+      "local function extend(library) library.trim = print end extend(string)",
+      "local function names(library) return next(library) end names(math)",
       "do return { procedures = { run = { result = 'N', run = function() end } } } end",
       "do return { procedures = { run = { args = { name = { type = 'S' } }, run = function() end } } } end",
       "require 'seven'" } do
