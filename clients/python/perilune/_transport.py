@@ -65,6 +65,14 @@ def _outcome_of(request: Request, endpoint: str, status: int, text: bytes) -> An
     return response_failure(endpoint, status, body)
 
 
+def _tls_context(ca: Authority, endpoints: Sequence[str]) -> ssl.SSLContext:
+    if isinstance(ca, ssl.SSLContext):
+        return ca
+    if ca is None and all(each.startswith("http://") for each in endpoints):
+        return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # loading the system's authorities would block the event loop
+    return ssl.create_default_context(cafile=ca)
+
+
 class Transport:
     def __init__(self, endpoints: str | Sequence[str], key: tuple[str, str] | None, ca: Authority,
                  timeout_s: float, attempt_timeout_s: float) -> None:
@@ -77,7 +85,7 @@ class Transport:
         self.timeout_s = _check_timeout("timeout", timeout_s)
         self._attempt_timeout_s = _check_timeout("attempt_timeout", attempt_timeout_s)
         self._key = key
-        self._tls = ca if isinstance(ca, ssl.SSLContext) else ssl.create_default_context(cafile=ca)
+        self._tls = _tls_context(ca, self.endpoints)
         self._session: aiohttp.ClientSession | None = None
         self._is_closed = False
 
