@@ -478,7 +478,7 @@ function database:transact(items, options) end
 ---Call a procedure. A repeated token returns the first result, and writes nothing.
 ---@param name string
 ---@param args? perilune.item
----@param options? { token?: string, wait_ms?: integer, on_failure?: "DUPLICATE" }  `wait_ms` is for `db:wait`
+---@param options? { token?: string, wait_ms?: integer, on_failure?: "RETURN"|"DUPLICATE" }  `wait_ms`: see `db:wait`
 ---@return any result  true if the procedure returned nothing; nil if it failed
 ---@return string? message
 ---@return string? code

@@ -34,6 +34,9 @@ int pl_signature_read(const struct pl_definition_reader *l, const struct pl_defi
                       const cJSON *procedure, struct pl_arena *arena, struct pl_declared_types *outline,
                       struct pl_signature *out);
 
+/** The type of a map's declared field, or NULL. */
+const struct pl_value_type *pl_value_type_field(const struct pl_value_type *map, struct pl_bytes name);
+
 /** Whether it has more than the outline shows. `signature` may be NULL. */
 static inline bool pl_signature_is_detailed(const struct pl_signature *signature)
 {

@@ -26,7 +26,7 @@ static int compare_bytes(const void *a, const void *b)
     return pl_bytes_compare(*(const struct pl_bytes *)a, *(const struct pl_bytes *)b);
 }
 
-static const struct pl_value_type *find_field(const struct pl_value_type *map, struct pl_bytes name)
+const struct pl_value_type *pl_value_type_field(const struct pl_value_type *map, struct pl_bytes name)
 {
     return map->field_count == 0
                ? NULL
@@ -142,7 +142,7 @@ static int check_map(struct walk *w, const struct path *path, const struct pl_va
     int rc = 0;
 
     for (struct pl_bytes rest = map; rc == 0 && pl_attribute_take(&rest, &inner.name, &value);) {
-        const struct pl_value_type *field = find_field(type, inner.name);
+        const struct pl_value_type *field = pl_value_type_field(type, inner.name);
 
         if (field != NULL || type->of != NULL)
             rc = check_value(w, &inner, field != NULL ? field : type->of, value);
@@ -205,7 +205,7 @@ static void rewrite_fields(const struct walk *w, const struct pl_value_type *typ
     struct pl_bytes name;
 
     while (pl_attribute_take(&map, &name, &value)) {
-        const struct pl_value_type *field = find_field(type, name);
+        const struct pl_value_type *field = pl_value_type_field(type, name);
 
         if (field != NULL && value.type == PL_TYPE_NULL && !w->is_result)
             continue;

@@ -352,7 +352,7 @@ static int call_or_eval(lua_State *L, bool is_eval)
         rc = pl_call_run(L, call);
     if (is_eval)
         pass_on_warnings(L, call->op->reply.text);
-    if (rc != 0 && rc != PL_EREJECTED)
+    if (rc != 0 && (rc != PL_EREJECTED || (pl_edition_is_on(L) && !pl_options_have_on_failure(L, 4))))
         pl_call_refused(L, call, rc);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);

@@ -74,6 +74,29 @@ static void find_checked_writes(const struct review *r, const struct pl_lua_file
     }
 }
 
+/* The scan stands at the name of a function that is called. */
+static bool passes_on_failure(struct pl_source_scan s)
+{
+    int depth = 0;
+
+    do {
+        if (!pl_source_scan_next(&s))
+            return false;
+        depth += pl_source_is_among(s.token, " ( ") - pl_source_is_among(s.token, " ) ");
+    } while (depth > 0 && !pl_source_is_among(s.token, " on_failure "));
+    return depth > 0;
+}
+
+static void find_calls(const struct review *r, const struct pl_lua_file *file)
+{
+    for (struct pl_source_scan s = pl_source_scan_begin(file->text); pl_source_scan_next(&s);)
+        if (pl_source_is_among(s.before, " : ") && pl_source_is_among(s.token, " call ") &&
+            !passes_on_failure(s))
+            warn(r, file, s.token.data,
+                 "if this call is refused, a job or webhook now fails: add on_failure = \"RETURN\" if it "
+                 "should go on");
+}
+
 /* The scan stands at the dot after `os`. A format that begins with "!" is in UTC already. */
 static bool uses_local_time(struct pl_source_scan s)
 {
@@ -100,8 +123,10 @@ static void review_file(const struct review *r, const struct pl_lua_file *file)
     if (file == NULL || file->is_rock || r->is_reviewed[file - r->of->files->all])
         return;
     r->is_reviewed[file - r->of->files->all] = true;
-    if (r->has_background_work)
+    if (r->has_background_work) {
         find_checked_writes(r, file);
+        find_calls(r, file);
+    }
     if (r->keeps_results)
         find_local_time(r, file);
     for (struct pl_bytes names = file->required_names, name; pl_lua_file_take_name(&names, &name);)

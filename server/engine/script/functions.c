@@ -37,8 +37,9 @@ struct call {
 
     struct pl_routine_call *routine;
     struct pl_declared_types declared_args;
-    bool has_strict_args; /* they are declared, in the edition */
-    struct pl_db *db;     /* a routine's first argument */
+    const struct pl_signature *signature; /* NULL: the routine has none */
+    bool has_strict_args;                 /* they are declared, in the edition */
+    struct pl_db *db;                     /* a routine's first argument */
 
     struct pl_arena *arena;
     struct pl_buf *buf;
@@ -720,6 +721,8 @@ static void forbid_undeclared_reads(lua_State *L, const struct call *call)
     rules->args = &call->declared_args;
     rules->args_table = lua_topointer(L, -1);
     pl_spelling_watch_arguments(L);
+    if (call->signature != NULL && call->signature->refines_args)
+        pl_spelling_watch_nested_arguments(L, &call->signature->args);
 }
 
 static int routine_body(lua_State *L)
@@ -813,6 +816,7 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          .function = routine->function,
                          .routine = arguments,
                          .declared_args = routine->args,
+                         .signature = routine->signature,
                          .has_strict_args = routine->args.all != NULL && has_edition(sandbox, routine),
                          .db = db,
                          .why = why };

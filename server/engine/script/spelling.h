@@ -6,6 +6,8 @@
 
 #include <lua.h>
 
+struct pl_value_type;
+
 /**
  * Reading an absent field is how a script tests for an optional one. It is a likely mistake only if a field with almost the same
  * name is present, and that causes a warning. These functions may raise.
@@ -14,7 +16,13 @@
 /** Watch the reads of the plain table on top of the stack, which has the arguments of a procedure. It also enforces pl_rules.args. */
 void pl_spelling_watch_arguments(lua_State *L);
 
-/** The same for an item. Does nothing outside of a sandbox. */
+/**
+ * The arguments on top of the stack are pl_rules.args_table, and have passed the check of `type`. Until this run ends, reading an
+ * undeclared field of a map inside them is an error.
+ */
+void pl_spelling_watch_nested_arguments(lua_State *L, const struct pl_value_type *type);
+
+/** Watch the reads of an item. Does nothing outside of a sandbox. */
 void pl_spelling_watch_item(lua_State *L);
 
 /** True if the value at `index` has the metatable of one of those. */

@@ -7,12 +7,17 @@ local server = require "server"
 local MODULES = {
   ["out.lua"] = 'return { table = "Out", partition_key = "Id:N" }',
   ["lib/guard.lua"] = 'return function(db) db:delete("Out", { Id = -1 }, { condition = "N = 1" }) end',
+  ["lib/calls.lua"] = [[return function(db)
+    db:call("try", { at = math.abs(1) })
+    db:call("try", { at = math.abs(1) }, { on_failure = "RETURN" })
+    db:call "try"
+  end]],
   ["notes.lua"] = [[return { table = "Notes", partition_key = "Id:N", sort_key = "No:N",
     indexes = { ByN = { partition_key = "N:N", project = function(note)
       if note.Odd then pcall(os.time) end
       return { N = note.No }
     end } } }]],
-  ["days.lua"] = [[local guard = require "lib.guard"
+  ["days.lua"] = [[local guard, _ = require "lib.guard", require "lib.calls"
     return { table = "Days", partition_key = "Id:N", stream = "new_image",
     indexes = { ByDay = { partition_key = "Day:S", version = 1, project = function(item)
       return { Day = os.date("%F", item.Id),
@@ -82,7 +87,7 @@ for _, kind in ipairs { "embedded", "server", "cluster" } do
       for _, warning in ipairs(report.warnings) do
         if warning.event:find "edition" then lines[#lines + 1] = warning.details:match "^%S+" end
       end
-      assert.are.same({ "days.lua:4:", "lib/guard.lua:1:" }, lines)
+      assert.are.same({ "days.lua:4:", "lib/guard.lua:1:", "lib/calls.lua:2:", "lib/calls.lua:4:" }, lines)
       assert(db:reload())
       deployment:await("the backlog is handled", function() return (db:get("Out", { Id = 0 }) or {}).N == 20 end)
       assert.are.equal(1, #db:dead_letters("Days/large").items)

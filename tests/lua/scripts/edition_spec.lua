@@ -222,6 +222,53 @@ describe("the edition", function()
     assert.are.equal(1, db:count "Items")
   end)
 
+  for _, case in ipairs {
+    { field = "edition = 2027,", options = "{}", error = "a.lua:2: not today" },
+    { field = "edition = 2027,", options = "{ " .. RETURN .. " }" },
+    { field = "", options = "{}" },
+  } do
+    it(("%s a job with %q at a refused call with %s"):format(case.error and "ends" or "continues", case.field,
+      case.options), function()
+      local db = open { ["items.lua"] = ITEMS, ["a.lua"] = ([[return { %s jobs = { work = { run = function(db)
+        local _, why = db:call("no", {}, %s)
+        db:put("Items", { Id = 1, Why = why })
+      end } }, procedures = { no = function() return nil, "not today" end } }]]):format(case.field, case.options) }
+      local _, why = db:run_job "work"
+      if case.error then has(case.error, why) else assert.is_nil(why) end
+      assert.are.same(not case.error and { Id = 1, Why = "not today" } or nil, db:get("Items", { Id = 1 }))
+    end)
+  end
+
+  it("refuses to read an undeclared field inside an argument, until the call ends", function()
+    local source = [[local day, kept = { type = "M", fields = { days = "N?" } }
+      return { %s procedures = { read = { args = { path = "L", one = day, list = { type = "L", of = day },
+        named = { type = "M", of = day }, deep = { type = "M", fields = { one = day } }, free = "M" },
+        run = function(_, args)
+          local value = args
+          for _, step in ipairs(args.path) do value = value[step] end
+          kept = args.one
+          return { value = value, raw = rawget(args.one, "dyas"), old = args.list[2] }
+        end }, later = function() return kept.dyas == nil end } }]]
+    local function read(db, ...)
+      return db:call("read", { path = { ... }, one = {}, list = { { days = 1 }, {} }, named = { a = {} },
+        deep = { one = {} }, free = {} })
+    end
+    local old, new, closures = open { ["a.lua"] = source:format "" },
+      open { ["a.lua"] = source:format "edition = 2027," }, open {}
+    assert(closures:define(load(source:format "edition = 2027,", "@a.lua")()))
+    for _, db in ipairs { new, closures } do
+      for _, path in ipairs { { "one" }, { "list", 1 }, { "list", 2 }, { "named", "a" }, { "deep", "one" } } do
+        table.insert(path, "days")
+        assert.are.same(assert(read(old, table.unpack(path))), read(db, table.unpack(path)))
+        path[#path] = "dyas"
+        assert(read(old, table.unpack(path)))
+        has("a.lua:6: the field dyas of an argument is not declared", select(2, read(db, table.unpack(path))))
+      end
+      for _, name in ipairs { "named", "free" } do assert(read(db, name, "dyas")) end
+      assert.is_true(db:call "later")
+    end
+  end)
+
   local function serve(zone, modules)
     local node = assert(server.start_with("TZ=" .. zone, scratch.directory() .. "/log", "--in-memory",
       "--scripts", scratch.scripts(modules)))
