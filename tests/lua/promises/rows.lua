@@ -499,9 +499,10 @@ end
 
 add("jobs", function(db, name) wait_for_ticks(db, name, 1) end)
 add("jobs.tick.cron", function(db, name) wait_for_ticks(db, name, 2) end, { instead = "0 0 29 2 *" })
+-- The clock has just jumped by a day. So even without its zone, the job runs once for the times that it has missed.
 add("jobs.zoned.zone", function(db, name)
   local before = runs(db, name, "zoned")
-  soon(function() assert(runs(db, name, "zoned") > before, "the job does not run") end)
+  soon(function() assert(runs(db, name, "zoned") > before + 1, "the job does not run") end)
 end)
 add("jobs.resting.paused", never_runs "resting")
 add("jobs.abroad.region", never_runs "abroad")
