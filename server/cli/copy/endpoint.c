@@ -263,7 +263,8 @@ static bool has_lost_connection(struct pl_copy_client *client)
     const struct pl_kept_sockets *kept = &client->http.kept;
     uint64_t before = client->socket_inode;
 
-    client->socket_inode = kept->count > 0 ? kept->each[kept->count - 1].inode : 0;
+    if (kept->count > 0)
+        client->socket_inode = kept->each[kept->count - 1].inode;
     return before != 0 && before != client->socket_inode;
 }
 

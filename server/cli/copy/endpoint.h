@@ -45,7 +45,7 @@ struct pl_copy_client {
     const char *operation; /* of the current call */
     struct pl_aws_client aws;
     struct pl_http_client http;
-    uint64_t socket_inode; /* of the connection that the last try has left open; 0: none */
+    uint64_t socket_inode; /* of the last connection that a try has left open; 0: none */
     struct pl_arena arena; /* emptied by each call */
     struct {
         struct pl_bytes name, json;

@@ -205,6 +205,14 @@ static CURLcode install_authorities(CURL *handle, void *ssl_context, void *state
                : CURLE_SSL_CACERT_BADFILE;
 }
 
+static int close_socket(void *state, curl_socket_t fd)
+{
+    struct pl_http_client *client = state;
+
+    pl_kept_sockets_remove(&client->kept, fd);
+    return close(fd) != 0;
+}
+
 static int prepare_connections(struct pl_http_client *client)
 {
     struct pl_authorities authorities = authorities_of(client);
@@ -328,6 +336,7 @@ static bool set_callbacks(struct pl_http_client *client)
     return SET(client, HEADERFUNCTION, receive_header) && SET(client, HEADERDATA, &client->headers) &&
            SET(client, WRITEFUNCTION, receive_body) && SET(client, WRITEDATA, client) &&
            SET(client, XFERINFOFUNCTION, poll_cancelled) && SET(client, XFERINFODATA, client) &&
+           SET(client, CLOSESOCKETFUNCTION, close_socket) && SET(client, CLOSESOCKETDATA, client) &&
            SET(client, NOPROGRESS, 0L);
 }
 

@@ -30,7 +30,7 @@ struct pl_http_sender {
     void *state;
 };
 
-/** Set the fields before `curl`, and zero the rest. The strings must outlive the client. */
+/** Set the fields before `curl`, and zero the rest. The strings must outlive the client, which must not move. */
 struct pl_http_client {
     const char *hosts;                   /* --script-hosts; NULL: none */
     const char *ca_file;                 /* --script-ca; NULL: the system's authorities only */

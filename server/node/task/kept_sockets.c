@@ -2,17 +2,9 @@
 #include "node/task/kept_sockets.h"
 
 #include <poll.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-
-static bool is_open(const struct pl_kept_socket *socket)
-{
-    struct stat status;
-
-    return fstat(socket->fd, &status) == 0 && S_ISSOCK(status.st_mode) && status.st_ino == socket->inode;
-}
 
 static void forget(struct pl_kept_sockets *kept, uint32_t index)
 {
@@ -30,28 +22,27 @@ void pl_kept_socket_retire(int fd)
         continue;
 }
 
-static void make_room(struct pl_kept_sockets *kept)
-{
-    for (uint32_t i = kept->count; i-- > 0;)
-        if (!is_open(&kept->each[i]))
-            forget(kept, i);
-    if (kept->count == PL_KEPT_SOCKETS_MAX) {
-        pl_kept_socket_retire(kept->each[0].fd);
-        forget(kept, 0);
-    }
-}
-
 void pl_kept_sockets_add(struct pl_kept_sockets *kept, int fd)
 {
     struct stat status;
 
+    for (uint32_t i = 0; i < kept->count; i++)
+        if (kept->each[i].fd == fd)
+            return;
     if (fstat(fd, &status) != 0)
         return;
-    for (uint32_t i = 0; i < kept->count; i++)
-        if (kept->each[i].fd == fd && kept->each[i].inode == status.st_ino)
-            return;
-    make_room(kept);
+    if (kept->count == PL_KEPT_SOCKETS_MAX) {
+        pl_kept_socket_retire(kept->each[0].fd);
+        forget(kept, 0);
+    }
     kept->each[kept->count++] = (struct pl_kept_socket){ .fd = fd, .inode = status.st_ino };
+}
+
+void pl_kept_sockets_remove(struct pl_kept_sockets *kept, int fd)
+{
+    for (uint32_t i = kept->count; i-- > 0;)
+        if (kept->each[i].fd == fd)
+            forget(kept, i);
 }
 
 /*
@@ -69,8 +60,7 @@ void pl_kept_sockets_retire_closed(struct pl_kept_sockets *kept)
     for (uint32_t i = kept->count; i-- > 0;) {
         if (polled[i].revents == 0)
             continue;
-        if (is_open(&kept->each[i]))
-            pl_kept_socket_retire(kept->each[i].fd);
+        pl_kept_socket_retire(kept->each[i].fd);
         forget(kept, i);
     }
 }

@@ -11,13 +11,13 @@
  * closing message of TLS is unread. But no version uses a socket that is at the end of its input. So a socket is
  * *retired*: shut down and emptied. It still belongs to libcurl, which closes it.
  *
- * Use the list only between requests, and on the client's thread. A zeroed list is empty.
+ * Use the list only on the client's thread, and retire sockets only between requests. A zeroed list is empty.
  */
 enum { PL_KEPT_SOCKETS_MAX = 8 }; /* libcurl keeps five */
 
 struct pl_kept_socket {
     int fd;
-    uint64_t inode; /* libcurl may have closed the socket, and `fd` may then belong to another file */
+    uint64_t inode; /* tells it from an earlier socket with the same `fd` */
 };
 
 struct pl_kept_sockets {
@@ -27,6 +27,9 @@ struct pl_kept_sockets {
 
 /** Watch the socket that a request has left open. If the list is full, its oldest socket is retired. */
 void pl_kept_sockets_add(struct pl_kept_sockets *kept, int fd);
+
+/** Call this before any socket of the client is closed, because another thread can then get its `fd`. */
+void pl_kept_sockets_remove(struct pl_kept_sockets *kept, int fd);
 
 /** Retire each socket on which the peer has sent anything since its last response. Never waits. */
 void pl_kept_sockets_retire_closed(struct pl_kept_sockets *kept);
