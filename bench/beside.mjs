@@ -83,7 +83,8 @@ async function compareLine() {
   }
   await compare("a lone client", (which) => loneRate(servers[which]));
   await Promise.all(servers.map((server) => server.stop()));
-  await compare("start of a full directory, us", (which) => startTime(which, options));
+  // Both get the same directory, because the time of a start depends on how much journal the last runs have left.
+  await compare("start of a full directory, us", (which) => startTime(which, data(1), options));
 }
 
 async function compareHttp() {
@@ -124,8 +125,8 @@ async function compareClusters() {
 }
 
 /** In microseconds. */
-async function startTime(which, options) {
-  const server = await startServer([which === 0 ? OURS : other], ["--data", data(which), ...options]);
+async function startTime(which, folder, options) {
+  const server = await startServer([which === 0 ? OURS : other], ["--data", folder, ...options]);
   await server.stop();
   return 1000 * server.startedMs;
 }
@@ -140,7 +141,7 @@ console.log(`${"".padEnd(30)}${"ratio".padStart(8)}${"from".padStart(8)}${"to".p
 clear();
 await compare("start of an empty one, us", (which) => {
   rmSync(data(which), { recursive: true, force: true });
-  return startTime(which, ["--scripts", "bench/tables"]);
+  return startTime(which, data(which), ["--scripts", "bench/tables"]);
 });
 clear();
 await compareLine();
