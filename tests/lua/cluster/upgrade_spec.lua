@@ -46,12 +46,13 @@ local MODULES_SINCE = {
     ["definitions-3"] = [[return { table = "Hooked", partition_key = "P:S", stream = "new_image",
       triggers = { mail = { lambda = "http://127.0.0.1:1/", paused = true, wait_for_handler = true } } }]],
   },
+  ["0.5.0"] = {
+    ["definitions-4"] = [[return { procedures = { size = function() return #string.pack("i4", 1) end } }]],
+  },
 }
 
 -- And those of the release in development.
-local UNRELEASED_MODULES = {
-  ["definitions-4"] = [[return { procedures = { size = function() return #string.pack("i4", 1) end } }]],
-}
+local UNRELEASED_MODULES = {}
 
 -- The modules that the previous release can run, and those of the first later release that has any.
 local SHARED_MODULES, LACKED_MODULES = {}, nil
