@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
-#include "engine/script/bind_db.h"
-#include "engine/script/bind_json.h"
-#include "engine/script/call.h"
-#include "engine/script/call_methods.h"
-#include "engine/script/diagnostics.h"
+#include "engine/script/db/bind_db.h"
+#include "engine/script/library/bind_json.h"
+#include "engine/script/db/call.h"
+#include "engine/script/db/call_methods.h"
+#include "engine/script/diagnostics/diagnostics.h"
 #include "injected.h"
 #include "model/call_wait.h"
 #include "tail.h"

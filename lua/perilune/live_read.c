@@ -3,9 +3,9 @@
 /* db:read and db:subscribe of an embedded database. */
 #include "database.h"
 
-#include "engine/script/bind_item.h"
-#include "engine/script/bind_value.h"
-#include "engine/script/call.h"
+#include "engine/script/db/call.h"
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_value.h"
 #include "model/live_read.h"
 
 #include <lauxlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
-#include "engine/script/call.h"
+#include "engine/script/db/call.h"
 
 #include <lauxlib.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
-#include "engine/script/library.h"
+#include "engine/script/library/library.h"
 
 #include <dlfcn.h>
 #include <lauxlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
-#include "engine/script/bind_copy.h"
+#include "engine/script/values/bind_copy.h"
 
 #include <lauxlib.h>
 

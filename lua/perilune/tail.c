@@ -2,8 +2,8 @@
 #include "tail.h"
 
 #include "database.h"
-#include "engine/script/bind_value.h"
-#include "engine/script/call.h"
+#include "engine/script/db/call.h"
+#include "engine/script/values/bind_value.h"
 
 #include <lauxlib.h>
 

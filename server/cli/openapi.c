@@ -2,7 +2,7 @@
 #include "cli/openapi.h"
 
 #include "cli/client/flag.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/script/script.h"
 #include "engine/script/settings.h"
 #include "model/signature.h"

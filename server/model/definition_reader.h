@@ -6,7 +6,7 @@
 #include "model/table.h"
 
 /**
- * What the files share that read a table's definition from JSON. engine/script/routine.c reads a job's fields with it.
+ * What the files share that read a table's definition from JSON. engine/script/modules/routine.c reads a job's fields with it.
  *
  *     table_json.c            the table, field by field
  *     definition_indexes.c    keys, throughput and indexes

@@ -120,7 +120,7 @@ static int take_function(const struct pl_definition_reader *l, const struct pl_d
     return pl_definition_check_function(l, &function, pl_json_get(json, function.name));
 }
 
-/* engine/script/module.c checks the URL, because a description has none. */
+/* engine/script/modules/module.c checks the URL, because a description has none. */
 static int take_lambda(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                        const cJSON *json, struct pl_trigger *trigger)
 {

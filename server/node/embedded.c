@@ -2,7 +2,7 @@
 #include "node/embedded.h"
 
 #include "base/folder.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/shard/backup.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"

@@ -2,7 +2,7 @@
 #include "node/exposition.h"
 
 #include "base/prometheus.h"
-#include "engine/script/sandbox.h"
+#include "engine/script/sandbox/sandbox.h"
 #include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/metrics.h"

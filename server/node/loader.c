@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/loader.h"
 
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "node/internal.h"
 
 /* ---- the thread ------------------------------------------------------------------------------------- */

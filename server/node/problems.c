@@ -2,7 +2,7 @@
 #include "node/problems.h"
 
 #include "base/text.h"
-#include "engine/script/log_recent.h"
+#include "engine/script/diagnostics/log_recent.h"
 #include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/owned.h"

@@ -2,7 +2,7 @@
 #include "node/reload_report.h"
 
 #include "base/feature.h"
-#include "engine/script/edition_review.h"
+#include "engine/script/diagnostics/edition_review.h"
 #include "engine/shard/index_changes.h"
 #include "engine/shard/modules.h"
 #include "model/json/writer.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/reload_trials.h"
 
-#include "engine/script/edition.h"
+#include "engine/script/diagnostics/edition.h"
 #include "engine/script/script_modules.h"
 #include "engine/shard/migrations.h"
 #include "model/json/tree.h"

@@ -2,7 +2,7 @@
 #ifndef PL_NODE_RELOAD_WARNINGS_H
 #define PL_NODE_RELOAD_WARNINGS_H
 
-#include "engine/script/log.h"
+#include "engine/script/diagnostics/log.h"
 
 /** Collects the warnings that a reload would log, for the reply of RELOAD CHECK. Begin with zeroes, and do not move it. */
 struct pl_reload_warnings {

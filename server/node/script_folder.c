@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/script_folder.h"
 
-#include "engine/script/imports.h"
-#include "engine/script/pack.h"
-#include "engine/script/require.h"
+#include "engine/script/modules/imports.h"
+#include "engine/script/modules/pack.h"
+#include "engine/script/modules/require.h"
 #include "engine/script/settings.h"
 
 #include <dirent.h>

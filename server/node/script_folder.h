@@ -5,7 +5,7 @@
 #include "base/error.h"
 
 /**
- * Pack (engine/script/pack.h) the `.lua` files of a `--scripts` directory. If one of them requires a file, those in its
+ * Pack (engine/script/modules/pack.h) the `.lua` files of a `--scripts` directory. If one of them requires a file, those in its
  * subdirectories are packed too, except for symbolic links that lead out of the directory. Names that begin with a
  * dot are ignored. Fails with PL_ECONFIG, PL_EIO or PL_ENOMEM.
  */

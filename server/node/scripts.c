@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/scripts.h"
 
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "model/json/tree.h"
 #include "model/signature.h"
 #include "node/internal.h"

@@ -8,7 +8,7 @@ struct pl_host;
 
 /** A set of Lua modules on its way into a node: read, loaded, and then switched to. Begin with zeroes. */
 struct pl_scripts {
-    struct pl_buf packed;     /* engine/script/pack.h */
+    struct pl_buf packed;     /* engine/script/modules/pack.h */
     struct pl_script *script; /* for the shard */
     struct pl_worker_scripts trigger_scripts, procedure_scripts;
     struct pl_task_modules task_modules;

@@ -4,7 +4,7 @@
  * with those of its catalog, and waits for a stream. It does not lead until the test lets time pass. Making a Lua state counts as
  * one allocation here: allocation_test fails each of its own.
  */
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "node/stream_reader.h"
 #include "rig.h"
 #include "test.h"

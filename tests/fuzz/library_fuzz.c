@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/library.h"
+#include "engine/script/library/library.h"
 
 #include <lauxlib.h>
 #include <lualib.h>

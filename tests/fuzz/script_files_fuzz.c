@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/files.h"
+#include "engine/script/modules/files.h"
 #include "engine/script/settings.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@ local syntax = require "perilune.client.syntax"
 
 local update = {}
 
--- server/engine/script/call_update.c writes the same expression for the embedded engine.
+-- server/engine/script/db/call_update.c writes the same expression for the embedded engine.
 local CLAUSES = { "set", "remove", "add", "delete" }
 local SIGNS = { set = "=", remove = "", add = " ", delete = " " }
 local ATTRIBUTES_MAX = 255

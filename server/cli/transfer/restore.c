@@ -5,7 +5,7 @@
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
 #include "engine/catalog/catalog.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/shard/heads.h"
 #include "engine/shard/index_changes.h"
 #include "storage/raft/state_transfer.h"

@@ -2,7 +2,7 @@
 #include "daemon/membership/module_watch.h"
 
 #include "daemon/membership/roll_call.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "node/script_poller.h"
 #include "node/scripts.h"
 

@@ -6,7 +6,7 @@
 #include "engine/execute/retry.h"
 #include "engine/records/change.h"
 #include "engine/records/stream.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "model/key.h"
 #include "model/tables_load.h"
 

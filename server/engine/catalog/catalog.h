@@ -20,7 +20,7 @@
  * them stops reading before it:
  *
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 00
- *     value   hash u64 ▸ the packed set (engine/script/pack.h)
+ *     value   hash u64 ▸ the packed set (engine/script/modules/pack.h)
  *
  * Behind it, with 01 in place of 00, lies the bookmark of a backfill. With 02 follows the catalog's version as a u64, once
  * a ring has had several groups (sync.h). Then come the builds of the indexes that have a version or a rebuild:

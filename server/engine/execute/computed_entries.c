@@ -2,9 +2,9 @@
 #include "engine/execute/computed_entries.h"
 
 #include "engine/execute/item_mistakes.h"
-#include "engine/script/bind_item.h"
-#include "engine/script/edition.h"
-#include "engine/script/sentence.h"
+#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/sentence.h"
+#include "engine/script/values/bind_item.h"
 #include "model/json/json.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data

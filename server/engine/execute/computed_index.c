@@ -3,7 +3,7 @@
 
 #include "engine/records/bucket.h"
 #include "engine/records/change.h"
-#include "engine/script/edition.h"
+#include "engine/script/diagnostics/edition.h"
 
 #define LIST_NAME pl_bytes("", 1)
 

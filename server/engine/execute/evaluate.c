@@ -16,7 +16,7 @@
 #include "engine/records/history.h"
 #include "engine/records/stream.h"
 #include "engine/records/version.h"
-#include "engine/script/sentence.h"
+#include "engine/script/diagnostics/sentence.h"
 #include "model/exceeded.h"
 #include "model/refusal.h"
 

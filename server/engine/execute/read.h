@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "engine/records/inflight.h"
-#include "engine/script/run_budget.h"
+#include "engine/script/sandbox/run_budget.h"
 #include "model/operation.h"
 #include "storage/store/state.h"
 

@@ -41,7 +41,7 @@ struct pl_remote_reads {
     bool follows_reset;     /* one of its scouting runs began with fresh variables */
     bool was_cut_short;     /* the last scouting run has used up its budget */
     uint8_t scouted_rounds; /* for so many rounds there was a scouting run, even if it found nothing */
-    uint64_t scouted_work;  /* the most that one scouting run has done (engine/script/run_budget.h) */
+    uint64_t scouted_work;  /* the most that one scouting run has done (engine/script/sandbox/run_budget.h) */
 
     /* While the shard fetches. */
     uint64_t id, since_ns;

@@ -3,7 +3,7 @@
 
 #include "engine/execute/computed_index.h"
 #include "engine/execute/unique.h"
-#include "engine/script/edition.h"
+#include "engine/script/diagnostics/edition.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 

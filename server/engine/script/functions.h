@@ -3,9 +3,9 @@
 #define PL_ENGINE_SCRIPT_FUNCTIONS_H
 
 #include "base/error.h"
-#include "engine/script/bind_db.h"
-#include "engine/script/routine.h"
-#include "engine/script/run_budget.h"
+#include "engine/script/db/bind_db.h"
+#include "engine/script/modules/routine.h"
+#include "engine/script/sandbox/run_budget.h"
 #include "model/item.h"
 
 #include <lua.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/program.h"
 
-#include "engine/script/bind_refusal.h"
-#include "engine/script/closure_hash.h"
-#include "engine/script/sentence.h"
+#include "engine/script/diagnostics/sentence.h"
+#include "engine/script/modules/closure_hash.h"
+#include "engine/script/values/bind_refusal.h"
 
 #include <lauxlib.h>
 #include <stdlib.h>

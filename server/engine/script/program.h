@@ -2,10 +2,10 @@
 #ifndef PL_ENGINE_SCRIPT_PROGRAM_H
 #define PL_ENGINE_SCRIPT_PROGRAM_H
 
-#include "engine/script/bind_db.h"
-#include "engine/script/diagnostics.h"
-#include "engine/script/edition.h"
-#include "engine/script/module.h"
+#include "engine/script/db/bind_db.h"
+#include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/edition.h"
+#include "engine/script/modules/module.h"
 
 /**
  * The Lua program that embeds a database, and the definitions that it has given to db:define. Their functions are

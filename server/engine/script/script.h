@@ -4,10 +4,10 @@
 
 #include "base/clock.h"
 #include "base/feature_set.h"
-#include "engine/script/files.h"
+#include "engine/script/diagnostics/log.h"
 #include "engine/script/functions.h"
-#include "engine/script/limits.h"
-#include "engine/script/log.h"
+#include "engine/script/modules/files.h"
+#include "engine/script/sandbox/limits.h"
 #include "model/item.h"
 #include "model/table.h"
 

@@ -2,7 +2,7 @@
 #ifndef PL_ENGINE_SCRIPT_SCRIPT_MODULES_H
 #define PL_ENGINE_SCRIPT_SCRIPT_MODULES_H
 
-#include "engine/script/module.h"
+#include "engine/script/modules/module.h"
 #include "engine/script/script.h"
 
 /** A view of one module of a script, for code that examines it. It is good until the script's next call. */

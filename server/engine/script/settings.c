@@ -3,7 +3,7 @@
 
 #include "base/config_file.h"
 #include "base/text.h"
-#include "engine/script/sentence.h"
+#include "engine/script/diagnostics/sentence.h"
 
 #include <ctype.h>
 #include <pthread.h>

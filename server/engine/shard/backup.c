@@ -5,7 +5,7 @@
 #include "engine/catalog/schema_region.h"
 #include "engine/catalog/sync.h"
 #include "engine/records/transit.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/shard/backup_losses.h"
 #include "engine/shard/backup_overlay.h"
 #include "engine/shard/backup_salvage.h"

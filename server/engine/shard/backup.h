@@ -63,7 +63,7 @@ void pl_backup_close(struct pl_backup *backup);
 
 /**
  * A backup holds its Lua modules as the record of a cluster's catalog (catalog.h). Append that record for a packed
- * set (engine/script/pack.h). A set that is too large for a block is left out. PL_ENOMEM.
+ * set (engine/script/modules/pack.h). A set that is too large for a block is left out. PL_ENOMEM.
  */
 int pl_backup_add_modules(struct pl_buf *records, struct pl_bytes packed);
 

@@ -15,7 +15,7 @@ void pl_modules_free(struct pl_modules *modules);
 /** NULL: there are no modules. Valid until others are loaded. */
 struct pl_script *pl_shard_script(const struct pl_shard *shard);
 
-/** A single server's loaded modules (engine/script/pack.h), valid until the next reload. Empty without any, and in a cluster. */
+/** A single server's loaded modules (engine/script/modules/pack.h), valid until the next reload. Empty without any, and in a cluster. */
 struct pl_bytes pl_shard_packed_modules(const struct pl_shard *shard);
 
 /** True if these are exactly the files that are in force. */

@@ -336,7 +336,7 @@ int pl_shard_failed(const struct pl_shard *shard, const char **sentence);
 
 /**
  * Switch to a newly loaded set of modules, whose definitions become the tables'. A member also stores their texts, `packed`
- * (engine/script/pack.h); PL_ENOTLEADER unless it is elected. When one definition is refused, nothing changes and the old modules stay. Takes
+ * (engine/script/modules/pack.h); PL_ENOTLEADER unless it is elected. When one definition is refused, nothing changes and the old modules stay. Takes
  * `script` on success, and frees the old one. `op` carries the reply, and is finished when the new definitions are durable.
  */
 int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,

@@ -3,7 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/records/change.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"

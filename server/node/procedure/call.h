@@ -28,7 +28,7 @@ struct pl_procedure_call {
         needs_worker; /* its PL_ECONFLICT is no conflict: the shard could not run it directly, or has only fetched for it */
     bool has_only_read;   /* in its last run that conflicted */
     bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
-    uint64_t work;        /* of the Lua code in its last run (engine/script/run_budget.h) */
+    uint64_t work;        /* of the Lua code in its last run (engine/script/sandbox/run_budget.h) */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */
 };
 

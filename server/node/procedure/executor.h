@@ -3,7 +3,7 @@
 #define PL_NODE_PROCEDURE_EXECUTOR_H
 
 #include "base/clock.h"
-#include "engine/script/run_budget.h"
+#include "engine/script/sandbox/run_budget.h"
 #include "model/operation.h"
 #include "model/tables.h"
 

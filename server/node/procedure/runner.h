@@ -3,7 +3,7 @@
 #define PL_NODE_PROCEDURE_RUNNER_H
 
 #include "engine/execute/commit.h"
-#include "engine/script/bind_db.h"
+#include "engine/script/db/bind_db.h"
 #include "node/procedure/additions.h"
 #include "node/procedure/executor.h"
 #include "node/procedure/read_ahead.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/bind_http.h"
 
-#include "engine/script/bind_json.h"
-#include "engine/script/sandbox.h"
+#include "engine/script/library/bind_json.h"
+#include "engine/script/sandbox/sandbox.h"
 #include "node/task/task.h"
 
 #include <lauxlib.h>

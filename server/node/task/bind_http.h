@@ -2,7 +2,7 @@
 #ifndef PL_NODE_TASK_BIND_HTTP_H
 #define PL_NODE_TASK_BIND_HTTP_H
 
-#include "engine/script/loan.h"
+#include "engine/script/sandbox/loan.h"
 
 #include <lua.h>
 

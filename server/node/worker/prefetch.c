@@ -25,7 +25,7 @@ enum {
     WASTE_FACTOR = 4,
     PAUSE_RUNS_MAX = 4096,
 
-    /* In the units of engine/script/run_budget.h. */
+    /* In the units of engine/script/sandbox/run_budget.h. */
     SCOUT_FACTOR = 2,         /* times the work of the costliest real run, */
     SCOUT_WORK_MIN = 1 << 20, /* plus this, which covers about a hundred gets */
     KNOWN_WORK_MAX = 1 << 30,

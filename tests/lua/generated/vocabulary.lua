@@ -78,7 +78,7 @@ return function()
   for name in pairs(perilune.time) do table.insert(lists["perilune.time"], name) end
   table.sort(lists["perilune.time"])
   lists["clause in text"] = lists.clause
-  lists.range = words_in(markdown.read "server/engine/script/call_keys.c", '{ "([%l_]+)",[^\n]* PL_RANGE_')
+  lists.range = words_in(markdown.read "server/engine/script/db/call_keys.c", '{ "([%l_]+)",[^\n]* PL_RANGE_')
   lists["function"] = words_in(markdown.read "server/model/expr/check.c", '%[PL_EXPR_FUNCTION_[%u_]+%] = { "([%l_]+)"')
   lists.type = words_in(markdown.read("server/model/item.h"):match "enum pl_type (%b{})", "PL_TYPE_(%u+)")
   return lists

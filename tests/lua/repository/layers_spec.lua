@@ -15,7 +15,8 @@ local PARTS = {
 }
 
 -- Each folder, and then what its files may include: only folders that are listed above it. `base` and `model` are not
--- repeated, because a folder may include them if its part may. The folders within `model` belong to it.
+-- repeated, because a folder may include them if its part may. The folders within `model` and `engine/script`
+-- belong to them.
 local FOLDERS = {
   { "base" },
   { "model" },
@@ -170,7 +171,7 @@ local function cycle(sees)
 end
 
 local function folder_of(path)
-  return path:match("^(model)/") or path:match("^(.+)/") or "."
+  return path:match("^(model)/") or path:match("^(engine/script)/") or path:match("^(.+)/") or "."
 end
 
 local function library_of(folder)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Restoring backups that have valid checksums, but that no server would write. */
 #include "cli/transfer/transfer.h"
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/shard/backup.h"
 #include "storage/disk/backup_block.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/decimal.h"
+#include "engine/script/values/decimal.h"
 #include "test.h"
 
 typedef int (*operation_fn)(const struct pl_number *a, const struct pl_number *b, struct pl_number *out,

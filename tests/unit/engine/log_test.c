@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/log.h"
+#include "engine/script/diagnostics/log.h"
 
-#include "engine/script/log_recent.h"
+#include "engine/script/diagnostics/log_recent.h"
 #include "failing_allocation.h"
 #include "test.h"
 

@@ -3,7 +3,7 @@
 
 #include "member_rig.h"
 
-#include "engine/script/pack.h"
+#include "engine/script/modules/pack.h"
 #include "engine/shard/internal.h"
 
 /* ---- a member alone --------------------------------------------------------------------------------- */

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_value.h"
+#include "engine/script/db/call.h"
+#include "engine/script/db/call_methods.h"
+#include "engine/script/db/call_options.h"
+#include "engine/script/db/call_update.h"
+#include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/spelling.h"
+
+/* db:put(table, item, opts)  db:get(table, key, opts)  db:delete(table, key, opts)
+ * db:update(table, key, expression, opts)
+ *
+ * The stack is the arguments, and then the call's box. */
+
+/* The beginning of every method. `argument` is the place of the item or key, `options` that of the options. */
+static int take(lua_State *L, struct pl_call *call, int argument, int options, uint32_t allowed)
+{
+    int rc;
+
+    luaL_checktype(L, 2, LUA_TSTRING);
+    /* A script may pass on an item that it was given. */
+    if (pl_item_view_test(L, argument) == NULL)
+        luaL_checktype(L, argument, LUA_TTABLE);
+    rc = pl_call_text(L, 2, call, "table's name", &call->op->asked.table_name);
+    if (rc == 0)
+        rc = pl_options_read(L, options, allowed, call);
+    return rc != 0 ? rc : pl_call_item(L, argument, call, call->op, &call->op->asked.item);
+}
+
+static int fail_write(lua_State *L, struct pl_call *call, int options, int rc)
+{
+    if (!pl_options_handle_refusal(L, options))
+        pl_call_refused(L, call, rc);
+    else if (rc == PL_EREJECTED)
+        call->op->asked.expects_refusal = pl_options_have_on_failure(L, options);
+    return pl_call_fail_reply(L, call, rc);
+}
+
+/* True, or the attributes that were asked for: an empty table when there are none. */
+static int answer_write(lua_State *L, struct pl_call *call, int options, int rc)
+{
+    if (rc == 0)
+        rc = pl_call_run(L, call);
+    if (rc != 0)
+        return fail_write(L, call, options, rc);
+    pl_options_charge(L, options, call);
+    if (call->op->reply.has_item)
+        pl_item_push_copy(L, call->op->reply.item);
+    else if (call->op->asked.returns != PL_RETURN_NONE)
+        lua_newtable(L);
+    else
+        lua_pushboolean(L, 1);
+    pl_call_end(call);
+    return 1;
+}
+
+static int skip_write(lua_State *L, struct pl_call *call)
+{
+    pl_call_end(call);
+    lua_pushboolean(L, 1);
+    return 1;
+}
+
+static int put_or_delete(lua_State *L, enum pl_operation_name name)
+{
+    struct pl_call *call;
+
+    pl_diagnostics_take_arguments(L, 4);
+    call = pl_call_begin(L, 1, name);
+    if (call->skips_blind_writes && lua_isnil(L, 4))
+        return skip_write(L, call);
+    return answer_write(L, call, 4, take(L, call, 3, 4, PL_LUA_CONDITIONAL));
+}
+
+static int put(lua_State *L)
+{
+    return put_or_delete(L, PL_OP_PUT);
+}
+
+static int delete_item(lua_State *L)
+{
+    return put_or_delete(L, PL_OP_DELETE);
+}
+
+/* Without an expression, an update creates the item if it is missing. */
+static int update(lua_State *L)
+{
+    struct pl_call *call;
+    int rc;
+
+    pl_diagnostics_take_arguments(L, 5);
+    call = pl_call_begin(L, 1, PL_OP_UPDATE);
+    if (call->skips_blind_writes && lua_isnil(L, 5))
+        return skip_write(L, call);
+    rc = take(L, call, 3, 5, PL_LUA_CONDITIONAL);
+    if (!lua_isnil(L, 4)) {
+        luaL_argexpected(L, lua_type(L, 4) == LUA_TSTRING || lua_istable(L, 4), 4, "string or table");
+        if (rc == 0)
+            rc = pl_update_take(L, 4, call);
+    }
+    return answer_write(L, call, 5, rc);
+}
+
+/* The item; only nil when there is none. */
+static int get(lua_State *L)
+{
+    struct pl_call *call;
+    int rc;
+
+    pl_diagnostics_take_arguments(L, 4);
+    call = pl_call_begin(L, 1, PL_OP_GET);
+    rc = take(L, call, 3, 4, PL_LUA_READING);
+    if (rc == 0)
+        rc = pl_call_run(L, call);
+    if (rc != 0)
+        return pl_call_fail_reply(L, call, rc);
+    pl_options_charge(L, 4, call);
+    if (call->op->reply.has_item) {
+        pl_item_push_copy(L, call->op->reply.item);
+        pl_spelling_watch_item(L);
+    } else {
+        lua_pushnil(L);
+    }
+    pl_call_end(call);
+    return 1;
+}
+
+const luaL_Reg pl_item_methods[] = {
+    { "put", put }, { "get", get }, { "update", update }, { "delete", delete_item }, { NULL, NULL },
+};

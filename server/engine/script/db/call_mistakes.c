@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/db/call_mistakes.h"
+
+#include "engine/script/diagnostics/edition.h"
+#include "model/expr/mistakes.h"
+
+#include <xxhash.h>
+
+enum { NAME_SHOWN_MAX = 100 };
+
+int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *option, struct pl_bytes text)
+{
+    bool is_strict = pl_edition_is_on(L);
+    uint64_t hash = XXH3_64bits(text.data, text.len) + is_strict;
+    uint64_t *known = &call->good_conditions[hash % PL_CALL_GOOD_CONDITIONS];
+    struct pl_reason mistake, message;
+    int rc = *known == hash ? 0 : pl_condition_find_mistake(text, is_strict, &mistake);
+
+    if (rc == 0)
+        *known = hash;
+    if (rc != 1)
+        return rc;
+    pl_reason_set(&message, 0, "%s: %s", option, mistake.text);
+    if (is_strict || pl_edition_is_new_place(L, option))
+        pl_edition_raise_or_warn(L, message.text);
+    return 0;
+}
+
+void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, const char *before,
+                         const char *after)
+{
+    struct pl_reason message;
+
+    if (!pl_edition_is_on(L) && !pl_edition_is_new_place(L, field))
+        return;
+    name = pl_bytes_shortened(name, NAME_SHOWN_MAX);
+    pl_reason_set(
+        &message, 0,
+        "%s: \"%.*s\" is one name here, and not a path: use the string \"%s%.*s%s\" instead of a table. "
+        "If it is one name, write #name in that string, and pass it in names",
+        field, (int)name.len, name.data, before, (int)name.len, name.data, after);
+    pl_edition_raise_or_warn(L, message.text);
+}
+
+void pl_call_refuse_on_failure(lua_State *L)
+{
+    pl_edition_raise(L, "on_failure has no effect on a write that nothing checks", "",
+                     ": add a condition, or capacity = {} if only before_write can refuse it");
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/values/bind_number.h"
+#include "engine/script/values/bind_value.h"
+#include "engine/script/db/call.h"
+#include "engine/script/db/call_keys.h"
+#include "engine/script/db/call_methods.h"
+#include "engine/script/db/call_options.h"
+#include "engine/script/diagnostics/diagnostics.h"
+#include "model/vector/code.h"
+#include "model/vector/hits.h"
+
+/* db:search(source, vector, opts) returns a list of { score = number, item = table }, or nil, a message and a code. */
+enum { DB = 1, SOURCE, VECTOR, OPTIONS };
+
+enum {
+    SEARCHING = PL_LUA_BIT(WHERE) | PL_LUA_BIT(LIMIT) | PL_LUA_BIT(PROJECT) | PL_LUA_BIT(NAMES) |
+                PL_LUA_BIT(VALUES) | PL_LUA_BIT(UNVALIDATED),
+};
+
+/* It has the forms of a query's key condition. */
+static int take_where(lua_State *L, struct pl_call *call)
+{
+    struct pl_asked *asked = &call->op->asked;
+    int top = lua_gettop(L), type = lua_istable(L, OPTIONS) ? lua_getfield(L, OPTIONS, "where") : LUA_TNIL,
+        rc = 0;
+
+    if (type != LUA_TNIL && type != LUA_TTABLE && type != LUA_TSTRING)
+        luaL_error(L, "where: expected a table or a string, got a %s", lua_typename(L, type));
+    if (type != LUA_TNIL)
+        rc = pl_key_condition_take(L, top + 1, call);
+    lua_settop(L, top);
+    asked->filter_text = asked->key_condition_text;
+    asked->key_condition_text = (struct pl_bytes){ 0 };
+    return rc;
+}
+
+static int take_vector(lua_State *L, struct pl_call *call)
+{
+    call->op->asked.vector = pl_arena_alloc(&call->op->arena, sizeof(struct pl_value));
+    return call->op->asked.vector == NULL ? PL_ENOMEM
+                                          : pl_call_value(L, VECTOR, call, "vector", call->op->asked.vector);
+}
+
+static void push_hits(lua_State *L, const struct pl_reply *reply)
+{
+    struct pl_number score;
+    lua_Integer position = 0;
+    struct pl_hit hit;
+
+    lua_createtable(L, (int)reply->count, 0);
+    for (struct pl_bytes rest = reply->text; pl_hits_take(&rest, &hit);) {
+        lua_createtable(L, 0, 2);
+        pl_score_to_number(hit.score, &score);
+        pl_number_push(L, &score);
+        lua_setfield(L, -2, "score");
+        pl_item_push_copy(L, hit.item);
+        lua_setfield(L, -2, "item");
+        lua_rawseti(L, -2, ++position);
+    }
+    if (position == 0)
+        pl_table_mark_list(L, -1); /* an empty table would count as a map */
+}
+
+int pl_call_search(lua_State *L)
+{
+    struct pl_call *call;
+    int rc;
+
+    pl_diagnostics_take_arguments(L, OPTIONS);
+    lua_settop(L, OPTIONS);
+    call = pl_call_begin(L, DB, PL_OP_SEARCH);
+    rc = pl_call_source(L, SOURCE, call);
+    luaL_argexpected(L, lua_istable(L, VECTOR) || lua_isuserdata(L, VECTOR), VECTOR, "list of numbers");
+    if (rc == 0)
+        rc = pl_options_read(L, OPTIONS, SEARCHING, call);
+    if (rc == 0)
+        rc = take_where(L, call);
+    if (rc == 0)
+        rc = take_vector(L, call);
+    if (rc == 0)
+        rc = pl_call_run(L, call);
+    if (rc != 0)
+        return pl_call_fail_reply(L, call, rc);
+    push_hits(L, &call->op->reply);
+    pl_call_end(call);
+    return 1;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/diagnostics/edition.h"
+
+#include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/sentence.h"
+#include "engine/script/program.h"
+#include "engine/script/sandbox/sandbox.h"
+#include "model/json/tree.h"
+
+#include <lauxlib.h>
+#include <xxhash.h>
+
+#define ERROR_SUFFIX " (edition 2027)"
+
+enum { NAME_SHOWN_MAX = 100 };
+
+static const char places_key; /* in the registry: the set of the hashes of places that have had a warning */
+
+/* ---- the field -------------------------------------------------------------------------------------- */
+
+int pl_edition_take(cJSON *definition, bool *has_edition, struct pl_reason *why)
+{
+    const cJSON *edition = pl_json_get(definition, "edition"),
+                *triggers = pl_json_get(definition, "triggers");
+
+    *has_edition = edition != NULL;
+    if (edition == NULL)
+        return 0;
+    if (!cJSON_IsNumber(edition) || edition->valuedouble != PL_EDITION)
+        return pl_reason_set(why, PL_EINVALID,
+                             "edition: expected the number %d, which is the only edition of this release",
+                             PL_EDITION);
+    cJSON_DeleteItemFromObjectCaseSensitive(definition, "edition");
+    for (cJSON *trigger = triggers != NULL ? triggers->child : NULL; trigger != NULL; trigger = trigger->next)
+        if (pl_json_get(trigger, "run") != NULL && pl_json_get(trigger, "atomic") == NULL &&
+            cJSON_AddTrueToObject(trigger, "atomic") == NULL)
+            return PL_ENOMEM;
+    return 0;
+}
+
+bool pl_edition_is_declared(lua_State *L)
+{
+    bool is_declared;
+
+    if (!lua_istable(L, -1))
+        return false;
+    lua_pushliteral(L, "edition");
+    is_declared = lua_rawget(L, -2) == LUA_TNUMBER && lua_tointeger(L, -1) == PL_EDITION;
+    lua_pop(L, 1);
+    return is_declared;
+}
+
+/* ---- runs ------------------------------------------------------------------------------------------- */
+
+struct pl_rules *pl_edition_rules(lua_State *L)
+{
+    struct pl_sandbox *sandbox = pl_sandbox_of(L);
+
+    return sandbox != NULL ? pl_sandbox_rules(sandbox) : pl_program_running_rules(L);
+}
+
+bool pl_edition_is_on(lua_State *L)
+{
+    const struct pl_rules *rules = pl_edition_rules(L);
+
+    return rules != NULL && rules->module != NULL;
+}
+
+/* C functions, such as pcall and the iterator of ipairs, have no line. */
+static int level_of_line(lua_State *L, lua_Debug *out)
+{
+    for (int level = 1; lua_getstack(L, level, out) && lua_getinfo(L, "Sl", out); level++)
+        if (out->currentline > 0)
+            return level;
+    return 0;
+}
+
+int pl_edition_raise(lua_State *L, const char *before, const char *name, const char *after)
+{
+    struct pl_reason *project_error = pl_edition_rules(L)->project_error;
+    struct pl_bytes shown = pl_bytes_shortened(pl_str(name), NAME_SHOWN_MAX);
+    lua_Debug line;
+
+    luaL_checkstack(L, 6, NULL);
+    luaL_where(L, level_of_line(L, &line));
+    lua_pushstring(L, before);
+    lua_pushlstring(L, shown.data, shown.len);
+    lua_pushfstring(L, "%s" ERROR_SUFFIX, after);
+    lua_concat(L, 4);
+    pl_sentence_set(project_error, 0, pl_str(lua_tostring(L, -1)));
+    return lua_error(L);
+}
+
+bool pl_edition_has_raised(const struct pl_reason *why)
+{
+    return why != NULL && strstr(why->text, ERROR_SUFFIX) != NULL;
+}
+
+void pl_edition_raise_or_warn(lua_State *L, const char *message)
+{
+    if (pl_edition_is_on(L))
+        pl_edition_raise(L, message, "", "");
+    pl_diagnostics_warn_caller(L, message);
+}
+
+bool pl_edition_is_new_place(lua_State *L, const char *kind)
+{
+    lua_Integer place;
+    lua_Debug line;
+    bool is_new;
+
+    if (level_of_line(L, &line) == 0)
+        return false;
+    place = (lua_Integer)XXH3_64bits_withSeed(line.short_src, strlen(line.short_src),
+                                              XXH3_64bits(kind, strlen(kind)) + (uint64_t)line.currentline);
+    luaL_checkstack(L, 6, NULL);
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &places_key) == LUA_TNIL) {
+        lua_newtable(L);
+        lua_copy(L, -1, -2);
+        lua_rawsetp(L, LUA_REGISTRYINDEX, &places_key);
+    }
+    is_new = lua_rawgeti(L, -1, place) == LUA_TNIL;
+    lua_pushboolean(L, true);
+    lua_rawseti(L, -3, place);
+    lua_pop(L, 2);
+    return is_new;
+}
+
+void pl_edition_forbid_in_project(lua_State *L, const char *what)
+{
+    if (pl_edition_rules(L)->project_error != NULL)
+        pl_edition_raise(L, "project cannot use ", what,
+                         ", because an entry must depend only on its item: store the value in the item");
+}
+
+bool pl_edition_is_read_by_lua(lua_State *L)
+{
+    lua_Debug line;
+
+    return level_of_line(L, &line) == 1;
+}

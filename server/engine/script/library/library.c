@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/library/library.h"
+
+#include "base/feature.h"
+#include "engine/script/db/call_keys.h"
+#include "engine/script/library/bind_json.h"
+#include "engine/script/library/bind_time.h"
+#include "engine/script/library/bind_unicode.h"
+#include "engine/script/program.h"
+#include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_number.h"
+#include "engine/script/values/bind_refusal.h"
+#include "engine/script/values/bind_value.h"
+#include "model/base64.h"
+
+#include <errno.h>
+#include <lauxlib.h>
+#include <nettle/base16.h>
+#include <nettle/base64.h>
+#include <nettle/hmac.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+enum {
+    SLICE_BYTES =
+        48 * 1024, /* of work between two checks of the time limit; a multiple of 3 and 4 for base64 */
+    ID_COUNTER_BITS = 12,
+    ID_AHEAD_MS_MAX = 10000, /* ids keep their order when the clock is set back by less than this */
+};
+
+/* The part of `data` from `at` on that may be processed before the next check of the time limit. */
+static struct pl_bytes slice_at(lua_State *L, struct pl_bytes data, size_t at)
+{
+    size_t len = data.len - at < SLICE_BYTES ? data.len - at : SLICE_BYTES;
+
+    pl_sandbox_charge(L, len);
+    return pl_bytes(data.data + at, len);
+}
+
+/* ---- time, randomness and ids ------------------------------------------------------------------------ */
+
+static int64_t wall_ms(lua_State *L)
+{
+    const struct pl_sandbox *sandbox = pl_sandbox_of(L);
+    const struct pl_clock *clock = sandbox != NULL ? pl_sandbox_clock(sandbox) : pl_program_running_clock(L);
+    struct pl_clock system = pl_clock_system();
+
+    return pl_clock_wall_ms(clock != NULL ? clock : &system);
+}
+
+static int now(lua_State *L)
+{
+    pl_sandbox_note_draw(L, PL_DRAW_CLOCK);
+    lua_pushnumber(L, (lua_Number)wall_ms(L) / 1000);
+    return 1;
+}
+
+static int random_bytes(lua_State *L)
+{
+    lua_Integer count = luaL_checkinteger(L, 1);
+    size_t len = (size_t)count;
+    luaL_Buffer out;
+    char *to;
+
+    luaL_argcheck(L, count >= 0 && count <= INT32_MAX, 1, "number of bytes out of range");
+    pl_sandbox_note_draw(L, PL_DRAW_RANDOM);
+    to = luaL_buffinitsize(L, &out, len);
+    for (size_t at = 0; at < len;) {
+        ssize_t got = getrandom(to + at, slice_at(L, pl_bytes(to, len), at).len, 0);
+
+        if (got < 0 && errno != EINTR)
+            return luaL_error(L, "cannot get random bytes: %s", strerror(errno));
+        at += got > 0 ? (size_t)got : 0;
+    }
+    luaL_pushresultsize(&out, len);
+    return 1;
+}
+
+/*
+ * Milliseconds followed by a counter. The whole process shares it, because consecutive calls may run on different
+ * threads within one millisecond.
+ */
+static uint64_t next_id_stamp(int64_t now_ms)
+{
+    static _Atomic uint64_t last;
+    uint64_t least = (uint64_t)now_ms << ID_COUNTER_BITS, previous = atomic_load(&last), next;
+
+    do {
+        bool continues = previous >= least && (previous - least) >> ID_COUNTER_BITS < ID_AHEAD_MS_MAX;
+
+        next = continues ? previous + 1 : least;
+    } while (!atomic_compare_exchange_weak(&last, &previous, next));
+    return next;
+}
+
+/* A version 7 UUID (RFC 9562): 48 bits of time, the version, the counter, the variant and 62 random bits. */
+static int id(lua_State *L)
+{
+    struct pl_random random = pl_random_system();
+    unsigned long long stamp = next_id_stamp(wall_ms(L)), ms = stamp >> ID_COUNTER_BITS;
+    unsigned long long bits = pl_random_next(&random);
+    char text[sizeof "00000000-0000-7000-8000-000000000000"];
+
+    pl_sandbox_note_draw(L, PL_DRAW_RANDOM);
+    snprintf(text, sizeof text, "%08llx-%04llx-7%03llx-%04llx-%012llx", ms >> 16 & 0xFFFFFFFF, ms & 0xFFFF,
+             stamp & 0xFFF, 0x8000 | bits >> 50, bits & 0xFFFFFFFFFFFF);
+    lua_pushstring(L, text);
+    return 1;
+}
+
+/* ---- hashes ------------------------------------------------------------------------------------------ */
+
+static struct pl_bytes hash(lua_State *L, struct pl_bytes data, uint8_t digest[SHA256_DIGEST_SIZE])
+{
+    struct sha256_ctx context;
+
+    sha256_init(&context);
+    for (size_t at = 0; at < data.len; at += SLICE_BYTES)
+        sha256_update(&context, slice_at(L, data, at).len, (const uint8_t *)data.data + at);
+    sha256_digest(&context, SHA256_DIGEST_SIZE, digest);
+    return pl_bytes(digest, SHA256_DIGEST_SIZE);
+}
+
+static int sha256(lua_State *L)
+{
+    uint8_t digest[SHA256_DIGEST_SIZE];
+
+    lua_pushlstring(L, hash(L, pl_bytes_check(L, 1), digest).data, sizeof digest);
+    return 1;
+}
+
+static int hmac_sha256(lua_State *L)
+{
+    struct pl_bytes key = pl_bytes_check(L, 1), data = pl_bytes_check(L, 2);
+    uint8_t digest[SHA256_DIGEST_SIZE];
+    struct hmac_sha256_ctx context;
+
+    /* HMAC replaces a long key by its hash. Doing that here keeps it within the time limit. */
+    if (key.len > SHA256_BLOCK_SIZE)
+        key = hash(L, key, digest);
+    hmac_sha256_set_key(&context, key.len, (const uint8_t *)key.data);
+    for (size_t at = 0; at < data.len; at += SLICE_BYTES)
+        hmac_sha256_update(&context, slice_at(L, data, at).len, (const uint8_t *)data.data + at);
+    hmac_sha256_digest(&context, sizeof digest, digest);
+    lua_pushlstring(L, (const char *)digest, sizeof digest);
+    return 1;
+}
+
+/* ---- encodings --------------------------------------------------------------------------------------- */
+
+static int hex(lua_State *L)
+{
+    struct pl_bytes data = pl_bytes_check(L, 1);
+    luaL_Buffer out;
+    char *to = luaL_buffinitsize(L, &out, 2 * data.len);
+
+    for (size_t at = 0; at < data.len; at += SLICE_BYTES)
+        base16_encode_update(to + 2 * at, slice_at(L, data, at).len, (const uint8_t *)data.data + at);
+    luaL_pushresultsize(&out, 2 * data.len);
+    return 1;
+}
+
+static int base64(lua_State *L)
+{
+    struct pl_bytes data = pl_bytes_check(L, 1);
+    luaL_Buffer out;
+    char *to = luaL_buffinitsize(L, &out, BASE64_ENCODE_RAW_LENGTH(data.len));
+
+    for (size_t at = 0; at < data.len; at += SLICE_BYTES)
+        base64_encode_raw(to + at / 3 * 4, slice_at(L, data, at).len, (const uint8_t *)data.data + at);
+    luaL_pushresultsize(&out, BASE64_ENCODE_RAW_LENGTH(data.len));
+    return 1;
+}
+
+static int unbase64(lua_State *L)
+{
+    struct pl_bytes text = pl_bytes_check(L, 1);
+    luaL_Buffer out;
+    char *to = luaL_buffinitsize(L, &out, text.len / 4 * 3);
+    size_t total = 0, len = 0;
+
+    for (size_t at = 0; at < text.len; at += SLICE_BYTES) {
+        bool follows_padding = total % 3 != 0;
+
+        if (follows_padding || !pl_base64_decode(slice_at(L, text, at), to + total, &len))
+            return luaL_argerror(L, 1, "expected base64 (standard alphabet, padded)");
+        total += len;
+    }
+    luaL_pushresultsize(&out, total);
+    return 1;
+}
+
+/* ---- writes ------------------------------------------------------------------------------------------ */
+
+static int writer(lua_State *L)
+{
+    struct pl_sandbox *sandbox = pl_sandbox_of(L);
+    const char *name = sandbox != NULL ? pl_sandbox_loan(sandbox)->writer : pl_program_running_writer(L);
+
+    if (name == NULL)
+        return luaL_error(L, "perilune.writer can only be called while before_write runs");
+    lua_pushstring(L, name);
+    return 1;
+}
+
+/* ---- the table --------------------------------------------------------------------------------------- */
+
+/* pl_library_push() fills in the entries without a function. */
+static const luaL_Reg members[] = {
+    { "id", id },
+    { "now", now },
+    { "random", random_bytes },
+    { "sha256", sha256 },
+    { "hmac_sha256", hmac_sha256 },
+    { "hex", hex },
+    { "base64", base64 },
+    { "unbase64", unbase64 },
+    { "json", NULL },
+    { "setting", NULL },
+    { "number", NULL },
+    { "version", NULL },
+    { NULL, NULL },
+};
+
+/* These need PL_FEATURE_LIBRARY_2. */
+static const luaL_Reg later_members[] = {
+    { "writer", writer },
+    { "refuse", pl_refusal_raise },
+    { "lower", pl_unicode_lower },
+    { "words", pl_unicode_words },
+    { NULL, NULL },
+};
+
+/* These need PL_FEATURE_LIBRARY_3. */
+static const luaL_Reg latest_members[] = {
+    { "terms", pl_unicode_terms },
+    { NULL, NULL },
+};
+
+static bool is_among(const luaL_Reg *list, struct pl_bytes name)
+{
+    for (const luaL_Reg *member = list; member->name != NULL; member++)
+        if (pl_bytes_equal(name, pl_str(member->name)))
+            return true;
+    return false;
+}
+
+pl_feature_set pl_library_feature(struct pl_bytes name)
+{
+    if (pl_bytes_equal(name, pl_str("time")))
+        return PL_FEATURE_DEFINITIONS_4;
+    return is_among(members, name)          ? PL_FEATURE_LIBRARY
+           : is_among(later_members, name)  ? PL_FEATURE_LIBRARY_2
+           : is_among(latest_members, name) ? PL_FEATURE_LIBRARY_3
+                                            : 0;
+}
+
+void pl_library_push(lua_State *L, lua_CFunction setting)
+{
+    luaL_newlib(L, members);
+    luaL_setfuncs(L, later_members, 0);
+    luaL_setfuncs(L, latest_members, 0);
+    pl_bind_number_open(L);
+    pl_bind_item_open(L);
+    pl_bind_value_open(L);
+    pl_key_condition_register(L);
+    pl_json_library_push(L);
+    lua_setfield(L, -2, "json");
+    pl_time_library_push(L);
+    lua_setfield(L, -2, "time");
+    lua_pushcfunction(L, setting);
+    lua_setfield(L, -2, "setting");
+    lua_getfield(L, -1, "decimal");
+    lua_setfield(L, -2, "number");
+    lua_pushliteral(L, PL_VERSION);
+    lua_setfield(L, -2, "version");
+}

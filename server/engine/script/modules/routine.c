@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/modules/routine.h"
+
+#include "model/definition_reader.h"
+#include "model/json/tree.h"
+#include "model/signature.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { JOB_RETRIES = 5, JOB_RETRIES_MAX = 10000 };
+
+#define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_"
+
+const char *pl_routine_field(enum pl_routine_kind kind)
+{
+    return kind == PL_ROUTINE_PROCEDURE ? "procedures" : "jobs";
+}
+
+static bool is_function(const cJSON *value)
+{
+    return pl_json_get(value, "$function") != NULL;
+}
+
+/* Such a name needs no quotes in Lua, in the line protocol or in PartiQL. */
+static bool is_identifier(const char *name)
+{
+    size_t len = strlen(name);
+
+    return len <= PL_ROUTINE_NAME_MAX && strspn(name, LETTERS) > 0 &&
+           strspn(name, LETTERS "0123456789") == len;
+}
+
+static int read_job_options(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+{
+    static const char *const known[] = { "cron", "run", "retries", "paused", "region", "zone", NULL };
+    struct pl_definition_reader reader = { .why = why };
+    struct pl_definition_place jobs = { .name = "jobs" }, at = { .outer = &jobs, .name = job->string },
+                               paused = { .outer = &at, .name = "paused" };
+    int64_t retries = JOB_RETRIES;
+    int rc = pl_definition_check_fields(&reader, &at, job, known);
+
+    if (rc == 0)
+        rc = pl_definition_take_integer(&reader, &at, job, "retries", 0, JOB_RETRIES_MAX, &retries);
+    if (rc == 0)
+        rc = pl_definition_take_bool(&reader, &paused, pl_json_get(job, "paused"), &out->paused);
+    out->retries = (uint32_t)retries;
+    return rc;
+}
+
+static int read_job_region(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+{
+    const cJSON *region = pl_json_get(job, "region");
+
+    if (region == NULL)
+        return 0;
+    if (!cJSON_IsString(region) || !pl_region_name_is_valid(pl_str(region->valuestring)))
+        return pl_reason_set(why, PL_EINVALID,
+                             "jobs.%s.region: expected a region's name such as \"us-east-1\"", job->string);
+    snprintf(out->region, sizeof out->region, "%s", region->valuestring);
+    return 0;
+}
+
+static int read_job_zone(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+{
+    const cJSON *zone = pl_json_get(job, "zone");
+
+    if (zone == NULL)
+        return 0;
+    if (!cJSON_IsString(zone) || zone->valuestring[0] == '\0' || strlen(zone->valuestring) > PL_ZONE_NAME_MAX)
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.zone: expected a time zone such as \"Europe/Berlin\"",
+                             job->string);
+    if (pl_json_get(job, "cron") == NULL)
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.zone: it applies to a schedule, so add cron",
+                             job->string);
+    snprintf(out->zone, sizeof out->zone, "%s", zone->valuestring);
+    return 0;
+}
+
+static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+{
+    const cJSON *cron = pl_json_get(job, "cron");
+    struct pl_reason problem;
+
+    if (!cJSON_IsObject(job) || is_function(job))
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s: expected a table with cron and run", job->string);
+    if (read_job_options(job, out, why) != 0 || read_job_region(job, out, why) != 0 ||
+        read_job_zone(job, out, why) != 0)
+        return PL_EINVALID;
+    if (!is_function(pl_json_get(job, "run")))
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.run: expected a function", job->string);
+    out->has_schedule = cron != NULL;
+    if (cron == NULL)
+        return 0;
+    if (!cJSON_IsString(cron))
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.cron: expected a schedule such as \"0 3 * * *\"",
+                             job->string);
+    if (pl_cron_parse(pl_str(cron->valuestring), &out->cron, &problem) != 0)
+        return pl_reason_set(why, PL_EINVALID, "jobs.%s.cron: %s", job->string, problem.text);
+    return 0;
+}
+
+static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct pl_routine *out,
+                          struct pl_reason *why)
+{
+    static const char *const known[] = { "args", "run", "result", NULL };
+    struct pl_definition_reader reader = { .functions = true, .why = why };
+    struct pl_definition_place all = { .name = "procedures" }, at = { .outer = &all, .name = out->name },
+                               run = { .outer = &at, .name = "run" };
+    int rc;
+
+    if (is_function(procedure))
+        return 0;
+    /* A table with a function that has no name is read as a list, without its other fields. */
+    if (cJSON_IsArray(procedure) && is_function(procedure->child))
+        return pl_definition_wrong(
+            &reader, &at,
+            "expected a function, or a table with args and run: write \"run =\" before the function");
+    if (pl_json_get(procedure, "args") == NULL && pl_json_get(procedure, "result") == NULL)
+        return pl_definition_wrong(&reader, &at, "expected a function%s",
+                                   cJSON_IsObject(procedure) ? ", or a table with args and run" : "");
+    rc = pl_definition_check_fields(&reader, &at, procedure, known);
+    if (rc == 0)
+        rc = pl_definition_check_function(&reader, &run, pl_json_get(procedure, "run"));
+    if (rc != 0)
+        return rc;
+    out->signature = pl_arena_alloc(arena, sizeof *out->signature);
+    if (out->signature == NULL)
+        return PL_ENOMEM;
+    return pl_signature_read(&reader, &at, procedure, arena, &out->args, out->signature);
+}
+
+static int read_routine(const cJSON *value, enum pl_routine_kind kind, struct pl_arena *arena,
+                        struct pl_routine *out, struct pl_reason *why)
+{
+    *out = (struct pl_routine){ .kind = kind };
+    if (!is_identifier(value->string))
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "%s.%s: expected a name of up to %d letters, digits and underscores that does not "
+            "begin with a digit",
+            pl_routine_field(kind), value->string, PL_ROUTINE_NAME_MAX);
+    snprintf(out->name, sizeof out->name, "%s", value->string);
+    return kind == PL_ROUTINE_JOB ? read_job(value, out, why) : read_procedure(value, arena, out, why);
+}
+
+static int take_kind(cJSON *definition, enum pl_routine_kind kind, struct pl_routines *routines,
+                     struct pl_reason *why)
+{
+    const char *field = pl_routine_field(kind);
+    const cJSON *named = pl_json_get(definition, field);
+    struct pl_routine *all;
+    int rc = 0;
+
+    if (named == NULL)
+        return 0;
+    if (!cJSON_IsObject(named) || is_function(named))
+        return pl_reason_set(why, PL_EINVALID, "%s: expected a table of %s by name", field, field);
+    all = realloc(routines->all, (routines->count + (size_t)cJSON_GetArraySize(named) + 1) * sizeof *all);
+    if (all == NULL)
+        return PL_ENOMEM;
+    routines->all = all;
+    for (const cJSON *value = named->child; value != NULL && rc == 0; value = value->next)
+        rc = read_routine(value, kind, &routines->arena, &all[routines->count++], why);
+    cJSON_DeleteItemFromObjectCaseSensitive(definition, field);
+    return rc;
+}
+
+int pl_routines_take(cJSON *definition, struct pl_routines *routines, struct pl_reason *why)
+{
+    int rc = take_kind(definition, PL_ROUTINE_PROCEDURE, routines, why);
+
+    return rc != 0 ? rc : take_kind(definition, PL_ROUTINE_JOB, routines, why);
+}

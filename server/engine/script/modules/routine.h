@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_SCRIPT_MODULES_ROUTINE_H
+#define PL_ENGINE_SCRIPT_MODULES_ROUTINE_H
+
+#include "model/cron.h"
+#include "model/declared_types.h"
+#include "model/global.h"
+#include "model/tzdata.h"
+
+struct cJSON;
+
+/** A routine is a function of a module that belongs to no table. Its name is unique among all of its kind. */
+enum pl_routine_kind { PL_ROUTINE_PROCEDURE, PL_ROUTINE_JOB };
+
+enum { PL_ROUTINE_NAME_MAX = 64 };
+
+struct pl_routine {
+    enum pl_routine_kind kind;
+    char name[PL_ROUTINE_NAME_MAX + 1];
+    struct pl_declared_types args;  /* of a procedure; `all` is NULL if it declares none */
+    struct pl_signature *signature; /* NULL for a job or a plain function */
+    struct pl_cron cron;            /* the schedule of a job */
+    bool has_schedule;
+    char zone[PL_ZONE_NAME_MAX + 1];     /* of the schedule; empty: UTC. This machine may lack it */
+    uint32_t retries;                    /* how often a job's failed run is repeated */
+    bool paused;                         /* the job runs only on request */
+    char region[PL_REGION_NAME_MAX + 1]; /* the only one in which the job is scheduled; empty: all */
+    const char *file;                    /* the module's name, owned by the script */
+    uint32_t line;
+    int function; /* a reference in the registry of the module's Lua state */
+    const struct pl_program_definition *definition; /* not NULL: the reference is that one's (program.h) */
+
+    /* Only script.c uses these. */
+    uint32_t module_index;
+    int64_t undo_credit; /* what the script may still spend on preparing to undo its runs (variables.h) */
+};
+
+/** The routines of one module. Zeroed memory is an empty list; the owner frees `all` and `arena`. */
+struct pl_routines {
+    struct pl_routine *all;
+    uint32_t count;
+    struct pl_arena arena; /* for their `args` and `signature` */
+};
+
+/** The field of a module that holds routines of this kind: "procedures" or "jobs". */
+const char *pl_routine_field(enum pl_routine_kind kind);
+
+/**
+ * Remove the routines from a module's definition, and add them to `routines` without `file`, `line` and
+ * `function`. PL_EINVALID with a message that begins with the field's path, or PL_ENOMEM.
+ */
+int pl_routines_take(struct cJSON *definition, struct pl_routines *routines, struct pl_reason *why);
+
+#endif

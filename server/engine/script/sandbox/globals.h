@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_SCRIPT_SANDBOX_GLOBALS_H
+#define PL_ENGINE_SCRIPT_SANDBOX_GLOBALS_H
+
+#include "engine/script/modules/files.h"
+
+#include <lua.h>
+
+/**
+ * After each call in a sandbox, every global variable has the value that it had after loading. So a forgotten `local`
+ * cannot pass one caller's data to the next. These functions may raise.
+ */
+
+/** `file` has run with the table of globals on top of the stack, which is popped. The file must outlive the state. */
+void pl_globals_add(lua_State *L, const struct pl_lua_file *file);
+
+/** `file` has the edition: once frozen, its own calls can neither assign a global nor read an undefined one. */
+void pl_globals_make_strict(lua_State *L, const struct pl_lua_file *file);
+
+/** Loading is over: keep the present values of all tables that were added since the last call. */
+void pl_globals_freeze(lua_State *L);
+
+/** True if the value at `index` is a table of globals that is empty, with all its fields behind its metatable. */
+bool pl_globals_are_hidden(lua_State *L, int index);
+
+/** If it is, make it an ordinary table. Call this before a script walks a table or sets its metatable. `index` is positive. */
+void pl_globals_reveal(lua_State *L, int index);
+
+/** The file of the frozen table of globals on top of the stack is unloaded. Pops the table. */
+void pl_globals_remove(lua_State *L);
+
+#endif
