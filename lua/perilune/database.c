@@ -2,10 +2,10 @@
 #include "database.h"
 
 #include "engine/script/db/bind_db.h"
-#include "engine/script/library/bind_json.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/library/bind_json.h"
 #include "injected.h"
 #include "model/call_wait.h"
 #include "tail.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
-#include "engine/script/library/bind_json.h"
-#include "engine/script/values/bind_rows.h"
-#include "engine/script/values/bind_value.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/library/bind_json.h"
+#include "engine/script/values/bind_rows.h"
+#include "engine/script/values/bind_value.h"
 
 /*
  * The records that triggers could not handle, named "table/trigger":

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/library/bind_json.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/library/bind_json.h"
 #include "model/json/json.h"
 
 /* Definitions are Lua tables here and JSON in the engine (model/table.h). They are converted like any other value. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
+#include "engine/script/db/call.h"
 #include "engine/script/values/bind_refusal.h"
 #include "engine/script/values/bind_value.h"
-#include "engine/script/db/call.h"
 
 #include <lauxlib.h>
 

@@ -43,7 +43,8 @@ struct pl_backup_reader {
     struct pl_buf block;     /* the last one */
     struct pl_bytes records; /* of that block */
     uint64_t item_count;     /* up to the end of that block */
-    struct pl_buf modules;   /* packed (engine/script/modules/pack.h); empty: none up to the end of that block */
+    struct pl_buf
+        modules; /* packed (engine/script/modules/pack.h); empty: none up to the end of that block */
     bool ended;
 
     struct pl_database *db; /* or else: */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/values/bind_copy.h"
-#include "engine/script/values/bind_item.h"
-#include "engine/script/values/bind_value.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/values/bind_copy.h"
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_value.h"
 
 /*
  *     db:batch_get({ Users = { key, key } }, opts)                    { Users = { item } }

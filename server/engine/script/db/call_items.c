@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/values/bind_item.h"
-#include "engine/script/values/bind_value.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/db/call_update.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/spelling.h"
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_value.h"
 
 /* db:put(table, item, opts)  db:get(table, key, opts)  db:delete(table, key, opts)
  * db:update(table, key, expression, opts)

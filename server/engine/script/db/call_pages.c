@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/values/bind_copy.h"
-#include "engine/script/values/bind_record.h"
-#include "engine/script/values/bind_rows.h"
-#include "engine/script/values/bind_value.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_keys.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/values/bind_copy.h"
+#include "engine/script/values/bind_record.h"
+#include "engine/script/values/bind_rows.h"
+#include "engine/script/values/bind_value.h"
 
 /*
  * Queries and scans, by the page or item by item:

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/values/bind_number.h"
-#include "engine/script/values/bind_value.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_keys.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/values/bind_number.h"
+#include "engine/script/values/bind_value.h"
 #include "model/vector/code.h"
 #include "model/vector/hits.h"
 

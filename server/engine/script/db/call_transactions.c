@@ -1,7 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/values/bind_item.h"
-#include "engine/script/values/bind_refusal.h"
-#include "engine/script/values/bind_value.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_mistakes.h"
@@ -9,6 +6,9 @@
 #include "engine/script/db/call_update.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_refusal.h"
+#include "engine/script/values/bind_value.h"
 #include "model/exceeded.h"
 #include "model/transaction.h"
 

@@ -2,7 +2,7 @@
 #include "engine/script/library/rock_math.h"
 
 #include "engine/script/modules/require.h"
-#include "engine/script/sandbox/proxy.h"
+#include "engine/script/sandbox/library_proxy.h"
 #include "engine/script/sandbox/sandbox.h"
 
 #include <lauxlib.h>
@@ -83,7 +83,7 @@ static void push_library(lua_State *L, int globals)
     lua_getfield(L, stock, "randomseed");
     *(struct seed *)lua_newuserdatauv(L, sizeof(struct seed), 0) = (struct seed){ 0 }; /* expired */
     luaL_setfuncs(L, functions, UPVALUE_COUNT);
-    pl_proxy_wrap(L, "math");
+    pl_library_proxy_wrap(L, "math");
 }
 
 void pl_rock_math_add(lua_State *L)

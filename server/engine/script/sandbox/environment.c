@@ -12,8 +12,8 @@
 #include "engine/script/modules/require.h"
 #include "engine/script/sandbox/bind_metatable.h"
 #include "engine/script/sandbox/globals.h"
+#include "engine/script/sandbox/library_proxy.h"
 #include "engine/script/sandbox/metafields.h"
-#include "engine/script/sandbox/proxy.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/settings.h"
 #include "engine/script/values/bind_item.h"
@@ -82,7 +82,7 @@ static int raw_set(lua_State *L)
     luaL_checkany(L, 2);
     luaL_checkany(L, 3);
     lua_settop(L, 3);
-    if (pl_globals_are_hidden(L, 1) || pl_proxy_is(L, 1))
+    if (pl_globals_are_hidden(L, 1) || pl_library_proxy_is(L, 1))
         lua_settable(L, 1);
     else
         lua_rawset(L, 1);
@@ -207,7 +207,7 @@ static void lock_strings(lua_State *L, int library)
 /* Pops the library. */
 static void add_standard(lua_State *L, int template, const char *name)
 {
-    pl_proxy_wrap(L, name);
+    pl_library_proxy_wrap(L, name);
     lua_setfield(L, template, name);
 }
 
@@ -323,12 +323,12 @@ static void add_perilune(lua_State *L, int template)
 {
     pl_library_push(L, setting);
     lua_getfield(L, -1, "json");
-    pl_proxy_wrap(L, NULL);
+    pl_library_proxy_wrap(L, NULL);
     lua_setfield(L, -2, "json");
     lua_getfield(L, -1, "time");
-    pl_proxy_wrap(L, NULL);
+    pl_library_proxy_wrap(L, NULL);
     lua_setfield(L, -2, "time");
-    pl_proxy_wrap(L, NULL);
+    pl_library_proxy_wrap(L, NULL);
     lua_setfield(L, template, "perilune");
 }
 
@@ -343,7 +343,7 @@ static void add_log(lua_State *L, int template, const struct pl_log_outlet *outl
     lua_setfield(L, -2, "warn");
     pl_log_function_push(L, outlet, PL_LOG_ERROR);
     lua_setfield(L, -2, "error");
-    pl_proxy_wrap(L, NULL);
+    pl_library_proxy_wrap(L, NULL);
     lua_setfield(L, template, "log");
 }
 

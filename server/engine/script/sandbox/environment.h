@@ -10,7 +10,7 @@
 /**
  * The environment of a module, built from a list of what is allowed. There is no io, debug, package,
  * load, coroutines or collectgarbage; of os there are only the functions for times. Library tables are
- * proxies that all modules share (proxy.h). Each module has its own table of globals. The string metatable is locked.
+ * proxies that all modules share (library_proxy.h). Each module has its own table of globals. The string metatable is locked.
  */
 
 /**

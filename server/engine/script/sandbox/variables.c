@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox/variables.h"
 
-#include "engine/script/sandbox/additions.h"
 #include "engine/script/sandbox/baseline.h"
 #include "engine/script/sandbox/globals.h"
+#include "engine/script/sandbox/library_additions.h"
 
 #include <lauxlib.h>
 #include <stdlib.h>
@@ -156,7 +156,7 @@ static void take_additions(lua_State *L, struct file *other)
 
     if (lua_rawgetp(L, LUA_REGISTRYINDEX, &other->additions_key) == LUA_TTABLE) {
         pl_variables_push_additions(L);
-        if (pl_additions_merge(L, top + 1, top + 2))
+        if (pl_library_additions_merge(L, top + 1, top + 2))
             pl_variables_demand_load(L);
         clear_registry_key(L, &other->additions_key);
     }

@@ -39,7 +39,7 @@ void pl_variables_open(lua_State *L, struct pl_variables *variables);
 /** The next thing to run is this module, or one of its functions. That makes its component the *current* one. */
 void pl_variables_enter(struct pl_variables *variables, const struct pl_lua_file *module);
 
-/** Push the current component's additions to the libraries (additions.h). A state without files is one component. May raise. */
+/** Push the current component's additions to the libraries (library_additions.h). A state without files is one component. May raise. */
 void pl_variables_push_additions(lua_State *L);
 
 /* ---- loading: for require.c and module.c. Those with a Lua state may raise --------------------------- */

@@ -3,7 +3,7 @@
 
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/globals.h"
-#include "engine/script/sandbox/proxy.h"
+#include "engine/script/sandbox/library_proxy.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
@@ -516,7 +516,7 @@ static int base_next(lua_State *L)
     if (view == NULL) {
         if (lua_isnoneornil(L, 2))
             pl_globals_reveal(L, 1);
-        return pl_proxy_is(L, 1) ? pl_proxy_next(L) : call_stock(L);
+        return pl_library_proxy_is(L, 1) ? pl_library_proxy_next(L) : call_stock(L);
     }
     if (view->value.type == PL_TYPE_M)
         return next_entry(L);
@@ -529,7 +529,7 @@ static int base_next(lua_State *L)
 
 static int base_rawget(lua_State *L)
 {
-    if (pl_item_view_test(L, 1) == NULL && !pl_globals_are_hidden(L, 1) && !pl_proxy_is(L, 1))
+    if (pl_item_view_test(L, 1) == NULL && !pl_globals_are_hidden(L, 1) && !pl_library_proxy_is(L, 1))
         return call_stock(L);
     lua_settop(L, 2);
     lua_gettable(L, 1);

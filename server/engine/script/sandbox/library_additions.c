@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/sandbox/additions.h"
+#include "engine/script/sandbox/library_additions.h"
 
 #include "engine/script/sandbox/sandbox.h"
 
@@ -48,7 +48,7 @@ static int push_running_file(lua_State *L)
     return lua_gettop(L);
 }
 
-bool pl_additions_push_values(lua_State *L, int additions, int library)
+bool pl_library_additions_push_values(lua_State *L, int additions, int library)
 {
     return lua_istable(L, push_entry(L, additions, library));
 }
@@ -68,7 +68,7 @@ static void store(lua_State *L, int additions, const struct addition *new)
 {
     int value = new->name + 1;
 
-    if (!pl_additions_push_values(L, additions, new->library)) {
+    if (!pl_library_additions_push_values(L, additions, new->library)) {
         lua_newtable(L);
         set_entry(L, additions, new->library, lua_gettop(L));
     }
@@ -79,7 +79,7 @@ static void store(lua_State *L, int additions, const struct addition *new)
         set_entry(L, additions, new->full_name, new->file);
 }
 
-void pl_additions_set(lua_State *L, int additions, int library, int name)
+void pl_library_additions_set(lua_State *L, int additions, int library, int name)
 {
     struct addition new = { .library = library, .name = name };
     int top = lua_gettop(L);
@@ -114,7 +114,7 @@ static size_t visit_all(lua_State *L, int from, int to,
     return count;
 }
 
-bool pl_additions_merge(lua_State *L, int from, int to)
+bool pl_library_additions_merge(lua_State *L, int from, int to)
 {
     luaL_checkstack(L, LUA_MINSTACK, NULL);
     visit_all(L, from, to, refuse_conflict);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/sandbox/proxy.h"
+#include "engine/script/sandbox/library_proxy.h"
 
-#include "engine/script/sandbox/additions.h"
+#include "engine/script/sandbox/library_additions.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/sandbox/variables.h"
 
@@ -12,7 +12,7 @@ static const char name_key; /* in the metatable of a proxy: the name of its libr
 static bool push_added_values(lua_State *L, int name)
 {
     pl_variables_push_additions(L);
-    return pl_additions_push_values(L, lua_gettop(L), name);
+    return pl_library_additions_push_values(L, lua_gettop(L), name);
 }
 
 /* Its upvalue is the name of the library. */
@@ -28,7 +28,7 @@ static int read_addition(lua_State *L)
 /* Push the library of the proxy at index 1, and then its name. */
 static void push_library(lua_State *L)
 {
-    luaL_argexpected(L, pl_proxy_is(L, 1), 1, "library");
+    luaL_argexpected(L, pl_library_proxy_is(L, 1), 1, "library");
     lua_getmetatable(L, 1);
     lua_getfield(L, -1, "__index");
     lua_rawgetp(L, -2, &name_key);
@@ -50,12 +50,12 @@ static int assign(lua_State *L)
         return luaL_error(L, "a library cannot be changed into a metatable: put %s into a table of your own",
                           lua_tostring(L, KEY));
     pl_variables_push_additions(L);
-    pl_additions_set(L, ADDITIONS, NAME, KEY);
+    pl_library_additions_set(L, ADDITIONS, NAME, KEY);
     pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     return 0;
 }
 
-int pl_proxy_next(lua_State *L)
+int pl_library_proxy_next(lua_State *L)
 {
     enum { KEY = 2, LIBRARY, NAME };
 
@@ -82,7 +82,7 @@ int pl_proxy_next(lua_State *L)
 
 static int pairs(lua_State *L)
 {
-    lua_pushcfunction(L, pl_proxy_next);
+    lua_pushcfunction(L, pl_library_proxy_next);
     lua_pushvalue(L, 1);
     return 2;
 }
@@ -94,7 +94,7 @@ static void push_protected_metatable(lua_State *L, int field_count)
     lua_setfield(L, -2, "__metatable");
 }
 
-void pl_proxy_wrap(lua_State *L, const char *name)
+void pl_library_proxy_wrap(lua_State *L, const char *name)
 {
     static const luaL_Reg methods[] = { { "__newindex", assign }, { "__pairs", pairs }, { NULL, NULL } };
     int library = lua_gettop(L);
@@ -119,7 +119,7 @@ void pl_proxy_wrap(lua_State *L, const char *name)
     lua_replace(L, library);
 }
 
-bool pl_proxy_is(lua_State *L, int index)
+bool pl_library_proxy_is(lua_State *L, int index)
 {
     bool is;
 

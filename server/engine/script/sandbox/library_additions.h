@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ENGINE_SCRIPT_SANDBOX_ADDITIONS_H
-#define PL_ENGINE_SCRIPT_SANDBOX_ADDITIONS_H
+#ifndef PL_ENGINE_SCRIPT_SANDBOX_LIBRARY_ADDITIONS_H
+#define PL_ENGINE_SCRIPT_SANDBOX_LIBRARY_ADDITIONS_H
 
 #include <lua.h>
 #include <stdbool.h>
@@ -15,12 +15,12 @@
  */
 
 /** Push the values of the library whose name is at `library`. False: it has none, and nil is pushed. */
-bool pl_additions_push_values(lua_State *L, int additions, int library);
+bool pl_library_additions_push_values(lua_State *L, int additions, int library);
 
 /** The running file gives the string at `name` the value above it. Raises if another file has given it another value. */
-void pl_additions_set(lua_State *L, int additions, int library, int name);
+void pl_library_additions_set(lua_State *L, int additions, int library, int name);
 
 /** Add all of `from` to `to`. False: there was nothing to add. If a name has two values, it raises and changes nothing. */
-bool pl_additions_merge(lua_State *L, int from, int to);
+bool pl_library_additions_merge(lua_State *L, int from, int to);
 
 #endif
