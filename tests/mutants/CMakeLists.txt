@@ -31,6 +31,7 @@ endfunction()
 # NAME.patch becomes the object library planted_NAME: the source that it names, with the bug.
 file(GLOB patches CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} *.patch)
 foreach(patch ${patches})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${patch})
   file(STRINGS ${CMAKE_SOURCE_DIR}/${patch} for_campaign REGEX "^# must fail: ")
   if(for_campaign)
     continue()
