@@ -55,7 +55,9 @@
     X(LIBRARY_3, 29, "library-3")     /* a cluster's modules that use wait or terms */                       \
     X(DEFINITIONS_2, 30, "definitions-2") /* the index fields unique and from; the trigger field ordered */  \
     X(DEFINITIONS_3, 32, "definitions-3") /* the definition fields and Lua functions that 0.4.0 adds */      \
-    X(DEFINITIONS_4, 33, "definitions-4") /* those that 0.5.0 adds, and libraries from LuaRocks */
+    X(DEFINITIONS_4, 33, "definitions-4") /* those that 0.5.0 adds, and libraries from LuaRocks */           \
+    X(DEFINITIONS_5, 34, "definitions-5") /* those of 0.6.0, inherited fields, and followed additions */     \
+    X(JOB_RESULTS, 35, "job-results")     /* the latest result of each job */
 
 /* GCC and Clang widen an enum as far as its values need. */
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = UINT64_C(1) << (bit),
