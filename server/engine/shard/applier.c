@@ -378,6 +378,7 @@ static int apply_committed(struct pl_shard *shard, struct pl_reason *why)
         if (rc != 0)
             return rc;
         applier->applied.entry = next;
+        pl_group_set_applied(shard->group, next);
         call_hooks(shard);
     }
     applier->applied.position = pl_group_position(shard->group, applier->applied.entry);
@@ -468,6 +469,7 @@ const struct pl_applied *pl_shard_applied(const struct pl_shard *shard)
 void pl_shard_set_applied(struct pl_shard *shard, uint64_t entry)
 {
     shard->applier->applied.entry = shard->member ? entry : 0;
+    pl_group_set_applied(shard->group, shard->applier->applied.entry);
     shard->applier->applied.position =
         shard->member ? pl_group_position(shard->group, entry) : pl_journal_end(shard->files.journal);
 }

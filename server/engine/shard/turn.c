@@ -233,7 +233,6 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_shard_fail(shard, PL_EIO, NULL); /* it may fail while no write is under way */
     if (shard->member && !pl_shard_has_failed(shard)) {
         pl_shard_drop_view(shard); /* under load it would pin the store for a whole checkpoint */
-        pl_group_set_applied(shard->group, pl_shard_applied(shard)->entry);
         pl_shard_watch_disk(shard, now_ns);
         if (shard->options.slack_ms != NULL)
             pl_group_set_slack(shard->group, atomic_load(shard->options.slack_ms));

@@ -148,6 +148,15 @@ static void keep_bytes(struct pl_entry *entry, struct pl_buf *bytes)
     *bytes = (struct pl_buf){ 0 };
 }
 
+/*
+ * The commit index that other members may learn. They apply up to it, and must show no write that a consistent read at the leader
+ * would lack. What is stored here is not enough, because messages leave before it is applied.
+ */
+static uint64_t visible_commit(const struct pl_group *group, uint64_t commit)
+{
+    return commit < group->applied ? commit : group->applied;
+}
+
 /* An entry of this node's own. `closes`: of what was appended; else it says something of the log itself. */
 static void write_own(struct pl_group *group, const struct pl_consensus_step *step, bool closes)
 {
@@ -155,7 +164,7 @@ static void write_own(struct pl_group *group, const struct pl_consensus_step *st
                                         : closes          ? PL_ENTRY_BATCH
                                                           : PL_ENTRY_NOTHING,
                                 .change_count = closes ? group->open_count : 0,
-                                .commit = pl_consensus_commit(group->consensus),
+                                .commit = visible_commit(group, pl_consensus_commit(group->consensus)),
                                 .members = step->members };
     struct pl_journal_record record = { .kind = PL_JOURNAL_ENTRY, .index = step->first, .term = step->term };
     struct pl_entry entry = { .term = step->term };
@@ -434,6 +443,10 @@ struct pl_group_message *pl_group_take_messages(struct pl_group *group)
     if (first == NULL)
         return NULL;
     while (*end != NULL && (*end)->after <= pl_journal_durable(group->journal)) {
+        struct pl_consensus_message *head = &(*end)->consensus;
+
+        if (head->kind == PL_CONSENSUS_APPEND)
+            head->commit = visible_commit(group, head->commit);
         group->message_count--;
         end = &(*end)->next;
     }

@@ -105,8 +105,10 @@ void pl_group_stored(struct pl_group *group, uint64_t now_ns);
 bool pl_group_change_members(struct pl_group *group, uint64_t now_ns, const struct pl_members *to);
 bool pl_group_give(struct pl_group *group, uint64_t now_ns, uint16_t node);
 
-/** What this node tells its leader with each answer: the newest entry that it has applied, and whether it has room. */
+/** Call this when reads see the entry. A leader tells of no later commit, and a follower reports how far it is behind. */
 void pl_group_set_applied(struct pl_group *group, uint64_t index);
+
+/** A follower tells its leader with each answer whether it has room. */
 void pl_group_set_full(struct pl_group *group, bool full);
 
 /** An unhealthy node still stores entries and votes, but hands the lead to a healthy voter whenever there is one. */
