@@ -190,9 +190,15 @@ static void abort_transaction(struct pl_coordinator *c, struct transaction *t)
     set_state(c, t, ENDED);
 }
 
-/* The reply rests on what was read. */
-static void conclude(struct pl_coordinator *c, struct transaction *t, int rc)
+/*
+ * The reply rests on what was read, which includes this group's writes in flight. So other groups keep their locks until those are
+ * applied. Otherwise they could acknowledge a later write, and a get after that could still miss what this transaction has seen.
+ */
+static void conclude(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t,
+                     int rc)
 {
+    pl_holds_release_unstored(c->holds, turn, t->attempt.id);
+    pl_attempt_release(&t->attempt, c->rpcs, turn->newest_batch(turn));
     abort_transaction(c, t);
     c->callbacks.answer(c->callbacks.state, take_operation(c, t), rc == 1 ? 0 : rc);
 }
@@ -454,14 +460,11 @@ static void commit(struct pl_coordinator *c, const struct pl_leader_turn *turn, 
         rc = pl_buf_status(&c->change);
     if (rc == 0)
         rc = c->callbacks.commit(c->callbacks.state, op, pl_buf_view(&c->change));
-    pl_holds_release_unstored(c->holds, turn, t->attempt.id);
-    /* What was read must stay locked until the own writes are certain. */
-    if (rc == 0 && !needs_record && c->own_intents.len > 0)
-        pl_attempt_release(&t->attempt, c->rpcs, turn->newest_batch(turn));
     if (rc != 0 || !needs_record) {
-        conclude(c, t, rc);
+        conclude(c, turn, t, rc);
         return;
     }
+    pl_holds_release_unstored(c->holds, turn, t->attempt.id);
     skip_own_resolves(c, &t->attempt);
     end_reservation(c, t);
     set_state(c, t, RESOLVING);
@@ -487,7 +490,7 @@ static void decide(struct pl_coordinator *c, const struct pl_leader_turn *turn, 
     } else if (!pl_attempt_copy_own_intents(attempt, c->holds, turn, &c->own_intents)) {
         pause_before_retry(c, t, turn->now_ns);
     } else if (attempt->failure != 0) {
-        conclude(c, t,
+        conclude(c, turn, t,
                  c->callbacks.refuse(c->callbacks.state, t->op, attempt->failure, attempt->out_of_time));
     } else {
         commit(c, turn, t);
@@ -509,7 +512,7 @@ static void keep_preparing(struct pl_coordinator *c, const struct pl_leader_turn
     if (rc == PL_EMOVED)
         pause_before_retry(c, t, turn->now_ns);
     else if (rc != 0)
-        conclude(c, t, c->callbacks.refuse(c->callbacks.state, t->op, rc, false));
+        conclude(c, turn, t, c->callbacks.refuse(c->callbacks.state, t->op, rc, false));
     else if (!pl_attempt_is_answered(&t->attempt))
         wake_at(c, t, turn->now_ns + REPEAT_MS * PL_MS_NS);
     else if (may_write(turn))
@@ -536,7 +539,7 @@ static void begin_attempt(struct pl_coordinator *c, const struct pl_leader_turn 
     if (rc == 0)
         rc = pl_attempt_plan(&t->attempt, c->rpcs, turn, t->op);
     if (rc != 0) {
-        conclude(c, t, rc);
+        conclude(c, turn, t, rc);
         return;
     }
     c->stats.attempts++;
@@ -561,7 +564,7 @@ static void end_rest(struct pl_coordinator *c, const struct pl_leader_turn *turn
         else
             wake_at(c, t, turn->now_ns + (twin == NULL ? 1 : RETRY_MS * PL_MS_NS));
     } else if (!turn->is_stopping && has_committed_before(c, t)) {
-        conclude(c, t, twin == NULL ? 0 : report_unresolved(t->op));
+        conclude(c, turn, t, twin == NULL ? 0 : report_unresolved(t->op));
     } else if (twin == NULL || turn->is_stopping) {
         time_out(c, t, turn);
     } else {
