@@ -130,7 +130,14 @@ static bool modes_conflict(enum pl_lock_mode wanted, enum pl_lock_mode other, bo
     return writes(wanted) || writes(other);
 }
 
-static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock_table *table)
+static bool is_query(const struct pl_lock *lock)
+{
+    return lock->key.item_hash == 0;
+}
+
+/* A read under way waits for nobody, so it causes no deadlock, and nobody needs to die. It only sets `*meets_read`. */
+static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock_table *table,
+                                       bool *meets_read)
 {
     const struct pl_lock_request *request = wanted->request;
     bool passes_waiters = request->is_plain_read || ((!request->holds_nothing || request->has_reservation) &&
@@ -140,14 +147,18 @@ static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struc
 
     for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;) {
         bool is_older = pl_priority_is_older(other->request->priority, request->priority);
+        bool has_precedence =
+            is_older && (!passes_waiters || (is_query(wanted) && other->request->awaits_reads));
 
-        if (!modes_conflict(wanted->key.mode, other->key.mode, is_older) ||
-            (other->request->is_held ? is_own_reservation(wanted, other) : !is_older || passes_waiters))
+        if (!modes_conflict(wanted->key.mode, other->key.mode, is_older))
             continue;
-        if (other->request->is_reading) { /* it waits for nobody, so there is no need to die */
-            verdict = wanted->key.mode == PL_LOCK_ADD ? PL_LOCK_WAIT : verdict;
+        if (other->request->is_reading) {
+            if (is_query(other) ? request->is_prepare : wanted->key.mode == PL_LOCK_ADD && has_precedence)
+                *meets_read = true;
             continue;
         }
+        if (other->request->is_held ? is_own_reservation(wanted, other) : !has_precedence)
+            continue;
         other->request->is_awaited = true;
         if (request->holds_nothing)
             return PL_LOCK_WAIT;
@@ -158,17 +169,18 @@ static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struc
     return verdict;
 }
 
-enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
-                                         const struct pl_lock_request *request)
+enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table, struct pl_lock_request *request)
 {
     enum pl_lock_verdict worst = PL_LOCK_FREE;
+    bool meets_read = false;
 
     for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
-        enum pl_lock_verdict verdict = check_lock(lock, table);
+        enum pl_lock_verdict verdict = check_lock(lock, table, &meets_read);
 
         worst = verdict > worst ? verdict : worst;
     }
-    return worst;
+    request->awaits_reads = worst == PL_LOCK_FREE && meets_read;
+    return request->awaits_reads ? PL_LOCK_WAIT : worst;
 }
 
 static bool is_held(const struct pl_lock_table *table, const struct pl_place *place, enum pl_lock_mode least)
@@ -245,6 +257,8 @@ void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *requ
             atomic_fetch_add(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
         if (request->is_held && lock->key.mode == PL_LOCK_ADD)
             append_to_log(table, grant_of(lock->key));
+        if (request->is_held && lock->key.mode == PL_LOCK_WRITE) /* this entry matches no get */
+            append_to_log(table, grant_of((struct pl_lock_key){ .pk_hash = lock->key.pk_hash }));
     }
     table->request_count++;
 }
@@ -283,13 +297,13 @@ bool pl_lock_table_may_block(const struct pl_lock_table *table, uint64_t pk_hash
     return atomic_load(&table->is_incomplete) || atomic_load(&table->write_locks[pk_hash % BUCKETS]) > 0;
 }
 
-uint32_t pl_lock_table_shared_grants(const struct pl_lock_table *table)
+uint32_t pl_lock_table_position(const struct pl_lock_table *table)
 {
     return atomic_load(&table->position);
 }
 
 /* The last look at the position shows whether entries were overwritten before they were compared. */
-bool pl_lock_table_was_shared(const struct pl_lock_table *table, uint32_t position, struct pl_lock_key key)
+bool pl_lock_table_was_granted(const struct pl_lock_table *table, uint32_t position, struct pl_lock_key key)
 {
     uint32_t count = atomic_load(&table->position) - position;
     unsigned ignored_bits = key.item_hash == 0 ? 32 : 0;

@@ -40,9 +40,11 @@ struct pl_lock_request {
     bool
         is_plain_read; /* it waits only for holders: a waiter may be waiting for the reader's own reservation */
     bool has_reservation; /* and yet holds nothing, because it commits within one group */
+    bool is_prepare;      /* it will hold its locks. Other operations only wait until the locks are free */
     bool is_held;
-    bool is_awaited; /* it was in the way of another */
-    bool is_reading; /* see pl_lock_table_begin_read() */
+    bool is_awaited;   /* it was in the way of another */
+    bool is_reading;   /* see pl_lock_table_begin_read() */
+    bool awaits_reads; /* at its last check, only such reads were in its way */
     uint32_t count;
     struct pl_lock locks[];
 };
@@ -58,8 +60,7 @@ bool pl_lock_table_is_empty(const struct pl_lock_table *table);
 enum pl_lock_verdict { PL_LOCK_FREE, PL_LOCK_WAIT, PL_LOCK_DIE };
 
 /** `request` may be in the table as a waiter. */
-enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
-                                         const struct pl_lock_request *request);
+enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table, struct pl_lock_request *request);
 
 /** True if a transaction holds a lock on this item that a write would have to wait for. */
 bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_place *place);
@@ -83,20 +84,25 @@ void pl_lock_table_set_incomplete(struct pl_lock_table *table, bool is_incomplet
 bool pl_lock_table_may_block(const struct pl_lock_table *table, uint64_t pk_hash);
 
 /*
- * A plain read takes no lock. If an ADD lock is granted after its check, the snapshot may show a later addition without that
- * holder's, which may be acknowledged already. So the table logs these grants, and such a read is repeated.
+ * A plain read takes no lock, so one may be granted after its check, to a transaction that then commits in another group. A get
+ * could then show a later addition without that holder's, and a query a later write of another item. So the table logs the grants
+ * of write locks, and such a read is repeated.
  */
 enum { PL_LOCK_LOG_LENGTH = 8192 };
 
 /** The position in the log. Any thread. A read notes it before pl_lock_table_may_block(), or when its wait ends. */
-uint32_t pl_lock_table_shared_grants(const struct pl_lock_table *table);
-
-/** True if an ADD lock on `key` may have been granted since `position`. Any thread. Ask after the read. */
-bool pl_lock_table_was_shared(const struct pl_lock_table *table, uint32_t position, struct pl_lock_key key);
+uint32_t pl_lock_table_position(const struct pl_lock_table *table);
 
 /**
- * Add the request of a plain read that nothing is in the way of. Until it is removed, younger ADDs wait, or else a hot counter
- * could never be read. Returns the new position in the log, which names the read.
+ * True if a lock that concerns a read of `key` may have been granted since `position`. For an item that is an ADD lock, and for a
+ * whole partition key any write lock. Any thread.
+ */
+bool pl_lock_table_was_granted(const struct pl_lock_table *table, uint32_t position, struct pl_lock_key key);
+
+/**
+ * Add the request of a plain read that nothing is in the way of. Until it is removed, a get makes younger ADDs wait, and a query
+ * all prepares that write. Otherwise a hot key could never be read. Later queries wait behind such a prepare, or it could never
+ * write. Returns the new position in the log, which names the read.
  */
 uint32_t pl_lock_table_begin_read(struct pl_lock_table *table, struct pl_lock_request *request);
 /** Any thread. This only changes the answer of the next function, so readers may call it with their constant table. */

@@ -195,7 +195,7 @@ static int evaluate(struct pl_shard *shard, struct pl_operation *op)
     if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         return evaluate_schema(shard, op);
     if (op->plan.has_waited) {
-        op->plan.shared_grants = pl_lock_table_shared_grants(pl_shard_locks(shard));
+        op->plan.shared_grants = pl_lock_table_position(pl_shard_locks(shard));
         return 0; /* its router reads */
     }
     if (op->plan.table != NULL)

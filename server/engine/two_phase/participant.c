@@ -15,7 +15,7 @@ enum {
     WAITERS_MAX = 4096,
     LOOK_MS = 50,
     CALL_RENEWALS_MAX = 9, /* of its deadline. So a call waits as long for locks as for a worker */
-    READ_MS_MAX = 250,     /* for which a router's read keeps ADDs away, once its batch is applied */
+    READ_MS_MAX = 250,     /* for which a router's read keeps writers away, once its batch is applied */
     CONTENTION_MS = 1000,
     CONTENTION_PREPARES = 16, /* in that time, whose ADDs have met a lock. Then shared locks are enabled */
     IN_MEMORY_BYTES_MAX = 1 << 20, /* of intents and effects, so that the commit has room for them */
@@ -140,10 +140,10 @@ static void ask_for_feature(struct pl_participant *participant, struct pl_leader
 
 /* It may take `*request`, and leave NULL. Without memory the read is only more likely to be repeated. */
 static void add_reader(struct pl_participant *participant, const struct pl_leader_turn *turn,
-                       struct pl_lock_request **request)
+                       const struct pl_operation *op, struct pl_lock_request **request)
 {
-    struct reader *reader =
-        (*request)->is_plain_read && has_shared_locks(turn) ? malloc(sizeof *reader) : NULL;
+    bool may_be_repeated = op->name == PL_OP_QUERY || (op->name == PL_OP_GET && has_shared_locks(turn));
+    struct reader *reader = may_be_repeated ? malloc(sizeof *reader) : NULL;
 
     if (reader == NULL)
         return;
@@ -242,7 +242,7 @@ int pl_participant_admit(struct pl_participant *participant, const struct pl_lea
     if (request->has_reservation)
         request->priority = op->plan.commit->history.priority;
     if (pl_lock_table_check(participant->options.locks, request) == PL_LOCK_FREE) {
-        add_reader(participant, turn, &request);
+        add_reader(participant, turn, op, &request);
         free(request);
         return 0;
     }
@@ -463,6 +463,7 @@ static bool begin_prepare(struct pl_participant *participant, struct pl_leader_t
     if (waiter->request == NULL || answer_if_stale(participant, turn, waiter))
         return false;
     waiter->request->holds_nothing = prepare->holds_nothing;
+    waiter->request->is_prepare = true;
     verdict = pl_lock_table_check(participant->options.locks, waiter->request);
     if (verdict == PL_LOCK_FREE && !turn->is_blocked) {
         run_prepare(participant, turn, waiter);
@@ -548,7 +549,7 @@ static void go_on(struct pl_participant *participant, struct pl_leader_turn *tur
                   enum pl_lock_verdict verdict)
 {
     if (waiter->op != NULL) {
-        add_reader(participant, turn, &waiter->request);
+        add_reader(participant, turn, waiter->op, &waiter->request);
         participant->options.resume(participant->options.state, waiter->op, 0);
     } else if (verdict == PL_LOCK_DIE) {
         answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_DIED });

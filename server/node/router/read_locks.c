@@ -13,7 +13,7 @@ bool pl_read_must_wait(const struct pl_lock_table *locks, struct pl_operation *o
 {
     if (op->plan.has_waited)
         return false; /* the shard has noted the grants */
-    op->plan.shared_grants = pl_lock_table_shared_grants(locks);
+    op->plan.shared_grants = pl_lock_table_position(locks);
     return pl_lock_table_may_block(locks, pl_key_hash(op->plan.pk));
 }
 
@@ -21,9 +21,9 @@ bool pl_read_must_repeat(const struct pl_lock_table *locks, const struct pl_oper
 {
     struct pl_lock_key key;
 
-    if (pl_lock_table_shared_grants(locks) == op->plan.shared_grants)
+    if (pl_lock_table_position(locks) == op->plan.shared_grants)
         return false;
     key = op->name == PL_OP_GET ? pl_lock_key_of(&op->plan.place, PL_LOCK_READ)
                                 : (struct pl_lock_key){ .pk_hash = pl_key_hash(op->plan.pk) };
-    return pl_lock_table_was_shared(locks, op->plan.shared_grants, key);
+    return pl_lock_table_was_granted(locks, op->plan.shared_grants, key);
 }

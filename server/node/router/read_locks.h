@@ -6,7 +6,8 @@
 
 /**
  * How a consistent GET or QUERY in a ring heeds the locks of transactions, without taking one. It looks at them before its
- * snapshot is taken, and again after it has read. Any thread.
+ * snapshot is taken. It looks again when its result is fixed: a get after it has read, and a query when it has pinned the
+ * snapshot. Any thread.
  */
 
 /** False if the other two functions are not for this prepared operation. `locks` may be NULL. */
@@ -15,7 +16,7 @@ bool pl_read_heeds_locks(const struct pl_lock_table *locks, const struct pl_oper
 /** Ask before the read. True: it must wait at the shard first. */
 bool pl_read_must_wait(const struct pl_lock_table *locks, struct pl_operation *op);
 
-/** Ask after the read. True: it may have seen a later addition without an earlier one, because a lock was shared meanwhile. */
+/** Ask when the result is fixed. True: a lock was granted meanwhile, so it may show a later write without that transaction's. */
 bool pl_read_must_repeat(const struct pl_lock_table *locks, const struct pl_operation *op);
 
 #endif

@@ -140,8 +140,42 @@ static int read_for_region(struct pl_router *router, struct pl_operation *op)
     return table_rc != 0 ? table_rc : rc;
 }
 
-static int read_span(struct pl_router *router, struct pl_operation *op)
+static int pin_snapshot(struct pl_router *router)
 {
+    struct pl_snapshot *snapshot = router->read_context.snapshot;
+    int rc = 0;
+
+    pl_snapshot_pin(snapshot);
+    while (rc == 0 && !pl_snapshot_is_current(snapshot)) {
+        rc = pl_router_refresh_snapshot(router);
+        pl_snapshot_pin(snapshot);
+    }
+    return rc;
+}
+
+/*
+ * A consistent query shows the moment at which its snapshot is pinned. So writers need to wait only until then, however long the
+ * query is, and however cold its pages are. `locks` is NULL if it need not heed any. PL_ELOCKED: it has read nothing.
+ */
+static int read_pinned(struct pl_router *router, struct pl_operation *op, const struct pl_lock_table *locks)
+{
+    int rc = router->keeps_snapshot ? 0 : pin_snapshot(router);
+
+    if (rc == 0 && locks != NULL && pl_read_must_repeat(locks, op))
+        rc = PL_ELOCKED;
+    if (locks != NULL && op->plan.has_waited)
+        pl_lock_table_end_read(locks, op->plan.shared_grants);
+    if (rc == 0)
+        rc = pl_read(&router->read_context, op);
+    if (!router->keeps_snapshot)
+        pl_snapshot_unpin(router->read_context.snapshot);
+    return rc;
+}
+
+static int read_span(struct pl_router *router, struct pl_operation *op, const struct pl_lock_table *locks)
+{
+    if (op->name == PL_OP_QUERY && (op->asked.consistent || locks != NULL))
+        return read_pinned(router, op, locks);
     if (op->name == PL_OP_SEARCH)
         return op->reply.rc; /* see search() in router.c */
     if (op->name == PL_OP_REGION_READ)
@@ -161,8 +195,6 @@ static bool needs_lease(const struct pl_operation *op)
 /* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
 static int check_locks(struct pl_router *router, struct pl_operation *op)
 {
-    if (!pl_read_heeds_locks(router->replica.locks, op))
-        return 0;
     if (pl_read_must_wait(router->replica.locks, op))
         return PL_ELOCKED;
     return pl_router_refresh_snapshot(router);
@@ -171,19 +203,23 @@ static int check_locks(struct pl_router *router, struct pl_operation *op)
 /* Only PL_ENOTLEADER takes back the rows that were given. */
 static int read_owned(struct pl_router *router, struct pl_operation *op, struct pl_span span)
 {
-    const struct pl_lock_table *locks = router->replica.locks;
+    const struct pl_lock_table *locks =
+        pl_read_heeds_locks(router->replica.locks, op) ? router->replica.locks : NULL;
     uint64_t epochs;
     int rc = pl_router_check_owner(router, op, span, &epochs), owner_rc;
 
-    if (rc == 0)
+    if (rc == 0 && locks != NULL)
         rc = check_locks(router, op);
-    if (rc == PL_ELOCKED && op->asked.run.epochs.len == 0)
-        return pl_router_refuse_without_lead(router, op); /* it is sent again */
-    if (rc != 0)
+    if (rc != 0 && rc != PL_ELOCKED)
         return rc;
-    rc = read_span(router, op);
+    if (rc == 0)
+        rc = read_span(router, op, locks);
+    if (rc == PL_ELOCKED && (op->asked.run.epochs.len == 0 || op->plan.has_waited))
+        return pl_router_refuse_without_lead(router, op); /* it is sent again */
+    if (rc == PL_ELOCKED)
+        return rc;
     owner_rc = pl_router_check_same_owner(router, op, span, epochs);
-    if (owner_rc == 0 && !(pl_read_heeds_locks(locks, op) && pl_read_must_repeat(locks, op)))
+    if (owner_rc == 0 && !(locks != NULL && op->name == PL_OP_GET && pl_read_must_repeat(locks, op)))
         return rc;
     op->reply.has_item = false;
     if (owner_rc == 0)
@@ -196,7 +232,7 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
 /* Outside a ring. But a follower that catches up may apply the ring's first move during the read. */
 static int read_alone(struct pl_router *router, struct pl_operation *op)
 {
-    int rc = read_span(router, op);
+    int rc = read_span(router, op, NULL);
 
     if (!may_lack_partitions(router))
         return rc;

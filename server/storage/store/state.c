@@ -304,7 +304,7 @@ void pl_snapshot_reset(struct pl_snapshot *snapshot)
     pl_snapshot_release_values(snapshot);
     pl_reader_reset(snapshot->reader);
     snapshot->txn = NULL;
-    snapshot->published = &snapshot->state->published;
+    pl_snapshot_unpin(snapshot);
     for (int i = 0; i < TABLES; i++) {
         pl_memtable_unref(snapshot->tables[i]);
         snapshot->tables[i] = NULL;
@@ -375,6 +375,11 @@ void pl_snapshot_pin(struct pl_snapshot *snapshot)
 {
     atomic_store(&snapshot->pinned, published_version(snapshot));
     snapshot->published = &snapshot->pinned;
+}
+
+void pl_snapshot_unpin(struct pl_snapshot *snapshot)
+{
+    snapshot->published = &snapshot->state->published;
 }
 
 static inline int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint64_t version,

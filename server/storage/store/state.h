@@ -103,8 +103,12 @@ int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out);
 void pl_snapshot_close(struct pl_snapshot *snapshot); /* NULL is allowed */
 int pl_snapshot_renew(struct pl_snapshot *snapshot);
 void pl_snapshot_reset(struct pl_snapshot *snapshot); /* twice is allowed */
-/** Until it is reset, a renewed snapshot sees no version that is published later. Call it on the writer's thread. */
+/**
+ * Until it is reset or unpinned, a renewed snapshot sees no version that is published later. On another thread than the writer's,
+ * the pin is valid only if pl_snapshot_is_current() is still true afterwards.
+ */
 void pl_snapshot_pin(struct pl_snapshot *snapshot);
+void pl_snapshot_unpin(struct pl_snapshot *snapshot);
 bool pl_snapshot_is_renewed(const struct pl_snapshot *snapshot);
 /**
  * True when it is renewed and nothing was frozen since, so that it sees what is set now. Ask this before each

@@ -124,29 +124,32 @@ static void readers_wait_until_the_result_can_be_seen(void)
     CHECK(pl_lock_table_may_block(table, KEY));
 }
 
-static bool was_shared(uint32_t position, uint64_t pk_hash, uint64_t item)
+static bool was_granted(uint32_t position, uint64_t pk_hash, uint64_t item)
 {
-    return pl_lock_table_was_shared(table, position, (struct pl_lock_key){ pk_hash, item, PL_LOCK_READ });
+    return pl_lock_table_was_granted(table, position, (struct pl_lock_key){ pk_hash, item, PL_LOCK_READ });
 }
 
-static void a_reader_learns_of_the_shared_locks_on_its_own_items(void)
+static void a_get_learns_of_shared_locks_and_a_query_of_all_write_locks(void)
 {
     struct pl_lock_request *held;
     uint32_t position;
 
     begin();
-    hold(PL_LOCK_ADD, ITEM, OLD);
-    position = pl_lock_table_shared_grants(table);
+    pl_lock_table_remove(table, hold(PL_LOCK_ADD, ITEM, OLD));
+    position = pl_lock_table_position(table);
+    pl_lock_table_remove(table, hold(PL_LOCK_READ, ITEM, OLD));
+    CHECK(!was_granted(position, KEY, WHOLE_KEY));
     hold(PL_LOCK_WRITE, ITEM, OLD);
-    CHECK(!was_shared(position, KEY, WHOLE_KEY));
+    CHECK(was_granted(position, KEY, WHOLE_KEY) && !was_granted(position, KEY, ITEM));
+    position = pl_lock_table_position(table);
     held = hold(PL_LOCK_ADD, OTHER_ITEM, OLD);
-    CHECK(was_shared(position, KEY, OTHER_ITEM) && was_shared(position, KEY, WHOLE_KEY));
-    CHECK(!was_shared(position, KEY, ITEM) && !was_shared(position, KEY + 4096, WHOLE_KEY));
+    CHECK(was_granted(position, KEY, OTHER_ITEM) && was_granted(position, KEY, WHOLE_KEY));
+    CHECK(!was_granted(position, KEY, ITEM) && !was_granted(position, KEY + 4096, WHOLE_KEY));
     for (int i = 0; i < PL_LOCK_LOG_LENGTH; i++) {
         pl_lock_table_remove(table, held);
         pl_lock_table_add(table, held);
     }
-    CHECK(was_shared(position, KEY, ITEM)); /* the log no longer knows */
+    CHECK(was_granted(position, KEY, ITEM)); /* the log no longer knows */
 }
 
 static void a_read_under_way_holds_up_only_younger_additions(void)
@@ -156,6 +159,28 @@ static void a_read_under_way_holds_up_only_younger_additions(void)
     CHECK(ask(PL_LOCK_ADD, ITEM, YOUNG) == PL_LOCK_WAIT && ask(PL_LOCK_ADD, ITEM, OLD) == PL_LOCK_FREE);
     CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_FREE &&
           ask(PL_LOCK_ADD, OTHER_ITEM, YOUNG) == PL_LOCK_FREE);
+}
+
+static void a_query_under_way_holds_up_prepares_and_later_queries_wait_behind_them(void)
+{
+    struct pl_lock_request *first, *prepare, *later;
+
+    begin();
+    first = request(PL_LOCK_READ, WHOLE_KEY, MIDDLE);
+    pl_lock_table_begin_read(table, first);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_FREE); /* a plain write takes no lock */
+    prepare = request(PL_LOCK_WRITE, ITEM, OLD);
+    prepare->is_prepare = true;
+    CHECK(pl_lock_table_check(table, prepare) == PL_LOCK_WAIT);
+    pl_lock_table_add(table, prepare);
+    later = request(PL_LOCK_READ, WHOLE_KEY, YOUNG);
+    later->is_plain_read = later->holds_nothing = true;
+    CHECK(pl_lock_table_check(table, later) == PL_LOCK_WAIT);
+
+    /* Now the prepare might wait for the later query's own transaction. */
+    hold(PL_LOCK_READ, ITEM, YOUNG);
+    CHECK(pl_lock_table_check(table, prepare) == PL_LOCK_WAIT);
+    CHECK(pl_lock_table_check(table, later) == PL_LOCK_FREE);
 }
 
 static void items_under_one_shortened_key_have_locks_of_their_own(void)
@@ -223,8 +248,9 @@ int main(void)
     RUN(a_reservation_stops_only_younger_writers);
     RUN(a_reserved_commit_within_a_group_passes_waiters_but_no_holder);
     RUN(readers_wait_until_the_result_can_be_seen);
-    RUN(a_reader_learns_of_the_shared_locks_on_its_own_items);
+    RUN(a_get_learns_of_shared_locks_and_a_query_of_all_write_locks);
     RUN(a_read_under_way_holds_up_only_younger_additions);
+    RUN(a_query_under_way_holds_up_prepares_and_later_queries_wait_behind_them);
     RUN(items_under_one_shortened_key_have_locks_of_their_own);
     RUN(a_query_of_a_function_locks_its_whole_partition_key);
     begin();

@@ -257,27 +257,54 @@ static int share_meanwhile(struct pl_operation *op, struct pl_item item)
     return 0;
 }
 
-static void a_query_is_refused_if_its_item_is_shared_while_it_runs(void)
+static void init_query(struct pl_operation *query)
+{
+    pl_operation_init(query, PL_OP_QUERY);
+    query->asked.table_name = pl_str("Items");
+    query->asked.params.literals = query->asked.consistent = true;
+    query->asked.key_condition_text = pl_str("P = 1");
+    query->asked.run =
+        (struct pl_asked_run){ .first = 1, .epochs = pl_bytes("\1\0\0\0", PL_RUN_EPOCH_BYTES) };
+    query->row = share_meanwhile;
+}
+
+static void a_query_is_not_repeated_for_a_lock_that_is_granted_while_it_runs(void)
 {
     struct pl_router *router;
+    struct pl_operation query;
 
     begin();
     write_item("ADD V 1");
     router = open_router();
-    for (int is_repeat = 0; is_repeat < 2; is_repeat++) {
+    init_query(&query);
+    CHECK(pl_router_run(router, &query) && query.reply.rc == 0 && stats().locks == 1);
+    pl_operation_deinit(&query);
+    pl_router_free(router);
+}
+
+static void a_query_that_has_waited_is_refused_only_if_later_prepares_did_not_wait_for_it(void)
+{
+    for (int is_late = 0; is_late < 2; is_late++) {
+        struct pl_router *router;
         struct pl_operation query;
 
-        pl_operation_init(&query, PL_OP_QUERY);
-        query.asked.table_name = pl_str("Items");
-        query.asked.params.literals = query.asked.consistent = true;
-        query.asked.key_condition_text = pl_str("P = 1");
-        query.row = share_meanwhile;
-        CHECK(pl_router_run(router, &query) && query.reply.rc == (is_repeat ? 0 : PL_ENOTLEADER));
+        begin();
+        router = open_router();
+        prepare("SET V = 1");
+        init_query(&query);
+        CHECK(!pl_router_run(router, &query));
+        commit(0);
+        query.plan.shared_grants = pl_lock_table_position(participant.locks); /* as the shard does */
+        prepare("SET V = 2");
+        rig_pass_ms(&participant, is_late ? 1000 : 1);
+        CHECK(stats().locks == (uint32_t)is_late);
+        pl_router_read_after_wait(router, &query);
+        CHECK(query.reply.rc == (is_late ? PL_ENOTLEADER : 0));
+        rig_pass_ms(&participant, 0);
+        CHECK(stats().locks == 1 && stats().waiters == 0);
         pl_operation_deinit(&query);
-        if (!is_repeat)
-            commit(0);
+        pl_router_free(router);
     }
-    pl_router_free(router);
 }
 
 static void a_get_that_has_waited_is_refused_only_if_later_additions_did_not_wait_for_it(void)
@@ -296,7 +323,7 @@ static void a_get_that_has_waited_is_refused_only_if_later_additions_did_not_wai
             (struct pl_asked_run){ .first = 1, .epochs = pl_bytes("\1\0\0\0", PL_RUN_EPOCH_BYTES) };
         CHECK(!pl_router_run(router, &get));
         commit(0);
-        get.plan.shared_grants = pl_lock_table_shared_grants(participant.locks); /* as the shard does */
+        get.plan.shared_grants = pl_lock_table_position(participant.locks); /* as the shard does */
         prepare("ADD V 10");
         rig_pass_ms(&participant, is_late ? 1000 : 1);
         CHECK(stats().locks == (uint32_t)is_late);
@@ -471,7 +498,8 @@ int main(void)
     RUN(a_plain_addition_passes_the_holders);
     RUN(a_reader_or_writer_goes_before_later_additions);
     RUN(a_holder_is_resolved_under_a_definition_that_ends_the_sharing);
-    RUN(a_query_is_refused_if_its_item_is_shared_while_it_runs);
+    RUN(a_query_is_not_repeated_for_a_lock_that_is_granted_while_it_runs);
+    RUN(a_query_that_has_waited_is_refused_only_if_later_prepares_did_not_wait_for_it);
     RUN(a_get_that_has_waited_is_refused_only_if_later_additions_did_not_wait_for_it);
     RUN(only_blind_additions_of_numbers_share);
     RUN(a_table_that_looks_at_the_sums_or_their_order_does_not_share);
