@@ -156,7 +156,8 @@ static int try_again(struct pl_stream_reader *reader)
     int rc;
 
     pending->why.text[0] = '\0';
-    if (pl_role_applied(reader->replica->role) >= pending->options.watermark) {
+    if (pl_role_applied(reader->replica->role) >= pending->options.watermark &&
+        !pl_role_awaits_catch_up(reader->replica->role)) {
         rc = begin(reader, &pending->options, &pending->why);
         if (rc == 0)
             end_pending(reader);

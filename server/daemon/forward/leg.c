@@ -374,7 +374,7 @@ static struct pl_role_keys keys_of(struct pl_leg *leg)
     return (struct pl_role_keys){ pl_wire_tables_digest(leg->tables), &leg->key_hash, leg->has_key ? 1 : 0 };
 }
 
-static int encode(struct pl_leg *leg, const struct pl_role *role)
+static int encode(struct pl_leg *leg, struct pl_role *role)
 {
     struct pl_operation sent;
 

@@ -4,15 +4,32 @@
 #include "model/call_wait.h"
 #include "model/wire.h"
 
-int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
+/* The reply's entry covers the writes of any key that this node has acknowledged before its start. */
+static void write_first_read(struct pl_forward *forward, struct pl_role *role, const struct pl_operation *op,
+                             struct pl_buf *bytes)
+{
+    struct pl_operation sent = *op;
+
+    sent.asked.needs_lease = true;
+    pl_wire_write_request(&sent, bytes);
+    forward->is_eventual = false;
+    forward->raises_watermark = true;
+    forward->restored_role = role;
+    forward->keys = (struct pl_role_keys){ 0 };
+}
+
+int pl_remote_operation_prepare(struct pl_forward *forward, struct pl_role *role,
                                 const struct pl_operation *op, const struct pl_tables *tables,
                                 struct pl_buf *bytes)
 {
     pl_buf_clear(bytes);
-    pl_wire_write_request(op, bytes);
     forward->kind = pl_forward_kind_of(op);
     forward->may_wait = pl_call_wait_ms(op) > 0 && forward->client != NULL;
     forward->is_eventual = !pl_rpc_client_needs_leader(op);
+    if (forward->is_eventual && !pl_role_has_watermark(role))
+        write_first_read(forward, role, op, bytes);
+    else
+        pl_wire_write_request(op, bytes);
     forward->request =
         (struct pl_rpc_request){ .protocol = PL_RPC_OPERATION,
                                  .body = pl_buf_view(bytes),
@@ -36,6 +53,8 @@ void pl_remote_operation_complete(const struct pl_forward *forward, const struct
     rc = pl_wire_read_reply(reply, tables, op, &why);
     if (rc == 0 && op->reply.crosses_groups && !forward->is_routed)
         atomic_fetch_add(&loop->routing->crossings, 1); /* the data has spread before this node heard of it */
+    if (rc == 0 && op->reply.rc == 0 && forward->restored_role != NULL)
+        pl_role_restore_watermark(forward->restored_role);
     if (rc == 0)
         return;
     if (rc == PL_ESYNTAX) {

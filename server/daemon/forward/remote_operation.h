@@ -17,7 +17,7 @@
  * Fill in the request of a forward whose other fields are set. `bytes` gets the encoded operation, and is lent until the
  * forward is done. `role` is that in the group which it goes to. `tables` are those that the codec has used, or NULL. PL_ENOMEM.
  */
-int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
+int pl_remote_operation_prepare(struct pl_forward *forward, struct pl_role *role,
                                 const struct pl_operation *op, const struct pl_tables *tables,
                                 struct pl_buf *bytes);
 

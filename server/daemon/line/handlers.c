@@ -228,7 +228,7 @@ static bool run_stats(struct pl_request *request)
 static bool run_tables(struct pl_request *request)
 {
     const struct pl_role *role = request->loop->role;
-    bool is_current = role == NULL || pl_role_knows_tables(role);
+    bool is_current = role == NULL || (pl_role_knows_tables(role) && !pl_role_awaits_catch_up(role));
     const struct pl_tables *tables =
         is_current ? pl_router_tables(pl_request_router(request)) : pl_loop_tables(request->loop);
 
@@ -239,7 +239,7 @@ static bool run_tables(struct pl_request *request)
             pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->key);
         return true;
     }
-    if (pl_role_is_ring(role))
+    if (pl_role_is_ring(role) || pl_role_knows_tables(role))
         return pl_request_end(request, PL_ENOTLEADER);
     return pl_request_end(
         request,

@@ -51,8 +51,10 @@ struct pl_forward {
     bool is_routed;               /* by scatter.h: its reply does not wait until this node has applied it */
     bool
         may_wait; /* a call with WAIT that is alone in its queue. `client` is the link of a struct pl_client */
-    bool is_withdrawn;        /* the leader has been told that this client has left */
-    bool raises_watermark;    /* its reply does so even if it has written nothing */
+    bool is_withdrawn;     /* the leader has been told that this client has left */
+    bool raises_watermark; /* its reply does so even if it has written nothing */
+    struct pl_role
+        *restored_role; /* not NULL: its success sets the first watermark of that role since the start */
     struct pl_role_keys keys; /* its reply raises the watermarks of only these, if they are known */
     struct pl_buf *reply;     /* gets the reply's bytes, in place of what it held */
     /* By the boot clock; 0: never. From then on it fails with PL_EMOVED instead of being sent. */

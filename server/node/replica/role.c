@@ -38,6 +38,10 @@ void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now)
     if (now->leader != 0) /* an election neither causes a lag nor ends one */
         atomic_store(&role->lags, now->behind_ms > BEHIND_MS_MAX);
     changed = update(&role->applied_entry, now->applied_entry) || changed;
+    if (now->leader != 0 && now->behind_ms != UINT64_MAX && !atomic_load(&role->has_caught_up)) {
+        atomic_store(&role->has_caught_up, true);
+        pl_role_restore_watermark(role);
+    }
     changed = update(&role->lead_term, now->lead_term) || changed;
     if (changed)
         pl_watchers_notify(&role->watchers);
@@ -150,6 +154,21 @@ void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings, uint64_t 
     raise_to(&role->index_crossings, index_crossings);
 }
 
+bool pl_role_has_watermark(const struct pl_role *role)
+{
+    return atomic_load(&role->has_watermark);
+}
+
+void pl_role_restore_watermark(struct pl_role *role)
+{
+    atomic_store(&role->has_watermark, true);
+}
+
+bool pl_role_awaits_catch_up(const struct pl_role *role)
+{
+    return !atomic_load(&role->has_caught_up) && !pl_role_is_isolated(role);
+}
+
 static uint64_t at_least(uint64_t entry, const atomic_uint_fast64_t *word)
 {
     uint64_t other = atomic_load(word);
@@ -201,13 +220,13 @@ bool pl_role_has_own_writes(const struct pl_role *role)
 {
     uint64_t acknowledged = atomic_load(&role->acknowledged_entry);
 
-    return pl_role_applied(role) >= acknowledged;
+    return pl_role_applied(role) >= acknowledged && !pl_role_awaits_catch_up(role);
 }
 
 /* A replica that does not hear a leader that its node hears may have been taken out of the group. */
 static bool is_reliable(const struct pl_role *role)
 {
-    return !atomic_load(&role->lags) && !pl_role_is_corrupt(role) &&
+    return atomic_load(&role->has_caught_up) && !atomic_load(&role->lags) && !pl_role_is_corrupt(role) &&
            !has_missed_leader(atomic_load(&role->leader), atomic_load(&role->heard_leader));
 }
 

@@ -22,6 +22,9 @@ struct pl_role {
         acknowledged_entry; /* the watermark: the newest whose writes clients of this node were told of */
     atomic_uint_fast64_t tables_entry; /* the same, for changes of tables */
     atomic_bool whole, lags, corrupt, isolated, disk_hangs;
+    /* A node does not remember which writes it has acknowledged before its start. These say what covers them. */
+    atomic_bool has_caught_up; /* its replica has applied what a leader had at some time since the start */
+    atomic_bool has_watermark; /* that, or a read under the leader's lease has raised the watermark */
     /* Only in a ring. */
     atomic_bool is_ring, retired;
     atomic_bool is_unfit;                 /* see struct pl_role_news */
@@ -101,6 +104,13 @@ void pl_role_acknowledge_keys(struct pl_role *role, const struct pl_role_keys *k
 /** A read under the leader's lease has raised the watermark. It was sent when the routing table had so many crossings. */
 void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings, uint64_t index_crossings);
 
+/** While this is false, an eventual read must be sent under the leader's lease. Call the second function after its reply. */
+bool pl_role_has_watermark(const struct pl_role *role);
+void pl_role_restore_watermark(struct pl_role *role);
+
+/** True while the replica may lack a write from before this node's start, unless the node is isolated. */
+bool pl_role_awaits_catch_up(const struct pl_role *role);
+
 /** Each eventual read that this node sends to another carries it. It covers the writes that it has made as a leader. */
 uint64_t pl_role_watermark(const struct pl_role *role);
 
@@ -119,12 +129,12 @@ bool pl_role_is_corrupt(const struct pl_role *role);
 /** True if this node follows a leader and stores its entries, so that it will learn what became of its own open writes. */
 bool pl_role_is_following(const struct pl_role *role);
 
-/** True if this node has applied every write that it has acknowledged since it started. */
+/** True if this node has applied every write that it has acknowledged. An isolated one may lack those before its start. */
 bool pl_role_has_own_writes(const struct pl_role *role);
 
 /**
  * May eventual reads be answered here? Never while the state is copied or lacks a write that this node has acknowledged.
- * A node that is corrupt or more than 10 s behind its leader answers them only while it is isolated.
+ * A node that is corrupt, more than 10 s behind its leader, or has not caught up since its start answers them only while it is isolated.
  */
 bool pl_role_serves_reads(const struct pl_role *role);
 

@@ -67,6 +67,28 @@ static void a_retired_replica_is_not_read_and_later_reads_are_no_older(void)
     pl_role_deinit(&role);
 }
 
+static void a_node_that_has_started_is_read_only_when_it_has_caught_up_or_is_isolated(void)
+{
+    struct pl_shard_role state = { .term = 4, .applied_entry = 30, .behind_ms = UINT64_MAX, .whole = true };
+    struct pl_role role;
+
+    pl_role_init(&role);
+    for (state.leader = 0; state.leader < 2; state.leader++) {
+        pl_role_publish(&role, &state);
+        CHECK(!pl_role_serves_reads(&role) && !pl_role_serves_others(&role, 0));
+        CHECK(!pl_role_has_own_writes(&role) && !pl_role_has_watermark(&role));
+    }
+    pl_role_set_isolated(&role, true);
+    CHECK(pl_role_serves_reads(&role) && pl_role_has_own_writes(&role) && !pl_role_has_watermark(&role));
+    state.behind_ms = 20;
+    pl_role_publish(&role, &state);
+    CHECK(!pl_role_is_isolated(&role) && pl_role_serves_reads(&role) && pl_role_has_watermark(&role));
+    state.leader = 0; /* an election does not end that */
+    pl_role_publish(&role, &state);
+    CHECK(pl_role_serves_reads(&role) && pl_role_has_own_writes(&role));
+    pl_role_deinit(&role);
+}
+
 /* The group may have let it go, and the metadata that says so has not come yet. */
 static void a_replica_that_has_missed_a_leader_is_not_read(void)
 {
@@ -127,6 +149,7 @@ int main(void)
 {
     RUN(a_write_raises_the_watermarks_of_its_keys_and_of_reads_without_one);
     RUN(keys_that_come_from_other_tables_count_as_any_key);
+    RUN(a_node_that_has_started_is_read_only_when_it_has_caught_up_or_is_isolated);
     RUN(removing_a_replica_waits_for_its_last_user);
     RUN(a_retired_replica_is_not_read_and_later_reads_are_no_older);
     RUN(a_replica_that_has_missed_a_leader_is_not_read);
