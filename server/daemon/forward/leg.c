@@ -494,11 +494,19 @@ bool pl_leg_get_directly(struct pl_loop *loop, struct pl_operation *op)
     is_done = pl_router_try_get(port->router, op);
     op->asked.run = (struct pl_asked_run){ 0 };
     if (is_done && op->reply.rc == 0)
-        pl_routing_table_learn(loop->routing, partition, route.group, op->reply.epoch);
+        (void)pl_routing_table_learn(loop->routing, partition, route.group, op->reply.epoch);
     return is_done;
 }
 
 /* ---- replies ------------------------------------------------------------------------------------------ */
+
+static void learn_owner(const struct pl_leg *leg, uint32_t partition, uint32_t epoch)
+{
+    if (!pl_routing_table_learn(leg->loop->routing, (uint16_t)partition, leg->group, epoch))
+        pl_log(leg->loop->options.logger, PL_LOG_WARN, "left out a message",
+               "g%u claims partition %u in epoch %u, in which another group owns it", leg->group, partition,
+               epoch);
+}
 
 /* From then on, this node's reads of the partition go to no replica that is behind this reply. */
 static void learn(struct pl_leg *leg)
@@ -512,9 +520,9 @@ static void learn(struct pl_leg *leg)
     if (leg->forward.raises_watermark)
         pl_role_cover_crossings(leg->role, leg->crossings, leg->index_crossings);
     if (!may_run_anywhere(op))
-        pl_routing_table_learn(routing, (uint16_t)leg->partition, leg->group, op->reply.epoch);
+        learn_owner(leg, leg->partition, op->reply.epoch);
     for (uint32_t i = 0; leg->partitions != NULL && i < op->child_count; i++)
-        pl_routing_table_learn(routing, leg->partitions[i], leg->group, op->children[i].reply.epoch);
+        learn_owner(leg, leg->partitions[i], op->children[i].reply.epoch);
 }
 
 /* Without memory for a predictor, calls run at any group. */
@@ -597,7 +605,7 @@ static void take_token_home(struct pl_leg *leg)
     if (rc == 0 && (locate.reply.token_home == 0 || locate.reply.token_home > partition_count(leg->loop)))
         rc = PL_EIO;
     if (rc == 0) {
-        pl_routing_table_learn(leg->loop->routing, (uint16_t)leg->partition, leg->group, locate.reply.epoch);
+        learn_owner(leg, leg->partition, locate.reply.epoch);
         leg->op->reply =
             (struct pl_reply){ .token_home = locate.reply.token_home, .stamp_ms = locate.reply.stamp_ms };
     } else {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/lock_table.h"
 
+#include "base/invariant.h"
+
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -248,9 +250,25 @@ static void link_lock(struct pl_lock_table *table, struct pl_lock *lock)
     *lock->at = lock;
 }
 
+/* Reservations only prevent starvation, so older writers pass them. */
+static bool conflicts_with_holder(const struct pl_lock_table *table, const struct pl_lock_request *request)
+{
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        struct overlaps walk = find_overlaps(table, lock->key, writes(lock->key.mode));
+
+        for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;)
+            if (other->request->is_held && lock->key.mode != PL_LOCK_RESERVE &&
+                other->key.mode != PL_LOCK_RESERVE && modes_conflict(lock->key.mode, other->key.mode, true))
+                return true;
+    }
+    return false;
+}
+
 /* A grant is logged last, so a reader that has noted a position after it also finds the lock. */
 void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request)
 {
+    if (request->is_held && pl_checks_costly_invariants())
+        PL_ASSERT(!conflicts_with_holder(table, request));
     for (struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
         link_lock(table, lock);
         if (request->is_held && writes(lock->key.mode))
@@ -275,6 +293,7 @@ void pl_lock_table_remove(struct pl_lock_table *table, struct pl_lock_request *r
         if (lock->next != NULL)
             lock->next->at = lock->at;
     }
+    PL_ASSERT(table->request_count > 0);
     table->request_count--;
 }
 
@@ -283,8 +302,11 @@ void pl_lock_table_remove(struct pl_lock_table *table, struct pl_lock_request *r
 void pl_lock_table_admit_readers(struct pl_lock_table *table, const struct pl_lock_request *request)
 {
     for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
-        if (writes(lock->key.mode))
-            atomic_fetch_sub(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
+        if (writes(lock->key.mode)) {
+            unsigned before = atomic_fetch_sub(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
+
+            PL_ASSERT(before > 0);
+        }
 }
 
 void pl_lock_table_set_incomplete(struct pl_lock_table *table, bool is_incomplete)

@@ -94,6 +94,7 @@ static void drop_oldest_letter(struct pl_cross_group *x)
     x->inbox = letter->next;
     if (x->inbox == NULL)
         x->inbox_end = &x->inbox;
+    PL_ASSERT(x->inbox_bytes >= sizeof *letter + letter->len);
     x->inbox_bytes -= sizeof *letter + letter->len;
     free(letter);
 }
@@ -262,6 +263,7 @@ void pl_shard_change_owner(struct pl_shard *shard, uint16_t partition)
     struct pl_leader_turn turn = turn_of(shard);
 
     if (x->routes.epochs[partition] != 0) {
+        PL_ASSERT(x->unloaded == 0 || x->unloaded == 1U + partition);
         x->unloaded = 1U + partition;
         pl_lock_table_set_incomplete(x->locks, true);
         return;

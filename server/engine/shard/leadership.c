@@ -187,6 +187,8 @@ void pl_shard_heed_group(struct pl_shard *shard)
     pl_group_set_reluctant(shard->group,
                            pl_shard_lacks_modules(shard) || pl_shard_disk_health(shard) != PL_SHARD_HEALTHY);
     note_readable(shard);
+    PL_ASSERT(!shard->member || !leadership->leads ||
+              pl_shard_applied(shard)->entry >= pl_group_lead_index(shard->group));
     if (leadership->leads && (pl_lease_term(&leadership->lease) == term || tables_are_known(shard)))
         pl_lease_grant(&leadership->lease, term, pl_group_lease_ns(shard->group));
 }
@@ -278,6 +280,7 @@ struct pl_group_message *pl_shard_take_messages(struct pl_shard *shard)
             pl_group_message_free(message);
             continue;
         }
+        PL_ASSERT(head->kind != PL_CONSENSUS_APPEND || head->commit <= pl_shard_applied(shard)->entry);
         if (head->kind == PL_CONSENSUS_APPEND_REPLY && head->granted)
             head->index_term = shard->options.run;
         link = &message->next;

@@ -166,6 +166,16 @@ static int write_prepare(const struct pl_attempt *attempt, struct pl_prepare_mes
     return rc;
 }
 
+static bool may_only_validate(const struct pl_attempt *attempt, uint16_t own_group,
+                              const struct pl_operation *op, uint32_t part)
+{
+    for (uint32_t i = 0; i < attempt->part_count; i++)
+        if (i != part &&
+            (attempt->parts[i].group != own_group || attempt->parts[i].state != PL_PART_ANSWERED))
+            return false;
+    return stores_nothing(attempt, op);
+}
+
 /*
  * The own items were read with the writes that are still in flight. A validation leaves only when those are applied. Otherwise the
  * other group could acknowledge a later write, and a get after that could still miss what this transaction has seen.
@@ -184,6 +194,7 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, cons
     };
     int rc;
 
+    PL_ASSERT(!prepare.only_validates || may_only_validate(attempt, rpcs->group, op, part));
     if (op->plan.commit != NULL) {
         prepare.purpose = attempt->reserves ? PL_PREPARE_RESERVATION : PL_PREPARE_FUNCTION;
         prepare.commit.seed = op->plan.commit->seed;
@@ -258,7 +269,9 @@ static int read_replies(const struct pl_attempt *attempt, const struct pl_prepar
     *why = part.reply.why;
     if (rc != 0)
         return rc == PL_ENOMEM ? rc : PL_EIO;
-    return part.reply.rc == 0 && prepared->result != PL_PREPARED_LOCKED ? PL_EIO : part.reply.rc;
+    if (part.reply.rc == 0 && (prepared->result != PL_PREPARED_LOCKED || prepared->prepare.term == 0))
+        return PL_EIO;
+    return part.reply.rc;
 }
 
 /* A cancellation lists all children, so any other failure goes before it. A conflict makes all else meaningless. */
@@ -268,6 +281,7 @@ void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared
     struct pl_reason *why;
     int rc = read_replies(attempt, prepared, op, &why);
 
+    PL_ASSERT(attempt->parts[prepared->part].state == PL_PART_SENT);
     attempt->parts[prepared->part].state = PL_PART_ANSWERED;
     attempt->out_of_time = attempt->out_of_time || prepared->out_of_time;
     attempt->time_ms = prepared->time_ms > attempt->time_ms ? prepared->time_ms : attempt->time_ms;
@@ -286,6 +300,14 @@ bool pl_attempt_is_answered(const struct pl_attempt *attempt)
         if (attempt->parts[i].state != PL_PART_ANSWERED)
             return false;
     return true;
+}
+
+bool pl_attempt_is_prepared(const struct pl_attempt *attempt)
+{
+    for (uint32_t i = 0; i < attempt->share_count; i++)
+        if (attempt->shares[i].prepare.term == 0)
+            return false;
+    return attempt->failure == 0 && pl_attempt_is_answered(attempt);
 }
 
 bool pl_attempt_copy_own_intents(const struct pl_attempt *attempt, const struct pl_holds *holds,

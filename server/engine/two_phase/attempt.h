@@ -69,6 +69,9 @@ void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared
 
 bool pl_attempt_is_answered(const struct pl_attempt *attempt);
 
+/** True if it may commit: every share is prepared, and no part has failed. */
+bool pl_attempt_is_prepared(const struct pl_attempt *attempt);
+
 /** Does it write? With `only_stored`, items that are locked in memory do not count. */
 bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored);
 

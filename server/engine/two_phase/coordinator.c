@@ -116,6 +116,7 @@ static void set_token(struct pl_coordinator *c, struct transaction *t, uint64_t 
 
 static void set_state(struct pl_coordinator *c, struct transaction *t, enum state state)
 {
+    PL_ASSERT(t->state < RESOLVING || state >= t->state); /* a commit is final */
     c->stats.unresolved += (uint32_t)(state == RESOLVING) - (uint32_t)(t->state == RESOLVING);
     t->state = state;
     if (state != RESTING && state != PREPARING && state != RESOLVING)
@@ -152,6 +153,7 @@ static struct pl_operation *take_operation(struct pl_coordinator *c, struct tran
 {
     struct pl_operation *op = t->op;
 
+    PL_ASSERT(op != NULL && c->stats.operations > 0);
     c->stats.operations--;
     t->op = NULL;
     return op;
@@ -185,6 +187,7 @@ static void end_reservation(struct pl_coordinator *c, struct transaction *t)
 
 static void abort_transaction(struct pl_coordinator *c, struct transaction *t)
 {
+    PL_ASSERT(t->state == RESTING || t->state == PREPARING);
     pl_attempt_abort(&t->attempt, c->rpcs);
     end_reservation(c, t);
     set_state(c, t, ENDED);
@@ -199,6 +202,7 @@ static void conclude(struct pl_coordinator *c, const struct pl_leader_turn *turn
 {
     pl_holds_release_unstored(c->holds, turn, t->attempt.id);
     pl_attempt_release(&t->attempt, c->rpcs, turn->newest_batch(turn));
+    PL_ASSERT(t->attempt.part_count == 0); /* so the abort releases nothing early */
     abort_transaction(c, t);
     c->callbacks.answer(c->callbacks.state, take_operation(c, t), rc == 1 ? 0 : rc);
 }
@@ -340,6 +344,7 @@ static void hear_resolved(struct pl_coordinator *c, const struct pl_leader_turn 
         wake_at(c, t, turn->now_ns + RETRY_MS * PL_MS_NS);
         return;
     }
+    PL_ASSERT(c->stats.unresolved > 0);
     share->is_resolved = true;
     for (uint32_t i = 0; i < t->attempt.share_count; i++)
         if (!t->attempt.shares[i].is_resolved)
@@ -448,6 +453,9 @@ static void commit(struct pl_coordinator *c, const struct pl_leader_turn *turn, 
     bool needs_record = pl_attempt_writes(&t->attempt, op, true);
     int rc;
 
+    PL_ASSERT(t->state == PREPARING && turn->term == t->attempt.id.term);
+    PL_ASSERT(pl_writer_owns(&turn->writer, t->attempt.coordinator));
+    PL_ASSERT(pl_attempt_is_prepared(&t->attempt));
     t->attempt.time_ms = now_ms > t->attempt.time_ms ? now_ms : t->attempt.time_ms;
     rc = resolve_own(c, turn, t);
     if (rc == 1) {
@@ -715,6 +723,7 @@ void pl_coordinator_step(struct pl_coordinator *c, struct pl_leader_turn *turn)
             if (t->due_ns <= turn->now_ns || (turn->is_stopping && t->op != NULL))
                 advance(c, turn, t);
             if (t->state == ENDED) {
+                PL_ASSERT(t->op == NULL && t->token_hash == 0);
                 free_first(c, at);
                 continue;
             }

@@ -2,6 +2,7 @@
 #include "engine/two_phase/holds.h"
 
 #include "base/deadline.h"
+#include "base/invariant.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
 
@@ -87,6 +88,7 @@ static void release(struct pl_holds *holds, struct pl_hold **at, uint64_t batch)
 {
     struct pl_hold *hold = *at;
 
+    PL_ASSERT(holds->count > 0 && hold->request->is_held);
     *at = hold->next;
     hold->next = holds->released;
     hold->batch = batch;
@@ -266,6 +268,12 @@ static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct 
     bool is_complete = true;
     int rc = 0;
 
+    if (resolution->commits &&
+        !PL_PEER_KEEPS((*at)->is_stored && pl_writer_owns(&turn->writer, (*at)->partition))) {
+        pl_log(turn->writer.evaluator->logger, PL_LOG_WARN, "left out a message",
+               "it commits a transaction that has no stored lock in partition %u", (*at)->partition);
+        return false;
+    }
     if ((*at)->is_stored)
         rc = resolution->commits ? write_intents(holds, turn, key, resolution->time_ms, &is_complete)
                                  : delete_record(turn, (*at)->partition, key);

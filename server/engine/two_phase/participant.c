@@ -209,6 +209,7 @@ static struct waiter *dequeue(struct pl_participant *participant, struct waiter 
 {
     struct waiter *waiter = *at;
 
+    PL_ASSERT(participant->waiter_count > 0 && !waiter->request->is_held);
     *at = waiter->next;
     participant->waiter_count--;
     pl_lock_table_remove(participant->options.locks, waiter->request);

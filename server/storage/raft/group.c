@@ -172,6 +172,7 @@ static void write_own(struct pl_group *group, const struct pl_consensus_step *st
     bool whole = !closes || group->open_in_memory == group->open_count;
     uint8_t payload[PL_ENTRY_PAYLOAD_MAX];
 
+    PL_ASSERT(step->first == pl_entries_last(&group->entries) + 1 && end.commit <= step->first);
     record.payload = pl_bytes(payload, pl_entry_end_encode(&end, payload));
     entry.begin = write_record(group, &record);
     entry.end = entry.begin + pl_journal_record_bytes(record.payload.len);

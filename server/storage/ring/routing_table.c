@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/ring/routing_table.h"
 
+#include "base/invariant.h"
+
 enum { GROUP_BITS = 16 };
 
 static void update_replicas(struct pl_routing_table *table, const struct pl_ring *old,
@@ -19,7 +21,7 @@ static void update_partitions(struct pl_routing_table *table, const struct pl_ri
                               const struct pl_ring *ring)
 {
     for (uint32_t p = 0; p < ring->partition_count; p++)
-        pl_routing_table_learn(table, (uint16_t)p, ring->owners[p].group, ring->owners[p].epoch);
+        (void)pl_routing_table_learn(table, (uint16_t)p, ring->owners[p].group, ring->owners[p].epoch);
     for (uint32_t i = 0; i < old->move_count; i++)
         atomic_store(&table->targets[old->moves[i].partition], 0);
     for (uint32_t i = 0; i < ring->move_count; i++)
@@ -98,7 +100,7 @@ struct pl_route pl_routing_table_route(const struct pl_routing_table *table, uin
     return route;
 }
 
-void pl_routing_table_learn(struct pl_routing_table *table, uint16_t partition, uint16_t group,
+bool pl_routing_table_learn(struct pl_routing_table *table, uint16_t partition, uint16_t group,
                             uint32_t epoch)
 {
     unsigned long long known = atomic_load(&table->owners[partition]);
@@ -107,4 +109,5 @@ void pl_routing_table_learn(struct pl_routing_table *table, uint16_t partition, 
            !atomic_compare_exchange_weak(&table->owners[partition], &known,
                                          (unsigned long long)epoch << GROUP_BITS | group))
         continue;
+    return PL_PEER_KEEPS(epoch == 0 || known >> GROUP_BITS != epoch || (uint16_t)known == group);
 }

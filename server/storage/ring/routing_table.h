@@ -50,8 +50,8 @@ struct pl_route {
 struct pl_route pl_routing_table_route(const struct pl_routing_table *table, uint16_t partition,
                                        uint32_t refusals);
 
-/** A reply has shown that `group` owns the partition in `epoch`. Older news is ignored. */
-void pl_routing_table_learn(struct pl_routing_table *table, uint16_t partition, uint16_t group,
+/** A reply has shown that `group` owns the partition in `epoch`. Older news is ignored. False: that epoch has another owner, which stays. */
+bool pl_routing_table_learn(struct pl_routing_table *table, uint16_t partition, uint16_t group,
                             uint32_t epoch);
 
 #endif
