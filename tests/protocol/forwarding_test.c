@@ -4,6 +4,7 @@
 
 #include "daemon/rpc/named.h"
 #include "daemon/rpc/port.h"
+#include "model/wire.h"
 
 #define UNSURE     "ERR InternalServerError the write may or may not have happened\n"
 #define NOBODY     "ERR NotLeaderException " STANDIN_NOBODY_LEADS "\n"
@@ -46,15 +47,20 @@ static uint32_t asked(int leader, const char *head)
     return hear_request(leader, head, &request);
 }
 
-static void say_reply(int leader, uint32_t number, struct pl_rpc_reply reply, const char *bytes)
+static void say_reply_bytes(int leader, uint32_t number, struct pl_rpc_reply reply, struct pl_bytes bytes)
 {
     char head[PL_RPC_REPLY_HEAD_BYTES];
     struct pl_buf payload = { 0 };
 
     pl_rpc_write_reply_head(head, &reply);
     pl_buf_append(&payload, head, sizeof head);
-    pl_buf_append_bytes(&payload, pl_str(bytes));
+    pl_buf_append_bytes(&payload, bytes);
     say_frame(leader, PL_FRAME_REPLY, number, &payload);
+}
+
+static void say_reply(int leader, uint32_t number, struct pl_rpc_reply reply, const char *bytes)
+{
+    say_reply_bytes(leader, number, reply, pl_str(bytes));
 }
 
 static void written(int leader, uint32_t number, const char *bytes)
@@ -520,7 +526,7 @@ static void requests_wait_for_a_leader_for_a_time_and_on_an_isolated_node_not_at
         pl_role_set_isolated(&s.m.role, isolated);
         s.client = stage_client(&s.m.stage);
         say(s.client, PUT(1) "\n" STRONG_GET(1) "\n" GET(1) "\n");
-        hear(s.client, NOBODY NOBODY "OK\n");
+        hear(s.client, isolated ? NOBODY NOBODY "OK\n" : NOBODY NOBODY NOBODY); /* it has just started */
         end(&s);
     }
 }
@@ -730,6 +736,7 @@ static void a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_en
     member_init(&s.m);
     s.m.shard = (struct pl_shard_role){ 0 };
     pl_role_clear(&s.m.role);
+    pl_role_restore_watermark(&s.m.role);
     pl_role_hear(&s.m.role, &(struct pl_role_news){ .leader = { .term = 1, .node = 2 } });
     member_start(&s.m);
     s.m.shard = (struct pl_shard_role){ .term = 1, .leader = 2 };
@@ -743,6 +750,48 @@ static void a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_en
     say_reply(s.leader, asked_operation(s.leader, 40),
               (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED }, "\xFF");
     hear(s.client, "ERR InternalServerError another node's reply cannot be read");
+    end(&s);
+}
+
+/* Answers the next request, an operation, with success. Returns whether it was to be read under the lease. */
+static bool answer_read(int leader, uint64_t watermark, uint64_t entry)
+{
+    struct pl_rpc_request request;
+    uint32_t number = hear_request(leader, "", &request);
+    struct pl_operation op;
+    struct pl_buf reply = { 0 };
+    bool needs_lease;
+
+    pl_operation_init(&op, PL_OP_GET);
+    needs_lease = pl_wire_read_request(request.body, &op, NULL) == 0 && op.asked.needs_lease;
+    pl_wire_write_reply(&op, &reply);
+    if (request.watermark == watermark)
+        say_reply_bytes(leader, number,
+                        (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED, .term = 1, .entry = entry },
+                        pl_buf_view(&reply));
+    pl_buf_deinit(&reply);
+    pl_operation_deinit(&op);
+    return needs_lease;
+}
+
+static void the_first_read_after_a_start_needs_the_lease_and_sets_the_watermark(void)
+{
+    struct scene s;
+
+    member_init(&s.m);
+    s.m.shard = (struct pl_shard_role){ 0 };
+    pl_role_clear(&s.m.role);
+    pl_role_hear(&s.m.role, &(struct pl_role_news){ .leader = { .term = 1, .node = 2 } });
+    member_start(&s.m);
+    s.m.shard = (struct pl_shard_role){ .term = 1, .leader = 2 };
+    s.client = stage_client(&s.m.stage);
+    say(s.client, GET(1) "\n");
+    s.leader = be_leader(&s.m);
+    CHECK(answer_read(s.leader, 0, 40));
+    hear(s.client, "OK\n");
+    say(s.client, GET(2) "\n");
+    CHECK(!answer_read(s.leader, 40, 50));
+    hear(s.client, "OK\n");
     end(&s);
 }
 
@@ -883,6 +932,7 @@ int main(void)
     RUN(a_reply_that_is_none_ends_the_link_and_the_next_one_works);
     RUN(a_call_travels_with_what_its_answer_needs_of_this_node);
     RUN(without_a_leader_calls_and_health_checks_are_unavailable);
+    RUN(the_first_read_after_a_start_needs_the_lease_and_sets_the_watermark);
     RUN(a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_entry);
     RUN(a_named_request_is_sent_only_on_a_link_that_has_announced_it);
     RUN(problems_gives_up_on_a_node_that_is_alive_and_never_answers);
