@@ -76,6 +76,8 @@ describe("lua_modules", function()
       ["local getinfo = debug.getinfo getinfo(1)"] = "debug is only a stand-in",
       ["coroutine.wrap(print)"] = "the sandbox has no coroutines",
       ["load 'return 1'"] = "the sandbox cannot load code",
+      ["return (loadstring or load) [[\nreturn 1]]"] = "the sandbox cannot load code",
+      ["local compile = _G.loadstring or load\ncompile 'return 1'"] = "the sandbox cannot load code",
     } do
       fails(hint, run("require 'a'", { ["@a.lua"] = text }))
     end
@@ -88,6 +90,12 @@ describe("lua_modules", function()
     assert.matches("%(field 'package'%)$", (select(2, run("({}).package.weight", {}))))
     assert.matches("%(field 'status'%)$", (select(2, run("require 'a'", { ["@a.lua"] = "return ({}).status.code" }))))
     assert.matches("%(global 'Lost'%)$", (select(2, run("require 'a', Lost()", { ["@a.lua"] = "List = {}" }))))
+  end)
+
+  it("does not blame load for another missing function", function()
+    for _, text in ipairs { "local compile, lost = load\nlost()", "local compile = load\nreturn (a or b)()" } do
+      assert.is_nil(select(2, run("require 'a'", { ["@a.lua"] = text })):find "sandbox")
+    end
   end)
 
   it("explains a library's globals and the metatable of strings", function()

@@ -73,6 +73,22 @@ static bool mentions(struct origin origin, const char *text)
     return memmem(origin.line.data, origin.line.len, text, strlen(text)) != NULL;
 }
 
+/* Portable code calls (loadstring or load), or keeps that in a variable. `name` is empty if Lua's message has none. */
+static bool calls_load(struct origin origin, struct pl_bytes name)
+{
+    struct pl_bytes text = name.len > 0 ? origin.file->text : origin.line;
+    bool is_value = name.len == 0; /* the token is in the called expression, or begins the value of `name` */
+
+    for (struct pl_source_scan s = pl_source_scan_begin(text); pl_source_scan_next(&s);) {
+        if (is_value && pl_source_is_among(s.token, " load loadstring "))
+            return true;
+        if (name.len > 0 && !pl_source_is_among(s.token, " = ( _G . "))
+            is_value = pl_bytes_equal(s.token, name) && pl_source_is_among(s.after, " = ") &&
+                       !pl_source_is_among(s.before, " , ");
+    }
+    return false;
+}
+
 /* Data has names such as `status` and `input` too, but is not called. */
 static const char *hint_for_rock(struct origin origin, struct pl_bytes name, const char *message)
 {
@@ -81,7 +97,7 @@ static const char *hint_for_rock(struct origin origin, struct pl_bytes name, con
     for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
         if (pl_source_is_among(name, left_out[i].names))
             return left_out[i].hint;
-    return NULL;
+    return calls_load(origin, name) ? HINT_OF_LOAD : NULL;
 }
 
 static const char *hint_for_own_file(struct origin origin, struct pl_bytes name, bool is_global)
@@ -152,6 +168,8 @@ const char *pl_hints_find(lua_State *L, const char *message)
     if (quote != NULL)
         return hint_for_nil(L, message, pl_bytes(quote + 1, strcspn(quote + 1, "'")),
                             strstr(message, "(global '") != NULL);
+    if (strstr(message, "attempt to call a nil value") != NULL && is_in_rock(find_origin(L, message)))
+        return hint_for_rock(find_origin(L, message), pl_str(""), message);
     if (strstr(message, "index a boolean value") != NULL &&
         asks_for_metatable_of_strings(find_origin(L, message)))
         return "the metatable of strings is protected, but you can add functions to string";
