@@ -221,6 +221,7 @@ static int http_request(lua_State *L)
         if (pl_sandbox_of(L) == NULL)
             return refuse(L, task->why.text);
         pl_sandbox_abort(L);
+        pl_sandbox_check(L);
     }
     task->http.error.text[0] = '\0';
     rc = pl_http_client_send(&task->client, &request, &why);

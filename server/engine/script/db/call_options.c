@@ -4,6 +4,8 @@
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_mistakes.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/sandbox/globals.h"
+#include "engine/script/sandbox/library_proxy.h"
 #include "engine/script/values/bind_item.h"
 #include "model/blind_write.h"
 #include "model/call_wait.h"
@@ -341,6 +343,26 @@ static bool asks_for_old_item(lua_State *L, const struct pl_operation *op)
     return take_choice(L, "on_failure", has_old ? words : words + 1) == 0 && has_old;
 }
 
+/* The units go into the table on top without its metamethods, which are all that protects a library or frozen globals. */
+static void prepare_for_units(lua_State *L)
+{
+    if (pl_library_proxy_is(L, -1))
+        luaL_error(L, "capacity: a library cannot be changed");
+    pl_globals_reveal(L, lua_gettop(L));
+}
+
+/* The option is on top. It is checked before the request runs, so that its error does not follow a write. */
+static void check_capacity(lua_State *L)
+{
+    if (!lua_istable(L, -1))
+        luaL_error(L, "capacity: expected a table to add to, got a %s", luaL_typename(L, -1));
+    prepare_for_units(L);
+    lua_pushliteral(L, "indexes");
+    if (lua_rawget(L, -2) == LUA_TTABLE)
+        prepare_for_units(L);
+    lua_pop(L, 1);
+}
+
 /* The value is on top of the stack. */
 static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *call)
 {
@@ -393,8 +415,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.walk.segment_count = take_count(L, "segments", 1, SEGMENTS_MAX);
         break;
     case PL_LUA_CAPACITY:
-        if (!lua_istable(L, -1))
-            luaL_error(L, "capacity: expected a table to add to, got a %s", luaL_typename(L, -1));
+        check_capacity(L);
         op->asked.report = PL_CAPACITY_INDEXES;
         break;
     case PL_LUA_WAIT_MS:
@@ -526,6 +547,7 @@ static void add_units(lua_State *L, const char *name, size_t len, uint64_t halve
 {
     lua_Number sum = (lua_Number)halves / 2;
 
+    prepare_for_units(L);
     lua_pushlstring(L, name, len);
     lua_pushvalue(L, -1);
     if (lua_rawget(L, -3) == LUA_TNUMBER)
