@@ -134,7 +134,7 @@ static int refuse_edition_error(const struct report *r, const struct pl_trial *t
     const struct pl_reason *error =
         trial->edition_errors.items > 0 ? &trial->edition_errors.error : &trial->migration.error;
 
-    if (trial->before == trial->after || !pl_edition_has_raised(error))
+    if (trial->before == trial->after || (trial->edition_errors.items == 0 && !pl_edition_has_raised(error)))
         return 0;
     pl_reason_set(r->why, PL_ECONFIG, "the table %.*s has an item for which its module would fail: %s",
                   (int)trial->after->name.len, trial->after->name.data, error->text);

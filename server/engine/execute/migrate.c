@@ -11,6 +11,7 @@
 #include "engine/execute/read_set.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
+#include "engine/script/diagnostics/edition.h"
 #include "model/json/json.h"
 #include "model/record.h"
 
@@ -80,6 +81,17 @@ bool pl_migrate_is_raw(const struct pl_table_script *module, struct pl_bytes nam
     return false;
 }
 
+/* `cause` is the text of `error`. A reload's trial asks whether that is an error of the edition. */
+static int reject_for_error(struct run *run, const char *cause, const struct pl_reason *error)
+{
+    bool is_of_edition = pl_edition_has_raised(error);
+    int rc = reject(run, cause);
+
+    if (is_of_edition)
+        pl_edition_flag_error(run->why);
+    return rc;
+}
+
 /* The result becomes the item of `run->put`. */
 static int call_function(struct run *run)
 {
@@ -95,7 +107,7 @@ static int call_function(struct run *run)
                            run->why);
     pl_crash_set_context(outer);
     if (rc != 0 || is_kept)
-        return rc == PL_ESCRIPT ? reject(run, run->why->text) : rc;
+        return rc == PL_ESCRIPT ? reject_for_error(run, run->why->text, run->why) : rc;
     new.bytes = pl_arena_copy(&put->arena, new.bytes);
     if (new.bytes.data == NULL)
         return PL_ENOMEM;
@@ -214,7 +226,7 @@ static int run_functions(struct run *run, uint32_t first)
         return rc != 0 ? rc : note_result(run, run->old);
     rc = pl_evaluate(run->writer->evaluator, put, run->table, run->script);
     if (rc == PL_ESCRIPT || rc == PL_EINVALID || rc == PL_EREJECTED || rc == PL_ECOLLECTION)
-        return reject(run, pl_reply_sentence(&put->reply));
+        return reject_for_error(run, pl_reply_sentence(&put->reply), &run->writer->evaluator->why);
     if (rc != 0)
         return rc;
     if (pl_unique_is_locked(run->writer->locks, run->place) &&

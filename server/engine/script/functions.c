@@ -63,6 +63,8 @@ static int run_closure(struct call *call, lua_CFunction body)
     program->writer = call->writer;
     program->log = call->functions->log;
     rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
+    if (rc == PL_ESCRIPT && program->rules.has_raised)
+        pl_edition_flag_error(call->why);
     program->writer = outer_writer;
     program->rules = outer_rules;
     if (call->batch != NULL && db->callbacks->aborted != NULL && *db->callbacks->aborted)
@@ -115,6 +117,8 @@ static int run(struct call *call, lua_CFunction body)
         call->routine->work = pl_sandbox_work(f->sandbox);
     if (rc == PL_ESCRIPT)
         explain_failure(call);
+    if (rc == PL_ESCRIPT && pl_sandbox_rules(f->sandbox)->has_raised)
+        pl_edition_flag_error(call->why);
     return rc != 0 ? rc : call->rc;
 }
 

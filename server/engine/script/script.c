@@ -644,6 +644,7 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
     if (error.text[0] != '\0' && rc != PL_ENOMEM) {
         pl_script_redact(table->script, &error);
         rc = pl_reason_set(why, PL_ESCRIPT, "%s", error.text);
+        pl_edition_flag_error(why);
     }
     return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
 }

@@ -95,6 +95,53 @@ for _, kind in ipairs { "embedded", "server", "cluster" } do
   end)
 end
 
+describe("the sample of a reload #direct", function()
+  after_each(scratch.clean)
+
+  local FIELDS = {
+    index = 'indexes = { ByN = { partition_key = "N:N", project = function(item) %s end } }',
+    migration = 'migrations = { { name = "m", run = function(item) %s end } }',
+    rule = [[migrations = { { name = "m", run = function(item) return { Id = item.Id } end } },
+      before_write = function(item) %s end]],
+  }
+
+  for name, field in pairs(FIELDS) do
+    it("tells an error of the edition from one that only looks so, in a " .. name, function()
+      local module = 'return { edition = 2027, table = "Notes", partition_key = "Id:N", %s }'
+      local scripts = scratch.scripts { ["notes.lua"] = module:format "" }
+      local db = scratch.open { scripts = scripts, memory = true }
+      local function check(code)
+        scratch.write_scripts(scripts, { ["notes.lua"] = module:format(field:format(code)) })
+        return db:check_reload()
+      end
+      assert(db:put("Notes", { Id = 1, Text = "see the manual (edition 2027)" }))
+      for _, code in ipairs { "return missing", "error(select(2, pcall(function() return missing end)))" } do
+        assert.matches("has an item for which its module would fail", (select(2, check(code))))
+      end
+      assert(check "error(item.Text)")
+    end)
+  end
+end)
+
+describe("a job of an embedded database #direct", function()
+  after_each(scratch.clean)
+
+  it("sends no request after a refused write", function()
+    local sent = 0
+    local db = scratch.open { memory = true, http = function()
+      sent = sent + 1
+      return { status = 200 }
+    end, scripts = scratch.scripts { ["pay.lua"] = [[return { edition = 2027, table = "Accounts", partition_key = "Id:N",
+      jobs = { pay = { run = function(db, http)
+        http.request { url = "http://127.0.0.1:1/before" }
+        db:delete("Accounts", { Id = 1 }, { condition = "Cents >= 500" })
+        pcall(http.request, { url = "http://127.0.0.1:1/after" })
+      end } } }]] } }
+    assert.are.equal("ConditionalCheckFailedException", (select(3, db:run_job "pay")))
+    assert.are.equal(1, sent)
+  end)
+end)
+
 -- Webhooks and jobs stay paused, so only the seed and its triggers change the data.
 local VARIANT = [[local module = (function() %s
   end)()

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/diagnostics/diagnostics.h"
 
+#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/hints.h"
 #include "engine/script/diagnostics/log_recent.h"
 #include "engine/script/library/bind_json.h"
@@ -240,6 +241,7 @@ void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
     size_t len = 0;
     lua_Debug line;
 
+    pl_edition_note_error(L);
     out->position[0] = '\0';
     for (; len < sizeof out->calls && find_line(L, &level, &line); lines++) {
         if (lines == 0 && (!is_text || (!has_position(lua_tostring(L, 1)) && !is_raised_by_error(L))))

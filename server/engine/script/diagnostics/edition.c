@@ -13,8 +13,10 @@
 #define ERROR_SUFFIX " (edition 2027)"
 
 enum { NAME_SHOWN_MAX = 100 };
+enum { ERROR_FLAG = 2 }; /* in the place where a refusal with details has 1 */
 
 static const char places_key; /* in the registry: the set of the hashes of places that have had a warning */
+static const char error_key;  /* in the registry: the last error that the edition has raised */
 
 /* ---- the field -------------------------------------------------------------------------------------- */
 
@@ -88,12 +90,39 @@ int pl_edition_raise(lua_State *L, const char *before, const char *name, const c
     lua_pushfstring(L, "%s" ERROR_SUFFIX, after);
     lua_concat(L, 4);
     pl_sentence_set(project_error, 0, pl_str(lua_tostring(L, -1)));
+    lua_pushvalue(L, -1);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &error_key);
     return lua_error(L);
+}
+
+void pl_edition_note_error(lua_State *L)
+{
+    struct pl_rules *rules = pl_edition_rules(L);
+
+    if (rules == NULL || rules->module == NULL)
+        return;
+    rules->has_raised = lua_rawgetp(L, LUA_REGISTRYINDEX, &error_key) == LUA_TSTRING &&
+                        lua_type(L, 1) == LUA_TSTRING &&
+                        strstr(lua_tostring(L, 1), lua_tostring(L, -1)) != NULL;
+    lua_pop(L, 1);
+}
+
+void pl_edition_flag_error(struct pl_reason *why)
+{
+    size_t len;
+
+    if (why == NULL)
+        return;
+    len = pl_bytes_shortened(pl_str(why->text), sizeof why->text - 2).len;
+    why->text[len] = '\0';
+    why->text[len + 1] = ERROR_FLAG;
 }
 
 bool pl_edition_has_raised(const struct pl_reason *why)
 {
-    return why != NULL && strstr(why->text, ERROR_SUFFIX) != NULL;
+    size_t len = why != NULL ? strlen(why->text) : 0;
+
+    return len > 0 && len + 1 < sizeof why->text && why->text[len + 1] == ERROR_FLAG;
 }
 
 void pl_edition_raise_or_warn(lua_State *L, const char *message)

@@ -29,6 +29,7 @@ struct pl_rules {
         *project_error; /* while its `project` runs: gets the edition's error, even a caught one */
     bool loads_in_utc;  /* the top level of a module in the edition is running */
     bool has_used_zone; /* out: local time was asked for, on a machine whose zone is not UTC */
+    bool has_raised;    /* out: the error that has ended the run came from pl_edition_raise() */
 };
 
 /**
@@ -48,7 +49,14 @@ bool pl_edition_is_on(lua_State *L);
 /** Raise an error of the edition at the running line. The message is the three texts in a row. */
 int pl_edition_raise(lua_State *L, const char *before, const char *name, const char *after);
 
-/** True for an error from pl_edition_raise(). `why` may be NULL. */
+/** For a message handler, with the error at index 1: set `has_raised` of the rules. A script may have caught it, and raised it again. */
+void pl_edition_note_error(lua_State *L);
+
+/**
+ * Flag the message in `why` as an error of the edition, and ask for that flag. `why` may be NULL. Like the details of a refusal
+ * (model/refusal.h), the flag follows the end of the text. So assigning the struct keeps it, and pl_reason_set() removes it.
+ */
+void pl_edition_flag_error(struct pl_reason *why);
 bool pl_edition_has_raised(const struct pl_reason *why);
 
 /** A mistake in the use of `db`: an error in the edition, and otherwise pl_diagnostics_warn_caller(). */
