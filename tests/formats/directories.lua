@@ -1317,6 +1317,19 @@ return {
     end,
   },
   {
+    name = "additions", format = 4, scripts = "additions", -- definitions-5, and the hash of another module's additions
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--peer", "127.0.0.1:0")
+      await(stage, 'PUT Posts {"Id":1,"Title":"Low Orbit"}', "^OK")
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      say.await('PUT Posts {"Id":2,"Title":"Far Side"}', "^OK")
+      all(say, "SCAN Posts/BySlug\nDESCRIBE Posts\nRELOAD CHECK\ncheck")
+    end,
+  },
+  {
     name = "refill", format = 4, scripts = "unique", -- a refilled index, and the record of current terms
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

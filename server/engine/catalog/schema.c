@@ -618,10 +618,10 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
 int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                       struct pl_buf *change)
 {
-    int rc = 0;
+    int rc = pl_catalog_set_additions_hash(catalog, table->id, 0, change);
 
     pl_catalog_discard_terms(catalog, table->id, change);
-    if (table->versions_id != 0)
+    if (rc == 0 && table->versions_id != 0)
         rc = pl_catalog_add_garbage(catalog, table->versions_id, PL_KIND_VERSION, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
         rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);
@@ -756,7 +756,7 @@ int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct p
 }
 
 int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table *table,
-                               uint32_t first_new_id, struct pl_buf *change)
+                               uint32_t first_new_id, bool skips_versioned, struct pl_buf *change)
 {
     struct pl_table *copy;
     bool is_changed = false;
@@ -768,7 +768,7 @@ int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table
         struct pl_index *index = &copy->indexes[i];
 
         if (index->projection != PL_PROJECT_FUNCTION || index->id >= first_new_id ||
-            index->rebuild_id >= first_new_id)
+            index->rebuild_id >= first_new_id || (skips_versioned && index->version != 0))
             continue;
         is_changed = true;
         /* With a rebuild, a first backfill would pass for a refill, which has counted the values of all items. */

@@ -55,11 +55,11 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
 int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct pl_buf *change);
 
 /**
- * Rebuild the table's computed indexes, except those whose backfill or rebuild has an id from `first_new_id` on. Returns 1
- * if there are any, which may free `table`. PL_ENOMEM.
+ * Rebuild the table's computed indexes, except those whose backfill or rebuild has an id from `first_new_id` on, and with
+ * `skips_versioned` those that have a version. Returns 1 if it rebuilds any, which may free `table`. PL_ENOMEM.
  */
 int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table *table,
-                               uint32_t first_new_id, struct pl_buf *change);
+                               uint32_t first_new_id, bool skips_versioned, struct pl_buf *change);
 
 /** Apply ALTER's patch (RFC 7396: null removes) to the table's definition. `out` has one reference. */
 int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct pl_table **out,

@@ -5,6 +5,7 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/sentence.h"
+#include "engine/script/modules/foreign_additions.h"
 #include "engine/script/modules/module.h"
 #include "engine/script/modules/require.h"
 #include "engine/script/modules/source.h"
@@ -334,10 +335,16 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
     pl_lua_files_deinit(&prepared);
     if (script != NULL)
         script->outlet.log = log;
-    rc = load(script, out, why);
+    rc = load(script, &script, why);
+    if (rc == 0 && pl_foreign_additions_hash(script, &script->files) != 0) {
+        pl_script_free(script);
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    }
+    if (rc == 0)
+        *out = script;
     /* The texts do not show computed names, or what a helper function does with a library. */
-    if (rc == 0 && (pl_sandbox_noted_features(script->sandbox) & PL_FEATURE_DEFINITIONS_4) != 0)
-        script->files.needs_definitions_4 = true;
+    if (rc == 0)
+        script->files.noted_features = pl_sandbox_noted_features(script->sandbox);
     if (rc == 0)
         pl_zones_warn(script, &script->files, log);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
@@ -452,6 +459,11 @@ uint64_t pl_table_script_hash(const struct pl_table_script *table)
     return table->file->code_hash;
 }
 
+uint64_t pl_table_script_additions_hash(const struct pl_table_script *table)
+{
+    return table->file->additions_hash;
+}
+
 bool pl_table_script_may_use_terms(const struct pl_table_script *table)
 {
     return table->file->may_use_terms;
@@ -464,7 +476,8 @@ uint32_t pl_table_script_line(const struct pl_table_script *table, const char *f
 
 pl_feature_set pl_script_features(const struct pl_script *script)
 {
-    pl_feature_set features = script->files.needs_definitions_4 ? PL_FEATURE_DEFINITIONS_4 : 0;
+    pl_feature_set features =
+        script->files.noted_features | (script->files.needs_definitions_4 ? PL_FEATURE_DEFINITIONS_4 : 0);
 
     if (pl_script_routine(script, PL_ROUTINE_PROCEDURE, 0) != NULL)
         features |= PL_FEATURE_PROCEDURES;

@@ -54,6 +54,8 @@ const struct pl_table *pl_table_script_definition(const struct pl_table_script *
 
 /** The hash of their file's text, and of the files that it may require. The catalog stores it with the table. */
 uint64_t pl_table_script_hash(const struct pl_table_script *table);
+/** The hash of the other modules whose additions to the libraries it may use (foreign_additions.h). It may be 0. */
+uint64_t pl_table_script_additions_hash(const struct pl_table_script *table);
 /** False if the module surely does not call perilune.terms. */
 bool pl_table_script_may_use_terms(const struct pl_table_script *table);
 

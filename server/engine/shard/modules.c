@@ -188,6 +188,8 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
     }
     if (rc == 0)
         rc = pl_shard_renew_terms(shard, script, logger, next, change);
+    if (rc == 0)
+        rc = pl_shard_follow_additions(shard, script, logger, next, change);
     return rc != 0 ? rc
                    : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                              shard->options.settings.region, shard->options.settings.regions,
@@ -204,7 +206,8 @@ bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script
 
     return module != NULL && old != NULL && old->id == index->id && index->version != 0 &&
            old->version == index->version &&
-           pl_table_script_hash(module) != pl_catalog_code(catalog, current->id);
+           (pl_table_script_hash(module) != pl_catalog_code(catalog, current->id) ||
+            pl_shard_have_additions_changed(shard, module, current));
 }
 
 static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,

@@ -52,7 +52,14 @@ local MODULES_SINCE = {
 }
 
 -- And those of the release in development.
-local UNRELEASED_MODULES = {}
+local UNRELEASED_MODULES = {
+  ["definitions-5"] = [[math.pow = math.pow or function() end
+    require "definitions-5-before"
+    return { procedures = {} }]],
+}
+
+-- A second module that the one of a feature needs. It loads first.
+local MODULES_BEFORE = { ["definitions-5"] = "math.pow = function() end return { procedures = {} }" }
 
 -- The modules that the previous release can run, and those of the first later release that has any.
 local SHARED_MODULES, LACKED_MODULES = {}, nil
@@ -177,6 +184,9 @@ describe("a cluster of the previous release #long", function()
   local function write_module(feature)
     local file <close> = assert(io.open(("%s/scripts/%s.lua"):format(folder, feature), "w"))
     file:write(SHARED_MODULES[feature] or LACKED_MODULES[feature])
+    if not MODULES_BEFORE[feature] then return end
+    local before <close> = assert(io.open(("%s/scripts/%s-before.lua"):format(folder, feature), "w"))
+    before:write(MODULES_BEFORE[feature])
   end
 
   local function wait_for_feature(name, feature)
@@ -330,7 +340,7 @@ describe("a cluster of the previous release #long", function()
     for _, prologue in ipairs { "local function _() require 'seven' end", "require('se' .. 'ven')",
       "do return { edition = 2027, procedures = {} } end", "local _ = { on_failure = 'RETURN' }",
       "local function _() perilune.refuse { code = 'c' } end",
-      "local function _() for _ in pairs(string) do end end",
+      "for _ in pairs(string) do end", "table.unpack = table.unpack or unpack",
       "local function extend(library) library.trim = print end extend(string)",
       "local function names(library) return next(library) end names(math)",
       "do return { procedures = { run = { result = 'N', run = function() end } } } end",
@@ -369,6 +379,39 @@ describe("a cluster of the previous release #long", function()
     await_marks("n2", "b", 201)
     for _, name in ipairs(NAMES) do assert.is_true(cluster.ask(name, "CHECK").ok) end
     run "! grep feature n?/format"
+  end)
+
+  local it_after_0_5_0 = release.version_of(PREVIOUS) == "0.5.0" and it or function() end
+  it_after_0_5_0("rebuilds an index for another module's addition after an edit, and not for an upgrade", function()
+    local function write(name, text)
+      local file <close> = assert(io.open(("%s/scripts/%s.lua"):format(folder, name), "w"))
+      file:write(text)
+    end
+    local function write_mark(mark)
+      write("helpers",
+        ("require 'common' function string.mark() return %q end return { procedures = {} }"):format(mark))
+    end
+    restart("n1", false)
+    write("common", "return {}")
+    write("marks", [[require "common" return { table = "Marks", partition_key = "Id:N", indexes = {
+      ByMark = { partition_key = "Mark:S", project = function() return { Mark = string.mark() } end } } }]])
+    for _, mark in ipairs { "a", "b" } do -- a rebuild would show the second
+      write_mark(mark)
+      cluster.wait_until("the reload", function() return nodes.n1:shell("-c", "RELOAD") == "OK\n" end)
+      if mark == "a" then cluster.must 'PUT Marks {"Id":1}' end
+    end
+    restart("n1", true)
+    for _, leader in ipairs { "n1", "n2", "n1" } do
+      cluster.lead(leader)
+      assert.are.same({}, cluster.ask("n1", "RELOAD CHECK").changes)
+      assert.are.equal(1, count_marks(nodes[leader], "a"))
+    end
+    write_mark "c"
+    assert.are.equal("OK\n", (nodes.n1:shell("-c", "RELOAD")))
+    cluster.wait_until("the rebuild", function() return count_marks(nodes.n2, "c") == 1 end)
+    cluster.lead "n2"
+    for _, name in ipairs(NAMES) do assert.is_true(cluster.ask(name, "CHECK").ok) end
+    run "! grep definitions-5 n?/format"
   end)
 
   it("takes a restored table, whichever release leads", function()

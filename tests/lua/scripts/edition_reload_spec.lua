@@ -131,8 +131,8 @@ describe("a job of an embedded database #direct", function()
     local db = scratch.open { memory = true, http = function()
       sent = sent + 1
       return { status = 200 }
-    end, scripts = scratch.scripts { ["pay.lua"] = [[return { edition = 2027, table = "Accounts", partition_key = "Id:N",
-      jobs = { pay = { run = function(db, http)
+    end, scripts = scratch.scripts { ["pay.lua"] = [[return { edition = 2027, table = "Accounts",
+      partition_key = "Id:N", jobs = { pay = { run = function(db, http)
         http.request { url = "http://127.0.0.1:1/before" }
         db:delete("Accounts", { Id = 1 }, { condition = "Cents >= 500" })
         pcall(http.request, { url = "http://127.0.0.1:1/after" })

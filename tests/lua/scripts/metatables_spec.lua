@@ -113,6 +113,41 @@ describe("an addition to a library", function()
     assert.are.same({ "a", "b" }, { db:call "a", (db:call "b") })
   end)
 
+  for _, fallback in ipairs { "string.who = string.who or f", "if not string.who then string.who = f end",
+    "if string.who == nil then string.who = f end" } do
+    it("keeps its first value after: " .. fallback, function()
+      local function rock(name) return ("local function f() return %q end %s"):format(name, fallback) end
+      for _, both in ipairs { "require 'x' require 'y'", "require 'y' require 'x'" } do
+        open { ["a.lua"] = module("a", "require 'x'", who), ["b.lua"] = module("b", "require 'y'", who),
+          ["c.lua"] = module("c", both, who), ["lua_modules/share/lua/5.4/x.lua"] = rock "x",
+          ["lua_modules/share/lua/5.4/y.lua"] = rock "y" }
+        for _ = 1, 2 do
+          assert.are.same({ "x", "x", "x" }, { db:call "a", db:call "b", (db:call "c") })
+          db:call "b_spoil"
+        end
+      end
+    end)
+  end
+
+  it("may not replace the value of an earlier fallback", function()
+    local files = { ["a.lua"] = module("a", "string.who = string.who or print require 'lib.x'", who),
+      ["b.lua"] = module("b", "function string.who() end", "require 'lib.x'"), ["lib/x.lua"] = "" }
+    open(files)
+    assert.matches("string.who gets different values", (select(2, db:call "b")))
+  end)
+
+  for _, capacity in ipairs { "string", "perilune", "{ indexes = math }",
+    "setmetatable({}, { __index = { indexes = string } })" } do
+    it("is not made by capacity = " .. capacity, function()
+      open { ["m.lua"] = module("m", "", ('db:put("Files", { N = 1, F = "a" }, { capacity = %s })'):format(capacity)),
+        ["n.lua"] = module("n", "", "return ('%d'):format(math.floor(1)) .. tostring(string.total or perilune.total)"),
+        ["t.lua"] = [[return { table = "Files", partition_key = "N:N",
+          indexes = { format = { partition_key = "F:S" }, floor = { partition_key = "F:S" } } }]] }
+      assert.matches("capacity: a library cannot be changed", (select(2, db:call "m")))
+      assert.are.same({ "1nil", 0 }, { db:call "n", (db:count "Files") })
+    end)
+  end
+
   for _, code in ipairs { "table.__index = table", "perilune.x = 1", "log.x = 1", "math.pi = 3", "os[1] = 1" } do
     it("is refused: " .. code, function() assert.matches("a library cannot be changed", (select(2, run("", code)))) end)
   end

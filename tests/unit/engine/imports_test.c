@@ -134,12 +134,7 @@ static void only_what_0_4_0_cannot_run_needs_definitions_4(void)
         "local F = '>i4' F:pack(1)",
         "local s = require 'string' s.packsize(f)",
         "x = string['pack']",
-        "function string.trim() end",
-        "math.round = f",
-        "local s = string s.trim = f",
         "os.difftime(a, b)",
-        "table[name] = f",
-        "table.unpack = table.unpack or unpack",
         "x = { __mode = 'k' }",
         "mt['__gc'] = f",
     };
@@ -147,10 +142,8 @@ static void only_what_0_4_0_cannot_run_needs_definitions_4(void)
         "require(name)",
         "table.unpack(t), box:pack(), 'string.pack' -- string.pack",
         "local t = require 'table' t.pack()",
-        "if not table.pack then table.pack = f end",
-        "local table = {} table.x = 1",
-        "function f(os) os.name = 1 end",
-        "item.table.x = math.pi == 3",
+        "local table, problem = db:get(t, key) table.Guest = 1",
+        "clock.difftime(a, b)",
         "return { table = 'rock' }",
     };
 

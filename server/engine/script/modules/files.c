@@ -5,6 +5,7 @@
 #include "engine/script/library/stand_ins.h"
 #include "engine/script/modules/source.h"
 
+#include <stdlib.h>
 #include <xxhash.h>
 
 enum { CHAIN_STEPS_MAX = 1000 };
@@ -158,7 +159,7 @@ const struct pl_lua_file *pl_lua_files_find(const struct pl_lua_files *files, co
 
 /* A breadth-first search over the files that one module requires. Both arrays have an element for each file. */
 struct search {
-    struct pl_lua_files *files;
+    const struct pl_lua_files *files;
     bool *reached;
     uint32_t *queue;
     uint32_t queued;
@@ -188,9 +189,9 @@ static void reach_rocks(struct search *search)
             reach(search, i);
 }
 
-static void follow_requires(struct search *search, uint32_t module)
+static void reach_required(struct search *search, uint32_t module)
 {
-    struct pl_lua_file *all = search->files->all;
+    const struct pl_lua_file *all = search->files->all;
     bool reaches_all = false;
 
     memset(search->reached, 0, search->files->count * sizeof *search->reached);
@@ -205,8 +206,30 @@ static void follow_requires(struct search *search, uint32_t module)
         else
             reaches_all = file->imports.computes_names;
     }
+    for (uint32_t i = 0; reaches_all && i < search->files->count; i++)
+        reach(search, i);
+}
+
+int pl_lua_files_mark_required(const struct pl_lua_files *files, const struct pl_lua_file *module,
+                               bool *marks)
+{
+    struct search search = { .files = files, .queue = calloc(files->count, sizeof *search.queue) };
+
+    if (search.queue == NULL)
+        return PL_ENOMEM;
+    search.reached = marks;
+    reach_required(&search, (uint32_t)(module - files->all));
+    free(search.queue);
+    return 0;
+}
+
+static void follow_requires(struct search *search, uint32_t module)
+{
+    struct pl_lua_file *all = search->files->all;
+
+    reach_required(search, module);
     for (uint32_t i = 0; i < search->files->count; i++) {
-        if (i == module || !(reaches_all || search->reached[i]))
+        if (i == module || !search->reached[i])
             continue;
         all[i].is_required = true;
         all[module].may_use_terms |= all[i].imports.names_terms;

@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/error.h"
+#include "base/feature_set.h"
 #include "engine/script/modules/imports.h"
 
 /** A Lua file as it was read. `name` is relative to the scripts directory: "messages.lua", "lib/mail.lua". */
@@ -31,6 +32,7 @@ struct pl_lua_file {
     uint64_t text_hash;
     uint64_t
         code_hash; /* of a top-level file, with all that it may require; `text_hash` if that is nothing */
+    uint64_t additions_hash; /* of a module with indexes, once it is loaded: see foreign_additions.h */
 };
 
 /** The files of one scripts directory. Zeroed memory is an empty set. */
@@ -39,7 +41,8 @@ struct pl_lua_files {
     struct pl_lua_file *all;
     uint32_t count;
     bool has_rocks;
-    bool needs_definitions_4; /* PL_FEATURE_DEFINITIONS_4 */
+    bool needs_definitions_4;      /* PL_FEATURE_DEFINITIONS_4 */
+    pl_feature_set noted_features; /* while the files first ran: see pl_sandbox_note_feature() */
 };
 
 /** Fill the empty set `files` with copies of `from`. It must be deinitialized after PL_ENOMEM too. */
@@ -57,6 +60,10 @@ void pl_lua_files_deinit(struct pl_lua_files *files);
  */
 const struct pl_lua_file *pl_lua_files_find(const struct pl_lua_files *files, const struct pl_lua_file *rock,
                                             struct pl_bytes name);
+
+/** `marks` has an element for each file. Make it true for `module` and the files that it may require, and else false. PL_ENOMEM. */
+int pl_lua_files_mark_required(const struct pl_lua_files *files, const struct pl_lua_file *module,
+                               bool *marks);
 
 /** Take the first name from a copy of `required_names`. False at its end. */
 bool pl_lua_file_take_name(struct pl_bytes *names, struct pl_bytes *out);

@@ -232,40 +232,9 @@ static bool packs_strings(struct pl_bytes text)
     return false;
 }
 
-/* The token names a standard library. Portable code defines the newer functions of Lua only where they are missing. */
-static bool adds_to_library(const struct window *w)
-{
-    struct window next = *w;
-
-    slide(&next);
-    if (is(w->after[0], "["))
-        return is(next.after[2], "=");
-    if (member_at(w->after).len == 0 || !(is(w->before[0], "function") || is(w->after[2], "=")))
-        return false;
-    return !pl_source_is_among(w->after[1], " maxinteger mininteger move pack tointeger type ult unpack ") ||
-           pl_bytes_equal(next.after[2], w->token); /* table.unpack = table.unpack or unpack */
-}
-
-/* The token names a standard library, which looks empty in 0.4.0. */
-static bool iterates_over_library(const struct window *w)
-{
-    return pl_source_is_among(w->before[1], " next pairs ") && is(w->before[0], "(") &&
-           pl_source_is_among(w->after[0], " ) , ");
-}
-
-/* A module may call a variable or parameter of its own `table` or `os`. */
-static bool hides_library(const struct window *w, bool is_in_parameters)
-{
-    return is_in_parameters || is(w->before[0], "for") || is(w->after[0], "in") ||
-           (is(w->before[0], "local") && is(w->after[0], "=") && !pl_bytes_equal(w->after[1], w->token) &&
-            !pl_source_is_among(w->after[1], " _G require "));
-}
-
+/* Additions to a library and walks over it are noted when they happen (library_proxy.c). */
 bool pl_imports_need_definitions_4(struct pl_bytes text)
 {
-    struct names hidden = { 0 }, aliases = { 0 };
-    bool is_in_head = false; /* of a function */
-
     for (struct window w = { .text = text }; slide(&w);) {
         struct pl_bytes field = is(w.token, "]") ? w.before[0] : w.token;
 
@@ -275,17 +244,19 @@ bool pl_imports_need_definitions_4(struct pl_bytes text)
         if (is(w.token, "refuse") && is(w.before[0], ".") && is(w.before[1], "perilune") &&
             is(w.after[is(w.after[0], "(")], "{"))
             return true;
-        is_in_head = is(w.token, "function") || (is_in_head && !is(w.token, ")"));
-        if (!(pl_imports_is_standard(w.token) || has_name(&aliases, w.token)) || has_name(&hidden, w.token))
-            continue;
-        if (is(w.before[0], "=") && !pl_source_is_among(w.after[0], " . [ , } "))
-            add_name(&aliases, w.before[1]);
-        if (hides_library(&w, is_in_head && pl_source_is_among(w.before[0], " ( , ")))
-            add_name(&hidden, w.token);
-        else if (reads_variable(&w) &&
-                 (adds_to_library(&w) || iterates_over_library(&w) || is(member_at(w.after), "difftime") ||
-                  (is(w.before[1], "rawset") && is(w.after[0], ","))))
+        if (is(w.token, "os") && is(member_at(w.after), "difftime"))
             return true;
     }
     return packs_strings(text);
+}
+
+/* ---- fallbacks --------------------------------------------------------------------------------------- */
+
+bool pl_imports_test_for_field(struct pl_bytes text, struct pl_bytes library, struct pl_bytes name)
+{
+    for (struct window w = { .text = text }; slide(&w);)
+        if (pl_bytes_equal(w.token, library) && is(w.after[0], ".") && pl_bytes_equal(w.after[1], name) &&
+            (is(w.before[0], "not") || pl_source_is_among(w.after[2], " or == ")))
+            return true;
+    return false;
 }

@@ -23,8 +23,11 @@ struct pl_imports {
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state);
 
-/** True if `text` packs strings, extends or iterates over a standard library, or uses other Lua that 0.4.0 lacks. */
+/** True if `text` packs strings, or uses other Lua that 0.4.0 lacks. */
 bool pl_imports_need_definitions_4(struct pl_bytes text);
+
+/** True if `text` asks whether a library lacks a field, as in `math.pow or`, `not math.pow` and `math.pow == nil`. */
+bool pl_imports_test_for_field(struct pl_bytes text, struct pl_bytes library, struct pl_bytes name);
 
 /** True for the name of one of Lua's own libraries that scripts have. */
 bool pl_imports_is_standard(struct pl_bytes name);

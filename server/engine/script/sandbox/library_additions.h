@@ -20,7 +20,12 @@ bool pl_library_additions_push_values(lua_State *L, int additions, int library);
 /** The running file gives the string at `name` the value above it. Raises if another file has given it another value. */
 void pl_library_additions_set(lua_State *L, int additions, int library, int name);
 
-/** Add all of `from` to `to`. False: there was nothing to add. If a name has two values, it raises and changes nothing. */
+/**
+ * Add all of `from` to `to`. False: there was nothing to add. If a name has two values, it raises and changes nothing.
+ *
+ * The exception is a *fallback*, such as `math.pow = math.pow or pow`, in the file that came later. It would have kept the
+ * earlier value if it had seen it, so that value stays.
+ */
 bool pl_library_additions_merge(lua_State *L, int from, int to);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox/library_proxy.h"
 
+#include "engine/script/modules/foreign_additions.h"
 #include "engine/script/sandbox/library_additions.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/sandbox/variables.h"
@@ -41,8 +42,10 @@ static int assign(lua_State *L)
 
     push_library(L);
     lua_pushvalue(L, KEY);
-    if (lua_rawget(L, LIBRARY) != LUA_TNIL && lua_rawequal(L, OWN_VALUE, VALUE))
+    if (lua_rawget(L, LIBRARY) != LUA_TNIL && lua_rawequal(L, OWN_VALUE, VALUE)) {
+        pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
         return 0; /* as in: table.unpack = table.unpack or unpack */
+    }
     if (!lua_isnil(L, OWN_VALUE) || !lua_toboolean(L, NAME) || lua_type(L, KEY) != LUA_TSTRING)
         return luaL_error(L, "a library cannot be changed");
     /* Lua would not find a metamethod behind the proxy. */
@@ -51,6 +54,7 @@ static int assign(lua_State *L)
                           lua_tostring(L, KEY));
     pl_variables_push_additions(L);
     pl_library_additions_set(L, ADDITIONS, NAME, KEY);
+    pl_foreign_additions_note(L, KEY);
     pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     return 0;
 }
