@@ -189,7 +189,7 @@ perilune.time = {}
 function perilune.time.parse(text, zone, options) end
 ---@param time number
 ---@param zone? string
----@param pattern? string as for os.date. Without it, the text follows RFC 3339
+---@param pattern? string as for os.date, with %3N for milliseconds. Without it, the text follows RFC 3339
 ---@return string
 function perilune.time.format(time, zone, pattern) end
 ---@param time number

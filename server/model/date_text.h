@@ -6,11 +6,12 @@
 
 #include <time.h>
 
-/** A date and time as ISO 8601, RFC 3339 and SQL write them. */
+/** A date and time as ISO 8601, RFC 3339, SQL, HTTP and e-mail write them. */
 struct pl_date_text {
     struct tm fields; /* from the year to the second. Their ranges are not checked */
     int32_t microseconds;
     bool has_offset;
+    bool is_utc_by_default; /* the form of asctime(), which has no offset. In HTTP it means UTC */
     int32_t east_s;
 };
 

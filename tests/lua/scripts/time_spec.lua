@@ -30,6 +30,49 @@ describe("perilune.time", function()
     assert.matches("does not exist", select(2, time.parse("2027-03-28 02:30", BERLIN, { ambiguous = "reject" })))
   end)
 
+  it("reads the dates of HTTP and e-mail", function()
+    for _, text in ipairs { "Sun, 28 Mar 2027 07:00:00 GMT", "Sunday, 28-Mar-27 07:00:00 GMT", "28 March 2027 7:00 Z",
+      "Sun, 28-Mar-2027 07:00:00 GMT", "28 Mar 2027 09:00 +0200", "sun,28 MAR 27 07:00:00 ut",
+      "Sun, 28 Mar 2027\r\n 09:00:00 +0200 (CEST)", "Sat, 27 Mar 2027 23:00:00 PST", "28 Mar 2027 03:00:00 EDT",
+      "Sun, 28 Mar 2027 07:00:00 -0000", "Sun, 28 Mar 2027 07:00:00 UTC", "Sun Mar 28 07:00:00 2027" } do
+      assert.are.equal(NINE, time.parse(text), text)
+    end
+    for _, text in ipairs { "Sun, 6 Nov 94 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT",
+      "Sun Nov  6 08:49:37 1994" } do
+      assert.are.equal(784111777, time.parse(text), text)
+    end
+    assert.are.equal(NINE, time.parse("Sun Mar 28 09:00:00 2027", BERLIN))
+    assert.are.equal(NINE, time.parse("28 Mar 2027 09:00", BERLIN))
+    assert.are.equal(NINE, time.parse("Sun, 28 Mar 2027 07:00:00 GMT", BERLIN))
+    for _, text in ipairs { "28 Mar 2027 09:00", "Sun, 28 Mar 2027", "Sun,", "30 Feb 2027 07:00 GMT",
+      "28 Mar 2027 07:00 IST", "28 Mar 2027 07:00 GMT+0200", "28 Mar 2027 07:00 (GMT)", "28 Mar 20270 07:00 GMT",
+      "28-Mar 2027 07:00 GMT", "028 Mar 2027 07:00 GMT", "Sun Mar 28 07:00:00 27", "Sun Mar 28 07:00:00 2027 PST",
+      "28 Mar 2027 07:00 PM", "28 Mrz 2027 07:00 GMT", "Sun, 2027-03-28T07:00Z" } do
+      assert.is_nil(time.parse(text), text)
+    end
+  end)
+
+  it("reads no time that it cannot format", function()
+    for _, text in ipairs { "0001-01-01T00:00:00+00:01", "9999-12-31T23:59:59-00:01", "31 Dec 9999 23:00 EST" } do
+      assert.matches("not in the years 1 to 9999", select(2, time.parse(text)))
+    end
+    assert.is_nil(time.parse("0001-01-01", BERLIN))
+    assert.are.equal("0001-01-01T00:00:00Z", time.format(time.parse "0001-01-01T00:00Z"))
+    assert.matches("^9999%-12%-31T23:59:59%.9999", time.format(time.parse "9999-12-31T23:59:59.999999Z"))
+  end)
+
+  it("formats milliseconds in texts that sort like their times", function()
+    local previous = ""
+    for ms = -1001, 1001 do
+      local text = time.format(NINE + ms / 1000, "UTC", "%FT%T.%3NZ")
+      assert.is_true(previous < text and #text == #"2027-03-28T07:00:00.000Z", text)
+      assert.are.equal(NINE + ms / 1000, time.parse(text))
+      previous = text
+    end
+    assert.are.equal("00.999 00.999900", time.format(NINE + 0.9999, "UTC", "%S.%3N %S.%6N"))
+    for _, pattern in ipairs { "%3", "%N", "%4N" } do assert.is_false(pcall(time.format, NINE, "UTC", pattern)) end
+  end)
+
   it("formats, and keeps fractions", function()
     assert.are.equal("2027-03-28T09:00:00.123+02:00", time.format(NINE + 0.123, BERLIN))
     assert.are.equal("1969-12-31T23:59:59.999999Z", time.format(-0.000001))

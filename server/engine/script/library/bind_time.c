@@ -209,12 +209,16 @@ static bool from_local(lua_State *L, struct tm date, const struct pl_zone *zone,
     return false;
 }
 
+/* The last microseconds of 9999 must not be rounded to the year 10000, which check_time() refuses. */
 static int push_seconds(lua_State *L, int64_t time_us)
 {
+    double seconds = (double)time_us / SECOND_US;
+
     if (time_us % SECOND_US == 0)
         lua_pushinteger(L, time_us / SECOND_US);
     else
-        lua_pushnumber(L, (double)time_us / SECOND_US);
+        lua_pushnumber(L, seconds == END_S && time_us < (int64_t)END_S * SECOND_US ? nextafter(END_S, 0)
+                                                                                   : seconds);
     return 1;
 }
 
@@ -233,14 +237,19 @@ static bool read_text(lua_State *L, struct pl_bytes text, int64_t *out_us)
                         "expected a date such as 2027-03-28, 2027-03-28 09:00 or 2027-03-28T09:00:00+02:00");
         return false;
     }
-    if (!date.has_offset && !has_zone) {
+    if (!date.has_offset && !has_zone && !date.is_utc_by_default) {
         lua_pushliteral(L, "it has no offset such as Z or +02:00, and no time zone was given");
         return false;
     }
     if (!has_valid_ranges(L, &date.fields) ||
         !from_local(L, date.fields, date.has_offset ? NULL : zone, choice, &time_s))
         return false;
-    *out_us = (time_s - date.east_s) * SECOND_US + date.microseconds;
+    time_s -= date.east_s;
+    if (time_s < (int64_t)FIRST_S || time_s >= (int64_t)END_S) {
+        lua_pushliteral(L, "in UTC, it is not in the years 1 to 9999");
+        return false;
+    }
+    *out_us = time_s * SECOND_US + date.microseconds;
     return true;
 }
 
@@ -279,6 +288,18 @@ static void push_rfc_3339(lua_State *L, const struct local_time *local, bool is_
     lua_pushstring(L, text);
 }
 
+/* %3N and %6N, as in GNU date. The digits are cut and not rounded, so they never carry into the seconds. */
+static bool add_fraction(luaL_Buffer *out, const char *at, int32_t microseconds)
+{
+    char digits[16];
+
+    if ((at[1] != '3' && at[1] != '6') || at[2] != 'N')
+        return false;
+    snprintf(digits, sizeof digits, "%06d", (int)microseconds);
+    luaL_addlstring(out, digits, (size_t)(at[1] - '0'));
+    return true;
+}
+
 /* Add the conversion that begins at `at`, within a Lua string, and return its length. */
 static size_t add_conversion(luaL_Buffer *out, const char *at, struct local_time local)
 {
@@ -286,6 +307,8 @@ static size_t add_conversion(luaL_Buffer *out, const char *at, struct local_time
     char conversion[4] = "", text[64] = "";
     locale_t plain;
 
+    if (add_fraction(out, at, local.microseconds))
+        return strlen("%3N");
     memcpy(conversion, at, len);
     if (at[len - 1] == '\0' || strchr("aAbBcCdDeFgGhHIjmMnprRStTuUVwWxXyYzZ%", at[len - 1]) == NULL)
         luaL_argerror(out->L, 3, lua_pushfstring(out->L, "invalid conversion '%s'", conversion));
