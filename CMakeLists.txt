@@ -63,10 +63,7 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
-pkg_search_module(LUA REQUIRED IMPORTED_TARGET lua5.4 lua-5.4 lua54 lua)
-if(NOT LUA_VERSION MATCHES "^5\\.4")
-  message(FATAL_ERROR "Perilune needs Lua 5.4, but pkg-config has found Lua ${LUA_VERSION}")
-endif()
+include(cmake/lua.cmake)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 # The same range as in server/storage/store/store.c, which checks the library that is loaded.

@@ -14,6 +14,9 @@ install(DIRECTORY monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/perilune)
 install(FILES ${CMAKE_SOURCE_DIR}/README.md ${CMAKE_SOURCE_DIR}/CHANGELOG.md ${CMAKE_SOURCE_DIR}/CONTRIBUTING.md
               ${CMAKE_SOURCE_DIR}/SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)
+if(PL_LUA_SOURCE)
+  install(FILES ${CMAKE_BINARY_DIR}/copyright.lua DESTINATION ${CMAKE_INSTALL_DOCDIR})
+endif()
 if(PL_CONSOLE)
   foreach(library codemirror chart.js) # they are in the program
     install(FILES ${PL_JAVASCRIPT_DOC_DIR}/libjs-${library}/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright.${library})

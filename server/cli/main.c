@@ -18,6 +18,7 @@
 #include "cli/shell/shell.h"
 #include "cli/top/command.h"
 #include "cli/transfer/commands.h"
+#include "cli/version.h"
 #include "daemon/cache_server.h"
 #include "daemon/server.h"
 #include "protocol/access/key_set.h"
@@ -242,10 +243,12 @@ static int new_project(int count, char **args)
 
 static int version(int count, char **args)
 {
-    (void)args;
-    if (count != 0)
+    if (count == 1 && strcmp(args[0], "--lua") == 0)
+        pl_version_print_lua();
+    else if (count == 0)
+        printf("perilune %s\n", PL_VERSION);
+    else
         return usage_error("version", "takes no arguments");
-    printf("perilune %s\n", PL_VERSION);
     return PL_EXIT_OK;
 }
 
@@ -296,7 +299,7 @@ static const struct command commands[] = {
       "create an access key with the permissions read, write, call, replicate or admin", pl_key_main },
     { "secret", "perilune secret FILE",
       "create the secret file that the nodes of a cluster share, or an archive's key", secret },
-    { "version", "perilune version", "print the version", version },
+    { "version", "perilune version [--lua]", "print the version", version },
     { "help", "perilune help [command]", "list the commands, or show the flags of one", help },
 };
 
@@ -349,6 +352,8 @@ static void print_command(const void *subject, FILE *out)
         pl_openapi_print_flags(out);
     else if (command->run == new_project)
         fprintf(out, "  %-36s %s\n", "--web", "begin with a live chat that has a web server for Node.js");
+    else if (command->run == version)
+        fprintf(out, "  %-36s %s\n", "--lua", "print the version of the Lua that runs the modules instead");
     else if (command->run == check)
         fprintf(out, "  %-36s %s\n", "--cut-journal",
                 "truncate the journal at the first damaged record; all later writes are lost");

@@ -4,6 +4,7 @@
 #include "base/feature.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/repairs.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/modules/foreign_additions.h"
 #include "engine/script/modules/module.h"
@@ -345,8 +346,10 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
     /* The texts do not show computed names, or what a helper function does with a library. */
     if (rc == 0)
         script->files.noted_features = pl_sandbox_noted_features(script->sandbox);
-    if (rc == 0)
+    if (rc == 0) {
         pl_zones_warn(script, &script->files, log);
+        pl_repairs_log(script, &script->files, log);
+    }
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL) {
             warn_of_typed_ttl(&script->tables[i]);

@@ -60,6 +60,11 @@ int pl_script_log_new(const struct pl_logger *logger, struct pl_clock clock, str
     return 0;
 }
 
+const struct pl_logger *pl_script_log_logger(const struct pl_script_log *log)
+{
+    return &log->logger;
+}
+
 /* ---- failures --------------------------------------------------------------------------------------- */
 
 static void write_kind(struct pl_script_log *log, struct kind *kind, uint64_t now_ns)

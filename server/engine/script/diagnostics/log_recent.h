@@ -13,6 +13,9 @@ enum { PL_SCRIPT_LOG_RECENT_S = 600, PL_SCRIPT_LOG_RECENT_MESSAGES = 200 };
 /** As pl_script_log_failure(). A traceback only adds details to another failure, so it is not among the recent ones. */
 void pl_script_log_traceback(struct pl_script_log *log, const char *function, const char *calls);
 
+/** For an event that is no problem of the running scripts, and so is not remembered. `log` must not be NULL. */
+const struct pl_logger *pl_script_log_logger(const struct pl_script_log *log);
+
 /** Show each kind of failure of the last PL_SCRIPT_LOG_RECENT_S. `place` is its file and line. That and `table` may be empty. */
 void pl_script_log_recent_failures(struct pl_script_log *log,
                                    void (*show)(void *state, const char *table, const char *place,

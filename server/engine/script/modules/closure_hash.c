@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/modules/closure_hash.h"
 
+#include "engine/script/modules/compile.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
@@ -106,6 +107,7 @@ static uint64_t hash_logic(lua_State *L, struct walk *walk, int depth)
     if (lua_iscfunction(L, -1))
         return 0;
     lua_dump(L, keep_code, &dump, true);
+    pl_compile_undo_repairs(&dump);
     len = dump.len;
     rc = pl_buf_status(&dump);
     if (rc == 0) {

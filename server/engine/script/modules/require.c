@@ -5,6 +5,7 @@
 #include "engine/script/diagnostics/hints.h"
 #include "engine/script/diagnostics/lint.h"
 #include "engine/script/library/stand_ins.h"
+#include "engine/script/modules/compile.h"
 #include "engine/script/modules/module.h"
 #include "engine/script/modules/source.h"
 #include "engine/script/sandbox/bind_metatable.h"
@@ -112,8 +113,7 @@ static void push_chunk(lua_State *L, const struct pl_lua_file *file)
         lua_error(L);
     }
     pl_sandbox_charge_slow(L, file->text.len * COMPILE_CHARGE_BYTES);
-    if (luaL_loadbufferx(L, file->text.data, file->text.len, lua_pushfstring(L, "@%s", file->name), "t") !=
-        LUA_OK) {
+    if (pl_compile(L, file->text, lua_pushfstring(L, "@%s", file->name)) != LUA_OK) {
         explain_foreign_character(L, file);
         lua_error(L);
     }

@@ -49,7 +49,7 @@ static int protected_call(lua_State *L)
 static int handle(lua_State *L)
 {
     lua_settop(L, 1);
-    if (pl_sandbox_has_ended(L))
+    if (!pl_sandbox_may_run_handler(L))
         return 1;
     lua_pushvalue(L, lua_upvalueindex(1));
     lua_insert(L, 1);

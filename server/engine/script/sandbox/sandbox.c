@@ -4,15 +4,15 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/sentence.h"
+#include "engine/script/sandbox/deadline.h"
 #include "engine/script/sandbox/free_lists.h"
+#include "engine/script/sandbox/stack_home.h"
 #include "engine/script/settings.h"
 #include "engine/script/values/bind_refusal.h"
 
 #include <lauxlib.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/resource.h>
-#include <time.h>
 
 /*
  * How a call ends early (┄▸ means: at the next instruction of the script):
@@ -31,13 +31,13 @@ enum {
     CREDIT_BYTES = 1 << 20,      /* bytes that may be moved or allocated between two looks at the clock */
     BIG_BLOCK_BYTES = 64 * 1024, /* comparing two such strings takes microseconds: run the hook more often */
     HUGE_BLOCK_BYTES = 1 << 20,  /* comparing two takes milliseconds: run the hook at each instruction */
-    CPU_CLOCK_AFTER_NS = 500000, /* reading it takes a system call, which short calls should not pay for */
     STALL_NS = 10000000,         /* far longer than the time between two hooks */
     RESERVE_FRACTION = 16,
     BLOCK_FRACTION = 4,
     LARGE_BLOCK_BYTES = 16 * 1024,
     SMALL_STATE_BYTES = 96 * 1024,
     FREE_LISTS_FACTOR_MAX = 32,
+    WHERE_BYTES = 128,
 };
 
 /* Of a large block. One that pl_sandbox_maintain() has allocated is exempt from the limit on memory. */
@@ -50,6 +50,7 @@ struct pl_sandbox {
     struct pl_loan loan;
     struct pl_rules rules;
     struct pl_free_lists free_lists;
+    struct pl_stack_home home;
 
     size_t used_bytes;
     size_t reserved_bytes;  /* the part of them that is outside Lua */
@@ -74,18 +75,14 @@ struct pl_sandbox {
 
     enum ending ending;
     bool running, will_restart;
-    uint32_t time_ms;
-    uint64_t cpu_deadline_ns; /* on the thread's CPU clock; 0: that has not been read yet */
-    uint64_t grace_end_ns;    /* on the same clock; 0: the grace of the budget has not begun */
-    long major_faults;        /* of the thread, when it began */
-    uint64_t deadline_ns;
+    struct pl_deadline deadline;
     uint64_t looked_ns; /* when the clock was last read */
     bool is_stuck;      /* see is_stuck() */
     uint64_t instructions_left;
     int64_t credit_bytes;
     struct pl_run_budget *budget; /* may be NULL */
     int tick;
-    char where[128]; /* the script's line at which it ended */
+    char where[WHERE_BYTES]; /* the script's line at which it ended */
     struct pl_traceback traceback;
     lua_CFunction cleanup; /* deferred; NULL: none */
 };
@@ -116,12 +113,16 @@ size_t pl_sandbox_total_bytes(void)
 
 static void hook(lua_State *L, lua_Debug *ar);
 
+static void set_hook(struct pl_sandbox *s, int instructions)
+{
+    s->tick = instructions;
+    lua_sethook(s->L, hook, s->home.is_away ? LUA_MASKCOUNT | LUA_MASKRET : LUA_MASKCOUNT, instructions);
+}
+
 static void set_tick(struct pl_sandbox *s, int instructions)
 {
-    if (s->tick == instructions)
-        return;
-    s->tick = instructions;
-    lua_sethook(s->L, hook, LUA_MASKCOUNT, instructions);
+    if (s->tick != instructions)
+        set_hook(s, instructions);
 }
 
 static void end(struct pl_sandbox *s, enum ending ending)
@@ -135,62 +136,12 @@ static void end(struct pl_sandbox *s, enum ending ending)
     set_tick(s, 1);
 }
 
-static bool read_cpu_clock(uint64_t *used_ns)
-{
-    struct timespec used;
-
-    if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
-        return false;
-    *used_ns = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
-    return true;
-}
-
-/*
- * A busy machine or a paused process must not fail a function, because a backfill would leave its item out. So with
- * `counts_cpu_time` the deadline only says when to read the CPU clock, and moves on while CPU time is left.
- */
-static bool extend_by_cpu_time(struct pl_sandbox *s, uint64_t now_ns)
-{
-    uint64_t used_ns;
-
-    if (!s->limits.counts_cpu_time || !read_cpu_clock(&used_ns))
-        return false;
-    if (s->cpu_deadline_ns == 0)
-        s->cpu_deadline_ns = used_ns + (uint64_t)s->time_ms * 1000000u - CPU_CLOCK_AFTER_NS;
-    if (used_ns >= s->cpu_deadline_ns)
-        return false;
-    s->deadline_ns = now_ns + (s->cpu_deadline_ns - used_ns);
-    return true;
-}
-
-/*
- * A run that was only preempted would gain nothing by starting again elsewhere. So its grace is CPU time, and lasts
- * until that is used up or the run waits for the disk.
- */
-static bool extend_by_grace(struct pl_sandbox *s, uint64_t now_ns)
-{
-    struct rusage usage;
-    uint64_t used_ns;
-
-    if (s->budget == NULL || !read_cpu_clock(&used_ns) || getrusage(RUSAGE_THREAD, &usage) != 0)
-        return false;
-    if (s->budget->grace_ms > 0) {
-        s->grace_end_ns = used_ns + (uint64_t)s->budget->grace_ms * 1000000u;
-        s->major_faults = usage.ru_majflt;
-        s->budget->grace_ms = 0;
-    }
-    if (used_ns >= s->grace_end_ns || usage.ru_majflt != s->major_faults)
-        return false;
-    s->deadline_ns = now_ns + (s->grace_end_ns - used_ns);
-    return true;
-}
-
 static bool is_late(struct pl_sandbox *s)
 {
     uint64_t now_ns = pl_clock_monotonic_ns(&s->clock);
 
     s->looked_ns = now_ns;
-    return now_ns >= s->deadline_ns && !extend_by_cpu_time(s, now_ns) && !extend_by_grace(s, now_ns);
+    return now_ns >= s->deadline.at_ns && !pl_deadline_extend(&s->deadline, s->budget, now_ns);
 }
 
 static void look_at_clock(struct pl_sandbox *s)
@@ -235,7 +186,7 @@ static void *refuse(struct pl_sandbox *s)
 
 static int tick_for(const struct pl_sandbox *s)
 {
-    if (s->pressed || s->huge_strings > 0)
+    if (s->pressed || s->huge_strings > 0 || s->home.is_away)
         return 1;
     return s->big_strings > 0 ? TICK_INSTRUCTIONS / 10 : TICK_INSTRUCTIONS;
 }
@@ -334,14 +285,34 @@ static bool is_stuck(struct pl_sandbox *s)
     return s->is_stuck;
 }
 
+/* No stack is small enough for a free list, so allocate() leaves these two to allocate_any(). */
+static void *leave_home(struct pl_sandbox *s, size_t size)
+{
+    account(s, size, 0);
+    pl_stack_home_leave(&s->home, size);
+    set_hook(s, 1);
+    return NULL;
+}
+
+/* The script has not asked for this block, so it is never refused. */
+static void *enter_home(struct pl_sandbox *s, size_t size)
+{
+    account(s, 0, size);
+    return pl_stack_home_enter(&s->home, size);
+}
+
 static __attribute__((noinline)) void *allocate_any(struct pl_sandbox *s, void *block, size_t old_size,
                                                     size_t new_size)
 {
     size_t type = old_size;
     void *moved;
 
+    if (s->home.is_returning)
+        return enter_home(s, new_size);
     if (block == NULL)
         old_size = 0; /* here Lua passes the type of the new object, not a size */
+    else if (block == s->home.address)
+        return leave_home(s, old_size);
     if (new_size > old_size && !may_have(s, new_size - old_size, new_size))
         return refuse(s);
     if (new_size >= BIG_BLOCK_BYTES && new_size > old_size && s->running &&
@@ -404,7 +375,7 @@ static const char *ending_sentence(const struct pl_sandbox *s, char text[128])
 {
     switch (s->ending) {
     case OUT_OF_TIME:
-        snprintf(text, 128, "the function ran longer than %u ms", (unsigned)s->time_ms);
+        snprintf(text, 128, "the function ran longer than %u ms", (unsigned)s->deadline.time_ms);
         break;
     case OUT_OF_INSTRUCTIONS:
         snprintf(text, 128, "the function ran more than %llu instructions",
@@ -425,31 +396,43 @@ static const char *ending_sentence(const struct pl_sandbox *s, char text[128])
 }
 
 /* Note the innermost line of Lua. Inside a hook or a C function that is not the first level. */
-static void note_where(lua_State *L, struct pl_sandbox *s)
+static void note_where(lua_State *L, char where[WHERE_BYTES])
 {
     lua_Debug ar;
 
-    for (int level = 0; s->where[0] == '\0' && lua_getstack(L, level, &ar); level++)
+    for (int level = 0; where[0] == '\0' && lua_getstack(L, level, &ar); level++)
         if (lua_getinfo(L, "Sl", &ar) != 0 && ar.currentline > 0)
-            snprintf(s->where, sizeof s->where, "%s:%d: ", ar.short_src, ar.currentline);
+            snprintf(where, WHERE_BYTES, "%s:%d: ", ar.short_src, ar.currentline);
 }
 
 static void raise(lua_State *L, struct pl_sandbox *s)
 {
     char text[128];
 
-    note_where(L, s);
+    note_where(L, s->where);
     luaL_error(L, "%s%s", s->where, ending_sentence(s, text));
+}
+
+/* A script may catch this overflow, like one that Lua reports. The error repeats until Lua has been able to shrink the stack. */
+static void bring_stack_home(lua_State *L, struct pl_sandbox *s)
+{
+    char where[WHERE_BYTES] = "";
+
+    if (pl_stack_home_return(&s->home, L)) {
+        set_hook(s, 1);
+        return;
+    }
+    pl_sandbox_check(L);
+    note_where(L, where);
+    luaL_error(L, "%sstack overflow", where);
 }
 
 static void hook(lua_State *L, lua_Debug *ar)
 {
     struct pl_sandbox *s = pl_sandbox_of(L);
+    bool is_tick = s->running && ar->event == LUA_HOOKCOUNT;
 
-    (void)ar;
-    if (!s->running)
-        return;
-    if (s->ending == RUNNING) {
+    if (is_tick && s->ending == RUNNING) {
         if (s->pressed)
             relieve(s);
         if (s->instructions_left < (uint64_t)s->tick)
@@ -459,11 +442,12 @@ static void hook(lua_State *L, lua_Debug *ar)
         spend_budget(s, (uint64_t)s->tick * PL_WORK_OF_INSTRUCTION);
         look_at_clock(s);
     }
-    if (s->ending == RUNNING) {
+    if (s->home.is_away) /* after relieve(), which may shrink the stack */
+        bring_stack_home(L, s);
+    if (is_tick && s->ending == RUNNING)
         set_tick(s, tick_for(s));
-        return;
-    }
-    raise(L, s);
+    else if (is_tick)
+        raise(L, s);
 }
 
 static void fill_defaults(struct pl_script_limits *limits)
@@ -494,7 +478,11 @@ int pl_sandbox_new(const struct pl_script_limits *limits, struct pl_clock clock,
         free(s);
         return PL_ENOMEM;
     }
-    set_tick(s, TICK_INSTRUCTIONS);
+    if (pl_stack_home_init(&s->home) != 0) {
+        pl_sandbox_free(s);
+        return PL_ENOMEM;
+    }
+    set_tick(s, tick_for(s));
     *out = s;
     return 0;
 }
@@ -504,6 +492,7 @@ void pl_sandbox_free(struct pl_sandbox *s)
     if (s == NULL)
         return;
     lua_close(s->L);
+    pl_stack_home_deinit(&s->home);
     pl_free_lists_clear(&s->free_lists);
     atomic_fetch_sub_explicit(&total_bytes, s->published_bytes, memory_order_relaxed);
     free(s);
@@ -555,11 +544,8 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
     s->ending = RUNNING;
     s->where[0] = s->traceback.position[0] = s->traceback.calls[0] = '\0';
     s->pressed = s->refused = s->capped = s->will_restart = s->is_stuck = false;
-    s->time_ms = time_ms;
-    s->cpu_deadline_ns = s->grace_end_ns = 0;
     s->looked_ns = pl_clock_monotonic_ns(&s->clock);
-    s->deadline_ns =
-        s->looked_ns + (s->limits.counts_cpu_time ? CPU_CLOCK_AFTER_NS : (uint64_t)time_ms * 1000000u);
+    s->deadline = pl_deadline_begin(s->looked_ns, time_ms, s->limits.counts_cpu_time);
     s->instructions_left = s->limits.instructions;
     s->credit_bytes = CREDIT_BYTES;
     s->work = 0;
@@ -821,7 +807,7 @@ void pl_sandbox_fail_memory(lua_State *L)
 
 void pl_sandbox_extend(lua_State *L, uint32_t time_ms)
 {
-    pl_sandbox_of(L)->deadline_ns += (uint64_t)time_ms * 1000000u;
+    pl_sandbox_of(L)->deadline.at_ns += (uint64_t)time_ms * 1000000u;
 }
 
 void pl_sandbox_abort(lua_State *L)
@@ -840,6 +826,11 @@ bool pl_sandbox_has_ended(lua_State *L)
     const struct pl_sandbox *s = pl_sandbox_of(L);
 
     return s != NULL && s->running && s->ending != RUNNING;
+}
+
+bool pl_sandbox_may_run_handler(lua_State *L)
+{
+    return !pl_sandbox_has_ended(L) && !pl_sandbox_of(L)->home.is_stranded;
 }
 
 /* A lack of memory is handled at the next instruction, where a collection is possible; other limits at once. */

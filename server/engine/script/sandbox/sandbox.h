@@ -163,6 +163,9 @@ void pl_sandbox_restart(lua_State *L);
 /** True while the running call is being ended by an error. */
 bool pl_sandbox_has_ended(lua_State *L);
 
+/** False if the hook may have raised the present error. A script's message handler would then run without limits. `L` belongs to a sandbox. */
+bool pl_sandbox_may_run_handler(lua_State *L);
+
 /** Raises when the call is being ended. pcall calls this before it gives an error to a script. */
 void pl_sandbox_check(lua_State *L);
 

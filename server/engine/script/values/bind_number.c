@@ -2,6 +2,7 @@
 #include "engine/script/values/bind_number.h"
 
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/sandbox/stack_home.h"
 #include "engine/script/values/decimal.h"
 #include "engine/script/values/decimal_format.h"
 
@@ -348,6 +349,7 @@ static int decimal_tonumber(lua_State *L)
 
 static int decimal_concat(lua_State *L)
 {
+    pl_stack_home_warn_host(L);
     for (int i = 1; i <= 2; i++) {
         struct pl_number number;
         char text[PL_NUMBER_TEXT_MAX];

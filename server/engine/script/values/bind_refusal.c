@@ -3,6 +3,7 @@
 
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/sandbox/stack_home.h"
 #include "engine/script/values/bind_value.h"
 #include "model/refusal.h"
 
@@ -65,12 +66,19 @@ static int to_string(lua_State *L)
 /* Other errors are strings, so scripts join what pcall returns without asking for its type. */
 static int concatenate(lua_State *L)
 {
+    pl_stack_home_warn_host(L);
     for (int i = 1; i <= 2; i++)
         if (pl_refusal_read(L, i, NULL))
             push_message(L, i);
         else
             lua_pushvalue(L, i);
-    lua_concat(L, 2);
+    if (luaL_getmetafield(L, -2, "__concat") == LUA_TNIL &&
+        luaL_getmetafield(L, -1, "__concat") == LUA_TNIL) {
+        lua_concat(L, 2);
+        return 1;
+    }
+    lua_insert(L, -3); /* lua_concat() must not call a metamethod (stack_home.h) */
+    lua_call(L, 2, 1);
     return 1;
 }
 

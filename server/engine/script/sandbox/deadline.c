@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/sandbox/deadline.h"
+
+#include <sys/resource.h>
+#include <time.h>
+
+static bool read_cpu_clock(uint64_t *used_ns)
+{
+    struct timespec used;
+
+    if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
+        return false;
+    *used_ns = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
+    return true;
+}
+
+/*
+ * A busy machine or a paused process must not fail a function, because a backfill would leave its item out. So with
+ * `counts_cpu_time` the deadline only says when to read the CPU clock, and moves on while CPU time is left.
+ */
+static bool extend_by_cpu_time(struct pl_deadline *deadline, uint64_t now_ns)
+{
+    uint64_t used_ns;
+
+    if (!deadline->counts_cpu_time || !read_cpu_clock(&used_ns))
+        return false;
+    if (deadline->cpu_end_ns == 0)
+        deadline->cpu_end_ns =
+            used_ns + (uint64_t)deadline->time_ms * 1000000u - PL_DEADLINE_CPU_CLOCK_AFTER_NS;
+    if (used_ns >= deadline->cpu_end_ns)
+        return false;
+    deadline->at_ns = now_ns + (deadline->cpu_end_ns - used_ns);
+    return true;
+}
+
+/*
+ * A run that was only preempted would gain nothing by starting again elsewhere. So its grace is CPU time, and lasts
+ * until that is used up or the run waits for the disk.
+ */
+static bool extend_by_grace(struct pl_deadline *deadline, struct pl_run_budget *budget, uint64_t now_ns)
+{
+    struct rusage usage;
+    uint64_t used_ns;
+
+    if (budget == NULL || !read_cpu_clock(&used_ns) || getrusage(RUSAGE_THREAD, &usage) != 0)
+        return false;
+    if (budget->grace_ms > 0) {
+        deadline->grace_end_ns = used_ns + (uint64_t)budget->grace_ms * 1000000u;
+        deadline->major_faults = usage.ru_majflt;
+        budget->grace_ms = 0;
+    }
+    if (used_ns >= deadline->grace_end_ns || usage.ru_majflt != deadline->major_faults)
+        return false;
+    deadline->at_ns = now_ns + (deadline->grace_end_ns - used_ns);
+    return true;
+}
+
+bool pl_deadline_extend(struct pl_deadline *deadline, struct pl_run_budget *budget, uint64_t now_ns)
+{
+    return extend_by_cpu_time(deadline, now_ns) || extend_by_grace(deadline, budget, now_ns);
+}
