@@ -125,12 +125,6 @@ static inline bool pl_index_has_all_counts(const struct pl_index *index)
     return index->is_unique && (index->state == PL_INDEX_ACTIVE || pl_index_is_refilling(index));
 }
 
-/** True if `index` replaces the unique index `old`, which may be NULL, and accepts duplicates until it is filled. */
-static inline bool pl_index_pauses_unique(const struct pl_index *old, const struct pl_index *index)
-{
-    return old != NULL && pl_index_has_all_counts(old) && index->is_unique && old->id != index->id;
-}
-
 /** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
 static inline uint32_t pl_index_fill_id(const struct pl_index *index)
 {

@@ -49,7 +49,7 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
             continue;
         add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
         pl_json_put_bool(&r->json, "readable", index->state == PL_INDEX_ACTIVE);
-        if (pl_index_change_pauses_unique(before, after, index))
+        if (pl_index_is_rule_paused(index))
             pl_json_put_bool(&r->json, "unique_pauses", true);
     }
     for (uint32_t i = 0; i < before->index_count; i++)

@@ -11,36 +11,26 @@
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
-/* A unique index that is only renamed keeps its id, unless the cluster still has an older node. */
-static bool has_index_id(const struct pl_table *table, uint32_t id)
+bool pl_index_is_rule_paused(const struct pl_index *index)
 {
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].id == id)
-            return true;
-    return false;
-}
-
-bool pl_index_change_pauses_unique(const struct pl_table *before, const struct pl_table *after,
-                                   const struct pl_index *index)
-{
-    const struct pl_index *namesake = pl_table_index(before, index->name);
-
-    if (namesake != NULL || has_index_id(before, index->id))
-        return pl_index_pauses_unique(namesake, index);
-    for (const struct pl_index *old = before->indexes; old < before->indexes + before->index_count; old++)
-        if (pl_table_index(after, old->name) == NULL && !has_index_id(after, old->id) &&
-            pl_index_pauses_unique(old, index))
-            return true;
-    return false;
+    return index->is_unique && !pl_index_has_all_counts(index) && !index->has_duplicates;
 }
 
 static void log_pause(const struct pl_logger *logger, const struct pl_table *table,
                       const struct pl_index *index)
 {
     pl_log(logger, PL_LOG_WARN, "the rule of a unique index pauses",
-           "table %.*s, index %.*s: until it is active again, a write is compared only with the "
+           "table %.*s, index %.*s: until it is active, a write is compared only with the "
            "items that its backfill has reached",
            NAME(table->name), NAME(index->name));
+}
+
+static bool has_paused_rule(const struct pl_table *table, uint32_t index_id)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].id == index_id)
+            return pl_index_is_rule_paused(&table->indexes[i]);
+    return false;
 }
 
 void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_logger *logger,
@@ -52,14 +42,9 @@ void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_log
         if (pl_table_has_unique_index(table))
             before = pl_tables_find_id(pl_shard_catalog(shard)->tables, table->id);
         for (uint32_t i = 0; before != NULL && i < table->index_count; i++)
-            if (pl_index_change_pauses_unique(before, table, &table->indexes[i]))
+            if (pl_index_is_rule_paused(&table->indexes[i]) && !has_paused_rule(before, table->indexes[i].id))
                 log_pause(logger, table, &table->indexes[i]);
     }
-}
-
-bool pl_index_is_rule_paused(const struct pl_index *index)
-{
-    return index->is_unique && !pl_index_has_all_counts(index) && !index->has_duplicates;
 }
 
 void pl_shard_log_unfilled_rules(const struct pl_shard *shard)

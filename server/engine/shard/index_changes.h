@@ -7,14 +7,7 @@
 
 /** What the meta group does about its indexes beyond what a definition asks for. */
 
-/**
- * True if `index` of `after` takes the place of a unique index of `before`, and accepts duplicates until it is filled.
- * An index with a new name takes the place of any unique index that the same change drops.
- */
-bool pl_index_change_pauses_unique(const struct pl_table *before, const struct pl_table *after,
-                                   const struct pl_index *index);
-
-/** Warn of each unique index that accepts duplicates for a while, if `next` replaces the shard's tables. */
+/** Warn of each unique index that begins to accept duplicates if `next` replaces the shard's tables. */
 void pl_shard_log_paused_rules(const struct pl_shard *shard, const struct pl_logger *logger,
                                const struct pl_tables *next);
 

@@ -80,6 +80,20 @@ for _, kind in ipairs { "embedded", "ring" } do
       scratch.write_scripts(at.scripts, unique 'sort_key = "Mail:S"')
     end)
 
+    it("says that a new unique index accepts duplicates until it is filled", function()
+      at:reload(module("Guests", ""))
+      at:fill("Guests", 2, function(i) return { P = "p", K = i, Mail = "m" .. i } end)
+      local unique = module("Guests", 'indexes = { ByMail = { unique = true, sort_key = "Mail:S" } }')
+      scratch.write_scripts(at.scripts, unique)
+      local report, pauses = assert(db:check_reload()), {}
+      for _, change in ipairs(report.changes) do
+        if change.unique_pauses then pauses[#pauses + 1] = change.table .. "/" .. change.name end
+      end
+      assert.are.same({ "Guests/ByMail" }, pauses)
+      assert.are.equal("the rule of a unique index pauses", report.warnings[1].event)
+      at:reload(unique)
+    end)
+
     describe("in RELOAD CHECK", function()
       local INDEXES = [[indexes = { ByTag = { partition_key = "Tag:S" }, Near = { vector = "V", dimensions = 2 },
         Made = { partition_key = "M:S", project = function(item) return { M = item.Tag } end } },]]
