@@ -330,6 +330,18 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
                                           &shard->evaluator.view) == PL_ECONFLICT);
 }
 
+/*
+ * A run that ends in a wait shows nothing to anybody, so it needs no attempt. Parking checks its reads of this group, and
+ * the next poll reads the others again. Only an attempt can check a token across groups, or end a reservation there.
+ */
+static bool only_waits(const struct pl_operation *op)
+{
+    const struct pl_commit *run = op->plan.commit;
+
+    return op->name == PL_OP_CALL && run->failure == PL_EINPROGRESS && op->asked.token.data == NULL &&
+           run->history.reservation.term == 0;
+}
+
 static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waited)
 {
     struct pl_cross_group *x = shard->cross_group;
@@ -342,6 +354,8 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
         return 0;
     rc = check_owner(shard, op);
     if (rc == 0 && is_transaction(op) && needs_attempt(shard, op)) {
+        if (only_waits(op))
+            return pl_commit_report_failure(op, op->plan.commit);
         turn = turn_of(shard);
         op->reply.crosses_groups = op->name != PL_OP_TRANSACT_GET;
         rc = pl_coordinator_begin(x->coordinator, &turn, op);

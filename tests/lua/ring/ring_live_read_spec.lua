@@ -204,6 +204,19 @@ describe(("live reads on six nodes (PL_SEED=%d) #direct"):format(SEED), function
     await_all("the name", function(result, subscriber) return subscriber.name == "room" or result.name == "new" end)
   end)
 
+  it("write no log entries while they wait for several groups", function()
+    local function entries()
+      local sum = 0
+      for name in pairs(nodes) do sum = sum + (cluster.ask(name, "STATS").log_entries or 0) end
+      return sum
+    end
+    cluster.wait_until("two polls of each add no entry", function()
+      local before, calls = entries(), metric "calls"
+      run_clients(2.5)
+      return metric "calls" - calls >= #subscribers and entries() == before, entries() - before
+    end)
+  end)
+
   it("get no result of old modules from a group that is late for a reload", function()
     for round, release in ipairs { 3, 4, 3, 4, 3, 1 } do
       local first, late = two_leaders()
