@@ -59,6 +59,8 @@ static struct pl_bytes error_code_of(const struct pl_request *request)
 {
     const struct pl_buf *reply = &request->reply;
 
+    if (request->is_given_up) /* that is how every subscription ends */
+        return pl_str("");
     if (!request->written)
         return request->op.reply.rc == 0 ? pl_str("") : pl_str(pl_error_code(request->op.reply.rc));
     if (reply->len > 0 && reply->data[0] == 'O') /* OK is always the only line */
@@ -89,7 +91,8 @@ __attribute__((noinline)) static void count(struct pl_request_meter *meter, cons
                                           .is_untimed =
                                               request->is_untimed || (verb->flags & PL_VERB_LONG_POLL) != 0,
                                           .kind = kind_of(verb),
-                                          .needs_names = verb->kind == PL_VERB_OPERATION };
+                                          .needs_names =
+                                              verb->kind == PL_VERB_OPERATION && !request->is_given_up };
     bool has_children = op->child_count > 0 && has_line(request);
 
     if (verb->kind == PL_VERB_OPERATION && verb->operation <= PL_OP_SEARCH)

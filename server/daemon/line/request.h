@@ -66,6 +66,7 @@ struct pl_request {
     bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
     bool waits;        /* it is a call with WAIT (waiting_call.h) */
     bool is_untimed;   /* such a call whose working time is not known */
+    bool is_given_up;  /* such a call has ended because its client has left */
     bool kept;         /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
     struct pl_buf

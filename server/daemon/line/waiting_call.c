@@ -146,6 +146,7 @@ static void add_working_time(struct waiting_call *call)
 
 static bool end_without_client(struct pl_request *request)
 {
+    request->is_given_up = !request->loop->stopping;
     return pl_request_end(
         request,
         pl_operation_refuse(&request->op, PL_ECLOSED, "%s, so the call waits no longer: nothing was done",
