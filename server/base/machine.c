@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -122,6 +123,16 @@ static uint64_t quota_in_cores(const char *directory)
 uint64_t pl_machine_cgroup_core_count(const char *membership_path, const char *mount_path)
 {
     return cgroup_limit(membership_path, mount_path, "cpu", quota_in_cores);
+}
+
+bool pl_machine_thread_cpu_ns(uint64_t *out)
+{
+    struct timespec used;
+
+    if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
+        return false;
+    *out = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
+    return true;
 }
 
 uint64_t pl_machine_uptime_ms(void)

@@ -8,6 +8,9 @@
 /** The monotonic time of pl_clock_system(), for code that no simulator runs. */
 uint64_t pl_machine_uptime_ms(void);
 
+/** The CPU time that this thread has used. It takes a system call. False: it cannot be read, and `out` is unchanged. */
+bool pl_machine_thread_cpu_ns(uint64_t *out);
+
 /** The number of cores on which this process may run, or the CPU quota of its container if that is lower. At least 1. */
 uint32_t pl_machine_core_count(void);
 

@@ -173,7 +173,7 @@ static int call_function(struct job *job)
 
     if (work->script == NULL) {
         pl_reason_set(job->why, PL_ESCRIPT,
-                      "indexes.%.*s: the module with its project function is not loaded",
+                      "indexes.%.*s: the module with its project function" PL_SENTENCE_NOT_LOADED,
                       NAME(job->index->name));
         return pl_sentence_name_table(job->why, work->table);
     }

@@ -172,7 +172,8 @@ static int test_named_condition(struct write *w)
     if (pl_prepare_expects_item(op))
         return is_expected_item(w) ? 0 : condition_failed(w);
     if (w->script == NULL) {
-        pl_reason_set(&w->evaluator->why, PL_ESCRIPT, "the module with the condition @%.*s is not loaded",
+        pl_reason_set(&w->evaluator->why, PL_ESCRIPT,
+                      "the module with the condition @%.*s" PL_SENTENCE_NOT_LOADED,
                       (int)op->asked.condition_name.len, op->asked.condition_name.data);
         return pl_sentence_name_table(&w->evaluator->why, w->table);
     }
@@ -282,7 +283,7 @@ static int run_before_write(struct write *w)
     if (w->op->asked.actor == PL_ACTOR_EXPIRY)
         return 0; /* as in DynamoDB, no condition keeps an expired item; otherwise it would be asked again and again */
     if (w->script == NULL) {
-        pl_reason_set(&e->why, PL_ESCRIPT, "the table's module with before_write is not loaded");
+        pl_reason_set(&e->why, PL_ESCRIPT, "the table's module with before_write" PL_SENTENCE_NOT_LOADED);
         return pl_sentence_name_table(&e->why, w->table);
     }
     pl_buf_clear(&e->script_bytes);

@@ -12,6 +12,7 @@
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/sentence.h"
 #include "model/json/json.h"
 #include "model/record.h"
 
@@ -64,8 +65,9 @@ static int reject(struct run *run, const char *cause)
     if (rc == 0) {
         struct pl_bytes shown = pl_bytes_shortened(pl_str(key.data), KEY_BYTES_SHOWN);
 
-        rc = pl_reason_set(run->why, PL_EREJECTED, "the migration %.*s of %.*s fails for the item %.*s: %s",
-                           NAME(run->name), NAME(run->table->name), NAME(shown), copy.text);
+        rc = pl_reason_set(run->why, PL_EREJECTED,
+                           "the migration %.*s of %.*s" PL_SENTENCE_MIGRATION "%.*s: %s", NAME(run->name),
+                           NAME(run->table->name), NAME(shown), copy.text);
     }
     pl_buf_deinit(&key);
     return rc;
@@ -257,7 +259,7 @@ static int evaluate(struct run *run)
     run->script = writer->script == NULL ? NULL : pl_script_table(writer->script, table->name);
     if (run->script == NULL)
         return pl_reason_set(run->why, PL_ESCRIPT,
-                             "the module with the unfinished migration %.*s of %.*s is not loaded",
+                             "the module with the unfinished migration %.*s of %.*s" PL_SENTENCE_NOT_LOADED,
                              NAME(table->migrations[first].name), NAME(table->name));
     if (writer->is_full)
         return PL_EFULL;

@@ -68,4 +68,12 @@ bool pl_prepare_names_causes(const struct pl_operation *op);
 /** True if `op` has failed with `rc` only because its index is still being backfilled. The reply may be another node's. */
 bool pl_prepare_met_backfill(const struct pl_operation *op, int rc);
 
+/** The same for a CALL whose procedure has made such a request. */
+bool pl_prepare_call_met_backfill(const struct pl_operation *call, int rc);
+
+#define PL_NO_SUCH_INDEX "The table does not have the specified index: "
+
+/** True if `op` has failed with `rc` in a group that does not have the table or index as `tables` define it. */
+bool pl_prepare_met_other_tables(const struct pl_operation *op, int rc, const struct pl_tables *tables);
+
 #endif

@@ -47,7 +47,7 @@ static int find_index(struct pl_operation *op)
 
     if (index == NULL || index->vector == NULL)
         return pl_operation_refuse(
-            op, PL_EINVALID, "The table does not have the specified index: %.*s%s", NAME(name),
+            op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s%s", NAME(name),
             index != NULL && pl_prepare_names_causes(op) ? " (it is not a vector index)" : "");
     if (index->state == PL_INDEX_BACKFILLING)
         return pl_operation_refuse(op, PL_EINVALID, BACKFILLING_VECTORS "%.*s", NAME(name));

@@ -11,14 +11,36 @@ bool pl_prepare_met_backfill(const struct pl_operation *op, int rc)
                                pl_str(op->name == PL_OP_SEARCH ? BACKFILLING_VECTORS : BACKFILLING));
 }
 
+bool pl_prepare_call_met_backfill(const struct pl_operation *call, int rc)
+{
+    const char *message = pl_reason_text(call->reply.why, rc);
+
+    return rc == PL_EINVALID &&
+           (strstr(message, BACKFILLING) != NULL || strstr(message, BACKFILLING_VECTORS) != NULL);
+}
+
+bool pl_prepare_met_other_tables(const struct pl_operation *op, int rc, const struct pl_tables *tables)
+{
+    const struct pl_table *table = pl_tables_find(tables, op->asked.table_name);
+    const struct pl_index *index = table == NULL ? NULL : pl_table_index(table, op->asked.walk.index_name);
+
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (!pl_prepare_met_other_tables(&op->children[i], rc, tables))
+            return false;
+    if (rc == PL_ENOTABLE)
+        return table != NULL || op->child_count > 0;
+    return rc == PL_EINVALID && index != NULL &&
+           (index->state == PL_INDEX_BACKFILLING ||
+            pl_bytes_has_prefix(pl_str(pl_reason_text(op->reply.why, rc)), pl_str(PL_NO_SUCH_INDEX)));
+}
+
 static int find_index(struct pl_operation *op)
 {
     if (op->asked.walk.index_name.len == 0)
         return 0;
     op->plan.index = pl_table_index(op->plan.table, op->asked.walk.index_name);
     if (op->plan.index == NULL)
-        return pl_operation_refuse(op, PL_EINVALID, "The table does not have the specified index: %.*s",
-                                   NAME(op->asked.walk.index_name));
+        return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s", NAME(op->asked.walk.index_name));
     if (op->plan.index->vector != NULL)
         return pl_prepare_refuse(op, op->name == PL_OP_QUERY
                                          ? "Query operation not supported on this index type."

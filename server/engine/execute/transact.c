@@ -8,6 +8,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
+#include "engine/script/diagnostics/sentence.h"
 #include "model/record.h"
 #include "model/transaction.h"
 #include "storage/journal/journal.h"
@@ -122,7 +123,7 @@ static int evaluate_in_time(struct pl_transact *transact, struct pl_evaluator *e
         transact->out_of_time = true;
         child->reply.rc =
             pl_operation_refuse(child, PL_ESCRIPT,
-                                "the functions of the writes before this one ran longer than %u ms "
+                                "the functions of the writes before this one" PL_SENTENCE_TIME "%u ms "
                                 "together: write fewer items at once",
                                 transact->scripts_ms_max);
         return child->reply.rc;

@@ -38,7 +38,10 @@ struct call {
     struct pl_routine_call *routine;
     struct pl_declared_types declared_args;
     const struct pl_signature *signature; /* NULL: the routine has none */
+    struct pl_signature_check check;      /* for that signature */
+    const struct pl_routine *procedure;   /* for the position in warnings */
     bool has_strict_args;                 /* they are declared, in the edition */
+    bool has_advised_args;                /* they are declared, in a module without it */
     struct pl_db *db;                     /* a routine's first argument */
 
     struct pl_arena *arena;
@@ -689,9 +692,11 @@ static void take_result(lua_State *L, struct call *call)
                              push_position(L, call), call->what, pl_reason_text(&why, rc));
 }
 
-/* The arguments have been checked. Only one that is not declared can be a misspelling. */
-static void push_arguments(lua_State *L, struct pl_item args, struct pl_declared_types types)
+/* The arguments have been checked. Only one that is not declared can be a misspelling, and then this returns true. */
+static bool push_arguments(lua_State *L, const struct call *call)
 {
+    struct pl_declared_types types = call->declared_args;
+    struct pl_item args = call->routine->args;
     bool may_be_misspelt = types.all == NULL;
     struct pl_value value;
     struct pl_bytes name;
@@ -702,6 +707,8 @@ static void push_arguments(lua_State *L, struct pl_item args, struct pl_declared
 
         pl_sandbox_charge(L, types.count);
         may_be_misspelt |= declared == NULL;
+        if (declared == NULL && call->has_advised_args)
+            pl_signature_note_argument(&call->check, name);
         if (declared == NULL || declared->type == value.type)
             continue;
         lua_pushlstring(L, name.data, name.len);
@@ -715,15 +722,17 @@ static void push_arguments(lua_State *L, struct pl_item args, struct pl_declared
     }
     if (may_be_misspelt)
         pl_spelling_watch_arguments(L);
+    return may_be_misspelt;
 }
 
 /* The arguments are on top of the stack. */
-static void forbid_undeclared_reads(lua_State *L, const struct call *call)
+static void watch_undeclared_reads(lua_State *L, const struct call *call, bool has_undeclared)
 {
     struct pl_rules *rules = pl_edition_rules(L);
 
     rules->args = &call->declared_args;
     rules->args_table = lua_topointer(L, -1);
+    rules->has_undeclared_args = has_undeclared;
     pl_spelling_watch_arguments(L);
     if (call->signature != NULL && call->signature->refines_args)
         pl_spelling_watch_nested_arguments(L, &call->signature->args);
@@ -741,9 +750,10 @@ static int routine_body(lua_State *L)
         push_http(L, call, http);
         lua_pushinteger(L, call->routine->due_s);
     } else {
-        push_arguments(L, call->routine->args, call->declared_args);
-        if (call->has_strict_args)
-            forbid_undeclared_reads(L, call);
+        bool has_undeclared = push_arguments(L, call);
+
+        if (call->has_strict_args || call->has_advised_args)
+            watch_undeclared_reads(L, call, has_undeclared);
     }
     lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
     /* A procedure that returns nil, as from a get that found nothing, has a result. */
@@ -761,23 +771,33 @@ static int routine_body(lua_State *L)
     return 0;
 }
 
+static void warn_of_undeclared(const struct pl_signature_check *check, bool is_result, const char *message)
+{
+    const struct call *call = pl_container_of(check, struct call, check);
+    struct pl_reason text;
+
+    pl_reason_set(&text, 0, "%s:%u: %s", call->procedure->file, call->procedure->line, message);
+    if (is_result)
+        pl_script_log_each_once(call->functions->log, "a result has an undeclared field", pl_str("Lua"),
+                                text.text);
+    else if (call->has_advised_args)
+        pl_edition_log_advice(call->functions->log, text.text);
+}
+
 static int run_with_signature(struct call *call, const struct pl_routine *routine)
 {
     const struct pl_signature *signature = routine->signature;
     struct pl_reason problem;
-    struct pl_signature_check check = { .procedure = routine->name,
-                                        .is_strict = call->has_strict_args,
-                                        .arena = call->routine->arena,
-                                        .why = call->why };
-    int rc = signature->refines_args ? pl_signature_check_args(signature, &check, &call->routine->args) : 0;
+    int rc =
+        signature->refines_args ? pl_signature_check_args(signature, &call->check, &call->routine->args) : 0;
 
     call->routine->has_wrong_args = rc == PL_EINVALID;
     if (rc == 0)
         rc = run(call, routine_body);
     if (rc != 0 || signature->result == NULL)
         return rc;
-    check.why = &problem;
-    rc = pl_signature_check_result(signature, &check, &call->routine->result);
+    call->check.why = &problem;
+    rc = pl_signature_check_result(signature, &call->check, &call->routine->result);
     return rc != PL_EINVALID ? rc
                              : pl_reason_set(call->why, PL_ESCRIPT, "%s:%u: %s", routine->file, routine->line,
                                              problem.text);
@@ -821,10 +841,21 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          .routine = arguments,
                          .declared_args = routine->args,
                          .signature = routine->signature,
-                         .has_strict_args = routine->args.all != NULL && has_edition(sandbox, routine),
+                         .procedure = routine,
                          .db = db,
                          .why = why };
 
+    if (routine->args.all != NULL) {
+        call.has_strict_args = has_edition(sandbox, routine);
+        call.has_advised_args = !call.has_strict_args && routine->definition == NULL;
+    }
+    if (routine->signature != NULL)
+        call.check = (struct pl_signature_check){ .procedure = routine->name,
+                                                  .is_strict = call.has_strict_args,
+                                                  .arena = arguments->arena,
+                                                  .why = why,
+                                                  .undeclared = &routine->signature->undeclared,
+                                                  .warn = warn_of_undeclared };
     arguments->has_wrong_args =
         routine->args.count > 0 &&
         pl_declared_types_check_args(routine->args, pl_str(routine->name), arguments->args, why) != 0;

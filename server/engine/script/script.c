@@ -583,8 +583,9 @@ static int enter(struct pl_table_script *table, struct pl_reason *why)
     if (rc != 0 || table->definition != NULL)
         return rc;
     pl_variables_enter(table->script->variables, table->file);
-    *pl_sandbox_rules(table->script->sandbox) =
-        (struct pl_rules){ .module = table->module.has_edition ? table->file : NULL };
+    *pl_sandbox_rules(table->script->sandbox) = table->module.has_edition
+                                                    ? (struct pl_rules){ .module = table->file }
+                                                    : (struct pl_rules){ .advised = table->file };
     return 0;
 }
 
@@ -652,6 +653,8 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
     error.text[0] = '\0';
     if (is_strict)
         pl_sandbox_rules(table->script->sandbox)->project_error = &error;
+    else if (table->definition == NULL)
+        pl_sandbox_rules(table->script->sandbox)->advises_project = true;
     rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, hidden,
                               arena, buf, out, kind, why);
     if (is_strict)

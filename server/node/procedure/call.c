@@ -96,15 +96,20 @@ static int call_function(struct pl_operation *op, struct pl_script *script,
                          const struct pl_eval_options *eval, const struct pl_db_callbacks *db,
                          struct pl_routine_call arguments, struct pl_reason *why)
 {
+    struct pl_live_timer timer = { 0 };
     int rc;
 
+    if (pl_call_is_live(op) && eval != NULL)
+        timer = pl_live_timer_start(eval->time_ms);
     pl_buf_clear(arguments.buf);
     rc = pl_operation_is_eval(op) ? pl_eval(eval, op->asked.lua_source, &arguments, db, &op->reply.text, why)
                                   : call_named(op, script, &arguments, db, why);
     pl_procedure_call_of(op)->has_wrong_args = arguments.has_wrong_args;
     pl_procedure_call_of(op)->work = arguments.work;
     if (pl_call_is_live(op))
-        return pl_live_read_conclude(op, db->state, arguments.result.whole, rc, why);
+        return rc == 0 || rc == PL_EREJECTED
+                   ? pl_live_read_conclude(op, db->state, arguments.result.whole, rc, why)
+                   : pl_live_read_fail(db->state, timer, rc, why);
     return rc != 0 ? rc : pl_procedure_set_result(op, arguments.result.whole);
 }
 
@@ -121,6 +126,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .wait = op->plan.commit->wait,
                                          .wants_snapshot = pl_procedure_call_of(op)->has_only_read,
                                          .is_live = pl_call_is_live(op),
+                                         .waits_for_indexes = pl_call_is_live(op),
                                          .strict = true,
                                          .fails_on_error = true };
     struct pl_routine_call arguments = {
@@ -171,6 +177,13 @@ static bool retry_after_wait(struct pl_operation *op)
         return true;
     op->reply.rc = pl_operation_refuse(op, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
     return false;
+}
+
+bool pl_procedure_has_failed(const struct pl_operation *op)
+{
+    int rc = op->reply.rc;
+
+    return rc == PL_ESCRIPT || rc == PL_ELIMIT || rc == PL_EINVALID || rc == PL_ENOTABLE;
 }
 
 bool pl_procedure_retry(struct pl_operation *op)

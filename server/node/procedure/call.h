@@ -29,6 +29,7 @@ struct pl_procedure_call {
     bool has_only_read;   /* in its last run that conflicted */
     bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
     uint64_t work;        /* of the Lua code in its last run (engine/script/sandbox/run_budget.h) */
+    uint64_t reloads;     /* as counted before its last run (engine/execute/wait.h) */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */
 };
 
@@ -71,6 +72,9 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
 
 /** Copy an encoded value into the reply. Empty bytes mean that there is no result. PL_ENOMEM. */
 int pl_procedure_set_result(struct pl_operation *op, struct pl_bytes encoded);
+
+/** True if `op` has come back with an error of its procedure or its arguments. It has then written nothing. */
+bool pl_procedure_has_failed(const struct pl_operation *op);
 
 enum { PL_PROCEDURE_RESTARTS_MAX = 8 };
 

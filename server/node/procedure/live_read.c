@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/live_read.h"
 
+#include "base/deadline.h"
+#include "base/machine.h"
+#include "engine/script/diagnostics/sentence.h"
 #include "model/refusal.h"
 #include "node/procedure/call.h"
 
@@ -127,8 +130,8 @@ int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, str
     struct pl_item details;
     XXH128_hash_t hash;
 
-    if (runner->failure != 0 || (rc != 0 && !answer.is_refusal))
-        return rc;
+    if (runner->failure != 0)
+        return pl_live_read_fail(runner, (struct pl_live_timer){ 0 }, rc, why);
     if (answer.is_refusal) {
         answer.message = pl_str(pl_reason_text(why, rc));
         answer.encoded = pl_reason_details(why, rc, &details) ? details.bytes : pl_str("");
@@ -145,4 +148,67 @@ int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, str
     if (wait != NULL && pl_runner_wait(runner, wait->until_ms))
         return PL_EINPROGRESS;
     return set_update(op, pl_live_read_seen(op), NULL, why);
+}
+
+/* ---- errors ----------------------------------------------------------------------------------------- */
+
+struct pl_live_timer pl_live_timer_start(uint32_t limit_ms)
+{
+    struct pl_live_timer timer = { 0 };
+
+    if (pl_machine_thread_cpu_ns(&timer.began_cpu_ns))
+        timer.limit_ms = limit_ms;
+    return timer;
+}
+
+/* As for another group's election, or for a core. */
+static bool has_mostly_waited(struct pl_live_timer timer)
+{
+    uint64_t now_ns;
+
+    return timer.limit_ms > 0 && pl_machine_thread_cpu_ns(&now_ns) &&
+           now_ns - timer.began_cpu_ns < timer.limit_ms * PL_MS_NS / 2;
+}
+
+/* A request that only reads gets these errors from a migration, which has stopped or has no disk space. */
+static bool is_of_migration(int rc)
+{
+    return rc == PL_ESCRIPT || rc == PL_EFULL;
+}
+
+/*
+ * A scan or a global index may have shown items that another group has migrated for modules which this one still lacks.
+ * Groups validate each other's reads only while they have the same catalog. So a read of nothing in every partition holds
+ * the error back until this group has noticed such a reload, and then the call runs again.
+ */
+static void involve_all_groups(struct pl_runner *runner)
+{
+    struct pl_keyspace space = { .kind = PL_KIND_ITEM, .partition_count = runner->executor->partition_count };
+    uint64_t arc = UINT64_MAX / space.partition_count + 1;
+    struct pl_key key;
+
+    for (uint32_t partition = 0; partition < space.partition_count; partition++) {
+        pl_key_scan_start(&key, &space, partition * arc);
+        pl_read_set_add_item(&runner->reads, &(struct pl_place){ .key = pl_key_view(&key) }, NULL);
+    }
+}
+
+int pl_live_read_fail(struct pl_runner *runner, struct pl_live_timer timer, int rc, struct pl_reason *why)
+{
+    if (is_of_migration(runner->failure))
+        runner->failure = PL_EOVERLOAD;
+    if (runner->failure == 0 && rc == PL_ESCRIPT && strstr(why->text, PL_SENTENCE_TIME) != NULL &&
+        has_mostly_waited(timer))
+        return PL_EOVERLOAD;
+    if (runner->has_unvalidated && rc == PL_ESCRIPT && !pl_runner_is_transient(runner->failure) &&
+        runner->executor->is_spread(runner->executor))
+        involve_all_groups(runner);
+    return rc;
+}
+
+int pl_live_read_excuse_commit(struct pl_operation *op)
+{
+    if (pl_call_is_live(op) && is_of_migration(op->reply.rc) && op->plan.commit->failure != op->reply.rc)
+        op->reply.rc = PL_EOVERLOAD;
+    return op->reply.rc;
 }

@@ -18,11 +18,29 @@ uint64_t pl_live_read_seen_catalog(const struct pl_operation *call);
 bool pl_live_read_schedule(void *state, int64_t until_ms);
 
 /**
- * The procedure of the live read `op` has ended with `rc` and `why`, and with the encoded `result`, which is empty if it has
- * returned nothing. Give `op` its update and return 0, or make the run wait as db:wait() does. Errors other than a refusal
- * are returned as they are. Call this before pl_runner_outcome().
+ * The procedure of the live read `op` has returned the encoded `result`, which is empty if it has returned nothing, or has refused
+ * with `rc` and `why`. Give `op` its update and return 0, or make the run wait as db:wait() does. Call this before
+ * pl_runner_outcome().
  */
 int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, struct pl_bytes result, int rc,
                           struct pl_reason *why);
+
+/*
+ * Clients end a subscription at any error that is not transient. So a live read may get such an error only if its own code or
+ * arguments are wrong. The functions below turn all others into PL_EOVERLOAD.
+ */
+
+/** Shows whether a run has spent its time limit on computing or on waiting. Zeroes: it is not measured. */
+struct pl_live_timer {
+    uint64_t began_cpu_ns;
+    uint32_t limit_ms;
+};
+struct pl_live_timer pl_live_timer_start(uint32_t limit_ms);
+
+/** Call this instead of pl_live_read_conclude() if the procedure has failed with `rc`. Returns the error to use. */
+int pl_live_read_fail(struct pl_runner *runner, struct pl_live_timer timer, int rc, struct pl_reason *why);
+
+/** For any call that has come back from the shard, which migrates what it validates. Returns the reply's new `rc`. */
+int pl_live_read_excuse_commit(struct pl_operation *op);
 
 #endif

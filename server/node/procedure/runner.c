@@ -452,7 +452,8 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
     if (rc != 0)
         return rc;
     runner->has_scan |= walk->name != PL_OP_QUERY;
-    if (runner->options.wait != NULL && (walk->asked.unvalidated || !can_be_validated(runner, walk)))
+    runner->has_unvalidated |= walk->asked.unvalidated || !can_be_validated(runner, walk);
+    if (runner->options.wait != NULL && runner->has_unvalidated)
         runner->options.wait->must_poll = true;
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
@@ -554,7 +555,9 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
     int cause = cause_of(request, rc);
     bool is_refusal = cause == PL_ECONDITION || cause == PL_EREJECTED;
 
-    if (runner->options.waits_for_indexes && pl_prepare_met_backfill(request, rc))
+    if ((runner->options.waits_for_indexes && pl_prepare_met_backfill(request, rc)) ||
+        (runner->options.is_live &&
+         pl_prepare_met_other_tables(request, rc, runner->executor->tables(runner->executor))))
         fail_run(runner, request, PL_EOVERLOAD, site);
     else if (runner->exceeds_limit || is_no_answer(request, cause) ||
              (runner->options.fails_on_error && !is_refusal))
@@ -662,7 +665,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
     runner->options = *options;
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = runner->has_scan = false;
-    runner->has_written = runner->has_added = runner->is_noted = false;
+    runner->has_unvalidated = runner->has_written = runner->has_added = runner->is_noted = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';

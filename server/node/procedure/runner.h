@@ -72,11 +72,12 @@ struct pl_runner {
     struct pl_runner_options options;
     struct pl_write_buffer buffer;
     struct pl_read_set reads;
-    bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
-    bool has_dry_run;   /* the run has made one */
-    bool has_scan;      /* or a search */
-    bool has_written;   /* in autocommit mode: a write is committed, or may be */
-    bool has_added;     /* such a write has an addition without a mark, which a second run would repeat */
+    bool exceeds_limit;   /* the run or its commit failed only because it does not fit into a transaction */
+    bool has_dry_run;     /* the run has made one */
+    bool has_scan;        /* or a search */
+    bool has_unvalidated; /* it has made a read that the commit does not validate */
+    bool has_written;     /* in autocommit mode: a write is committed, or may be */
+    bool has_added;       /* such a write has an addition without a mark, which a second run would repeat */
     /*
      * The first refusal of a write without a condition, of which pl_runner_outcome() warns; empty: none. The caller empties it
      * for a function in the edition, which goes on only if it has asked to.

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/router/still_there.h"
 
+#include "engine/execute/prepare.h"
+
 /* The shard checks a write's table itself. */
 static int check_read(const struct pl_tables *tables, struct pl_operation *op,
                       const struct pl_operation *read)
@@ -19,8 +21,8 @@ static int check_read(const struct pl_tables *tables, struct pl_operation *op,
     index = pl_table_index(table, read->plan.index->name);
     if (index != NULL && index->id == read->plan.index->id)
         return 0;
-    return pl_operation_refuse(op, PL_EINVALID, "The table does not have the specified index: %.*s",
-                               (int)read->plan.index->name.len, read->plan.index->name.data);
+    return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s", (int)read->plan.index->name.len,
+                               read->plan.index->name.data);
 }
 
 int pl_check_still_there(const struct pl_tables *tables, struct pl_operation *op)

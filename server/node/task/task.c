@@ -4,8 +4,11 @@
 #include "base/deadline.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
+#include "engine/script/diagnostics/sentence.h"
 #include "node/procedure/migrated.h"
 #include "node/task/bind_http.h"
+
+#include <stdio.h>
 
 bool pl_task_is_interrupted(int rc)
 {
@@ -86,6 +89,39 @@ static void note_error(void *state, const struct pl_operation *op, int rc, struc
         refuse_run(state, op, rc, site);
 }
 
+/* The procedure has certainly written nothing, and a retry of the run would meet the same error. */
+static bool would_fail_again(const struct pl_operation *call, int rc)
+{
+    if (rc == PL_ESCRIPT)
+        return !pl_sentence_is_of_passing_failure(pl_reason_text(call->reply.why, rc));
+    if (rc == PL_EINVALID)
+        return !pl_prepare_call_met_backfill(call, rc);
+    return rc == PL_ELIMIT || rc == PL_ECOLLECTION || rc == PL_ECONDITION;
+}
+
+static const char *offer_error(void *state, const struct pl_operation *call, int rc, struct pl_call_site site)
+{
+    struct pl_task *task = state;
+    char function[PL_ROUTINE_NAME_MAX + 16];
+
+    if (task->aborted || !would_fail_again(call, rc))
+        return NULL;
+    task->raised_failure = pl_commit_explain(call, site, rc, &task->raised);
+    snprintf(function, sizeof function, "procedures.%.*s",
+             (int)pl_bytes_shortened(call->asked.procedure, PL_ROUTINE_NAME_MAX).len,
+             call->asked.procedure.data);
+    pl_script_log_failure(task->options.executor->script_log, PL_LOG_WARN, "a task's call failed", pl_str(""),
+                          pl_str(function), task->raised.text);
+    return task->raised.text;
+}
+
+/* The sandbox may have added a hint to the message. */
+static bool has_left_uncaught(const struct pl_task *task, int rc, const struct pl_reason *why)
+{
+    return rc == PL_ESCRIPT && task->raised_failure != 0 &&
+           pl_bytes_has_prefix(pl_str(why->text), pl_str(task->raised.text));
+}
+
 static bool is_cancelled(void *task)
 {
     return pl_task_check(task) != 0;
@@ -106,6 +142,7 @@ void pl_task_init(struct pl_task *task, const struct pl_task_options *options)
         .db = { .run = run_request,
                 .refused = refuse_run,
                 .failed = note_error,
+                .call_failed = offer_error,
                 .state = task,
                 .aborted = &task->aborted },
         .http = { .push = pl_bind_http_push, .state = task },
@@ -122,7 +159,7 @@ int pl_task_begin(struct pl_task *task, uint8_t cascade_depth)
     task->cascade_depth = cascade_depth;
     task->deadline_ns =
         pl_clock_monotonic_ns(&task->options.clock) + task->options.settings->task_time_ms * PL_MS_NS;
-    task->request_error = task->failure = 0;
+    task->request_error = task->failure = task->raised_failure = 0;
     task->aborted = task->met_backfill = false;
     task->http.error.text[0] = '\0';
     return pl_task_check(task);
@@ -134,7 +171,9 @@ int pl_task_end(struct pl_task *task, int rc, struct pl_reason *why)
     if (rc != 0)
         pl_task_check(task); /* a shutdown ends a function by way of its time limit */
     if (!task->aborted)
-        return rc;
+        return has_left_uncaught(task, rc, why)
+                   ? pl_reason_set(why, task->raised_failure, "%s", task->raised.text)
+                   : rc;
     *why = task->why;
     return task->failure;
 }

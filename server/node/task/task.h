@@ -46,6 +46,8 @@ struct pl_task {
     bool aborted;      /* the run makes no more requests, and fails with `failure` and `why` */
     int failure;
     struct pl_reason why;
+    int raised_failure; /* of the last db:call that has raised its error in Lua; 0: none has */
+    struct pl_reason raised;
 };
 
 /** `task` must not move afterwards. What the options point to must outlive it. */

@@ -310,11 +310,8 @@ static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
 static void log_failure(struct pl_procedures *procedures, const struct pl_operation *op)
 {
     char function[PL_ROUTINE_NAME_MAX + 16];
-    int rc = op->reply.rc;
 
-    if (rc != PL_ESCRIPT && rc != PL_ELIMIT && rc != PL_EINVALID && rc != PL_ENOTABLE)
-        return;
-    if (pl_procedure_call_of(op)->has_wrong_args)
+    if (!pl_procedure_has_failed(op) || pl_procedure_call_of(op)->has_wrong_args)
         return;
     atomic_fetch_add(&procedures->counts->failures, 1);
     if (pl_operation_is_eval(op))
@@ -347,6 +344,14 @@ static bool is_behind_subscriber(const struct pl_procedures *procedures, const s
            atomic_load(&procedures->catalog_version) < pl_live_read_seen_catalog(op);
 }
 
+/* Old code can fail on the tables of new modules, as when they drop an index. Such a call runs again, with the new code. */
+static bool has_failed_during_reload(const struct pl_procedures *procedures, const struct pl_operation *op)
+{
+    return pl_procedure_has_failed(op) && !pl_operation_is_eval(op) &&
+           (atomic_load(&procedures->awaits_modules) ||
+            atomic_load(&procedures->counts->waits.reloads) != pl_procedure_call_of(op)->reloads);
+}
+
 /* A refused call would be sent again as it is, and so would begin its whole wait again. */
 static int interrupt_if_refused(struct pl_operation *op, int rc)
 {
@@ -371,14 +376,17 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
             rc = PL_EMOVED;
         if (rc == 0 && pl_call_wait_ms(op) > 0)
             rc = allow_wait(procedures, op);
-    } else if (rc == PL_ECONFLICT) {
+    } else if (rc == PL_ECONFLICT || has_failed_during_reload(procedures, op)) {
         uint32_t before = pl_procedure_call_of(op)->conflicts;
 
         rc = pl_procedure_retry(op) ? 0 : op->reply.rc;
         atomic_fetch_add(&procedures->counts->conflicts, pl_procedure_call_of(op)->conflicts > before);
     } else {
+        rc = pl_live_read_excuse_commit(op);
         log_failure(procedures, op);
     }
+    if (rc == 0)
+        pl_procedure_call_of(op)->reloads = atomic_load(&procedures->counts->waits.reloads);
     if (rc == 0 && runs_directly(procedures, op)) {
         op->next = NULL;
         if (!is_new)

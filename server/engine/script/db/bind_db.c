@@ -173,6 +173,22 @@ static void failed(lua_State *L, struct pl_call *call, int rc)
         callbacks->failed(callbacks->state, &request->op, rc, pl_call_site_of(L));
 }
 
+static void call_failed(lua_State *L, struct pl_call *call, int rc)
+{
+    struct pl_db_request *request = call->owner;
+    const struct pl_db_callbacks *callbacks = request->db->callbacks;
+    const char *message;
+
+    if (callbacks == NULL || callbacks->call_failed == NULL)
+        return;
+    message = callbacks->call_failed(callbacks->state, &request->op, rc, pl_call_site_of(L));
+    if (message == NULL)
+        return;
+    pl_call_end(call);
+    lua_pushstring(L, message);
+    lua_error(L);
+}
+
 static void end(struct pl_call *call)
 {
     struct pl_db_request *request = call->owner;
@@ -189,7 +205,7 @@ static void end(struct pl_call *call)
 }
 
 static const struct pl_call_engine engine = {
-    .begin = begin, .run = run, .end = end, .refused = refused, .failed = failed
+    .begin = begin, .run = run, .end = end, .refused = refused, .failed = failed, .call_failed = call_failed
 };
 
 /* ---- db --------------------------------------------------------------------------------------------- */

@@ -25,6 +25,12 @@ struct pl_db_callbacks {
     void (*refused)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
     /** Any request has failed, perhaps before `run`. May be NULL. */
     void (*failed)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
+    /**
+     * A db:call with `on_failure` has failed. Returns the message of an error that the function may catch, which is good until
+     * the next request. NULL: the failure goes to `refused`, as it does without this callback.
+     */
+    const char *(*call_failed)(void *state, const struct pl_operation *call, int rc,
+                               struct pl_call_site site);
     /** db:wait(), with its time or 0. True: the function must end. NULL unless it is a procedure. */
     bool (*wait)(void *state, int64_t until_ms);
     void *state;

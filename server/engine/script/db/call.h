@@ -50,6 +50,8 @@ struct pl_call_engine {
     void (*refused)(lua_State *L, struct pl_call *call, int rc);
     /** Any request has failed, perhaps before it could be run. */
     void (*failed)(lua_State *L, struct pl_call *call, int rc);
+    /** A db:call with `on_failure` has failed. Raises if the function may catch that. NULL: a program gets results instead. */
+    void (*call_failed)(lua_State *L, struct pl_call *call, int rc);
     /** db:transact(function). NULL: only an embedding program has it. */
     lua_CFunction transact;
 };

@@ -8,20 +8,45 @@
 
 enum { NAME_SHOWN_MAX = 100 };
 
+/* Only a line's first such text is parsed again, because a module may rightly compare two attributes in every call. */
+static int advise_on_condition(lua_State *L, const char *option, struct pl_bytes text)
+{
+    struct pl_reason mistake, rest;
+    int rc;
+
+    if (!pl_edition_is_new_place(L, "bare name"))
+        return 0;
+    rc = pl_condition_find_mistake(text, true, &mistake);
+    if (rc != 1)
+        return rc;
+    pl_reason_set(&rest, 0, ": %s", mistake.text);
+    pl_edition_raise_or_advise(L, "", option, rest.text);
+    return 0;
+}
+
 int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *option, struct pl_bytes text)
 {
-    bool is_strict = pl_edition_is_on(L);
+    bool is_on = pl_edition_is_on(L), is_strict = is_on || pl_edition_advises(L);
     uint64_t hash = XXH3_64bits(text.data, text.len) + is_strict;
     uint64_t *known = &call->good_conditions[hash % PL_CALL_GOOD_CONDITIONS];
     struct pl_reason mistake, message;
-    int rc = *known == hash ? 0 : pl_condition_find_mistake(text, is_strict, &mistake);
+    int rc;
 
+    if (*known == hash)
+        return 0;
+    if (*known == ~hash && !is_on) /* it is good only without the edition */
+        return advise_on_condition(L, option, text);
+    rc = pl_condition_find_mistake(text, is_strict, &mistake);
     if (rc == 0)
         *known = hash;
+    if (rc == 1 && is_strict && !is_on && (rc = pl_condition_find_mistake(text, false, &mistake)) == 0) {
+        *known = ~hash;
+        return advise_on_condition(L, option, text);
+    }
     if (rc != 1)
         return rc;
     pl_reason_set(&message, 0, "%s: %s", option, mistake.text);
-    if (is_strict || pl_edition_is_new_place(L, option))
+    if (is_on || pl_edition_is_new_place(L, option))
         pl_edition_raise_or_warn(L, message.text);
     return 0;
 }
@@ -44,6 +69,6 @@ void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, 
 
 void pl_call_refuse_on_failure(lua_State *L)
 {
-    pl_edition_raise(L, "on_failure has no effect on a write that nothing checks", "",
-                     ": add a condition, or capacity = {} if only before_write can refuse it");
+    pl_edition_raise_or_advise(L, "on_failure has no effect on a write that nothing checks", "",
+                               ": add a condition, or capacity = {} if only before_write can refuse it");
 }

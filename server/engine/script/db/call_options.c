@@ -507,7 +507,7 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
     if (call->op->asked.condition_args != NULL && call->op->asked.condition_name.len == 0)
         pl_edition_raise_or_warn(
             L, "args is ignored without a named condition: add condition = \"@name\", or use values");
-    if (has_on_failure && pl_write_is_blind(call->op) && pl_edition_is_on(L))
+    if (has_on_failure && pl_write_is_blind(call->op))
         pl_call_refuse_on_failure(L);
     return check_segment(L, index, call);
 }

@@ -300,7 +300,7 @@ static int transact(lua_State *L)
     rc = pl_options_read(L, OPTIONS, PL_LUA_BIT(TOKEN) | PL_LUA_BIT(CAPACITY), call);
     if (rc == 0)
         rc = take(L, call);
-    if (rc == 0 && pl_edition_is_on(L))
+    if (rc == 0)
         check_on_failure(L, call->op);
     if (rc == 0)
         rc = pl_call_run(L, call);
@@ -352,6 +352,8 @@ static int call_or_eval(lua_State *L, bool is_eval)
         rc = pl_call_run(L, call);
     if (is_eval)
         pass_on_warnings(L, call->op->reply.text);
+    if (rc != 0 && call->engine->call_failed != NULL && pl_options_have_on_failure(L, 4))
+        call->engine->call_failed(L, call, rc);
     if (rc != 0 && (rc != PL_EREJECTED || (pl_edition_is_on(L) && !pl_options_have_on_failure(L, 4))))
         pl_call_refused(L, call, rc);
     if (rc != 0)

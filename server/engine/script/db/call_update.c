@@ -144,14 +144,19 @@ static void report_path(lua_State *L, const struct clause *clause, struct pl_byt
 
 #define NOTHING_ADDED "update: nothing is added: check whether the number is nil"
 
+static void report_empty_add(lua_State *L)
+{
+    pl_edition_raise_or_advise(L, NOTHING_ADDED, "", ", or leave out add");
+}
+
 static int write_clause(lua_State *L, const struct clause *clause, struct writer *w)
 {
     struct pl_bytes names[ATTRIBUTES_MAX], placeholder;
     uint32_t count = 0;
     int rc = read_names(L, clause, w, names, &count);
 
-    if (rc == 0 && count == 0 && clause == &clauses[PL_ACTION_ADD] && pl_edition_is_on(L))
-        pl_edition_raise(L, NOTHING_ADDED, "", ", or leave out add");
+    if (rc == 0 && count == 0 && clause == &clauses[PL_ACTION_ADD])
+        report_empty_add(L);
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         if (pl_name_looks_like_path(names[i]))
             report_path(L, clause, names[i]);
@@ -254,8 +259,11 @@ static bool take_actions(lua_State *L, int index, struct simple *s)
         for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1))
             if (!take_action(L, s, (enum pl_action_kind)clause))
                 return false;
-        if (s->count == count_before && clause == PL_ACTION_ADD && pl_edition_is_on(L))
+        if (s->count > count_before || clause != PL_ACTION_ADD)
+            continue;
+        if (pl_edition_is_on(L))
             return false;
+        report_empty_add(L);
     }
     return s->count > 0;
 }

@@ -12,10 +12,13 @@
 
 #define ERROR_SUFFIX " (edition 2027)"
 
-enum { NAME_SHOWN_MAX = 100 };
+enum {
+    NAME_SHOWN_MAX = 100,
+    NAMES_PER_LINE_MAX = 16, /* that get advice. A line can compute its names from data */
+};
 enum { ERROR_FLAG = 2 }; /* in the place where a refusal with details has 1 */
 
-static const char places_key; /* in the registry: the set of the hashes of places that have had a warning */
+static const char places_key; /* in the registry: how many warnings each place has had, by its hash */
 static const char error_key;  /* in the registry: the last error that the edition has raised */
 
 /* ---- the field -------------------------------------------------------------------------------------- */
@@ -132,34 +135,81 @@ void pl_edition_raise_or_warn(lua_State *L, const char *message)
     pl_diagnostics_warn_caller(L, message);
 }
 
-bool pl_edition_is_new_place(lua_State *L, const char *kind)
+static uint64_t hash_of_place(const lua_Debug *line, const char *kind)
 {
-    lua_Integer place;
-    lua_Debug line;
-    bool is_new;
+    return XXH3_64bits_withSeed(line->short_src, strlen(line->short_src),
+                                XXH3_64bits(kind, strlen(kind)) + (uint64_t)line->currentline);
+}
 
-    if (level_of_line(L, &line) == 0)
-        return false;
-    place = (lua_Integer)XXH3_64bits_withSeed(line.short_src, strlen(line.short_src),
-                                              XXH3_64bits(kind, strlen(kind)) + (uint64_t)line.currentline);
+/* Add `added` to the warnings of a place, and return how many it had before. */
+static lua_Integer count_warnings(lua_State *L, uint64_t place, int added)
+{
+    lua_Integer count;
+
     luaL_checkstack(L, 6, NULL);
     if (lua_rawgetp(L, LUA_REGISTRYINDEX, &places_key) == LUA_TNIL) {
         lua_newtable(L);
         lua_copy(L, -1, -2);
         lua_rawsetp(L, LUA_REGISTRYINDEX, &places_key);
     }
-    is_new = lua_rawgeti(L, -1, place) == LUA_TNIL;
-    lua_pushboolean(L, true);
-    lua_rawseti(L, -3, place);
+    lua_rawgeti(L, -1, (lua_Integer)place);
+    count = lua_tointeger(L, -1);
+    if (added > 0) {
+        lua_pushinteger(L, count + added);
+        lua_rawseti(L, -3, (lua_Integer)place);
+    }
     lua_pop(L, 2);
-    return is_new;
+    return count;
+}
+
+bool pl_edition_is_new_place(lua_State *L, const char *kind)
+{
+    lua_Debug line;
+
+    return level_of_line(L, &line) != 0 && count_warnings(L, hash_of_place(&line, kind), 1) == 0;
+}
+
+bool pl_edition_advises(lua_State *L)
+{
+    const struct pl_rules *rules = pl_edition_rules(L);
+
+    return rules != NULL && rules->advised != NULL;
+}
+
+void pl_edition_log_advice(struct pl_script_log *log, const char *text)
+{
+    pl_script_log_each_once(log, "the edition would refuse this", pl_str("Lua"), text);
+}
+
+void pl_edition_raise_or_advise(lua_State *L, const char *before, const char *name, const char *after)
+{
+    struct pl_reason text, printable;
+    uint64_t place, named_place;
+    lua_Debug line;
+
+    if (pl_edition_is_on(L))
+        pl_edition_raise(L, before, name, after);
+    if (!pl_edition_advises(L) || level_of_line(L, &line) == 0)
+        return;
+    place = hash_of_place(&line, before);
+    named_place = XXH3_64bits_withSeed(name, strlen(name), place);
+    if (count_warnings(L, named_place, 0) > 0 || count_warnings(L, place, 1) >= NAMES_PER_LINE_MAX)
+        return;
+    count_warnings(L, named_place, 1);
+    pl_reason_set(&text, 0, "%s:%d: %s%.*s%s", line.short_src, line.currentline, before,
+                  (int)pl_bytes_shortened(pl_str(name), NAME_SHOWN_MAX).len, name, after);
+    pl_sentence_set(&printable, 0, pl_str(text.text));
+    pl_edition_log_advice(pl_diagnostics_find_log(L), printable.text);
 }
 
 void pl_edition_forbid_in_project(lua_State *L, const char *what)
 {
-    if (pl_edition_rules(L)->project_error != NULL)
-        pl_edition_raise(L, "project cannot use ", what,
-                         ", because an entry must depend only on its item: store the value in the item");
+    const struct pl_rules *rules = pl_edition_rules(L);
+
+    if (rules->project_error != NULL || rules->advises_project)
+        pl_edition_raise_or_advise(
+            L, "project cannot use ", what,
+            ", because an entry must depend only on its item: store the value in the item");
 }
 
 bool pl_edition_is_read_by_lua(lua_State *L)

@@ -5,6 +5,17 @@
 
 #include <ctype.h>
 
+bool pl_sentence_is_of_passing_failure(const char *message)
+{
+    static const char *const parts[] = { PL_SENTENCE_TIME, PL_SENTENCE_INSTRUCTIONS, PL_SENTENCE_MEMORY,
+                                         PL_SENTENCE_NOT_LOADED, PL_SENTENCE_MIGRATION };
+
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        if (strstr(message, parts[i]) != NULL)
+            return true;
+    return false;
+}
+
 int pl_sentence_set(struct pl_reason *why, int rc, struct pl_bytes text)
 {
     bool utf8 = pl_bytes_is_utf8(text);

@@ -4,6 +4,16 @@
 
 #include "base/error.h"
 
+/** Parts of PL_ESCRIPT's messages. Only these say why a function has failed, once its error has come from another node. */
+#define PL_SENTENCE_TIME         " ran longer than "
+#define PL_SENTENCE_INSTRUCTIONS "the function ran more than "
+#define PL_SENTENCE_MEMORY       "the function used more than "
+#define PL_SENTENCE_NOT_LOADED   " is not loaded"
+#define PL_SENTENCE_MIGRATION    " fails for the item "
+
+/** True if the message has one of these parts. The same call may then succeed later. */
+bool pl_sentence_is_of_passing_failure(const char *message);
+
 /**
  * Turn a script's text into a sentence for a client: one line of UTF-8, whatever bytes it has. Returns `rc`.
  * `why` may be NULL.

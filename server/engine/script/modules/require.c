@@ -235,8 +235,6 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
     status = run_in_its_zone(L, file, name, &draws);
     /* A library expects its globals to keep their values, as in Lua. */
     if (status == LUA_OK && !file->is_rock) {
-        if (has_edition(L, file))
-            pl_globals_make_strict(L, file);
         lua_pushvalue(L, -2);
         pl_globals_add(L, file);
     }

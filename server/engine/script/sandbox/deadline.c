@@ -1,18 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox/deadline.h"
 
+#include "base/machine.h"
+
+#include <stddef.h>
 #include <sys/resource.h>
-#include <time.h>
-
-static bool read_cpu_clock(uint64_t *used_ns)
-{
-    struct timespec used;
-
-    if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0)
-        return false;
-    *used_ns = (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
-    return true;
-}
 
 /*
  * A busy machine or a paused process must not fail a function, because a backfill would leave its item out. So with
@@ -22,7 +14,7 @@ static bool extend_by_cpu_time(struct pl_deadline *deadline, uint64_t now_ns)
 {
     uint64_t used_ns;
 
-    if (!deadline->counts_cpu_time || !read_cpu_clock(&used_ns))
+    if (!deadline->counts_cpu_time || !pl_machine_thread_cpu_ns(&used_ns))
         return false;
     if (deadline->cpu_end_ns == 0)
         deadline->cpu_end_ns =
@@ -42,7 +34,7 @@ static bool extend_by_grace(struct pl_deadline *deadline, struct pl_run_budget *
     struct rusage usage;
     uint64_t used_ns;
 
-    if (budget == NULL || !read_cpu_clock(&used_ns) || getrusage(RUSAGE_THREAD, &usage) != 0)
+    if (budget == NULL || !pl_machine_thread_cpu_ns(&used_ns) || getrusage(RUSAGE_THREAD, &usage) != 0)
         return false;
     if (budget->grace_ms > 0) {
         deadline->grace_end_ns = used_ns + (uint64_t)budget->grace_ms * 1000000u;

@@ -27,7 +27,6 @@ static const char changed_key; /* variables ─▸ saved values, if this call ha
 static const char exposed_key; /* table of globals ─▸ saved values */
 static const char hidden_key;  /* in the metatable of hidden globals: their saved values */
 static const char counts_key;  /* those saved values ─▸ their number */
-static const char strict_key;  /* the set of files that have the edition */
 
 static void push_registry_table(lua_State *L, const char *key)
 {
@@ -126,18 +125,22 @@ static int assign(lua_State *L)
     return 0;
 }
 
-/* __index of the variables of a file in the edition, which is its upvalue. */
+/* __index of the variables of a module's file, which is its upvalue. */
 static int read_undefined(lua_State *L)
 {
-    if (pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(1)) &&
-        lua_type(L, 2) == LUA_TSTRING && pl_edition_is_read_by_lua(L)) {
-        const char *hint = pl_hints_for_global(L, lua_tostring(L, 2));
+    const struct pl_lua_file *file = lua_touserdata(L, lua_upvalueindex(1));
+    const struct pl_rules *rules = pl_edition_rules(L);
+    const char *hint;
 
-        if (hint == NULL)
-            hint = "check the spelling, or declare it with local above this function";
-        pl_edition_raise(L, "the variable ", lua_tostring(L, 2),
-                         lua_pushfstring(L, " is not defined: %s", hint));
-    }
+    if ((rules->module != file && rules->advised != file) || lua_type(L, 2) != LUA_TSTRING ||
+        !pl_edition_is_read_by_lua(L))
+        return 0;
+    /* A module without the edition may test such a variable in every call, and a hint takes long. */
+    hint = rules->module == file ? pl_hints_for_global(L, lua_tostring(L, 2)) : NULL;
+    pl_edition_raise_or_advise(
+        L, "the variable ", lua_tostring(L, 2),
+        hint != NULL ? lua_pushfstring(L, " is not defined: %s", hint)
+                     : " is not defined: check the spelling, or declare it with local above this function");
     return 0;
 }
 
@@ -245,15 +248,11 @@ static int pairs_of_hidden(lua_State *L)
 
 static void watch_reads(lua_State *L, const struct pl_lua_file *file, int variables)
 {
-    push_registry_table(L, &strict_key);
-    if (lua_rawgetp(L, -1, file) != LUA_TNIL) {
-        lua_createtable(L, 0, 1);
-        lua_pushlightuserdata(L, (void *)file);
-        lua_pushcclosure(L, read_undefined, 1);
-        lua_setfield(L, -2, "__index");
-        lua_setmetatable(L, variables);
-    }
-    lua_pop(L, 2);
+    lua_createtable(L, 0, 1);
+    lua_pushlightuserdata(L, (void *)file);
+    lua_pushcclosure(L, read_undefined, 1);
+    lua_setfield(L, -2, "__index");
+    lua_setmetatable(L, variables);
 }
 
 static void watch_assignments(lua_State *L, const struct pl_lua_file *file, int globals)
@@ -283,7 +282,8 @@ static void watch_assignments(lua_State *L, const struct pl_lua_file *file, int 
         lua_pushvalue(L, -1);
         lua_rawsetp(L, metatable, &hidden_key);
     }
-    watch_reads(L, file, variables);
+    if (file->is_top_level)
+        watch_reads(L, file, variables);
     lua_pushlightuserdata(L, (void *)file);
     lua_pushcclosure(L, assign, 3);
     lua_setfield(L, metatable, "__newindex");
@@ -352,14 +352,6 @@ void pl_globals_add(lua_State *L, const struct pl_lua_file *file)
     lua_insert(L, -2);
     lua_pushlightuserdata(L, (void *)file);
     lua_rawset(L, -3);
-    lua_pop(L, 1);
-}
-
-void pl_globals_make_strict(lua_State *L, const struct pl_lua_file *file)
-{
-    push_registry_table(L, &strict_key);
-    lua_pushboolean(L, true);
-    lua_rawsetp(L, -2, file);
     lua_pop(L, 1);
 }
 

@@ -14,9 +14,6 @@
 /** `file` has run with the table of globals on top of the stack, which is popped. The file must outlive the state. */
 void pl_globals_add(lua_State *L, const struct pl_lua_file *file);
 
-/** `file` has the edition: once frozen, its own calls can neither assign a global nor read an undefined one. */
-void pl_globals_make_strict(lua_State *L, const struct pl_lua_file *file);
-
 /** Loading is over: keep the present values of all tables that were added since the last call. */
 void pl_globals_freeze(lua_State *L);
 

@@ -375,10 +375,10 @@ static const char *ending_sentence(const struct pl_sandbox *s, char text[128])
 {
     switch (s->ending) {
     case OUT_OF_TIME:
-        snprintf(text, 128, "the function ran longer than %u ms", (unsigned)s->deadline.time_ms);
+        snprintf(text, 128, "the function" PL_SENTENCE_TIME "%u ms", (unsigned)s->deadline.time_ms);
         break;
     case OUT_OF_INSTRUCTIONS:
-        snprintf(text, 128, "the function ran more than %llu instructions",
+        snprintf(text, 128, PL_SENTENCE_INSTRUCTIONS "%llu instructions",
                  (unsigned long long)s->limits.instructions);
         break;
     case ABORTED:
@@ -388,7 +388,7 @@ static const char *ending_sentence(const struct pl_sandbox *s, char text[128])
         snprintf(text, 128, "%s", pl_error_sentence(PL_ENOMEM));
         break;
     default:
-        snprintf(text, 128, "the function used more than %zu KiB of memory%s", s->limits.memory_bytes / 1024,
+        snprintf(text, 128, PL_SENTENCE_MEMORY "%zu KiB of memory%s", s->limits.memory_bytes / 1024,
                  s->has_weak_table ? ": a weak table (__mode) keeps its entries in a module" : "");
         break;
     }
@@ -696,7 +696,7 @@ void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw)
     if (s == NULL)
         return;
     s->draws |= draw;
-    if (s->rules.project_error != NULL)
+    if (s->rules.project_error != NULL || s->rules.advises_project)
         pl_edition_forbid_in_project(L, draw == PL_DRAW_RANDOM ? "a random value" : "the clock");
 }
 

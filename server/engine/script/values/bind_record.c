@@ -168,8 +168,7 @@ void pl_record_guard_list(lua_State *L)
 
 static int length_of_page(lua_State *L)
 {
-    if (pl_edition_is_on(L))
-        pl_edition_raise(L, PAGE_IS_NO_LIST, "", "");
+    pl_edition_raise_or_advise(L, PAGE_IS_NO_LIST, "", "");
     lua_pushinteger(L, (lua_Integer)lua_rawlen(L, 1));
     return 1;
 }
