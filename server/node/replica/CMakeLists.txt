@@ -7,6 +7,7 @@ add_library(pl_node_replica STATIC
   replica.c
   replica_set.c
   role.c
+  round.c
   search_pool.c
   state_sender.c
   stream_watch.c

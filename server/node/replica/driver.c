@@ -17,53 +17,33 @@
 
 enum {
     LUA_STACK_BYTES = 16 << 20,
-    TICK_MS = 50,        /* while anything happens */
-    REST_TICK_MS = 250,  /* while nothing does */
-    MEMBER_TICK_MS = 10, /* in a cluster, where others wait for signs of life */
-    HEARD_TICK_MS = 30,  /* an idle member that has just heard another has no timer about to run out */
-    QUIET_TICK_MS = 80,  /* the longest sleep of a quiet member. A follower's heartbeat comes sooner */
+    REST_TICK_MS = 250, /* while nothing happens */
+    HEARD_TICK_MS = 30, /* an idle member that has just heard another has no timer about to run out */
+    QUIET_TICK_MS = 80, /* the longest sleep of a quiet member. A follower's heartbeat comes sooner */
     QUIET_AFTER_MS = 1000,
     PACED_TICK_MS = 1,
-    STUCK_MS_MAX = 5000, /* a durable write waits so long for memory */
-    SYNC_TIMEOUTS = 5,   /* a leader hands over when a sync takes this many election time-outs */
     INLINE_STUCK_TURNS_MAX = 3,
     LEAVE_MS_MAX = 1000, /* to hand over the lead */
     LEAVE_STEP_MS = 2,
     DEFERRED_MAX = 64, /* operations that wait for the shard's thread without waking it */
 };
 
-/* A worker does one task at a time for the shard, and says when it is done. */
+/* A worker does one kind of task for the shard, and says when one is done. */
 struct worker {
     struct pl_driver *driver;
+    enum pl_disk_task task;
     pthread_t thread;
     struct pl_sleeper sleeper;
-    bool started, busy, done;
+    bool started, has_task, done;
     struct pl_histogram times; /* of its tasks since the start */
-    int rc;
-    struct pl_reason why;
-    int (*body)(struct pl_shard *shard, struct pl_reason *why);
-};
-
-/* What a reply of the leader has said. */
-struct commit {
-    uint64_t term, entry;
-    bool unseen; /* by the shard's thread */
 };
 
 struct pl_driver {
     struct pl_shard *shard;
-    struct pl_driver_callbacks callbacks;
+    struct pl_round round;
     bool threads;
-    bool member; /* of a cluster */
-    bool told_failed;
-    bool has_heard;         /* another member, in the last round */
-    uint64_t stuck_ms;      /* since when a durable batch finds no memory to be applied; 0: none does */
-    bool hands_over;        /* others may still take the lead: see pl_shard_leave() */
-    struct pl_buf request;  /* scratch */
-    uint64_t applied_entry; /* as last published */
-    uint64_t ticked_ms;     /* when the last tick was */
-    uint64_t grown_ms;      /* when a member's log last changed */
-    uint64_t sent_messages; /* since the last round */
+    bool member;       /* of a cluster */
+    uint64_t grown_ms; /* when a member's log last changed */
     pthread_t thread;
 
     pthread_mutex_t lock;      /* of everything below */
@@ -72,16 +52,15 @@ struct pl_driver {
     uint32_t deferrable; /* this many more operations may wait for a commit, which wakes the shard anyway */
     struct pl_driver_job *jobs_first, *jobs_last;
     struct pl_group_message *messages, **messages_end; /* of other members */
-    struct commit commit;
-    bool leaves;       /* it hands the lead to others, whenever it has it */
-    bool has_left;     /* or there is nobody to take it */
-    bool stop;         /* for the shard's thread: end when everything is finished */
-    bool workers_stop; /* after it */
-    struct worker sync, checkpointer, preparer;
-    uint64_t sync_ms;            /* when the last sync began */
-    uint64_t follower_sync_ms;   /* how long the last sync took that ended before this node was elected */
-    struct pl_shard_stats stats; /* with threads: as of the last turn */
-    struct pl_lag lag;           /* a member's */
+    struct pl_round_commit commit;
+    bool has_new_commit; /* that the shard's thread has not seen */
+    bool leaves;         /* it hands the lead to others, whenever it has it */
+    bool has_left;       /* or there is nobody to take it */
+    bool stop;           /* for the shard's thread: end when everything is finished */
+    bool workers_stop;   /* after it */
+    struct worker workers[PL_DISK_TASKS];
+    struct pl_shard_stats stats;       /* with threads: as of the last turn */
+    struct pl_lag lag;                 /* a member's */
     struct pl_utilization utilization; /* of the shard's thread */
     uint64_t log_entries;              /* see struct pl_driver_times */
     uint64_t raft_messages;            /* likewise */
@@ -132,26 +111,39 @@ static uint64_t now_ns(void)
     return (uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec;
 }
 
+static uint64_t now_ms(void)
+{
+    return now_ns() / 1000000;
+}
+
 /* ---- workers ---------------------------------------------------------------------------------------- */
+
+/* Returns how long it has taken. */
+static uint64_t run_task(struct worker *worker)
+{
+    uint64_t began_ns = now_ns();
+
+    pl_round_run_task(&worker->driver->round, worker->task);
+    return now_ns() - began_ns;
+}
 
 static void *work(void *arg)
 {
     struct worker *worker = arg;
     struct pl_driver *driver = worker->driver;
-    uint64_t began_ns;
+    uint64_t took_ns;
 
     pthread_mutex_lock(&driver->lock);
     for (;;) {
-        while (!(worker->busy && !worker->done) && !driver->workers_stop)
+        while (!worker->has_task && !driver->workers_stop)
             pl_sleeper_sleep(&worker->sleeper, &driver->lock, NULL);
-        if (!worker->busy || worker->done)
+        if (!worker->has_task)
             break; /* told to stop, with nothing to do */
         pthread_mutex_unlock(&driver->lock);
-        worker->why.text[0] = '\0';
-        began_ns = now_ns();
-        worker->rc = worker->body(driver->shard, &worker->why);
+        took_ns = run_task(worker);
         pthread_mutex_lock(&driver->lock);
-        pl_histogram_add(&worker->times, now_ns() - began_ns);
+        pl_histogram_add(&worker->times, took_ns);
+        worker->has_task = false;
         worker->done = true;
         pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
         pthread_mutex_lock(&driver->lock);
@@ -160,9 +152,8 @@ static void *work(void *arg)
     return NULL;
 }
 
-static int start_worker(struct pl_driver *driver, struct worker *worker, const char *name)
+static int start_worker(struct worker *worker, const char *name)
 {
-    worker->driver = driver;
     if (pthread_create(&worker->thread, NULL, work, worker) != 0)
         return PL_ENOMEM;
     pthread_setname_np(worker->thread, name);
@@ -170,165 +161,52 @@ static int start_worker(struct pl_driver *driver, struct worker *worker, const c
     return 0;
 }
 
-static void give(struct pl_driver *driver, struct worker *worker,
-                 int (*body)(struct pl_shard *, struct pl_reason *))
+/* The syncs of a journal in memory have no thread, and are done at once. */
+static bool start_task(void *state, enum pl_disk_task task)
 {
+    struct pl_driver *driver = state;
+    struct worker *worker = &driver->workers[task];
+
+    if (!worker->started) {
+        uint64_t took_ns = run_task(worker);
+
+        pthread_mutex_lock(&driver->lock);
+        pl_histogram_add(&worker->times, took_ns);
+        pthread_mutex_unlock(&driver->lock);
+        return true;
+    }
     pthread_mutex_lock(&driver->lock);
-    worker->body = body;
-    worker->done = false;
-    worker->busy = true;
+    worker->has_task = true;
     pl_sleeper_unlock_and_wake(&worker->sleeper, &driver->lock);
+    return false;
 }
 
-/* True when the worker has finished; it is then free for more. */
-static bool collect(struct pl_driver *driver, struct worker *worker)
+static bool collect_task(void *state, enum pl_disk_task task)
 {
+    struct pl_driver *driver = state;
     bool done;
 
     pthread_mutex_lock(&driver->lock);
-    done = worker->done;
-    if (done)
-        worker->busy = worker->done = false;
+    done = driver->workers[task].done;
+    driver->workers[task].done = false;
     pthread_mutex_unlock(&driver->lock);
     return done;
 }
 
 /* ---- the shard's thread ----------------------------------------------------------------------------- */
 
-static uint64_t now_ms(void)
+static uint64_t round_now_ms(void *state)
 {
-    return now_ns() / 1000000;
-}
-
-/* If a node won its election with a slow disk, the other disks are no faster, and handing over would never end. */
-static bool disk_hangs(const struct pl_driver *driver)
-{
-    return driver->member && driver->sync.busy &&
-           now_ms() - driver->sync_ms >=
-               SYNC_TIMEOUTS * pl_shard_election_timeout_ms(driver->shard) + 2 * driver->follower_sync_ms;
-}
-
-static void publish_role(struct pl_driver *driver)
-{
-    struct pl_shard_role role = pl_shard_role(driver->shard);
-
-    driver->applied_entry = role.applied_entry;
-    role.disk_hangs = disk_hangs(driver);
-    driver->callbacks.role(driver->callbacks.state, &role);
-}
-
-static void hand_out(struct pl_driver *driver)
-{
-    struct pl_tables *tables = pl_shard_take_tables(driver->shard);
-    struct pl_operation *finished;
-    const char *sentence;
-    int rc = pl_shard_failed(driver->shard, &sentence);
-
-    if (tables != NULL)
-        driver->callbacks.tables(driver->callbacks.state, tables);
-    if (driver->member)
-        publish_role(driver);
-    /* Call this before any client gets a reply that shows the failure. */
-    if (rc != 0 && !driver->told_failed) {
-        driver->told_failed = true;
-        driver->callbacks.failed(driver->callbacks.state, rc, sentence);
-    }
-    if (pl_shard_take_streamed(driver->shard))
-        driver->callbacks.streamed(driver->callbacks.state);
-    if (pl_shard_take_invalidated(driver->shard))
-        driver->callbacks.invalidated(driver->callbacks.state);
-    finished = pl_shard_take(driver->shard);
-    if (finished != NULL)
-        driver->callbacks.finished(driver->callbacks.state, finished);
-}
-
-/* Messages to other members leave as early as they can: beside a sync, and before anything is applied. */
-static void send_messages(struct pl_driver *driver)
-{
-    struct pl_group_message *first = driver->member ? pl_shard_take_messages(driver->shard) : NULL;
-
-    for (const struct pl_group_message *message = first; message != NULL; message = message->next)
-        driver->sent_messages++;
-    if (first != NULL)
-        driver->callbacks.messages(driver->callbacks.state, first);
-}
-
-/* A journal in memory has no worker. */
-static void sync_here(struct pl_driver *driver)
-{
-    struct worker *sync = &driver->sync;
-
-    while (pl_shard_wants_sync(driver->shard)) {
-        uint64_t began_ns = now_ns();
-
-        sync->why.text[0] = '\0';
-        sync->rc = pl_shard_run_sync(driver->shard, &sync->why);
-        pthread_mutex_lock(&driver->lock);
-        pl_histogram_add(&sync->times, now_ns() - began_ns);
-        pthread_mutex_unlock(&driver->lock);
-        pl_shard_end_sync(driver->shard, sync->rc, &sync->why);
-    }
-}
-
-static void run_syncer(struct pl_driver *driver)
-{
-    if (!driver->sync.started)
-        sync_here(driver);
-    if (driver->sync.busy && collect(driver, &driver->sync)) {
-        if (driver->member && !pl_shard_is_elected(driver->shard))
-            driver->follower_sync_ms = now_ms() - driver->sync_ms;
-        pl_shard_end_sync(driver->shard, driver->sync.rc, &driver->sync.why);
-    }
-    if (!driver->sync.busy && pl_shard_wants_sync(driver->shard)) {
-        driver->sync_ms = now_ms();
-        give(driver, &driver->sync, pl_shard_run_sync);
-    }
-    send_messages(driver);
-}
-
-static void ask_copy(struct pl_driver *driver)
-{
-    uint16_t from;
-
-    if (!driver->member)
-        return;
-    pl_buf_clear(&driver->request);
-    from = pl_shard_ask_copy(driver->shard, &driver->request);
-    if (from != 0 && pl_buf_status(&driver->request) == 0)
-        driver->callbacks.ask_copy(driver->callbacks.state, from, pl_buf_view(&driver->request));
-}
-
-static void run_checkpointer(struct pl_driver *driver)
-{
-    struct worker *checkpointer = &driver->checkpointer;
-
-    if (checkpointer->busy && collect(driver, checkpointer))
-        pl_shard_end_checkpoint(driver->shard, checkpointer->rc, &checkpointer->why);
-    if (!checkpointer->busy && pl_shard_wants_checkpoint(driver->shard))
-        give(driver, checkpointer, pl_shard_run_checkpoint);
-}
-
-/* Beside a checkpoint, which may take long: writes wait when there is no segment to go on in. */
-static void run_preparer(struct pl_driver *driver)
-{
-    struct worker *preparer = &driver->preparer;
-
-    if (preparer->busy)
-        (void)collect(driver, preparer);
-    if (!preparer->busy && pl_shard_wants_prepare(driver->shard))
-        give(driver, preparer, pl_shard_run_prepare);
-}
-
-static bool has_busy_worker(const struct pl_driver *driver)
-{
-    return driver->sync.busy || driver->checkpointer.busy || driver->preparer.busy;
+    (void)state;
+    return now_ms();
 }
 
 /* Under the lock. */
 static bool work_waits(const struct pl_driver *driver)
 {
     return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->jobs_first != NULL ||
-           driver->sync.done || driver->checkpointer.done || driver->preparer.done;
+           driver->workers[PL_DISK_SYNC].done || driver->workers[PL_DISK_CHECKPOINT].done ||
+           driver->workers[PL_DISK_PREPARE].done;
 }
 
 /* Under the lock. */
@@ -347,8 +225,7 @@ static void publish_stats(struct pl_driver *driver)
         driver->log_entries += stats.last_entry - driver->stats.last_entry;
     if (stats.last_entry != driver->stats.last_entry)
         driver->grown_ms = now_ms();
-    driver->raft_messages += driver->sent_messages;
-    driver->sent_messages = 0;
+    driver->raft_messages = driver->round.sent_messages;
     driver->stats = stats;
 }
 
@@ -373,12 +250,13 @@ static uint64_t tick_ms(const struct pl_driver *driver)
 {
     uint64_t due_ms = driver->member && is_quiet(driver) ? pl_shard_group_due_in_ms(driver->shard) : 0;
 
-    if (due_ms > MEMBER_TICK_MS)
+    if (due_ms > PL_ROUND_MEMBER_TICK_MS)
         return due_ms < QUIET_TICK_MS ? due_ms : QUIET_TICK_MS;
     if (driver->member)
-        return driver->has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard) ? HEARD_TICK_MS
-                                                                                           : MEMBER_TICK_MS;
-    return pl_shard_is_idle(driver->shard) ? REST_TICK_MS : TICK_MS;
+        return driver->round.has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard)
+                   ? HEARD_TICK_MS
+                   : PL_ROUND_MEMBER_TICK_MS;
+    return pl_shard_is_idle(driver->shard) ? REST_TICK_MS : PL_ROUND_TICK_MS;
 }
 
 /* A commit may need the entries that the next tick sends to the lazy follower, so other events must not put that tick off. */
@@ -390,33 +268,26 @@ static uint64_t sleep_ms(const struct pl_driver *driver)
         return PACED_TICK_MS;
     if (!pl_shard_awaits_commit(driver->shard))
         return tick_ms(driver);
-    passed_ms = now_ms() - driver->ticked_ms;
-    return passed_ms < MEMBER_TICK_MS ? MEMBER_TICK_MS - passed_ms : 0;
+    passed_ms = now_ms() - driver->round.ticked_ms;
+    return passed_ms < PL_ROUND_MEMBER_TICK_MS ? PL_ROUND_MEMBER_TICK_MS - passed_ms : 0;
 }
 
 /* Under the lock. A member that stops may have to wait for others, and one that does not for its own workers alone. */
 static bool may_sleep(const struct pl_driver *driver)
 {
-    if (work_waits(driver) || driver->messages != NULL || driver->commit.unseen)
+    if (work_waits(driver) || driver->messages != NULL || driver->has_new_commit)
         return false;
-    return !driver->stop || driver->member || has_busy_worker(driver);
+    return !driver->stop || driver->member || pl_round_has_busy_task(&driver->round);
 }
 
-/* What has come since the last round. */
-struct inbox {
-    struct pl_driver_job *jobs;
-    struct pl_group_message *messages;
-    struct commit commit;
-    bool leaves, stop;
-};
-
-/* Take the new operations. Sleep first when there are none and nothing else is to be done. */
-static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
+/* Take the new operations, and return the new jobs. Sleep first when there are none and nothing else is to be done. */
+static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, struct pl_round_inbox *out)
 {
     bool is_paced = pl_shard_is_paced(driver->shard);
     uint64_t own_ms = is_paced ? PACED_TICK_MS : sleep_ms(driver);
     uint64_t parked_ms = pl_shard_parked_due_in_ms(driver->shard);
     struct timespec until = pl_deadline_in((parked_ms < own_ms ? parked_ms : own_ms) * PL_MS_NS);
+    struct pl_driver_job *jobs;
     bool timed_out = false;
 
     pthread_mutex_lock(&driver->lock);
@@ -424,7 +295,7 @@ static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
     measure_pacing(driver, is_paced);
     if (driver->member)
         pl_lag_note(&driver->lag, driver->stats.last_entry, driver->stats.applied_entry, now_ms());
-    driver->has_left = !driver->hands_over;
+    driver->has_left = !driver->round.hands_over;
     driver->deferrable = pl_shard_awaits_commit(driver->shard) ? DEFERRED_MAX : 0;
     count_deferred(driver, driver->inbox.first);
     while (sleep && !timed_out && may_sleep(driver))
@@ -433,37 +304,17 @@ static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
     if (driver->stop)
         pl_shard_stop_background_work(driver->shard);
     pl_shard_submit(driver->shard, pl_operation_queue_take_all(&driver->inbox));
-    *out = (struct inbox){ .jobs = driver->jobs_first,
-                           .messages = driver->messages,
-                           .commit = driver->commit,
-                           .leaves = driver->leaves,
-                           .stop = driver->stop };
+    *out = (struct pl_round_inbox){ .messages = driver->messages,
+                                    .commit = driver->commit,
+                                    .leaves = driver->leaves,
+                                    .stops = driver->stop };
+    jobs = driver->jobs_first;
     driver->jobs_first = driver->jobs_last = NULL;
-    driver->commit.unseen = false;
+    driver->has_new_commit = false;
     driver->messages = NULL;
     driver->messages_end = &driver->messages;
     pthread_mutex_unlock(&driver->lock);
-}
-
-/*
- * Before the tick: a timer must not run out on news that is already there. A follower that stops does not listen any more,
- * or a busy leader would keep it for ever.
- */
-static void receive(struct pl_driver *driver, const struct inbox *inbox)
-{
-    struct pl_group_message *message = inbox->messages;
-    bool listens = !inbox->stop || pl_shard_stats(driver->shard).leads;
-
-    driver->has_heard = message != NULL;
-    while (message != NULL) {
-        struct pl_group_message *next = message->next;
-
-        driver->callbacks.received(driver->callbacks.state, message,
-                                   listens ? pl_shard_receive(driver->shard, message) : 0);
-        message = next;
-    }
-    if (listens && inbox->commit.entry > driver->applied_entry)
-        pl_shard_learn_commit(driver->shard, inbox->commit.term, inbox->commit.entry);
+    return jobs;
 }
 
 static void run_jobs(struct pl_driver *driver, struct pl_driver_job *job)
@@ -476,11 +327,6 @@ static void run_jobs(struct pl_driver *driver, struct pl_driver_job *job)
     }
 }
 
-static bool is_stuck_for_long(const struct pl_driver *driver)
-{
-    return driver->stuck_ms != 0 && now_ms() - driver->stuck_ms >= STUCK_MS_MAX;
-}
-
 static bool must_go_on(struct pl_driver *driver)
 {
     bool stop;
@@ -490,86 +336,29 @@ static bool must_go_on(struct pl_driver *driver)
     pthread_mutex_unlock(&driver->lock);
     if (!stop)
         return true;
-    if (has_busy_worker(driver) || pl_shard_has_waiting(driver->shard))
+    if (pl_round_has_busy_task(&driver->round) || pl_shard_has_waiting(driver->shard))
         return true;
     /* A lack of memory must not prevent the end: the next start finds what is durable. */
     return pl_shard_failed(driver->shard, NULL) == 0 && !pl_shard_is_idle(driver->shard) &&
-           !is_stuck_for_long(driver);
-}
-
-/*
- * One round. The next sync starts before the batch that has just become durable is
- * applied, so that disk and processor work at the same time.
- */
-static bool turn(struct pl_driver *driver, struct pl_driver_job *jobs)
-{
-    bool more;
-
-    run_syncer(driver);
-    run_jobs(driver, jobs);
-    pl_shard_apply(driver->shard);
-    hand_out(driver);
-    more = pl_shard_turn(driver->shard);
-    run_syncer(driver);
-    run_checkpointer(driver);
-    run_preparer(driver);
-    hand_out(driver);
-    return more || pl_shard_wants_apply(driver->shard);
-}
-
-/* Timed work follows the clock, however busy the shard is. */
-static void tick(struct pl_driver *driver)
-{
-    uint64_t now = now_ms();
-
-    if (now - driver->ticked_ms < (driver->member ? MEMBER_TICK_MS : TICK_MS))
-        return;
-    driver->ticked_ms = now;
-    pl_shard_tick(driver->shard);
-}
-
-/* Applying may have to wait for memory. When that takes too long, those who wait for it are told. */
-static bool note_stuck(struct pl_driver *driver)
-{
-    if (!pl_shard_is_stuck(driver->shard)) {
-        driver->stuck_ms = 0;
-        return false;
-    }
-    if (driver->stuck_ms == 0)
-        driver->stuck_ms = now_ms();
-    if (is_stuck_for_long(driver)) {
-        pl_shard_fail_waiting(driver->shard);
-        hand_out(driver);
-    }
-    return true;
+           !pl_round_is_stuck_for_long(&driver->round);
 }
 
 static void *drive(void *arg)
 {
     struct pl_driver *driver = arg;
-    struct inbox inbox;
+    struct pl_round_inbox inbox;
     bool more = false;
 
     while (must_go_on(driver)) {
-        take_inbox(driver, !more, &inbox);
-        receive(driver, &inbox);
-        tick(driver);
-        if (inbox.leaves)
-            driver->hands_over = pl_shard_leave_for_good(driver->shard);
-        else if (disk_hangs(driver))
-            pl_shard_leave(driver->shard);
-        if (driver->member)
-            driver->callbacks.beat(driver->callbacks.state, pl_shard_beat(driver->shard));
-        more = turn(driver, inbox.jobs);
-        ask_copy(driver);
-        if (driver->member)
-            driver->callbacks.turned(driver->callbacks.state, driver->shard);
-        if (note_stuck(driver))
-            more = false; /* the next turn need not come at once */
+        struct pl_driver_job *jobs = take_inbox(driver, !more, &inbox);
+
+        pl_round_begin(&driver->round, &inbox);
+        run_jobs(driver, jobs);
+        more = pl_round_end(&driver->round);
     }
     /* Or the links would go on with its last heartbeats, and nobody would take over. */
     if (driver->member)
-        driver->callbacks.beat(driver->callbacks.state, 0);
+        driver->round.callbacks.beat(driver->round.callbacks.state, 0);
     return NULL;
 }
 
@@ -590,7 +379,7 @@ static bool turn_inline(struct pl_driver *driver)
     why.text[0] = '\0'; /* all of it would be a kilobyte in every write */
     /* Apply first: a batch that found no memory or room earlier must not hold up the rest. */
     pl_shard_apply(shard);
-    hand_out(driver);
+    pl_round_hand_out(&driver->round);
     pl_shard_tick(shard);
     if (pl_shard_wants_checkpoint(shard))
         pl_shard_end_checkpoint(shard, pl_shard_run_checkpoint(shard, &why), &why);
@@ -600,7 +389,7 @@ static bool turn_inline(struct pl_driver *driver)
     while (pl_shard_wants_sync(shard))
         pl_shard_end_sync(shard, pl_shard_run_sync(shard, &why), &why);
     pl_shard_apply(shard);
-    hand_out(driver);
+    pl_round_hand_out(&driver->round);
     return more;
 }
 
@@ -627,7 +416,7 @@ static void drive_inline(struct pl_driver *driver)
             more = true;
         } else {
             pl_shard_fail_waiting(shard);
-            hand_out(driver);
+            pl_round_hand_out(&driver->round);
             more = pl_shard_has_waiting(shard);
         }
     } while (more);
@@ -635,31 +424,27 @@ static void drive_inline(struct pl_driver *driver)
 
 /* ---- the interface ---------------------------------------------------------------------------------- */
 
-static void end_worker(struct pl_driver *driver, struct worker *worker)
-{
-    pthread_mutex_lock(&driver->lock);
-    driver->workers_stop = true;
-    pl_sleeper_unlock_and_wake(&worker->sleeper, &driver->lock);
-    if (worker->started)
-        pthread_join(worker->thread, NULL);
-}
-
 static void end_threads(struct pl_driver *driver)
 {
-    end_worker(driver, &driver->sync);
-    end_worker(driver, &driver->checkpointer);
-    end_worker(driver, &driver->preparer);
+    for (struct worker *worker = driver->workers; worker < driver->workers + PL_DISK_TASKS; worker++) {
+        pthread_mutex_lock(&driver->lock);
+        driver->workers_stop = true;
+        pl_sleeper_unlock_and_wake(&worker->sleeper, &driver->lock);
+        if (worker->started)
+            pthread_join(worker->thread, NULL);
+    }
 }
 
 static int start_threads(struct pl_driver *driver, struct pl_reason *why)
 {
-    int rc = pl_shard_syncs_at_once(driver->shard) ? 0 : start_worker(driver, &driver->sync, "pl-sync");
+    int rc =
+        pl_shard_syncs_at_once(driver->shard) ? 0 : start_worker(&driver->workers[PL_DISK_SYNC], "pl-sync");
 
     pl_shard_start_pacing(driver->shard);
     if (rc == 0)
-        rc = start_worker(driver, &driver->checkpointer, "pl-checkpoint");
+        rc = start_worker(&driver->workers[PL_DISK_CHECKPOINT], "pl-checkpoint");
     if (rc == 0)
-        rc = start_worker(driver, &driver->preparer, "pl-prepare");
+        rc = start_worker(&driver->workers[PL_DISK_PREPARE], "pl-prepare");
     if (rc == 0)
         rc = pl_driver_thread(&driver->thread, "pl-shard", drive, driver);
     if (rc != 0) {
@@ -674,39 +459,41 @@ static void free_driver(struct pl_driver *driver)
     while (driver->messages != NULL) {
         struct pl_group_message *next = driver->messages->next;
 
-        driver->callbacks.received(driver->callbacks.state, driver->messages, 0);
+        driver->round.callbacks.received(driver->round.callbacks.state, driver->messages, 0);
         driver->messages = next;
     }
     pthread_mutex_destroy(&driver->lock);
     pl_sleeper_deinit(&driver->sleeper);
-    pl_sleeper_deinit(&driver->sync.sleeper);
-    pl_sleeper_deinit(&driver->checkpointer.sleeper);
-    pl_sleeper_deinit(&driver->preparer.sleeper);
-    pl_buf_deinit(&driver->request);
+    for (enum pl_disk_task task = 0; task < PL_DISK_TASKS; task++)
+        pl_sleeper_deinit(&driver->workers[task].sleeper);
+    pl_round_deinit(&driver->round);
     free(driver);
 }
 
-int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_driver_callbacks *callbacks,
+int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_round_callbacks *callbacks,
                     struct pl_driver **out, struct pl_reason *why)
 {
     struct pl_driver *driver = calloc(1, sizeof *driver);
+    struct pl_round_host host = {
+        .now_ms = round_now_ms, .start = start_task, .collect = collect_task, .state = driver
+    };
     int rc;
 
     if (driver == NULL)
         return PL_ENOMEM;
     driver->shard = shard;
-    driver->callbacks = *callbacks;
+    pl_round_init(&driver->round, shard, callbacks, &host);
     driver->threads = threads;
-    driver->member = pl_shard_lease(shard) != NULL;
-    driver->hands_over = true;
+    driver->member = driver->round.is_member;
     driver->messages_end = &driver->messages;
     driver->stats = pl_shard_stats(shard);
     pthread_mutex_init(&driver->lock, NULL);
     pl_sleeper_init(&driver->sleeper);
-    pl_sleeper_init(&driver->sync.sleeper);
-    pl_sleeper_init(&driver->checkpointer.sleeper);
-    pl_sleeper_init(&driver->preparer.sleeper);
-    hand_out(driver);
+    for (enum pl_disk_task task = 0; task < PL_DISK_TASKS; task++) {
+        driver->workers[task] = (struct worker){ .driver = driver, .task = task };
+        pl_sleeper_init(&driver->workers[task].sleeper);
+    }
+    pl_round_hand_out(&driver->round);
     rc = threads ? start_threads(driver, why) : 0;
     if (rc != 0) {
         free_driver(driver);
@@ -791,8 +578,10 @@ void pl_driver_receive(struct pl_driver *driver, struct pl_group_message *messag
 void pl_driver_learn_commit(struct pl_driver *driver, uint64_t term, uint64_t entry)
 {
     pthread_mutex_lock(&driver->lock);
-    if (entry > driver->commit.entry)
-        driver->commit = (struct commit){ .term = term, .entry = entry, .unseen = true };
+    if (entry > driver->commit.entry) {
+        driver->commit = (struct pl_round_commit){ .term = term, .entry = entry };
+        driver->has_new_commit = true;
+    }
     pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 
@@ -878,8 +667,8 @@ struct pl_driver_times pl_driver_times(struct pl_driver *driver)
     if (!driver->threads)
         return times;
     pthread_mutex_lock(&driver->lock);
-    times = (struct pl_driver_times){ .syncs = driver->sync.times,
-                                      .checkpoint_ns = driver->checkpointer.times.sum_ns,
+    times = (struct pl_driver_times){ .syncs = driver->workers[PL_DISK_SYNC].times,
+                                      .checkpoint_ns = driver->workers[PL_DISK_CHECKPOINT].times.sum_ns,
                                       .paced_ns = driver->paced_ns,
                                       .log_entries = driver->log_entries,
                                       .raft_messages = driver->raft_messages };

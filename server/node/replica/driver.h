@@ -3,15 +3,16 @@
 #define PL_NODE_REPLICA_DRIVER_H
 
 #include "base/histogram.h"
-#include "engine/shard/shard.h"
+#include "node/replica/round.h"
 
 #include <pthread.h>
 
 /**
  * Drives one shard. It gives the shard a thread, a second one for its syncs, and a third for checkpoints and
- * journal segments. Without threads it turns the shard in the caller's thread.
+ * journal segments. The shard's thread runs one round (round.h) after the other. Without threads the driver turns the
+ * shard in the caller's thread.
  *
- *     I/O threads ──ops──▸ inbox ─▸ shard thread ─▸ pl_driver_callbacks.finished
+ *     I/O threads ──ops──▸ inbox ─▸ shard thread ─▸ pl_round_callbacks.finished
  *                                     ▲      │ sealed
  *                               synced│      ▼
  *                                    sync thread            checkpointer: checkpoints, journal segments
@@ -21,34 +22,8 @@
  */
 struct pl_driver;
 
-struct pl_driver_callbacks {
-    /** Operations are finished: a list linked by `next`. Called on the shard's thread. */
-    void (*finished)(void *state, struct pl_operation *first);
-    /** There is a newer set of tables; takes the reference. Called before the operations that made it are finished. */
-    void (*tables)(void *state, struct pl_tables *tables);
-    /** Stream records were applied. Called before the operations that made them are finished. */
-    void (*streamed)(void *state);
-    /** There are invalidations that a reader waits for. */
-    void (*invalidated)(void *state);
-    /** The shard has failed for good. Called once. */
-    void (*failed)(void *state, int rc, const char *sentence);
-    /** For other members of the cluster, a list that is the callee's now. Called on the shard's thread: it must not wait. */
-    void (*messages)(void *state, struct pl_group_message *first);
-    /** A message of another member was taken up: the callee's again. `rc` is 0, or PL_ECORRUPT: it was none. Shard's thread. */
-    void (*received)(void *state, struct pl_group_message *message, int rc);
-    /** A member's role, after each turn. Called before any operation is finished whose entry it covers. */
-    void (*role)(void *state, const struct pl_shard_role *role);
-    /** The shard is at work, and leads in this term; 0: it does not. Called on its thread before each turn. */
-    void (*beat)(void *state, uint64_t lead_term);
-    /** A member's shard has had a turn, which is every few milliseconds. Called on its thread: it must not wait. */
-    void (*turned)(void *state, struct pl_shard *shard);
-    /** The state here is copied from node `from`: ask it for the next part (shard.h). Called on the shard's thread. */
-    void (*ask_copy)(void *state, uint16_t from, struct pl_bytes request);
-    void *state;
-};
-
 /** Takes the shard: pl_driver_stop() closes it. */
-int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_driver_callbacks *callbacks,
+int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_round_callbacks *callbacks,
                     struct pl_driver **out, struct pl_reason *why);
 
 /**

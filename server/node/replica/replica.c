@@ -184,18 +184,18 @@ struct pl_shard *pl_replica_shard(struct pl_replica *replica)
 int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
 {
     struct replica *r = private_part(replica);
-    struct pl_driver_callbacks callbacks = { .finished = finished,
-                                             .tables = publish_tables,
-                                             .streamed = streamed,
-                                             .invalidated = invalidated,
-                                             .failed = failed,
-                                             .turned = turned,
-                                             .messages = send_messages,
-                                             .received = received,
-                                             .role = publish_role,
-                                             .beat = beat,
-                                             .ask_copy = ask_copy,
-                                             .state = r };
+    struct pl_round_callbacks callbacks = { .finished = finished,
+                                            .tables = publish_tables,
+                                            .streamed = streamed,
+                                            .invalidated = invalidated,
+                                            .failed = failed,
+                                            .turned = turned,
+                                            .messages = send_messages,
+                                            .received = received,
+                                            .role = publish_role,
+                                            .beat = beat,
+                                            .ask_copy = ask_copy,
+                                            .state = r };
     struct pl_state_sender_options sender = { .state = replica->state,
                                               .transport = &r->transport,
                                               .routing = replica->routing,
