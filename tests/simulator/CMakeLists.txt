@@ -59,20 +59,30 @@ if(HAS_RAFT_STEP)
 endif()
 
 # Whole shards, with the libraries of the build: in a sanitized one, what they do is watched too.
-add_executable(shard_simulator shard_test.c shards.c machines.c lossy_disk.c)
+set(machines machines.c speeds.c lossy_disk.c)
+add_executable(shard_simulator shard_test.c shards.c ${machines})
 target_include_directories(shard_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
-target_link_libraries(shard_simulator PRIVATE pl_engine_shard)
+target_link_libraries(shard_simulator PRIVATE pl_node_replica)
 pl_test(simulator/shards shard_simulator)
 
 # A ring of them, with routers, rosters and the planner.
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
-                              ring_tellers.c ring_calls.c ring_history.c ring_indexes.c ring_schema.c ring_barrier.c
-                              ring_copies.c ring_archive.c ring_restore.c machines.c lossy_disk.c)
+                              ring_forward.c ring_tellers.c ring_reactions.c ring_calls.c ring_direct.c ring_history.c
+                              ring_indexes.c ring_schema.c ring_barrier.c ring_copies.c ring_archive.c ring_restore.c
+                              ${machines})
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 pl_test(simulator/ring ring_simulator)
+pl_test(simulator/ring_uneven ring_simulator --uneven)
 pl_test(simulator/ring_coverage ring_simulator --coverage 300 1)
+
+# Errors in what clients are shown, which need uneven speeds or clients that react.
+foreach(name follower_told_early follower_starts_ahead reader_releases_early query_misses_write_lock keyless_write_unseen
+             start_forgets_writes start_reads_at_once reading_call_unvalidated parked_call_sleeps)
+  pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
+  pl_must_fail(${name} ${name} --uneven 2000 1)
+endforeach()
 
 # An archiver in every seed, and errors that let an effect get an earlier time than its cause.
 pl_test(simulator/ring_archive ring_simulator --archive 4 1)
@@ -112,8 +122,7 @@ pl_wrapping_program(shards_late_counts shard_simulator mutant.c PL_MUTANT_LATE_C
 pl_must_fail(shards_late_counts shards_late_counts 1000 1)
 
 # Several such databases, which share a global table.
-add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c ring_copies.c machines.c
-                                lossy_disk.c)
+add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c ring_copies.c ${machines})
 target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(region_simulator PRIVATE pl_daemon)
 pl_test(simulator/regions region_simulator)

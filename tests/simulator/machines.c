@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "machines.h"
 
+#include "base/invariant.h"
 #include "base/trusted_clock.h"
 #include "engine/records/counters.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "model/key.h"
 #include "storage/raft/group_internal.h"
@@ -17,8 +19,10 @@
 enum {
     PARTITIONS = 4,
     ATTEMPTS = 20, /* of a start, until it is let through */
-    TICK_MS = 10,
-    LAZY_TICK_MS = 25,
+    LAZY_SLEEP_MS = 25,
+    SYNC_MS_MAX = 3,
+    CHECKPOINT_MS_MAX = 20,
+    SLOW_SYNC_MS = 10, /* see replica_leads_slowly() */
     CHECKPOINT_MS = 200,
     LAZY_DIGESTS = 32, /* at one of so many entries */
 };
@@ -129,17 +133,31 @@ static void check_state(struct replica *replica, const struct pl_shard_stats *st
         machines->entries = entry;
 }
 
+/* A client may see at any replica what that has applied. A consistent read that starts afterwards must have it too. */
+static void check_leader(struct replica *replica, const struct pl_shard_stats *stats)
+{
+    struct machines *machines = replica->machine->all;
+
+    if (!stats->whole || stats->applied_entry == replica->compared_entry)
+        return;
+    replica->compared_entry = stats->applied_entry;
+    for (struct machine *other = machines->at + 1; other <= machines->at + machines->count; other++) {
+        const struct replica *leader = machine_replica(other, replica->group);
+        const struct pl_lease *lease = leader == NULL ? NULL : pl_shard_lease(leader->shard);
+
+        if (lease != NULL && pl_shard_applied(leader->shard)->entry < stats->applied_entry &&
+            pl_lease_holds(lease, pl_lease_term(lease), &other->clock))
+            MACHINES_FAIL(
+                machines,
+                "at %llu ms node %u shows entry %llu of g%u, which consistent reads at node %u lack",
+                (unsigned long long)machines->now_ms, replica->machine->number,
+                (unsigned long long)stats->applied_entry, replica->group, other->number);
+    }
+}
+
 /* ---- starts and ends -------------------------------------------------------------------------------- */
 
-static void take_tables(struct replica *replica)
-{
-    struct pl_tables *tables = pl_shard_take_tables(replica->shard);
-
-    if (tables == NULL)
-        return;
-    pl_tables_unref(replica->tables);
-    replica->tables = tables;
-}
+static void begin_rounds(struct replica *replica);
 
 struct replica *machine_replica(struct machine *machine, uint16_t group)
 {
@@ -249,6 +267,13 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
 
 static void free_shard(struct replica *replica)
 {
+    for (struct pl_group_message *message = replica->inbox.messages, *next; message != NULL; message = next) {
+        next = message->next;
+        pl_group_message_free(message);
+    }
+    replica->inbox = (struct pl_round_inbox){ 0 };
+    pl_round_deinit(&replica->round);
+    replica->round = (struct pl_round){ 0 };
     pl_snapshot_close(replica->snapshot);
     pl_snapshot_close(replica->copied);
     pl_shard_close(replica->shard, false, NULL);
@@ -316,15 +341,15 @@ static void begin_shard(struct replica *replica)
     struct machines *machines = replica->machine->all;
     struct pl_shard_stats stats = pl_shard_stats(replica->shard);
 
-    replica->synced_ms = replica->flushed_ms = 0;
-    replica->seen_entry = UINT64_MAX;
+    replica->seen_entry = replica->compared_entry = UINT64_MAX;
     replica->led = false;
     replica->start = ++machines->starts;
     replica->start_entry = stats.last_entry;
     replica->percent = stats.whole ? 100 : stats.copied_percent;
     machines->resumed += replica->percent > 0 && replica->percent < 100;
-    take_tables(replica);
+    begin_rounds(replica);
     check_state(replica, &stats);
+    check_leader(replica, &stats);
     check_vote(replica);
     if (machines->opened != NULL)
         machines->opened(replica);
@@ -456,6 +481,11 @@ static struct pl_group_message *copy_message(const struct pl_group_message *mess
     return copy;
 }
 
+static uint16_t place_of(const struct machines *machines, uint16_t node)
+{
+    return (uint16_t)((node - 1) % machines->count + 1);
+}
+
 static void post(struct machines *machines, const struct machines_letter *content)
 {
     struct machines_letter *letter = malloc(sizeof *letter), **at = &machines->letters;
@@ -466,6 +496,9 @@ static void post(struct machines *machines, const struct machines_letter *conten
     letter->at_ms = machines->now_ms + 1;
     if (!machines->healed)
         letter->at_ms += machines_chance(machines, machines->delay_ms + 1);
+    if (letter->kind != UNFINISHED && letter->to != 0)
+        letter->at_ms += machines_draw_link_delay(machines, place_of(machines, letter->from),
+                                                  place_of(machines, letter->to));
     if (happens(machines, machines->late))
         letter->at_ms += machines_chance(machines, 1000);
     while (*at != NULL && (*at)->at_ms <= letter->at_ms)
@@ -489,11 +522,6 @@ static struct machines_letter copy_letter(const struct machines_letter *letter)
     if (letter->message != NULL)
         copy.message = copy_message(letter->message);
     return copy;
-}
-
-static uint16_t place_of(const struct machines *machines, uint16_t node)
-{
-    return (uint16_t)((node - 1) % machines->count + 1);
 }
 
 /* Over a link that may lose or double it. */
@@ -568,15 +596,16 @@ static void finish_copy(struct replica *replica, struct machines_letter *unfinis
     send(machine->all, &answer);
 }
 
-static void ask_copy(struct replica *replica)
+static void ask_copy(void *state, uint16_t source, struct pl_bytes bytes)
 {
+    struct replica *replica = state;
     struct machine *machine = replica->machine;
-    struct machines_letter request = { .kind = REQUEST, .from = machine->number, .group = replica->group };
-    uint16_t source = pl_shard_ask_copy(replica->shard, &request.copy);
+    struct machines_letter request = { .kind = REQUEST,
+                                       .from = machine->number,
+                                       .to = pl_routing_table_node_of(&machine->routing, source),
+                                       .group = replica->group };
 
-    if (source == 0)
-        return;
-    request.to = pl_routing_table_node_of(&machine->routing, source);
+    pl_buf_append_bytes(&request.copy, bytes);
     send(machine->all, &request);
 }
 
@@ -597,6 +626,17 @@ static uint16_t replica_on(const struct machine *machine, uint16_t group, uint16
     return machine->local.ring.version == 0 ? node : listed == NULL ? 0 : listed->id;
 }
 
+/* It waits for the replica's next round. */
+static void take_message(struct replica *replica, struct machines_letter *letter)
+{
+    struct pl_group_message **end = &replica->inbox.messages;
+
+    while (*end != NULL)
+        end = &(*end)->next;
+    *end = letter->message;
+    letter->message = NULL;
+}
+
 static void open_letter(struct machine *machine, struct machines_letter *letter)
 {
     struct replica *replica = machine_replica(machine, letter->group);
@@ -610,9 +650,8 @@ static void open_letter(struct machine *machine, struct machines_letter *letter)
         return;
     replica->is_woken = true;
     if (letter->kind == MESSAGE && letter->message->consensus.from == sender &&
-        letter->message->consensus.to == replica->id &&
-        pl_shard_receive(replica->shard, letter->message) != 0)
-        MACHINES_FAIL(machine->all, "node %u does not understand a message", machine->number);
+        letter->message->consensus.to == replica->id)
+        take_message(replica, letter);
     if (letter->kind == REQUEST)
         read_copy(replica, letter);
     if (letter->kind == UNFINISHED)
@@ -633,12 +672,12 @@ static void note_vote(struct replica *replica, const struct pl_consensus_message
     replica->vote = stands ? message->from : message->to;
 }
 
-static void collect_messages(struct replica *replica)
+static void send_messages(void *state, struct pl_group_message *first)
 {
+    struct replica *replica = state;
     struct machine *machine = replica->machine;
 
-    for (struct pl_group_message *message = pl_shard_take_messages(replica->shard), *next; message != NULL;
-         message = next) {
+    for (struct pl_group_message *message = first, *next; message != NULL; message = next) {
         struct machines_letter letter = { .message = message,
                                           .from = machine->number,
                                           .to = pl_routing_table_node_of(&machine->routing,
@@ -678,48 +717,113 @@ static void deliver(struct machines *machines)
     }
 }
 
-/* ---- turns ------------------------------------------------------------------------------------------ */
+/* ---- a replica's disk ------------------------------------------------------------------------------- */
 
-/* True when work that is wanted is through. It takes up to `most_ms`, and longer while the disk is slow. */
-static bool is_through(struct machine *machine, bool wanted, uint64_t most_ms, uint64_t *done_ms)
+static uint64_t replica_now_ms(void *state)
 {
-    struct machines *machines = machine->all;
+    return monotonic_ns(((struct replica *)state)->machine) / MS;
+}
 
-    if (!wanted)
+/* A journal segment is prepared at once. */
+static bool start_task(void *state, enum pl_disk_task task)
+{
+    struct replica *replica = state;
+    struct machines *machines = replica->machine->all;
+    uint64_t takes_ms;
+
+    if (task == PL_DISK_PREPARE) {
+        pl_round_run_task(&replica->round, task);
+        return true;
+    }
+    takes_ms = 1 + machines_chance(machines, task == PL_DISK_SYNC ? SYNC_MS_MAX : CHECKPOINT_MS_MAX);
+    if (task == PL_DISK_SYNC)
+        takes_ms += replica_draw_sync_delay(replica);
+    if (machines->now_ms < replica->machine->slow_until_ms)
+        takes_ms += machines->slow_sync_ms;
+    replica->task_done_ms[task] = machines->now_ms + takes_ms;
+    return false;
+}
+
+static bool is_done(const struct replica *replica, enum pl_disk_task task)
+{
+    return replica->task_done_ms[task] != 0 && replica->task_done_ms[task] <= replica->machine->all->now_ms;
+}
+
+/* The work is done at the end of its time, so a crash before that loses it. */
+static bool collect_task(void *state, enum pl_disk_task task)
+{
+    struct replica *replica = state;
+
+    if (!is_done(replica, task))
         return false;
-    if (*done_ms == 0)
-        *done_ms = machines->now_ms + machines_chance(machines, most_ms) +
-                   (machines->now_ms < machine->slow_until_ms ? machines->slow_sync_ms : 0);
-    if (*done_ms > machines->now_ms)
-        return false;
-    *done_ms = 0;
+    replica->task_done_ms[task] = 0;
+    replica->machine->all->checkpoints += task == PL_DISK_CHECKPOINT;
+    pl_round_run_task(&replica->round, task);
     return true;
 }
 
-static void finish_disk(struct replica *replica)
+bool replica_leads_slowly(const struct replica *replica)
 {
-    struct machine *machine = replica->machine;
-    struct pl_shard *shard = replica->shard;
-    struct pl_reason why;
-
-    why.text[0] = '\0';
-    if (is_through(machine, pl_shard_wants_sync(shard), 3, &replica->synced_ms))
-        pl_shard_end_sync(shard, pl_shard_run_sync(shard, &why), &why);
-    if (is_through(machine, pl_shard_wants_checkpoint(shard), 20, &replica->flushed_ms)) {
-        pl_shard_end_checkpoint(shard, pl_shard_run_checkpoint(shard, &why), &why);
-        machine->all->checkpoints++;
-    }
-    if (pl_shard_wants_prepare(shard))
-        (void)pl_shard_run_prepare(shard, &why);
+    return replica->led && replica->round.tasks[PL_DISK_SYNC].is_busy &&
+           monotonic_ns(replica->machine) / MS >= replica->round.sync_ms + SLOW_SYNC_MS;
 }
 
-static void hand_out(struct replica *replica)
+/* ---- rounds ----------------------------------------------------------------------------------------- */
+
+static void take_finished(void *state, struct pl_operation *first)
 {
-    take_tables(replica);
-    for (struct pl_operation *op = pl_shard_take(replica->shard), *next; op != NULL; op = next) {
+    struct replica *replica = state;
+
+    for (struct pl_operation *op = first, *next; op != NULL; op = next) {
         next = op->next;
         replica->machine->all->finished(replica, op);
     }
+}
+
+static void take_tables(void *state, struct pl_tables *tables)
+{
+    struct replica *replica = state;
+
+    pl_tables_unref(replica->tables);
+    replica->tables = tables;
+}
+
+static void take_role(void *state, const struct pl_shard_role *role)
+{
+    struct replica *replica = state;
+
+    if (replica->machine->all->role != NULL)
+        replica->machine->all->role(replica, role);
+}
+
+static void take_failure(void *state, int rc, const char *sentence)
+{
+    struct machine *machine = ((struct replica *)state)->machine;
+
+    MACHINES_FAIL(machine->all, "at %llu ms node %u has failed with %s: %s",
+                  (unsigned long long)machine->all->now_ms, machine->number, pl_error_name(rc), sentence);
+}
+
+static void free_received(void *state, struct pl_group_message *message, int rc)
+{
+    struct machine *machine = ((struct replica *)state)->machine;
+
+    if (rc != 0)
+        MACHINES_FAIL(machine->all, "node %u does not understand a message", machine->number);
+    pl_group_message_free(message);
+}
+
+/* Readers of streams poll here, and there is no cache. */
+static void ignore_news(void *state)
+{
+    (void)state;
+}
+
+/* Here no link sends heartbeats in place of a busy shard. */
+static void ignore_beat(void *state, uint64_t lead_term)
+{
+    (void)state;
+    (void)lead_term;
 }
 
 static void note_copy(struct replica *replica, const struct pl_shard_stats *stats)
@@ -739,55 +843,90 @@ static bool somebody_copies(const struct machines *machines)
     return false;
 }
 
-static void look_at(struct replica *replica)
+static void look_at(void *state, struct pl_shard *shard)
 {
+    struct replica *replica = state;
     struct machine *machine = replica->machine;
-    struct pl_shard_stats stats = pl_shard_stats(replica->shard);
-    const char *sentence;
+    struct pl_shard_stats stats = pl_shard_stats(shard);
 
-    if (pl_shard_failed(replica->shard, &sentence) != 0) {
-        MACHINES_FAIL(machine->all, "at %llu ms node %u has failed: %s",
-                      (unsigned long long)machine->all->now_ms, machine->number, sentence);
-        return;
-    }
     if (stats.health == PL_SHARD_CORRUPT && !machine->disk.corrupt)
         MACHINES_FAIL(machine->all, "node %u reports corruption on an intact disk", machine->number);
+    if (machines_failed(machine->all))
+        return;
     machine->all->leads += stats.leads && !replica->led;
     machine->all->leads_in_copies += stats.leads && !replica->led && somebody_copies(machine->all);
     replica->led = stats.leads;
     note_copy(replica, &stats);
     check_state(replica, &stats);
+    check_leader(replica, &stats);
+    if (machine->all->turned != NULL && !machines_failed(machine->all))
+        machine->all->turned(replica);
 }
 
-static bool is_due(uint64_t at_ms, uint64_t now_ms)
+/* As pl_driver_start() does. */
+static void begin_rounds(struct replica *replica)
 {
-    return at_ms != 0 && at_ms <= now_ms;
+    struct pl_round_callbacks callbacks = { .finished = take_finished,
+                                            .tables = take_tables,
+                                            .streamed = ignore_news,
+                                            .invalidated = ignore_news,
+                                            .failed = take_failure,
+                                            .messages = send_messages,
+                                            .received = free_received,
+                                            .role = take_role,
+                                            .beat = ignore_beat,
+                                            .turned = look_at,
+                                            .ask_copy = ask_copy,
+                                            .state = replica };
+    struct pl_round_host host = {
+        .now_ms = replica_now_ms, .start = start_task, .collect = collect_task, .state = replica
+    };
+
+    memset(replica->task_done_ms, 0, sizeof replica->task_done_ms);
+    replica->resumes_ms = 0;
+    pl_round_init(&replica->round, replica->shard, &callbacks, &host);
+    pl_round_hand_out(&replica->round);
 }
 
-static void turn(struct replica *replica)
+void replica_learn_commit(struct replica *replica, uint64_t term, uint64_t entry)
 {
-    struct machines *machines = replica->machine->all;
-    struct pl_shard *shard = replica->shard;
-    bool ticks =
-        (machines->now_ms + replica->machine->number) % (machines->is_lazy ? LAZY_TICK_MS : TICK_MS) == 0;
+    if (entry > replica->inbox.commit.entry)
+        replica->inbox.commit = (struct pl_round_commit){ .term = term, .entry = entry };
+    replica->is_woken = true;
+}
 
-    if (machines->is_lazy && !ticks && !replica->is_woken && !is_due(replica->synced_ms, machines->now_ms) &&
-        !is_due(replica->flushed_ms, machines->now_ms))
-        return;
-    finish_disk(replica);
-    pl_shard_apply(shard);
-    hand_out(replica);
-    if (ticks)
-        pl_shard_tick(shard);
-    replica->is_woken = pl_shard_turn(shard);
-    pl_shard_apply(shard);
-    hand_out(replica);
-    collect_messages(replica);
-    ask_copy(replica);
-    look_at(replica);
-    replica->is_woken = replica->is_woken || (pl_shard_wants_sync(shard) && replica->synced_ms == 0);
-    if (machines->turned != NULL && !machines_failed(machines))
-        machines->turned(replica);
+static bool sleeps(const struct replica *replica)
+{
+    const struct machines *machines = replica->machine->all;
+
+    return machines->is_lazy && !replica->is_woken &&
+           (machines->now_ms + replica->machine->number) % LAZY_SLEEP_MS != 0 &&
+           !is_done(replica, PL_DISK_SYNC) && !is_done(replica, PL_DISK_CHECKPOINT);
+}
+
+static void begin_round(struct replica *replica)
+{
+    struct pl_round_inbox inbox = replica->inbox;
+
+    replica->inbox.messages = NULL;
+    replica->is_woken = false;
+    pl_round_begin(&replica->round, &inbox);
+    replica->resumes_ms = replica->machine->all->now_ms + replica_draw_stall(replica);
+}
+
+static void end_round(struct replica *replica)
+{
+    replica->resumes_ms = 0;
+    if (pl_round_end(&replica->round) || pl_shard_parked_due_in_ms(replica->shard) == 0)
+        replica->is_woken = true;
+}
+
+static void run_thread(struct replica *replica)
+{
+    if (replica->resumes_ms == 0 && !sleeps(replica))
+        begin_round(replica);
+    if (replica->resumes_ms != 0 && replica->resumes_ms <= replica->machine->all->now_ms)
+        end_round(replica);
 }
 
 static void pass_ms(struct machine *machine)
@@ -796,7 +935,7 @@ static void pass_ms(struct machine *machine)
     machine->disk.failing = !machine->all->healed && machine->all->now_ms < machine->failing_until_ms;
     for (struct replica *replica = &machine->meta; replica != NULL; replica = replica->next)
         if (replica->shard != NULL)
-            turn(replica);
+            run_thread(replica);
 }
 
 /* ---- what a reply rests on -------------------------------------------------------------------------- */
@@ -842,6 +981,7 @@ static void set_up(struct machines *machines, uint16_t place, const char *folder
 
 void machines_open(struct machines *machines, const char *folder, uint32_t drift)
 {
+    pl_invariant_level = PL_INVARIANTS_ALL;
     machines->digests = calloc(MACHINES_DIGESTS, sizeof *machines->digests);
     if (machines->digests == NULL)
         abort();

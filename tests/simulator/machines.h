@@ -4,7 +4,7 @@
 
 #include "lossy_disk.h"
 
-#include "engine/shard/shard.h"
+#include "node/replica/round.h"
 #include "storage/ring/local.h"
 #include "storage/ring/routing_table.h"
 
@@ -18,9 +18,10 @@
  * Those that do not found the cluster join it, and copy its state. In a ring a machine has a replica of any number
  * of groups.
  *
- * At every entry of a group's log, all states ever seen there must be equal.
+ * Each replica runs the rounds of a server's driver (node/replica/round.h). At every entry of a group's log, all states ever seen
+ * there must be equal. No replica may have applied more than a leader that answers consistent reads.
  */
-enum { MACHINES_MAX = 7, MACHINES_DIGESTS = 1 << 16 };
+enum { MACHINES_MAX = 7, MACHINES_DIGESTS = 1 << 16, MACHINES_GROUP_SPEEDS = 8 };
 
 struct machines;
 
@@ -31,9 +32,14 @@ struct replica {
     struct pl_shard *shard; /* NULL: it is not open */
     struct pl_tables *tables;
     struct pl_snapshot *snapshot;
-    struct pl_snapshot *copied;     /* for copies that others take */
-    uint64_t synced_ms, flushed_ms; /* when its disk will be through; 0: it does nothing */
-    uint64_t seen_entry;
+    struct pl_snapshot *copied; /* for copies that others take */
+    struct pl_round round;
+    struct pl_round_inbox inbox;
+    uint64_t
+        task_done_ms[PL_DISK_TASKS]; /* when its disk will be through with each; 0: it is not under way */
+    uint64_t resumes_ms; /* when its thread goes on in the middle of a round; 0: it does not stall */
+    uint64_t seen_entry,
+        compared_entry; /* when it was last compared with other states, and with its leader */
     bool led;
     bool is_woken; /* see `is_lazy` */
     uint64_t start, start_entry;
@@ -62,6 +68,14 @@ struct machine {
     uint64_t paused_until_ms, slow_until_ms, full_until_ms, failing_until_ms;
 };
 
+/** Lasting slowness, until all is healed. Each sync or message takes up to so much longer. */
+struct machines_speeds {
+    uint16_t sync_ms[MACHINES_MAX + 1][MACHINES_GROUP_SPEEDS]; /* by place, and by group modulo that count */
+    uint16_t link_ms[MACHINES_MAX + 1][MACHINES_MAX + 1];      /* by places */
+    uint16_t slow_ms;                                          /* of all that is slow */
+    uint32_t stalls; /* of 1000 rounds that have something to apply, so many stall before they do */
+};
+
 struct machines {
     uint16_t count;
     uint64_t random, now_ms;
@@ -72,7 +86,7 @@ struct machines {
     struct pl_engine_settings settings;
     uint32_t checkpoint_ms;   /* 0: 200 */
     uint32_t purge_period_ms; /* of tombstones; 0: the default */
-    /* For many replicas: one has a turn only when something has happened to it, and only some states are compared. */
+    /* For many replicas: one has a round only when something has happened to it, and only some states are compared. */
     bool is_lazy;
     bool needs_admission; /* after a start a machine only listens, until its `is_admitted` is set */
     bool
@@ -82,6 +96,7 @@ struct machines {
     uint32_t loss, doubled, late; /* of 1000 messages */
     uint32_t delay_ms;
     uint32_t slow_sync_ms; /* on a disk that is slow */
+    struct machines_speeds speeds;
     bool crashes_at_start; /* the power may go again while a machine starts */
     uint64_t cut_until_ms[MACHINES_MAX + 1][MACHINES_MAX + 1]; /* by their places */
 
@@ -97,6 +112,8 @@ struct machines {
 
     /* These may be NULL. */
     void (*opened)(struct replica *replica);
+    void (*role)(struct replica *replica,
+                 const struct pl_shard_role *role); /* before the operations that it covers */
     void (*turned)(struct replica *replica);
     void (*closing)(struct replica *replica); /* its operations are dropped afterwards */
     void (*noted)(struct machine *machine, uint16_t from, struct pl_bytes note);
@@ -137,7 +154,7 @@ void machines_open(struct machines *machines, const char *folder, uint32_t drift
 /** And remove the folders. */
 void machines_close(struct machines *machines);
 
-/** A millisecond passes: messages arrive, disks finish, and each replica has a turn. */
+/** A millisecond passes: messages arrive, disks finish, and each replica has a round. */
 void machines_pass_ms(struct machines *machines);
 
 void machine_start(struct machine *machine);
@@ -167,6 +184,12 @@ bool machine_runs(const struct machine *machine);
 
 bool replica_has_lease(const struct replica *replica);
 
+/** It leads, and has been waiting for a sync for so long that its followers are probably ahead of its disk. */
+bool replica_leads_slowly(const struct replica *replica);
+
+/** As pl_driver_learn_commit(). */
+void replica_learn_commit(struct replica *replica, uint64_t term, uint64_t entry);
+
 struct machine_entry {
     uint64_t index, term;
 };
@@ -183,5 +206,25 @@ void machines_heal(struct machines *machines);
 
 /** All have applied the same entry, and so have the same state. */
 bool machines_agree(const struct machines *machines);
+
+/* speeds.c */
+
+enum machines_slowness {
+    MACHINES_SLOW_DISKS,    /* for all replicas of some machines */
+    MACHINES_SLOW_GROUPS,   /* the disks of all replicas of one or two groups */
+    MACHINES_SLOW_REPLICAS, /* the disks of single replicas */
+    MACHINES_SLOW_LINKS,    /* in one direction */
+    MACHINES_SLOWNESSES
+};
+
+/** Set `speeds`. Any kind of slowness may be drawn, but `likely` most often. */
+void machines_draw_speeds(struct machines *machines, enum machines_slowness likely);
+
+/** By how many milliseconds the next message between these places, or the next sync, is late. */
+uint64_t machines_draw_link_delay(struct machines *machines, uint16_t from, uint16_t to);
+uint64_t replica_draw_sync_delay(const struct replica *replica);
+
+/** For how many milliseconds its thread stands still now, between sending and applying. Mostly 0. */
+uint64_t replica_draw_stall(const struct replica *replica);
 
 #endif

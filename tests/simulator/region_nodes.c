@@ -174,6 +174,7 @@ void region_prepare(struct region *region)
 
     machines->finished = ring_server_finished;
     machines->opened = ring_node_opened;
+    machines->role = ring_node_publish_role;
     machines->turned = ring_node_turned;
     machines->closing = ring_server_closing;
     machines->noted = ring_node_noted;

@@ -564,6 +564,8 @@ static void open_region(struct run *run, uint32_t place, uint16_t nodes, const c
     snprintf(path, sizeof path, "%s/%s", folder, names[place]);
     mkdir(path, 0700);
     region_prepare(region);
+    if (nodes > 1 && chance(run, 4) == 0)
+        machines_draw_speeds(machines, MACHINES_SLOW_DISKS);
     machines_open(machines, path, 0);
     for (uint16_t i = 1; i <= nodes; i++) {
         region->ring.nodes[i].groups = nodes > RING_VOTERS && i <= 2;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
+#include "seed.h"
 
 #include "unit/support/scratch_tree.h"
 #include "unit/support/test.h"
@@ -38,8 +39,10 @@ int main(int argc, char **argv)
     mallopt(M_MMAP_THRESHOLD, 512 << 10);
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
-    while (seed - first < count && failure[0] == '\0')
-        region_run(seed++, steps_clocks, scratch(), events, failure);
+    for (; seed - first < count && failure[0] == '\0'; seed++) {
+        seed_announce(seed);
+        region_run(seed, steps_clocks, scratch(), events, failure);
+    }
     well = failure[0] == '\0';
     if (!well)
         fprintf(stderr, "seed %llu: %s\n", (unsigned long long)seed - 1, failure);

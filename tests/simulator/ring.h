@@ -6,7 +6,9 @@
 
 #include "daemon/forward/token_route.h"
 #include "daemon/membership/roll_call.h"
-#include "engine/execute/commit.h"
+#include "daemon/rpc/retry_queue.h"
+#include "engine/execute/direct.h"
+#include "engine/execute/wait.h"
 #include "engine/move/move.h"
 #include "engine/records/progress.h"
 #include "engine/shard/barrier.h"
@@ -23,9 +25,12 @@
  *
  *     ring_nodes.c     what a node does in each tick: status, metadata, its replicas, the planner's next step
  *     ring_server.c    a node's routers, which run the operations that it is sent
- *     ring_clients.c   clients on all nodes, and how they route
+ *     ring_clients.c   clients on all nodes, and what their answers must be
+ *     ring_forward.c   how their nodes route, and keep their watermarks
  *     ring_tellers.c   more clients, with transactions, functions and trigger steps on a few accounts
+ *     ring_reactions.c tellers that act at once on what the others do
  *     ring_calls.c     the operations that those stand for
+ *     ring_direct.c    their functions as direct runs, which may wait
  *     ring_history.c   their requests and the accounts' versions, which must have a serial order
  *     ring_indexes.c   what must be true of global indexes
  *     ring_schema.c    changes of tables
@@ -48,13 +53,14 @@ enum {
     RING_VOTERS = 3,
     RING_NOBODY = RING_GROUPS_MAX,
 
-    RING_TELLERS = 4,
-    RING_BRANCHES = 6, /* partition keys of the accounts */
+    RING_TELLERS = 24,
+    RING_BUSY_TELLERS = 4, /* the first ones. The others only react */
+    RING_BRANCHES = 6,     /* partition keys of the accounts */
     RING_BRANCH_ACCOUNTS = 5,
     RING_ACCOUNTS = RING_BRANCHES * RING_BRANCH_ACCOUNTS,
     RING_REGISTERS =
         RING_ACCOUNTS + RING_PARTITIONS, /* after the accounts, a trigger's progress in each partition */
-    RING_REQUESTS_MAX = 2048,
+    RING_REQUESTS_MAX = 4096,
     RING_KEYSPACES_MAX = 512,
     RING_PREPARES_MAX = 64,
     RING_UNREAD = -1,
@@ -112,6 +118,10 @@ enum ring_note {
     X(CANCELLED, "transactions whose condition failed")                                                      \
     X(REPEATED_TOKENS, "tokens that were answered again")                                                    \
     X(FUNCTIONS, "commits of functions")                                                                     \
+    X(DIRECT_CALLS, "of them in direct runs")                                                                \
+    X(DIRECT_RERUNS, "direct runs that were repeated after a wait for a lock")                               \
+    X(WAKE_UPS, "parked calls that were woken")                                                              \
+    X(INTERRUPTIONS, "waiting calls that were interrupted")                                                  \
     X(RESERVATIONS, "conflicts that left a reservation")                                                     \
     X(STEPS, "steps of a trigger")                                                                           \
     X(UNCONFIRMED, "requests that took effect without their client knowing")                                 \
@@ -122,6 +132,9 @@ enum ring_note {
     X(CALM, "seeds without faults")                                                                          \
     X(SPARE_REQUESTS, "answers through a node without a replica")                                            \
     X(NEARBY_READS, "reads at another node that does not lead")                                              \
+    X(OWN_READS, "eventual reads of a write that their node has acknowledged")                               \
+    X(OWN_READS_AFTER_START, "of them where the node has restarted in between")                              \
+    X(CROSSINGS, "writes of counters that have crossed groups")                                              \
     X(STALE_ROUTES, "requests for a partition that was not there")                                           \
     X(ONE_GROUP, "seeds with one group")                                                                     \
     X(VERSIONS, "versions of the metadata")                                                                  \
@@ -152,6 +165,7 @@ enum ring_note {
     X(GONE, "nodes that no longer counted as missing")                                                       \
     X(RETURNS, "nodes that returned after that")                                                             \
     X(CRASHES, "crashes")                                                                                    \
+    X(AIMED_RESTARTS, "of them with a start at once, after a reply or beside a slow leader")                 \
     X(TORN_CHANGES, "crashes while the metadata or a replica changed")                                       \
     X(FULL_DISKS, "writes that a full disk refused")                                                         \
     X(DEATHS, "long absences")                                                                               \
@@ -176,6 +190,7 @@ struct ring_port {
     struct pl_role role;
     struct pl_group_report lead; /* that was announced last */
     struct pl_router *router;    /* NULL until there is a replica */
+    bool has_applied;            /* more, in this round */
     uint64_t release_ms;         /* until then the router keeps its snapshot, as in a long turn of a loop */
     uint64_t watched[RING_COUNTERS]; /* what ring_clients_watch_source() has read from this replica */
     struct ring_served *served, *dropped;
@@ -190,6 +205,11 @@ struct ring_node {
     bool is_excluded;       /* it has found that it was removed */
     uint64_t deaf_until_ms; /* it takes no metadata, so that its routes go stale */
 
+    /* Its clients remember these when it restarts. */
+    uint64_t acknowledged[RING_COUNTERS]; /* the highest value of each that a client was told of here */
+    uint64_t acknowledged_run;            /* in which it has last done so; 0: never */
+    uint32_t last_raised;                 /* that counter */
+
     /* Since its start. */
     uint64_t run, start_entry, start_version, sent, tick_ms;
     uint64_t heard[MACHINES_MAX + 1]; /* the number of each machine's last status */
@@ -201,8 +221,7 @@ struct ring_node {
     struct pl_buf received; /* metadata */
     struct ring_port *ports[RING_GROUPS_MAX];
     struct pl_hot_keys_set hot_keys;
-    uint64_t acknowledged[RING_COUNTERS]; /* the highest value of each that a client was told of here */
-    struct pl_planner_step last_step;     /* of the meta group */
+    struct pl_planner_step last_step; /* of the meta group */
 };
 
 /** In front of an operation, and of its reply. */
@@ -212,16 +231,18 @@ struct ring_envelope {
     uint64_t request;
     uint64_t term;  /* of the leader that it is for, or PL_RPC_ANY_TERM; 0: it is no RPC */
     uint64_t entry; /* the watermark, and in the reply what is applied */
+    uint64_t reply_term;
     enum pl_outcome outcome;
 };
 
 /** One client raises it. */
 struct ring_counter {
+    uint64_t hash; /* of its key */
     uint16_t partition;
-    uint64_t least, most;
-    uint64_t streamed; /* the value in its last stream record that was read */
-    bool may_skip;     /* later records were trimmed */
-    bool is_verified;  /* a consistent read was answered */
+    uint64_t least, most; /* the highest that any reply has shown, and that it can have reached */
+    uint64_t streamed;    /* the value in its last stream record that was read */
+    bool may_skip;        /* later records were trimmed */
+    bool is_verified;     /* a consistent read was answered */
 };
 
 struct ring_client {
@@ -242,8 +263,12 @@ struct ring_client {
     uint64_t version;    /* of the metadata that it was routed by */
     uint64_t due_ms;
     uint32_t refusals;
+    uint32_t rereads; /* so many of its next requests read what its node has acknowledged last */
     bool is_routed, is_nearby;
-    uint64_t at_least[RING_COUNTERS]; /* what the answers must be */
+    struct pl_forward forward;
+    struct pl_buf reply;
+    uint64_t crossings, index_crossings; /* that the reply makes the watermark cover; 0: none */
+    uint64_t at_least[RING_COUNTERS];    /* what the answers must be */
     struct ring_row {
         uint64_t counter, value;
     } rows[RING_COUNTERS + 1];
@@ -267,10 +292,13 @@ struct ring_request {
     bool has_token;
     bool has_own_items; /* they were written with its COMMIT record */
     bool only_adds;     /* its writes may share their locks, so they need not be in the serial order */
-    bool has_succeeded, is_cancelled, has_effects, is_ordered;
-    uint32_t handoffs;       /* of the ring, when it began */
-    uint32_t open_sends;     /* that were not refused */
-    uint64_t begun, decided; /* moments of the history; 0: none */
+    bool has_succeeded, has_effects, is_ordered;
+    uint32_t handoffs;                  /* of the ring, when it began */
+    uint32_t open_sends;                /* that were not refused */
+    uint64_t begun, decided, cancelled; /* moments of the history; 0: none */
+    uint64_t begun_ms;
+    int16_t failed_at
+        [RING_ACCOUNTS]; /* once cancelled: the versions on which conditions have failed; 0: none has */
 };
 
 /** Version 0 of a register is its absence. */
@@ -278,7 +306,7 @@ struct ring_history {
     struct ring_request requests[RING_REQUESTS_MAX];
     uint16_t count;
     uint64_t moment;
-    bool is_at_leader; /* the effects that are noted now: a follower may apply them before readers see them */
+    uint32_t just_written; /* a bit for each account that has got a version in this millisecond */
     uint16_t last_writer;  /* of an account, in the change that is noted now; 0: none */
     uint16_t half_written; /* a request that has just had its first effect; 0: none */
     struct ring_register {
@@ -286,6 +314,11 @@ struct ring_history {
         uint64_t writer_sum;
         uint16_t writers[2 * RING_REQUESTS_MAX]; /* by version */
     } registers[RING_REGISTERS];
+};
+
+struct ring_read {
+    uint16_t account;
+    bool is_range; /* a query of its branch */
 };
 
 /** One operation of a request, in a note. A read set follows it, on its way to a commit or back from a read. */
@@ -302,8 +335,16 @@ struct ring_call {
     struct pl_commit_history history;
     struct pl_token_route token;
 
+    /* Of a function. */
+    struct ring_read reads[3];
+    uint32_t read_count;
+    bool is_direct;          /* the shard runs it, so its reads are no calls of their own */
+    uint32_t wait_ms;        /* 0: it does not wait */
+    int16_t awaited_version; /* of the account of its first read */
+
     /* On the way back. */
     int rc;
+    bool needs_worker, is_interrupted;
     uint16_t token_home;
     uint64_t stamp_ms;
     int16_t versions[RING_ACCOUNTS];
@@ -317,11 +358,7 @@ struct ring_teller {
     uint16_t acknowledged; /* a request whose effects are looked for in the next millisecond */
 
     /* Of a function. */
-    struct ring_read {
-        uint16_t account;
-        bool is_range;
-    } reads[3];
-    uint32_t read_count, next_read;
+    uint32_t next_read;
     struct pl_buf read_set;
 };
 
@@ -418,7 +455,15 @@ struct ring {
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
     bool has_shared_adds; /* the variant RING_SHARED_ADDS */
+    bool has_faults;      /* other than uneven speeds */
+    bool is_uneven;       /* the variant RING_UNEVEN */
     uint32_t teller_think_ms, hot_branches;
+    uint32_t readers;    /* of 8 requests of busy tellers, so many are drawn as transactions that only read */
+    uint32_t late_ms;    /* at most, until a router turns to a read that has waited for locks */
+    uint32_t just_shown; /* 1 + a counter of which a reply has just shown a new value; 0: none */
+    struct ring_node *just_acknowledged; /* has told a client of its write in this millisecond; NULL: none */
+    uint64_t next_wait_ms;               /* no waiting call begins before it */
+    struct pl_wait_counts wait_counts;
     uint64_t calm_ms;         /* what is sent from then on must succeed */
     uint64_t abandoned_ms[2]; /* when tellers last lost track of a reservation, the newest first */
     uint32_t long_turn_ms;    /* see struct ring_port */
@@ -490,6 +535,7 @@ static inline struct ring_node *ring_any_node(struct ring *ring)
 void ring_node_begin(struct ring_node *node);
 void ring_node_crash(struct ring_node *node);
 void ring_node_opened(struct replica *replica);
+void ring_node_publish_role(struct replica *replica, const struct pl_shard_role *role);
 void ring_node_turned(struct replica *replica);
 void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes note);
 /** Each millisecond, while it runs. */
@@ -509,6 +555,8 @@ struct ring_port *ring_port_of(struct ring_node *node, uint16_t group);
 void ring_server_opened(struct replica *replica);
 void ring_server_closing(struct replica *replica);
 void ring_server_finished(struct replica *replica, struct pl_operation *op);
+/** Each millisecond, while the node runs. */
+void ring_server_pass_ms(struct ring_node *node);
 /** True if the replica has an operation that it has not answered. */
 bool ring_server_is_busy(const struct replica *replica);
 /** The node has ended. */
@@ -539,6 +587,14 @@ void ring_clients_pass_ms(struct ring *ring);
 /** Its replica has applied more. If that gives a partition away, read from it directly. */
 void ring_clients_watch_source(struct ring_port *port);
 
+/* ring_forward.c */
+
+/** Send the client's operation where its node would. False: no leader is known, so nothing was sent. */
+bool ring_forward_send(struct ring *ring, struct ring_client *client);
+/** Its node learns from the reply, and gives it to the operation. Returns its result. */
+int ring_forward_take_reply(struct ring *ring, struct ring_client *client,
+                            const struct ring_envelope *envelope, struct pl_bytes reply);
+
 /* ring_tellers.c */
 
 void ring_tellers_deinit(struct ring *ring);
@@ -546,6 +602,15 @@ void ring_tellers_deinit(struct ring *ring);
 void ring_tellers_note_reply(struct ring *ring, const struct ring_call *call);
 void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, struct pl_bytes read_set);
 void ring_tellers_pass_ms(struct ring *ring);
+/** Make an idle teller get, query or update the account at once. */
+void ring_teller_ask(struct ring *ring, struct ring_teller *teller, enum ring_kind kind, uint16_t account);
+/** Make an idle teller call a function that waits for one of the account's next versions. */
+void ring_teller_wait_for(struct ring *ring, struct ring_teller *teller, uint16_t account);
+
+/* ring_reactions.c */
+
+/** Each millisecond, before the tellers act. */
+void ring_reactions_pass_ms(struct ring *ring);
 
 /* ring_calls.c */
 
@@ -555,24 +620,44 @@ struct ring_call_memory {
     struct pl_commit commit;
     struct pl_read_set read_set;
     struct pl_progress_update step;
+
+    /* Of a direct call. */
+    struct ring *ring;
+    struct pl_direct_runner runner;
+    struct pl_wait wait;
+    uint32_t overdue_ms; /* for so long it has stayed parked without a reason */
 };
 
 /** The partition whose leader a write or a transaction is sent to. */
 uint16_t ring_call_coordinator(const struct ring *ring, uint16_t request);
-/** Make the operation of `memory->call`, as a codec or a worker would. False: `tables` lacks the accounts. */
-bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, const struct pl_tables *tables,
-                     struct pl_operation *op);
+/** Make the operation of `memory->call`, as a codec or a worker would. False: the replica lacks the accounts. */
+bool ring_call_build(const struct replica *replica, struct ring_call_memory *memory, struct pl_operation *op);
+/** Make a GET ask for the account, or a QUERY for its branch. */
+void ring_call_ask_to_read(struct pl_operation *op, uint16_t account, bool uses_index);
+/** Give a function's commit the writes of its request. */
+void ring_call_add_writes(const struct ring *ring, uint16_t request, const struct pl_tables *tables,
+                          struct pl_operation *op);
 /** Note the version of an account that was read. */
 void ring_call_take_item(struct ring_call *call, struct pl_item item);
 /** Put the reply into `memory->call`. */
 void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operation *op);
 
+/* ring_direct.c */
+
+/** Let the shard run the CALL `op`, whose commit is `memory->commit`. */
+void ring_direct_prepare(struct ring_call_memory *memory, const struct machine *machine,
+                         struct pl_operation *op);
+/** Each millisecond in which the replica has a waiting call: it must be woken once its account has changed. */
+void ring_direct_watch(struct ring_call_memory *memory, const struct replica *replica);
+
 /* ring_history.c */
 
 /** NULL: the history is full. */
 struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind);
-/** It has succeeded or had an effect at a leader, so what begins from now on comes after it. */
+/** It has succeeded or had an effect at any replica, so what begins from now on comes after it. */
 void ring_history_decide(struct ring *ring, struct ring_request *request);
+/** Its conditions have failed on these versions, by accounts. That is a read, which needs its place in the order too. */
+void ring_history_cancel(struct ring *ring, struct ring_request *request, const int16_t *versions);
 /** The account that an item or an index entry belongs to; RING_ACCOUNTS if it is of another table. */
 uint16_t ring_account_of(struct pl_item item);
 /** The owner of the partition has applied this PUT. */
@@ -654,6 +739,7 @@ enum ring_variant {
     RING_SHARED_ADDS, /* most writes of accounts only add, and their table lets them share locks */
     RING_WITH_ARCHIVE,
     RING_MANY_COMMITS, /* also with an archive */
+    RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

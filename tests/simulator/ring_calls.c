@@ -95,6 +95,7 @@ static void add_action(const struct ring *ring, struct pl_operation *op, int acc
         ask_to_write(ring, child, account, number);
     else
         name_account(child, account);
+    child->asked.return_old_on_failure = true;
     if (request->reads[account] != RING_UNREAD)
         child->asked.condition_text = request->reads[account] == 0
                                           ? pl_str("attribute_not_exists(V)")
@@ -112,11 +113,9 @@ static void build_transaction(const struct ring *ring, unsigned number, struct p
             add_action(ring, op, a, number);
 }
 
-static void build_commit(const struct ring *ring, struct ring_call_memory *memory,
-                         const struct pl_tables *tables, struct pl_operation *op)
+void ring_call_add_writes(const struct ring *ring, uint16_t number, const struct pl_tables *tables,
+                          struct pl_operation *op)
 {
-    uint16_t number = memory->call.request;
-
     for (int a = 0; a < RING_ACCOUNTS; a++)
         for (int i = 0; i < ring->history.requests[number].writes[a]; i++) {
             struct pl_operation *child = add_child(op, PL_OP_UPDATE);
@@ -125,12 +124,22 @@ static void build_commit(const struct ring *ring, struct ring_call_memory *memor
             if (pl_prepare(child, tables, RING_PARTITIONS) != 0)
                 abort();
         }
+}
+
+static void build_commit(const struct replica *replica, struct ring_call_memory *memory,
+                         struct pl_operation *op)
+{
     memory->commit = (struct pl_commit){ .reads = pl_buf_view(&memory->read_set.entries),
                                          .seed = READ_SEED,
                                          .history = memory->call.history };
     op->plan.commit = &memory->commit;
-    op->plan.digest.low = number;
+    op->plan.digest.low = memory->call.request;
     op->plan.partition = memory->call.partition;
+    memory->read_set.seed = READ_SEED;
+    if (memory->call.is_direct)
+        ring_direct_prepare(memory, replica->machine, op);
+    else
+        ring_call_add_writes(ring_of(replica->machine), memory->call.request, replica->tables, op);
 }
 
 static void build_step(const struct ring *ring, struct ring_call_memory *memory, const struct pl_table *table,
@@ -148,20 +157,25 @@ static void build_step(const struct ring *ring, struct ring_call_memory *memory,
     op->asked.progress_update = &memory->step;
 }
 
+void ring_call_ask_to_read(struct pl_operation *op, uint16_t account, bool uses_index)
+{
+    if (op->name == PL_OP_GET) {
+        name_account(op, account);
+        return;
+    }
+    op->asked.table_name = pl_str(RING_ACCOUNTS_TABLE);
+    op->asked.params.literals = true;
+    op->asked.key_condition_text = text(op, "P = %d", account / RING_BRANCH_ACCOUNTS);
+    op->asked.walk.index_name = pl_str(uses_index ? "ByW" : "");
+}
+
 static void build_read(const struct ring_request *request, struct ring_call_memory *memory,
                        struct pl_operation *op)
 {
     const struct ring_call *call = &memory->call;
     uint8_t epoch[PL_RUN_EPOCH_BYTES];
 
-    if (op->name == PL_OP_GET) {
-        name_account(op, call->account);
-    } else {
-        op->asked.table_name = pl_str(RING_ACCOUNTS_TABLE);
-        op->asked.params.literals = true;
-        op->asked.key_condition_text = text(op, "P = %d", call->account / RING_BRANCH_ACCOUNTS);
-        op->asked.walk.index_name = pl_str(call->uses_index ? "ByW" : "");
-    }
+    ring_call_ask_to_read(op, call->account, call->uses_index);
     pl_put_le32(epoch, call->epoch);
     if (call->epoch != 0)
         op->asked.run = (struct pl_asked_run){ pl_arena_copy(&op->arena, pl_bytes(epoch, sizeof epoch)),
@@ -175,10 +189,10 @@ static void build_read(const struct ring_request *request, struct ring_call_memo
     op->plan.read_set = &memory->read_set;
 }
 
-bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, const struct pl_tables *tables,
-                     struct pl_operation *op)
+bool ring_call_build(const struct replica *replica, struct ring_call_memory *memory, struct pl_operation *op)
 {
-    const struct pl_table *table = pl_tables_find(tables, pl_str(RING_ACCOUNTS_TABLE));
+    const struct ring *ring = ring_of(replica->machine);
+    const struct pl_table *table = pl_tables_find(replica->tables, pl_str(RING_ACCOUNTS_TABLE));
     uint16_t number = memory->call.request;
     const struct ring_request *request = &ring->history.requests[number];
     char token[TOKEN_BYTES];
@@ -203,7 +217,7 @@ bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, c
     else if (op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE)
         build_transaction(ring, number, op);
     else
-        build_commit(ring, memory, tables, op);
+        build_commit(replica, memory, op);
     if (op->name == PL_OP_UPDATE_PROGRESS)
         build_step(ring, memory, table, op);
     return true;
@@ -227,7 +241,8 @@ void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operati
         memory->call.history = memory->commit.history;
         pl_buf_clear(&memory->read_set.entries);
     }
-    if (op->reply.rc != 0)
+    memory->call.is_interrupted = op->name == PL_OP_CALL && pl_call_is_interrupted(op);
+    if (op->reply.rc != 0 && op->reply.rc != PL_ECANCELLED)
         return;
     if (op->reply.has_item)
         ring_call_take_item(&memory->call, op->reply.item);

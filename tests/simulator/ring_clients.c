@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "daemon/rpc/rpc_client.h"
 #include "model/json/json.h"
-#include "model/wire.h"
 
-enum { PATIENCE_MS = 1000, REFUSALS_MAX = 6, SCRIBBLE_BYTES_MAX = 12000 };
+enum {
+    PATIENCE_MS = 1000,
+    REFUSALS_MAX = 6,
+    SCRIBBLE_BYTES_MAX = 12000,
+    REREAD_MS = 8,
+    REREADS_AFTER_CRASH = 12
+};
 
 void ring_read_item(struct pl_operation *op, const char *json)
 {
@@ -34,7 +38,7 @@ uint64_t ring_number_in(struct pl_item item, const char *name)
     return strtoull(text, NULL, 10);
 }
 
-static uint16_t partition_of(struct pl_operation *op, uint32_t counter)
+static uint64_t hash_of(struct pl_operation *op, uint32_t counter)
 {
     struct pl_value value;
 
@@ -43,25 +47,30 @@ static uint16_t partition_of(struct pl_operation *op, uint32_t counter)
     if (!pl_item_find(op->asked.item, pl_str("P"), &value))
         abort();
     pl_key_append_component(&op->key_bytes, value);
-    return pl_key_partition(pl_key_hash(pl_buf_view(&op->key_bytes)), RING_PARTITIONS);
+    return pl_key_hash(pl_buf_view(&op->key_bytes));
 }
 
 void ring_clients_init(struct ring *ring)
 {
     for (int i = 0; i < RING_CLIENTS; i++)
         pl_operation_init(&ring->clients[i].op, PL_OP_GET);
-    for (uint32_t i = 0; i < RING_COUNTERS; i++)
-        ring->counters[i].partition = partition_of(&ring->clients[0].op, i);
+    for (uint32_t i = 0; i < RING_COUNTERS; i++) {
+        ring->counters[i].hash = hash_of(&ring->clients[0].op, i);
+        ring->counters[i].partition = pl_key_partition(ring->counters[i].hash, RING_PARTITIONS);
+    }
     for (uint32_t i = 0; i < RING_BRANCHES; i++)
-        ring->branch_partitions[i] = partition_of(&ring->clients[0].op, i);
+        ring->branch_partitions[i] = ring->counters[i].partition; /* they have the same keys */
 }
 
 void ring_clients_deinit(struct ring *ring)
 {
-    for (int i = 0; i < RING_CLIENTS; i++)
+    for (int i = 0; i < RING_CLIENTS; i++) {
         pl_operation_deinit(&ring->clients[i].op);
+        pl_buf_deinit(&ring->clients[i].reply);
+    }
 }
 
+/* They stay with it for a while, because it must still show their writes when it is back. */
 void ring_clients_end(struct ring_node *node)
 {
     struct ring *ring = ring_of(node->machine);
@@ -69,7 +78,8 @@ void ring_clients_end(struct ring_node *node)
     for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++)
         if (client->home == node) {
             client->doing = RING_IDLE;
-            client->home = NULL;
+            client->rereads = REREADS_AFTER_CRASH;
+            client->due_ms = 0;
         }
 }
 
@@ -87,7 +97,15 @@ static bool is_in_run(const struct ring *ring, const struct ring_client *client,
            ring->counters[counter].partition < client->end;
 }
 
-/* What a write or a consistent read has shown, no later one may miss. */
+/* What any reply has shown, no later write or consistent read may miss. */
+static void note_shown(struct ring *ring, uint32_t counter, uint64_t value)
+{
+    if (value <= ring->counters[counter].least)
+        return;
+    ring->counters[counter].least = value;
+    ring->just_shown = 1 + counter;
+}
+
 static void check_value(struct ring *ring, const struct ring_client *client, uint32_t number, uint64_t value)
 {
     struct ring_counter *counter = &ring->counters[number];
@@ -98,19 +116,37 @@ static void check_value(struct ring *ring, const struct ring_client *client, uin
                   client->home->machine->number, (unsigned long long)value, number, counter->partition,
                   (int)client->doing, client->op.asked.consistent ? ", consistent" : "",
                   (unsigned long long)client->at_least[number], (unsigned long long)counter->most);
-    if (pl_rpc_client_needs_leader(&client->op) && value > counter->least)
-        counter->least = value;
+    note_shown(ring, number, value);
     counter->is_verified = counter->is_verified || client->op.asked.consistent;
 }
 
-static void check_item(struct ring *ring, struct ring_client *client)
+/* The reply of a transaction has no item, but the counter is now higher than when it began. */
+static void check_raise(struct ring *ring, struct ring_client *client)
 {
-    uint64_t value = client->op.reply.has_item ? ring_number_in(client->op.reply.item, "V") : 0;
+    struct ring_node *home = client->home;
+    uint64_t value = client->op.name == PL_OP_UPDATE ? ring_number_in(client->op.reply.item, "V")
+                                                     : client->at_least[client->counter];
 
     check_value(ring, client, client->counter, value);
-    ring->events[client->doing == RING_RAISING ? RING_WRITES : RING_READS]++;
-    if (client->doing == RING_RAISING)
-        client->home->acknowledged[client->counter] = value;
+    if (value > home->acknowledged[client->counter])
+        home->acknowledged[client->counter] = value;
+    home->acknowledged_run = home->run;
+    home->last_raised = client->counter;
+    client->rereads = ring_chance(ring, 2) == 0;
+    ring->just_acknowledged = home;
+    ring->events[RING_WRITES]++;
+    ring->events[RING_CROSSINGS] += client->op.reply.crosses_groups;
+}
+
+static void check_get(struct ring *ring, struct ring_client *client)
+{
+    bool is_own = !client->op.asked.consistent && client->at_least[client->counter] > 0;
+
+    check_value(ring, client, client->counter,
+                client->op.reply.has_item ? ring_number_in(client->op.reply.item, "V") : 0);
+    ring->events[RING_READS]++;
+    ring->events[RING_OWN_READS] += is_own;
+    ring->events[RING_OWN_READS_AFTER_START] += is_own && client->home->acknowledged_run != client->home->run;
 }
 
 static void check_scan(struct ring *ring, const struct ring_client *client)
@@ -151,6 +187,7 @@ static void check_record(struct ring *ring, const struct ring_row *row)
         RING_FAIL(ring, "the stream goes from %llu to %llu for counter %llu",
                   (unsigned long long)counter->streamed, (unsigned long long)row->value,
                   (unsigned long long)row->counter);
+    note_shown(ring, (uint32_t)(counter - ring->counters), row->value);
     counter->streamed = row->value;
     counter->may_skip = false;
     ring->events[RING_RECORDS]++;
@@ -179,8 +216,10 @@ static void check_records(struct ring *ring, const struct ring_client *client)
 
 static void check_answer(struct ring *ring, struct ring_client *client, const struct ring_envelope *envelope)
 {
-    if (client->doing == RING_RAISING || client->doing == RING_GETTING)
-        check_item(ring, client);
+    if (client->doing == RING_RAISING)
+        check_raise(ring, client);
+    else if (client->doing == RING_GETTING)
+        check_get(ring, client);
     else if (client->doing == RING_SCANNING)
         check_scan(ring, client);
     else if (client->doing == RING_COUNTING)
@@ -218,6 +257,7 @@ static bool is_refusal(const struct ring_client *client, int rc)
 static void finish(struct ring *ring, struct ring_client *client, int rc)
 {
     bool may_repeat = is_refusal(client, rc) && client->refusals < REFUSALS_MAX;
+    uint32_t pause_ms = client->rereads > 0 ? REREAD_MS : ring->think_ms;
 
     if (client->doing == RING_RAISING && rc != 0 && rc != PL_EUNSURE)
         ring->counters[client->counter].most--;
@@ -226,7 +266,7 @@ static void finish(struct ring *ring, struct ring_client *client, int rc)
     client->request = 0;
     client->refusals++;
     client->due_ms =
-        ring->machines.now_ms + 1 + ring_chance(ring, may_repeat ? 4 * client->refusals : ring->think_ms);
+        ring->machines.now_ms + 1 + ring_chance(ring, may_repeat ? 4 * client->refusals : pause_ms);
     if (rc == 0 && floods(ring, client))
         client->due_ms = 0;
     if (!may_repeat)
@@ -237,17 +277,11 @@ void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *enve
 {
     struct ring_client *client = &ring->clients[envelope->client];
     struct pl_operation *op = &client->op;
-    int rc = PL_ENOTLEADER;
+    int rc;
 
     if (client->doing == RING_IDLE || client->request != envelope->request)
         return;
-    if (envelope->outcome != PL_OUTCOME_REFUSED)
-        rc = pl_wire_read_reply(reply, NULL, op, NULL) != 0 ? PL_ESYNTAX : op->reply.rc;
-    if (envelope->outcome >= PL_OUTCOME_WRITTEN && envelope->term != 0)
-        pl_role_acknowledge(&ring_port_of(client->home, envelope->group)->role, envelope->entry);
-    if (client->is_routed && (rc == 0 || rc == PL_EUNSURE))
-        pl_routing_table_learn(&client->home->machine->routing, client->first, envelope->group,
-                               op->reply.epoch);
+    rc = ring_forward_take_reply(ring, client, envelope, reply);
     if (rc == PL_EMOVED && !client->is_routed && client->version == ring->newest.version)
         RING_FAIL(ring, "a partition is not found in a ring of one group"); /* a server would not try again */
     if (rc == 0 || rc == PL_ETRIMMED)
@@ -289,119 +323,51 @@ void ring_clients_watch_source(struct ring_port *port)
     pl_operation_deinit(&op);
 }
 
-/* ---- routing, as in daemon/forward/leg.c ----------------------------------------------------------------------- */
-
-/* A partition that moves is read alone. */
-static void name_run(struct ring_client *client, struct pl_route route, uint8_t *epochs)
-{
-    const struct pl_routing_table *routing = &client->home->machine->routing;
-    bool is_long = (client->doing == RING_SCANNING || client->doing == RING_COUNTING) && !route.is_moving;
-
-    pl_put_le32(epochs, route.epoch);
-    for (; is_long && client->end < RING_PARTITIONS; client->end++) {
-        struct pl_route next = pl_routing_table_route(routing, client->end, client->refusals);
-
-        if (next.group != route.group || next.is_moving)
-            break;
-        pl_put_le32(epochs + (size_t)(client->end - client->first) * PL_RUN_EPOCH_BYTES, next.epoch);
-    }
-    client->op.asked.run = (struct pl_asked_run){
-        .first = client->first,
-        .epochs = pl_bytes(epochs, (size_t)(client->end - client->first) * PL_RUN_EPOCH_BYTES)
-    };
-}
-
-/* Returns the group. */
-static uint16_t aim(struct ring *ring, struct ring_client *client, uint8_t *epochs)
-{
-    const struct pl_routing_table *routing = &client->home->machine->routing;
-    struct pl_route route;
-
-    client->first = client->op.name == PL_OP_TRANSACT_WRITE
-                        ? pl_key_partition(pl_key_hash(client->op.asked.token), RING_PARTITIONS)
-                        : ring->counters[client->counter].partition;
-    client->end = client->first + 1;
-    client->is_routed = atomic_load(&routing->is_spread);
-    client->version = client->home->machine->local.ring.version;
-    client->op.asked.run = (struct pl_asked_run){ 0 };
-    if (!client->is_routed && client->doing == RING_SCANNING) {
-        client->first = 0;
-        client->end = RING_PARTITIONS;
-    }
-    if (!client->is_routed)
-        return PL_META_GROUP;
-    route = pl_routing_table_route(routing, client->first, client->refusals);
-    if (pl_operation_kind(client->op.name) == PL_OPERATION_READ)
-        name_run(client, route, epochs);
-    return route.group;
-}
-
-/* Unlike a server, it also asks replicas that are not known to be current: they must refuse by themselves. */
-static uint16_t choose_reader(struct ring *ring, const struct ring_client *client,
-                              const struct ring_port *port)
-{
-    const struct machine *machine = client->home->machine;
-    const struct pl_ring_group *group = pl_ring_find_group(&machine->local.ring, port->group);
-    uint64_t applied_entry;
-
-    if (group != NULL && ring_chance(ring, 2) == 0)
-        return group->replicas[ring_chance(ring, group->replica_count)].node;
-    return pl_role_serves_reads(&port->role) ? machine->number : pl_role_nearby(&port->role, &applied_entry);
-}
-
-/* Returns the node; 0: nobody leads. */
-static uint16_t address(struct ring *ring, struct ring_client *client, struct ring_envelope *envelope)
-{
-    struct ring_port *port = ring_port_of(client->home, envelope->group);
-    struct pl_leader leader = pl_role_leader(&port->role);
-    bool is_eventual = !pl_rpc_client_needs_leader(&client->op);
-    uint16_t self = client->home->machine->number;
-    uint16_t reader = is_eventual && client->refusals == 0 ? choose_reader(ring, client, port) : 0;
-
-    client->is_nearby = false;
-    if (!client->is_routed && !pl_rpc_client_takes(&port->role, &client->op))
-        return self;
-    client->is_nearby = reader != 0 && reader != self && reader != leader.node;
-    envelope->entry = is_eventual ? pl_role_watermark(&port->role) : 0;
-    envelope->term = reader != 0 ? PL_RPC_ANY_TERM : leader.term;
-    return reader != 0 ? reader : leader.node;
-}
+/* ---- requests ----------------------------------------------------------------------------------------- */
 
 static void send_request(struct ring *ring, struct ring_client *client)
 {
-    uint8_t epochs[RING_PARTITIONS * PL_RUN_EPOCH_BYTES];
-    struct ring_envelope envelope = { .client = (uint32_t)(client - ring->clients),
-                                      .group = aim(ring, client, epochs),
-                                      .request = ++ring->requests };
-    uint16_t to = address(ring, client, &envelope);
-    struct pl_buf note = { 0 };
-
-    client->request = envelope.request;
+    client->request = ++ring->requests;
     client->due_ms = ring->machines.now_ms + PATIENCE_MS;
     client->row_count = 0;
     client->op.reply = (struct pl_reply){ 0 };
     ring->counters[client->counter].most += client->doing == RING_RAISING;
-    if (to == 0 || !pl_wire_carries(&client->op)) {
+    if (!ring_forward_send(ring, client))
         finish(ring, client, PL_ENOTLEADER);
-        return;
-    }
-    pl_buf_append_byte(&note, RING_REQUEST);
-    pl_buf_append(&note, &envelope, sizeof envelope);
-    pl_wire_write_request(&client->op, &note);
-    ring_node_send(client->home, to, &note);
-    pl_buf_deinit(&note);
 }
 
-/* ---- requests ----------------------------------------------------------------------------------------- */
+/* Its token may belong to another group than its items. The caller initializes the children. */
+static void begin_transaction(struct ring *ring, struct pl_operation *op, uint32_t child_count)
+{
+    char token[24];
+
+    pl_operation_reset(op, PL_OP_TRANSACT_WRITE);
+    snprintf(token, sizeof token, "%llu", (unsigned long long)ring->requests);
+    op->asked.token = pl_arena_copy(&op->arena, pl_str(token));
+    op->children = pl_arena_alloc(&op->arena, child_count * sizeof *op->children);
+    if (op->children == NULL)
+        abort();
+    op->child_count = child_count;
+}
 
 /* E and F are the attributes of a TTL, and far in the future. */
 static void ask_to_raise(struct ring *ring, struct ring_client *client)
 {
+    struct pl_operation *update = &client->op;
+
     client->counter += (uint32_t)(client - ring->clients) - client->counter % RING_CLIENTS;
     client->at_least[client->counter] = ring->counters[client->counter].least + 1;
-    client->op.asked.update_text = pl_str("SET E = 4000000000, F = 4100000000 ADD V 1");
-    client->op.asked.returns = PL_RETURN_ALL_NEW;
-    read_key(&client->op, client->counter);
+    if (ring_chance(ring, 4) == 0) {
+        begin_transaction(ring, &client->op, 1);
+        update = client->op.children;
+        pl_operation_init(update, PL_OP_UPDATE);
+        update->asked.table_name = pl_str(RING_COUNTERS_TABLE);
+        update->asked.params.literals = true;
+    } else {
+        update->asked.returns = PL_RETURN_ALL_NEW;
+    }
+    update->asked.update_text = pl_str("SET E = 4000000000, F = 4100000000 ADD V 1");
+    read_key(update, client->counter);
 }
 
 static void ask_for_records(struct ring *ring, struct ring_client *client)
@@ -416,17 +382,11 @@ static void ask_for_records(struct ring *ring, struct ring_client *client)
 }
 
 /* It also deletes an item. Returns the PUT. */
-static struct pl_operation *begin_transaction(struct ring *ring, struct pl_operation *op, uint32_t counter)
+static struct pl_operation *begin_scribbles(struct ring *ring, struct pl_operation *op, uint32_t counter)
 {
-    char token[24], key[32];
+    char key[32];
 
-    pl_operation_reset(op, PL_OP_TRANSACT_WRITE);
-    snprintf(token, sizeof token, "%llu", (unsigned long long)ring->requests);
-    op->asked.token = pl_arena_copy(&op->arena, pl_str(token));
-    op->children = pl_arena_alloc(&op->arena, 2 * sizeof *op->children);
-    if (op->children == NULL)
-        abort();
-    op->child_count = 2;
+    begin_transaction(ring, op, 2);
     pl_operation_init(&op->children[1], PL_OP_DELETE);
     op->children[1].asked.table_name = pl_str(RING_SCRATCH_TABLE);
     snprintf(key, sizeof key, "{\"P\":%u,\"S\":0}", (counter + 1) % RING_COUNTERS);
@@ -439,7 +399,7 @@ static struct pl_operation *begin_transaction(struct ring *ring, struct pl_opera
 static void ask_to_scribble(struct ring *ring, struct ring_client *client)
 {
     struct pl_operation *op =
-        ring_chance(ring, 4) == 0 ? begin_transaction(ring, &client->op, client->counter) : &client->op;
+        ring_chance(ring, 4) == 0 ? begin_scribbles(ring, &client->op, client->counter) : &client->op;
     uint64_t now_s = ((uint64_t)ring->machines.wall_ms + ring->machines.now_ms) / 1000;
     unsigned long long expires_s = now_s + ring_chance(ring, 4);
     int sort_key = (int)ring_chance(ring, 2),
@@ -463,7 +423,8 @@ static enum ring_task choose_task(struct ring *ring, const struct ring_counter *
     return tasks[ring_chance(ring, sizeof tasks / sizeof tasks[0])];
 }
 
-static void prepare(struct ring *ring, struct ring_client *client)
+/* Only gets and scans can be consistent. */
+static void start(struct ring *ring, struct ring_client *client, bool is_consistent)
 {
     static const enum pl_operation_name names[] = {
         [RING_RAISING] = PL_OP_UPDATE,    [RING_GETTING] = PL_OP_GET,     [RING_SCANNING] = PL_OP_SCAN,
@@ -475,7 +436,7 @@ static void prepare(struct ring *ring, struct ring_client *client)
     pl_operation_reset(op, names[client->doing]);
     op->asked.table_name = pl_str(RING_COUNTERS_TABLE);
     op->asked.params.literals = true;
-    op->asked.consistent = may_be_consistent && (ring->is_resting || ring_chance(ring, 3) == 0);
+    op->asked.consistent = may_be_consistent && is_consistent;
     for (int i = 0; i < RING_COUNTERS; i++)
         client->at_least[i] = op->asked.consistent ? ring->counters[i].least : client->home->acknowledged[i];
     if (client->doing == RING_RAISING)
@@ -489,6 +450,8 @@ static void prepare(struct ring *ring, struct ring_client *client)
     op->owner = client;
     op->row = take_row;
     op->record = take_record;
+    client->refusals = 0;
+    send_request(ring, client);
 }
 
 bool ring_counter_is_verified(const struct ring_counter *counter)
@@ -511,9 +474,40 @@ static uint32_t choose_counter(struct ring *ring, const struct ring_client *clie
     return way == 0 ? client->counter : counter;
 }
 
+/* A replica that lacks a write soon has it, so the read that would miss it must follow at once. */
+static void reread(struct ring *ring, struct ring_client *client)
+{
+    client->rereads--;
+    client->due_ms = ring->machines.now_ms + 1 + ring_chance(ring, REREAD_MS);
+    if (!machine_runs(client->home->machine))
+        return;
+    client->counter = client->home->last_raised;
+    client->doing = RING_GETTING;
+    start(ring, client, false);
+}
+
+/* Some reply has just shown a new value. Another client at once reads that counter consistently. */
+static void confirm(struct ring *ring, uint32_t counter)
+{
+    for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++) {
+        if (client->doing != RING_IDLE || client->rereads > 0 || client->home == NULL ||
+            !machine_runs(client->home->machine))
+            continue;
+        client->counter = counter;
+        client->doing = RING_GETTING;
+        start(ring, client, true);
+        return;
+    }
+}
+
 static void begin(struct ring *ring, struct ring_client *client)
 {
     client->doing = RING_IDLE; /* if it was not, nobody knows what became of it */
+    if (client->rereads > 0 && !ring->is_resting) {
+        reread(ring, client);
+        return;
+    }
+    client->rereads = 0;
     if (client->home == NULL || ring_chance(ring, 30) == 0)
         client->home = ring_any_node(ring);
     if (!machine_runs(client->home->machine)) {
@@ -529,13 +523,16 @@ static void begin(struct ring *ring, struct ring_client *client)
             client->doing = RING_SCRIBBLING;
             client->counter = i;
         }
-    client->refusals = 0;
-    prepare(ring, client);
-    send_request(ring, client);
+    start(ring, client, ring->is_resting || ring_chance(ring, 3) == 0);
 }
 
 void ring_clients_pass_ms(struct ring *ring)
 {
+    uint32_t shown = ring->just_shown;
+
+    ring->just_shown = 0;
+    if (shown != 0 && ring->is_uneven && !ring->machines.healed)
+        confirm(ring, shown - 1);
     for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++) {
         if (ring->schema.stream_id == 0 || ring->machines.now_ms < client->due_ms)
             continue;

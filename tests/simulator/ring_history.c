@@ -11,6 +11,7 @@
  * With shared ADDs, a write adds its number to W instead, so the difference names the writer. Requests that only add may
  * reach a register in any order. A read of version V must still come after exactly its first V writers.
  */
+enum { PRINTED_MAX = 40 };
 
 static unsigned number_of(const struct ring *ring, const struct ring_request *request)
 {
@@ -25,7 +26,10 @@ struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind)
     if (history->count + 1 >= (kind == RING_SNAPSHOT ? RING_REQUESTS_MAX : RING_REQUESTS_MAX * 3 / 4))
         return NULL;
     request = &history->requests[++history->count];
-    *request = (struct ring_request){ .kind = kind, .handoffs = ring->handoffs, .begun = ++history->moment };
+    *request = (struct ring_request){ .kind = kind,
+                                      .handoffs = ring->handoffs,
+                                      .begun = ++history->moment,
+                                      .begun_ms = ring->machines.now_ms };
     for (int r = 0; r < RING_REGISTERS; r++)
         request->reads[r] = RING_UNREAD;
     return request;
@@ -35,6 +39,14 @@ void ring_history_decide(struct ring *ring, struct ring_request *request)
 {
     if (request->decided == 0)
         request->decided = ++ring->history.moment;
+}
+
+void ring_history_cancel(struct ring *ring, struct ring_request *request, const int16_t *versions)
+{
+    if (request->cancelled != 0)
+        return;
+    request->cancelled = ++ring->history.moment;
+    memcpy(request->failed_at, versions, sizeof request->failed_at);
 }
 
 /* ---- what the logs show ------------------------------------------------------------------------------- */
@@ -82,7 +94,10 @@ static void add_version(struct ring *ring, unsigned r, uint64_t version, uint64_
             request->decided != 0 &&
             ring->history.requests[reg->writers[reg->version - 1]].decided > request->decided;
     }
-    if (ring->history.is_at_leader && request->decided == 0) {
+    if (r < RING_ACCOUNTS)
+        ring->history.just_written |= UINT32_C(1) << r;
+    /* From now on a replica may show it to a client. */
+    if (request->decided == 0) {
         ring->history.half_written = (uint16_t)writer;
         ring_history_decide(ring, request);
     }
@@ -135,21 +150,31 @@ static bool has_happened(const struct ring_request *request)
     return request->has_effects || request->decided != 0;
 }
 
-static bool is_outdated(const struct ring *ring, const struct ring_request *request)
+static bool has_failed_condition(const struct ring_request *request)
 {
-    for (int r = 0; r < RING_REGISTERS; r++)
-        if (request->reads[r] != RING_UNREAD && request->reads[r] < ring->history.registers[r].version)
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (request->reads[a] != RING_UNREAD && request->failed_at[a] > request->reads[a])
             return true;
     return false;
+}
+
+/* The reasons of a cancellation show the accounts whose conditions have failed, and that the other conditions hold. */
+static void turn_into_read(struct ring_request *request)
+{
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (request->reads[a] != RING_UNREAD && request->failed_at[a] != 0)
+            request->reads[a] = request->failed_at[a];
+    memset(request->writes, 0, sizeof request->writes);
+    request->decided = request->cancelled;
 }
 
 static void check_request(struct ring *ring, const struct ring_request *request)
 {
     unsigned number = number_of(ring, request);
 
-    if (has_happened(request) && (request->open_sends == 0 || request->is_cancelled))
+    if (has_happened(request) && (request->open_sends == 0 || request->cancelled != 0))
         RING_FAIL(ring, "request %u (kind %d) was refused, and has taken effect", number, request->kind);
-    if (request->is_cancelled && !is_outdated(ring, request))
+    if (request->cancelled != 0 && !has_failed_condition(request))
         RING_FAIL(ring, "request %u was cancelled, although its conditions hold", number);
     for (int r = 0; r < RING_REGISTERS && has_happened(request); r++)
         if (request->writes[r] > 0 && count_writes(&ring->history.registers[r], number) != request->writes[r])
@@ -235,6 +260,33 @@ static void replay_one(struct replay *replay, struct ring_request *request)
     request->is_ordered = true;
 }
 
+static void print_request(const struct ring *ring, const struct ring_request *request)
+{
+    uint16_t number = (uint16_t)number_of(ring, request);
+
+    fprintf(stderr, "request %u (kind %d%s%s%s) at %llu ms, from moment %llu to %llu:", number, request->kind,
+            request->has_token ? ", token" : "", request->only_adds ? ", adds" : "",
+            request->cancelled != 0 ? ", cancelled" : "", (unsigned long long)request->begun_ms,
+            (unsigned long long)request->begun, (unsigned long long)request->decided);
+    for (uint16_t r = 0; r < RING_REGISTERS; r++) {
+        if (request->reads[r] != RING_UNREAD && request->kind != RING_SNAPSHOT)
+            fprintf(stderr, " reads %u@%d", r, request->reads[r]);
+        if (request->writes[r] > 0)
+            fprintf(stderr, " writes %u@%d", r, ring_history_version_of(ring, number, r));
+    }
+    fputc('\n', stderr);
+}
+
+/* The cycle is among the first of those that have no place yet. */
+static void print_unordered(const struct ring *ring, const struct ring_request *request)
+{
+    for (int left = PRINTED_MAX; left > 0 && number_of(ring, request) <= ring->history.count; request++)
+        if (!request->is_ordered) {
+            print_request(ring, request);
+            left--;
+        }
+}
+
 static void check_order(struct ring *ring, struct replay *replay)
 {
     struct ring_request *first = ring->history.requests + 1, *next;
@@ -247,6 +299,7 @@ static void check_order(struct ring *ring, struct replay *replay)
         } else {
             int r = find_obstacle(ring, replay, first);
 
+            print_unordered(ring, first);
             RING_FAIL(ring,
                       "there is no serial order from request %u (kind %d) on, with version %d of register %d",
                       number_of(ring, first), first->kind, replay->versions[r], r);
@@ -264,6 +317,8 @@ void ring_history_check(struct ring *ring)
         struct ring_request *request = &ring->history.requests[i];
 
         check_request(ring, request);
+        if (request->cancelled != 0)
+            turn_into_read(request);
         request->is_ordered = !has_happened(request);
         for (int r = 0; r < RING_REGISTERS && has_happened(request); r++)
             if (request->reads[r] != RING_UNREAD)

@@ -98,7 +98,6 @@ void ring_node_begin(struct ring_node *node)
     node->start_version = machine->local.ring.version;
     node->tick_ms = 0;
     memset(node->heard, 0, sizeof node->heard);
-    memset(node->acknowledged, 0, sizeof node->acknowledged);
     roster->count = 1;
     roster->exclusion = PL_NOT_EXCLUDED;
     roster->ring.version = roster->ring.node_count = roster->ring.group_count = roster->board.group_count = 0;
@@ -185,20 +184,28 @@ static void receive_rpc(struct machine *machine, struct pl_bytes rest)
     replica->is_woken = true;
 }
 
+void ring_node_publish_role(struct replica *replica, const struct pl_shard_role *role)
+{
+    struct ring_port *port = ring_port_of(ring_node_of(replica->machine), replica->group);
+    struct pl_shard_role by_nodes = *role;
+
+    port->has_applied |= role->applied_entry != pl_role_applied(&port->role);
+    by_nodes.leader = pl_routing_table_node_of(&replica->machine->routing, role->leader);
+    pl_role_publish(&port->role, &by_nodes);
+}
+
 /* As in pl_host_serve_ring(). */
 void ring_node_turned(struct replica *replica)
 {
     struct ring_node *node = ring_node_of(replica->machine);
     struct ring_port *port = ring_port_of(node, replica->group);
     struct pl_shard_role role = pl_shard_role(replica->shard);
-    bool has_applied = role.applied_entry != pl_role_applied(&port->role);
     struct pl_group_report lead;
 
     ring_truth_follow(replica, &role);
-    role.leader = pl_routing_table_node_of(&replica->machine->routing, role.leader);
-    pl_role_publish(&port->role, &role);
-    if (has_applied)
+    if (port->has_applied)
         ring_clients_watch_source(port);
+    port->has_applied = false;
     if (role.lead_term == 0 && port->lead.term == 0)
         return;
     send_rpcs(node, replica);

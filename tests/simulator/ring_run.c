@@ -47,6 +47,8 @@ struct run {
     uint32_t aimed;            /* of 1000 steps of moves, so many are followed by a fault at one side */
     uint32_t floods;           /* and so many by a flood (struct ring) */
     uint32_t aimed_at_commits; /* the same for the steps of transactions */
+    uint32_t restarts;         /* see restart_aimed() */
+    uint64_t end_ms;           /* of the faults; 0: they have not begun */
     bool has_one_group;        /* for good */
     bool has_many_commits;     /* the variant RING_MANY_COMMITS */
     bool has_outage;           /* is still to come, and outlasts the waits between groups */
@@ -326,10 +328,52 @@ static void cut_pair(struct run *run)
     run->ring.events[RING_PAIR_CUTS]++;
 }
 
+static void restart(struct run *run, struct ring_node *node)
+{
+    if (node->machine->dir == NULL)
+        return;
+    crash(run, node);
+    start(run, node);
+    run->ring.events[RING_AIMED_RESTARTS]++;
+}
+
+/* A follower's journal may call committed what its leader has not even stored. */
+static void restart_follower(struct run *run)
+{
+    uint16_t group = any_group(run);
+    const struct replica *leader = ring_find_leader(&run->ring, group);
+    struct ring_node *node = ring_any_node(&run->ring);
+
+    if (leader != NULL && replica_leads_slowly(leader) && node->machine != leader->machine &&
+        machine_replica(node->machine, group) != NULL)
+        restart(run, node);
+}
+
+/*
+ * Of 1000 acknowledged writes, `restarts` are followed by a restart of their node, which loses its watermarks. As often, a
+ * millisecond is tried for the restart of a follower.
+ */
+static void restart_aimed(struct run *run)
+{
+    struct ring_node *acknowledger = run->ring.just_acknowledged;
+
+    run->ring.just_acknowledged = NULL;
+    if (run->restarts == 0)
+        return;
+    if (acknowledger != NULL && chance(run, 1000) < run->restarts)
+        restart(run, acknowledger);
+    else if (run->ring.newest.version != 0 && chance(run, 1000) < run->restarts)
+        restart_follower(run);
+}
+
 static void strike(struct run *run)
 {
     struct machines *machines = &run->ring.machines;
 
+    if (run->end_ms == 0) {
+        give_orders(run);
+        return;
+    }
     if (run->has_many_commits && !ring_is_spread(&run->ring))
         return;
     run->ring.events[RING_SPREAD_MS] += ring_is_spread(&run->ring);
@@ -354,6 +398,7 @@ static void strike(struct run *run)
         ring_any_node(&run->ring)->deaf_until_ms = machines->now_ms + chance(run, 1500);
     if (strikes(run, OLD_RPC))
         ring_repeat_old_rpc(&run->ring);
+    restart_aimed(run);
     disturb_step(run);
     disturb_transaction(run);
     disturb_leader(run);
@@ -369,10 +414,12 @@ static void pass_ms(struct run *run)
     for (uint16_t i = 1; i <= machines->count && !failed(run); i++) {
         struct ring_node *node = &run->ring.nodes[i];
 
-        if (machine_runs(node->machine))
+        if (machine_runs(node->machine)) {
+            ring_server_pass_ms(node);
             ring_node_pass_ms(node);
-        else if (node->machine->dir == NULL && !node->is_dead && chance(run, run->down_ms) == 0)
+        } else if (node->machine->dir == NULL && !node->is_dead && chance(run, run->down_ms) == 0) {
             start(run, node);
+        }
     }
     if (!machines->healed && !failed(run))
         strike(run);
@@ -389,6 +436,7 @@ static void pass_ms(struct run *run)
     if (run->ring.is_silent)
         return;
     ring_clients_pass_ms(&run->ring);
+    ring_reactions_pass_ms(&run->ring);
     ring_tellers_pass_ms(&run->ring);
 }
 
@@ -525,7 +573,9 @@ static void draw_faults(struct run *run)
     run->ring.long_turn_ms = DRAW(3000);
     run->aimed = (uint32_t)chance(run, 200);
     run->aimed_at_commits = DRAW(30);
+    run->restarts = DRAW(20);
     run->has_outage = chance(run, 16) == 0;
+    run->ring.has_faults = true;
     run->ring.calm_ms = UINT64_MAX;
     run->density[ORDER_MOVE] += 500;
     run->floods = machines->keep_log_bytes == 0 ? 0 : DRAW(600);
@@ -541,7 +591,7 @@ static void draw_faults(struct run *run)
  */
 static void draw_many_commits(struct run *run)
 {
-    run->has_many_commits = true;
+    run->has_many_commits = run->ring.has_faults = true;
     run->has_one_group = false;
     run->upgrade_ms = RUN_MS;
     run->density[ORDER_MOVE] = 500;
@@ -551,6 +601,57 @@ static void draw_many_commits(struct run *run)
     run->ring.calm_ms = UINT64_MAX;
     run->ring.teller_think_ms = 20;
     run->ring.hot_branches = RING_BRANCHES;
+}
+
+/* Faults keep transactions from meeting. So half of these seeds have none, except for some restarts. */
+static void draw_uneven(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    if (chance(run, 2) == 0)
+        draw_faults(run);
+    if (chance(run, 4) == 0)
+        run->restarts = 10 + (uint32_t)chance(run, 40);
+    ring->has_faults |= run->restarts > 0;
+    ring->has_shared_adds = chance(run, 4) == 0;
+    ring->calm_ms = UINT64_MAX;
+    ring->found_ms = 0;
+    ring->think_ms = 10 + (uint32_t)chance(run, 100);
+    ring->teller_think_ms = 5 + (uint32_t)chance(run, 40);
+    ring->hot_branches = 3 + (uint32_t)chance(run, RING_BRANCHES - 2);
+    ring->readers = chance(run, 2) == 0 ? 0 : 4 + (uint32_t)chance(run, 4);
+    run->has_one_group = false;
+    run->density[ORDER_MOVE] = (uint32_t)chance(run, 500);
+    run->down_ms += 1;
+    run->end_ms = 0;
+}
+
+/* The tellers' accounts are in three groups, as the faults of transactions that only read need it. */
+static bool is_wide(const struct ring *ring)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < ring->hot_branches; i++) {
+        uint16_t owner = ring->partitions[ring->branch_partitions[i]].owner;
+        uint32_t first = 0;
+
+        while (ring->partitions[ring->branch_partitions[first]].owner != owner)
+            first++;
+        count += first == i && owner != RING_NOBODY;
+    }
+    return count >= 3;
+}
+
+/* The ring grows undisturbed, and only then gets its speeds and faults. */
+static void spread_and_slow_down(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    while (!failed(run) && !is_wide(ring) && ring->machines.now_ms < RUN_MS)
+        pass_ms(run);
+    run->end_ms = ring->machines.now_ms + RUN_MS;
+    machines_draw_speeds(&ring->machines, ring->readers > 0 ? MACHINES_SLOW_GROUPS : MACHINES_SLOW_LINKS);
+    ring->late_ms = chance(run, 4) == 0 ? 0 : 8U * ring->machines.speeds.slow_ms;
 }
 
 /* Small logs, pages and times, so that all of them turn over within a run. */
@@ -593,8 +694,11 @@ static void draw_groups(struct run *run, uint64_t seed, uint16_t i)
     struct ring_node *node = &run->ring.nodes[i];
 
     node->has_set_groups = asked != NULL ? strcmp(asked, "default") != 0 : seed % DEFAULT_GROUPS_SEEDS != 0;
+    node->has_set_groups |= run->ring.is_uneven;
     if (run->has_one_group)
         node->groups = 0;
+    else if (run->ring.is_uneven)
+        node->groups = 1;
     else if (node->has_set_groups)
         node->groups = i <= 2 || chance(run, count) < 2;
     else
@@ -612,20 +716,27 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
     machines->is_lazy = true;
     machines->finished = ring_server_finished;
     machines->opened = ring_node_opened;
+    machines->role = ring_node_publish_role;
     machines->turned = ring_node_turned;
     machines->closing = ring_server_closing;
     machines->noted = ring_node_noted;
     ring_truth_init(ring);
     ring_clients_init(ring);
+    run->end_ms = RUN_MS;
     draw_settings(run);
     if (variant == RING_MANY_COMMITS)
         draw_many_commits(run);
+    else if (variant == RING_UNEVEN)
+        draw_uneven(run);
     else if (chance(run, 16) == 0 && !machines->needs_admission)
         draw_calm(run);
     else
         draw_faults(run);
-    if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0)
+    if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0 &&
+        (variant != RING_UNEVEN || run->aimed > 0))
         run->pair_cuts = 50 + (uint32_t)chance(run, 200);
+    if (variant == RING_PLAIN && run->ring.events[RING_CALM] == 0 && chance(run, 4) == 0)
+        machines_draw_speeds(machines, MACHINES_SLOW_DISKS);
     for (uint16_t i = 1; i <= machines->count; i++)
         ring->nodes[i].machine = &machines->at[i];
     if (variant == RING_WITH_ARCHIVE || variant == RING_MANY_COMMITS)
@@ -638,9 +749,11 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
     }
 }
 
-static bool has_faults(const struct ring *ring)
+static bool has_faults(const struct run *run)
 {
-    return ring->machines.now_ms < RUN_MS || ring->machines.now_ms < ring->outage_until_ms ||
+    const struct ring *ring = &run->ring;
+
+    return ring->machines.now_ms < run->end_ms || ring->machines.now_ms < ring->outage_until_ms ||
            (ring->copy.node != NULL && ring->copy.put_back_ms != 0);
 }
 
@@ -653,8 +766,11 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
         abort();
     run->ring.machines.needs_admission = variant == RING_WITH_OLD_COPIES;
     run->ring.has_shared_adds = variant == RING_SHARED_ADDS;
+    run->ring.is_uneven = variant == RING_UNEVEN;
     begin(run, seed, variant, folder);
-    while (has_faults(&run->ring) && !failed(run))
+    if (variant == RING_UNEVEN)
+        spread_and_slow_down(run);
+    while (has_faults(run) && !failed(run))
         pass_ms(run);
     ring_copies_end(&run->ring);
     heal(run);

@@ -11,6 +11,7 @@ struct ring_served {
     struct ring_envelope envelope;
     struct pl_buf rows;
     struct ring_call_memory teller; /* `call.request` 0: it is another client's */
+    uint64_t due_ms; /* it is back from the shard, and its router turns to it then; 0: it is not */
     struct ring_served *next;
 };
 
@@ -57,7 +58,7 @@ static uint64_t filled(void *state, uint32_t id)
     return 0;
 }
 
-/* The function has run already, and its teller runs it again after a conflict. */
+/* The function has run already, or the shard runs it. Its teller runs it again after a conflict. */
 static bool commit_call(void *state, struct pl_operation *op)
 {
     if (op->reply.rc != 0)
@@ -151,9 +152,42 @@ void ring_server_end(struct ring_node *node)
 
 /* ---- operations --------------------------------------------------------------------------------------- */
 
+/* In a server a router has a thread of its own, which may be busy. */
 void ring_server_finished(struct replica *replica, struct pl_operation *op)
 {
-    pl_router_returned(ring_port_of(ring_node_of(replica->machine), replica->group)->router, op);
+    struct ring *ring = ring_of(replica->machine);
+    struct ring_served *served = op->owner;
+
+    if (op->plan.has_waited && ring->late_ms > 0 && !ring->machines.healed)
+        served->due_ms = ring->machines.now_ms + ring_chance(ring, ring->late_ms);
+    else
+        pl_router_returned(served->port->router, op);
+}
+
+/* A late read often goes on just when its items have changed. */
+static bool goes_on(struct ring *ring, const struct ring_served *served)
+{
+    int first = served->teller.call.account - served->teller.call.account % RING_BRANCH_ACCOUNTS;
+    bool has_changed = (ring->history.just_written >> first) % (1U << RING_BRANCH_ACCOUNTS) != 0;
+
+    return served->due_ms <= ring->machines.now_ms || (has_changed && ring_chance(ring, 2) == 0);
+}
+
+void ring_server_pass_ms(struct ring_node *node)
+{
+    for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
+        struct ring_port *port = ring_port_of(node, replica->group);
+
+        for (struct ring_served *served = port->served, *next; served != NULL; served = next) {
+            next = served->next;
+            if (served->teller.commit.wait != NULL)
+                ring_direct_watch(&served->teller, replica);
+            if (served->due_ms != 0 && goes_on(ring_of(node->machine), served)) {
+                served->due_ms = 0;
+                pl_router_returned(port->router, &served->op);
+            }
+        }
+    }
 }
 
 bool ring_server_is_busy(const struct replica *replica)
@@ -163,11 +197,11 @@ bool ring_server_is_busy(const struct replica *replica)
 
 static void send_reply(struct ring_served *served)
 {
-    struct replica *replica = replica_of(served->port);
     struct pl_buf note = { 0 };
 
     served->envelope.outcome = pl_outcome_of(&served->op);
-    served->envelope.entry = replica == NULL ? 0 : pl_shard_role(replica->shard).applied_entry;
+    served->envelope.entry = pl_role_applied(&served->port->role);
+    served->envelope.reply_term = pl_role_leader(&served->port->role).term;
     pl_buf_append_byte(&note, RING_REPLY);
     pl_buf_append(&note, &served->envelope, sizeof served->envelope);
     if (served->envelope.outcome != PL_OUTCOME_REFUSED) {
@@ -295,9 +329,8 @@ void ring_server_call(struct ring_node *node, uint16_t from, const struct ring_c
     served->from = from;
     served->teller.call = *call;
     pl_buf_append_bytes(&served->teller.read_set.entries, read_set);
-    run(served,
-        call->envelope.term == pl_role_lead_term(&port->role) && replica_of(port) != NULL &&
-            ring_call_build(ring_of(node->machine), &served->teller, replica_of(port)->tables, &served->op));
+    run(served, call->envelope.term == pl_role_lead_term(&port->role) && replica_of(port) != NULL &&
+                    ring_call_build(replica_of(port), &served->teller, &served->op));
 }
 
 void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,

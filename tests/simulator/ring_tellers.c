@@ -10,7 +10,8 @@ enum {
     CALM_RUNS_MAX = 12,
     SLOW_THINK_MS = 700,
     NEW_ACCOUNT_MS = 600,
-    /* Until then no wait can have run out, whatever the clocks' drift. */
+    WAIT_MS_MIN = 600, /* of a waiting call; up to twice as long */
+    /* For so long after a request has begun, none of its waits can have run out, whatever the clocks' drift. */
     BEFORE_TIMEOUTS_MS = PL_CROSS_GROUP_WAIT_MS - 100,
 };
 
@@ -65,27 +66,53 @@ static void draw_transaction(struct ring *ring, struct ring_request *request)
     }
 }
 
+/* It reads accounts of two to four branches, so that it needs several groups. */
+static void draw_reader(struct ring *ring, struct ring_call *call, struct ring_request *request)
+{
+    uint64_t branch = ring_chance(ring, ring->hot_branches), count = 2 + ring_chance(ring, 3);
+
+    call->read_count = 0;
+    for (uint64_t i = 0; i < count && i < ring->hot_branches; i++) {
+        uint16_t account = (uint16_t)((branch + i) % ring->hot_branches * RING_BRANCH_ACCOUNTS +
+                                      choose_account(ring) % RING_BRANCH_ACCOUNTS);
+
+        if (request->kind != RING_FUNCTION)
+            require_newest(ring, request, account);
+        else if (call->read_count < sizeof call->reads / sizeof call->reads[0])
+            call->reads[call->read_count++] = (struct ring_read){ account, ring_chance(ring, 3) == 0 };
+    }
+}
+
 /* It may write nothing, or one account twice. */
 static void draw_function(struct ring *ring, struct ring_teller *teller, struct ring_request *request)
 {
     uint16_t partition = ring->branch_partitions[ring_chance(ring, 2)];
 
-    teller->read_count = 0;
+    teller->call.read_count = 0;
     for (uint64_t count = 1 + ring_chance(ring, 3), branches = 0; count > 0; count--) {
         uint16_t account = choose_account(ring);
 
         if ((branches >> (account / RING_BRANCH_ACCOUNTS) & 1) == 0)
-            teller->reads[teller->read_count++] = (struct ring_read){ account, ring_chance(ring, 3) == 0 };
+            teller->call.reads[teller->call.read_count++] =
+                (struct ring_read){ account, ring_chance(ring, 3) == 0 };
         branches |= UINT64_C(1) << (account / RING_BRANCH_ACCOUNTS);
     }
     if (request->only_adds && ring_chance(ring, 2) == 0)
-        teller->read_count = 0;
+        teller->call.read_count = 0;
     for (uint64_t count = ring_chance(ring, 4), left = 2; count > 0 && left > 0; count--, left--)
         request->writes[choose_account(ring)]++;
+    teller->call.is_direct = request->kind == RING_FUNCTION && ring_chance(ring, 3) == 0;
+    if (teller->call.is_direct && teller->call.read_count > 1 && ring_chance(ring, 4) != 0)
+        teller->call.read_count = 1; /* a direct run can read only its own group */
     if (request->kind != RING_STEP)
         return;
     request->writes[RING_ACCOUNTS + partition] = 1;
     require_newest(ring, request, RING_ACCOUNTS + partition);
+}
+
+static uint16_t partition_of_first_read(const struct ring *ring, const struct ring_call *call)
+{
+    return ring->branch_partitions[call->reads[0].account / RING_BRANCH_ACCOUNTS];
 }
 
 /* The next read of the request, or else its write. */
@@ -102,15 +129,17 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
 
     teller->sends = 0;
     call->token = (struct pl_token_route){ 0 };
-    if (teller->next_read == teller->read_count) {
+    call->uses_index = ring_chance(ring, 2) == 0 && !ring->has_shared_adds;
+    if (call->is_direct || teller->next_read == call->read_count) {
         call->name = names[request_of(ring, call)->kind];
-        call->partition = ring_call_coordinator(ring, call->request);
+        call->partition = call->is_direct && !request_of(ring, call)->has_token
+                              ? partition_of_first_read(ring, call)
+                              : ring_call_coordinator(ring, call->request);
         return;
     }
-    call->name = teller->reads[teller->next_read].is_range ? PL_OP_QUERY : PL_OP_GET;
-    call->account = teller->reads[teller->next_read].account;
+    call->name = call->reads[teller->next_read].is_range ? PL_OP_QUERY : PL_OP_GET;
+    call->account = call->reads[teller->next_read].account;
     call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
-    call->uses_index = ring_chance(ring, 2) == 0 && !ring->has_shared_adds;
     call->waits_for_locks = call->history.conflicts > 0 || ring_chance(ring, 2) == 0;
 }
 
@@ -126,21 +155,31 @@ static void adopt(struct ring *ring, struct ring_teller *teller, const struct ri
 static void clear(struct ring_teller *teller, const struct ring_request *request, uint16_t account)
 {
     teller->call = (struct ring_call){ .account = account };
-    teller->reads[0] = (struct ring_read){ account, request->kind == RING_QUERY };
-    teller->read_count = request->kind == RING_GET || request->kind == RING_QUERY;
+    teller->call.reads[0] = (struct ring_read){ account, request->kind == RING_QUERY };
+    teller->call.read_count = request->kind == RING_GET || request->kind == RING_QUERY;
 }
 
-static void begin(struct ring *ring, struct ring_teller *teller)
+static enum ring_kind choose_kind(struct ring *ring, bool only_reads)
 {
     static const enum ring_kind kinds[] = {
         RING_UPDATE,   RING_UPDATE,   RING_TRANSACT_WRITE, RING_TRANSACT_WRITE, RING_TRANSACT_WRITE,
         RING_FUNCTION, RING_FUNCTION, RING_STEP,           RING_TRANSACT_GET,   RING_GET,
         RING_GET,      RING_QUERY,    RING_QUERY
     };
-    enum ring_kind kind = ring->has_shared_adds && ring_chance(ring, 2) == 0
-                              ? RING_TRANSACT_WRITE
-                              : kinds[ring_chance(ring, sizeof kinds / sizeof kinds[0])];
-    struct ring_request *request = ring_history_begin(ring, kind);
+    static const enum ring_kind readers[] = { RING_TRANSACT_GET, RING_TRANSACT_GET, RING_TRANSACT_WRITE,
+                                              RING_FUNCTION };
+
+    if (only_reads)
+        return readers[ring_chance(ring, sizeof readers / sizeof readers[0])];
+    if ((ring->has_shared_adds || ring->is_uneven) && ring_chance(ring, 2) == 0)
+        return RING_TRANSACT_WRITE;
+    return kinds[ring_chance(ring, sizeof kinds / sizeof kinds[0])];
+}
+
+static void begin(struct ring *ring, struct ring_teller *teller)
+{
+    bool only_reads = ring_chance(ring, 8) < ring->readers;
+    struct ring_request *request = ring_history_begin(ring, choose_kind(ring, only_reads));
 
     if (request == NULL)
         return;
@@ -149,11 +188,47 @@ static void begin(struct ring *ring, struct ring_teller *teller)
     request->has_token =
         (request->kind == RING_TRANSACT_WRITE || request->kind == RING_FUNCTION) && ring_chance(ring, 2) == 0;
     request->only_adds = ring->has_shared_adds && ring_chance(ring, 8) != 0;
-    if (request->kind == RING_TRANSACT_WRITE || request->kind == RING_TRANSACT_GET)
+    if (only_reads)
+        draw_reader(ring, &teller->call, request);
+    else if (request->kind == RING_TRANSACT_WRITE || request->kind == RING_TRANSACT_GET)
         draw_transaction(ring, request);
-    if (request->kind == RING_FUNCTION || request->kind == RING_STEP)
+    else if (request->kind == RING_FUNCTION || request->kind == RING_STEP)
         draw_function(ring, teller, request);
     adopt(ring, teller, request);
+}
+
+void ring_teller_ask(struct ring *ring, struct ring_teller *teller, enum ring_kind kind, uint16_t account)
+{
+    struct ring_request *request = ring_history_begin(ring, kind);
+
+    if (request == NULL)
+        return;
+    clear(teller, request, account);
+    request->writes[account] = kind == RING_UPDATE;
+    request->only_adds = ring->has_shared_adds && ring_chance(ring, 2) == 0;
+    adopt(ring, teller, request);
+    teller->due_ms = 0;
+}
+
+/* Half of them then write the account, as a worker that takes a job does. */
+void ring_teller_wait_for(struct ring *ring, struct ring_teller *teller, uint16_t account)
+{
+    struct ring_request *request = ring_history_begin(ring, RING_FUNCTION);
+    struct ring_call *call = &teller->call;
+
+    if (request == NULL)
+        return;
+    clear(teller, request, account);
+    request->writes[account] = ring_chance(ring, 2) == 0;
+    request->has_token = ring_chance(ring, 2) == 0;
+    call->reads[0].is_range = ring_chance(ring, 3) == 0;
+    call->read_count = 1;
+    call->is_direct = true;
+    call->wait_ms = WAIT_MS_MIN + (uint32_t)ring_chance(ring, WAIT_MS_MIN);
+    call->awaited_version =
+        (int16_t)(ring->history.registers[account].version + 1 + (int)ring_chance(ring, 2));
+    adopt(ring, teller, request);
+    teller->due_ms = 0;
 }
 
 /* The same function again, as a request of its own. */
@@ -220,6 +295,8 @@ static void aim_token(struct ring *ring, struct ring_call *call, bool is_spread)
     for (int a = 0; a < RING_ACCOUNTS && way > 1; a++)
         if (request_of(ring, call)->writes[a] > 0)
             proposal = ring->branch_partitions[a / RING_BRANCH_ACCOUNTS];
+    if (call->is_direct && way > 1)
+        proposal = partition_of_first_read(ring, call);
     call->partition = pl_token_route_aim(&call->token, hashed, proposal, ring->machines.now_ms);
 }
 
@@ -259,8 +336,8 @@ static void send_call(struct ring *ring, struct ring_teller *teller)
     call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->has_succeeded;
     call->sent_ms = ring->machines.now_ms;
     request_of(ring, call)->open_sends += ends_request(ring, call);
-    teller->due_ms =
-        call->sent_ms + (call->sent_ms >= ring->calm_ms ? 2 * PL_CROSS_GROUP_WAIT_MS : PATIENCE_MS);
+    teller->due_ms = call->sent_ms + call->wait_ms +
+                     (call->sent_ms >= ring->calm_ms ? 2 * PL_CROSS_GROUP_WAIT_MS : PATIENCE_MS);
     /* An impatient client sends a token again while its first attempt runs. */
     if (request_of(ring, call)->has_token && !is_read(call) && teller->sends == 1 &&
         ring_chance(ring, 6) == 0)
@@ -293,6 +370,8 @@ static bool is_refusal(int rc)
 
 static bool is_expected(const struct ring *ring, const struct ring_call *call)
 {
+    if (call->is_interrupted)
+        return call->wait_ms > 0;
     if (call->rc == PL_ECLOSED && ring->abandoned_ms[1] != 0 &&
         ring->abandoned_ms[1] + RESERVATION_MS >= call->sent_ms)
         return true; /* it may have waited for several in a row */
@@ -300,20 +379,37 @@ static bool is_expected(const struct ring *ring, const struct ring_call *call)
         return call->sent_ms < ring->calm_ms;
     if (call->rc == 0 || is_refusal(call->rc) || call->rc == PL_EUNSURE)
         return true;
-    if (call->is_repeated)
-        return false;
+    if (call->is_repeated) /* but a direct run is abandoned before its token is looked up */
+        return call->rc == PL_ECONFLICT && call->needs_worker;
     return (call->rc == PL_ECANCELLED && call->name == PL_OP_TRANSACT_WRITE) ||
            (call->rc == PL_EINUSE && call->name == PL_OP_UPDATE_PROGRESS) ||
            (call->rc == PL_ECONFLICT && (call->name == PL_OP_CALL || call->name == PL_OP_UPDATE_PROGRESS));
 }
 
-static void note_reads(struct ring_request *request, const struct ring_call *call)
+static void note_read(struct ring_request *request, struct ring_read read, const int16_t *versions)
 {
     for (int a = 0; a < RING_ACCOUNTS; a++)
-        if (call->name == PL_OP_QUERY ? a / RING_BRANCH_ACCOUNTS == call->account / RING_BRANCH_ACCOUNTS
-            : call->name == PL_OP_GET ? a == call->account
-                                      : request->reads[a] != RING_UNREAD)
+        if (read.is_range ? a / RING_BRANCH_ACCOUNTS == read.account / RING_BRANCH_ACCOUNTS
+                          : a == read.account)
+            request->reads[a] = versions[a];
+}
+
+static void note_reads(struct ring_request *request, const struct ring_call *call)
+{
+    if (is_read(call)) {
+        note_read(request, (struct ring_read){ call->account, call->name == PL_OP_QUERY }, call->versions);
+        return;
+    }
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (request->reads[a] != RING_UNREAD)
             request->reads[a] = call->versions[a];
+}
+
+/* If it was sent twice, its token may have given the reply, and the reads are then not those of the run that has committed. */
+static void note_direct_reads(struct ring_request *request, const struct ring_call *call)
+{
+    for (uint32_t i = 0; i < call->read_count && request->open_sends == 1; i++)
+        note_read(request, call->reads[i], call->versions);
 }
 
 /* Of the call that ends a request. */
@@ -322,7 +418,9 @@ static void note_outcome(struct ring *ring, const struct ring_call *call)
     struct ring_request *request = request_of(ring, call);
 
     request->open_sends -= call->rc != 0 && call->rc != PL_EUNSURE;
-    request->is_cancelled |= call->rc == PL_ECANCELLED;
+    if (call->rc == PL_ECANCELLED)
+        ring_history_cancel(ring, request, call->versions);
+    ring->events[RING_INTERRUPTIONS] += call->is_interrupted;
     ring->events[RING_CANCELLED] += call->rc == PL_ECANCELLED;
     ring->events[RING_EXPIRED_WAITS] += call->rc == PL_ECLOSED;
     ring->events[RING_RESERVATIONS] += call->rc == PL_ECONFLICT && call->history.reservation.term != 0;
@@ -335,6 +433,9 @@ static void note_outcome(struct ring *ring, const struct ring_call *call)
     ring_history_decide(ring, request);
     if (request->kind >= RING_TRANSACT_GET)
         note_reads(request, call);
+    if (call->is_direct)
+        note_direct_reads(request, call);
+    ring->events[RING_DIRECT_CALLS] += call->is_direct;
     ring->events[RING_ACCOUNT_READS] += request->kind >= RING_TRANSACT_GET;
     ring->events[RING_FUNCTIONS] += request->kind == RING_FUNCTION;
     ring->events[RING_STEPS] += request->kind == RING_STEP;
@@ -362,11 +463,20 @@ static void succeed(struct ring *ring, struct ring_teller *teller)
 static void meet_conflict(struct ring *ring, struct ring_teller *teller, const struct ring_call *call)
 {
     teller->call.history = call->history;
+    teller->call.is_direct = call->is_direct && !call->needs_worker && ring_chance(ring, 2) == 0;
+    teller->call.wait_ms = 0;
     if (ring->machines.now_ms < ring->calm_ms && ring_chance(ring, 8) == 0) {
         rest(ring, teller);
         return;
     }
     run_again(ring, teller);
+    send_later(ring, teller);
+}
+
+/* A server starts it again with the time that is left. */
+static void wait_again(struct ring *ring, struct ring_teller *teller)
+{
+    teller->call.wait_ms = teller->call.wait_ms / 2 + 1;
     send_later(ring, teller);
 }
 
@@ -405,6 +515,8 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
         succeed(ring, teller);
     else if (call->rc == PL_ECONFLICT)
         meet_conflict(ring, teller, call);
+    else if (call->is_interrupted)
+        wait_again(ring, teller);
     else if (call->rc == PL_EUNSURE)
         doubt(ring, teller);
     else if (is_refusal(call->rc))
@@ -418,13 +530,16 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
 /*
  * A reply waits for the resolves and for the index entries. That to a repeated token knows only the queues of its own group,
  * which may have moved. The logs are looked at only after the turn that has replied. The wait for entries can run out, and so can that
- * of a trigger. But a scan, which passes locks, must find all items of any other request that has succeeded.
+ * of a trigger. Nobody waits for a queue that a fault has stopped for that long.
+ * But a scan, which passes locks, must find all items of any other request that has succeeded.
  */
 static void check_acknowledged(struct ring *ring, uint16_t number)
 {
     const struct ring_request *request = &ring->history.requests[number];
-    bool is_early = ring->machines.now_ms < BEFORE_TIMEOUTS_MS;
-    bool awaits_entries = is_early && (request->open_sends == 1 || request->handoffs == ring->handoffs);
+    bool is_early = ring->machines.now_ms - request->begun_ms < BEFORE_TIMEOUTS_MS;
+    bool may_lag = ring->has_faults && ring->machines.now_ms >= BEFORE_TIMEOUTS_MS;
+    bool awaits_entries =
+        is_early && !may_lag && (request->open_sends == 1 || request->handoffs == ring->handoffs);
 
     for (uint16_t a = 0; a < RING_ACCOUNTS && (is_early || request->kind != RING_STEP); a++) {
         int16_t version;
@@ -452,37 +567,14 @@ static void act(struct ring *ring, struct ring_teller *teller)
         send_call(ring, teller);
 }
 
-/* Half a transaction lasts only moments, which reads at random times would seldom hit. */
-static void read_other_half(struct ring *ring, uint16_t number)
-{
-    const struct ring_request *written = &ring->history.requests[number];
-    struct ring_teller *teller = ring->tellers;
-    struct ring_request *read;
-    uint16_t a = 0;
-
-    while (a < RING_ACCOUNTS && (written->writes[a] == 0 || ring_history_version_of(ring, number, a) != 0))
-        a++;
-    while (teller < ring->tellers + RING_TELLERS && teller->call.request != 0)
-        teller++;
-    if (a == RING_ACCOUNTS || teller == ring->tellers + RING_TELLERS)
-        return;
-    read = ring_history_begin(ring, ring_chance(ring, 3) == 0 ? RING_GET : RING_QUERY);
-    if (read == NULL)
-        return;
-    clear(teller, read, a);
-    adopt(ring, teller, read);
-    teller->due_ms = 0;
-}
-
 void ring_tellers_pass_ms(struct ring *ring)
 {
-    if (ring->history.half_written != 0)
-        read_other_half(ring, ring->history.half_written);
-    ring->history.half_written = 0;
     for (struct ring_teller *teller = ring->tellers; teller < ring->tellers + RING_TELLERS; teller++) {
         if (teller->acknowledged != 0)
             check_acknowledged(ring, teller->acknowledged);
         teller->acknowledged = 0;
+        if (teller->call.request == 0 && teller >= ring->tellers + RING_BUSY_TELLERS)
+            continue;
         if (ring->schema.has_accounts && ring->machines.now_ms >= teller->due_ms)
             act(ring, teller);
     }

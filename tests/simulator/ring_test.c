@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
+#include "seed.h"
 
 #include "unit/support/scratch_tree.h"
 #include "unit/support/test.h"
@@ -9,9 +10,10 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [--archive | --coverage] [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive | --coverage | --uneven] [COUNT [FIRST_SEED]]
  *
  * With --archive every seed has an archiver, and otherwise some run a second time with one.
+ * With --uneven every seed has uneven speeds and tellers that interfere with each other.
  * --coverage also has many commits, and ends when pointers and own items have met each kind of fault. It fails if COUNT is too small.
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
  * PL_GROUPS=1 all do. Otherwise the seed decides. With PL_RING_ADDS set, each seed runs only in the variant with shared ADDs.
@@ -34,17 +36,13 @@ static bool is_covered(const uint64_t events[RING_EVENTS])
     return true;
 }
 
-static int run(int argc, char **argv, bool is_archived, bool must_cover)
+static int run(int argc, char **argv, enum ring_variant first_variant)
 {
     const char *asked = argc > 1 ? argv[1] : getenv("PL_RING_SEEDS");
     uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(5, COUNT);
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
     uint64_t events[RING_EVENTS] = { 0 };
-    bool only_adds = getenv("PL_RING_ADDS") != NULL;
-    enum ring_variant first_variant = must_cover    ? RING_MANY_COMMITS
-                                      : is_archived ? RING_WITH_ARCHIVE
-                                      : only_adds   ? RING_SHARED_ADDS
-                                                    : RING_PLAIN;
+    bool must_cover = first_variant == RING_MANY_COMMITS;
     char failure[512] = "";
     bool well;
 
@@ -54,6 +52,7 @@ static int run(int argc, char **argv, bool is_archived, bool must_cover)
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
     for (; seed - first < count && failure[0] == '\0' && !(must_cover && is_covered(events)); seed++) {
+        seed_announce(seed);
         ring_run(seed, first_variant, scratch(), events, failure);
         if (first_variant != RING_PLAIN || failure[0] != '\0')
             continue;
@@ -84,8 +83,12 @@ static int run(int argc, char **argv, bool is_archived, bool must_cover)
 
 int main(int argc, char **argv)
 {
-    bool must_cover = argc > 1 && strcmp(argv[1], "--coverage") == 0;
-    bool is_archived = must_cover || (argc > 1 && strcmp(argv[1], "--archive") == 0);
+    static const char *const flags[] = {
+        [RING_WITH_ARCHIVE] = "--archive", [RING_MANY_COMMITS] = "--coverage", [RING_UNEVEN] = "--uneven"
+    };
 
-    return run(argc - is_archived, argv + is_archived, is_archived, must_cover);
+    for (enum ring_variant variant = 0; argc > 1 && variant < sizeof flags / sizeof flags[0]; variant++)
+        if (flags[variant] != NULL && strcmp(argv[1], flags[variant]) == 0)
+            return run(argc - 1, argv + 1, variant);
+    return run(argc, argv, getenv("PL_RING_ADDS") != NULL ? RING_SHARED_ADDS : RING_PLAIN);
 }

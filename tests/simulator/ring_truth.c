@@ -523,7 +523,6 @@ void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role
     if (!role->whole || role->applied_entry <= group->entry)
         return;
     note_term(ring, group, role->term);
-    ring->history.is_at_leader = role->lead_term != 0;
     while (group->entry < role->applied_entry && !machines_failed(&ring->machines))
         note_entry(ring, replica, ++group->entry);
     group->members = pl_shard_members(replica->shard);

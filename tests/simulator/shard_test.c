@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "seed.h"
 #include "shards.h"
 
 #include "base/clock.h"
@@ -33,12 +34,14 @@ static const struct sum {
     }
     SUM("writes", writes),
     SUM("strong reads", reads),
+    SUM("eventual reads", eventual_reads),
     SUM("entries", entries),
     SUM("leads", leads),
     SUM("checkpoints", checkpoints),
     SUM("crashes", crashes),
     SUM("crashes of all", faults[SHARDS_BLACKOUT]),
     SUM("crashes at the start", short_starts),
+    SUM("restarts beside a slow leader", faults[SHARDS_RESTART]),
     SUM("torn writes", torn),
     SUM("nodes cut off", faults[SHARDS_CUT]),
     SUM("leaders cut off", faults[SHARDS_CUT_LEADER]),
@@ -68,6 +71,7 @@ static uint64_t totals[SUMS];
 static bool run_with(struct shards_options options, struct shards_outcome *outcome)
 {
     options.folder = scratch();
+    seed_announce(options.seed);
     shards_run(&options, outcome);
     for (int i = 0; i < SUMS; i++)
         totals[i] += *(const uint64_t *)((const char *)outcome + sums[i].offset);

@@ -18,7 +18,8 @@ enum {
     HEAL_MS = 4000,
     REST_MS = 10000,
     READ_MS = 1500,
-    GROW_MS = 1000
+    GROW_MS = 1000,
+    HANG_MS_MAX = 2400, /* of a sync: long enough for a leader to hand over */
 };
 
 #define NEW_YEAR_2026_MS INT64_C(1767225600000)
@@ -42,6 +43,7 @@ struct client {
     uint64_t value; /* of the register */
     bool unsure;    /* or one more */
     uint64_t count_least, count_most;
+    uint64_t shown_value, shown_count; /* the highest that any read has given, at any node */
     /* A read, of anybody's item, takes its snapshot, and looks at the lease later. */
     struct client *subject;
     uint64_t term, read, read_least;
@@ -179,7 +181,19 @@ static void delete_nothing(struct client *client, struct machine *machine)
 
 static uint64_t least_of(const struct client *client, bool counter)
 {
-    return counter ? client->count_least : client->value;
+    uint64_t acknowledged = counter ? client->count_least : client->value;
+    uint64_t shown = counter ? client->shown_count : client->shown_value;
+
+    return shown > acknowledged ? shown : acknowledged;
+}
+
+/* True if no reply has shown that value before. */
+static bool note_shown(struct client *subject, bool counter, uint64_t value)
+{
+    if (value <= least_of(subject, counter))
+        return false;
+    *(counter ? &subject->shown_count : &subject->shown_value) = value;
+    return true;
 }
 
 static uint64_t most_of(const struct client *client, bool counter)
@@ -257,6 +271,7 @@ static void end_read(struct client *client)
         FAIL(simulation_of(machine), "node %u answers a read that began before it led", machine->number);
     simulation_of(machine)->outcome->reads++;
     check_read(client, machine, counter);
+    note_shown(client->subject, counter, client->read);
     if (client->subject != client)
         return;
     if (counter) {
@@ -371,6 +386,28 @@ static void create_table(struct simulation *simulation)
     pl_shard_submit(machine->meta.shard, &simulation->create);
 }
 
+/* At any node. If it shows something new, the client at once asks those that believe to lead. */
+static void read_eventually(struct simulation *simulation, struct client *client)
+{
+    struct machine *machine = &simulation->machines.at[1 + chance(simulation, MACHINES)];
+    bool counter = chance(simulation, 2) == 0;
+
+    if (!machine_runs(machine) || machine->meta.percent < 100 || machine->meta.tables == NULL ||
+        pl_tables_find(machine->meta.tables, pl_str(table)) == NULL)
+        return;
+    client->subject = &simulation->clients[chance(simulation, CLIENTS)];
+    client->read_least = 0;
+    client->read = read_item(client, machine, client->subject, counter);
+    simulation->outcome->eventual_reads++;
+    check_read(client, machine, counter);
+    if (!note_shown(client->subject, counter, client->read))
+        return;
+    for (machine = simulation->machines.at + 1; machine <= simulation->machines.at + MACHINES; machine++)
+        if (client->doing == IDLE && machine_runs(machine) && machine->meta.led &&
+            machine->meta.tables != NULL)
+            begin_read(client, machine, client->subject, counter ? READING_COUNTER : READING_REGISTER);
+}
+
 static void act(struct client *client, struct machine *machine)
 {
     struct simulation *simulation = simulation_of(machine);
@@ -414,6 +451,8 @@ static void ask(struct simulation *simulation, struct client *client)
             end_read(client);
         return;
     }
+    if (client->doing == IDLE && !simulation->resting && chance(simulation, 4) == 0)
+        read_eventually(simulation, client);
     machine = client->doing == IDLE && !simulation->resting ? choose_machine(simulation, client) : NULL;
     if (machine == NULL || machine->meta.tables == NULL)
         return;
@@ -434,6 +473,7 @@ static void draw_faults(struct simulation *simulation)
         [SHARDS_FULL_DISK] = 30,    [SHARDS_HAND_OVER] = 60,    [SHARDS_MEMBERS] = 60,
         [SHARDS_CUT_COPY] = 500,    [SHARDS_CRASH_COPY] = 500,  [SHARDS_LOSE_DISK] = 60,
         [SHARDS_LEADER_COPY] = 500, [SHARDS_FAILING_DISK] = 30, [SHARDS_CORRUPTION] = 300,
+        [SHARDS_RESTART] = 1000,
     };
     struct machines *machines = &simulation->machines;
     uint64_t density = 1 + chance(simulation, 10);
@@ -446,10 +486,13 @@ static void draw_faults(struct simulation *simulation)
     machines->late = DRAW(100);
     machines->delay_ms = DRAW(30);
 #undef DRAW
-    machines->slow_sync_ms = 100 + (uint32_t)chance(simulation, 900);
+    machines->slow_sync_ms =
+        100 + (uint32_t)chance(simulation, chance(simulation, 4) == 0 ? HANG_MS_MAX : 900);
     machines->crashes_at_start = simulation->density[SHARDS_CRASH] > 0;
     simulation->down_ms = 1 + (uint32_t)chance(simulation, 400);
     simulation->think_ms = (uint32_t)chance(simulation, 40);
+    if (chance(simulation, 2) == 0)
+        machines_draw_speeds(machines, MACHINES_SLOW_DISKS);
 }
 
 static bool lists(const uint16_t *nodes, uint8_t count, uint16_t node)
@@ -530,6 +573,18 @@ static void crash(struct machine *machine)
     machine_crash(machine);
 }
 
+/* At its start a follower applies what its journal calls committed, which the leader may not even have stored. */
+static void restart_follower(struct machine *leader)
+{
+    struct machine *follower =
+        &leader->all->at[(leader->place + machines_chance(leader->all, MACHINES - 1)) % MACHINES + 1];
+
+    if (follower->meta.shard == NULL)
+        return;
+    crash(follower);
+    machine_start(follower);
+}
+
 static void strike(struct machine *machine)
 {
     struct simulation *simulation = simulation_of(machine);
@@ -552,6 +607,8 @@ static void strike(struct machine *machine)
         machine->failing_until_ms = now_ms + chance(simulation, 1500);
     if (machine_runs(machine))
         disturb_leader(machine);
+    if (replica_leads_slowly(&machine->meta) && strikes(simulation, SHARDS_RESTART))
+        restart_follower(machine);
     if (strikes(simulation, SHARDS_CRASH))
         crash(machine);
 }

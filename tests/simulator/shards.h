@@ -10,7 +10,8 @@
  * write. A seed decides everything, also which faults there are and how dense they are.
  *
  *     each millisecond    messages arrive ─▸ disks finish ─▸ ticks, turns ─▸ faults come and go ─▸ clients ask
- *     always              equal states at equal entries; a reply is what one order of all writes explains
+ *     always              equal states at equal entries; a reply is what one order of all writes explains;
+ *                         a consistent read has all that any node has shown before it
  *     in the end          all faults are healed, writes must succeed within four seconds of an election, and all states agree
  */
 struct shards_options {
@@ -39,11 +40,12 @@ enum shards_fault {
     SHARDS_LEADER_COPY,  /* while a node copies, the leader crashes, is cut off or hands over */
     SHARDS_FAILING_DISK, /* no journal segment can be created for a while */
     SHARDS_CORRUPTION,   /* the leader reads flipped bits from its journal; healing does not end it */
+    SHARDS_RESTART,      /* of a follower, at once, while its leader waits for a slow disk */
     SHARDS_FAULTS,
 };
 
 struct shards_outcome {
-    uint64_t writes, reads, unsure, entries, leads, crashes, checkpoints;
+    uint64_t writes, reads, eventual_reads, unsure, entries, leads, crashes, checkpoints;
     uint64_t copies, pages, resumed_copies, leads_in_copies, dropped, lost_disks, rebuilds;
     uint64_t faults[SHARDS_FAULTS];
     uint64_t short_starts,
