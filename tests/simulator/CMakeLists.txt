@@ -78,8 +78,8 @@ pl_test(simulator/ring_uneven ring_simulator --uneven)
 pl_test(simulator/ring_coverage ring_simulator --coverage 300 1)
 
 # Errors in what clients are shown, which need uneven speeds or clients that react.
-foreach(name follower_told_early follower_starts_ahead reader_releases_early query_misses_write_lock keyless_write_unseen
-             start_forgets_writes start_reads_at_once reading_call_unvalidated parked_call_sleeps)
+foreach(name follower_told_early reader_releases_early query_misses_write_lock keyless_write_unseen start_forgets_writes
+             start_reads_at_once reading_call_unvalidated parked_call_sleeps)
   pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
   pl_must_fail(${name} ${name} --uneven 2000 1)
 endforeach()
@@ -117,6 +117,7 @@ pl_shard_simulator_mutant(vote_trimmed)
 pl_shard_simulator_mutant(cut_is_undone)
 pl_shard_simulator_mutant(reply_without_lease)
 pl_shard_simulator_mutant(lease_without_epoch)
+pl_shard_simulator_mutant(follower_starts_ahead)
 
 pl_wrapping_program(shards_late_counts shard_simulator mutant.c PL_MUTANT_LATE_COUNTS pl_shard_complete_copy pl_shard_take_copy)
 pl_must_fail(shards_late_counts shards_late_counts 1000 1)

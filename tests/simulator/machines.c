@@ -764,8 +764,10 @@ static bool collect_task(void *state, enum pl_disk_task task)
 
 bool replica_leads_slowly(const struct replica *replica)
 {
-    return replica->led && replica->round.tasks[PL_DISK_SYNC].is_busy &&
-           monotonic_ns(replica->machine) / MS >= replica->round.sync_ms + SLOW_SYNC_MS;
+    bool has_slow_sync = replica->round.tasks[PL_DISK_SYNC].is_busy &&
+                         monotonic_ns(replica->machine) / MS >= replica->round.sync_ms + SLOW_SYNC_MS;
+
+    return replica->led && (has_slow_sync || replica->resumes_ms != 0);
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------- */

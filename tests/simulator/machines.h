@@ -184,7 +184,7 @@ bool machine_runs(const struct machine *machine);
 
 bool replica_has_lease(const struct replica *replica);
 
-/** It leads, and has been waiting for a sync for so long that its followers are probably ahead of its disk. */
+/** It leads, and waits for a slow sync or stalls. So its followers may have stored more than it has applied. */
 bool replica_leads_slowly(const struct replica *replica);
 
 /** As pl_driver_learn_commit(). */

@@ -337,7 +337,7 @@ static void restart(struct run *run, struct ring_node *node)
     run->ring.events[RING_AIMED_RESTARTS]++;
 }
 
-/* A follower's journal may call committed what its leader has not even stored. */
+/* A follower's journal may call committed what its leader has not applied. */
 static void restart_follower(struct run *run)
 {
     uint16_t group = any_group(run);

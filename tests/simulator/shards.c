@@ -573,7 +573,7 @@ static void crash(struct machine *machine)
     machine_crash(machine);
 }
 
-/* At its start a follower applies what its journal calls committed, which the leader may not even have stored. */
+/* At its start a follower applies what its journal calls committed, which the leader may not have applied. */
 static void restart_follower(struct machine *leader)
 {
     struct machine *follower =

@@ -40,7 +40,7 @@ enum shards_fault {
     SHARDS_LEADER_COPY,  /* while a node copies, the leader crashes, is cut off or hands over */
     SHARDS_FAILING_DISK, /* no journal segment can be created for a while */
     SHARDS_CORRUPTION,   /* the leader reads flipped bits from its journal; healing does not end it */
-    SHARDS_RESTART,      /* of a follower, at once, while its leader waits for a slow disk */
+    SHARDS_RESTART,      /* of a follower, at once, while its leader waits for a slow disk or stalls */
     SHARDS_FAULTS,
 };
 
