@@ -19,6 +19,9 @@
  * Each step is complete before the next begins. Otherwise an item that a scan has read could overwrite a newer version whose
  * record is already consumed.
  *
+ * A follower of Perilune 0.5.0 or older can show a record before its leader has applied the write. A consistent get would then
+ * lack it, and a record with only keys cannot prove that. So such keys are read in transactions, which wait for writes in flight.
+ *
  * A record is skipped only if it was read before the scan began, so a wrong clock cannot hide a change. Only --no-scan must
  * trust the records' times.
  *
@@ -171,7 +174,9 @@ struct pl_copy_table {
     uint64_t doubted_ms;                        /* monotonic: when `in_doubt` last grew */
     uint64_t next_listing_ms, next_indexing_ms; /* monotonic */
     bool is_stream_disabled, has_skipped_records, is_adding_index;
-    int64_t lag_ms;               /* of the last round */
+    bool
+        reads_in_transactions; /* the records whose keys are being copied may be ahead of the source's leader */
+    int64_t lag_ms;            /* of the last round */
     int64_t copying_since_ms;     /* the time of the oldest record whose key is being copied; 0: none */
     struct pl_copy_rows suspects; /* keys that have differed once, and will be read again */
     uint64_t unsettled_count;     /* items that kept changing on both sides */

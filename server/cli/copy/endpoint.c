@@ -189,6 +189,9 @@ static int classify(const struct pl_copy_client *client, struct pl_bytes type)
     if (pl_aws_reply_is_throttled(&client->http) ||
         (client->endpoint->is_for_streams && pl_bytes_equal(type, pl_str("LimitExceededException"))))
         return PL_ETHROUGHPUT;
+    if (strcmp(client->operation, "TransactGetItems") == 0 &&
+        pl_bytes_equal(type, pl_str("TransactionCanceledException")))
+        return PL_ELIMIT; /* it was throttled, or met another transaction */
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
         if (pl_bytes_equal(type, pl_str(errors[i].type)))
             return errors[i].rc;

@@ -205,6 +205,7 @@ struct page {
     struct pl_copy_anchor last;
     size_t bytes;
     bool has_skipped_records;
+    bool may_be_unapplied; /* a consistent get may lack the writes of its records */
 };
 
 struct reading {
@@ -318,6 +319,13 @@ static int read_record(const struct pl_copy_table *table, struct page *page, str
     return pl_copy_rows_add(&page->keys, &row);
 }
 
+/* Perilune numbers its shards from 0, where DynamoDB has a time. Unlike a header, that passes through every proxy. */
+static bool is_of_perilune(const struct pl_copy_shard *shard)
+{
+    return pl_bytes_has_prefix(pl_str(shard->id), pl_str("shardId-000000000000000")) &&
+           strlen(shard->id) == strlen("shardId-00000000000000000000-00000000");
+}
+
 /* Only a missing NextShardIterator ends a shard. That last page can have records, and an empty page proves nothing. */
 static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
 {
@@ -345,6 +353,8 @@ static int read_shard(void *state, size_t index, struct pl_copy_worker *worker, 
     page->bytes = records.len;
     while (rc == 0 && pl_json_element_take(&records, &record))
         rc = read_record(reading->table, page, record, client, why);
+    page->may_be_unapplied = page->keys.count > 0 && is_of_perilune(shard) &&
+                             pl_copy_client_member(client, "PeriluneApplied").len == 0;
     if (page->oldest_ms == 0 && !shard->is_closed)
         shard->may_be_trimmed = false;
     pl_buf_append_bytes(&shard->iterator, pl_copy_client_member(client, "NextShardIterator"));
@@ -447,7 +457,12 @@ static int refresh_pages(struct reading *reading, struct pl_reason *why)
     for (size_t i = 1; i < reading->count; i++)
         for (size_t at = 0; at < reading->pages[i].keys.count && rc == 0; at++)
             rc = pl_copy_rows_add(keys, &reading->pages[i].keys.all[at]);
-    return rc != 0 ? rc : refresh_distinct(reading->table, keys, why);
+    for (size_t i = 0; i < reading->count; i++)
+        reading->table->reads_in_transactions |= reading->pages[i].may_be_unapplied;
+    if (rc == 0)
+        rc = refresh_distinct(reading->table, keys, why);
+    reading->table->reads_in_transactions = false;
+    return rc;
 }
 
 int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason *why)

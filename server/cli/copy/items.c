@@ -225,7 +225,7 @@ bool pl_copy_items_are_scanned(const struct pl_copy_table *table)
     return true;
 }
 
-/* ---- BatchGetItem ----------------------------------------------------------------------------------- */
+/* ---- BatchGetItem and TransactGetItems -------------------------------------------------------------- */
 
 /* A response has its items in any order. */
 static int assign_item(const struct batches *batch, struct pl_bytes item, struct pl_copy_worker *worker,
@@ -309,12 +309,66 @@ static int get_rows(struct batches batch, struct pl_copy_worker *worker, struct 
                           worker, why);
 }
 
+static void write_transaction(const struct batches *batch, struct pl_buf *out)
+{
+    pl_buf_append_bytes(out, pl_str("{\"TransactItems\":["));
+    for (size_t i = 0; i < batch->count; i++) {
+        batch->rows[i].items[batch->side] = pl_str("");
+        pl_buf_append_format(out, "%s{\"Get\":{\"TableName\":\"%s\",\"Key\":%.*s}}", i > 0 ? "," : "",
+                             batch->table->sides[batch->side].name, (int)batch->rows[i].key.len,
+                             batch->rows[i].key.data);
+    }
+    pl_buf_append_bytes(out, pl_str("]}"));
+}
+
+/* An absent item gets deleted, so each key must have its response. */
+static int read_transaction(const struct batches *batch, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct pl_copy_client *client = &worker->clients[batch->side];
+    struct pl_bytes responses = pl_copy_client_member(client, "Responses"), response;
+    size_t count = 0;
+    int rc = 0;
+
+    if (!pl_bytes_has_prefix(responses, pl_str("[")))
+        return pl_copy_client_malformed(client, "Responses", why);
+    for (; rc == 0 && pl_json_element_take(&responses, &response); count++) {
+        struct pl_bytes item = pl_json_member_find(response, "Item", &client->arena);
+
+        rc = item.len > 0 ? assign_item(batch, item, worker, why) : 0;
+    }
+    return rc == 0 && count != batch->count ? pl_copy_client_malformed(client, "Responses", why) : rc;
+}
+
+/* A transaction may have only 4 MB of items, so one that is refused is halved. */
+static int get_in_transaction(struct batches batch, struct pl_copy_worker *worker, struct pl_reason *why)
+{
+    struct pl_copy_client *client = &worker->clients[batch.side];
+    struct pl_reason failure = { { 0 } };
+    size_t half = batch.count / 2;
+    int rc;
+
+    write_transaction(&batch, &client->request);
+    rc = pl_copy_client_call(client, "TransactGetItems", &failure);
+    if (rc == 0)
+        return read_transaction(&batch, worker, why);
+    if (rc != PL_EREJECTED || batch.count == 1)
+        return pl_reason_set(why, rc, "cannot confirm the newest version of the item %.*s%s: %s",
+                             (int)batch.rows->key.len, batch.rows->key.data,
+                             batch.count > 1 ? ", and of others" : "", pl_reason_text(&failure, rc));
+    rc = get_in_transaction((struct batches){ batch.table, batch.side, batch.rows, half }, worker, why);
+    batch.rows += half;
+    batch.count -= half;
+    return rc != 0 ? rc : get_in_transaction(batch, worker, why);
+}
+
 static int get_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
 {
     struct batches batch = *(const struct batches *)state;
 
     batch.rows += index * GETS_MAX;
     batch.count = MIN(batch.count - index * GETS_MAX, GETS_MAX);
+    if (batch.side == PL_COPY_SOURCE && batch.table->reads_in_transactions)
+        return get_in_transaction(batch, worker, why);
     return get_rows(batch, worker, why);
 }
 

@@ -171,6 +171,17 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
     return 0;
 }
 
+static void note_older_peers(struct pl_neighbours *neighbours, const struct pl_peer_status *links,
+                             uint32_t count)
+{
+    bool keep_order = true;
+
+    for (const struct pl_peer_status *link = links; link < links + count; link++)
+        if (link->connected && pl_gate_find_unsupported(&link->hello, PL_FEATURE_DEFINITIONS_5) != NULL)
+            keep_order = false;
+    atomic_store(&pl_node_role(neighbours->node)->peers_keep_order, keep_order);
+}
+
 bool pl_neighbours_have_runs(struct pl_neighbours *neighbours)
 {
     bool have_runs = false;
@@ -845,6 +856,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     if (neighbours->gossip.lacks_ring && roster.standing.leads)
         leave_lead_to_informed(neighbours, &roster);
     pl_gate_drop_excluded(neighbours, &roster, links, count);
+    note_older_peers(neighbours, links, count);
     atomic_store(&neighbours->any_node_may_stop, pl_groups_check_all(&roster, NULL) == 0);
     show_missing(neighbours, &roster);
     log_part(neighbours, &roster);

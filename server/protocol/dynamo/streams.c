@@ -561,7 +561,10 @@ static int finish_get(struct pl_dynamo_request *request)
         pl_buf_append_bytes(&request->body, pl_str("]}"));
         return 0;
     }
-    pl_buf_append_bytes(&request->body, pl_str("],\"NextShardIterator\":\""));
+    pl_buf_append_byte(&request->body, ']');
+    if (request->op.reply.count > 0 && request->context->keeps_order)
+        pl_buf_append_bytes(&request->body, pl_str(",\"PeriluneApplied\":true")); /* for `perilune copy` */
+    pl_buf_append_bytes(&request->body, pl_str(",\"NextShardIterator\":\""));
     pl_dynamo_iterator_write(&request->body, request->context, request->op.plan.table,
                              request->op.asked.records.partition, request->op.reply.position);
     pl_buf_append_bytes(&request->body, pl_str("\"}"));
