@@ -13,7 +13,10 @@
     X(ALONE, "cut off")                                                                                      \
     X(MUTE, "not heard")                                                                                     \
     X(DEAF, "hearing nothing")                                                                               \
-    X(PARTED, "cut off from one")
+    X(PARTED, "cut off from one")                                                                            \
+    X(SLOW_DISK, "slow to sync")                                                                             \
+    X(SLOW_GROUP, "slow in some groups")                                                                     \
+    X(STALLED, "stalling")
 
 enum fault {
 #define FAULT_ENTRY(name, word) FAULT_##name,

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 /*
- * Clients on each of three real nodes share a few items. The nodes are killed, stopped, paused, cut off from each other, given
- * the lead and wrong clocks: whatever the clients are told has an order that explains it, and has none with a falsehood in it.
+ * Clients on each of three real nodes share a few items. The nodes are killed, stopped, paused, cut off from each other, slowed
+ * down, given the lead and wrong clocks: whatever the clients are told has an order that explains it, and has none with a falsehood in it.
  * Beside the transactions, the banks keep their sums.
  *
  *     histories_test PERILUNE SURROUNDINGS [items | transactions] [refuses]

@@ -19,14 +19,14 @@
  *
  *     moves_test PERILUNE SURROUNDINGS [kills]
  *
- * A round counts only if the move that its fault has met takes effect afterwards. In the first nine, each of the three leaders
- * is killed, paused and cut off. Later rounds add the other faults, faults of two nodes at once, cancelled moves, and
+ * A round counts only if the move that its fault has met takes effect afterwards. In the first 18, each of the three leaders
+ * is killed, paused, cut off, and slowed down in three ways. Later rounds add the other faults, faults of two nodes at once, cancelled moves, and
  * groups that are founded and dissolved. With `kills`, PL_ROUNDS counts kills of such leaders, whatever becomes of the moves.
  * PL_ROUNDS and PL_SEED make it longer and other; PL_KEEP keeps the data of a run that failed.
  */
 enum {
     NODES = 5, /* so each node lacks a replica of some groups */
-    TAME_ROUNDS = 9,
+    TAME_ROUNDS = 18,
     MOVES_IN_ROUND = 3, /* at least, on average */
     TRIES_MAX = 20,     /* of one round */
     FAULT_MS_MIN = 300,
@@ -44,8 +44,9 @@ enum {
 enum victim { VICTIM_SOURCE, VICTIM_TARGET, VICTIM_META, VICTIM_TOTAL };
 
 static const char *const victim_words[] = { "source", "target", "meta group" };
-static const enum fault faults[] = { FAULT_KILLED, FAULT_PAUSED, FAULT_ALONE, FAULT_STOPPED,
-                                     FAULT_MUTE,   FAULT_DEAF,   FAULT_PARTED };
+static const enum fault faults[] = { FAULT_KILLED,     FAULT_PAUSED,  FAULT_ALONE,   FAULT_SLOW_DISK,
+                                     FAULT_SLOW_GROUP, FAULT_STALLED, FAULT_STOPPED, FAULT_MUTE,
+                                     FAULT_DEAF,       FAULT_PARTED };
 enum { FAULTS = sizeof faults / sizeof faults[0] };
 
 /* Pages are paced, so that a move lasts long enough to be met. */

@@ -6,9 +6,12 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
@@ -51,7 +54,26 @@ __attribute__((constructor)) static void look_around(void)
     *(void **)&ask_by_file = dlsym(RTLD_NEXT, "fstatvfs");
 }
 
-int clock_gettime(clockid_t clock, struct timespec *out)
+/* A thread reads the clock in all parts of its work, so that is where it loses its processor. */
+static void stall_now_and_then(uint32_t stall_us)
+{
+    enum { STALL_ONE_IN = 16 };
+    static _Thread_local uint64_t next_us;
+    struct timespec now;
+    char name[16] = "";
+    uint64_t now_us;
+
+    if (read_clock(CLOCK_MONOTONIC, &now) != 0)
+        return;
+    now_us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    if (now_us < next_us || now_us % STALL_ONE_IN != 0)
+        return;
+    next_us = now_us + 2 * (uint64_t)stall_us;
+    if (prctl(PR_GET_NAME, name) == 0 && (strcmp(name, "pl-shard") == 0 || strcmp(name, "pl-io") == 0))
+        usleep(stall_us);
+}
+
+static int read_shifted_clock(clockid_t clock, struct timespec *out)
 {
     int rc = read_clock != NULL ? read_clock(clock, out) : (int)syscall(SYS_clock_gettime, clock, out);
     int64_t ahead_ms = clock == CLOCK_REALTIME && around != NULL ? atomic_load(&around->clock_ahead_ms) : 0;
@@ -61,6 +83,17 @@ int clock_gettime(clockid_t clock, struct timespec *out)
         out->tv_sec += atomic_load(&around->suspended_s);
     out->tv_sec += ahead_ms / 1000 - 1 + ns / 1000000000;
     out->tv_nsec = ns % 1000000000;
+    return rc;
+}
+
+/* The stall comes after the reading, so that the caller acts on an old time. */
+int clock_gettime(clockid_t clock, struct timespec *out)
+{
+    uint32_t stall_us = read_clock != NULL ? atomic_load(&around->stall_us) : 0;
+    int rc = read_shifted_clock(clock, out);
+
+    if (stall_us != 0)
+        stall_now_and_then(stall_us);
     return rc;
 }
 
@@ -130,12 +163,23 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
     return note_written(syscall(SYS_writev, fd, parts, count));
 }
 
+static bool is_of_slow_group(int fd)
+{
+    uint32_t groups = atomic_load(&around->slow_groups);
+    char link[32], path[512] = "";
+    const char *journal;
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    journal = groups != 0 && readlink(link, path, sizeof path - 1) > 0 ? strstr(path, "/journal/") : NULL;
+    return journal != NULL && (groups >> strtoul(journal + strlen("/journal/"), NULL, 10) % 32 & 1) != 0;
+}
+
 static int sync_slowly(long call, int fd)
 {
     uint32_t bytes_per_us = atomic_load(&around->disk_mb_per_second);
 
     await_disk();
-    usleep(atomic_load(&around->sync_us) +
+    usleep(atomic_load(&around->sync_us) + (is_of_slow_group(fd) ? atomic_load(&around->group_sync_us) : 0) +
            (useconds_t)(bytes_per_us == 0 ? 0 : unsynced_bytes / bytes_per_us));
     unsynced_bytes = 0;
     forced_draws_left = 0;

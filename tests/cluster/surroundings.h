@@ -7,7 +7,7 @@
 
 /**
  * What a real server takes for the world: a library that is preloaded into it (surroundings.c) moves its wall clock, gives its
- * disk a speed, and leads its connections to other nodes through cables of the test. Server and test share this, in the file that
+ * disk a speed, stalls its threads, and leads its connections to other nodes through cables of the test. Server and test share this, in the file that
  * PL_SURROUNDINGS names. Zeroes change nothing. tests/disturbed/surrounded.mjs has the same layout.
  */
 enum { SURROUNDINGS_DETOURS = 4 };
@@ -21,10 +21,14 @@ struct surroundings {
     struct detour {
         uint16_t from, to;
     } detours[SURROUNDINGS_DETOURS];
-    _Atomic uint32_t disk_full;   /* it reports no free space. Writes still succeed */
-    uint16_t drawn_number;        /* by a node that joins, the first time. Set before the start. */
-    uint16_t core_count;          /* on which it believes that it may run. Set before the start. */
-    _Atomic uint32_t suspended_s; /* added to the wall clock and the boot clock */
+    _Atomic uint32_t disk_full;     /* it reports no free space. Writes still succeed */
+    uint16_t drawn_number;          /* by a node that joins, the first time. Set before the start. */
+    uint16_t core_count;            /* on which it believes that it may run. Set before the start. */
+    _Atomic uint32_t suspended_s;   /* added to the wall clock and the boot clock */
+    _Atomic uint32_t slow_groups;   /* bit N % 32 stands for group N */
+    _Atomic uint32_t group_sync_us; /* each sync of their journals takes so much longer */
+    _Atomic uint32_t
+        stall_us; /* each shard and I/O thread stops for so long at random points, for up to half of its time */
 };
 
 #endif

@@ -33,9 +33,10 @@ struct action {
     bool guarded;
     int32_t guard; /* the call is done only if the item is this */
     bool saw_known, made_known;
-    int32_t saw;  /* the item before */
-    int32_t made; /* the item after, when the call was done */
-    bool refused; /* of a refused call: this guard did not hold */
+    int32_t saw;      /* the item before */
+    int32_t made;     /* the item after, when the call was done */
+    bool is_eventual; /* a GET that may show any earlier moment. Its call begins with the history */
+    bool refused;     /* of a refused call: this guard did not hold */
 };
 
 enum outcome {

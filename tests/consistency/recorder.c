@@ -8,8 +8,9 @@
 
 enum {
     CALLS_MAX = HISTORY_CALLS_MAX / HISTORY_CLIENTS_MAX,
-    LOOK_ONE_IN = 12, /* requests: all items at once */
-    TOKEN_ONE_IN = 2, /* transactions that write */
+    LOOK_ONE_IN = 12,  /* requests: all items at once */
+    GLANCE_ONE_IN = 6, /* the other requests: an eventual get, and at once a consistent one */
+    TOKEN_ONE_IN = 2,  /* transactions that write */
 };
 
 struct recorder_client {
@@ -163,23 +164,43 @@ static enum wire_told ask_until_told(struct recorder_client *client, struct call
     return WIRE_CUT_OFF;
 }
 
-static bool make_call(struct recorder_client *client)
+static bool record_call(struct recorder_client *client, struct call call)
 {
     char line[WIRE_LINE_BYTES];
-    enum wire_told told;
-    struct call call;
+    enum wire_told told = ask_until_told(client, &call, line);
 
-    plan_next(client, &call);
-    told = ask_until_told(client, &call, line);
     if (told == WIRE_CUT_OFF)
         return cut_off(client, &call);
     if (told == WIRE_STRANGE) {
         recorder_break(client->recorder, line);
         return false;
     }
-    share(client, &call);
+    if (call.actions[0].is_eventual)
+        call.begun = 0;
+    else
+        share(client, &call);
     client->calls[client->count++] = call;
     return true;
+}
+
+/* What an eventual get has shown has happened by its end, so the consistent get after it must not be older. */
+static bool make_calls(struct recorder_client *client)
+{
+    struct call call;
+
+    plan_next(client, &call);
+    if (test_random(&client->random) % GLANCE_ONE_IN != 0)
+        return record_call(client, call);
+    call = (struct call){ .client = client->number,
+                          .action_count = 1,
+                          .actions = { { .kind = ACTION_GET,
+                                         .key = call.actions[0].key,
+                                         .saw_known = true,
+                                         .is_eventual = true } } };
+    if (!record_call(client, call))
+        return false;
+    call.actions[0].is_eventual = false;
+    return record_call(client, call);
 }
 
 /* As ask_once(). */
@@ -203,10 +224,15 @@ static enum wire_told ask_for_all(struct recorder_client *client, struct call *c
     return told;
 }
 
-/* All items in one request: as many reads, each for itself, within the same time. */
+/*
+ * All items in one request. A batch is as many reads within the same time. A query has one moment, but only histories with
+ * transactions are searched for all keys at once.
+ */
 static bool look_around(struct recorder_client *client)
 {
-    struct call call = { .client = client->number, .action_count = 1 };
+    const struct plan *plan = &client->recorder->plan;
+    bool is_atomic = client->recorder->place.together && plan->transactions;
+    struct call call = { .client = client->number };
     char line[WIRE_LINE_BYTES];
     struct items items;
     enum wire_told told = ask_for_all(client, &call, &items, line);
@@ -218,10 +244,13 @@ static bool look_around(struct recorder_client *client)
         recorder_break(client->recorder, line);
         return false;
     }
-    for (uint8_t key = 0; key < client->recorder->plan.key_count; key++) {
-        call.actions[0] =
+    for (uint8_t key = 0; key < plan->key_count; key++) {
+        call.actions[call.action_count++] =
             (struct action){ .kind = ACTION_GET, .key = key, .saw_known = true, .saw = items.values[key] };
+        if (is_atomic && key + 1 < plan->key_count)
+            continue;
         client->calls[client->count++] = call;
+        call.action_count = 0;
     }
     return true;
 }
@@ -238,7 +267,7 @@ static void *act(void *arg)
     bool goes_on = true;
 
     for (; goes_on && client->count < client->wanted; rest(client))
-        goes_on = test_random(&client->random) % LOOK_ONE_IN == 0 ? look_around(client) : make_call(client);
+        goes_on = test_random(&client->random) % LOOK_ONE_IN == 0 ? look_around(client) : make_calls(client);
     return NULL;
 }
 

@@ -89,7 +89,7 @@ static void say_single(struct text *text, const struct wire_place *place, const 
             say(text, " ELSE ALL_OLD");
     }
     if (action->kind == ACTION_GET)
-        say(text, " CONSISTENT");
+        say(text, "%s", action->is_eventual ? "" : " CONSISTENT");
     else if (action->saw_known)
         say(text, " RETURN ALL_OLD");
     else if (action->made_known)

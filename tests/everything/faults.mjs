@@ -39,9 +39,11 @@ async function cut({ world, random, say, hold }, pairs) {
     world.setLink(b, a, here);
   });
   say(`${pairs.map(([a, b]) => `${a.name}-${b.name}`).join(" ")}: ${kind}`);
+  world.cutUntilMs = Infinity;
   set(forth, back);
   await hold();
   set("up", "up");
+  world.cutUntilMs = Date.now();
 }
 
 /** Each stall is long enough for an election, and too short for the node to count as missing. @param {Scene} scene */
@@ -65,6 +67,15 @@ async function troubleDisk({ world, random, nodes, say, hold }, member) {
   world.surround(machine, member, 1);
   await hold();
   world.surround(machine, member, 0);
+}
+
+/** @param {Scene} scene @param {Machine[]} machines @param {"syncUs" | "groupSyncUs" | "stallUs"} member @param {string} what */
+async function slowDown({ world, random, say, hold }, machines, member, what) {
+  const ms = 10 + Math.round(random() * 140);
+  say(`${what} by ${ms} ms`);
+  for (const machine of machines) world.surround(machine, member, ms * 1000);
+  await hold();
+  for (const machine of machines) world.surround(machine, member, 0);
 }
 
 /** @param {Scene} scene @param {"SIGKILL" | "SIGTERM"} signal */
@@ -114,6 +125,13 @@ export const FAULTS = {
   }],
   "full disk": [7, (scene) => troubleDisk(scene, "diskFull")],
   "hung disk": [8, (scene) => troubleDisk(scene, "diskHangs")],
+  "slow disk": [8, (scene) => slowDown(scene, [scene.nodes[0]], "syncUs", scene.nodes[0].name)],
+  "slow group": [6, async (scene) => {
+    const { group } = pick((await scene.operator.ring()).groups, scene.random);
+    for (const node of scene.nodes) scene.world.surround(node, "slowGroups", 2 ** (Number(group.slice(1)) % 32));
+    await slowDown(scene, scene.nodes, "groupSyncUs", group);
+  }],
+  "stalled thread": [6, (scene) => slowDown(scene, [scene.nodes[0]], "stallUs", scene.nodes[0].name)],
   "lost disk": [1, async (scene) => {
     const { operator, nodes: [node], say } = scene;
     say(node.name);

@@ -30,7 +30,7 @@ export class Load {
       seats: new Seats(world),
       hooks: new Hooks(world),
       searches: new Searches(world, items),
-      stream: new Stream(world),
+      stream: new Stream(world, items),
       waits: new Waits(world),
       commands: new Commands(world, { Items: items, Shared: us, Accounts: bank }, [us, eu]),
       archive: new Archive(world, { Items: items, Shared: us, Accounts: bank }),

@@ -37,6 +37,8 @@ export class World {
   #turn = Promise.resolve();
   /** When a clock was last wrong. */
   wrongClockMs = 0;
+  /** When a link was last cut. */
+  cutUntilMs = 0;
 
   /** @param {string} folder @param {(error: Error) => void} fail is told of a process that ends by itself */
   constructor(folder, fail) {

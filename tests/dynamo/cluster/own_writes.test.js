@@ -129,7 +129,7 @@ class Checker {
   }
 
   async #check(name, how) {
-    const { at, at: { process: life } } = this, c = this.#client;
+    const { at } = this, c = this.#client;
     const items = ["a", "b"].map((letter) => ({ P: `${letter}${this.#key}`, S: 0, V: ++serial, G: `g${serial}` }));
     const item = WRITES[how].length > 3 ? pick(items) : items[0];
     const write = (where) => {
@@ -138,7 +138,7 @@ class Checker {
     };
     try {
       const isSeen = await CHECKS[name]({ c, at, item, write, elsewhere: pick(this.origin.running()) });
-      if (!isSeen && at.process === life) this.misses.push(`${name} at ${at.name} misses ${how} of ${json(item)}`); // a restart ends the promise
+      if (!isSeen) this.misses.push(`${name} at ${at.name} misses ${how} of ${json(item)}`);
       this.done.add(name);
     } catch (error) {
       if (!INTERRUPTED.test(error.message)) this.misses.push(`${name} at ${at.name} fails: ${error.message}`);
@@ -208,5 +208,21 @@ for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMEN
     }
     const mayIndexLag = groups && checkers.some(({ slowestWriteMs }) => slowestWriteMs > 0.9 * INDEX_WAIT_MS);
     assert.deepEqual(checkers.flatMap(({ misses }) => misses).filter((miss) => !(mayIndexLag && /global index.* misses/.test(miss))).slice(0, 10), []);
+  });
+
+  it("finds no state before its write when its node has crashed and started again", async () => {
+    const leader = await origin.leader(), c = new Client();
+    for (const at of process.env.PL_QUICK ? [leader] : origin.nodes) {
+      await origin.untilSafe();
+      const items = Array.from({ length: 8 }, () => ({ P: `crash${++serial}`, S: 0, V: serial, G: `g${serial}` })); // some are in each group
+      await Promise.all(items.map((item) => must(at, `PUT Things ${json(item)}`)));
+      await origin.kill(at);
+      await origin.startNode(at);
+      await Promise.all(items.flatMap((item) => ["GetItem", "Query", "COUNT of the table"].map(async (name) => {
+        const found = await READS[name](c, at, item).catch((error) => assert.match(error.message, INTERRUPTED));
+        assert.ok(found === undefined || found === 1 || found[0]?.V === item.V, `${name} at ${at.name} misses ${json(item)}`);
+      })));
+    }
+    c.close();
   });
 });

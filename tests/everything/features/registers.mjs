@@ -4,6 +4,7 @@ import { attempt, difference, eventually, expect, Failure, insist, pick } from "
 
 const MAX_STALE_MS = 1000; // the cache's default
 const LIFETIME_S = 6 * 3600; // shorter than the large steps of clocks
+const GLANCES_MAX = 50;
 const NOT_DONE = ["NotLeaderException", "StorageFullException"];
 
 /** The vector of an item, which each write changes. @param {string} name @param {number} version */
@@ -17,11 +18,19 @@ class Register {
   /** The newest versions that the cache has acknowledged, and that the other region has shown. */
   cached = 0;
   abroad = 0;
+  /** By node, the newest write that it has acknowledged. @type {Map<object, { version: number, life: object, atMs: number }>} */
+  acknowledged = new Map();
 
   /** @param {string} name */
   constructor(name) {
     this.name = name;
     this.key = JSON.stringify({ P: name, S: 1 });
+  }
+
+  /** A reply has shown this version. @param {number} version */
+  show(version) {
+    const write = this.writes[version];
+    if (write) write.knownMs = Math.min(write.knownMs, Date.now());
   }
 
   /** The newest version that was surely stored before a time. */
@@ -44,8 +53,8 @@ export class Registers {
     Object.assign(this, { world, table, region });
     this.all = Array.from({ length: count }, (_, i) => new Register(`${region}${i}`));
     this.clients = this.all.map((register) => async () => {
-      await attempt(pick([this.write, this.writeAndRead]).call(this, register));
-      await attempt(pick([this.read, this.read, this.readCached, this.readAbroad]).call(this, register));
+      await attempt(pick([this.write, this.writeAndRead, this.readDuringWrite]).call(this, register));
+      await attempt(pick([this.read, this.readOwn, this.readCached, this.readAbroad]).call(this, register));
     });
   }
 
@@ -69,7 +78,7 @@ export class Registers {
       ":embedding": embeddingOf(register.name, version) };
     const changes = "SET V = :v, #b = :bucket, Embedding = :embedding, ExpiresAt = :expires ADD Writes :one";
     const condition = "attribute_not_exists(V) OR V < :v";
-    const { clients } = this.world, names = { "#b": "Bucket" };
+    const { clients } = this.world, life = at.process, names = { "#b": "Bucket" };
     const reply = await attempt(this.region === "us" && version % 4 === 0
       ? clients.call(at, "UpdateItem", { TableName: this.table, Key: { P: { S: register.name }, S: { N: "1" } }, UpdateExpression: changes,
         ConditionExpression: condition, ExpressionAttributeNames: names,
@@ -79,7 +88,8 @@ export class Registers {
       write.isRefused = NOT_DONE.includes(reply.code);
       throw reply;
     }
-    write.knownMs = Date.now();
+    register.show(version);
+    register.acknowledged.set(at, { version, life, atMs: Date.now() });
     if (at === this.world.cache) register.cached = version;
   }
 
@@ -90,18 +100,37 @@ export class Registers {
 
   /** @param {Register} register */
   async read(register) {
-    const at = this.home(), version = await this.#get(at, register), write = register.writes[version];
-    register.expect("reads", `${this.table} at ${at.name}`, version, register.floor());
-    write.knownMs = Math.min(write.knownMs, Date.now());
+    const at = this.home(), least = register.floor(), version = await this.#get(at, register);
+    register.expect("reads", `${this.table} at ${at.name}`, version, least);
+    register.show(version);
   }
 
-  /** A node that has restarted promises nothing about earlier writes. @param {Register} register */
-  async writeAndRead(register) {
-    const at = this.home(), life = at.process, { table } = this, where = `P = "${register.name}"`;
+  /** As soon as any replica shows the new version, a consistent read must have it. @param {Register} register */
+  async readDuringWrite(register) {
+    let isWritten = false;
+    const written = attempt(this.write(register)).finally(() => { isWritten = true; });
+    const watch = async () => {
+      for (let turn = 0; turn < GLANCES_MAX && !isWritten && register.writes.at(-1).knownMs === Infinity; turn++)
+        register.show(await this.#get(this.home(), register, ""));
+      await this.read(register);
+    };
+    await Promise.all([written, attempt(watch())]);
+  }
+
+  /** A node keeps its promise through a restart, unless it is also cut off. @param {Register} register */
+  async readOwn(register, at = this.home()) {
+    const { table, world } = this, where = `P = "${register.name}"`, own = register.acknowledged.get(at);
     const line = pick([`GET ${table} ${register.key}`, `QUERY ${table} WHERE ${where}`, `QUERY ${table}/Local WHERE ${where}`, `SCAN ${table} FILTER ${where}`]);
+    const { value, rows } = await world.clients.ask(at, line), version = (rows[0] ?? value)?.V ?? 0;
+    if (own && (at.process === own.life || world.cutUntilMs < own.atMs)) register.expect("own writes", `${line} at ${at.name}`, version, own.version);
+    register.show(version);
+  }
+
+  /** @param {Register} register */
+  async writeAndRead(register) {
+    const at = this.home();
     await this.write(register, at);
-    const { value, rows } = await this.world.clients.ask(at, line);
-    if (life && at.process === life) register.expect("own writes", `${line} at ${at.name}`, (rows[0] ?? value)?.V ?? 0, register.floor());
+    await this.readOwn(register, at);
   }
 
   /** @param {Register} register */

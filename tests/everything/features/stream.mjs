@@ -10,9 +10,10 @@ export class Stream {
   /** The items as of that position. */
   #items = new Map();
 
-  /** @param {import("../world.mjs").World} world */
-  constructor(world) {
+  /** @param {import("../world.mjs").World} world @param {import("./registers.mjs").Registers} registers */
+  constructor(world, registers) {
     this.world = world;
+    this.registers = registers;
   }
 
   /** Never resolves. */
@@ -37,6 +38,7 @@ export class Stream {
           expect("stream", row.new?.Writes === (before?.Writes ?? 0) + 1 && row.old?.V === before?.V,
             `the TAIL at ${at.name} has ${line} after ${JSON.stringify(before)}`);
           items.set(row.keys.P, row.new);
+          this.registers.all.find(({ name }) => name === row.keys.P)?.show(row.new.V);
         }
       }
     } finally {
