@@ -1,6 +1,6 @@
 # Reads the output of `ctest --verbose`. Prints a line for each finished test, what it skipped, and its last lines if it failed.
 # A shorter report of each failure is appended to the file `failures`, if that is set.
-# The file `skips` gets a line for each skip, and `times` each test's name, elapsed seconds and CPU seconds.
+# The file `skips` gets a line for each skip, and `times` each test's name, its `size`, its elapsed and CPU seconds, and whether it passed.
 # Several tests run at once, so ctest starts each line of output with the test's number.
 BEGIN { most = 60; brief = 25 }
 /^[0-9]+: / && !/^[0-9]+: (Working Directory|Test timeout)/ {
@@ -22,6 +22,6 @@ BEGIN { most = 60; brief = 25 }
     for (i = count[id] > brief ? count[id] - brief : 0; i < count[id]; i++) print "   | " lines[id, i % most] >>failures
   }
   for (i = 0; skips != "" && i < skip_count[id]; i++) print $4 ": " skipped[id, i] >>skips
-  if (times != "") printf "%s\t%.1f\t%.1f\n", $4, $(NF - 1), cpu[id] >>times
+  if (times != "") printf "%s\t%s\t%.1f\t%.1f\t%s\n", $4, size, $(NF - 1), cpu[id], ok ? "ok" : "failed" >>times
   fflush()
 }

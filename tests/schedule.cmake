@@ -16,7 +16,7 @@
 #            - If it uses Python, Node.js or lua-cjson, a test of `core` moves to `quick`.
 #            - The mark #threads adds `threads`, and PL_PREVIOUS adds `upgrades`.
 # WEIGHT     the tenths of a core that the queue reserves for it
-# SECONDS    about how long it takes. The longest tests start first. build/logs/times.tsv has the times of the last run
+# SECONDS    about how long it takes. The longest tests start first, by their times in tests/times.tsv, or else by this
 # DEADLINE   the seconds after which it has failed. Slower builds multiply them by PL_TIME_FACTOR
 # ALONE      no other test runs beside it
 # IN_MEMORY  its files are in memory, because a disk that other tests keep busy can stall for longer than an election takes
