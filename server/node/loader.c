@@ -58,8 +58,10 @@ static void begin_stored(struct pl_loader *loader, struct pl_shard *shard)
 {
     const struct pl_node_options *options = &loader->host->node->options;
 
-    loader->scripts.procedure_scripts.lazy_count = loader->scripts.trigger_scripts.lazy_count =
-        options->threads ? (uint32_t)options->settings.trigger_threads : 0;
+    if (options->threads) {
+        loader->scripts.trigger_scripts.lazy_count = (uint32_t)options->settings.trigger_threads;
+        loader->scripts.procedure_scripts.lazy_count = pl_procedures_thread_count(&options->settings);
+    }
     loader->hash = pl_shard_catalog_modules(shard);
     loader->why.text[0] = '\0';
     begin_loading(loader, pl_shard_read_modules(shard, &loader->scripts.packed));

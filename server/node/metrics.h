@@ -101,6 +101,8 @@ struct pl_host;
     X(eager_runs, COUNTER, PROCEDURE, ALWAYS,                                                                \
       "Direct runs that evaluated writes before their commit, and only once.")                               \
     X(abandoned_runs, COUNTER, PROCEDURE, ALWAYS, "Direct runs that had to start again on a worker.")        \
+    X(limited_runs, COUNTER, PROCEDURE, ALWAYS, "Runs on the thread that is kept for short calls.")          \
+    X(long_calls, COUNTER, PROCEDURE, ALWAYS, "Those runs that had to start again on another worker.")       \
     X(waiting, GAUGE, PROCEDURE, ALWAYS, "Calls that are parked by db:wait.")                                \
     X(wakeups, COUNTER, PROCEDURE, ALWAYS, "Times that a parked call was woken to run again.")               \
     X(scouting_runs, COUNTER, PROCEDURE, ALWAYS, "Runs that only found what a call will read.")              \

@@ -39,4 +39,23 @@ bool pl_admission_fills(const struct pl_index *index, const struct pl_clock *clo
 void pl_admission_charge(const struct pl_table *table, const struct pl_capacity *used,
                          const struct pl_clock *clock);
 
+/** False if the table is on demand, or its rates are only described. */
+bool pl_admission_is_enforced(const struct pl_table *table);
+
+/** What a run has used that may yet be abandoned. Zeroes are an empty list, and its owner frees `entries`. */
+struct pl_deferred_charges {
+    struct pl_buf entries;
+};
+
+/** Add the charge to `deferred`. If that is NULL or gets no memory, this is pl_admission_charge(). */
+void pl_admission_defer(const struct pl_table *table, const struct pl_capacity *used,
+                        const struct pl_clock *clock, struct pl_deferred_charges *deferred);
+
+/** True if one of the charges would leave an enforced rate without capacity. */
+bool pl_deferred_charges_use_all(const struct pl_deferred_charges *deferred, uint64_t now_ns);
+
+/** Empty the list. With `charges` its entries are charged, and otherwise they are dropped. */
+void pl_deferred_charges_end(struct pl_deferred_charges *deferred, bool charges,
+                             const struct pl_clock *clock);
+
 #endif

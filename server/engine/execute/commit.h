@@ -65,6 +65,7 @@ struct pl_dry_run {
     struct pl_read_set *read_set;
     /* With several groups: each part's item as its owner has it, with NULL bytes if it is absent. Otherwise NULL. */
     const struct pl_item *stored;
+    struct pl_deferred_charges *deferred; /* NULL: a refused request is charged at once (admission.h) */
 };
 
 /** The operations on single items that `request` consists of: its children, or else itself. */

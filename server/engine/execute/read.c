@@ -867,7 +867,7 @@ int pl_read(struct pl_read_context *context, struct pl_operation *op)
         return pl_operation_fail(op, rc, &why);
     rc = op->name == PL_OP_GET ? read_one(context, op) : walk_pages(context, op);
     if (!op->asked.is_free)
-        pl_admission_charge(op->plan.table, &op->reply.capacity, &context->clock);
+        pl_admission_defer(op->plan.table, &op->reply.capacity, &context->clock, context->deferred);
     op->reply.rc = rc;
     return rc;
 }

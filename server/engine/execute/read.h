@@ -27,7 +27,8 @@ struct pl_read_context {
     struct pl_clock clock;   /* read only for provisioned tables and costly filters */
     struct pl_arena scratch; /* a row's projection; emptied for each row */
     struct pl_buf row_bytes;
-    const struct pl_logger *logger; /* for likely mistakes in filters; may be NULL */
+    const struct pl_logger *logger;       /* for likely mistakes in filters; may be NULL */
+    struct pl_deferred_charges *deferred; /* NULL: reads are charged at once (admission.h) */
 };
 
 /** With this, a GET or QUERY on the shard's thread also sees the writes in flight. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/remote_reads.h"
 
+#include "engine/execute/admission.h"
 #include "engine/records/place.h"
-#include "model/allowance.h"
 #include "model/table_properties.h"
 
 enum { FIRST_BUCKETS = 32, GROWTH = 8 };
@@ -15,9 +15,7 @@ bool pl_remote_reads_allow(const struct pl_table *table)
                          PL_TABLE_IS_GLOBAL | PL_TABLE_HAS_LOCAL_INDEX | PL_TABLE_HAS_GLOBAL_INDEX |
                          PL_TABLE_HAS_VECTOR_INDEX | PL_TABLE_HAS_COMPUTED_INDEX | PL_TABLE_HAS_UNIQUE_INDEX;
 
-    if (table == NULL || !pl_table_has_only(table, supported))
-        return false;
-    return table->allowances == NULL || atomic_load(&table->allowances->read.described);
+    return table != NULL && pl_table_has_only(table, supported) && !pl_admission_is_enforced(table);
 }
 
 void pl_remote_reads_clear(struct pl_remote_reads *reads)

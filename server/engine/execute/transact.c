@@ -234,7 +234,8 @@ static int judge_children(struct pl_transact *transact, struct pl_evaluator *eva
  * A cancelled transaction is charged too. Children that failed are free, unless a condition or a before_write
  * refused them: then their items were read.
  */
-void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operation *op)
+static void charge_children(const struct pl_evaluator *evaluator, struct pl_operation *op,
+                            struct pl_deferred_charges *deferred)
 {
     for (uint32_t i = 0; i < op->child_count; i++) {
         struct pl_operation *child = &op->children[i];
@@ -242,8 +243,13 @@ void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operatio
         if (child->reply.rc != 0 && child->reply.rc != PL_ECONDITION && child->reply.rc != PL_EREJECTED)
             continue;
         pl_capacity_add(&op->reply.capacity, &child->reply.capacity);
-        pl_admission_charge(child->plan.table, &child->reply.capacity, &evaluator->clock);
+        pl_admission_defer(child->plan.table, &child->reply.capacity, &evaluator->clock, deferred);
     }
+}
+
+void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    charge_children(evaluator, op, NULL);
 }
 
 static void share_time(struct pl_evaluator *evaluator, int64_t at_ms)
@@ -570,9 +576,10 @@ static int dry_run_write(struct pl_transact *transact, struct pl_evaluator *eval
                                : judge_children(transact, evaluator, request, script, 0);
 
     if (rc == PL_ECONDITION || rc == PL_EREJECTED)
-        pl_admission_charge(request->plan.table, &request->reply.capacity, &evaluator->clock);
+        pl_admission_defer(request->plan.table, &request->reply.capacity, &evaluator->clock,
+                           dry_run->deferred);
     else if (rc == PL_ECANCELLED)
-        pl_transact_charge(evaluator, request);
+        charge_children(evaluator, request, dry_run->deferred);
     for (uint32_t i = 0; i < request->child_count && rc == 0; i++)
         pl_capacity_add(&request->reply.capacity, &writes[i].reply.capacity);
     for (uint32_t i = 0; i < count && rc == 0; i++)

@@ -47,6 +47,9 @@ struct pl_wait {
     uint64_t total_parked_ns;      /* for how long it was parked so far */
     struct pl_digest cohort;       /* from which a watch has woken it */
     uint64_t watch_hash, watch_id; /* that has woken it, and awaits its outcome. An id of 0: none */
+    uint64_t waker_hash;           /* of the partition key of that watch. 0: a time has woken it */
+
+    uint32_t flow; /* among the woken ones of the queue that it is in (call_queue.h) */
 };
 
 /** Ask before a call runs again. The client's own thread may be too busy to have withdrawn it yet. This can take a system call. */

@@ -79,7 +79,7 @@ void pl_direct_queue_release(struct pl_direct_queue *queue, struct pl_operation_
     uint32_t flow_count;
 
     unblock(queue, now_ns);
-    flow_count = (uint32_t)__builtin_popcountll(queue->waiting.occupied);
+    flow_count = pl_call_queue_count_flows(&queue->waiting);
     if (flow_count == 0 || queue->end_of_slice != NULL)
         return;
     slice_ns = choose_slice_ns(queue, length, flow_count);
@@ -90,8 +90,8 @@ void pl_direct_queue_release(struct pl_direct_queue *queue, struct pl_operation_
 
 bool pl_direct_queue_is_ready(const struct pl_direct_queue *queue)
 {
-    return queue->end_of_slice == NULL &&
-           (queue->waiting.occupied != 0 || (queue->blocked.first != NULL && queue->claim.tables == 0));
+    return queue->end_of_slice == NULL && (!pl_call_queue_is_empty(&queue->waiting) ||
+                                           (queue->blocked.first != NULL && queue->claim.tables == 0));
 }
 
 /* ---- claims ------------------------------------------------------------------------------------------- */

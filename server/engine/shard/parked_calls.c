@@ -186,6 +186,8 @@ static bool wake_next(struct pl_shard *shard, struct pl_read_watch *watch)
     uint64_t hash = watch->slot.hash, id = watch->id;
 
     unpark(shard->parked, wait);
+    wait->waker_hash =
+        watch->until_ms != 0 ? 0 : pl_get_be64(watch->read.place.key.data + PL_KEY_SPACE_BYTES);
     if (wake(shard, wait)) {
         wait->cohort = cohort->signature;
         wait->watch_hash = hash;

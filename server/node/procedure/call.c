@@ -58,10 +58,17 @@ int pl_procedure_allow_wait(struct pl_operation *op, struct pl_clock clock, stru
     return 0;
 }
 
+/* What a call has waited for has changed, so its earlier runs say nothing about the next. */
+static void forget_runs(struct pl_procedure_call *call)
+{
+    call->conflicts = call->restarts = 0;
+    call->is_long = false;
+}
+
 static void begin_run(struct pl_wait *wait)
 {
     if (wait->is_woken)
-        pl_procedure_call_of(wait->call)->conflicts = 0;
+        forget_runs(pl_procedure_call_of(wait->call));
     wait->is_wanted = wait->is_woken = wait->must_poll = false;
     wait->until_ms = 0;
     wait->began_ms = pl_clock_wall_ms(&wait->clock);
@@ -170,7 +177,7 @@ static bool retry_after_wait(struct pl_operation *op)
 {
     struct pl_procedure_call *call = pl_procedure_call_of(op);
 
-    call->conflicts = call->restarts = 0;
+    forget_runs(call);
     call->wait->is_wanted = false;
     call->wait->was_woken = true;
     if (!pl_wait_has_lost_client(call->wait) && call->wait->used_bytes <= PL_WAIT_USED_BYTES_MAX)
@@ -197,7 +204,7 @@ bool pl_procedure_retry(struct pl_operation *op)
     }
     pl_commit_discard(op);
     if (call->wait != NULL && call->wait->is_woken) {
-        call->conflicts = call->restarts = 0;
+        forget_runs(call);
         call->wait->is_woken = false;
         return true;
     }

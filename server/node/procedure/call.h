@@ -26,8 +26,11 @@ struct pl_procedure_call {
     uint32_t restarts; /* see pl_procedure_retry() */
     bool
         needs_worker; /* its PL_ECONFLICT is no conflict: the shard could not run it directly, or has only fetched for it */
-    bool has_only_read;   /* in its last run that conflicted */
-    bool has_wrong_args;  /* the caller's mistake, and not the procedure's */
+    bool has_only_read;  /* in its last run that conflicted */
+    bool has_wrong_args; /* the caller's mistake, and not the procedure's */
+    bool
+        is_long; /* a limited run was too short for it (node/worker/limited_run.h), and it has not been woken since */
+    bool was_slow;        /* its last run on a worker took longer than a limited one may */
     uint64_t work;        /* of the Lua code in its last run (engine/script/sandbox/run_budget.h) */
     uint64_t reloads;     /* as counted before its last run (engine/execute/wait.h) */
     uint64_t deadline_ns; /* for the queue: a run does not begin after it */

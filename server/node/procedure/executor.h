@@ -26,10 +26,16 @@ struct pl_executor {
     uint64_t patience_ms;             /* for how long one request may be repeated (repeat.h) */
     struct pl_script_log *script_log; /* may be NULL */
     struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads, and in a direct run */
-    struct pl_run_budget *budget;     /* of a direct run (engine/execute/direct.h). NULL on a worker */
-    struct pl_guesses *guesses;       /* not NULL: it learns from the items of gets */
+    struct pl_run_lock *slice_lock;   /* the pool's (migrated.c). NULL like `run_lock` */
+    struct pl_run_budget *budget; /* of a direct or limited run (node/worker/limited_run.h). Otherwise NULL */
+    bool is_direct;               /* it runs on the shard's thread (engine/execute/direct.h) */
+    struct pl_guesses *guesses;   /* not NULL: it learns from the items of gets */
     uint32_t partition_count;
     struct pl_random random;
+    struct pl_clock clock;
+    uint32_t migration_patience_ms; /* for how long a run may wait for migrations in all. 0: without limit */
+    uint64_t migration_wait_ns;     /* of the current run */
+    uint64_t excused_ns;            /* waits that the runner has yet to add to the run's time limit */
     uint64_t migrated_keys
         [PL_MIGRATED_KEYS_MAX]; /* hashes of some partition keys without pending items (migrated.c) */
 };

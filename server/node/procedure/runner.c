@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/runner_internal.h"
 
+#include "base/deadline.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/wait.h"
@@ -32,7 +33,7 @@ static bool is_spread(const struct pl_runner *runner)
 /* Only a worker of the only group can see more by asking the shard. */
 static bool has_conflicts_on_worker(const struct pl_runner *runner, uint32_t conflicts)
 {
-    return runner->options.conflicts >= conflicts && runner->executor->budget == NULL &&
+    return runner->options.conflicts >= conflicts && !runner->executor->is_direct &&
            runner->pinned_tables == NULL && !is_spread(runner);
 }
 
@@ -427,21 +428,28 @@ static int run_query(struct pl_runner *runner, struct pl_operation *query, uint3
     return rc != 0 ? rc : check_read_set(runner, query);
 }
 
-/* A query sees only applied writes. An empty commit returns when all commits before it are applied. */
-static int wait_for_earlier_commits(struct pl_runner *runner, struct pl_operation *walk)
+static int commit_nothing(struct pl_runner *runner, struct pl_claim claim)
 {
-    struct pl_commit nothing = { .claim = claim_tables(runner, walk) };
+    struct pl_commit nothing = { .claim = claim };
     struct pl_operation op;
     int rc;
 
-    if (nothing.claim.tables == 0 || (runner->awaited_tables & pl_claim_bit(walk->asked.table_name)) != 0)
-        return 0;
-    runner->awaited_tables = runner->claimed_tables;
     pl_operation_init(&op, PL_OP_COMMIT);
     op.plan.commit = &nothing;
     rc = pl_executor_run(runner->executor, &op);
     pl_operation_deinit(&op);
     return rc;
+}
+
+/* A query sees only applied writes. An empty commit returns when all commits before it are applied. */
+static int wait_for_earlier_commits(struct pl_runner *runner, struct pl_operation *walk)
+{
+    struct pl_claim claim = claim_tables(runner, walk);
+
+    if (claim.tables == 0 || (runner->awaited_tables & pl_claim_bit(walk->asked.table_name)) != 0)
+        return 0;
+    runner->awaited_tables = runner->claimed_tables;
+    return commit_nothing(runner, claim);
 }
 
 static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
@@ -590,6 +598,10 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     runner->is_noted = false;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
     request->reply.rc = rc;
+    if (runner->executor->excused_ns >= PL_MS_NS) {
+        runner->paused_ms += (uint32_t)(runner->executor->excused_ns / PL_MS_NS);
+        runner->executor->excused_ns %= PL_MS_NS;
+    }
     if (rc == 0 && runner->executor->guesses != NULL)
         note_guesses(runner->executor->guesses, request, site);
     if (rc == 0 && runner->options.additions != NULL)
@@ -668,6 +680,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->has_unvalidated = runner->has_written = runner->has_added = runner->is_noted = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
+    executor->migration_wait_ns = executor->excused_ns = 0;
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
     runner->reads.seed = choose_seed(runner);
     /* A run that fails or waits may still be validated, so every other one is exclusive. */
@@ -724,6 +737,15 @@ void pl_runner_end(struct pl_runner *runner)
     pl_arena_reset(&runner->arena);
     pl_read_set_clear(&runner->reads);
     runner->executor->wait(runner->executor); /* so that the next run sees the newest tables */
+}
+
+/* If that commit fails, the shard has lost its lead or failed, and the claim expires by itself. */
+void pl_runner_abandon(struct pl_runner *runner)
+{
+    unlock(runner);
+    if (runner->claimed_tables != 0)
+        (void)commit_nothing(runner, end_claim(runner));
+    pl_runner_end(runner);
 }
 
 static struct pl_commit_history history_of(const struct pl_runner *runner)

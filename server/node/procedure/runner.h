@@ -134,6 +134,9 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
 /** End the run and discard what is left of it. A second call does nothing. */
 void pl_runner_end(struct pl_runner *runner);
 
+/** The same for a run whose commit will not reach the shard, and so cannot end its claim. */
+void pl_runner_abandon(struct pl_runner *runner);
+
 /** Whether `rc` is an error that the function has not caused, and that may soon be over. */
 bool pl_runner_is_transient(int rc);
 

@@ -77,6 +77,11 @@ struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps
     return router->read_context.snapshot;
 }
 
+void pl_router_defer_charges(struct pl_router *router, struct pl_deferred_charges *deferred)
+{
+    router->read_context.deferred = deferred;
+}
+
 void pl_router_renew_tables(struct pl_router *router)
 {
     pl_tables_unref(router->tables);

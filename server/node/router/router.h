@@ -142,6 +142,10 @@ void pl_router_release_snapshot(struct pl_router *router);
 /** Release the router's snapshot, and return it. With `keeps`, the caller renews it, and all reads use it as it is until the next call. */
 struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps);
 
+/** The reads that run on the router's thread add their charges to `deferred`, until a call with NULL (engine/execute/admission.h). */
+struct pl_deferred_charges;
+void pl_router_defer_charges(struct pl_router *router, struct pl_deferred_charges *deferred);
+
 /** Let the next operation see the newest tables, although this turn has begun with others. */
 void pl_router_renew_tables(struct pl_router *router);
 

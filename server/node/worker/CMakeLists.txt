@@ -1,8 +1,10 @@
 add_library(pl_node_worker STATIC
+  call_scheduler.c
   direct.c
   direct_executor.c
   eager.c
   jobs.c
+  limited_run.c
   prefetch.c
   procedures.c
   relay.c

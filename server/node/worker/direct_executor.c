@@ -234,8 +234,10 @@ static int init(struct pl_direct_executor *direct, const struct pl_workers_optio
                                              .is_spread = is_spread,
                                              .script_log = options->script_log,
                                              .budget = &direct->budget,
+                                             .is_direct = true,
                                              .partition_count = options->attachments->partition_count,
-                                             .random = options->random };
+                                             .random = options->random,
+                                             .clock = options->clock };
     direct->overlay.budget = &direct->budget;
     direct->context = (struct pl_read_context){ .overlay = &direct->overlay,
                                                 .partition_count = direct->executor.partition_count,

@@ -2,12 +2,13 @@
 #include "node/worker/procedures.h"
 
 #include "base/deadline.h"
-#include "engine/execute/call_queue.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
 #include "node/procedure/live_read.h"
 #include "node/procedure/migrated.h"
+#include "node/worker/call_scheduler.h"
 #include "node/worker/direct.h"
+#include "node/worker/limited_run.h"
 #include "node/worker/worker_relay.h"
 
 #include <stdio.h>
@@ -15,6 +16,7 @@
 
 enum { QUEUED_MAX = 65536, QUEUE_WAIT_MS = 30000 };
 enum { SCOUT_WORK_MAX = 256 << 20, SCOUT_TIME_MS = 2000 }; /* twice the requests that a call may make */
+enum { ABANDONED = 1 };                                    /* in place of an error */
 
 struct worker {
     struct pl_procedures *procedures;
@@ -22,6 +24,9 @@ struct worker {
     struct pl_runner runner;
     struct pl_prefetch prefetch;
     struct pl_buf scratch;
+    bool is_short_thread;
+    struct pl_call_turn turn; /* the current or last one. Before the first it has no call */
+    struct pl_limited_run limited;
 };
 
 struct pl_procedures {
@@ -31,15 +36,15 @@ struct pl_procedures {
     atomic_bool awaits_modules;
     _Atomic uint64_t catalog_version;
     uint32_t worker_count;
+    uint32_t unlimited_max; /* the number of ordinary workers */
+    atomic_uint unlimited;  /* their runs that are under way. It grows only under the lock */
     struct pl_prefetch_scores scores;
     struct pl_direct
         *direct; /* NULL without threads. Otherwise the pool has one more member, for its Lua state */
 
     pthread_mutex_t lock; /* protects the fields below */
-    pthread_cond_t wake;
-    struct pl_call_queue calls;
-    struct pl_operation_queue reserved; /* calls with a reservation, which go first */
-    uint32_t queued;
+    pthread_cond_t wake, wake_short_thread;
+    struct pl_call_scheduler scheduler;
     uint32_t started; /* workers */
     struct worker workers[];
 };
@@ -47,19 +52,21 @@ struct pl_procedures {
 int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
                       struct pl_procedures **out)
 {
-    uint32_t count = (uint32_t)options->settings->trigger_threads;
+    uint32_t count = pl_procedures_thread_count(options->settings);
     struct pl_procedures *procedures = calloc(1, sizeof *procedures + count * sizeof procedures->workers[0]);
 
     if (procedures == NULL)
         return PL_ENOMEM;
     pl_workers_init(&procedures->pool, options, count + 1);
     procedures->worker_count = options->threads ? count : 1;
+    procedures->unlimited_max = options->threads ? count - 1 : 1;
     procedures->counts = counts;
     procedures->eval = (struct pl_eval_options){ .time_ms = (uint32_t)options->settings->trigger_time_ms,
                                                  .memory_bytes = options->settings->script_memory_bytes,
                                                  .clock = pl_workers_script_clock(&procedures->pool) };
     pthread_mutex_init(&procedures->lock, NULL);
     pthread_cond_init(&procedures->wake, NULL);
+    pthread_cond_init(&procedures->wake_short_thread, NULL);
     if (options->threads &&
         (procedures->direct = pl_direct_new(&procedures->pool.all[count], &procedures->awaits_modules, counts,
                                             &procedures->scores)) == NULL) {
@@ -78,11 +85,13 @@ void pl_procedures_free(struct pl_procedures *procedures)
         pl_runner_deinit(&procedures->workers[i].runner);
         pl_buf_deinit(&procedures->workers[i].scratch);
         pl_prefetch_deinit(&procedures->workers[i].prefetch);
+        pl_limited_run_deinit(&procedures->workers[i].limited);
     }
     pl_direct_free(procedures->direct);
     pl_workers_deinit(&procedures->pool);
     pthread_mutex_destroy(&procedures->lock);
     pthread_cond_destroy(&procedures->wake);
+    pthread_cond_destroy(&procedures->wake_short_thread);
     free(procedures);
 }
 
@@ -137,6 +146,8 @@ static bool scout(struct worker *worker, struct pl_operation *op, struct pl_scri
     };
     bool is_due = false;
 
+    if (worker->turn.budget_ms != 0)
+        budget = pl_limited_run_budget(worker->turn.budget_ms, SCOUT_WORK_MAX);
     if (script != NULL && !pl_operation_is_eval(op)) {
         pl_prefetch_prepare_scout(&worker->prefetch, script);
         source.script = pl_script_scout(script, true);
@@ -151,6 +162,26 @@ static bool scout(struct worker *worker, struct pl_operation *op, struct pl_scri
     return is_due;
 }
 
+/* The embedding program's own transactions use the same executor, and have no time limit. */
+static int run_function(struct worker *worker, struct pl_operation *op, struct pl_script *script)
+{
+    struct pl_procedures *procedures = worker->procedures;
+    struct pl_executor *executor = &worker->base->executor;
+    uint32_t budget_ms = worker->turn.budget_ms;
+    int rc;
+
+    if (budget_ms != 0)
+        pl_limited_run_begin(&worker->limited, worker->base, budget_ms);
+    executor->migration_patience_ms = budget_ms != 0 ? budget_ms : procedures->eval.time_ms;
+    rc = pl_procedure_run(op, script, &procedures->eval, &worker->runner, &worker->scratch);
+    executor->migration_patience_ms = 0;
+    executor->guesses = NULL;
+    if (budget_ms == 0)
+        return rc;
+    atomic_fetch_add(&procedures->counts->limited_runs, 1);
+    return pl_limited_run_end(worker->base) ? ABANDONED : rc;
+}
+
 /* A run is not interrupted again after a scouting run that has found nothing. */
 static int scout_or_run(struct worker *worker, struct pl_operation *op)
 {
@@ -160,9 +191,10 @@ static int scout_or_run(struct worker *worker, struct pl_operation *op)
     if (script == NULL && worker->base->script != NULL)
         return pl_operation_refuse(op, PL_EOVERLOAD, "a worker could not load the Lua modules: see the log");
     for (; !scouts || !scout(worker, op, script); scouts = true) {
-        int rc = pl_procedure_run(op, script, &worker->procedures->eval, &worker->runner, &worker->scratch);
+        int rc = run_function(worker, op, script);
 
-        worker->base->executor.guesses = NULL;
+        if (rc == ABANDONED)
+            return rc;
         if (!worker->prefetch.is_interrupted) {
             pl_prefetch_end(&worker->prefetch, &worker->runner.reads);
             return rc;
@@ -173,21 +205,39 @@ static int scout_or_run(struct worker *worker, struct pl_operation *op)
     return 0;
 }
 
-static void run(struct worker *worker, struct pl_operation *op)
+/* A call with a reservation is never limited, so the short thread gets it only if its last run was short. The caller holds the lock. */
+static void insert(struct pl_procedures *procedures, struct pl_operation *op)
 {
-    const struct pl_workers_options *options = &worker->procedures->pool.options;
-    int rc =
-        atomic_load(&worker->procedures->awaits_modules) ? PL_ENOTLEADER : check_serving(worker->procedures);
+    const struct pl_procedure_call *call = pl_procedure_call_of(op);
+    bool is_long = call->is_long || (call->was_slow && call->commit.history.reservation.term != 0);
 
-    if (rc == 0 && pl_clock_monotonic_ns(&options->clock) > pl_procedure_call_of(op)->deadline_ns)
-        rc = pl_operation_refuse(op, PL_EOVERLOAD, "no worker was free to run the procedure for %d seconds",
-                                 QUEUE_WAIT_MS / 1000);
+    pl_call_scheduler_push(&procedures->scheduler, op, is_long ? PL_CALL_IS_LONG : PL_CALL_MAY_BE_SHORT);
+}
+
+/* The call keeps its deadline and counts no conflict. What was fetched for it would be outdated after the wait. */
+static void move_to_long_queue(struct worker *worker, struct pl_operation *op)
+{
+    struct pl_procedures *procedures = worker->procedures;
+
+    pl_runner_abandon(&worker->runner);
+    pl_commit_discard(op);
+    pl_remote_reads_clear(op->plan.commit->remote);
+    pl_procedure_call_of(op)->is_long = true;
+    atomic_fetch_add(&procedures->counts->long_calls, 1);
+    pthread_mutex_lock(&procedures->lock);
+    insert(procedures, op);
+    pthread_mutex_unlock(&procedures->lock);
+    pthread_cond_signal(&procedures->wake);
+}
+
+static void hand_over(struct worker *worker, struct pl_operation *op, int rc)
+{
+    struct pl_procedures *procedures = worker->procedures;
+
+    if (rc == 0 && procedures->direct != NULL)
+        pl_direct_note_run(procedures->direct, &worker->runner, op);
     if (rc == 0)
-        rc = scout_or_run(worker, op);
-    if (rc == 0 && worker->procedures->direct != NULL)
-        pl_direct_note_run(worker->procedures->direct, &worker->runner, op);
-    if (rc == 0)
-        rc = check_serving(worker->procedures); /* a stop looks like a time-out to the function */
+        rc = check_serving(procedures); /* a stop looks like a time-out to the function */
     if (rc == 0 && !pl_remote_reads_are_due(op) &&
         pl_migrate_has_outdated(&worker->base->executor, worker->base->script,
                                 atomic_load(&worker->base->has_next_script), op))
@@ -195,37 +245,89 @@ static void run(struct worker *worker, struct pl_operation *op)
     op->next = NULL;
     op->reply.rc = rc;
     if (rc == 0)
-        pl_driver_submit(options->attachments->replica->driver, op, op);
+        pl_driver_submit(procedures->pool.options.attachments->replica->driver, op, op);
     else
         pl_attachment_return(op, op);
     pl_runner_end(&worker->runner);
 }
 
-/* NULL: the pool is stopping, and the queue is empty. */
-static struct pl_operation *dequeue(struct pl_procedures *procedures)
+static void run(struct worker *worker)
 {
-    struct pl_operation *op = NULL;
+    struct pl_procedures *procedures = worker->procedures;
+    struct pl_call_turn *turn = &worker->turn;
+    struct pl_procedure_call *call = pl_procedure_call_of(turn->call);
+    uint64_t began_ns = pl_clock_monotonic_ns(&procedures->pool.options.clock);
+    int rc = atomic_load(&procedures->awaits_modules) ? PL_ENOTLEADER : check_serving(procedures);
+
+    if (rc == 0 && began_ns > call->deadline_ns)
+        rc = pl_operation_refuse(turn->call, PL_EOVERLOAD,
+                                 "no worker was free to run the procedure for %d seconds",
+                                 QUEUE_WAIT_MS / 1000);
+    if (rc == 0)
+        rc = scout_or_run(worker, turn->call);
+    turn->time_ns = pl_clock_monotonic_ns(&procedures->pool.options.clock) - began_ns;
+    turn->is_abandoned = rc == ABANDONED;
+    call->was_slow = turn->budget_ms == 0 && turn->time_ns > PL_LIMITED_RUN_MS * PL_MS_NS;
+    /* Before the reply, so that the next call of a lone client does not go to the short thread, whose caches are cold. */
+    if (!worker->is_short_thread)
+        atomic_fetch_sub(&procedures->unlimited, 1);
+    if (turn->is_abandoned)
+        move_to_long_queue(worker, turn->call);
+    else
+        hand_over(worker, turn->call, rc);
+}
+
+static bool is_saturated(const struct pl_procedures *procedures)
+{
+    return atomic_load(&procedures->unlimited) >= procedures->unlimited_max;
+}
+
+/* During a stop the short thread refuses long calls too, because the other workers may have ended. The caller holds the lock. */
+static bool take_turn(struct worker *worker, bool is_stopping)
+{
+    struct pl_procedures *procedures = worker->procedures;
+
+    if (worker->is_short_thread)
+        return (is_stopping || is_saturated(procedures)) &&
+               pl_call_scheduler_take(&procedures->scheduler, !is_stopping, &worker->turn);
+    if (!pl_call_scheduler_take(&procedures->scheduler, false, &worker->turn))
+        return false;
+    atomic_fetch_add(&procedures->unlimited, 1);
+    if (procedures->scheduler.count > 0 && is_saturated(procedures) &&
+        pl_call_scheduler_has_short(&procedures->scheduler))
+        pthread_cond_signal(&procedures->wake_short_thread);
+    return true;
+}
+
+/* False: the pool is stopping, and the queue is empty. */
+static bool await_turn(struct worker *worker)
+{
+    struct pl_procedures *procedures = worker->procedures;
+    bool has_turn;
 
     pthread_mutex_lock(&procedures->lock);
-    while (procedures->queued == 0 && !atomic_load(&procedures->pool.stopping))
-        pthread_cond_wait(&procedures->wake, &procedures->lock);
-    if (procedures->reserved.first != NULL)
-        op = pl_operation_queue_pop(&procedures->reserved);
-    else if (procedures->queued > 0)
-        op = pl_call_queue_pop(&procedures->calls, pl_call_queue_take_turn(&procedures->calls));
-    procedures->queued -= op != NULL;
+    if (worker->turn.call != NULL)
+        pl_call_scheduler_charge(&procedures->scheduler, &worker->turn);
+    for (;;) {
+        bool is_stopping = atomic_load(&procedures->pool.stopping);
+
+        has_turn = take_turn(worker, is_stopping);
+        if (has_turn || is_stopping)
+            break;
+        pthread_cond_wait(worker->is_short_thread ? &procedures->wake_short_thread : &procedures->wake,
+                          &procedures->lock);
+    }
     pthread_mutex_unlock(&procedures->lock);
-    return op;
+    return has_turn;
 }
 
 static void *work(void *arg)
 {
     struct worker *worker = arg;
-    struct pl_operation *op;
 
-    while ((op = dequeue(worker->procedures)) != NULL) {
+    while (await_turn(worker)) {
         pl_direct_repair(worker->procedures->direct);
-        run(worker, op);
+        run(worker);
     }
     return NULL;
 }
@@ -240,6 +342,7 @@ static int start_workers(struct pl_procedures *procedures)
 
         worker->procedures = procedures;
         worker->base = base;
+        worker->is_short_thread = procedures->started == procedures->unlimited_max;
         base->serves_clients = true;
         base->prefetch = &worker->prefetch;
         worker->prefetch.scout.options = &procedures->pool.options;
@@ -259,6 +362,7 @@ void pl_procedures_stop(struct pl_procedures *procedures)
     pthread_mutex_lock(&procedures->lock);
     atomic_store(&procedures->pool.stopping, true);
     pthread_cond_broadcast(&procedures->wake);
+    pthread_cond_broadcast(&procedures->wake_short_thread);
     pthread_mutex_unlock(&procedures->lock);
     pl_workers_join(&procedures->pool);
     pl_workers_detach(&procedures->pool);
@@ -275,16 +379,6 @@ int pl_procedures_executor(struct pl_procedures *procedures, struct pl_executor 
 
 /* ---- calls ------------------------------------------------------------------------------------------ */
 
-/* Other writers wait for a reservation, and it expires soon. The caller holds the lock. */
-static void insert(struct pl_procedures *procedures, struct pl_operation *op)
-{
-    if (op->plan.commit->history.reservation.term != 0)
-        pl_operation_queue_push(&procedures->reserved, op);
-    else
-        pl_call_queue_push(&procedures->calls, op);
-    procedures->queued++;
-}
-
 static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
 {
     const struct pl_workers_options *options = &procedures->pool.options;
@@ -293,17 +387,19 @@ static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
     op->plan.commit->direct = NULL;
     pl_procedure_call_of(op)->deadline_ns = pl_clock_monotonic_ns(&options->clock) + QUEUE_WAIT_MS * PL_MS_NS;
     pthread_mutex_lock(&procedures->lock);
-    rc = procedures->queued == QUEUED_MAX ? PL_EOVERLOAD : check_serving(procedures);
+    rc = procedures->scheduler.count >= QUEUED_MAX ? PL_EOVERLOAD : check_serving(procedures);
     if (rc == 0)
         rc = start_workers(procedures);
     if (rc == 0)
         insert(procedures, op);
     pthread_mutex_unlock(&procedures->lock);
-    if (rc == 0 && options->threads)
-        pthread_cond_signal(&procedures->wake);
-    else if (rc == 0)
-        run(&procedures->workers[0], dequeue(procedures));
-    return rc;
+    if (rc != 0)
+        return rc;
+    if (options->threads)
+        pthread_cond_signal(is_saturated(procedures) ? &procedures->wake_short_thread : &procedures->wake);
+    else if (await_turn(&procedures->workers[0]))
+        run(&procedures->workers[0]);
+    return 0;
 }
 
 /* A mistake in the procedure is logged for its author, who may never see the client's error. */
@@ -414,6 +510,8 @@ int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
     pl_json_add_number(at, "direct_runs", atomic_load(&counts->direct_runs));
     pl_json_add_number(at, "eager_runs", atomic_load(&counts->eager_runs));
     pl_json_add_number(at, "abandoned_runs", atomic_load(&counts->abandoned_runs));
+    pl_json_add_number(at, "limited_runs", atomic_load(&counts->limited_runs));
+    pl_json_add_number(at, "long_calls", atomic_load(&counts->long_calls));
     pl_json_add_number(at, "waiting", atomic_load(&counts->waits.parked));
     pl_json_add_number(at, "wakeups", atomic_load(&counts->waits.wakeups));
     pl_json_add_number(at, "scouting_runs", atomic_load(&counts->scouting_runs));

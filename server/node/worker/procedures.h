@@ -9,6 +9,9 @@
  * The queue and the workers that run a host's procedures (node/procedure/call.h). The threads start with the first
  * call. Short and contended calls run on the shard's thread instead (direct.h). In an engine without threads a call
  * runs in its caller's thread.
+ *
+ * There are --trigger-threads ordinary workers. One more, the *short thread*, takes calls only while all of those are busy, and
+ * makes limited runs (limited_run.h). So long calls cannot take all threads. call_scheduler.h decides the order.
  */
 struct pl_procedures;
 struct cJSON;
@@ -16,10 +19,17 @@ struct cJSON;
 /** Since the start. All hosts of a node share them. */
 struct pl_procedure_counts {
     atomic_uint_fast64_t calls, conflicts, failures, direct_runs, eager_runs, abandoned_runs;
+    atomic_uint_fast64_t limited_runs, long_calls;
     atomic_uint_fast64_t scouting_runs, fetched_reads, fetched_bytes; /* the last is the present amount */
     atomic_uint_fast64_t fetched_bytes_max;
     struct pl_wait_counts waits;
 };
+
+/** Including the short thread. */
+static inline uint32_t pl_procedures_thread_count(const struct pl_engine_settings *settings)
+{
+    return (uint32_t)settings->trigger_threads + 1;
+}
 
 int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
                       struct pl_procedures **out);

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "engine/execute/commit.h"
 #include "node/procedure/migrated.h"
+#include "node/worker/limited_run.h"
 #include "node/worker/worker_relay.h"
 
 enum { DEFAULT_COUNT_MIN = 2, DEFAULT_COUNT_MAX = 16 };
@@ -19,6 +20,7 @@ void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *o
 {
     pool->options = *options;
     pool->count = options->threads ? count : 1;
+    pl_run_lock_init(&pool->slice_lock);
     for (uint32_t i = 0; i < pool->count; i++) {
         pool->all[i].pool = pool;
         pthread_mutex_init(&pool->all[i].lock, NULL);
@@ -34,6 +36,7 @@ void pl_workers_deinit(struct pl_workers *pool)
         pthread_mutex_destroy(&pool->all[i].lock);
         pthread_cond_destroy(&pool->all[i].wake);
     }
+    pl_run_lock_deinit(&pool->slice_lock);
 }
 
 /* ---- modules ---------------------------------------------------------------------------------------- */
@@ -163,7 +166,7 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
-    if (pl_worker_relay_submit(worker, op))
+    if ((worker->limited != NULL && !pl_limited_run_allows(worker, op)) || pl_worker_relay_submit(worker, op))
         return;
     op->owner = worker;
     op->done = finished;
@@ -261,17 +264,20 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
 
     worker->notify = notify;
     worker->notify_state = state;
-    worker->executor = (struct pl_executor){ .submit = submit,
-                                             .wait = wait_for_replies,
-                                             .tables = tables,
-                                             .is_spread = is_spread,
-                                             .pause = pause_function,
-                                             .pin = pin,
-                                             .patience_ms = patience_ms,
-                                             .script_log = options->script_log,
-                                             .run_lock = options->threads ? options->run_lock : NULL,
-                                             .partition_count = options->attachments->partition_count,
-                                             .random = options->random };
+    worker->executor =
+        (struct pl_executor){ .submit = submit,
+                              .wait = wait_for_replies,
+                              .tables = tables,
+                              .is_spread = is_spread,
+                              .pause = pause_function,
+                              .pin = pin,
+                              .patience_ms = patience_ms,
+                              .script_log = options->script_log,
+                              .run_lock = options->threads ? options->run_lock : NULL,
+                              .slice_lock = options->threads ? &worker->pool->slice_lock : NULL,
+                              .partition_count = options->attachments->partition_count,
+                              .random = options->random,
+                              .clock = options->clock };
     return pl_attachment_open(options->attachments, options->attachments->replica->group,
                               options->threads ? wake : NULL, worker, &worker->attachment);
 }

@@ -5,6 +5,7 @@
 #include "base/settings.h"
 #include "engine/script/script.h"
 #include "node/procedure/executor.h"
+#include "node/procedure/run_lock.h"
 #include "node/replica/attachment.h"
 #include "node/worker/reload_gate.h"
 
@@ -37,6 +38,7 @@ struct pl_worker {
     struct pl_attachment *attachment; /* NULL until it is attached */
     atomic_bool has_next_script;      /* pl_worker_script() will return another script */
     struct pl_prefetch *prefetch;     /* of a worker for procedures; otherwise NULL */
+    struct pl_limited_run *limited;   /* during such a run (limited_run.h); otherwise NULL */
     uint64_t term;                    /* in which its work began. 0: the current one */
     bool
         serves_clients; /* then it need not wait for index entries, because each client has waited for its own */
@@ -58,6 +60,7 @@ struct pl_worker {
 struct pl_workers {
     struct pl_workers_options options;
     atomic_bool stopping; /* set by the owner. It makes running functions exceed their time limit at once */
+    struct pl_run_lock slice_lock; /* see node/procedure/migrated.c */
     uint32_t count;
     struct pl_worker all[PL_WORKERS_MAX];
 };

@@ -4,6 +4,7 @@
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
 #include "model/wire.h"
+#include "node/worker/limited_run.h"
 #include "node/worker/prefetch.h"
 #include "node/worker/relay.h"
 
@@ -287,7 +288,8 @@ bool pl_worker_relay_submit(struct pl_worker *worker, struct pl_operation *op)
         return true;
     if (pl_operation_kind(op->name) == PL_OPERATION_READ)
         ask_for_newest(op, of_global_index);
-    if (!read_here(worker, op, read_set) && !read_fetched(worker, op, read_set, of_global_index))
+    if (!read_here(worker, op, read_set) && !read_fetched(worker, op, read_set, of_global_index) &&
+        (worker->limited == NULL || pl_limited_run_allows_sending(worker, op)))
         post(worker, op, read_set);
     return true;
 }
@@ -345,10 +347,20 @@ static void finish(struct pl_worker_relayed *relayed)
         op->reply.rc = finish_read(relayed->worker, op, relayed->read_set);
 }
 
+/* Waiting for another group does not count against the budget of a limited run. */
+static void await_reply(struct pl_worker *worker, struct pl_relay_request *request)
+{
+    uint64_t began_ns = worker->limited != NULL ? pl_clock_monotonic_ns(&worker->executor.clock) : 0;
+
+    pl_relay_wait(request);
+    if (worker->limited != NULL)
+        worker->executor.excused_ns += pl_clock_monotonic_ns(&worker->executor.clock) - began_ns;
+}
+
 void pl_worker_relay_wait(struct pl_worker *worker)
 {
     for (; worker->relayed != NULL; worker->relayed = worker->relayed->next) {
-        pl_relay_wait(&worker->relayed->request);
+        await_reply(worker, &worker->relayed->request);
         finish(worker->relayed);
     }
 }

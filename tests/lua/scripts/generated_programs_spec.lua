@@ -1,6 +1,8 @@
 --- Random procedures give the results and the data of a model, however the server runs them.
+local busy_worker = require "busy_worker"
 local deployments = require "deployments"
 local instruction_count = require "instruction_count"
+local line_client = require "line_client"
 local programs = require "programs"
 local scratch = require "scratch"
 local server = require "server"
@@ -136,3 +138,38 @@ for _, way in ipairs(WAYS) do
     end)
   end)
 end
+
+describe(("a generated procedure with seed %d that runs on the short thread #direct"):format(SEED), function()
+  it("agrees with the model if it is abandoned at a random step", function()
+    local modules = { ["released.lua"] = busy_worker.MODULE }
+    for name, text in pairs(files) do modules[name] = text end
+    local deployment = deployments.open("server", modules, "--trigger-threads", "1")
+    local db, worker = deployment.db, busy_worker.connect(deployment.node.address)
+    local client = line_client.connect(deployment.node.address)
+    finally(function() client:close() worker:close() deployment:close() end)
+    programs.fill(deployment)
+    for id = 1, COUNT do
+      local name, model = "p" .. id, programs.model()
+      local steps = select(2, programs.run(files, id, programs.model()))
+      for epoch = 1, os.getenv "PL_QUICK" and 1 or 3 do
+        local at = math.random(steps)
+        local where = ("at step %d of\n%s"):format(at, files[name .. ".lua"])
+        worker:occupy()
+        worker:send_long(client, 'CALL %s {"epoch":%d,"how":"time","at":%d,"on_worker":true}', name, epoch, at)
+        -- This call meets the Lua state of the abandoned run, unless it is too long for the short thread itself.
+        local long_calls, done = worker:metric "long_calls", worker:metric "limited_runs"
+        local next_client <close> = line_client.connect(deployment.node.address)
+        next_client:send('CALL %s {"epoch":%d,"on_worker":true}', name, epoch)
+        deployment:await("the next run", function() return worker:metric "limited_runs" > done end)
+        assert.matches("^OK", worker.control:ask "CALL probe")
+        local fits = worker:metric "long_calls" == long_calls
+        if fits then assert.are.equal("OK " .. programs.run(files, id, model), next_client:reply(), where) end
+        worker:release()
+        assert.are.equal("OK " .. programs.run(files, id, model), client:reply(), where)
+        if not fits then assert.are.equal("OK " .. programs.run(files, id, model), next_client:reply(), where) end
+      end
+      assert.are.same(scratch.list(model:query("Out", { P = id })), scratch.list(db:query("Out", { P = id })))
+      assert.are.equal(model.id_count, db:count("Ids", { P = id }), "ids have repeated in " .. name)
+    end
+  end)
+end)

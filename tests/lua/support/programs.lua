@@ -25,6 +25,11 @@ $LOCALS
 local INTERRUPTIONS = {
   scan = function(db) db:count("Few", nil, { unvalidated = true }) end, -- these two end only a direct run
   work = function() for _ = 1, 80000 do end end,
+  time = function() -- this also ends a run on the short thread
+    local ends = os.clock() + 0.05
+    repeat until os.clock() > ends
+    for _ = 1, 5000000 do end
+  end,
   wait = function(db) db:wait() end,
   failure = function(db) pcall(db.get, db, "Missing", { N = 1 }) end,
 }

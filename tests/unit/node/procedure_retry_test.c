@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/call.h"
 
+#include "node/procedure/run_lock.h"
 #include "test.h"
 
 static void begin_call(struct pl_operation *op)
@@ -42,8 +43,65 @@ static void a_run_that_needs_other_locks_is_a_conflict_only_if_that_goes_on(void
     pl_operation_deinit(&op);
 }
 
+/* It notes the claim of the last commit, and has no tables. */
+static struct pl_claim claim;
+
+static void submit(struct pl_executor *executor, struct pl_operation *op)
+{
+    (void)executor;
+    if (op->name == PL_OP_COMMIT)
+        claim = op->plan.commit->claim;
+    else
+        op->reply.rc = PL_ENOTABLE;
+}
+
+static void wait_for_nothing(struct pl_executor *executor)
+{
+    (void)executor;
+}
+
+static const struct pl_tables *no_tables(struct pl_executor *executor)
+{
+    static const struct pl_tables tables;
+
+    (void)executor;
+    return &tables;
+}
+
+static bool is_not_spread(struct pl_executor *executor)
+{
+    (void)executor;
+    return false;
+}
+
+static void an_abandoned_run_gives_up_its_claim_and_the_run_lock(void)
+{
+    struct pl_run_lock lock;
+    struct pl_executor executor = { .submit = submit,
+                                    .wait = wait_for_nothing,
+                                    .tables = no_tables,
+                                    .is_spread = is_not_spread,
+                                    .run_lock = &lock };
+    struct pl_runner runner = { .executor = &executor, .first_seed = 7 };
+    struct pl_db_callbacks db;
+    struct pl_operation query;
+
+    pl_run_lock_init(&lock);
+    db = pl_runner_begin(&runner, &(struct pl_runner_options){ .conflicts = 2 });
+    pl_operation_init(&query, PL_OP_QUERY);
+    query.asked.table_name = pl_str("Lines");
+    CHECK(db.run(db.state, &query, (struct pl_call_site){ 0 }) == PL_ENOTABLE);
+    CHECK(claim.tables != 0 && pl_run_lock_is_exclusive(&lock));
+    pl_runner_abandon(&runner);
+    CHECK(claim.run == runner.reads.seed && claim.tables == 0 && !pl_run_lock_is_exclusive(&lock));
+    pl_operation_deinit(&query);
+    pl_runner_deinit(&runner);
+    pl_run_lock_deinit(&lock);
+}
+
 int main(void)
 {
+    RUN(an_abandoned_run_gives_up_its_claim_and_the_run_lock);
     RUN(every_failed_validation_is_a_conflict);
     RUN(a_run_that_needs_other_locks_is_a_conflict_only_if_that_goes_on);
     return test_summary();

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/call_scheduler.h"
+
+#include "base/deadline.h"
+#include "engine/execute/commit.h"
+
+enum {
+    /* Charged when a run begins, so that workers which choose at the same moment do not all take one flow. */
+    ADVANCE_NS = 10000,
+    /* A procedure whose runs keep taking 100 ms would lose a third of the CPU time to abandoned runs. It gets a smaller budget. */
+    MEDIUM_RUN_MS_MAX = 1000,
+    MEDIUM_RUNS_IN_A_ROW = 16,
+    SMALLER_BUDGET_MS = 10,
+};
+
+void pl_call_scheduler_push(struct pl_call_scheduler *scheduler, struct pl_operation *call,
+                            enum pl_call_length length)
+{
+    if (call->plan.commit->history.reservation.term != 0)
+        pl_operation_queue_push(&scheduler->reserved[length], call);
+    else
+        pl_call_queue_push(&scheduler->queues[length], call);
+    scheduler->count++;
+}
+
+bool pl_call_scheduler_has_short(const struct pl_call_scheduler *scheduler)
+{
+    return scheduler->reserved[PL_CALL_MAY_BE_SHORT].first != NULL ||
+           !pl_call_queue_is_empty(&scheduler->queues[PL_CALL_MAY_BE_SHORT]);
+}
+
+/* `candidates` has a bit for each, and at least one. */
+static uint32_t choose(struct pl_time_shares *shares, uint64_t candidates)
+{
+    uint32_t best = (uint32_t)__builtin_ctzll(candidates);
+
+    while ((candidates &= candidates - 1) != 0)
+        if (shares->used_ns[__builtin_ctzll(candidates)] < shares->used_ns[best])
+            best = (uint32_t)__builtin_ctzll(candidates);
+    if (shares->used_ns[best] > shares->level_ns)
+        shares->level_ns = shares->used_ns[best];
+    shares->used_ns[best] = shares->level_ns + ADVANCE_NS;
+    return best;
+}
+
+static bool take_from_flow(struct pl_call_scheduler *scheduler, uint32_t length_count,
+                           struct pl_call_turn *out)
+{
+    uint64_t classes = 0;
+    struct pl_call_queue *queue;
+    uint32_t kind;
+
+    for (uint32_t i = 0; i < length_count * PL_FLOW_KINDS; i++)
+        if (scheduler->queues[i / PL_FLOW_KINDS].occupied[i % PL_FLOW_KINDS] != 0)
+            classes |= UINT64_C(1) << i;
+    if (classes == 0)
+        return false;
+    out->class = choose(&scheduler->classes, classes);
+    queue = &scheduler->queues[out->class / PL_FLOW_KINDS];
+    kind = out->class % PL_FLOW_KINDS;
+    out->flow = choose(&scheduler->flows[out->class], queue->occupied[kind]);
+    out->call = pl_call_queue_pop(queue, kind * PL_FLOWS_OF_KIND + out->flow);
+    out->procedure = kind == PL_FLOW_PLAIN ? out->flow : pl_procedure_flow(out->call->asked.procedure);
+    return true;
+}
+
+bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, bool is_short_thread,
+                            struct pl_call_turn *out)
+{
+    uint32_t length_count = is_short_thread ? 1 : PL_CALL_LENGTHS;
+
+    *out = (struct pl_call_turn){ 0 };
+    if (scheduler->count == 0)
+        return false;
+    for (uint32_t i = length_count; i > 0 && out->call == NULL;
+         i--) /* only this worker can take a long one */
+        if (scheduler->reserved[i - 1].first != NULL)
+            out->call = pl_operation_queue_pop(&scheduler->reserved[i - 1]);
+    out->is_reserved = out->call != NULL;
+    if (!out->is_reserved && !take_from_flow(scheduler, length_count, out))
+        return false;
+    if (is_short_thread && !out->is_reserved)
+        out->budget_ms = scheduler->medium_runs[out->procedure] < MEDIUM_RUNS_IN_A_ROW ? PL_LIMITED_RUN_MS
+                                                                                       : SMALLER_BUDGET_MS;
+    scheduler->count--;
+    return true;
+}
+
+void pl_call_scheduler_charge(struct pl_call_scheduler *scheduler, const struct pl_call_turn *turn)
+{
+    bool is_short = turn->time_ns <= PL_LIMITED_RUN_MS * PL_MS_NS;
+    uint64_t charged_ns = is_short ? turn->time_ns : PL_LIMITED_RUN_MS * PL_MS_NS;
+    uint8_t *medium_runs = &scheduler->medium_runs[turn->procedure];
+
+    if (turn->is_reserved)
+        return;
+    scheduler->classes.used_ns[turn->class] += charged_ns;
+    scheduler->flows[turn->class].used_ns[turn->flow] += charged_ns;
+    if (turn->is_abandoned)
+        return;
+    /* A limited run that has waited for other groups may take longer, and still fit. */
+    if (is_short || turn->budget_ms != 0 || turn->time_ns >= MEDIUM_RUN_MS_MAX * PL_MS_NS)
+        *medium_runs = 0;
+    else if (*medium_runs < MEDIUM_RUNS_IN_A_ROW)
+        ++*medium_runs;
+}

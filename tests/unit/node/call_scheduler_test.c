@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/call_scheduler.h"
+
+#include "base/deadline.h"
+#include "engine/execute/commit.h"
+#include "engine/execute/wait.h"
+#include "test.h"
+
+enum { CALLS = 2000 };
+
+struct call {
+    struct pl_operation op;
+    struct pl_commit commit;
+    struct pl_wait wait;
+};
+
+static struct pl_call_scheduler scheduler;
+static struct call calls[CALLS];
+static uint32_t used;
+
+static void begin(void)
+{
+    scheduler = (struct pl_call_scheduler){ 0 };
+    used = 0;
+}
+
+/* `waker_hash` is 0 for a plain call. */
+static struct pl_operation *new_call(const char *name, uint64_t waker_hash)
+{
+    struct call *call = &calls[used++];
+
+    call->op = (struct pl_operation){ .name = PL_OP_CALL,
+                                      .asked.procedure = pl_str(name),
+                                      .plan.commit = &call->commit };
+    call->commit = (struct pl_commit){ .wait = &call->wait };
+    call->wait.was_woken = waker_hash != 0;
+    call->wait.waker_hash = waker_hash;
+    return &call->op;
+}
+
+static struct pl_operation *push(const char *name, uint64_t waker_hash, uint32_t count,
+                                 enum pl_call_length length)
+{
+    for (uint32_t i = 0; i < count; i++)
+        pl_call_scheduler_push(&scheduler, new_call(name, waker_hash), length);
+    return &calls[used - 1].op;
+}
+
+static bool is_named(const struct pl_operation *call, const char *name)
+{
+    return pl_bytes_equal(call->asked.procedure, pl_str(name));
+}
+
+/* One worker runs calls until it gets `wanted`. Those of "slow" take `slow_ms`, and others 0.1 ms. Returns the number of slow runs. */
+static uint32_t count_slow_runs_before(const struct pl_operation *wanted, uint64_t slow_ms)
+{
+    struct pl_call_turn turn;
+    uint32_t count = 0;
+
+    while (pl_call_scheduler_take(&scheduler, false, &turn)) {
+        turn.time_ns = is_named(turn.call, "slow") ? slow_ms * PL_MS_NS : PL_MS_NS / 10;
+        pl_call_scheduler_charge(&scheduler, &turn);
+        if (turn.call == wanted)
+            return count;
+        count += is_named(turn.call, "slow");
+    }
+    return UINT32_MAX;
+}
+
+static void the_short_thread_gets_a_budget_and_no_long_call(void)
+{
+    struct pl_call_turn turn;
+
+    begin();
+    push("a", 0, 1, PL_CALL_IS_LONG);
+    CHECK(!pl_call_scheduler_has_short(&scheduler) && !pl_call_scheduler_take(&scheduler, true, &turn));
+    push("b", 0, 1, PL_CALL_MAY_BE_SHORT);
+    CHECK(pl_call_scheduler_has_short(&scheduler) && pl_call_scheduler_take(&scheduler, true, &turn));
+    CHECK(is_named(turn.call, "b") && turn.budget_ms == PL_LIMITED_RUN_MS);
+    CHECK(pl_call_scheduler_take(&scheduler, false, &turn) && is_named(turn.call, "a") &&
+          turn.budget_ms == 0);
+    CHECK(scheduler.count == 0 && !pl_call_scheduler_take(&scheduler, false, &turn));
+}
+
+static void a_call_with_a_reservation_goes_first_and_is_never_limited(void)
+{
+    struct pl_call_turn turn;
+
+    begin();
+    push("plain", 0, 5, PL_CALL_MAY_BE_SHORT);
+    for (int length = 0; length < PL_CALL_LENGTHS; length++) {
+        struct pl_operation *call = new_call(length == PL_CALL_IS_LONG ? "long" : "short", 0);
+
+        call->plan.commit->history.reservation.term = 1;
+        pl_call_scheduler_push(&scheduler, call, (enum pl_call_length)length);
+    }
+    CHECK(pl_call_scheduler_take(&scheduler, true, &turn) && is_named(turn.call, "short") &&
+          turn.budget_ms == 0);
+    CHECK(pl_call_scheduler_take(&scheduler, true, &turn) && is_named(turn.call, "plain"));
+    CHECK(pl_call_scheduler_take(&scheduler, false, &turn) && is_named(turn.call, "long"));
+}
+
+static void procedures_share_the_time_and_not_the_number_of_runs(void)
+{
+    begin();
+    push("slow", 0, 100, PL_CALL_MAY_BE_SHORT);
+    CHECK(count_slow_runs_before(push("quick", 0, 300, PL_CALL_MAY_BE_SHORT), 10) <= 5);
+}
+
+static void woken_calls_share_the_time_with_plain_ones_however_many_flows_they_have(void)
+{
+    begin();
+    for (uint64_t key = 1; key <= 200; key++)
+        push("slow", key, 1, PL_CALL_MAY_BE_SHORT);
+    CHECK(count_slow_runs_before(push("quick", 0, 300, PL_CALL_MAY_BE_SHORT), 10) <= 5);
+}
+
+static void a_viewer_does_not_wait_for_the_crowd_of_any_other_partition_key(void)
+{
+    for (uint64_t key = 2; key < 200; key++) {
+        begin();
+        push("slow", 1, 400, PL_CALL_MAY_BE_SHORT);
+        CHECK(count_slow_runs_before(push("slow", key, 1, PL_CALL_MAY_BE_SHORT), 40) <= 1);
+    }
+}
+
+static void neither_queue_starves_the_other(void)
+{
+    begin();
+    push("slow", 0, 1000, PL_CALL_MAY_BE_SHORT);
+    CHECK(count_slow_runs_before(push("long", 0, 1, PL_CALL_IS_LONG), 1) <= 1);
+    begin();
+    push("slow", 0, 1000, PL_CALL_IS_LONG);
+    CHECK(count_slow_runs_before(push("quick", 0, 100, PL_CALL_MAY_BE_SHORT), 1500) <= 1);
+}
+
+static void a_flow_saves_nothing_up_while_it_is_empty(void)
+{
+    begin();
+    CHECK(count_slow_runs_before(push("quick", 0, 1000, PL_CALL_MAY_BE_SHORT), 1) == 0);
+    push("slow", 0, 500, PL_CALL_MAY_BE_SHORT);
+    CHECK(count_slow_runs_before(push("quick", 0, 1, PL_CALL_MAY_BE_SHORT), 1) <= 1);
+}
+
+/* Returns the budget that a call would have got on the short thread. */
+static uint32_t run_after_abandonment(uint64_t time_ms)
+{
+    struct pl_call_turn turn;
+    uint32_t budget_ms;
+
+    push("p", 0, 1, PL_CALL_MAY_BE_SHORT);
+    CHECK(pl_call_scheduler_take(&scheduler, true, &turn));
+    budget_ms = turn.budget_ms;
+    turn.is_abandoned = true;
+    turn.time_ns = budget_ms * PL_MS_NS;
+    pl_call_scheduler_charge(&scheduler, &turn);
+    pl_call_scheduler_push(&scheduler, turn.call, PL_CALL_IS_LONG);
+    CHECK(pl_call_scheduler_take(&scheduler, false, &turn));
+    turn.time_ns = time_ms * PL_MS_NS;
+    pl_call_scheduler_charge(&scheduler, &turn);
+    return budget_ms;
+}
+
+static void the_budget_shrinks_only_while_abandoned_runs_would_waste_much(void)
+{
+    begin();
+    for (int i = 0; i < 50; i++)
+        CHECK(run_after_abandonment(1500) == PL_LIMITED_RUN_MS);
+    for (int i = 0; i < 16; i++)
+        CHECK(run_after_abandonment(100) == PL_LIMITED_RUN_MS);
+    CHECK(run_after_abandonment(20) < PL_LIMITED_RUN_MS);
+    CHECK(run_after_abandonment(100) == PL_LIMITED_RUN_MS);
+}
+
+int main(void)
+{
+    RUN(the_short_thread_gets_a_budget_and_no_long_call);
+    RUN(a_call_with_a_reservation_goes_first_and_is_never_limited);
+    RUN(procedures_share_the_time_and_not_the_number_of_runs);
+    RUN(woken_calls_share_the_time_with_plain_ones_however_many_flows_they_have);
+    RUN(a_viewer_does_not_wait_for_the_crowd_of_any_other_partition_key);
+    RUN(neither_queue_starves_the_other);
+    RUN(a_flow_saves_nothing_up_while_it_is_empty);
+    RUN(the_budget_shrinks_only_while_abandoned_runs_would_waste_much);
+    return test_summary();
+}
