@@ -3,6 +3,7 @@
 
 #include "base/crash.h"
 #include "base/deadline.h"
+#include "engine/execute/commit.h"
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
 #include "engine/execute/lock_table.h"
@@ -508,9 +509,37 @@ static int migrate_record(struct pl_writer *writer, const struct pl_table *table
     return rc;
 }
 
+#define UNFINISHED_SLICE "the items are still being migrated: try again"
+
+enum { SLICE_MS = 10, SLICE_IS_SPENT = 1 };
+
+struct slice {
+    uint64_t began_ns;
+    uint64_t ends_ns; /* 0: no item has been migrated yet */
+};
+
+/* A slice lasts at least as long as it took to pass over the items of earlier ones. `slice` is NULL if the commit stays whole. */
+static bool is_spent(struct slice *slice, const struct pl_writer *writer)
+{
+    uint64_t now_ns, passed_ns;
+
+    if (slice == NULL || writer->last_batch == 0)
+        return false;
+    now_ns = pl_clock_monotonic_ns(writer->clock);
+    passed_ns = now_ns - slice->began_ns;
+    if (slice->ends_ns == 0)
+        slice->ends_ns = now_ns + (passed_ns > SLICE_MS * PL_MS_NS ? passed_ns : SLICE_MS * PL_MS_NS);
+    return now_ns >= slice->ends_ns;
+}
+
+bool pl_migrate_is_unfinished(const struct pl_reply *reply)
+{
+    return reply->rc == PL_EOVERLOAD && strstr(pl_reply_sentence(reply), UNFINISHED_SLICE) != NULL;
+}
+
 /* Items that are only in flight are not found here. They make the validation of the range fail. */
 static int migrate_range(struct pl_writer *writer, const struct pl_table *table,
-                         const struct pl_place *bounds, struct pl_reason *why)
+                         const struct pl_place *bounds, struct slice *slice, struct pl_reason *why)
 {
     struct pl_snapshot *snapshot = writer->view->snapshot;
     struct pl_bytes key, record;
@@ -518,7 +547,7 @@ static int migrate_range(struct pl_writer *writer, const struct pl_table *table,
 
     while (rc == 0 && pl_bytes_compare(key, bounds->full) < 0 &&
            pl_bytes_has_prefix(key, pl_bytes(bounds->key.data, PL_KEY_PREFIX_BYTES))) {
-        rc = migrate_record(writer, table, key, record, why);
+        rc = is_spent(slice, writer) ? SLICE_IS_SPENT : migrate_record(writer, table, key, record, why);
         if (rc == 0) /* counting a collection may have used the snapshot's walk */
             rc = pl_snapshot_seek_in(snapshot, key, PL_KEY_PREFIX_BYTES, &key, &record);
         if (rc == 0)
@@ -527,19 +556,50 @@ static int migrate_range(struct pl_writer *writer, const struct pl_table *table,
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+static int migrate_reads(struct pl_writer *writer, const struct pl_tables *tables, struct pl_bytes reads,
+                         struct slice *slice, struct pl_reason *why)
+{
+    struct pl_read read;
+    int rc = 0;
+
+    while (rc == 0 && pl_read_set_take(&reads, &read)) {
+        const struct pl_table *table = find_migrating(writer, tables, read.place.key);
+
+        if (table == NULL)
+            continue;
+        if (read.is_range)
+            rc = migrate_range(writer, table, &read.place, slice, why);
+        else
+            rc = is_spent(slice, writer) ? SLICE_IS_SPENT
+                                         : pl_migrate_item(writer, table, &read.place, false, why);
+    }
+    return rc;
+}
+
+/* The writer may have appended for earlier operations, and a slice must notice its own first item. */
+static int migrate_slice(const struct pl_writer *writer, const struct pl_tables *tables,
+                         struct pl_bytes reads, struct pl_reason *why)
+{
+    struct slice slice = { .began_ns = pl_clock_monotonic_ns(writer->clock) };
+    struct pl_writer own = *writer;
+
+    own.last_batch = 0;
+    return migrate_reads(&own, tables, reads, &slice, why);
+}
+
 int pl_migrate_for_transaction(struct pl_writer *writer, const struct pl_tables *tables,
                                struct pl_operation *op, const struct pl_operation *parts, uint32_t count,
                                struct pl_bytes reads)
 {
+    bool is_slice = op->name == PL_OP_COMMIT && count == 0 && op->plan.commit != NULL &&
+                    op->plan.commit->seed == PL_MIGRATION_SLICE_SEED;
     const struct pl_table *table;
     struct pl_reason why;
-    struct pl_read read;
-    int rc = 0;
+    int rc = is_slice ? migrate_slice(writer, tables, reads, &why)
+                      : migrate_reads(writer, tables, reads, NULL, &why);
 
-    while (rc == 0 && pl_read_set_take(&reads, &read))
-        if ((table = find_migrating(writer, tables, read.place.key)) != NULL)
-            rc = read.is_range ? migrate_range(writer, table, &read.place, &why)
-                               : pl_migrate_item(writer, table, &read.place, false, &why);
+    if (rc == SLICE_IS_SPENT)
+        return pl_operation_refuse(op, PL_EOVERLOAD, UNFINISHED_SLICE);
     /* To the sender of a commit without writes, a conflict means that its items are migrated now. */
     if (rc == PL_ECONFLICT && count == 0)
         return pl_operation_refuse(op, PL_EOVERLOAD,

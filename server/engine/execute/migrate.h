@@ -56,6 +56,17 @@ int pl_migrate_for_transaction(struct pl_writer *writer, const struct pl_tables 
                                struct pl_bytes reads);
 
 /**
+ * A commit without writes whose read set has this seed only asks for those items to be migrated. It is a *slice*, which stops
+ * 10 ms after its first migrated item, so that other writes do not wait. Its sender repeats it until it is no longer unfinished.
+ *
+ * The seed is the mark because it travels to other groups in all releases. A node of 0.5.0 just migrates the whole set.
+ */
+#define PL_MIGRATION_SLICE_SEED UINT64_C(0x6d69677261746521)
+
+/** True if this is the reply of a slice that has migrated some of its items, but not all. */
+bool pl_migrate_is_unfinished(const struct pl_reply *reply);
+
+/**
  * True if this group has seen the unfinished migrations change an item's keys in the table's index at `position`. A function can
  * only be judged by its results, so the first call for each version of the table migrates a few pending items.
  */

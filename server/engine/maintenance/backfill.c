@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/maintenance/backfill.h"
 
+#include "base/deadline.h"
 #include "engine/catalog/schema.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/execute/admission.h"
@@ -19,6 +20,7 @@
 enum {
     STEP_RECORDS = 256,
     STEP_BYTES = 1 << 20,
+    STEP_MS = 5,
     LAST = PL_STEP_IS_BLOCKED + 1, /* the last partition has been walked */
     KEY_BYTES_TOLD = 300,
 };
@@ -328,12 +330,14 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
 {
     struct pl_bytes key, record;
     size_t size_bytes = 0;
+    uint64_t began_ns = pl_clock_monotonic_ns(writer->clock);
     int rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key, &record), i;
 
     if (!pl_writer_owns(writer, job->walk.partition))
         return next_partition(job);
     for (i = 0; rc == 0 && pl_walk_is_in_partition(&job->walk, key) && i < STEP_RECORDS &&
-                size_bytes < STEP_BYTES && may_fill(index, writer);
+                size_bytes < STEP_BYTES && may_fill(index, writer) &&
+                (i == 0 || !pl_deadline_passed(pl_clock_monotonic_ns(writer->clock), began_ns, STEP_MS));
          i++) {
         struct pl_bytes newest;
 

@@ -239,7 +239,8 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
     if (rc != 0 && rc != PL_ECONDITION)
         op->reply.has_item = false; /* the item that it was to return was not written */
     op->reply.rc = rc;
-    if (op->name == PL_OP_DRY_RUN) {
+    /* An unfinished slice shows nothing, and the last one waits for them all. */
+    if (op->name == PL_OP_DRY_RUN || (rc == PL_EOVERLOAD && pl_migrate_is_unfinished(&op->reply))) {
         pl_shard_finish(shard, op);
         return;
     }

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/migrated.h"
 
+#include "base/deadline.h"
 #include "engine/execute/commit.h"
+#include "engine/execute/migrate.h"
 #include "engine/execute/prepare.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/page.h"
 #include "node/procedure/read_ahead.h"
+#include "node/procedure/run_lock.h"
 
 #include <stdlib.h>
 
@@ -46,22 +49,78 @@ static int refuse_index(struct pl_operation *request)
                            "try again when the migration is finished, or read the table itself");
 }
 
-/* PL_ECONFLICT is no failure: the items are migrated, and differ from the set. */
-static int commit_reads(struct pl_executor *executor, const struct pl_read_set *reads,
-                        struct pl_bytes entries, struct pl_operation *request)
+/* ---- waiting ------------------------------------------------------------------------------------------ */
+
+/* A run with a budget starts again where it has none. */
+static int give_up(struct pl_executor *executor, struct pl_operation *request)
 {
-    struct pl_commit commit = { .reads = entries, .seed = reads->seed };
+    if (executor->budget != NULL)
+        executor->budget->is_abandoned = true;
+    return refuse(request, "and the items of this read are not ready yet: try again");
+}
+
+static int check_patience(struct pl_executor *executor, struct pl_operation *request)
+{
+    uint64_t patience_ns = executor->migration_patience_ms * PL_MS_NS;
+
+    return patience_ns != 0 && executor->migration_wait_ns >= patience_ns ? give_up(executor, request) : 0;
+}
+
+/* Where no patience limits the waits, only those that have made progress are excused. So an endless loop of reads still ends. */
+static void note_wait(struct pl_executor *executor, uint64_t began_ns, bool has_made_progress)
+{
+    uint64_t waited_ns = pl_clock_monotonic_ns(&executor->clock) - began_ns;
+
+    executor->migration_wait_ns += waited_ns;
+    if (executor->budget == NULL && (executor->migration_patience_ms != 0 || has_made_progress))
+        executor->excused_ns += waited_ns;
+}
+
+/* ---- commits ------------------------------------------------------------------------------------------ */
+
+enum { UNFINISHED = 1 };
+
+/* The workers of a pool send their repeated slices one at a time, so that a write does not wait behind a slice of each. */
+static int commit_slice(struct pl_executor *executor, struct pl_bytes entries, bool is_repeat,
+                        struct pl_operation *request)
+{
+    struct pl_commit commit = { .reads = entries, .seed = PL_MIGRATION_SLICE_SEED };
+    uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
+    uint64_t generation =
+        is_repeat && executor->slice_lock != NULL ? pl_run_lock_acquire(executor->slice_lock, true) : 0;
     struct pl_operation op;
     int rc;
 
-    if (pl_buf_status(&reads->entries) != 0)
-        return pl_operation_fail(request, PL_ENOMEM, NULL);
     pl_operation_init(&op, PL_OP_COMMIT);
     op.plan.commit = &commit;
     rc = pl_executor_run(executor, &op);
-    if (rc != 0 && rc != PL_ECONFLICT)
+    if (generation != 0)
+        pl_run_lock_release(executor->slice_lock, generation);
+    if (pl_migrate_is_unfinished(&op.reply))
+        rc = UNFINISHED;
+    else if (rc != 0 && rc != PL_ECONFLICT)
         fail(request, &op);
     pl_operation_deinit(&op);
+    note_wait(executor, began_ns, rc == UNFINISHED || is_repeat);
+    return rc;
+}
+
+/* `entries` is a part of `reads`. PL_ECONFLICT is no failure: the items are migrated, and differ from the set. */
+static int commit_reads(struct pl_executor *executor, const struct pl_read_set *reads,
+                        struct pl_bytes entries, struct pl_operation *request)
+{
+    int rc = pl_buf_status(&reads->entries) != 0 ? pl_operation_fail(request, PL_ENOMEM, NULL)
+                                                 : check_patience(executor, request);
+
+    if (rc == 0)
+        rc = commit_slice(executor, entries, false, request);
+    while (rc == UNFINISHED) {
+        if (executor->budget != NULL || !executor->pause(executor, 0))
+            return give_up(executor, request);
+        rc = check_patience(executor, request);
+        if (rc == 0)
+            rc = commit_slice(executor, entries, true, request);
+    }
     return rc;
 }
 
@@ -98,9 +157,11 @@ static void begin_item(struct pl_executor *executor, const struct pl_table *tabl
 static int end_items(struct pl_executor *executor, struct item_commit *items, uint32_t count,
                      struct pl_operation *request)
 {
+    uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
     int rc = 0;
 
     executor->wait(executor);
+    note_wait(executor, began_ns, false);
     for (uint32_t i = 0; i < count; i++) {
         if (rc == 0 && items[i].op.reply.rc != 0 && items[i].op.reply.rc != PL_ECONFLICT)
             rc = fail(request, &items[i].op);
@@ -123,6 +184,8 @@ static int migrate_parts(struct pl_executor *executor, struct pl_operation *part
 
         if (table == NULL)
             continue;
+        if (items == NULL && (rc = check_patience(executor, request)) != 0)
+            return rc;
         if (items == NULL && (items = calloc(count, sizeof *items)) == NULL)
             return pl_operation_fail(request, PL_ENOMEM, NULL);
         if (parts[i].name == PL_OP_GET)
@@ -158,7 +221,8 @@ static int ignore_row(struct pl_operation *op, struct pl_item item)
 static int migrate_page(struct pl_executor *executor, struct pl_operation *query, struct pl_asked *asked,
                         bool must_end)
 {
-    struct pl_read_set reads = { .seed = pl_random_next(&executor->random) | 1 };
+    struct pl_read_set reads = { .seed = PL_MIGRATION_SLICE_SEED };
+    uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
     struct pl_operation trial;
     int rc;
 
@@ -168,6 +232,7 @@ static int migrate_page(struct pl_executor *executor, struct pl_operation *query
     trial.row = ignore_row;
     trial.plan.read_set = &reads;
     rc = pl_executor_run(executor, &trial) != 0 ? fail(query, &trial) : 0;
+    note_wait(executor, began_ns, false);
     asked->walk.has_start_key = rc == 0 && trial.reply.has_last_key;
     if (asked->walk.has_start_key) {
         asked->walk.start_key = trial.reply.last_key;
@@ -221,6 +286,8 @@ static int walk_collection(struct pl_result_page *page, struct pl_value partitio
 
         if (rc < 0 || !asked.walk.has_start_key)
             return rc < 0 ? rc : 0;
+        if (page->executor->budget != NULL)
+            return give_up(page->executor, query);
     }
     return refuse_index(query);
 }
@@ -401,7 +468,7 @@ static int migrate_scan(struct pl_executor *executor, struct pl_table *table, st
     struct pl_asked_walk *walk = &scan->asked.walk;
     struct scan_trial trial = { .table = pl_table_ref(table),
                                 .partition_count = executor->partition_count,
-                                .reads.seed = 1 };
+                                .reads.seed = PL_MIGRATION_SLICE_SEED };
     int rc;
 
     pl_operation_init(&trial.get, PL_OP_GET);

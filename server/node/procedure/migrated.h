@@ -13,6 +13,9 @@
  * will only move onto the page. So a validated query of a local index migrates its whole partition key instead, and once the
  * migration is known to change an index's keys, only unvalidated reads and such queries of few items are answered.
  *
+ * Such a commit is repeated slice by slice. Those waits do not count against the function's time limit, but against the executor's
+ * `migration_patience_ms`. A run with a budget is abandoned if it needs a second slice, or a second page of a partition key.
+ *
  * A failure is also the reply of `request`, and must fail the function's run. PL_ESCRIPT: the migration fails for one of the items.
  * PL_EOVERLOAD: try again later.
  */

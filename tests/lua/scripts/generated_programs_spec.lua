@@ -143,6 +143,7 @@ describe(("a generated procedure with seed %d that runs on the short thread #dir
   it("agrees with the model if it is abandoned at a random step", function()
     local modules = { ["released.lua"] = busy_worker.MODULE }
     for name, text in pairs(files) do modules[name] = text end
+    deployments.environment = nil
     local deployment = deployments.open("server", modules, "--trigger-threads", "1")
     local db, worker = deployment.db, busy_worker.connect(deployment.node.address)
     local client = line_client.connect(deployment.node.address)
