@@ -20,6 +20,9 @@ struct pl_leader_turn {
     uint64_t (*newest_batch)(const struct pl_leader_turn *turn);
 };
 
+/** A loop on the shard's thread stops after so long, if it can (docs/internals/scheduling.md). */
+enum { PL_TURN_MS = 5 };
+
 /** How long a reply waits for a lock, for a transaction's commit, for its resolves, or for its index entries. */
 enum { PL_CROSS_GROUP_WAIT_MS = 3000 };
 

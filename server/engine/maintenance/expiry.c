@@ -35,7 +35,8 @@ enum {
     SLICE_ENTRIES = 64,  /* of one place in a round */
     EARNED_BY_A_PUT = 2, /* deletes, so that a backlog shrinks while the puts go on */
     EARNED_MAX = 8192,
-    EARNED_BYTES = 4 << 20, /* of the changes of a step with such deletes */
+    EARNED_NS = 10 * 1000 * 1000, /* of a step with such deletes. The next step follows without a pause */
+    EARNED_BYTES = 4 << 20,       /* of the changes of a step with such deletes */
 };
 
 /* A step under way. */
@@ -44,10 +45,10 @@ struct step {
     struct pl_writer *writer;
     int64_t now_ms;
     uint64_t now_s, oldest_s;
-    uint64_t deadline_ns;
+    uint64_t deadline_ns, earned_deadline_ns;
     bool moved; /* every step makes progress, even when it is late: the next would be late too */
     uint32_t entries_left, walks_left;
-    uint32_t unearned; /* the last of `entries_left`, which the deadline limits */
+    uint32_t unearned; /* the last of `entries_left`, which `deadline_ns` limits */
     size_t bytes_left;
     struct pl_operation op;
 
@@ -146,11 +147,20 @@ static int expire_record(struct step *step, struct pl_bytes key, struct pl_bytes
 
 /* ---- one place -------------------------------------------------------------------------------------- */
 
+static uint32_t count_earned_left(const struct step *step)
+{
+    return step->entries_left > step->unearned ? step->entries_left - step->unearned : 0;
+}
+
+static bool is_late(const struct step *step)
+{
+    return step->moved && pl_clock_monotonic_ns(step->writer->clock) >=
+                              (count_earned_left(step) > 0 ? step->earned_deadline_ns : step->deadline_ns);
+}
+
 static bool is_spent(const struct step *step)
 {
-    return step->entries_left == 0 || step->bytes_left == 0 || step->walks_left == 0 ||
-           (step->moved && step->entries_left <= step->unearned &&
-            pl_clock_monotonic_ns(step->writer->clock) >= step->deadline_ns);
+    return step->entries_left == 0 || step->bytes_left == 0 || step->walks_left == 0 || is_late(step);
 }
 
 /* Begin the walk, or continue it. */
@@ -365,13 +375,15 @@ static struct step begin_step(struct pl_reaper *reaper, struct pl_writer *writer
     int64_t now_ms = pl_clock_wall_ms(writer->clock);
     int64_t now_s = now_ms < 0 ? 0 : now_ms / 1000;
     uint32_t unearned = is_busy ? BUSY_ENTRIES : STEP_ENTRIES;
+    uint64_t now_ns = pl_clock_monotonic_ns(writer->clock);
 
     return (struct step){ .reaper = reaper,
                           .writer = writer,
                           .now_ms = now_ms,
                           .now_s = (uint64_t)now_s,
                           .oldest_s = now_s > PL_EXPIRY_AGE_MAX_S ? (uint64_t)now_s - PL_EXPIRY_AGE_MAX_S : 0,
-                          .deadline_ns = pl_clock_monotonic_ns(writer->clock) + (is_busy ? BUSY_NS : STEP_NS),
+                          .deadline_ns = now_ns + (is_busy ? BUSY_NS : STEP_NS),
+                          .earned_deadline_ns = now_ns + EARNED_NS,
                           .entries_left = unearned + (is_busy ? reaper->earned : 0),
                           .unearned = unearned,
                           .walks_left = STEP_WALKS,
@@ -389,7 +401,7 @@ int pl_reaper_step(struct pl_reaper *reaper, struct pl_writer *writer, bool is_b
         step.moved = true;
     }
     pl_operation_deinit(&step.op);
-    reaper->earned = 0;
+    reaper->earned = rc == 1 && is_late(&step) ? count_earned_left(&step) : 0;
     reaper->is_behind = rc == 1;
     return rc;
 }

@@ -11,7 +11,7 @@ struct pl_reaper {
     uint64_t expired;                 /* items deleted so far */
     uint64_t last_lag_ms;             /* `lag_ms` of the last complete round */
     bool is_behind;                   /* the last step has left items that may be due */
-    uint32_t earned;                  /* extra deletes for the next step, by the puts since that one */
+    uint32_t earned; /* extra deletes for the next step, by the puts since that one, or left over from it */
 
     /* The current round. */
     uint32_t expiry_id; /* of the table being visited; 0: between two rounds */

@@ -256,7 +256,7 @@ static bool step_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl
     end_ns = pl_clock_monotonic_ns(writer->clock);
     if (rc != 1)
         work->due_ns = end_ns + work->period_ms * PL_MS_NS;
-    else if (m->is_busy)
+    else if (m->is_busy && (kind != EXPIRY || m->reaper.earned == 0))
         work->due_ns = end_ns + BUSY_REST * (end_ns - start_ns);
     return rc == 1 && !m->is_busy;
 }

@@ -14,6 +14,7 @@
 #include "engine/shard/maintain.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
+#include "engine/shard/turn.h"
 #include "engine/two_phase/coordinator.h"
 #include "engine/two_phase/participant.h"
 
@@ -157,19 +158,22 @@ static void load_gained(struct pl_cross_group *x, const struct pl_leader_turn *t
     pl_lock_table_set_incomplete(x->locks, false);
 }
 
-static void step_as_leader(struct pl_shard *shard, struct pl_leader_turn *turn)
+/* True: work is left for lack of time. */
+static bool step_as_leader(struct pl_shard *shard, struct pl_leader_turn *turn)
 {
     struct pl_cross_group *x = shard->cross_group;
+    bool is_late = false;
 
     if (x->unloaded != 0)
         load_gained(x, turn);
-    while (x->inbox != NULL && may_write(turn)) {
+    while (x->inbox != NULL && !is_late && may_write(turn)) {
         if (pl_fields_remain(&x->inbox->rest))
             hear(shard, turn, x->inbox);
         else
             drop_oldest_letter(x);
+        is_late = x->inbox != NULL && pl_shard_must_yield(shard, turn->now_ns);
     }
-    pl_participant_step(x->participant, turn);
+    return pl_participant_step(x->participant, turn) || is_late;
 }
 
 static bool is_idle(const struct pl_cross_group *x)
@@ -188,23 +192,23 @@ static bool must_hold_writes(const struct pl_shard *shard)
                                                       pl_coordinator_stats(x->coordinator).operations > 0));
 }
 
-void pl_shard_step_cross_group(struct pl_shard *shard)
+bool pl_shard_step_cross_group(struct pl_shard *shard)
 {
     struct pl_cross_group *x = shard->cross_group;
     struct pl_leader_turn turn;
+    bool is_late;
 
     if (!shard->is_spread && !shard->crosses_groups)
-        return;
+        return false;
     if (!leads(shard))
         pl_shard_lose_cross_group(shard);
     set_crossing(shard, shard->is_spread || !is_idle(x));
     if (is_idle(x) || pl_shard_renew_view(shard) != 0) {
         shard->holds_writes = shard->holds_writes || x->unloaded != 0;
-        return;
+        return false;
     }
     turn = turn_of(shard);
-    if (turn.term != 0)
-        step_as_leader(shard, &turn);
+    is_late = turn.term != 0 && step_as_leader(shard, &turn);
     if (!shard->is_spread)
         pl_coordinator_end_reservations(x->coordinator);
     pl_coordinator_step(x->coordinator, &turn);
@@ -213,6 +217,7 @@ void pl_shard_step_cross_group(struct pl_shard *shard)
     shard->holds_writes = shard->holds_writes || must_hold_writes(shard);
     if (turn.term == 0)
         pl_shard_drop_view(shard);
+    return is_late;
 }
 
 /* ---- partitions and leadership ------------------------------------------------------------------------ */

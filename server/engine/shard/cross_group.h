@@ -33,8 +33,8 @@ void pl_shard_stop_cross_group(struct pl_shard *shard);
 /** Keep the body of a PL_GROUP_RPC_MESSAGES for the next turn. It is dropped if too much is waiting. */
 void pl_shard_receive_messages(struct pl_shard *shard, uint16_t from, struct pl_bytes body);
 
-/** In each turn of a member, after pl_shard_rebalance(). It may set `holds_writes`. */
-void pl_shard_step_cross_group(struct pl_shard *shard);
+/** In each turn of a member, after pl_shard_rebalance(). It may set `holds_writes`. True: it has left work for lack of time. */
+bool pl_shard_step_cross_group(struct pl_shard *shard);
 
 /**
  * Before an operation is evaluated. 0: go on, and call the next function afterwards. 1: it is taken, because it waits for a lock

@@ -51,6 +51,7 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 #include "engine/shard/tokens.h"
+#include "engine/shard/turn.h"
 #include "engine/shard/watches.h"
 
 #include <stdlib.h>
@@ -229,21 +230,30 @@ static void check_watch(struct pl_shard *shard, struct pl_read_watch *watch, uin
             break;
 }
 
-/* Waking a call may free any other watch, so the loop keeps no pointer to the next one. */
+/* Waking a call may free any other watch, so the loop keeps no pointer to the next one. Those that it has no time for go first next time. */
 static void check_changed(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_watches *watches = &shard->parked->watches;
     struct pl_list unchecked;
+    uint64_t began_ns;
 
+    if (pl_list_is_empty(&watches->changed))
+        return;
+    began_ns = pl_shard_now_ns(shard);
     pl_list_init(&unchecked);
     pl_list_append_all(&unchecked, &watches->changed);
-    while (!pl_list_is_empty(&unchecked)) {
+    do {
         struct pl_read_watch *watch = pl_container_of(unchecked.next, struct pl_read_watch, changed);
 
         pl_list_remove(&watch->changed);
         pl_watches_mark(watches, watch);
         check_watch(shard, watch, now_ns);
-    }
+    } while (!pl_list_is_empty(&unchecked) && !pl_shard_must_yield(shard, began_ns));
+    if (pl_list_is_empty(&unchecked))
+        return;
+    pl_list_append_all(&unchecked, &watches->changed);
+    pl_list_append_all(&watches->changed, &unchecked);
+    shard->parked->needs_step = true;
 }
 
 /* ---- applied writes ---- */
@@ -591,10 +601,12 @@ void pl_shard_step_parked(struct pl_shard *shard)
             park(shard, wait, now_ns);
         else
             interrupt(shard, wait);
+        if (may_park && parked->arrived.first != NULL && pl_shard_must_yield(shard, now_ns))
+            break;
     }
     if (now_ns >= parked->next_sweep_ns)
         sweep(shard, now_ns);
-    parked->needs_step = false;
+    parked->needs_step = parked->arrived.first != NULL;
     check_changed(shard, now_ns);
 }
 

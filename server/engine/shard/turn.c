@@ -24,8 +24,6 @@
 
 #include <stdlib.h>
 
-enum { MEMBER_TURN_MS = 5 };
-
 struct pl_turn_queue {
     struct pl_operation_queue operations;
     size_t length;
@@ -180,14 +178,37 @@ static void look_ahead(struct pl_shard *shard)
 
 bool pl_shard_must_yield(const struct pl_shard *shard, uint64_t start_ns)
 {
-    return shard->member && pl_deadline_passed(pl_shard_now_ns(shard), start_ns, MEMBER_TURN_MS);
+    return pl_deadline_passed(pl_shard_now_ns(shard), start_ns, PL_TURN_MS);
+}
+
+/* Without Lua, the size of a batch limits the turn of a single server. Nobody waits beside an embedded load. */
+static bool needs_time_limit(struct pl_shard *shard)
+{
+    return shard->member || (pl_shard_script(shard) != NULL && !shard->queue->joins_puts);
+}
+
+static void take_up_queued(struct pl_shard *shard)
+{
+    struct pl_turn_queue *queue = shard->queue;
+    bool is_timed = queue->operations.first != NULL && needs_time_limit(shard);
+    uint64_t began_ns = is_timed ? pl_shard_now_ns(shard) : 0;
+
+    queue->looked_ahead = 0;
+    while (takes_up(shard)) {
+        if (queue->looked_ahead == 0)
+            look_ahead(shard);
+        queue->looked_ahead--;
+        take_up(shard, pop(shard));
+        pl_snapshot_release_values(shard->evaluator.view.snapshot);
+        if (is_timed && queue->operations.first != NULL && pl_shard_must_yield(shard, began_ns))
+            return;
+    }
 }
 
 bool pl_shard_turn(struct pl_shard *shard)
 {
     struct pl_turn_queue *queue = shard->queue;
-    uint64_t began_ns = shard->member ? pl_shard_now_ns(shard) : 0;
-    bool more;
+    bool more = false;
 
     if (!pl_shard_is_crowded(
             shard)) /* else the queued writes join the batch, or they would wait for another commit */
@@ -199,24 +220,17 @@ bool pl_shard_turn(struct pl_shard *shard)
     if (shard->member) {
         shard->direct.overtime_ns = 0;
         pl_shard_rebalance(shard);
-        pl_shard_step_cross_group(shard);
+        more = pl_shard_step_cross_group(shard);
         if (shard->gap_watch.questions != NULL)
             pl_shard_step_gap_questions(shard);
     }
     if (shard->parked != NULL)
         pl_shard_step_parked(shard);
     release_direct_calls(shard);
-    queue->looked_ahead = 0;
-    while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
-        if (queue->looked_ahead == 0)
-            look_ahead(shard);
-        queue->looked_ahead--;
-        take_up(shard, pop(shard));
-        pl_snapshot_release_values(shard->evaluator.view.snapshot);
-    }
+    take_up_queued(shard);
     if (queue->joins_puts)
         pl_load_commit(queue->load);
-    more = pl_shard_maintain(shard, pl_shard_queue_length(shard) > 0);
+    more = pl_shard_maintain(shard, pl_shard_queue_length(shard) > 0) || more;
     pl_shard_seal(shard);
     pl_snapshot_release_values(shard->evaluator.view.snapshot);
     if (pl_shard_is_idle(shard))

@@ -609,11 +609,12 @@ static void renew_deadline(const struct pl_participant *participant, const struc
 }
 
 /* What one waiter does matters only to those behind it, so one pass is enough. */
-static void serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
+static bool serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
-    bool is_held_up = false;
+    uint64_t began_ns = pl_clock_monotonic_ns(turn->writer.clock);
+    bool is_held_up = false, is_late = false;
 
-    for (struct waiter **at = &participant->waiters; *at != NULL;) {
+    for (struct waiter **at = &participant->waiters; *at != NULL && !is_late;) {
         enum pl_lock_verdict verdict = check_waiter(participant, turn, *at);
         struct waiter *waiter = *at;
 
@@ -635,19 +636,22 @@ static void serve_waiters(struct pl_participant *participant, struct pl_leader_t
         else
             go_on(participant, turn, waiter, verdict);
         free_waiter(waiter);
+        is_late = *at != NULL && !turn->is_stopping &&
+                  pl_deadline_passed(pl_clock_monotonic_ns(turn->writer.clock), began_ns, PL_TURN_MS);
     }
-    participant->holds.has_changed = is_held_up;
+    participant->holds.has_changed = is_held_up || is_late;
+    return is_late;
 }
 
-void pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn)
+bool pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
     ask_for_feature(participant, turn);
     pl_holds_step(&participant->holds, turn);
     remove_finished_readers(participant, turn);
     if (!participant->holds.has_changed && turn->now_ns < participant->look_ns && !turn->is_stopping)
-        return;
+        return false;
     participant->look_ns = turn->now_ns + LOOK_MS * PL_MS_NS;
-    serve_waiters(participant, turn);
+    return serve_waiters(participant, turn);
 }
 
 /* ---- partitions and leadership ------------------------------------------------------------------------ */

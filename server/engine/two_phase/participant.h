@@ -58,8 +58,8 @@ int pl_participant_admit(struct pl_participant *participant, const struct pl_lea
 void pl_participant_hear(struct pl_participant *participant, struct pl_leader_turn *turn, uint16_t from,
                          enum pl_group_message_kind kind, struct pl_bytes body);
 
-/** In each turn of a leader. */
-void pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn);
+/** In each turn of a leader. True: it has left waiters for lack of time. */
+bool pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn);
 
 struct pl_participant_stats {
     uint32_t locks;       /* LOCK records */
