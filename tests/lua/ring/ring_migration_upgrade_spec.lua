@@ -15,7 +15,7 @@ local MODULE = [[
     procedures = { sum = function(db, keys)
       local sum = 0
       for _, key in pairs(keys) do
-        local rows = db:query_page("Numbers", { P = key, N = { ">", 0 } }, { limit = 1000 }).items
+        local rows = db:query_page("Numbers", { P = key, N = { gt = 0 } }, { limit = 1000 }).items
         for _, row in ipairs(rows) do sum = sum + row.V end
       end
       return sum
@@ -41,7 +41,6 @@ describe("a migration during a rolling upgrade #direct", function()
       local now = cluster.ask("n1", "RING")
       return now.balanced and #now.groups == 3, now.step
     end)
-    if nodes.n1:shell("-c", "RELOAD CHECK"):find "^ERR" then return pending "the older server has no migrations" end
 
     local function ask(name, ...)
       local words = table.pack(...)
