@@ -92,6 +92,18 @@ describe("lua_modules", function()
     assert.matches("%(global 'Lost'%)$", (select(2, run("require 'a', Lost()", { ["@a.lua"] = "List = {}" }))))
   end)
 
+  it("names load once, even if a library catches the error", function()
+    local function message(text) return (run("require 'a'", { ["@a.lua"] = text })) end
+    for _, call in ipairs { "pcall(load, '')", "pcall(loadstring or load, '')", "xpcall(load, tostring, '')",
+      "pcall(function() return ({ load = load }).load '' end)" } do
+      assert.matches("^[^,]*: the sandbox cannot load code, except with require$", message("return (select(2, " ..
+        call .. "))"))
+    end
+    assert.are.equal("attempt to call a nil value", message "return (select(2, pcall(lost)))")
+    local _, why = run("require 'a'", { ["@a.lua"] = "assert(pcall(load, ''))" })
+    assert.are.equal(1, select(2, why:gsub("cannot load code", "")), why)
+  end)
+
   it("does not blame load for another missing function", function()
     for _, text in ipairs { "local compile, lost = load\nlost()", "local compile = load\nreturn (a or b)()" } do
       assert.is_nil(select(2, run("require 'a'", { ["@a.lua"] = text })):find "sandbox")

@@ -165,6 +165,8 @@ const char *pl_hints_find(lua_State *L, const char *message)
     const char *variable = strstr(message, " a nil value (");
     const char *quote = variable != NULL ? strchr(variable, '\'') : NULL;
 
+    if (strstr(message, HINT_OF_LOAD) != NULL)
+        return NULL; /* the error was caught, and raised again */
     if (quote != NULL)
         return hint_for_nil(L, message, pl_bytes(quote + 1, strcspn(quote + 1, "'")),
                             strstr(message, "(global '") != NULL);
@@ -180,6 +182,30 @@ const char *pl_hints_for_global(lua_State *L, const char *name)
 {
     luaL_where(L, 1);
     return hint_for_nil(L, lua_tostring(L, -1), pl_str(name), true);
+}
+
+void pl_hints_explain_caught(lua_State *L, int level)
+{
+    int error = lua_gettop(L);
+    const char *message = lua_type(L, error) == LUA_TSTRING ? lua_tostring(L, error) : "";
+    const char *call = strstr(message, "attempt to call a nil value"), *quote, *hint;
+    struct origin origin;
+
+    if (call == NULL || strstr(call, HINT_OF_LOAD) != NULL)
+        return;
+    luaL_where(L, level); /* the message of pcall(load, text) has no position */
+    origin = find_origin(L, call == message ? lua_tostring(L, -1) : message);
+    lua_settop(L, error);
+    if (!is_in_rock(origin))
+        return;
+    pl_sandbox_charge(L, origin.file->text.len);
+    quote = strchr(call, '\'');
+    hint = hint_for_rock(origin, quote != NULL ? pl_bytes(quote + 1, strcspn(quote + 1, "'")) : pl_str(""),
+                         call);
+    if (hint == NULL || strcmp(hint, HINT_OF_LOAD) != 0)
+        return;
+    lua_pushfstring(L, "%s: %s", message, hint);
+    lua_replace(L, error);
 }
 
 int pl_hints_add_caller(lua_State *L)

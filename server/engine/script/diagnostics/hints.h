@@ -12,6 +12,12 @@ const char *pl_hints_find(lua_State *L, const char *message);
 /** Like pl_hints_find(), for an undefined global variable that the calling Lua function reads. */
 const char *pl_hints_for_global(lua_State *L, const char *name);
 
+/**
+ * A script has caught the error on top of the stack. If a rock has tried to call `load`, add the cause to the message.
+ * `level` is that of the function that has called pcall or xpcall.
+ */
+void pl_hints_explain_caught(lua_State *L, int level);
+
 /** A message handler for loading a module, which logs no traceback. To an error in a rock it adds the user's own line. */
 int pl_hints_add_caller(lua_State *L);
 

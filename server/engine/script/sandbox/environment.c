@@ -4,6 +4,7 @@
 #include "engine/script/db/bind_db.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/hints.h"
 #include "engine/script/library/bind_string.h"
 #include "engine/script/library/bind_table.h"
 #include "engine/script/library/bind_utf8.h"
@@ -36,6 +37,8 @@ static int protected_call(lua_State *L)
     if (status == LUA_ERRMEM)
         pl_sandbox_fail_memory(L);
     pl_sandbox_check(L);
+    if (status == LUA_ERRRUN)
+        pl_hints_explain_caught(L, 1);
     luaL_checkstack(L, 1, "too many results");
     lua_pushboolean(L, status == LUA_OK);
     lua_insert(L, 1);
@@ -51,6 +54,7 @@ static int handle(lua_State *L)
     lua_settop(L, 1);
     if (!pl_sandbox_may_run_handler(L))
         return 1;
+    pl_hints_explain_caught(L, 2);
     lua_pushvalue(L, lua_upvalueindex(1));
     lua_insert(L, 1);
     lua_call(L, 1, 1);
