@@ -168,6 +168,7 @@ static void free_host(struct pl_host *host)
     pl_buf_deinit(&host->defined);
     pl_buf_deinit(&host->defined_procedures);
     pl_buf_deinit(&host->procedure_names);
+    pl_buf_deinit(&host->code_hashes);
     pthread_mutex_destroy(&host->start_lock);
     pthread_mutex_destroy(&host->lock);
     free(host);

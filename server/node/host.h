@@ -28,11 +28,12 @@ struct pl_host {
     struct pl_attachment_source attachments; /* of the workers */
     pthread_mutex_t start_lock;              /* held while the workers of those two are started */
     atomic_bool may_start;                   /* they are neither started nor stopped */
-    pthread_mutex_t lock;                    /* of the next four */
+    pthread_mutex_t lock;                    /* of the next five */
     struct pl_replica_report report;         /* in a ring: as of the last few turns */
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */
     struct pl_buf defined_procedures;        /* the same */
     struct pl_buf procedure_names;           /* the same */
+    struct pl_buf code_hashes;               /* the same */
     uint64_t announced_version;              /* of the ring metadata, by the shard's thread */
     uint64_t report_ns;                      /* when the shard's thread made the report */
     atomic_uint_fast64_t scrubbed_ns; /* when its last scrub ended (node/backup/scrub.h); 0: none has */

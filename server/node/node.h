@@ -366,6 +366,9 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes table, stru
  */
 uint64_t pl_node_run_triggers(struct pl_node *node, uint32_t time_ms);
 
+/** If `stored` is the full hash of a loaded module (engine/shard/code_hash.h), its own hash, and else `stored`. Any thread. */
+uint64_t pl_node_own_code_hash(struct pl_node *node, uint64_t stored);
+
 /** A table with functions whose module is not loaded. Views are good within the call that shows it. */
 struct pl_missing_module {
     struct pl_bytes table, module;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/scripts.h"
 
+#include "base/fields.h"
 #include "engine/script/modules/pack.h"
 #include "model/json/tree.h"
 #include "model/signature.h"
@@ -77,6 +78,45 @@ bool pl_scripts_define(struct pl_bytes tables, struct pl_bytes table)
     return false;
 }
 
+static int list_code_hashes(struct pl_scripts *scripts)
+{
+    for (uint32_t i = 0; i < pl_script_table_count(scripts->script); i++) {
+        const struct pl_table_script *module =
+            pl_script_table(scripts->script, pl_script_definition(scripts->script, i)->name);
+
+        if (pl_table_script_full_hash(module) == pl_table_script_hash(module))
+            continue;
+        pl_fields_put(&scripts->code_hashes, pl_table_script_full_hash(module), 8);
+        pl_fields_put(&scripts->code_hashes, pl_table_script_hash(module), 8);
+    }
+    return pl_buf_status(&scripts->code_hashes);
+}
+
+static uint64_t find_own_hash(struct pl_bytes code_hashes, uint64_t stored)
+{
+    for (struct pl_fields in = { .rest = code_hashes }; in.rest.len > 0;) {
+        uint64_t full = pl_fields_take_u64(&in), own = pl_fields_take_u64(&in);
+
+        if (full == stored)
+            return own;
+    }
+    return stored;
+}
+
+uint64_t pl_node_own_code_hash(struct pl_node *node, uint64_t stored)
+{
+    struct pl_host *host = pl_host_hold(node);
+    uint64_t own;
+
+    if (host == NULL)
+        return stored;
+    pthread_mutex_lock(&host->lock);
+    own = find_own_hash(pl_buf_view(&host->code_hashes), stored);
+    pthread_mutex_unlock(&host->lock);
+    pl_host_release(host);
+    return own;
+}
+
 int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_reason *why)
 {
     const struct pl_node *node = host->node;
@@ -102,6 +142,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     if (rc == 0)
         rc = describe_procedures(scripts);
     if (rc == 0)
+        rc = list_code_hashes(scripts);
+    if (rc == 0)
         rc = pl_tasks_load(host->tasks, scripts->script, &scripts->task_modules, why);
     if (rc == 0)
         rc = pl_procedures_load(host->procedures, scripts->script, &scripts->procedure_scripts, why);
@@ -120,9 +162,11 @@ void pl_scripts_switch(struct pl_scripts *scripts, struct pl_host *host)
     host->defined_procedures = scripts->procedures;
     pl_buf_deinit(&host->procedure_names);
     host->procedure_names = scripts->procedure_names;
+    pl_buf_deinit(&host->code_hashes);
+    host->code_hashes = scripts->code_hashes;
     pthread_mutex_unlock(&host->lock);
     scripts->tables = before;
-    scripts->procedures = scripts->procedure_names = (struct pl_buf){ 0 };
+    scripts->procedures = scripts->procedure_names = scripts->code_hashes = (struct pl_buf){ 0 };
     pl_tasks_switch(host->tasks, &scripts->task_modules);
     pl_procedures_switch(host->procedures, &scripts->procedure_scripts);
     pl_triggers_switch(host->triggers, &scripts->trigger_scripts);
@@ -148,6 +192,7 @@ void pl_scripts_deinit(struct pl_scripts *scripts)
     pl_buf_deinit(&scripts->tables);
     pl_buf_deinit(&scripts->procedures);
     pl_buf_deinit(&scripts->procedure_names);
+    pl_buf_deinit(&scripts->code_hashes);
     pl_script_settings_free(scripts->settings);
     *scripts = (struct pl_scripts){ 0 };
 }

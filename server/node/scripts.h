@@ -12,9 +12,10 @@ struct pl_scripts {
     struct pl_script *script; /* for the shard */
     struct pl_worker_scripts trigger_scripts, procedure_scripts;
     struct pl_task_modules task_modules;
-    struct pl_buf tables;                /* the names of the defined tables, each with a zero behind it */
-    struct pl_buf procedures;            /* `defined_procedures` of STATS as JSON; empty if there are none */
-    struct pl_buf procedure_names;       /* in the form of `tables` */
+    struct pl_buf tables;          /* the names of the defined tables, each with a zero behind it */
+    struct pl_buf procedures;      /* `defined_procedures` of STATS as JSON; empty if there are none */
+    struct pl_buf procedure_names; /* in the form of `tables` */
+    struct pl_buf code_hashes;     /* a module's full hash u64 ▸ its own hash u64, wherever they differ */
     struct pl_script_settings *settings; /* NULL: the node's */
     struct pl_script_log *log;           /* borrowed. NULL: the node's */
 };

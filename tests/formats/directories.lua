@@ -1317,7 +1317,7 @@ return {
     end,
   },
   {
-    name = "additions", format = 4, scripts = "additions", -- definitions-5, and the hash of another module's additions
+    name = "additions", format = 4, scripts = "additions", -- definitions-5, and a code hash that covers another module
     make = function(stage)
       stage:serve(BEGIN_MS, "--peer", "127.0.0.1:0")
       await(stage, 'PUT Posts {"Id":1,"Title":"Low Orbit"}', "^OK")

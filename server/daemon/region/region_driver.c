@@ -318,6 +318,11 @@ static struct pl_tables *newest_tables(void *state)
                                                           : pl_node_tables(node);
 }
 
+static uint64_t own_code_hash(void *state, uint64_t stored)
+{
+    return pl_node_own_code_hash(((struct pl_region_driver *)state)->options.node, stored);
+}
+
 static bool leads_group(const struct pl_region_driver *driver, uint16_t group)
 {
     const struct pl_role *role;
@@ -386,6 +391,7 @@ int pl_region_driver_new(const struct pl_region_driver_options *options, struct 
         .logger = options->logger,
         .limits.round_ms = (uint32_t)options->settings->tombstone_round_ms / 2,
         .driver = { newest_tables, leads, leads_meta, run, send_to_region, ask_nodes, answer, driver },
+        .own_code_hash = own_code_hash,
     };
 
     if (driver == NULL)

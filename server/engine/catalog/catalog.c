@@ -82,20 +82,6 @@ static bool is_terms_key(struct pl_bytes key)
     return key.len == BUILD_KEY_BYTES && memcmp(key.data, terms_key(first, 0).data, KEY_BYTES + 1) == 0;
 }
 
-static struct pl_bytes additions_key(uint8_t key[BUILD_KEY_BYTES], uint32_t table_id)
-{
-    build_key(key, table_id);
-    key[KEY_BYTES] = 6;
-    return pl_bytes(key, BUILD_KEY_BYTES);
-}
-
-static bool is_additions_key(struct pl_bytes key)
-{
-    uint8_t first[BUILD_KEY_BYTES];
-
-    return key.len == BUILD_KEY_BYTES && memcmp(key.data, additions_key(first, 0).data, KEY_BYTES + 1) == 0;
-}
-
 bool pl_catalog_is_of_cluster(struct pl_bytes key)
 {
     return pl_bytes_equal(key, pl_catalog_modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key()) ||
@@ -214,23 +200,6 @@ static int remember_terms(struct pl_catalog *catalog, uint32_t table_id)
 
     if (code != NULL)
         code->has_current_terms = true;
-    return 0;
-}
-
-uint64_t pl_catalog_additions_hash(const struct pl_catalog *catalog, uint32_t table_id)
-{
-    const struct pl_code *code = find_code(catalog, table_id);
-
-    return code != NULL ? code->additions_hash : 0;
-}
-
-/* An older release may have dropped the table. */
-static int remember_additions(struct pl_catalog *catalog, uint32_t table_id, uint64_t hash)
-{
-    struct pl_code *code = find_code(catalog, table_id);
-
-    if (code != NULL)
-        code->additions_hash = hash;
     return 0;
 }
 
@@ -401,10 +370,6 @@ int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, stru
         return remember_terms(catalog, pl_get_be32(key.data + KEY_BYTES + 1));
     if (key.len == KEY_BYTES)
         rc = load_record(catalog, pl_get_be32(key.data + 3), value);
-    else if (is_additions_key(key))
-        rc = value.len != 8 ? PL_ECORRUPT
-                            : remember_additions(catalog, pl_get_be32(key.data + KEY_BYTES + 1),
-                                                 pl_get_le64(value.data));
     else
         rc = pl_bytes_equal(key, upper_features_key()) ? load_features(catalog, value, true) : 0;
     if (rc == PL_ECORRUPT)
@@ -576,21 +541,6 @@ void pl_catalog_discard_terms(const struct pl_catalog *catalog, uint32_t table_i
 
     if (pl_catalog_has_current_terms(catalog, table_id))
         pl_change_delete(change, terms_key(key, table_id));
-}
-
-int pl_catalog_set_additions_hash(struct pl_catalog *catalog, uint32_t table_id, uint64_t hash,
-                                  struct pl_buf *change)
-{
-    uint8_t key[BUILD_KEY_BYTES], value[8];
-
-    if (hash == pl_catalog_additions_hash(catalog, table_id))
-        return 0;
-    pl_put_le64(value, hash);
-    if (hash == 0)
-        pl_change_delete(change, additions_key(key, table_id));
-    else
-        pl_change_put(change, additions_key(key, table_id), pl_bytes(value, sizeof value));
-    return pl_buf_status(change) != 0 ? PL_ENOMEM : remember_additions(catalog, table_id, hash);
 }
 
 int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change)

@@ -42,13 +42,6 @@
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 05 ▸ table id u32
  *     value   01
  *
- * Another one has the hash of the modules whose additions to Lua's libraries those indexes may use, unless that is 0
- * (engine/script/modules/foreign_additions.h). It is not part of the code hash, which thus means the same in all releases
- * and regions. Older releases ignore it too:
- *
- *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 06 ▸ table id u32
- *     value   hash u64
- *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
  * keyspaces become garbage, which is swept in the background. Only its stream stays readable until its
@@ -67,8 +60,7 @@ struct pl_catalog {
     uint32_t garbage_count;
     struct pl_code {
         uint32_t table_id;
-        uint64_t hash;           /* of the text of the module that the table's index functions came from */
-        uint64_t additions_hash; /* 0: it has no such record */
+        uint64_t hash; /* of the text of the module that the table's index functions came from */
         bool has_current_terms;
     } * codes;
     uint32_t code_count;
@@ -121,7 +113,6 @@ void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool
 /** The hash of the module whose functions the table uses; 0 when there never was one. */
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id);
 
-uint64_t pl_catalog_additions_hash(const struct pl_catalog *catalog, uint32_t table_id);
 bool pl_catalog_has_current_terms(const struct pl_catalog *catalog, uint32_t table_id);
 
 /** Is it a record that only a cluster has? A one-node directory must not get it. */
@@ -154,10 +145,6 @@ int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, s
 
 int pl_catalog_set_current_terms(struct pl_catalog *catalog, uint32_t table_id, struct pl_buf *change);
 void pl_catalog_discard_terms(const struct pl_catalog *catalog, uint32_t table_id, struct pl_buf *change);
-
-/** A hash of 0 deletes the record. */
-int pl_catalog_set_additions_hash(struct pl_catalog *catalog, uint32_t table_id, uint64_t hash,
-                                  struct pl_buf *change);
 
 int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change);
 

@@ -618,10 +618,10 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
 int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                       struct pl_buf *change)
 {
-    int rc = pl_catalog_set_additions_hash(catalog, table->id, 0, change);
+    int rc = 0;
 
     pl_catalog_discard_terms(catalog, table->id, change);
-    if (rc == 0 && table->versions_id != 0)
+    if (table->versions_id != 0)
         rc = pl_catalog_add_garbage(catalog, table->versions_id, PL_KIND_VERSION, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
         rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);

@@ -622,7 +622,7 @@ static void note_peer(struct pl_flow *flow, const struct pl_region_view *view)
         view->exists && (view->has_module != has_module || view->is_attached != table->is_attached ||
                          (has_module && view->definition_hash != pl_region_module_hash(table)));
     if (table->module.len > 0 && view->code_hash != 0 && table->code_hash != 0 &&
-        view->code_hash != table->code_hash)
+        view->code_hash != pl_region_code_hash(flow))
         peer->modules_differ = true;
     if (flow->partitions == NULL || peer->is_gone)
         return;

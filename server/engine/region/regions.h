@@ -87,6 +87,8 @@ struct pl_regions_options {
     struct pl_regions_driver driver;
     struct pl_trusted_clock *trust; /* whose source is `clock`, and which hears of comparisons; may be NULL */
     struct pl_fence *fence;         /* the node's; may be NULL */
+    /** Turns a stored code hash into the own hash (engine/shard/code_hash.h). It gets `driver.state`, and may be NULL. */
+    uint64_t (*own_code_hash)(void *state, uint64_t stored);
 };
 
 int pl_regions_new(const struct pl_regions_options *options, struct pl_regions **out);

@@ -235,6 +235,14 @@ static void write_global(struct pl_buf *out, const struct pl_global *global)
     pl_buf_append_byte(out, ']');
 }
 
+uint64_t pl_region_code_hash(const struct pl_flow *flow)
+{
+    const struct pl_regions_options *options = &flow->regions->options;
+    uint64_t stored = flow->table->code_hash;
+
+    return options->own_code_hash != NULL ? options->own_code_hash(options->driver.state, stored) : stored;
+}
+
 void pl_region_view_write(struct pl_flow *flow)
 {
     const struct pl_table *table = flow->table;
@@ -248,10 +256,10 @@ void pl_region_view_write(struct pl_flow *flow)
     pl_buf_deinit(&keys);
     if (pl_table_is_defined_by_module(table)) {
         pl_message_put_number(&flow->out, "module", pl_region_module_hash(table));
-        pl_message_put_number(&flow->out, "code", table->code_hash);
+        pl_message_put_number(&flow->out, "code", pl_region_code_hash(flow));
     } else if (table->is_attached) {
         pl_message_put_flag(&flow->out, "attached", true);
-        pl_message_put_number(&flow->out, "code", table->code_hash);
+        pl_message_put_number(&flow->out, "code", pl_region_code_hash(flow));
     }
     if (table->global != NULL && table->global->own != 0)
         write_global(&flow->out, table->global);

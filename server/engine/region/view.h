@@ -24,6 +24,9 @@ struct pl_region_view {
 /** Append the members for the flow's table, which may be NULL. */
 void pl_region_view_write(struct pl_flow *flow);
 
+/** The hash of the code of the flow's table, in the form that all releases compare. 0: it is unknown. */
+uint64_t pl_region_code_hash(const struct pl_flow *flow);
+
 /** Read what `region` has said. PL_EINVALID; PL_ENOMEM. The result lives as long as the message and the flow. */
 int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message, struct pl_bytes region,
                         struct pl_region_view *out, struct pl_reason *why);

@@ -462,9 +462,9 @@ uint64_t pl_table_script_hash(const struct pl_table_script *table)
     return table->file->code_hash;
 }
 
-uint64_t pl_table_script_additions_hash(const struct pl_table_script *table)
+uint64_t pl_table_script_full_hash(const struct pl_table_script *table)
 {
-    return table->file->additions_hash;
+    return table->file->code_hash ^ table->file->additions_hash;
 }
 
 bool pl_table_script_may_use_terms(const struct pl_table_script *table)

@@ -52,10 +52,10 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
 /** The definition that these functions were read from: it says which of them exist. */
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table);
 
-/** The hash of their file's text, and of the files that it may require. The catalog stores it with the table. */
+/** The hash of their file's text, and of the files that it may require. */
 uint64_t pl_table_script_hash(const struct pl_table_script *table);
-/** The hash of the other modules whose additions to the libraries it may use (foreign_additions.h). It may be 0. */
-uint64_t pl_table_script_additions_hash(const struct pl_table_script *table);
+/** The same with the other modules that its computed indexes follow, if there are any: see engine/shard/code_hash.h. */
+uint64_t pl_table_script_full_hash(const struct pl_table_script *table);
 /** False if the module surely does not call perilune.terms. */
 bool pl_table_script_may_use_terms(const struct pl_table_script *table);
 

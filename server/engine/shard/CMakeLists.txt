@@ -14,6 +14,7 @@ add_library(pl_engine_shard STATIC
   catalog_state.c
   catalog_sync.c
   checkpoint.c
+  code_hash.c
   commit.c
   clock_jump.c
   cross_group.c

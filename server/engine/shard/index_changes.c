@@ -121,89 +121,21 @@ int pl_shard_renew_terms(const struct pl_shard *shard, struct pl_script *script,
     return rc;
 }
 
-/* ---- additions of other modules ----------------------------------------------------------------------- */
-
-/* Without a stored hash, the loaded modules still show what a reload changes. */
-bool pl_shard_have_additions_changed(const struct pl_shard *shard, const struct pl_table_script *module,
-                                     const struct pl_table *table)
-{
-    uint64_t former = pl_catalog_additions_hash(pl_shard_catalog(shard), table->id);
-    struct pl_script *loaded = shard->member && !pl_shard_has_modules(shard) ? NULL : pl_shard_script(shard);
-    const struct pl_table_script *replaced = loaded != NULL ? pl_script_table(loaded, table->name) : NULL;
-
-    if (former == 0 && replaced == NULL)
-        return false;
-    return pl_table_script_additions_hash(module) !=
-           (former != 0 ? former : pl_table_script_additions_hash(replaced));
-}
-
-/* The next table from `*at` on whose hash must be stored. A first one can wait while the disk is full. NULL: there is none. */
-static const struct pl_table *find_unfollowed(const struct pl_shard *shard, const struct pl_catalog *catalog,
-                                              struct pl_script *script, uint32_t *at)
-{
-    while (script != NULL && *at < pl_script_table_count(script)) {
-        const struct pl_table *definition = pl_script_definition(script, (*at)++);
-        const struct pl_table *table =
-            has_computed_index(definition) ? pl_tables_find(catalog->tables, definition->name) : NULL;
-        const struct pl_table_script *module = table != NULL ? pl_script_table(script, table->name) : NULL;
-
-        if (module == NULL || table->origin.fill_id != 0 ||
-            pl_table_script_additions_hash(module) == pl_catalog_additions_hash(catalog, table->id))
-            continue;
-        if (pl_shard_check_space(shard) == 0 || pl_shard_have_additions_changed(shard, module, table))
-            return table;
-    }
-    return NULL;
-}
-
-int pl_shard_follow_additions(const struct pl_shard *shard, struct pl_script *script,
-                              const struct pl_logger *logger, struct pl_catalog *next, struct pl_buf *change)
-{
-    const struct pl_table *table;
-    uint32_t at = 0;
-    int rc = 0;
-
-    while (rc == 0 && (table = find_unfollowed(shard, next, script, &at)) != NULL) {
-        const struct pl_table_script *module = pl_script_table(script, table->name);
-        uint32_t id = table->id;
-
-        if (pl_shard_have_additions_changed(shard, module, table))
-            rc = pl_schema_rebuild_computed(next, table, pl_shard_catalog(shard)->next_id, true, change);
-        if (rc == 1)
-            pl_log(logger, PL_LOG_INFO, "indexes are rebuilt after an edit of another module",
-                   "table %.*s: its module names a field that the other module adds to a standard library",
-                   NAME(pl_table_script_definition(module)->name));
-        if (rc >= 0)
-            rc = pl_catalog_set_additions_hash(next, id, pl_table_script_additions_hash(module), change);
-    }
-    return rc;
-}
-
-/* ---- without a reload --------------------------------------------------------------------------------- */
-
-static bool has_work(const struct pl_shard *shard, struct pl_script *script)
-{
-    const struct pl_catalog *catalog = pl_shard_catalog(shard);
-
-    return (find_outdated(catalog, script, &(uint32_t){ 0 }) != NULL && may_renew(shard)) ||
-           find_unfollowed(shard, catalog, script, &(uint32_t){ 0 }) != NULL;
-}
-
 /* After a failure, the next tick tries again. */
-void pl_shard_watch_computed_indexes(struct pl_shard *shard)
+void pl_shard_watch_terms(struct pl_shard *shard)
 {
     struct pl_script *script = pl_shard_script(shard);
     struct pl_buf change = { 0 };
     struct pl_catalog next;
+    uint32_t at = 0;
     int rc;
 
     if (!shard->is_meta || !pl_shard_leads(shard) || shard->holds_writes ||
         pl_shard_check_running(shard) != 0 || (shard->member && !pl_shard_has_modules(shard)))
         return;
-    if (!has_work(shard, script) || pl_catalog_copy(pl_shard_catalog(shard), &next) != 0)
+    if (find_outdated(pl_shard_catalog(shard), script, &at) == NULL || !may_renew(shard) ||
+        pl_catalog_copy(pl_shard_catalog(shard), &next) != 0)
         return;
     rc = pl_shard_renew_terms(shard, script, shard->options.logger, &next, &change);
-    if (rc == 0)
-        rc = pl_shard_follow_additions(shard, script, shard->options.logger, &next, &change);
     (void)pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_SHRINK, NULL);
 }

@@ -24,18 +24,7 @@ void pl_shard_log_unfilled_rules(const struct pl_shard *shard);
 int pl_shard_renew_terms(const struct pl_shard *shard, struct pl_script *script,
                          const struct pl_logger *logger, struct pl_catalog *next, struct pl_buf *change);
 
-/** True if the modules whose additions `module` may use are known to differ from those that the table's entries came from. */
-bool pl_shard_have_additions_changed(const struct pl_shard *shard, const struct pl_table_script *module,
-                                     const struct pl_table *table);
-
-/**
- * Store in `next` which additions to Lua's libraries the computed indexes of `script` may use. Where those have changed, rebuild
- * the indexes that have no version. A table from an older release has no such hash, so it keeps its entries. PL_ENOMEM.
- */
-int pl_shard_follow_additions(const struct pl_shard *shard, struct pl_script *script,
-                              const struct pl_logger *logger, struct pl_catalog *next, struct pl_buf *change);
-
-/** Do both for the loaded modules. Call it at each tick, because a cluster's upgrade or a restore ends without a reload. */
-void pl_shard_watch_computed_indexes(struct pl_shard *shard);
+/** Do that for the loaded modules. Call it at each tick, because a cluster's upgrade ends without a reload. */
+void pl_shard_watch_terms(struct pl_shard *shard);
 
 #endif

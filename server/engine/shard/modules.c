@@ -11,6 +11,7 @@
 #include "engine/script/modules/zones.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
+#include "engine/shard/code_hash.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/index_changes.h"
@@ -180,16 +181,16 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
 
         rc = check_change(shard, module, why);
         if (rc == 0 && !is_being_restored(next, definition->name))
-            rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
+            rc = pl_schema_create_or_alter(next, definition, pl_code_hash_choose(shard, module, next),
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
+        if (rc == 0 && !is_being_restored(next, definition->name))
+            rc = pl_code_hash_follow_edit(shard, module, next, change);
         if (rc == 0 && !definition->is_attached)
             next->features |=
                 features_of_migrations(shard, definition, pl_tables_find(next->tables, definition->name));
     }
     if (rc == 0)
         rc = pl_shard_renew_terms(shard, script, logger, next, change);
-    if (rc == 0)
-        rc = pl_shard_follow_additions(shard, script, logger, next, change);
     return rc != 0 ? rc
                    : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                              shard->options.settings.region, shard->options.settings.regions,
@@ -199,15 +200,12 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
 bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script,
                                 const struct pl_table *table, const struct pl_index *index)
 {
-    const struct pl_catalog *catalog = pl_shard_catalog(shard);
     const struct pl_table_script *module = pl_script_table(script, table->name);
-    const struct pl_table *current = pl_tables_find(catalog->tables, table->name);
+    const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, table->name);
     const struct pl_index *old = current == NULL ? NULL : pl_table_index(current, index->name);
 
     return module != NULL && old != NULL && old->id == index->id && index->version != 0 &&
-           old->version == index->version &&
-           (pl_table_script_hash(module) != pl_catalog_code(catalog, current->id) ||
-            pl_shard_have_additions_changed(shard, module, current));
+           old->version == index->version && pl_code_hash_has_changed(shard, module, current);
 }
 
 static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
@@ -245,7 +243,7 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
         pl_log(logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);
     }
     lost = pl_schema_find_rolled_back(current, previous, table);
-    if (lost != NULL && pl_table_script_hash(module) != pl_catalog_code(pl_shard_catalog(shard), current->id))
+    if (lost != NULL && pl_code_hash_has_changed(shard, module, current))
         pl_log(logger, PL_LOG_WARN, "a module lacks its table's newest migration",
                "table %.*s, migration %.*s: if this is a rollback, the code gets items of the new shape, and "
                "what it writes will not be migrated",
@@ -352,6 +350,8 @@ static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
 {
     unload(shard->modules);
     *shard->modules = (struct pl_modules){ .script = script, .hash = hash };
+    if (script != NULL && (!shard->member || pl_shard_has_modules(shard)))
+        pl_code_hash_log_outdated(shard, script, pl_shard_catalog(shard), shard->options.logger);
 }
 
 /* An elected node takes new modules though it lacks the old ones: else nobody could replace a set that no node can load. */
@@ -431,6 +431,7 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
         rc = pl_shard_check_catalog_size(shard, &next, why);
     if (rc == 0) {
         log_doubts(shard, script, logger, next.tables);
+        pl_code_hash_log_outdated(shard, script, &next, logger);
         *tables = pl_tables_ref(next.tables);
         *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &
                     ~pl_shard_catalog(shard)->features;
@@ -479,7 +480,7 @@ static int check_first(struct pl_shard *shard, struct pl_reason *why)
         const struct pl_table_script *own = pl_script_table(shard->modules->script, table->name);
 
         if (table->module.len > 0 &&
-            (own == NULL || pl_table_script_hash(own) != pl_catalog_code(pl_shard_catalog(shard), table->id)))
+            (own == NULL || !pl_code_hash_matches(own, pl_catalog_code(pl_shard_catalog(shard), table->id))))
             return pl_reason_set(
                 why, PL_ECONFIG, "this node lacks the %.*s that the table %.*s was defined by",
                 (int)table->module.len, table->module.data, (int)table->name.len, table->name.data);

@@ -263,7 +263,7 @@ void pl_shard_tick(struct pl_shard *shard)
     pl_shard_watch_history_gaps(shard, now_ns);
     pl_shard_watch_archive(shard, now_ns);
     pl_shard_report_migrations(shard, now_ns);
-    pl_shard_watch_computed_indexes(shard);
+    pl_shard_watch_terms(shard);
     pl_shard_begin_checkpoint(shard, now_ns);
     pl_shard_tick_pipeline(shard, now_ns);
     pl_maintenance_tick(shard->maintenance, now_ns);

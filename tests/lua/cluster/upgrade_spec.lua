@@ -412,6 +412,7 @@ describe("a cluster of the previous release #long", function()
     cluster.lead "n2"
     for _, name in ipairs(NAMES) do assert.is_true(cluster.ask(name, "CHECK").ok) end
     run "! grep definitions-5 n?/format"
+    cluster.wait_for("n1", "an index may have missed an edit of another module")
   end)
 
   it("takes a restored table, whichever release leads", function()

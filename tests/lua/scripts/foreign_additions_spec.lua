@@ -1,9 +1,13 @@
 --- A computed index follows a function that another module adds to a standard library.
+local cluster = require "cluster"
 local deployments = require "deployments"
+local regions = require "regions"
 local scratch = require "scratch"
 local server = require "server"
 
 local PREVIOUS = os.getenv "PL_PREVIOUS"
+if PREVIOUS and require("release").version_of(PREVIOUS) ~= "0.5.0" then PREVIOUS = nil end
+local WARNING = "an index may have missed an edit of another module"
 
 local function helpers(mark)
   return ([[require "lib.common"
@@ -79,7 +83,11 @@ for _, kind in ipairs { "embedded", "server", "ring" } do
         await_slug "b-!"
       end)
 
-      if kind == "ring" then return end -- a start does not read a cluster's files
+      if kind == "ring" then -- a start does not read a cluster's files
+        return it("has enabled the feature", function()
+          assert.matches("definitions-5", server.execute(("cat %s/n1/format"):format(deployment.folder)), 1, true)
+        end)
+      end
       it("follows an edit that only a start reads", function()
         scratch.write_scripts(deployment.scripts, { ["helpers.lua"] = helpers "c" })
         deployment:crash()
@@ -88,19 +96,50 @@ for _, kind in ipairs { "embedded", "server", "ring" } do
     end)
 end
 
-if not PREVIOUS or require("release").version_of(PREVIOUS) ~= "0.5.0" then return end
+describe("regions with such an index #long", function()
+  after_each(function()
+    regions.close()
+    scratch.clean()
+  end)
 
-describe("such an index of release 0.5.0 #long #direct", function()
-  local cluster = require "cluster"
+  it("compare only the files that the table's module requires, as older releases do", function()
+    local scripts = scratch.scripts(MODULES)
+    local function await_difference(differ)
+      for _, name in ipairs { "us", "eu" } do
+        cluster.wait_until(("the modules differ in %s: %s"):format(name, differ), function()
+          local said = regions.ask(name, "REGION LIST")
+          return (said:find "modules_differ" ~= nil) == differ, said
+        end)
+      end
+    end
+    local posts = MODULES["posts.lua"]:gsub('table = "Posts",', '%0 regions = { "us", "eu" },')
+      :gsub("migrations = .-end } },", "")
+    scratch.write_scripts(scripts, { ["posts.lua"] = posts })
+    regions.open { us = {}, eu = {} }
+    regions.programs.us = PREVIOUS
+    regions.start("--scripts", scripts)
+    scratch.write_scripts(scripts, { ["posts.lua"] = posts .. " -- edited" })
+    regions.wait_for("us", "RELOAD", "OK")
+    await_difference(true)
+    scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "b" })
+    regions.wait_for("eu", "RELOAD", "OK")
+    await_difference(false)
+  end)
+end)
+
+describe("such an index whose stored hash covers only its own files #direct", function()
+  local EMPTY = "return { procedures = {} }"
+  local posts = MODULES["posts.lua"]:gsub("post.Title:slug%(%)", 'string.slug and %0 or "a-"')
   local folder, scripts, node
 
   local function start(program)
     if node then assert.are.equal(0, node:stop()) end
     node = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http 127.0.0.1:0 " ..
-      "--scripts %s --data %s/data 2>>%s/log"):format(program, scripts, folder, folder)))
+      "--scripts %s --data %s/data 2>%s/log"):format(program, scripts, folder, folder)))
   end
 
   local function ask(line) return (node:shell("-c", line)) end
+  local function read(name) return (server.execute(("cat %s/%s"):format(folder, name))) end
 
   local function await_slug(slug)
     cluster.wait_until("the slug is " .. slug, function()
@@ -108,12 +147,29 @@ describe("such an index of release 0.5.0 #long #direct", function()
     end)
   end
 
-  -- That release never reads this edit, so a rebuild would show in the entry.
+  -- The reply has warnings only if some file has changed.
+  local function check_reload()
+    scratch.write_scripts(scripts, { ["new.lua"] = EMPTY })
+    return ask "RELOAD CHECK"
+  end
+
+  local function assert_full_hash_is_stored()
+    assert.is_nil(check_reload():find(WARNING))
+    scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "d" })
+    start(server.program)
+    await_slug "d-"
+    assert.is_nil(read "log":find(WARNING))
+  end
+
+  -- Without the previous release, the index begins before any module makes an addition, which stores the same hash.
+  -- No server reads the last edit before the test begins, so a rebuild would show in the entry.
   before_each(function()
     folder, scripts, node = scratch.directory(), scratch.scripts(MODULES), nil
-    start(PREVIOUS)
+    scratch.write_scripts(scripts, { ["posts.lua"] = posts })
+    if not PREVIOUS then scratch.write_scripts(scripts, { ["helpers.lua"] = EMPTY, ["tidy.lua"] = EMPTY }) end
+    start(PREVIOUS or server.program)
     assert.are.equal("OK\n", ask 'PUT Posts {"Id":1,"Title":"-"}')
-    scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "b" })
+    scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "b", ["tidy.lua"] = tidy "" })
   end)
   after_each(function()
     node:stop()
@@ -122,7 +178,7 @@ describe("such an index of release 0.5.0 #long #direct", function()
 
   it("is not rebuilt by an upgrade or by going back, and no migration runs again", function()
     local described = ask "DESCRIBE Posts"
-    for _, program in ipairs { server.program, PREVIOUS, server.program } do
+    for _, program in ipairs { server.program, PREVIOUS or server.program, server.program } do
       start(program)
       assert.are.equal("OK\n", ask "RELOAD")
       assert.are.equal(described, ask "DESCRIBE Posts")
@@ -130,15 +186,27 @@ describe("such an index of release 0.5.0 #long #direct", function()
       assert.is_nil(ask "SCAN Posts":find "Runs")
     end
     local said, code = server.execute(("%s backup --connect %s %s/copy && %s check %s/copy")
-      :format(server.program, node.address, folder, PREVIOUS, folder))
+      :format(server.program, node.address, folder, PREVIOUS or server.program, folder))
     assert.are.equal(0, code, said)
-    assert.is_nil(server.execute(("cat %s/log %s/data/format"):format(folder, folder)):find "definitions%-5")
+    assert.is_nil(read "data/format":find "definitions%-5")
   end)
 
-  it("follows the first edit after the upgrade, even across a restart", function()
+  it("is named in a warning, whose advice rebuilds it", function()
+    start(server.program)
+    assert.matches(WARNING .. "[^\n]*table Posts, index BySlug[^\n]*add a comment to posts.lua", read "log")
+    assert.is_nil(read "log":find "index Pinned")
+    assert.matches("add a comment to posts.lua", check_reload())
+    scratch.write_scripts(scripts, { ["posts.lua"] = posts .. " -- a comment" })
+    assert.are.equal("OK\n", ask "RELOAD")
+    await_slug "b-"
+    assert_full_hash_is_stored()
+  end)
+
+  it("follows an edit that a reload sees", function()
     start(server.program)
     scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "c" })
-    start(server.program)
+    assert.are.equal("OK\n", ask "RELOAD")
     await_slug "c-"
+    assert_full_hash_is_stored()
   end)
 end)

@@ -32,7 +32,7 @@ struct pl_lua_file {
     uint64_t text_hash;
     uint64_t
         code_hash; /* of a top-level file, with all that it may require; `text_hash` if that is nothing */
-    uint64_t additions_hash; /* of a module with indexes, once it is loaded: see foreign_additions.h */
+    uint64_t additions_hash; /* of the modules that it follows (foreign_additions.h); 0: there are none */
 };
 
 /** The files of one scripts directory. Zeroed memory is an empty set. */

@@ -4,6 +4,7 @@
 #include "engine/script/modules/require.h"
 #include "engine/script/modules/source.h"
 #include "engine/script/script_modules.h"
+#include "model/table_properties.h"
 
 #include <lauxlib.h>
 #include <xxhash.h>
@@ -34,7 +35,7 @@ struct walk {
     lua_State *L;
     const struct pl_script *script;
     struct pl_lua_files *files;
-    int origins; /* a stack index, or 0 if nothing was added */
+    int origins; /* a stack index */
     uint32_t module_count;
     bool *required; /* a set for each module: itself and the files that it may require */
 
@@ -143,8 +144,10 @@ static void find_followed(const struct walk *w)
     }
 }
 
-static uint64_t mix_followed(struct walk *w, uint32_t module, uint64_t hash)
+static uint64_t hash_followed(struct walk *w, uint32_t module)
 {
+    uint64_t hash = 0;
+
     if (w->required == NULL)
         find_required(w);
     w->own = required_by(w, module);
@@ -161,22 +164,20 @@ static uint64_t mix_followed(struct walk *w, uint32_t module, uint64_t hash)
     return hash;
 }
 
-/* The catalog does not store a hash of 0. A module that requires files gets 1, so that its first foreign addition is a change. */
 static int hash_modules(lua_State *L)
 {
     struct walk *w = lua_touserdata(L, 1);
     struct pl_script_module module;
 
-    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &origins_key) == LUA_TTABLE)
-        w->origins = lua_gettop(L);
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &origins_key) != LUA_TTABLE)
+        return 0;
+    w->origins = lua_gettop(L);
     for (uint32_t i = 0; pl_script_module(w->script, i, &module); i++) {
         struct pl_lua_file *file = &w->files->all[module.file - w->files->all];
 
-        if (module.module->table == NULL || module.module->table->index_count == 0)
-            continue;
-        file->additions_hash = file->imports.requires_files ? 1 : 0;
-        if (w->origins != 0)
-            file->additions_hash = mix_followed(w, i, file->additions_hash);
+        if (module.module->table != NULL &&
+            (pl_table_properties(module.module->table) & PL_TABLE_HAS_COMPUTED_INDEX) != 0)
+            file->additions_hash = hash_followed(w, i);
     }
     return 0;
 }

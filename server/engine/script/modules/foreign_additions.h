@@ -21,7 +21,7 @@
 /** The running code has added the field whose name is at the stack index `name`. May raise. */
 void pl_foreign_additions_note(lua_State *L, int name);
 
-/** Set `additions_hash` of the modules with indexes in `files`, which belong to a script that has just loaded. PL_ENOMEM. */
+/** Set `additions_hash` of the modules with computed indexes. `files` belong to a script that has just loaded. PL_ENOMEM. */
 int pl_foreign_additions_hash(const struct pl_script *script, struct pl_lua_files *files);
 
 #endif
