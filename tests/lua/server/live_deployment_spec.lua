@@ -6,6 +6,7 @@ local line_client = require "line_client"
 local perilune = require "perilune"
 local scratch = require "scratch"
 local server = require "server"
+local socket = require "socket"
 
 local CARDS = 40
 local ROUNDS = tonumber(os.getenv "PL_ROUNDS") or os.getenv "PL_QUICK" and 2 or 10
@@ -144,6 +145,35 @@ for _, way in ipairs { "server", "cache", "ring #long" } do
       end
       for _, client in ipairs(clients) do client:close() end
     end)
+
+    -- A slow hook keeps one group from taking a reload, while its worker scans what the others have migrated.
+    if kind == "ring" then it("outlasts a scan of items that other groups have migrated earlier", function()
+      local WAIT = "while perilune.now() < (%s.Until or 0) do end "
+      local HOOK = "before_write = function(_, new) " .. WAIT:format "new" .. "return true end,"
+      local function first(name)
+        return WAIT:format "args" .. 'return 0 + db:scan_page("Late", { limit = 1 }).items[1].' .. name
+      end
+      create("Late", HOOK, first "Days0")
+      local slow = card(0)
+      local leader
+      repeat
+        slow = card(slow.No + 1)
+        local groups = cluster.ask("n1", "RING").groups
+        local group = cluster.ask("n1", ('RING WHERE Late {"Team":"%s","No":0}'):format(slow.Team)).group
+        leader = groups[1 + tonumber(group:sub(2))].leader
+      until leader ~= groups[1].leader or slow.No == CARDS
+      local reader <close> = line_client.connect(deployment.nodes[leader].address)
+      local writer <close> = line_client.connect(deployment.nodes[leader].address)
+      scratch.write_scripts(deployment.scripts, module("Late", HOOK .. [[migrations = { { name = "hours",
+        run = function(old) return { Team = old.Team, No = old.No, Hours = 8 } end } },]], first "Hours"))
+      slow.Until = socket.gettime() + 0.6
+      reader:send('CALL Late {"Until":%.3f} SEEN ""', slow.Until - 0.15)
+      socket.sleep(0.05)
+      writer:send("PUT Late %s", perilune.json.encode(slow))
+      cluster.wait_until("the modules are reloaded", function() return deployment.db:reload() end)
+      result_of(reader:reply())
+      await_result("Late", 8)
+    end) end
 
     it("ends if its procedure is broken or removed", function()
       for body, expected in pairs {
