@@ -96,6 +96,7 @@ const operations = {
   "DAX GetItem": (i) => `\x01\x1a\x0f\xb0\xcc\x6a\x45Bench\x4d${name(i)}\xf6`, // in CBOR: 1, the method, table, key, no options
   "Lua: put, with before_write": (i) => `PUT BenchHook ${item(i)}\n`,
   "Lua: call of a get and 2 puts": (i) => `CALL write_two {"k":"${name(i)}","v":"${value()}"}\n`,
+  "Lua: call that only reads": (i) => call("read_one", { k: name(i) }),
   "Lua: put, with a trigger": (i) => `PUT BenchTrigger ${item(i)}\n`,
   // The first two put new items, and write five entries that have only keys. The others replace items, and keep their tags.
   "five tags": putWithTags,

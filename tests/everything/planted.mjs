@@ -79,6 +79,7 @@ function listPlants({ world, operator, load }) {
     ["transactions", "a part of a transaction", falsifyingRows(/^TRANSACT/, ([first, ...rest]) => [{ ...first, Balance: first.Balance + 1 }, ...rest]),
       inOrder(() => bank.read())],
     ["scouting", "calls that fetch nothing ahead", falsifying(/^STATS/, () => ({ value: {} })), () => bank.expectScouting()],
+    ["long calls", "no abandoned runs", falsifying(/^STATS/, () => ({ value: {} })), () => bank.expectAbandonedRuns()],
     ["waits", "an empty answer before the time", falsifying(/^CALL take/, () => OK), () => load.features.waits.handOver()],
     ["unique", "a duplicate", falsifyingRows(/^QUERY Seats/, () => [{ Seat: 1 }, { Seat: 1 }]), () => seats.audit()],
     ["webhooks", "a lost record", answering(/^PUT Hooks/, () => OK), inOrder(() => hooks.send(), () => hooks.audit())],
@@ -111,7 +112,7 @@ function listPlants({ world, operator, load }) {
 
 const WITHOUT_CONTROL = ["tokens", "stream", "node remove"];
 /** These checks find their error by a deadline. */
-const WAITING = /entry|entries|neighbour|^triggers|^scouting|^webhooks|never expires|^regions.*differ|^node wait/;
+const WAITING = /entry|entries|neighbour|^triggers|^scouting|^long calls|^webhooks|never expires|^regions.*differ|^node wait/;
 
 /** @param {Parameters<typeof listPlants>[0]} stage @returns {Promise<number>} how many errors were found */
 export async function runPlanted(stage) {

@@ -1,4 +1,4 @@
---- The procedure of bench/http/http.mjs and bench/instructions.mjs: one read and two writes.
+--- The procedures of bench/http/http.mjs and bench/instructions.mjs.
 
 ---@type perilune.procedure
 local function write_two(db, args)
@@ -7,4 +7,8 @@ local function write_two(db, args)
   db:put("Bench", { K = args.k .. "-1", V = args.v })
 end
 
-return { table = "Bench", partition_key = "K:S", procedures = { write_two = write_two } }
+--- It only reads, so it always runs on a worker.
+---@type perilune.procedure
+local function read_one(db, args) return db:get("Bench", { K = args.k }).V end
+
+return { table = "Bench", partition_key = "K:S", procedures = { write_two = write_two, read_one = read_one } }

@@ -24,6 +24,8 @@
 
 #include <stdlib.h>
 
+enum { SINGLE_SERVER_TURN_MS = 20 }; /* it has no members to answer, and gains from large batches */
+
 struct pl_turn_queue {
     struct pl_operation_queue operations;
     size_t length;
@@ -192,6 +194,7 @@ static void take_up_queued(struct pl_shard *shard)
     struct pl_turn_queue *queue = shard->queue;
     bool is_timed = queue->operations.first != NULL && needs_time_limit(shard);
     uint64_t began_ns = is_timed ? pl_shard_now_ns(shard) : 0;
+    uint64_t time_ms = shard->member ? PL_TURN_MS : SINGLE_SERVER_TURN_MS;
 
     queue->looked_ahead = 0;
     while (takes_up(shard)) {
@@ -200,7 +203,8 @@ static void take_up_queued(struct pl_shard *shard)
         queue->looked_ahead--;
         take_up(shard, pop(shard));
         pl_snapshot_release_values(shard->evaluator.view.snapshot);
-        if (is_timed && queue->operations.first != NULL && pl_shard_must_yield(shard, began_ns))
+        if (is_timed && queue->operations.first != NULL &&
+            pl_deadline_passed(pl_shard_now_ns(shard), began_ns, time_ms))
             return;
     }
 }

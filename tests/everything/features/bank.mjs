@@ -1,10 +1,10 @@
 // Transfers by transactions and procedures. Each is repeated with its token until it succeeds, so it must count exactly once.
 // Bursts of transactions also add to the same counters, so that the ring enables shared locks and uses them.
-// Some calls get all accounts in a loop, so they scout.
+// Some calls get all accounts in a loop, so they scout. Bursts of long calls keep the workers busy, so that the short thread abandons runs.
 import { attempt, difference, eventually, expect, insist, pick } from "../checks.mjs";
 
 const ACCOUNTS = Array.from({ length: 8 }, (_, i) => `account${i}`), OPENING = 1000;
-const COUNTERS = ["counter0", "counter1", "counter2"], BURST = 24, STEPS_PER_BURST = 20;
+const COUNTERS = ["counter0", "counter1", "counter2"], BURST = 24, STEPS_PER_BURST = 20, STEPS_PER_LONG_BURST = 5;
 const CONFLICT = { expected: /^TransactionCanceledException .*TransactionConflict/ };
 
 export class Bank {
@@ -12,10 +12,11 @@ export class Bank {
   #transfers = 0;
   #additions = 0;
   #steps = 0;
-  /** The last value of the metric `fetched_reads`, by process. */
-  #fetched = new Map();
+  #longSteps = 0;
+  /** The last metrics of procedures, by process. */
+  #metrics = new Map();
   clients = [() => this.transfer(), () => this.transfer(), () => attempt(this.read()), () => this.#count(), () => attempt(this.#readByCall()),
-    () => attempt(this.#countFetched())];
+    () => attempt(this.#readMetrics()), async () => this.#longSteps++ % STEPS_PER_LONG_BURST === 0 && this.#callLong()];
 
   /** @param {import("../world.mjs").World} world */
   constructor(world) {
@@ -32,12 +33,13 @@ export class Bank {
     await insist(() => this.#ask(`TRANSACT TOKEN "opening" ${JSON.stringify(actions)}`));
   }
 
-  async transfer() {
+  async transfer(isLong = false) {
     const from = pick(ACCOUNTS), to = pick(ACCOUNTS.filter((name) => name !== from)), amount = ++this.#transfers;
     const changes = [[from, -amount], [to, amount]], token = `TOKEN "transfer${amount}"`;
     const actions = changes.map(([P, change]) => ({ update: "Accounts", key: { P }, set: `ADD Balance ${change}` }));
-    const args = { from, to, amount, names: amount % 4 === 0 ? ACCOUNTS : undefined };
-    const { value } = await insist(() => this.#ask(amount % 2 ? `TRANSACT ${token} ${JSON.stringify(actions)}` : `CALL transfer ${JSON.stringify(args)} ${token}`));
+    const args = { from, to, amount, names: amount % 4 === 0 ? ACCOUNTS : undefined, is_long: isLong || undefined };
+    const line = amount % 2 && !isLong ? `TRANSACT ${token} ${JSON.stringify(actions)}` : `CALL transfer ${JSON.stringify(args)} ${token}`;
+    const { value } = await insist(() => this.#ask(line));
     if (args.names) this.expectCopy("transactions", "a transfer's read", value);
     for (const [name, change] of changes) this.#balances.set(name, this.#balances.get(name) + change);
     if (amount % 5 === 0) await this.#reuse(token, to, from);
@@ -71,23 +73,35 @@ export class Bank {
   }
 
   /** With a note, the call writes in one group and only reads the others. */
-  async #readByCall() {
-    const { value } = await this.#ask(`CALL read ${JSON.stringify({ names: ACCOUNTS, note: pick([undefined, "note0", "note1"]) })}`);
+  async #readByCall(isLong = false) {
+    const { value } = await this.#ask(`CALL read ${JSON.stringify({ names: ACCOUNTS, note: pick([undefined, "note0", "note1"]), is_long: isLong || undefined })}`);
     this.expectCopy("transactions", "a procedure's read", value);
   }
 
-  /** A lower bound of the reads that calls have fetched ahead, because a node's metric ends with its process. */
-  async #countFetched() {
+  #callLong() {
+    return Promise.all([this.transfer(true), this.transfer(true), attempt(this.#readByCall(true)), attempt(this.#readByCall(true))]);
+  }
+
+  /** The counts are lower bounds, because a node's metrics end with its process. */
+  async #readMetrics() {
     const { clients } = this.world, node = this.world.anyNode(), asked = node.process;
     const { value } = await clients.ask(node, "STATS");
-    if (asked === node.process) this.#fetched.set(asked, value.procedures?.fetched_reads ?? 0);
-    return clients.counts.fetched = [...this.#fetched.values()].reduce((sum, count) => sum + count, 0);
+    if (asked === node.process) this.#metrics.set(asked, value.procedures ?? {});
+    const total = (name) => [...this.#metrics.values()].reduce((sum, metrics) => sum + (metrics[name] ?? 0), 0);
+    return Object.assign(clients.counts, { fetched: total("fetched_reads"), abandoned: total("long_calls") });
   }
 
   async expectScouting() {
     await eventually("scouting", async () => {
       await this.#readByCall();
-      return await this.#countFetched() === 0 && "no call has used a fetched read";
+      return (await this.#readMetrics()).fetched === 0 && "no call has used a fetched read";
+    });
+  }
+
+  async expectAbandonedRuns() {
+    await eventually("long calls", async () => {
+      await this.#callLong();
+      return (await this.#readMetrics()).abandoned === 0 && "the short thread has abandoned no run";
     });
   }
 
@@ -104,6 +118,7 @@ export class Bank {
   }
 
   async audit() {
+    await this.expectAbandonedRuns();
     this.expectBalances("tokens", "Accounts", await insist(() => this.read()));
     const total = await insist(() => this.#readTotal());
     expect("tokens", total === this.#additions, `the counters are at ${total} after ${this.#additions} additions`);

@@ -15,7 +15,7 @@ local MODULE = [[
     procedures = { sum = function(db, keys)
       local sum = 0
       for _, key in pairs(keys) do
-        local rows = db:query_page("Numbers", { P = key, N = { gt = 0 } }, { limit = 1000 }).items
+        local rows = db:query_page("Numbers", { P = key, N = perilune.gt(0) }, { limit = 1000 }).items
         for _, row in ipairs(rows) do sum = sum + row.V end
       end
       return sum
@@ -47,7 +47,7 @@ describe("a migration during a rolling upgrade #direct", function()
       return eventually("an answer to " .. words[1], function()
         local client <close> = line_client.connect(nodes[name].address)
         local reply = client:ask(table.unpack(words)) or ""
-        assert(not reply:find "^ERR ScriptErrorException", reply)
+        assert(not reply:find "^ERR ScriptError" and not reply:find "^ERR Validation", reply)
         return reply:match "^OK ?(.*)", reply
       end)
     end
