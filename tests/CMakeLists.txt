@@ -62,6 +62,13 @@ foreach(file ${sdk_tests})
   pl_test(${name} tests/dynamo/run tests/${file} SOURCE ${file} NEEDS perilune surroundings)
 endforeach()
 
+foreach(name lua/scripts/task_spec lua/server/webhooks_spec lua/server/webhook_connections_spec)
+  pl_test(${name}_with_newest_libcurl tests/with-newest-libcurl tests/lua/run tests/${name}.lua NEEDS spec_programs)
+endforeach()
+foreach(name dynamo/copy/client dynamo/copy/copy dynamo/copy/evidence)
+  pl_test(${name}_with_newest_libcurl tests/with-newest-libcurl tests/dynamo/run tests/${name}.test.js NEEDS perilune surroundings)
+endforeach()
+
 foreach(part server cluster)
   pl_test(compatibility/${part} tests/compatibility/run --${part} NEEDS spec_programs)
 endforeach()

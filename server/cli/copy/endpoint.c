@@ -263,11 +263,9 @@ static int read_response(struct pl_copy_client *client, struct pl_reason *why)
 /* A server that restarts between two calls makes none of them fail, but it cannot keep their connection. */
 static bool has_lost_connection(struct pl_copy_client *client)
 {
-    const struct pl_kept_sockets *kept = &client->http.kept;
     uint64_t before = client->socket_inode;
 
-    if (kept->count > 0)
-        client->socket_inode = kept->each[kept->count - 1].inode;
+    client->socket_inode = client->http.kept_inode;
     return before != 0 && before != client->socket_inode;
 }
 

@@ -4,7 +4,6 @@ add_library(pl_node_task STATIC
   bind_http.c
   http_client.c
   job.c
-  kept_sockets.c
   lambda.c
   task.c
   url.c

@@ -7,9 +7,12 @@
 #include <curl/curl.h>
 #include <dlfcn.h>
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 /* ---- loading libcurl -------------------------------------------------------------------------------- */
 
@@ -105,22 +108,28 @@ void pl_http_client_reset(struct pl_http_client *client)
     client->is_untrusted = client->was_not_sent = false;
 }
 
-/* This closes the kept connections, and forgets the sessions of TLS that could be resumed. */
-static void close_handle(struct pl_http_client *client)
+/* This closes the handle's connection, and forgets its host's addresses and its session of TLS. */
+static void close_handle(void *handle)
 {
-    if (client->curl == NULL)
-        return;
-    curl.easy_cleanup(client->curl);
-    pl_authorities_release();
-    client->curl = NULL;
-    client->kept.count = 0;
+    curl.easy_setopt(handle, CURLOPT_NOSIGNAL,
+                     1L); /* otherwise libcurl changes how the process handles SIGPIPE */
+    curl.easy_cleanup(handle);
+}
+
+static void close_origins(struct pl_http_client *client)
+{
+    while (client->origin_count > 0)
+        close_handle(client->origins[--client->origin_count].curl);
     client->authorities_version = 0;
 }
 
 void pl_http_client_deinit(struct pl_http_client *client)
 {
     pl_http_client_reset(client);
-    close_handle(client);
+    close_origins(client);
+    if (client->holds_authorities)
+        pl_authorities_release();
+    client->holds_authorities = false;
 }
 
 /* ---- request headers -------------------------------------------------------------------------------- */
@@ -205,43 +214,71 @@ static CURLcode install_authorities(CURL *handle, void *ssl_context, void *state
                : CURLE_SSL_CACERT_BADFILE;
 }
 
-static int close_socket(void *state, curl_socket_t fd)
+static uint64_t hash_origin(struct pl_bytes url, const struct pl_url_host *host)
 {
-    struct pl_http_client *client = state;
-
-    pl_kept_sockets_remove(&client->kept, fd);
-    return close(fd) != 0;
+    return XXH3_64bits_withSeed(url.data, (size_t)(host->name.data - url.data) + host->name.len, host->port);
 }
 
-static int prepare_connections(struct pl_http_client *client)
+/* The caller becomes the owner of the handle. */
+static void *remove_origin(struct pl_http_client *client, uint32_t index)
+{
+    struct pl_http_origin *origin = &client->origins[index];
+    void *handle = origin->curl;
+
+    client->origin_count--;
+    memmove(origin, origin + 1, (client->origin_count - index) * sizeof *origin);
+    return handle;
+}
+
+/*
+ * The input may be encrypted, so a closing message cannot be told from a harmless one, such as a ping of HTTP/2. Mistaking
+ * a ping only costs a new connection.
+ */
+static bool may_be_closed(const struct pl_http_origin *origin)
+{
+    return origin->fd >= 0 && poll(&(struct pollfd){ .fd = origin->fd, .events = POLLIN }, 1, 0) != 0;
+}
+
+/* Set `client->curl` to a handle that has a sound connection to the origin, or none. */
+static int take_handle(struct pl_http_client *client, uint64_t origin_hash)
 {
     struct pl_authorities authorities = authorities_of(client);
 
+    if (!client->holds_authorities)
+        pl_authorities_hold();
+    client->holds_authorities = true;
     if (client->authorities_version != 0 &&
         client->authorities_version != pl_authorities_version(&authorities))
-        close_handle(client);
-    pl_kept_sockets_retire_closed(&client->kept);
-    if (client->curl != NULL)
-        return 0;
-    client->curl = curl.easy_init();
+        close_origins(client);
+    for (uint32_t i = client->origin_count; i-- > 0;) {
+        if (may_be_closed(&client->origins[i]))
+            close_handle(remove_origin(client, i));
+        else if (client->origins[i].hash == origin_hash)
+            client->curl = remove_origin(client, i);
+    }
     if (client->curl == NULL)
-        return PL_ENOMEM;
-    pl_authorities_hold();
-    return 0;
+        client->curl = curl.easy_init();
+    return client->curl == NULL ? PL_ENOMEM : 0;
 }
 
-/* libcurl would send every retry to the one failing server behind a balancer, or into a dead connection of HTTP/2. */
-static void keep_or_retire_connection(struct pl_http_client *client, CURLcode code)
+/* A connection that has failed is not kept. Every retry would reach the one failing server behind a balancer, or a dead peer. */
+static void keep_or_close_handle(struct pl_http_client *client, uint64_t origin_hash, CURLcode code)
 {
-    curl_socket_t fd = CURL_SOCKET_BAD;
+    struct pl_http_origin origin = { .hash = origin_hash, .curl = client->curl };
+    struct stat status;
 
-    client->has_failed = code != CURLE_OK || client->status >= 500;
-    if (curl.easy_getinfo(client->curl, CURLINFO_ACTIVESOCKET, &fd) != CURLE_OK || fd == CURL_SOCKET_BAD)
+    client->curl = NULL;
+    if (code != CURLE_OK || client->status >= 500 ||
+        curl.easy_getinfo(origin.curl, CURLINFO_ACTIVESOCKET, &origin.fd) != CURLE_OK) {
+        close_handle(origin.curl);
         return;
-    if (client->has_failed)
-        pl_kept_socket_retire(fd);
-    else
-        pl_kept_sockets_add(&client->kept, fd);
+    }
+    if (origin.fd >= 0 && fstat(origin.fd, &status) == 0)
+        client->kept_inode = status.st_ino;
+    curl.easy_reset(origin.curl);
+    if (client->origin_count == PL_HTTP_CLIENT_ORIGINS_MAX)
+        close_handle(remove_origin(client, 0));
+    client->origins[client->origin_count++] = origin;
 }
 
 /* ---- the transfer ----------------------------------------------------------------------------------- */
@@ -297,7 +334,7 @@ static bool set_policy(struct pl_http_client *client)
 #endif
     return SET(client, PATH_AS_IS, 1L) && SET(client, FOLLOWLOCATION, 0L) && SET(client, PROXY, "") &&
            SET(client, NOSIGNAL, 1L) && SET(client, USERAGENT, "perilune/" PL_VERSION) &&
-           (!client->has_failed || SET(client, DNS_CACHE_TIMEOUT, 0L));
+           SET(client, MAXCONNECTS, 1L);
 }
 
 /* The options for a proxy fail if libcurl lacks HTTPS proxies. */
@@ -336,7 +373,6 @@ static bool set_callbacks(struct pl_http_client *client)
     return SET(client, HEADERFUNCTION, receive_header) && SET(client, HEADERDATA, &client->headers) &&
            SET(client, WRITEFUNCTION, receive_body) && SET(client, WRITEDATA, client) &&
            SET(client, XFERINFOFUNCTION, poll_cancelled) && SET(client, XFERINFODATA, client) &&
-           SET(client, CLOSESOCKETFUNCTION, close_socket) && SET(client, CLOSESOCKETDATA, client) &&
            SET(client, NOPROGRESS, 0L);
 }
 
@@ -350,28 +386,10 @@ static bool set_request(struct pl_http_client *client, const struct pl_http_clie
                                                  : SET(client, CUSTOMREQUEST, request->method));
 }
 
-/* RFC 9110, 9.2.2. */
-static bool is_idempotent(const char *method)
-{
-    static const char *const methods[] = { "GET", "HEAD", "PUT", "DELETE", "OPTIONS" };
-
-    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
-        if (strcmp(method, methods[i]) == 0)
-            return true;
-    return false;
-}
-
-/* libcurl calls one of the next two functions whenever it has a connection, and is about to send the request. */
-static int allow_always(void *state, char *remote_ip, char *local_ip, int remote_port, int local_port)
-{
-    unsigned *send_count = state;
-
-    (void)remote_ip, (void)local_ip, (void)remote_port, (void)local_port;
-    *send_count = 1;
-    return CURL_PREREQFUNC_OK;
-}
-
-/* When a kept connection closes without a response, libcurl sends the request again, though it may have had its effect. */
+/*
+ * libcurl calls this whenever it has a connection, and is about to send the request. When a kept connection closes without a
+ * response, it would send the request again, though that may have had its effect.
+ */
 static int allow_once(void *state, char *remote_ip, char *local_ip, int remote_port, int local_port)
 {
     unsigned *send_count = state;
@@ -389,8 +407,7 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
     if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) &&
         set_authorities(client) && set_callbacks(client) && set_proxy(client) &&
         set_stall_timeout(client, request->stall_timeout_s) && set_request(client, request) &&
-        SET(client, PREREQFUNCTION, is_idempotent(request->method) ? allow_always : allow_once) &&
-        SET(client, PREREQDATA, &send_count))
+        SET(client, PREREQFUNCTION, allow_once) && SET(client, PREREQDATA, &send_count))
         code = curl.easy_perform(client->curl);
     if (send_count > 1)
         code = CURLE_GOT_NOTHING;
@@ -417,15 +434,15 @@ static int explain_other(const struct pl_http_client *client, CURLcode code, str
 static int explain(const struct pl_http_client *client, CURLcode code,
                    const struct pl_http_client_request *request, struct pl_reason *why)
 {
-    switch (code) {
+    enum { TOO_LARGE = 100 }; /* CURLE_TOO_LARGE of 8.6, which may be loaded although the headers are older */
+
+    switch ((int)code) {
     case CURLE_OPERATION_TIMEDOUT:
         if (request->stall_timeout_s != 0)
             return pl_reason_set(why, PL_EIO, "timed out after %u ms, or %u s without progress",
                                  request->timeout_ms, request->stall_timeout_s);
         return pl_reason_set(why, PL_EIO, "timed out after %u ms", request->timeout_ms);
-#if LIBCURL_VERSION_NUM >= 0x080600
-    case CURLE_TOO_LARGE:
-#endif
+    case TOO_LARGE:
     case CURLE_WRITE_ERROR:
     case CURLE_OUT_OF_MEMORY: /* also libcurl's result for an endless header line, which must count as a failure */
         return pl_reason_set(why, PL_EIO,
@@ -445,6 +462,7 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
                         struct pl_reason *why)
 {
     struct pl_url_host host;
+    uint64_t origin_hash;
     CURLcode code;
     int rc = pl_url_parse(request->url, &host, why);
 
@@ -457,18 +475,18 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
         client->was_not_sent = false;
         return client->sender->send(client->sender->state, client, request, why);
     }
+    origin_hash = hash_origin(request->url, &host);
     rc = load(why);
     if (rc == 0)
-        rc = prepare_connections(client);
+        rc = take_handle(client, origin_hash);
     if (rc != 0)
         return rc;
     code = transfer(client, request);
-    keep_or_retire_connection(client, code);
     if (client->headers.failed || client->body.failed)
         rc = PL_ENOMEM;
     else if (code != CURLE_OK)
         rc = explain(client, code, request, why);
-    curl.easy_reset(client->curl);
+    keep_or_close_handle(client, origin_hash, code);
     return rc;
 }
 

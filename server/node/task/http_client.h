@@ -3,19 +3,22 @@
 #define PL_NODE_TASK_HTTP_CLIENT_H
 
 #include "base/error.h"
-#include "node/task/kept_sockets.h"
 
 /**
  * A blocking HTTP and HTTPS client for one thread. It connects only to allowed hosts (url.h), follows no
  * redirects, uses no proxy unless it is given one, and keeps connections open between requests.
  *
  * A kept connection is not used again if the peer has closed it, if a request on it has failed or got a status of 5xx,
- * or if the authorities have changed. After such a request, the next connection also looks its host up again.
+ * or if the authorities have changed. The next connection also looks its host up again. No request is sent twice.
  *
  * libcurl is loaded at the first request, so a server without webhooks does not need it. URLs and headers may
  * hold secrets, so no error message quotes them.
  */
-enum { PL_HTTP_CLIENT_BODY_MAX = 4 << 20, PL_HTTP_CLIENT_HEADERS_MAX = 64 << 10 };
+enum {
+    PL_HTTP_CLIENT_BODY_MAX = 4 << 20,
+    PL_HTTP_CLIENT_HEADERS_MAX = 64 << 10,
+    PL_HTTP_CLIENT_ORIGINS_MAX = 5
+};
 
 /** As a proxy: the one that libcurl finds in https_proxy, http_proxy, all_proxy and no_proxy. */
 #define PL_HTTP_CLIENT_PROXY_FROM_ENV "env"
@@ -30,7 +33,17 @@ struct pl_http_sender {
     void *state;
 };
 
-/** Set the fields before `curl`, and zero the rest. The strings must outlive the client, which must not move. */
+/**
+ * A scheme, host and port, with the one connection that is kept for them. libcurl has no call that drops a single connection,
+ * and its versions differ in whether they check one before they use it. So each origin has its own handle, which the client closes.
+ */
+struct pl_http_origin {
+    uint64_t hash;
+    void *curl;
+    int fd; /* of the kept connection, which belongs to `curl`; -1: there is none */
+};
+
+/** Set the fields before `origins`, and zero the rest. The strings must outlive the client, which must not move. */
 struct pl_http_client {
     const char *hosts;                   /* --script-hosts; NULL: none */
     const char *ca_file;                 /* --script-ca; NULL: the system's authorities only */
@@ -41,10 +54,12 @@ struct pl_http_client {
     const char *ca_flag;   /* what error messages call `ca_file`; NULL: --script-ca */
     const char *proxy;     /* a URL; NULL: none */
 
-    void *curl;
-    struct pl_kept_sockets kept;
+    struct pl_http_origin origins[PL_HTTP_CLIENT_ORIGINS_MAX]; /* the most recently used one is the last */
+    uint32_t origin_count;
+    void *curl;          /* the handle of the current request */
+    uint64_t kept_inode; /* identifies the last connection that a request has left open; 0: there was none */
+    bool holds_authorities;
     uint64_t authorities_version;  /* with which the kept connections were verified; 0: none was */
-    bool has_failed;               /* the last request has failed, or got a status of 5xx */
     struct pl_buf request_headers; /* each one ends with a NUL */
 
     /* The response, valid until pl_http_client_reset(). */

@@ -76,6 +76,25 @@ describe("http.request", function()
     assert.equal(1, #web:requests "/close/a/../once")
   end)
 
+  it("sends no other request twice either", function()
+    for _, method in ipairs { "GET", "HEAD", "PUT", "DELETE" } do
+      assert(run(([[
+        assert(http.request { url = URL .. "/ok" })
+        assert(not http.request { url = URL .. "/close/%s", method = %q })
+        return true]]):format(method, method)))
+      assert.equal(1, #web:requests("/close/" .. method), method)
+    end
+  end)
+
+  it("sends each POST that follows a status of 5xx, on a new connection", function()
+    local before = web:connection_count()
+    assert(run [[for _ = 1, 5 do
+      assert(not http.request { url = URL .. "/fail", body = "x" })
+      assert(http.request { url = URL .. "/ok/after", body = "x" })
+    end]])
+    assert.same({ 5, 6 }, { #web:requests "/ok/after", web:connection_count() - before })
+  end)
+
   it("fails for a status other than 2xx, and still gives the response", function()
     fails([[assert(http.request { url = URL .. "/fail" })]], "status 503")
     assert(run [[assert(select(3, http.request { url = URL .. "/fail" }).body == "hello") return true]])

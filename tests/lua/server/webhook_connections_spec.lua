@@ -127,6 +127,16 @@ describe("outgoing HTTP #direct", function()
     assert.equal(first, (post(nginx.url)))
   end)
 
+  it("keeps the connections to the five receivers that it has used last", function()
+    local addresses = {}
+    for i = 1, 5 do addresses[i] = cluster.free_address() end
+    local nginx <close> = start_nginx("", ("listen %s;"):format(table.concat(addresses, "; listen ")))
+    local oldest, connections = assert(post(nginx.url)), {}
+    for i, address in ipairs(addresses) do connections[i] = assert(post("http://" .. address)) end
+    for i, address in ipairs(addresses) do assert.equal(connections[i], (post("http://" .. address))) end
+    assert.not_equal(oldest, assert(post(nginx.url)))
+  end)
+
   it("follows the file of authorities, also for a kept connection", function()
     local nginx <close> = start_nginx "ssl"
     assert(post(nginx.url))
