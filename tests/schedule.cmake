@@ -53,6 +53,9 @@ pl_schedule(lua/repository/chart_spec GROUPS long SECONDS 40) # too long for CI,
 pl_schedule(lua/repository/site_spec GROUPS long SECONDS 40) # too long for CI, which has no MkDocs
 pl_schedule(lua/server/webhooks_spec GROUPS long sanitized SECONDS 20)
 pl_schedule(lua/server/webhook_connections_spec GROUPS long sanitized SECONDS 40) # too long for CI, which has no nginx
+pl_schedule(lua/scripts/task_spec_with_newest_libcurl lua/server/webhooks_spec_with_newest_libcurl
+            lua/server/webhook_connections_spec_with_newest_libcurl dynamo/copy/client_with_newest_libcurl
+            dynamo/copy/copy_with_newest_libcurl dynamo/copy/evidence_with_newest_libcurl GROUPS long SECONDS 40)
 pl_schedule(lua/cli/bucket_spec SECONDS 30)
 pl_schedule(lua/cli/top_spec lua/scripts/slow_function_spec SECONDS 10)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
@@ -98,6 +101,7 @@ pl_schedule(lua/scripts/lua_faults_spec SECONDS 10)
 pl_schedule(lua/server/guest_spec SECONDS 30)
 pl_schedule(lua/server/sockets_spec SECONDS 10)
 pl_schedule(lua/server/diagnosis_spec SECONDS 15 IN_MEMORY)
+pl_schedule(lua/ring/ring_job_results_spec GROUPS long sanitized SECONDS 90)
 pl_schedule(lua/ring/ring_tokens_spec GROUPS long sanitized SECONDS 60)
 pl_schedule(lua/ring/ring_migration_upgrade_spec SECONDS 40)
 pl_schedule(lua/ring/ring_unique_spec GROUPS long sanitized WEIGHT 4 SECONDS 60)

@@ -21,6 +21,8 @@ const HOT_POLL_MS = 10_000;
 const TABLES_MAX = 20;
 const HOT_KEYS_MAX = 10;
 const CLOCK_DIFFERENCE_MS = 10_000;
+const DAMAGED_NODE = "This node has a damaged store or journal. Check its disk. It rebuilds its replicas as soon as the other nodes can spare it.";
+const DAMAGED_SERVER = "The store or journal is damaged, and the server may not start again. Send CHECK to find the damage, and make a backup or drop the damaged table before you stop it.";
 
 /** @param {string} text @param {AbortSignal} signal */
 const ask = async (text, signal) => (await line(text, { signal })).result;
@@ -52,6 +54,7 @@ function showServer(signal) {
     const state = samples.points.at(-1)?.state;
     if (!state) return;
     fill(element,
+      state.damaged && h("p", { class: "notice bad" }, session.server.clustered ? DAMAGED_NODE : DAMAGED_SERVER),
       state.full && h("p", { class: "notice bad" }, "The disk is full. Puts are rejected, but deletes and reads still work."),
       state.clock_problem && h("p", { class: "notice warn" }, state.clock_problem),
       card(session.server.clustered ? `This node, ${session.server.node}` : "This server", null, facts([

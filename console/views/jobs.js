@@ -37,7 +37,7 @@ export function showJobs(signal) {
     return { all: Object.entries(stats.jobs ?? {}), isElsewhere: session.server.clustered && stats.role !== "leader" };
   };
   const jobs = refreshing(signal, POLL_MS, read, ({ all, isElsewhere }) => [
-    isElsewhere && h("p", { class: "notice" }, `Jobs run on the cluster's leader, which in a ring is that of g0. These figures are those of ${session.server.node}.`),
+    isElsewhere && h("p", { class: "notice" }, `Jobs run on the cluster's leader, which in a ring is that of g0. Runs and failures are counted on ${session.server.node}, and only the nodes of g0 list the jobs.`),
     all.length > 0 ? dataTable("Jobs", columns, all.map(row)) : empty("This node has no jobs", h("p", {}, "A Lua module's jobs run on a schedule.")),
   ]);
   return card("Jobs", null, errors, jobs.element);

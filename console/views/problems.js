@@ -37,7 +37,7 @@ const drawProblems = ({ rows, end }) => [
   gapsOf(end),
   rows.length > 0 ? dataTable("Problems", ["Kind", "Name", "Problem", "Last seen"], rows.map(problemRow))
     : !end.incomplete && h("p", { class: "notice good all-clear" }, "No job, trigger, migration, index or script has a problem."),
-  end.since && h("p", { class: "hint" }, `Failures are known since ${time(end.since * 1000)}. A script's error stays here for ten minutes.`),
+  end.since && h("p", { class: "hint" }, `Errors of scripts are known since ${time(end.since * 1000)}, and stay here for ten minutes.`),
 ];
 
 /** @param {AbortSignal} signal */

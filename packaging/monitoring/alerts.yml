@@ -248,11 +248,10 @@ groups:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has {{ $value }} dead letters"
           description: Fix the cause, then replay or purge them with DEADLETTERS.
 
+      # last_over_time() keeps a restart from ending the alert.
       - alert: PeriluneJobFailing
-        expr: >-
-          sum by (job, name) (increase(perilune_job_failures_total[15m])) > 0
-          unless sum by (job, name) (increase((perilune_job_runs_total - perilune_job_failures_total)[15m:1m])) > 0
-        for: 5m
+        expr: max by (job, name) (last_over_time(perilune_job_failing[5m])) == 1
+        for: 15m
         labels: { severity: warning }
         annotations:
           summary: "Job {{ $labels.name }} has failed, and has not succeeded for 15 minutes"

@@ -111,6 +111,7 @@ struct pl_host;
     X(failures, COUNTER, PROCEDURE, ALWAYS, "Calls of procedures that failed.")                              \
     X(runs, COUNTER, JOB, ALWAYS, "Finished runs of the job.")                                               \
     X(failures, COUNTER, JOB, ALWAYS, "Failed runs of the job.")                                             \
+    X(failing, FLAG, JOB, ALWAYS, "1 if the latest run of the job has failed, unless the job is paused.")    \
     X(items, GAUGE, TABLE, ALWAYS, "Items of the table in a group that the node leads.")                     \
     X(size_bytes, GAUGE, TABLE, ALWAYS, "Size of those items.")                                              \
     X(items, GAUGE, INDEX, ALWAYS, "Entries of the index in a group that the node leads.")                   \

@@ -5,6 +5,7 @@
 #include "engine/script/diagnostics/log_recent.h"
 #include "model/json/tree.h"
 #include "node/internal.h"
+#include "node/metrics.h"
 #include "node/owned.h"
 #include "node/router/table_stats.h"
 
@@ -32,7 +33,7 @@ static cJSON *add_row(cJSON *rows, const char *kind, struct pl_bytes table, stru
     return row;
 }
 
-/* ---- what the node leads ------------------------------------------------------------------------------ */
+/* ---- what the node holds ------------------------------------------------------------------------------ */
 
 /* NULL: the trigger keeps up. `stats` is its part of STATS. */
 static const char *state_of(const struct pl_trigger *trigger, const cJSON *stats)
@@ -136,19 +137,42 @@ static void add_group(cJSON *json, struct pl_host *host)
     pl_tables_unref(tables);
 }
 
+static void add_storage_row(cJSON *rows, const struct pl_node *node, const char *state, const char *summary)
+{
+    const struct pl_datadir_facts *facts = pl_node_facts(node);
+    cJSON *row = add_row(rows, "storage", pl_str(""), pl_str(facts->node != 0 ? facts->name : "server"));
+
+    pl_json_add_text(row, "state", state);
+    pl_json_add_text(row, "event", summary);
+}
+
+/* These are the metrics of the alerts, so that both agree. */
+static void add_storage(cJSON *rows, struct pl_node *node, struct pl_host *const *hosts, uint32_t count)
+{
+    bool is_full = false;
+
+    for (uint32_t i = 0; i < count; i++)
+        is_full = is_full || pl_metrics_of_replica(node, hosts[i]->replica).of[PL_METRIC_LARGEST_full] > 0;
+    if (pl_metrics_of_node(node, hosts, count).of[PL_METRIC_NODE_damaged] > 0)
+        add_storage_row(rows, node, "damaged", "has a damaged store or journal");
+    if (is_full)
+        add_storage_row(rows, node, "full", "has a full disk, and rejects puts");
+}
+
 static void add_replicas(cJSON *json, struct pl_node *node)
 {
     struct pl_host *hosts[PL_RING_HELD_MAX];
     uint32_t count = pl_host_hold_all(node, hosts);
 
     pl_json_add_array(json, "partitions");
+    add_storage(pl_json_get(json, "rows"), node, hosts, count);
     for (uint32_t i = 0; i < count; i++) {
         const struct pl_replica *replica = hosts[i]->replica;
 
         if (replica->lease == NULL || pl_role_lead_term(replica->role) != 0)
             add_group(json, hosts[i]);
         if (hosts[i]->group == PL_META_GROUP)
-            pl_tasks_last_runs(hosts[i]->tasks, pl_json_get(json, "rows"));
+            pl_tasks_report_jobs(hosts[i]->tasks, json);
         pl_host_release(hosts[i]);
     }
 }

@@ -11,10 +11,12 @@
  *     since        when the node started, in seconds since 1970
  *     partitions   the numbers of those that it leads, and has examined
  *     leads_jobs   true at the leader of group 0
+ *     unknown_jobs the names of the jobs whose latest result that leader does not know
  *     rows         as in the reply, without `node` and `summary`. Several may describe the same thing
  *
- * Each job that has run here has a row, with the leader's `term`. Its `count` is 0 after a success, which cancels the failures
- * that former leaders report. A script's failure has the `place` in its file.
+ * A job has a row at the leader if its latest result is stored, and otherwise at the node that remembers it. The row has a leader's
+ * `term`, and in a cluster the node's name in `ran_on`. Its `count` is 0 after a success, which cancels the failures of earlier terms.
+ * A script's failure has the `place` in its file. A row about storage has its summary in `event`, where 0.5.0 looks for it.
  *
  * The report for PROBLEMS LOG has only `since` and `rows`.
  */

@@ -179,6 +179,18 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     }
   });
 
+  it("says on Health that the store is damaged", async () => {
+    const page = await at.show("#/health"), notice = page.locator(".notice.bad", { hasText: "damaged" });
+    await page.route("**/lines", async (route) => {
+      if (route.request().postData() !== "STATS") return route.fallback();
+      const response = await route.fetch();
+      return route.fulfill({ response, body: (await response.text()).replace('"damaged":false', '"damaged":true') });
+    });
+    await notice.waitFor();
+    await page.unrouteAll({ behavior: "wait" });
+    await notice.waitFor({ state: "detached" });
+  });
+
   it("plots requests and errors from when the page was opened, and finds a hot key", async () => {
     const page = await at.show("#/tables");
     let samples = 0;

@@ -1330,6 +1330,26 @@ return {
     end,
   },
   {
+    name = "job_results", format = 4, scripts = "job_results", -- a success in the store, failures in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, "JOB tidy\nCHECK")
+      for _ = 1, 2 do stage:ask "JOB invoices" end
+      stage:kill()
+    end,
+    ask = function(say)
+      say "check"
+      say.at(BEGIN_MS + MINUTE_MS)
+      say "JOB invoices"
+      say.at(BEGIN_MS + HOUR_MS)
+      say "PROBLEMS"
+      say "backup"
+      say "restore"
+      say.at(BEGIN_MS + 2 * HOUR_MS)
+      say "PROBLEMS"
+    end,
+  },
+  {
     name = "refill", format = 4, scripts = "unique", -- a refilled index, and the record of current terms
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

@@ -9,10 +9,10 @@
 enum { LOG_ROWS_MAX = 200 };
 
 /* In the order of the reply. A later release may report others, which come last. */
-enum kind { JOB, TRIGGER, DEAD_LETTERS, MIGRATION, INDEX, SCRIPT, WARNING, OTHER };
+enum kind { STORAGE, JOB, TRIGGER, DEAD_LETTERS, MIGRATION, INDEX, SCRIPT, WARNING, OTHER };
 
-static const char *const kind_names[OTHER] = { "job",   "trigger", "dead_letters", "migration",
-                                               "index", "script",  "warning" };
+static const char *const kind_names[OTHER] = { "storage",   "job",   "trigger", "dead_letters",
+                                               "migration", "index", "script",  "warning" };
 
 /* A row while it is sorted. The texts belong to `row`, which belongs to the list. */
 struct entry {
@@ -45,7 +45,8 @@ void pl_problem_list_init(struct pl_problem_list *list, enum pl_problems_subject
 {
     *list = (struct pl_problem_list){ .subject = subject,
                                       .rows = cJSON_CreateArray(),
-                                      .unanswered = cJSON_CreateArray() };
+                                      .unanswered = cJSON_CreateArray(),
+                                      .unknown_jobs = cJSON_CreateArray() };
     for (uint32_t p = 0; p < partition_count; p++)
         pl_buf_append_byte(&list->examined, 0);
 }
@@ -54,6 +55,7 @@ void pl_problem_list_deinit(struct pl_problem_list *list)
 {
     cJSON_Delete(list->rows);
     cJSON_Delete(list->unanswered);
+    cJSON_Delete(list->unknown_jobs);
     pl_buf_deinit(&list->gaps);
     pl_buf_deinit(&list->examined);
 }
@@ -61,10 +63,18 @@ void pl_problem_list_deinit(struct pl_problem_list *list)
 static void take_report(struct pl_problem_list *list, const char *node, const cJSON *report)
 {
     cJSON *rows = pl_json_get(report, "rows");
-    const cJSON *partition;
+    const cJSON *partition, *name;
 
-    while (rows->child != NULL)
-        pl_json_add_text(pl_json_add(list->rows, NULL, cJSON_DetachItemFromArray(rows, 0)), "node", node);
+    while (rows->child != NULL) {
+        cJSON *row = pl_json_add(list->rows, NULL, cJSON_DetachItemFromArray(rows, 0));
+
+        pl_json_add_text(row, "node", pl_json_get_text(row, "ran_on", node));
+    }
+    cJSON_ArrayForEach(name, pl_json_get(report, "unknown_jobs"))
+    {
+        if (cJSON_IsString(name))
+            pl_json_add_text(list->unknown_jobs, NULL, name->valuestring);
+    }
     cJSON_ArrayForEach(partition, pl_json_get(report, "partitions"))
     {
         if ((size_t)partition->valueint < list->examined.len)
@@ -223,12 +233,40 @@ static size_t merge_problems(struct entry *entries, size_t count)
     for (size_t i = 0; i < count; i++) {
         add_summary(&entries[i]);
         cJSON_DeleteItemFromObjectCaseSensitive(entries[i].row, "term");
+        cJSON_DeleteItemFromObjectCaseSensitive(entries[i].row, "ran_on");
         cJSON_DeleteItemFromObjectCaseSensitive(entries[i].row, "place");
     }
     return count;
 }
 
 /* --- the reply --- */
+
+/* A job whose result the leader does not know is no gap if another node remembers it. `entries` are sorted. */
+static void note_unknown_jobs(struct pl_problem_list *list, const struct entry *entries, size_t count)
+{
+    const char *first = NULL;
+    const cJSON *name;
+    size_t others = 0;
+
+    cJSON_ArrayForEach(name, list->unknown_jobs)
+    {
+        struct entry wanted = { .kind = JOB, .table = "", .name = name->valuestring };
+
+        if (bsearch(&wanted, entries, count, sizeof *entries, compare_subjects) != NULL)
+            continue;
+        if (first == NULL)
+            first = wanted.name;
+        else
+            others++;
+    }
+    if (first == NULL)
+        return;
+    pl_buf_append_format(&list->gaps, "the job %s", first);
+    if (others > 0)
+        pl_buf_append_format(&list->gaps, " and %zu more", others);
+    pl_buf_append_format(&list->gaps, " %s no stored result, and no run since a restart",
+                         others > 0 ? "have" : "has");
+}
 
 /* Even if all nodes have answered, none may have led a partition at that moment. */
 static bool lacks_leader(const struct pl_problem_list *list)
@@ -281,7 +319,7 @@ int pl_problem_list_write(struct pl_problem_list *list, struct pl_bytes tag, str
     int rc;
 
     if (pl_json_status(list->rows) != 0 || pl_json_status(list->unanswered) != 0 ||
-        pl_buf_status(&list->gaps) != 0 || pl_buf_status(&list->examined) != 0)
+        pl_json_status(list->unknown_jobs) != 0 || pl_buf_status(&list->examined) != 0)
         return PL_ENOMEM;
     entries = calloc((size_t)cJSON_GetArraySize(list->rows) + 1, sizeof *entries);
     if (entries == NULL)
@@ -289,11 +327,15 @@ int pl_problem_list_write(struct pl_problem_list *list, struct pl_bytes tag, str
     for (cJSON *row = list->rows->child; row != NULL; row = row->next, count++)
         entries[count] = entry_of(row, count);
     qsort(entries, count, sizeof *entries, compare_entries);
+    if (list->gaps.len == 0) /* otherwise a node that has not answered may know them */
+        note_unknown_jobs(list, entries, count);
     if (list->subject == PL_PROBLEMS_LIST)
         count = merge_problems(entries, count);
     else if (count > LOG_ROWS_MAX)
         first = count - LOG_ROWS_MAX;
-    rc = write_lines(list, entries + first, count - first, tag, out);
+    rc = pl_buf_status(&list->gaps);
+    if (rc == 0)
+        rc = write_lines(list, entries + first, count - first, tag, out);
     free(entries);
     return rc;
 }

@@ -12,7 +12,7 @@ struct cJSON;
  */
 struct pl_problem_list {
     enum pl_problems_subject subject;
-    struct cJSON *rows, *unanswered;
+    struct cJSON *rows, *unanswered, *unknown_jobs;
     struct pl_buf gaps;     /* why the reply is incomplete, in words */
     struct pl_buf examined; /* a byte for each partition, which is 1 if its leader has reported */
     bool has_job_leader;

@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/records/job_record.h"
 
+#include "base/fields.h"
 #include "engine/records/change.h"
 #include "model/key.h"
 
 #include <xxhash.h>
 
 enum { ID_AT = 3, DIGEST_AT = 7, KEY_BYTES = DIGEST_AT + 16 };
-enum {
-    FORMAT = 1,
-    FAILURES_AT = 2,
-    VERSION_AT = 6,
-    SCHEDULE_AT = 14,
-    DUE_AT = 22,
-    RETRY_AT = 30,
-    VALUE_BYTES = 38
-};
+enum { FORMAT = 1, FORMAT_WITH_RESULT = 2 };
 
 uint16_t pl_job_record_partition(struct pl_bytes name, uint32_t partition_count)
 {
@@ -34,16 +27,43 @@ static struct pl_bytes make_key(uint8_t key[KEY_BYTES], uint16_t partition, stru
     return pl_bytes(key, KEY_BYTES);
 }
 
+/* `out` is zeroed, and has `size` bytes. */
+static void take_text(struct pl_fields *in, char *out, size_t size)
+{
+    struct pl_bytes text = pl_fields_take_sized(in);
+
+    pl_fields_require(in, text.len < size);
+    if (!in->failed && text.len > 0)
+        memcpy(out, text.data, text.len);
+}
+
+static void take_latest(struct pl_fields *in, struct pl_job_latest *latest)
+{
+    latest->exists = true;
+    latest->failure_streak = pl_fields_take_u64(in);
+    latest->due_s = (int64_t)pl_fields_take_u64(in);
+    latest->ended_ms = (int64_t)pl_fields_take_u64(in);
+    take_text(in, latest->node, sizeof latest->node);
+    take_text(in, latest->error.text, sizeof latest->error.text);
+}
+
 int pl_job_record_decode(struct pl_bytes value, struct pl_job_record *out)
 {
-    if (value.len != VALUE_BYTES || value.data[0] != FORMAT || (uint8_t)value.data[1] > PL_JOB_RETRYING)
+    struct pl_fields in = { .rest = value };
+    struct pl_job_record record = { 0 };
+    uint64_t format = pl_fields_take(&in, 1, FORMAT_WITH_RESULT);
+
+    record.state = (enum pl_job_state)pl_fields_take(&in, 1, PL_JOB_RETRYING);
+    record.failures = pl_fields_take_u32(&in);
+    record.version = pl_fields_take_u64(&in);
+    record.schedule = pl_fields_take_u64(&in);
+    record.due_s = (int64_t)pl_fields_take_u64(&in);
+    record.retry_ms = (int64_t)pl_fields_take_u64(&in);
+    if (format == FORMAT_WITH_RESULT)
+        take_latest(&in, &record.latest);
+    if (in.failed || in.rest.len > 0 || format < FORMAT)
         return PL_ECORRUPT;
-    *out = (struct pl_job_record){ .state = (enum pl_job_state)value.data[1],
-                                   .failures = pl_get_le32(value.data + FAILURES_AT),
-                                   .version = pl_get_le64(value.data + VERSION_AT),
-                                   .schedule = pl_get_le64(value.data + SCHEDULE_AT),
-                                   .due_s = (int64_t)pl_get_le64(value.data + DUE_AT),
-                                   .retry_ms = (int64_t)pl_get_le64(value.data + RETRY_AT) };
+    *out = record;
     return 0;
 }
 
@@ -80,15 +100,33 @@ int pl_job_update_check(const struct pl_job_update *update, uint16_t partition,
     return stored.version + 1 == update->record.version ? 0 : PL_EINUSE;
 }
 
+static void put_latest(struct pl_buf *value, const struct pl_job_latest *latest)
+{
+    pl_fields_put(value, latest->failure_streak, 8);
+    pl_fields_put(value, (uint64_t)latest->due_s, 8);
+    pl_fields_put(value, (uint64_t)latest->ended_ms, 8);
+    pl_fields_put_sized(value, pl_str(latest->node));
+    pl_fields_put_sized(value, pl_str(latest->error.text));
+}
+
 void pl_job_update_append(const struct pl_job_update *update, uint16_t partition, struct pl_buf *change)
 {
     const struct pl_job_record *record = &update->record;
-    uint8_t key[KEY_BYTES], value[VALUE_BYTES] = { FORMAT, (uint8_t)record->state };
+    struct pl_buf value = { 0 };
+    uint8_t key[KEY_BYTES];
 
-    pl_put_le32(value + FAILURES_AT, record->failures);
-    pl_put_le64(value + VERSION_AT, record->version);
-    pl_put_le64(value + SCHEDULE_AT, record->schedule);
-    pl_put_le64(value + DUE_AT, (uint64_t)record->due_s);
-    pl_put_le64(value + RETRY_AT, (uint64_t)record->retry_ms);
-    pl_change_put(change, make_key(key, partition, update->name), pl_bytes(value, sizeof value));
+    pl_fields_put(&value, record->latest.exists ? FORMAT_WITH_RESULT : FORMAT, 1);
+    pl_fields_put(&value, record->state, 1);
+    pl_fields_put(&value, record->failures, 4);
+    pl_fields_put(&value, record->version, 8);
+    pl_fields_put(&value, record->schedule, 8);
+    pl_fields_put(&value, (uint64_t)record->due_s, 8);
+    pl_fields_put(&value, (uint64_t)record->retry_ms, 8);
+    if (record->latest.exists)
+        put_latest(&value, &record->latest);
+    if (value.failed)
+        change->failed = true;
+    else
+        pl_change_put(change, make_key(key, partition, update->name), pl_buf_view(&value));
+    pl_buf_deinit(&value);
 }

@@ -9,11 +9,26 @@
  *
  *     key     partition u16 ▸ JOB ▸ 0 u32 ▸ XXH3-128(name)                                     (big-endian)
  *     value   01 ▸ state u8 ▸ failures u32 ▸ version u64 ▸ schedule u64 ▸ due_s u64 ▸ retry_ms u64  (little-endian)
+ *
+ * With PL_FEATURE_JOB_RESULTS, the value begins with 02 once a run has finished, and goes on with the result:
+ *
+ *             failure_streak u64 ▸ due_s u64 ▸ ended_ms u64 ▸ length u32 ▸ node ▸ length u32 ▸ error
  */
 enum pl_job_state {
     PL_JOB_DONE,     /* nothing is left to do for `due_s` */
     PL_JOB_STARTED,  /* the run for `due_s` is under way, or was interrupted */
     PL_JOB_RETRYING, /* the run for `due_s` failed, and is repeated at `retry_ms` */
+};
+
+enum { PL_JOB_NODE_BYTES = 64 }; /* of a node's name, with its NUL */
+
+/** The result of the latest run that has finished, whether it was scheduled or requested. */
+struct pl_job_latest {
+    bool exists;
+    uint64_t failure_streak;      /* failed runs in a row; 0: it has succeeded */
+    int64_t due_s, ended_ms;      /* since 1970 */
+    char node[PL_JOB_NODE_BYTES]; /* on which it ran; empty on a single server */
+    struct pl_reason error;       /* empty after a success. The values of script settings are hidden */
 };
 
 struct pl_job_record {
@@ -22,6 +37,7 @@ struct pl_job_record {
     enum pl_job_state state;
     uint32_t failures;       /* failed runs for `due_s` */
     int64_t due_s, retry_ms; /* since 1970 */
+    struct pl_job_latest latest;
 };
 
 /** A compare-and-set: `record` is stored only if the stored version is the one before it. */

@@ -416,6 +416,11 @@ const struct pl_routine *pl_script_find_routine(const struct pl_script *script, 
     return NULL;
 }
 
+uint64_t pl_script_routine_hash(const struct pl_script *script, const struct pl_routine *routine)
+{
+    return routine->definition != NULL ? 0 : pl_table_script_hash(&script->tables[routine->module_index]);
+}
+
 struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_bytes name)
 {
     for (uint32_t i = 0; i < script->file_count; i++)

@@ -140,6 +140,8 @@ const struct pl_routine *pl_script_routine(const struct pl_script *script, enum 
 /** The routine with this name, or NULL. */
 const struct pl_routine *pl_script_find_routine(const struct pl_script *script, enum pl_routine_kind kind,
                                                 struct pl_bytes name);
+/** The hash of the routine's module, as pl_table_script_hash() has it. 0 if a program has defined the routine. */
+uint64_t pl_script_routine_hash(const struct pl_script *script, const struct pl_routine *routine);
 
 /**
  * Call a routine of `script`: a procedure as f(db, args), a job as run(db, http, due). PL_EREJECTED: it returned

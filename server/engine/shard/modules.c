@@ -19,6 +19,7 @@
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/state_receiver.h"
+#include "storage/disk/id_mark.h"
 
 #include <stdlib.h>
 
@@ -154,6 +155,40 @@ static int check_jobs(struct pl_shard *shard, const struct pl_script *script, co
     return pl_zones_check_jobs(script, why);
 }
 
+/* A single server's start and a program's db:define() cannot be told from an upgrade alone, so they change nothing. */
+static bool changes_module_with_job(const struct pl_shard *shard, const struct pl_script *script)
+{
+    const struct pl_script *loaded = pl_shard_script(shard);
+    const struct pl_routine *job;
+
+    if (loaded == NULL)
+        return shard->member;
+    for (uint32_t i = 0; (job = pl_script_routine(script, PL_ROUTINE_JOB, i)) != NULL; i++) {
+        const struct pl_routine *old = pl_script_find_routine(loaded, PL_ROUTINE_JOB, pl_str(job->name));
+        uint64_t hash = pl_script_routine_hash(script, job);
+
+        if (hash != 0 && (old == NULL || pl_script_routine_hash(loaded, old) != hash))
+            return true;
+    }
+    return false;
+}
+
+/* Jobs also work without stored results, so an older node or a full disk only postpones the feature. */
+static pl_feature_set features_of_jobs(const struct pl_shard *shard, const struct pl_script *script)
+{
+    const pl_feature_set features = PL_FEATURE_TASKS | PL_FEATURE_JOB_RESULTS;
+    const struct pl_datadir_facts *facts = pl_datadir_facts(shard->options.dir);
+    bool is_new = pl_id_has_mark(shard->member ? facts->cluster : facts->id, PL_ID_MARK_JOB_RESULTS);
+    struct pl_reason unused;
+
+    if (script == NULL || pl_script_routine(script, PL_ROUTINE_JOB, 0) == NULL ||
+        !(is_new || changes_module_with_job(shard, script)))
+        return 0;
+    if (shard->options.recovery.store.read_only || pl_shard_check_space(shard) != 0)
+        return 0;
+    return pl_shard_check_features(shard, features, &unused) == 0 ? features : 0;
+}
+
 /* While an older node remains, an index is filled at once, as that node expects. */
 static pl_feature_set features_of_migrations(struct pl_shard *shard, const struct pl_table *definition,
                                              const struct pl_table *table)
@@ -175,6 +210,7 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
     int rc = check_jobs(shard, script, logger, why);
 
     next->may_refill = pl_shard_is_upgraded(shard);
+    next->features |= features_of_jobs(shard, script);
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
         const struct pl_table *definition = pl_script_definition(script, i);
         const struct pl_table_script *module = pl_script_table(script, definition->name);

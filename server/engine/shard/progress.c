@@ -80,16 +80,21 @@ int pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op)
     return rc != 0 ? rc : pl_shard_commit_progress(shard, op);
 }
 
-/* A record keeps its size, so a job that deletes old items can still start when the disk is full. */
+/* A record stays small, so a job that deletes old items can still start when the disk is full. */
 int pl_shard_update_job(struct pl_shard *shard, struct pl_operation *op)
 {
+    pl_feature_set features = pl_shard_catalog(shard)->features;
+    struct pl_job_update update = *op->asked.job_update;
     struct pl_buf *change = &shard->transact.change;
-    int rc = pl_job_update_check(op->asked.job_update, op->plan.partition, &shard->evaluator.view);
+    int rc = pl_job_update_check(&update, op->plan.partition, &shard->evaluator.view);
 
-    if (rc != 0)
+    /* A run on request enables no feature. */
+    if (rc != 0 || (features & PL_FEATURE_TASKS) == 0)
         return rc;
+    if ((features & PL_FEATURE_JOB_RESULTS) == 0)
+        update.record.latest.exists = false;
     pl_buf_clear(change);
-    pl_job_update_append(op->asked.job_update, op->plan.partition, change);
+    pl_job_update_append(&update, op->plan.partition, change);
     if (pl_buf_status(change) != 0)
         return PL_ENOMEM;
     return pl_shard_append(shard, op->plan.partition, pl_buf_view(change), PL_JOURNAL_SHRINK,

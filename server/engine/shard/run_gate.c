@@ -51,7 +51,7 @@ static int check_permission(const struct pl_shard *shard, struct pl_reason *why)
         settings->runs == PL_RUNS_ON || (check->peer_has_runs != NULL && check->peer_has_runs(check->state));
     struct pl_members members;
 
-    if (!is_decided && !pl_id_has_mark(shard->member ? facts->cluster : facts->id))
+    if (!is_decided && !pl_id_has_mark(shard->member ? facts->cluster : facts->id, PL_ID_MARK_RUNS))
         return pl_reason_set(why, PL_ECONFIG,
                              "start with --runs on once you no longer need to go back to an earlier release");
     if (!is_decided && settings->runs == PL_RUNS_KEEP && settings->runs_after_bytes == 0)

@@ -2,6 +2,7 @@
 #include "node/task/job.h"
 
 #include "base/crash.h"
+#include "base/text.h"
 
 #include <xxhash.h>
 
@@ -24,40 +25,92 @@ static uint16_t partition_of(const struct pl_job *job)
     return pl_job_record_partition(pl_str(job->routine->name), job->task->options.executor->partition_count);
 }
 
-static int load(const struct pl_job *job, struct pl_job_record *out)
+/* A run that has only started elsewhere has no result yet. */
+const struct pl_job_latest *pl_job_find_latest(const struct pl_job_memory *memory,
+                                               const struct pl_job_record *record)
+{
+    bool is_current = record->version <= memory->version + (record->state == PL_JOB_STARTED);
+
+    return memory->latest.exists && is_current ? &memory->latest : &record->latest;
+}
+
+static int load(struct pl_job *job, struct pl_job_record *out)
 {
     int rc = pl_snapshot_renew(job->snapshot);
 
     if (rc == 0)
         rc = pl_job_record_get(job->snapshot, partition_of(job), pl_str(job->routine->name), out);
     pl_snapshot_reset(job->snapshot);
+    if (rc == 0)
+        job->memory = (struct pl_job_memory){ out->version, *pl_job_find_latest(&job->memory, out) };
     return rc;
 }
 
-static int store(const struct pl_job *job, struct pl_job_record *record, enum pl_job_state state,
-                 struct pl_reason *why)
+/* The record gets the latest result that this node knows. */
+static int store_using(struct pl_job *job, struct pl_job_record *record, pl_feature_set features,
+                       struct pl_reason *why)
 {
     struct pl_job_update update = { .name = pl_str(job->routine->name) };
     struct pl_operation op;
     int rc;
 
-    record->state = state;
     record->version++;
+    record->latest = job->memory.latest;
     update.record = *record;
     pl_operation_init(&op, PL_OP_UPDATE_JOB);
-    op.features = PL_FEATURE_TASKS;
+    op.features = features;
     op.plan.partition = partition_of(job);
     op.asked.job_update = &update;
     rc = pl_executor_run(job->task->options.executor, &op);
-    if (rc != 0)
+    if (rc == 0)
+        job->memory.version = record->version;
+    else
         pl_reason_set(why, rc, "%s", pl_reply_sentence(&op.reply));
     pl_operation_deinit(&op);
     return rc;
 }
 
+static int store(struct pl_job *job, struct pl_job_record *record, enum pl_job_state state,
+                 struct pl_reason *why)
+{
+    record->state = state;
+    return store_using(job, record, PL_FEATURE_TASKS, why);
+}
+
+static int store_result(struct pl_job *job, struct pl_job_record *record, struct pl_reason *why)
+{
+    return store_using(job, record, 0, why);
+}
+
+static bool lacks_result(const struct pl_job *job, const struct pl_job_record *record)
+{
+    const struct pl_job_latest *known = &job->memory.latest, *stored = &record->latest;
+
+    return known->exists && (!stored->exists || stored->ended_ms != known->ended_ms ||
+                             stored->failure_streak != known->failure_streak);
+}
+
 /* ---- running ---------------------------------------------------------------------------------------- */
 
-void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *result)
+bool pl_job_has_finished(const struct pl_job_result *result)
+{
+    return result->ran && !result->is_stopped && !pl_task_is_interrupted(result->rc);
+}
+
+static void remember_result(struct pl_job *job, const struct pl_job_result *result)
+{
+    struct pl_job_latest *latest = &job->memory.latest;
+
+    *latest = (struct pl_job_latest){ .exists = true,
+                                      .failure_streak = result->rc != 0 ? latest->failure_streak + 1 : 0,
+                                      .due_s = result->due_s,
+                                      .ended_ms = now_ms(job) };
+    pl_text_fill(latest->node, sizeof latest->node, job->node);
+    if (result->rc != 0)
+        pl_text_fill(latest->error.text, sizeof latest->error.text, pl_reason_text(&result->why, result->rc));
+}
+
+static void call_function(struct pl_job *job, int64_t due_s, struct pl_job_result *result)
 {
     struct pl_routine_call call = { .http = &job->task->http, .due_s = due_s };
     struct pl_crash_context running = { "job", .name = pl_str(job->routine->name) };
@@ -74,9 +127,22 @@ void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *r
         result->rc != 0 && !pl_task_is_interrupted(result->rc) && job->task->stop != PL_TASK_GOES_ON;
     if (result->rc != 0)
         pl_script_redact(job->script, &result->why);
+    if (pl_job_has_finished(result))
+        remember_result(job, result);
 }
 
-static int run_recorded(const struct pl_job *job, struct pl_job_record *record, struct pl_job_result *result,
+int pl_job_run(struct pl_job *job, int64_t due_s, struct pl_job_result *result, struct pl_reason *why)
+{
+    struct pl_job_record record;
+    int rc = load(job, &record);
+
+    call_function(job, due_s, result);
+    if (!pl_job_has_finished(result))
+        return 0;
+    return rc != 0 ? rc : store_result(job, &record, why);
+}
+
+static int run_recorded(struct pl_job *job, struct pl_job_record *record, struct pl_job_result *result,
                         struct pl_reason *why)
 {
     uint32_t doublings = record->failures < RETRY_DOUBLINGS_MAX ? record->failures : RETRY_DOUBLINGS_MAX;
@@ -84,7 +150,7 @@ static int run_recorded(const struct pl_job *job, struct pl_job_record *record, 
 
     if (rc != 0)
         return rc;
-    pl_job_run(job, record->due_s, result);
+    call_function(job, record->due_s, result);
     if (pl_task_is_interrupted(result->rc) || (result->is_stopped && job->task->stop == PL_TASK_STOP_REMOVED))
         return result->rc;
     if (result->rc == 0 || result->is_stopped || ++record->failures > job->routine->retries)
@@ -106,7 +172,7 @@ static uint64_t hash_schedule(const struct pl_routine *job)
     return job->zone[0] == '\0' ? hash : XXH3_64bits_withSeed(job->zone, strlen(job->zone), hash);
 }
 
-static int advance(const struct pl_job *job, const struct pl_cron *cron, struct pl_job_record *record,
+static int advance(struct pl_job *job, const struct pl_cron *cron, struct pl_job_record *record,
                    struct pl_job_result *result, struct pl_reason *why)
 {
     int64_t now_s = now_ms(job) / MS_PER_S, latest_s = pl_cron_latest(cron, now_s);
@@ -128,27 +194,28 @@ static int advance(const struct pl_job *job, const struct pl_cron *cron, struct 
 }
 
 /* A server that knows no other region runs every job, so a module can be tried on a laptop. */
-static bool belongs_elsewhere(const struct pl_job *job)
+bool pl_job_belongs_elsewhere(const struct pl_routine *job, const struct pl_engine_settings *settings)
 {
-    const struct pl_engine_settings *settings = job->task->options.settings;
-
-    return job->routine->region[0] != '\0' && settings->regions != NULL &&
-           !pl_bytes_equal(pl_str(job->routine->region), settings->region);
+    return job->region[0] != '\0' && settings->regions != NULL &&
+           !pl_bytes_equal(pl_str(job->region), settings->region);
 }
 
-int pl_job_step(const struct pl_job *job, struct pl_job_result *result, struct pl_reason *why)
+int pl_job_step(struct pl_job *job, struct pl_job_result *result, struct pl_reason *why)
 {
     struct pl_cron cron = job->routine->cron;
     struct pl_job_record record;
-    int rc;
+    int rc = load(job, &record);
 
-    if (!job->routine->has_schedule || job->routine->paused || belongs_elsewhere(job)) {
+    /* A reload may just have enabled the feature. */
+    if (rc == 0 && job->stores_results && lacks_result(job, &record))
+        rc = store_result(job, &record, why);
+    if (!job->routine->has_schedule || job->routine->paused ||
+        pl_job_belongs_elsewhere(job->routine, job->task->options.settings)) {
         result->next_ms = INT64_MAX;
         return 0;
     }
-    rc = job->routine->zone[0] == '\0' ? 0 : pl_tzdata_find(pl_str(job->routine->zone), &cron.zone, why);
-    if (rc == 0)
-        rc = load(job, &record);
+    if (rc == 0 && job->routine->zone[0] != '\0')
+        rc = pl_tzdata_find(pl_str(job->routine->zone), &cron.zone, why);
     if (rc == 0)
         rc = advance(job, &cron, &record, result, why);
     if (rc != 0)

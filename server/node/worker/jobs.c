@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/jobs.h"
 
+#include "base/feature.h"
 #include "model/json/tree.h"
 #include "node/task/job.h"
 
@@ -10,10 +11,14 @@
 
 enum { MS_PER_S = 1000, RETRY_STEP_MS = 1000 };
 
+_Static_assert((int)PL_JOB_NODE_BYTES == (int)PL_DATADIR_NAME_MAX,
+               "a job's record has room for a node's name");
+
 struct pl_job_entry {
     struct pl_job_entry *next;
     struct pl_jobs *jobs;
     char name[PL_ROUTINE_NAME_MAX + 1];
+    bool is_paused, belongs_elsewhere;
     struct pl_task_work work;
     bool busy;                              /* `work` is in the pool */
     bool removed;                           /* by a reload; the entry is freed once it is not busy */
@@ -28,20 +33,19 @@ struct pl_job_entry {
     bool planned;
 
     uint64_t runs, failures;
-    int64_t last_due_s;
-    int64_t last_ended_ms;
-    uint64_t last_term;          /* in which the latest run began */
-    uint64_t failure_streak;     /* failed runs since the last one that succeeded on this node */
-    struct pl_reason last_error; /* empty if the latest run succeeded */
+    uint64_t last_term; /* in which the latest run on this node began */
+    struct pl_job_memory memory;
+    bool
+        is_storing; /* `work` may be changing the record, and `memory` stands for it until the counters have changed too */
 };
 
 static void run_work(struct pl_task_work *work, struct pl_trigger_context *context);
 
 /* ---- the list --------------------------------------------------------------------------------------- */
 
-void pl_jobs_init(struct pl_jobs *jobs, struct pl_task_pool *pool)
+void pl_jobs_init(struct pl_jobs *jobs, struct pl_task_pool *pool, const struct pl_workers_options *options)
 {
-    *jobs = (struct pl_jobs){ .pool = pool };
+    *jobs = (struct pl_jobs){ .pool = pool, .options = options };
     pthread_mutex_init(&jobs->lock, NULL);
 }
 
@@ -51,15 +55,21 @@ void pl_jobs_deinit(struct pl_jobs *jobs)
     pthread_mutex_destroy(&jobs->lock);
 }
 
-int pl_job_list_add(const struct pl_script *script, struct pl_job_entry **list)
+int pl_job_list_add(const struct pl_script *script, const struct pl_engine_settings *settings,
+                    struct pl_job_entry **list)
 {
-    for (uint32_t i = 0; pl_script_routine(script, PL_ROUTINE_JOB, i) != NULL; i++) {
+    const struct pl_routine *job;
+
+    for (uint32_t i = 0; (job = pl_script_routine(script, PL_ROUTINE_JOB, i)) != NULL; i++) {
         struct pl_job_entry *entry = malloc(sizeof *entry);
 
         if (entry == NULL)
             return PL_ENOMEM;
-        *entry = (struct pl_job_entry){ .next = *list, .work.run = run_work };
-        memcpy(entry->name, pl_script_routine(script, PL_ROUTINE_JOB, i)->name, sizeof entry->name);
+        *entry = (struct pl_job_entry){ .next = *list,
+                                        .is_paused = job->paused,
+                                        .belongs_elsewhere = pl_job_belongs_elsewhere(job, settings),
+                                        .work.run = run_work };
+        memcpy(entry->name, job->name, sizeof entry->name);
         entry->work.task_id = XXH3_64bits(entry->name, strlen(entry->name));
         *list = entry;
     }
@@ -108,7 +118,13 @@ void pl_jobs_switch(struct pl_jobs *jobs, struct pl_job_entry *list)
 {
     pthread_mutex_lock(&jobs->lock);
     for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
-        entry->removed = find(list, pl_str(entry->name)) == NULL;
+        const struct pl_job_entry *successor = find(list, pl_str(entry->name));
+
+        entry->removed = successor == NULL;
+        if (successor != NULL) {
+            entry->is_paused = successor->is_paused;
+            entry->belongs_elsewhere = successor->belongs_elsewhere;
+        }
         entry->planned = false;
         if (entry->removed && entry->busy)
             stop_work(entry, PL_TASK_STOP_REMOVED);
@@ -289,6 +305,51 @@ int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term
     return rc;
 }
 
+/* ---- the latest result ------------------------------------------------------------------------------ */
+
+static struct pl_replica *replica_of(const struct pl_jobs *jobs)
+{
+    return jobs->options->attachments->replica;
+}
+
+static bool stores_results(const struct pl_jobs *jobs)
+{
+    return (pl_datadir_features(replica_of(jobs)->dir) & PL_FEATURE_JOB_RESULTS) != 0;
+}
+
+/* NULL: no record can be read. */
+static struct pl_snapshot *open_snapshot(const struct pl_jobs *jobs)
+{
+    struct pl_snapshot *snapshot;
+
+    return pl_snapshot_open(replica_of(jobs)->state, &snapshot) == 0 ? snapshot : NULL;
+}
+
+/* False: it cannot be read, and `out` is like that of a job without a record. */
+static bool read_record(const struct pl_job_entry *entry, struct pl_snapshot *snapshot,
+                        struct pl_job_record *out)
+{
+    struct pl_bytes name = pl_str(entry->name);
+    uint32_t partition_count = pl_datadir_facts(replica_of(entry->jobs)->dir)->partition_count;
+    int rc;
+
+    *out = (struct pl_job_record){ 0 };
+    if (snapshot == NULL)
+        return false;
+    rc = pl_snapshot_renew(snapshot);
+    if (rc == 0)
+        rc = pl_job_record_get(snapshot, pl_job_record_partition(name, partition_count), name, out);
+    pl_snapshot_reset(snapshot);
+    return rc == 0;
+}
+
+/* The caller holds the lock. */
+static const struct pl_job_latest *find_latest(const struct pl_job_entry *entry,
+                                               const struct pl_job_record *record)
+{
+    return entry->is_storing ? &entry->memory.latest : pl_job_find_latest(&entry->memory, record);
+}
+
 /* ---- on a worker ------------------------------------------------------------------------------------ */
 
 static void log_failure(const struct pl_job_entry *entry, const struct pl_trigger_context *context,
@@ -301,14 +362,13 @@ static void log_failure(const struct pl_job_entry *entry, const struct pl_trigge
 }
 
 static void record_result(struct pl_job_entry *entry, const struct pl_trigger_context *context,
-                          const struct pl_job_result *result)
+                          const struct pl_job *job, const struct pl_job_result *result)
 {
-    bool finished = result->ran && !result->is_stopped && !pl_task_is_interrupted(result->rc);
+    bool finished = pl_job_has_finished(result);
     bool failed = finished && result->rc != 0;
-    const char *error = failed ? pl_reason_text(&result->why, result->rc) : "";
 
     if (failed)
-        log_failure(entry, context, PL_LOG_ERROR, "a job failed", error);
+        log_failure(entry, context, PL_LOG_ERROR, "a job failed", pl_reason_text(&result->why, result->rc));
     if (result->is_stopped)
         log_failure(entry, context, PL_LOG_WARN, "a job was stopped", result->why.text);
     pthread_mutex_lock(&entry->jobs->lock);
@@ -317,19 +377,31 @@ static void record_result(struct pl_job_entry *entry, const struct pl_trigger_co
     if (finished) {
         entry->runs++;
         entry->failures += failed;
-        entry->last_due_s = result->due_s;
-        entry->last_ended_ms = pl_clock_wall_ms(&context->clock);
         entry->last_term = entry->work.term;
-        entry->failure_streak = failed ? entry->failure_streak + 1 : 0;
-        pl_script_log_redact(context->script_log, error, &entry->last_error);
     }
+    entry->memory = job->memory;
+    entry->is_storing = false;
     pthread_mutex_unlock(&entry->jobs->lock);
 }
 
-static int find_job(const struct pl_job_entry *entry, const struct pl_trigger_context *context,
-                    struct pl_job *job, struct pl_reason *why)
+/* record_result() must follow, also after a failure. */
+static int begin_job(struct pl_job_entry *entry, const struct pl_trigger_context *context, struct pl_job *job,
+                     struct pl_reason *why)
 {
-    *job = (struct pl_job){ .task = context->task, .snapshot = context->snapshot, .script = context->script };
+    struct pl_job_record record;
+    bool has_record = read_record(entry, context->snapshot, &record);
+
+    *job = (struct pl_job){ .task = context->task,
+                            .snapshot = context->snapshot,
+                            .script = context->script,
+                            .node = pl_datadir_facts(replica_of(entry->jobs)->dir)->name,
+                            .stores_results = stores_results(entry->jobs) };
+    pthread_mutex_lock(&entry->jobs->lock);
+    if (has_record)
+        entry->memory = (struct pl_job_memory){ record.version, *find_latest(entry, &record) };
+    entry->is_storing = has_record;
+    job->memory = entry->memory;
+    pthread_mutex_unlock(&entry->jobs->lock);
     if (job->script != NULL)
         job->routine = pl_script_find_routine(job->script, PL_ROUTINE_JOB, pl_str(entry->name));
     return job->routine != NULL ? 0 : pl_reason_set(why, PL_ENOTFOUND, "the job's module is not loaded");
@@ -341,13 +413,13 @@ static bool run_step(struct pl_job_entry *entry, const struct pl_trigger_context
     struct pl_job_result result = { 0 };
     struct pl_reason why = { 0 };
     struct pl_job job;
-    int rc = find_job(entry, context, &job, &why);
+    int rc = begin_job(entry, context, &job, &why);
 
     if (rc == 0)
         rc = pl_job_step(&job, &result, &why);
     if (rc != 0 && rc != PL_EINUSE && !result.is_stopped && !pl_task_is_interrupted(rc))
         log_failure(entry, context, PL_LOG_WARN, "a job waits", pl_reason_text(&why, rc));
-    record_result(entry, context, &result);
+    record_result(entry, context, &job, &result);
     return result.is_stopped;
 }
 
@@ -355,12 +427,17 @@ static bool run_request(struct pl_job_entry *entry, const struct pl_trigger_cont
 {
     struct pl_operation *op = entry->request;
     struct pl_job_result result = { 0 };
+    struct pl_reason why = { 0 };
     struct pl_job job;
+    int rc = 0;
 
-    result.rc = find_job(entry, context, &job, &result.why);
+    result.rc = begin_job(entry, context, &job, &result.why);
     if (result.rc == 0)
-        pl_job_run(&job, pl_clock_wall_ms(&context->clock) / MS_PER_S, &result);
-    record_result(entry, context, &result);
+        rc = pl_job_run(&job, pl_clock_wall_ms(&context->clock) / MS_PER_S, &result, &why);
+    /* The reply stays that of the run, because an error would invite a repeat. */
+    if (rc != 0)
+        log_failure(entry, context, PL_LOG_WARN, "a job's result was not stored", pl_reason_text(&why, rc));
+    record_result(entry, context, &job, &result);
     /* PL_ENOTLEADER would promise that nothing was done. */
     if (result.ran && pl_task_is_interrupted(result.rc))
         result.rc = pl_reason_set(
@@ -401,50 +478,84 @@ static void run_work(struct pl_task_work *work, struct pl_trigger_context *conte
 
 /* ---- metrics ---------------------------------------------------------------------------------------- */
 
-static void add_stats(const struct pl_job_entry *entry, uint64_t term, cJSON *json)
+static void add_stats(const struct pl_job_entry *entry, struct pl_snapshot *snapshot, uint64_t term,
+                      cJSON *json)
 {
     bool has_next =
         entry->planned && entry->planned_term == term && !entry->busy && entry->next_ms != INT64_MAX;
     int64_t next_s = entry->next_ms / MS_PER_S;
+    const struct pl_job_latest *latest;
+    struct pl_job_record record;
 
+    (void)read_record(entry, snapshot, &record); /* the other metrics show what is wrong with the store */
+    latest = find_latest(entry, &record);
     pl_json_add_number(json, "runs", entry->runs);
     pl_json_add_number(json, "failures", entry->failures);
     pl_json_add_bool(json, "running", entry->busy);
     if (has_next)
         pl_json_add_number(json, "next_at", (double)next_s);
-    if (entry->runs > 0)
-        pl_json_add_number(json, "last_due", entry->last_due_s);
-    if (entry->last_error.text[0] != '\0')
-        pl_json_add_text(json, "last_error", entry->last_error.text);
+    if (latest->exists)
+        pl_json_add_number(json, "last_due", latest->due_s);
+    if (latest->failure_streak > 0)
+        pl_json_add_text(json, "last_error", latest->error.text);
+    pl_json_add_if_true(json, "failing", latest->failure_streak > 0 && !entry->is_paused && !entry->removed);
 }
 
 int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, cJSON *json)
 {
+    struct pl_snapshot *snapshot;
     cJSON *all;
 
     pthread_mutex_lock(&jobs->lock);
     all = jobs->first == NULL ? NULL : pl_json_add_object(json, "jobs");
+    snapshot = jobs->first == NULL ? NULL : open_snapshot(jobs);
     for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
-        add_stats(entry, term, pl_json_add_object(all, entry->name));
+        add_stats(entry, snapshot, term, pl_json_add_object(all, entry->name));
     pthread_mutex_unlock(&jobs->lock);
+    pl_snapshot_close(snapshot);
     return pl_json_status(json);
 }
 
-void pl_jobs_last_runs(struct pl_jobs *jobs, cJSON *rows)
+static void add_row(cJSON *rows, const char *name, const struct pl_job_latest *latest, uint64_t term)
 {
-    pthread_mutex_lock(&jobs->lock);
-    for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
-        cJSON *row;
+    cJSON *row = pl_json_add_object(rows, NULL);
 
-        if (entry->runs == 0 || entry->removed)
-            continue;
-        row = pl_json_add_object(rows, NULL);
-        pl_json_add_text(row, "kind", "job");
-        pl_json_add_text(row, "name", entry->name);
-        pl_json_add_number(row, "term", entry->last_term);
-        pl_json_add_number(row, "count", entry->failure_streak);
-        pl_json_add_number(row, "last_at", (double)entry->last_ended_ms / MS_PER_S);
-        pl_json_add_text(row, "error", entry->last_error.text);
-    }
+    pl_json_add_text(row, "kind", "job");
+    pl_json_add_text(row, "name", name);
+    pl_json_add_number(row, "term", term);
+    pl_json_add_number(row, "count", latest->failure_streak);
+    pl_json_add_number(row, "last_at", (double)latest->ended_ms / MS_PER_S);
+    pl_json_add_text(row, "error", latest->error.text);
+    if (latest->node[0] != '\0')
+        pl_json_add_text(row, "ran_on", latest->node);
+}
+
+/* A follower's record may be out of date, so it reports only what no record has. */
+static void report_job(const struct pl_job_entry *entry, struct pl_snapshot *snapshot, uint64_t term,
+                       cJSON *report)
+{
+    cJSON *rows = pl_json_get(report, "rows");
+    struct pl_job_record record;
+    bool is_stored = read_record(entry, snapshot, &record) && stores_results(entry->jobs);
+    const struct pl_job_latest *latest = find_latest(entry, &record);
+
+    if (latest->exists && !record.latest.exists)
+        add_row(rows, entry->name, latest, entry->last_term);
+    else if (latest->exists && term != 0)
+        add_row(rows, entry->name, latest, term);
+    else if (term != 0 && !is_stored && !entry->belongs_elsewhere)
+        pl_json_add_text(pl_json_get(report, "unknown_jobs"), NULL, entry->name);
+}
+
+void pl_jobs_report(struct pl_jobs *jobs, uint64_t term, cJSON *report)
+{
+    struct pl_snapshot *snapshot = open_snapshot(jobs);
+
+    pl_json_add_array(report, "unknown_jobs");
+    pthread_mutex_lock(&jobs->lock);
+    for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
+        if (!entry->removed)
+            report_job(entry, snapshot, term, report);
     pthread_mutex_unlock(&jobs->lock);
+    pl_snapshot_close(snapshot);
 }

@@ -13,17 +13,20 @@ struct cJSON;
 
 struct pl_jobs {
     struct pl_task_pool *pool;
+    const struct pl_workers_options *options;
     pthread_mutex_t lock; /* protects the entries */
     struct pl_job_entry *first;
     uint32_t holds;
 };
 
-void pl_jobs_init(struct pl_jobs *jobs, struct pl_task_pool *pool);
+/** `options` must outlive `jobs`. */
+void pl_jobs_init(struct pl_jobs *jobs, struct pl_task_pool *pool, const struct pl_workers_options *options);
 /** The pool must be stopped. */
 void pl_jobs_deinit(struct pl_jobs *jobs);
 
 /** Add an entry for each job of `script` to `*list`. After PL_ENOMEM the list must still be freed. */
-int pl_job_list_add(const struct pl_script *script, struct pl_job_entry **list);
+int pl_job_list_add(const struct pl_script *script, const struct pl_engine_settings *settings,
+                    struct pl_job_entry **list);
 void pl_job_list_free(struct pl_job_entry *list);
 
 /** Take `list` as the new set of jobs. A job that stays keeps its metrics, and finishes its run. One that goes is stopped. */
@@ -41,11 +44,13 @@ uint64_t pl_jobs_dispatch(struct pl_jobs *jobs, uint64_t term, int64_t now_ms);
  */
 int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term);
 
+/* The next two read the jobs' records. `term` is 0 unless this node leads. */
+
 /** Add "jobs" to the node's STATS, if there are any. PL_ENOMEM. */
 int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, struct cJSON *json);
 
-/** Add a row to the array `rows` for each job that has run on this node (node/problems.h). */
-void pl_jobs_last_runs(struct pl_jobs *jobs, struct cJSON *rows);
+/** Add the jobs' latest results to the node's report (node/problems.h). */
+void pl_jobs_report(struct pl_jobs *jobs, uint64_t term, struct cJSON *report);
 
 /** Let each job read its record again. */
 void pl_jobs_replan(struct pl_jobs *jobs);

@@ -319,10 +319,10 @@ int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json)
     return tasks == NULL ? 0 : pl_jobs_stats(&tasks->jobs, lead_term(tasks), json);
 }
 
-void pl_tasks_last_runs(struct pl_tasks *tasks, struct cJSON *rows)
+void pl_tasks_report_jobs(struct pl_tasks *tasks, struct cJSON *report)
 {
     if (tasks != NULL)
-        pl_jobs_last_runs(&tasks->jobs, rows);
+        pl_jobs_report(&tasks->jobs, lead_term(tasks), report);
 }
 
 /* ---- modules ---------------------------------------------------------------------------------------- */
@@ -348,7 +348,7 @@ int pl_tasks_load(struct pl_tasks *tasks, const struct pl_script *script, struct
     if (tasks == NULL)
         return 0;
     out->has_deliveries = has_deliveries(script);
-    rc = tasks->runs_jobs ? pl_job_list_add(script, &out->jobs) : 0;
+    rc = tasks->runs_jobs ? pl_job_list_add(script, tasks->options.settings, &out->jobs) : 0;
     if (rc != 0 || (out->jobs == NULL && !out->has_deliveries))
         return rc;
     limits.memory_bytes = tasks->options.settings->script_memory_bytes;
@@ -394,7 +394,7 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     tasks->triggers = triggers;
     tasks->wait_limit = pl_task_pool_wait_limit(tasks->pool);
     tasks->runs_jobs = runs_jobs;
-    pl_jobs_init(&tasks->jobs, tasks->pool);
+    pl_jobs_init(&tasks->jobs, tasks->pool, &tasks->options);
     pthread_mutex_init(&tasks->lock, NULL);
     pl_deadline_cond_init(&tasks->wake);
     *out = tasks;

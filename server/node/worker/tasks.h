@@ -55,8 +55,8 @@ void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms);
 /** Add the jobs to the node's STATS. `tasks` may be NULL. PL_ENOMEM. */
 int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json);
 
-/** pl_jobs_last_runs(). `tasks` may be NULL. */
-void pl_tasks_last_runs(struct pl_tasks *tasks, struct cJSON *rows);
+/** pl_jobs_report(). `tasks` may be NULL. */
+void pl_tasks_report_jobs(struct pl_tasks *tasks, struct cJSON *report);
 
 /** pl_jobs_replan() and pl_jobs_have_run(). The second also wakes the dispatcher. */
 void pl_tasks_replan_jobs(struct pl_tasks *tasks);

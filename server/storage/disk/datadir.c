@@ -546,8 +546,8 @@ static int plan_member(const struct pl_datadir_options *options, struct pl_datad
         memcpy(facts->cluster, options->cluster, sizeof facts->cluster);
     else
         draw_id(&options->random, facts->cluster);
-    if (options->cluster == NULL && pl_id_has_mark(facts->id))
-        pl_id_mark(facts->cluster);
+    if (options->cluster == NULL)
+        pl_id_set_marks(facts->cluster, facts->id);
     if (options->name.len == 0)
         snprintf(facts->name, sizeof facts->name, "n%" PRIu16, facts->node);
     else if (pl_datadir_name_possible(options->name))
@@ -568,7 +568,7 @@ static int plan(const struct pl_datadir_options *options, struct pl_datadir_fact
     facts->shard_count = options->shard_count != 0 ? options->shard_count : SHARDS_DEFAULT;
     facts->partition_count = options->partition_count != 0 ? options->partition_count : PARTITIONS_DEFAULT;
     draw_id(&options->random, facts->id);
-    pl_id_mark(facts->id);
+    pl_id_set_marks(facts->id, NULL);
     if (!pl_datadir_counts_possible(facts->shard_count, facts->partition_count))
         return pl_reason_set(why, PL_ECONFIG,
                              "%" PRIu32 " shards with %" PRIu32

@@ -7,20 +7,27 @@
 #include <xxhash.h>
 
 /**
- * Tells a directory that a release with sorted runs has made from an older one, whose owner may want to go back. A new directory's id
- * ends with a hash of its beginning. Earlier releases drew all of it, and would refuse another line in `format`. Unlike a file, this mark
- * cannot get lost. A cluster's id has it if its founder's has.
+ * A mark tells a directory that was made by a release with some feature from an older one, whose owner may want to go back. It is
+ * four bytes of the directory's id, which are a hash of the bytes before them. Earlier releases drew those bytes at random, and would
+ * refuse another line in `format`. Unlike a file, a mark cannot get lost. A cluster's id has the marks of its founder's.
+ *
+ * The values are the marks' positions. The first eight bytes must stay random, because they identify the database in stream records.
  */
-enum { PL_ID_MARK_AT = PL_DATADIR_ID_BYTES - 4 };
+enum pl_id_mark { PL_ID_MARK_JOB_RESULTS = 8, PL_ID_MARK_RUNS = 12 };
 
-static inline void pl_id_mark(uint8_t id[PL_DATADIR_ID_BYTES])
+static inline bool pl_id_has_mark(const uint8_t id[PL_DATADIR_ID_BYTES], enum pl_id_mark mark)
 {
-    pl_put_le32(id + PL_ID_MARK_AT, (uint32_t)XXH3_64bits(id, PL_ID_MARK_AT));
+    return pl_get_le32(id + mark) == (uint32_t)XXH3_64bits(id, mark);
 }
 
-static inline bool pl_id_has_mark(const uint8_t id[PL_DATADIR_ID_BYTES])
+/** Give `id` the marks that `model` has, or all of them if that is NULL. */
+static inline void pl_id_set_marks(uint8_t id[PL_DATADIR_ID_BYTES], const uint8_t *model)
 {
-    return pl_get_le32(id + PL_ID_MARK_AT) == (uint32_t)XXH3_64bits(id, PL_ID_MARK_AT);
+    static const enum pl_id_mark marks[] = { PL_ID_MARK_JOB_RESULTS, PL_ID_MARK_RUNS };
+
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        if (model == NULL || pl_id_has_mark(model, marks[i]))
+            pl_put_le32(id + marks[i], (uint32_t)XXH3_64bits(id, marks[i]));
 }
 
 #endif

@@ -153,6 +153,7 @@ describe("RELOAD CHECK", function()
       "discard backlog Things narrows dead_letters=0 records=2",
       "discard trigger Things waits dead_letters=0 records=3",
       "discard procedure - old", "create job - nightly", "enable feature - index-versions",
+      "enable feature - job-results",
     }, changes())
     assert.are.same(before, state())
     assert.is_nil(markdown.read(folder .. "/log"):find "discarded")

@@ -27,20 +27,28 @@ tests:
       - { series: 'perilune_trigger_invalid_requests_total{job="fixed"}', values: 0 1 1 1 1 1 }
       - { series: 'perilune_index_has_duplicates{job="stopped"}', values: 0 0 0 1 1 1 }
       - { series: 'perilune_index_has_duplicates{job="corrected"}', values: 1 1 1 0 0 0 }
-      - { series: 'perilune_job_runs_total{job="always"}', values: 0+5x5 }
-      - { series: 'perilune_job_failures_total{job="always"}', values: 0+5x5 }
-      - { series: 'perilune_job_runs_total{job="nightly"}', values: 7 7 7 7 8 8 }
-      - { series: 'perilune_job_failures_total{job="nightly"}', values: 0 0 0 0 1 1 }
-      - { series: 'perilune_job_runs_total{job="retried"}', values: 7 7 7 7 9 9 }
-      - { series: 'perilune_job_failures_total{job="retried"}', values: 0 0 0 0 1 1 }
-      - { series: 'perilune_job_runs_total{job="moved",instance="a"}', values: 0 1 2 3 4 4 }
-      - { series: 'perilune_job_failures_total{job="moved",instance="a"}', values: 0 1 2 3 4 4 }
-      - { series: 'perilune_job_runs_total{job="moved",instance="b"}', values: 0 0 0 0 0 1 }
-      - { series: 'perilune_job_failures_total{job="moved",instance="b"}', values: 0x5 }
+      - { series: 'perilune_job_failing{job="from_the_start"}', values: 1x400 }
+      - { series: 'perilune_job_failing{job="nightly"}', values: 0 1x399 }
+      - { series: 'perilune_job_failing{job="retried"}', values: 0 1 1 0x397 }
+      - { series: 'perilune_job_failing{job="fixed"}', values: 1x5 0x394 }
+      - { series: 'perilune_job_failing{job="removed"}', values: 1x5 stale }
+      - { series: 'perilune_job_failing{job="moved",instance="a"}', values: 1 1 1 stale }
+      - { series: 'perilune_job_failing{job="moved",instance="b"}', values: 0 0 1x398 }
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="PeriluneJobFailing",alertstate="firing"})
         eval_time: 25m
-        exp_samples: [{ labels: '{job="always"}', value: 1 }, { labels: '{job="nightly"}', value: 1 }]
+        exp_samples:
+          - { labels: '{job="from_the_start"}', value: 1 }
+          - { labels: '{job="nightly"}', value: 1 }
+          - { labels: '{job="fixed"}', value: 1 }
+          - { labels: '{job="removed"}', value: 1 }
+          - { labels: '{job="moved"}', value: 1 }
+      - expr: count by (job) (ALERTS{alertname="PeriluneJobFailing",alertstate="firing"})
+        eval_time: 30h
+        exp_samples:
+          - { labels: '{job="from_the_start"}', value: 1 }
+          - { labels: '{job="nightly"}', value: 1 }
+          - { labels: '{job="moved"}', value: 1 }
       - expr: count by (job) (ALERTS{alertname="PeriluneIndexHasDuplicates",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{job="stopped"}', value: 1 }]

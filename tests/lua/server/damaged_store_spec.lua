@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local line_client = require "line_client"
 local mount = require "mount"
+local problems = require "problems"
 local server = require "server"
 local store = require "store"
 
@@ -132,6 +133,15 @@ describe("a damaged store #direct", function()
       says(server.execute("cat " .. data .. "/format"), "feature discards")
       assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
       assert.is_nil(server.execute("cat " .. folder .. "/restored/format"):find "feature")
+    end)
+
+    it("in " .. name .. " is listed by PROBLEMS", function()
+      fill(flags)
+      problems.wait_for(running, "")
+      store.spoil(data, "old-77-")
+      assert.is_false((store.is_sound(client)))
+      local row = problems.wait_for(running, "storage server")[1]
+      assert.are.same({ "damaged", "has a damaged store or journal" }, { row.state, row.summary })
     end)
 
     it("in " .. name .. " is salvaged with its journal, and without the older value of a lost item", function()

@@ -18,6 +18,9 @@ local ITEMS = { new = true, old = true, keys = true, next = true, record = true,
 -- Good for whoever was given them, and for nobody to look into.
 local OPAQUE = { position = true, mark = true, ShardIterator = true, NextShardIterator = true }
 
+-- The start that PROBLEMS reports is computed from the uptime, which grows while the wall clock stands still.
+OPAQUE.since = true
+
 --- Is everything that was told told again? An object may have come to tell more; an item, and a list, may not.
 local function tells(new, old, is_item)
   if type(old) ~= "table" or getmetatable(new) ~= getmetatable(old) then return new == old end

@@ -20,6 +20,7 @@ static struct node {
 static struct pl_buf stored;
 static int64_t now_s;
 static int runs, write_rc;
+static bool has_feature; /* PL_FEATURE_JOB_RESULTS */
 static void (*during_run)(void);
 static struct pl_job_result result;
 
@@ -69,12 +70,15 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
         op->reply.rc = executor == &leader->executor ? write_rc : PL_EUNSURE;
         return;
     }
-    CHECK(op->features == PL_FEATURE_TASKS);
+    CHECK((op->features & ~PL_FEATURE_TASKS) == 0);
     op->reply.rc =
         executor == &leader->executor ? pl_job_update_check(op->asked.job_update, 0, NULL) : PL_ENOTLEADER;
     if (op->reply.rc == 0) {
+        struct pl_job_update update = *op->asked.job_update;
+
+        update.record.latest.exists = update.record.latest.exists && has_feature;
         pl_buf_clear(&stored);
-        pl_job_update_append(op->asked.job_update, 0, &stored);
+        pl_job_update_append(&update, 0, &stored);
     }
 }
 
@@ -116,7 +120,7 @@ static void load(struct node *node, const char *fields)
     file.text = pl_str(text);
     pl_script_free(node->job.script);
     *node = (struct node){ .executor = { .submit = submit, .wait = wait_for_nothing, .partition_count = 1 },
-                           .job.task = &node->task,
+                           .job = { .task = &node->task, .node = node == &a ? "a" : "b" },
                            .has_lease = true };
     pl_task_init(&node->task, &options);
     CHECK(pl_script_load(&(struct pl_script_limits){ 0 }, options.clock, NULL, &file, 1, &node->job.script,
@@ -128,6 +132,7 @@ static int step(struct node *node, int64_t at_s)
 {
     now_s = at_s;
     result = (struct pl_job_result){ 0 };
+    node->job.stores_results = has_feature;
     return pl_job_step(&node->job, &result, NULL);
 }
 
@@ -149,6 +154,7 @@ static void begin(void)
     pl_buf_clear(&stored);
     leader = &a;
     runs = write_rc = 0;
+    has_feature = false;
     CHECK(waits_until(&a, NOON_S - 10, NOON_S));
 }
 
@@ -196,7 +202,7 @@ static void a_follower_runs_nothing(void)
     begin();
     CHECK(step(&b, NOON_S) == PL_ENOTLEADER && runs == 0);
     b.has_lease = false;
-    pl_job_run(&b.job, NOON_S, &result);
+    CHECK(pl_job_run(&b.job, NOON_S, &result, NULL) == 0);
     CHECK(result.rc == PL_ENOTLEADER && !result.ran && runs == 0);
 }
 
@@ -239,6 +245,55 @@ static void a_damaged_record_is_reported(void)
     CHECK(step(&a, NOON_S) == PL_ECORRUPT && runs == 0);
 }
 
+static struct pl_job_latest latest_at(const struct node *node)
+{
+    struct pl_job_record record;
+
+    CHECK(pl_job_record_get(NULL, 0, pl_str("j"), &record) == 0);
+    return *pl_job_find_latest(&node->job.memory, &record);
+}
+
+static int request(struct node *node)
+{
+    result = (struct pl_job_result){ 0 };
+    return pl_job_run(&node->job, now_s, &result, NULL);
+}
+
+static void failures_are_counted_across_leaders_and_requests(void)
+{
+    begin();
+    has_feature = true;
+    write_rc = PL_EINVALID;
+    CHECK(runs_for(&a, NOON_S, NOON_S));
+    leader = &b;
+    CHECK(request(&b) == 0 && waits_until(&b, NOON_S, NOON_S + 1));
+    CHECK(latest_at(&a).failure_streak == 2 && strcmp(latest_at(&a).node, "b") == 0);
+    CHECK(strcmp(latest_at(&a).error.text, latest_at(&b).error.text) == 0 &&
+          latest_at(&a).error.text[0] != '\0');
+    write_rc = 0;
+    CHECK(runs_for(&b, NOON_S + 1, NOON_S) && latest_at(&a).exists && latest_at(&a).failure_streak == 0);
+}
+
+static void a_remembered_result_lasts_until_a_run_ends_elsewhere(void)
+{
+    begin();
+    write_rc = PL_EINVALID;
+    CHECK(request(&a) == 0);
+    leader = &b;
+    CHECK(waits_until(&b, now_s, NOON_S) && latest_at(&a).failure_streak == 1 && !latest_at(&b).exists);
+    write_rc = 0;
+    CHECK(request(&b) == 0 && !latest_at(&a).exists && latest_at(&b).exists);
+}
+
+static void a_result_that_is_only_remembered_is_stored_by_the_next_step(void)
+{
+    begin();
+    write_rc = PL_EINVALID;
+    CHECK(request(&a) == 0);
+    has_feature = true;
+    CHECK(waits_until(&a, now_s, NOON_S) && latest_at(&b).failure_streak == 1);
+}
+
 int main(void)
 {
     RUN(missed_runs_are_made_up_once);
@@ -249,6 +304,9 @@ int main(void)
     RUN(an_interrupted_run_is_repeated_and_uses_no_retry);
     RUN(a_deposed_leader_cannot_store_done);
     RUN(a_damaged_record_is_reported);
+    RUN(failures_are_counted_across_leaders_and_requests);
+    RUN(a_remembered_result_lasts_until_a_run_ends_elsewhere);
+    RUN(a_result_that_is_only_remembered_is_stored_by_the_next_step);
     pl_script_free(a.job.script);
     pl_script_free(b.job.script);
     pl_buf_deinit(&stored);
