@@ -84,6 +84,11 @@ foreach(name follower_told_early reader_releases_early query_misses_write_lock k
   pl_must_fail(${name} ${name} --uneven 2000 1)
 endforeach()
 
+# Both safeguards of a consistent query. The second only makes the fault rarer.
+pl_mutant_program(query_unguarded ring_simulator $<TARGET_OBJECTS:planted_query_misses_write_lock>
+                  $<TARGET_OBJECTS:planted_query_holds_nobody>)
+pl_must_fail(query_unguarded query_unguarded --uneven 2000 1)
+
 # An archiver in every seed, and errors that let an effect get an earlier time than its cause.
 pl_test(simulator/ring_archive ring_simulator --archive 4 1)
 foreach(name stamps_not_heard reports_without_stamps)

@@ -35,6 +35,7 @@ struct machines_letter {
     uint16_t from, to; /* nodes */
     uint16_t group;
     uint64_t at_ms;
+    uint64_t runs; /* of all machines, when it was sent */
     enum { MESSAGE, REQUEST, ANSWER, UNFINISHED, NOTE } kind;
     struct pl_group_message *message;
     struct pl_buf copy;
@@ -493,6 +494,7 @@ static void post(struct machines *machines, const struct machines_letter *conten
     if (letter == NULL)
         abort();
     *letter = *content;
+    letter->runs = machines->runs;
     letter->at_ms = machines->now_ms + 1;
     if (!machines->healed)
         letter->at_ms += machines_chance(machines, machines->delay_ms + 1);
@@ -626,11 +628,16 @@ static uint16_t replica_on(const struct machine *machine, uint16_t group, uint16
     return machine->local.ring.version == 0 ? node : listed == NULL ? 0 : listed->id;
 }
 
-/* It waits for the replica's next round. */
+/*
+ * It waits for the replica's next round. A connection ends with its process, so no APPEND from before a start arrives after it. A
+ * follower relies on that when it takes an APPEND's commit index as proof that it has caught up.
+ */
 static void take_message(struct replica *replica, struct machines_letter *letter)
 {
     struct pl_group_message **end = &replica->inbox.messages;
 
+    if (letter->message->consensus.kind == PL_CONSENSUS_APPEND && letter->runs < replica->machine->run)
+        return;
     while (*end != NULL)
         end = &(*end)->next;
     *end = letter->message;

@@ -611,6 +611,8 @@ void ring_teller_wait_for(struct ring *ring, struct ring_teller *teller, uint16_
 
 /** Each millisecond, before the tellers act. */
 void ring_reactions_pass_ms(struct ring *ring);
+/** True if a teller's request has had an effect elsewhere, and has yet to write in the branch that begins with account `first`. */
+bool ring_branch_lacks_write(const struct ring *ring, uint16_t first);
 
 /* ring_calls.c */
 

@@ -35,6 +35,20 @@ static void read_other_half(struct ring *ring, uint16_t number)
         ask_at_once(ring, ring_chance(ring, 3) == 0 ? RING_GET : RING_QUERY, a);
 }
 
+bool ring_branch_lacks_write(const struct ring *ring, uint16_t first)
+{
+    for (const struct ring_teller *teller = ring->tellers; teller < ring->tellers + RING_BUSY_TELLERS;
+         teller++) {
+        uint16_t number = teller->call.request;
+        const struct ring_request *request = &ring->history.requests[number];
+
+        for (uint16_t a = first; request->has_effects && a < first + RING_BRANCH_ACCOUNTS; a++)
+            if (request->writes[a] > 0 && ring_history_version_of(ring, number, a) == 0)
+                return true;
+    }
+    return false;
+}
+
 /* A bit for each account that its request reads or writes. */
 static uint32_t accounts_of(const struct ring *ring, const struct ring_teller *teller)
 {

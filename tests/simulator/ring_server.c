@@ -164,13 +164,15 @@ void ring_server_finished(struct replica *replica, struct pl_operation *op)
         pl_router_returned(served->port->router, op);
 }
 
-/* A late read often goes on just when its items have changed. */
+/* A late read goes on as soon as it could show a later write without an earlier one, and now and then after any change. */
 static bool goes_on(struct ring *ring, const struct ring_served *served)
 {
-    int first = served->teller.call.account - served->teller.call.account % RING_BRANCH_ACCOUNTS;
+    uint16_t account = served->teller.call.account,
+             first = (uint16_t)(account - account % RING_BRANCH_ACCOUNTS);
     bool has_changed = (ring->history.just_written >> first) % (1U << RING_BRANCH_ACCOUNTS) != 0;
 
-    return served->due_ms <= ring->machines.now_ms || (has_changed && ring_chance(ring, 2) == 0);
+    return served->due_ms <= ring->machines.now_ms ||
+           (has_changed && (ring_branch_lacks_write(ring, first) || ring_chance(ring, 16) == 0));
 }
 
 void ring_server_pass_ms(struct ring_node *node)

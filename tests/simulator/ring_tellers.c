@@ -307,6 +307,13 @@ static void repeat_later(struct ring *ring, struct ring_teller *teller)
     send_later(ring, teller);
 }
 
+/* Without faults a reply is only late. The others stop reacting to a request when its teller gives it up. */
+static uint64_t patience_ms(const struct ring *ring)
+{
+    return ring->machines.now_ms >= ring->calm_ms || !ring->has_faults ? 2 * PL_CROSS_GROUP_WAIT_MS
+                                                                       : PATIENCE_MS;
+}
+
 static void send_call(struct ring *ring, struct ring_teller *teller)
 {
     struct ring_call *call = &teller->call;
@@ -336,8 +343,7 @@ static void send_call(struct ring *ring, struct ring_teller *teller)
     call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->has_succeeded;
     call->sent_ms = ring->machines.now_ms;
     request_of(ring, call)->open_sends += ends_request(ring, call);
-    teller->due_ms = call->sent_ms + call->wait_ms +
-                     (call->sent_ms >= ring->calm_ms ? 2 * PL_CROSS_GROUP_WAIT_MS : PATIENCE_MS);
+    teller->due_ms = call->sent_ms + call->wait_ms + patience_ms(ring);
     /* An impatient client sends a token again while its first attempt runs. */
     if (request_of(ring, call)->has_token && !is_read(call) && teller->sends == 1 &&
         ring_chance(ring, 6) == 0)
