@@ -6,6 +6,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/library/bind_json.h"
+#include "engine/script/modules/inheritance.h"
 #include "injected.h"
 #include "model/call_wait.h"
 #include "tail.h"
@@ -452,6 +453,8 @@ static int define(lua_State *L)
         rc = pl_perilune_define(handle->db, definition, &why);
     else
         pl_program_settle(&handle->program, false);
+    if (rc == 0)
+        pl_inheritance_warn(L, 2, NULL, true);
     drop_position(&why);
     return answer(L, rc, &why);
 }

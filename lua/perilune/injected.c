@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "injected.h"
 
+#include "engine/script/values/bind_contents.h"
+
 #include <lauxlib.h>
 #include <string.h>
 
@@ -140,6 +142,7 @@ static void take_response(lua_State *L, struct pl_http_client *client)
         return;
     if (!lua_istable(L, -1))
         luaL_error(L, "the function http returned a %s as headers", luaL_typename(L, -1));
+    pl_contents_check(L, -1, "the headers from the function http");
     for (lua_pushnil(L); lua_next(L, -2) != 0;) {
         lua_pushvalue(L, -2);
         take_text(L, "a header's name", &client->headers);

@@ -4,6 +4,7 @@
 #include "database.h"
 
 #include "engine/script/db/call.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
 #include "model/live_read.h"
@@ -122,10 +123,12 @@ static int next_update(lua_State *L)
 static void unpack_options(lua_State *L)
 {
     enum { TABLE = WAIT_MS + 1 };
+    static const char *const names[] = { "from", "wait_ms", NULL };
     lua_Integer wait_ms;
     int is_integer;
 
     luaL_argexpected(L, lua_isnil(L, OPTIONS) || lua_istable(L, OPTIONS), OPTIONS, "table");
+    pl_contents_inherit(L, OPTIONS, names);
     lua_pushliteral(L, "");
     lua_pushinteger(L, 0);
     lua_rotate(L, OPTIONS, -1);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 #include "engine/script/db/call.h"
+#include "engine/script/values/bind_contents.h"
 
 #include <lauxlib.h>
 
@@ -36,11 +37,13 @@ enum ending {
 
 static bool read_raw(lua_State *L)
 {
+    static const char *const names[] = { "raw", NULL };
     bool is_raw = false;
 
     if (lua_isnil(L, OPTIONS))
         return false;
     luaL_checktype(L, OPTIONS, LUA_TTABLE);
+    pl_contents_inherit(L, OPTIONS, names);
     for (lua_pushnil(L); lua_next(L, OPTIONS) != 0; lua_pop(L, 1)) {
         if (lua_type(L, -2) != LUA_TSTRING || strcmp(lua_tostring(L, -2), "raw") != 0)
             luaL_error(L, "there is no option '%s' here; there are: raw", luaL_tolstring(L, -2, NULL));
@@ -57,6 +60,7 @@ static uint32_t check_list(lua_State *L)
     lua_Unsigned count = 0;
 
     luaL_argexpected(L, lua_istable(L, ITEMS), ITEMS, "list or iterator");
+    pl_contents_check(L, ITEMS, "load");
     for (lua_pushnil(L); lua_next(L, ITEMS) != 0; lua_pop(L, 1))
         count++;
     luaL_argcheck(L, count == lua_rawlen(L, ITEMS), ITEMS, "expected a list without holes or names");

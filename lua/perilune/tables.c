@@ -3,6 +3,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/library/bind_json.h"
+#include "engine/script/modules/inheritance.h"
 #include "model/json/json.h"
 
 /* Definitions are Lua tables here and JSON in the engine (model/table.h). They are converted like any other value. */
@@ -47,11 +48,21 @@ static struct pl_call *begin(lua_State *L, int argument_count, enum pl_operation
     return pl_call_begin(L, 1, name);
 }
 
+/* The warnings come last, because they run the program's __index, which could close the database. */
+static int answer_and_warn(lua_State *L, struct pl_call *call, int rc, int definition)
+{
+    int count = answer(L, call, rc);
+
+    if (rc == 0)
+        pl_inheritance_warn(L, definition, NULL, false);
+    return count;
+}
+
 static int create_table(lua_State *L)
 {
     struct pl_call *call = begin(L, 2, PL_OP_CREATE);
 
-    return answer(L, call, take_definition(L, 2, call));
+    return answer_and_warn(L, call, take_definition(L, 2, call), 2);
 }
 
 static int alter_table(lua_State *L)
@@ -64,7 +75,7 @@ static int alter_table(lua_State *L)
     if (rc == 0 && pl_bytes_equal(call->op->asked.definition, pl_str("{}")))
         pl_diagnostics_warn_caller(
             L, "alter_table has no changes: to remove a field, set it to perilune.null instead of nil");
-    return answer(L, call, rc);
+    return answer_and_warn(L, call, rc, 3);
 }
 
 static bool could_name_index(const char *text)

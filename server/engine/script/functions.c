@@ -8,6 +8,7 @@
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_record.h"
 #include "engine/script/values/bind_refusal.h"
@@ -560,6 +561,7 @@ static void take_failed(lua_State *L, struct call *call, int index)
         return;
     }
     list = lua_gettop(L);
+    pl_contents_check(L, list, "failed");
     for (lua_Integer i = 1; lua_rawgeti(L, list, i) != LUA_TNIL; i++) {
         int is_integer;
         uint64_t sequence = (uint64_t)lua_tointegerx(L, -1, &is_integer);

@@ -315,8 +315,11 @@ static int load(struct pl_script *script, struct pl_script **out, struct pl_reas
     }
     rc = redact(script, make_state(script, why), why);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
-        if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
+        if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL) {
             rc = name_module(&script->tables[i], why);
+            if (rc == 0)
+                rc = pl_module_keep_own_table(&script->tables[i].module, why);
+        }
     if (rc != 0) {
         pl_script_free(script);
         return rc;
@@ -462,6 +465,11 @@ const struct pl_table *pl_table_script_definition(const struct pl_table_script *
     return table->module.table;
 }
 
+const struct pl_table *pl_table_script_own_definition(const struct pl_table_script *table)
+{
+    return table->module.own_table != NULL ? table->module.own_table : table->module.table;
+}
+
 uint64_t pl_table_script_hash(const struct pl_table_script *table)
 {
     return table->file->code_hash;
@@ -500,6 +508,8 @@ pl_feature_set pl_script_features(const struct pl_script *script)
             features |= PL_FEATURE_MIGRATIONS; /* even if the list is empty */
         if (script->tables[i].module.has_edition)
             features |= PL_FEATURE_DEFINITIONS_4;
+        if (pl_module_inherits(&script->tables[i].module))
+            features |= PL_FEATURE_DEFINITIONS_5;
         if (script->tables[i].file->imports.needs_feature)
             features |= PL_FEATURE_LIBRARY;
         if (script->tables[i].module.table != NULL && script->tables[i].module.table->attributes.all != NULL)

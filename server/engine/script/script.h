@@ -52,6 +52,9 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
 /** The definition that these functions were read from: it says which of them exist. */
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table);
 
+/** The same without the fields that it inherits, as releases before PL_FEATURE_DEFINITIONS_5 read it. The same pointer if there are none. */
+const struct pl_table *pl_table_script_own_definition(const struct pl_table_script *table);
+
 /** The hash of their file's text, and of the files that it may require. */
 uint64_t pl_table_script_hash(const struct pl_table_script *table);
 /** The same with the other modules that its computed indexes follow, if there are any: see engine/shard/code_hash.h. */

@@ -152,8 +152,8 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
              ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
              : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
     if (rc == 0)
-        rc = pl_schema_attach_waiting(next, writer.script, pl_clock_wall_ms(writer.clock), change,
-                                      pl_operation_why(op));
+        rc = pl_schema_attach_waiting(next, writer.script, pl_shard_may_inherit(shard),
+                                      pl_clock_wall_ms(writer.clock), change, pl_operation_why(op));
     if (rc == 0)
         rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                      shard->options.settings.region, shard->options.settings.regions,

@@ -353,6 +353,42 @@ static bool has_stopped_index(const struct pl_tables *tables)
     return false;
 }
 
+bool pl_shard_may_inherit(const struct pl_shard *shard)
+{
+    return !shard->member || (pl_shard_catalog(shard)->features & PL_FEATURE_DEFINITIONS_5) != 0;
+}
+
+/*
+ * Writes run only the functions that the catalog names. So what a module inherits has no effect while its table is as an older
+ * release has defined it, and all nodes agree. Returns the first such module from `*at` on, or NULL.
+ */
+static const struct pl_table *next_with_unused_inheritance(struct pl_shard *shard, struct pl_script *script,
+                                                           uint32_t *at)
+{
+    while (*at < pl_script_table_count(script)) {
+        const struct pl_table *definition = pl_script_definition(script, (*at)++);
+        const struct pl_table *table = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
+
+        if (table != NULL &&
+            pl_table_script_own_definition(pl_script_table(script, table->name)) != definition &&
+            (table->has_before_write != definition->has_before_write ||
+             table->condition_count != definition->condition_count))
+            return definition;
+    }
+    return NULL;
+}
+
+static void log_unused_inheritance(struct pl_shard *shard, struct pl_script *script)
+{
+    const struct pl_table *definition;
+
+    for (uint32_t at = 0; (definition = next_with_unused_inheritance(shard, script, &at)) != NULL;)
+        pl_log(shard->options.logger, PL_LOG_WARN, "a script has a likely mistake",
+               "%.*s: its inherited before_write or conditions are ignored: run RELOAD when all nodes are "
+               "upgraded",
+               (int)definition->module.len, definition->module.data);
+}
+
 static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_reason *why)
 {
@@ -362,7 +398,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     int rc;
 
     if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash &&
-        !has_stopped_index(pl_shard_catalog(shard)->tables))
+        !has_stopped_index(pl_shard_catalog(shard)->tables) &&
+        next_with_unused_inheritance(shard, script, &(uint32_t){ 0 }) == NULL)
         return 0;
     rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)
@@ -388,6 +425,8 @@ static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
     *shard->modules = (struct pl_modules){ .script = script, .hash = hash };
     if (script != NULL && (!shard->member || pl_shard_has_modules(shard)))
         pl_code_hash_log_outdated(shard, script, pl_shard_catalog(shard), shard->options.logger);
+    if (script != NULL && shard->member && pl_shard_has_modules(shard))
+        log_unused_inheritance(shard, script);
 }
 
 /* An elected node takes new modules though it lacks the old ones: else nobody could replace a set that no node can load. */

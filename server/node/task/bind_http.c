@@ -3,6 +3,7 @@
 
 #include "engine/script/library/bind_json.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_contents.h"
 #include "node/task/task.h"
 
 #include <lauxlib.h>
@@ -49,6 +50,8 @@ static bool is_one_of(struct pl_bytes word, const char *const *words)
 
 static void push_fields(lua_State *L)
 {
+    if (lua_gettop(L) == 1)
+        pl_contents_inherit(L, OPTIONS, fields);
     if (lua_gettop(L) != 1 || !lua_istable(L, OPTIONS))
         refuse(L, "expected one table, as in http.request { url = ... }");
     for (lua_pushnil(L); lua_next(L, OPTIONS) != 0; lua_pop(L, 1))
@@ -104,6 +107,7 @@ static bool read_headers(lua_State *L, struct pl_http_client *client)
 
     if (lua_isnil(L, HEADERS))
         return false;
+    pl_contents_check(L, HEADERS, "http.request: headers");
     if (!lua_istable(L, HEADERS))
         refuse(L, "headers must be a plain table of names and values");
     for (lua_pushnil(L); lua_next(L, HEADERS) != 0; lua_pop(L, 1)) {

@@ -3,7 +3,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/values/bind_copy.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
 
@@ -61,7 +61,7 @@ static int walk_list(lua_State *L, struct batch *batch, struct pl_bytes table, e
     lua_Integer count;
     int rc = 0;
 
-    pl_copy_if_view(L, -1);
+    pl_contents_check(L, -1, "batch");
     if (!lua_istable(L, -1))
         refuse_type(L, "batch: expected a list for", table);
     count = pl_call_list_length(L, -1, "batch");
@@ -79,8 +79,10 @@ static int walk_list(lua_State *L, struct batch *batch, struct pl_bytes table, e
 
 static int walk_writes(lua_State *L, struct batch *batch, struct pl_bytes table)
 {
+    static const char *const fields[] = { "put", "delete", NULL };
     int rc = 0, writes = lua_gettop(L);
 
+    pl_contents_inherit(L, writes, fields);
     if (!lua_istable(L, writes))
         refuse_type(L, "batch_write: expected { put = {..}, delete = {..} } for", table);
     for (lua_pushnil(L); rc == 0 && lua_next(L, writes) != 0; lua_pop(L, 1)) {
@@ -122,6 +124,7 @@ static int take(lua_State *L, struct pl_call *call)
     uint32_t total, most = writes ? BATCH_WRITE_MAX : BATCH_GET_MAX;
     int rc;
 
+    pl_contents_check(L, REQUEST, "batch");
     luaL_checktype(L, REQUEST, LUA_TTABLE);
     luaL_checkstack(L, 12, NULL);
     rc = walk_tables(L, &batch);

@@ -95,7 +95,9 @@ static int update(lua_State *L)
         return skip_write(L, call);
     rc = take(L, call, 3, 5, PL_LUA_CONDITIONAL);
     if (!lua_isnil(L, 4)) {
-        luaL_argexpected(L, lua_type(L, 4) == LUA_TSTRING || lua_istable(L, 4), 4, "string or table");
+        luaL_argexpected(
+            L, lua_type(L, 4) == LUA_TSTRING || lua_istable(L, 4) || pl_item_view_test(L, 4) != NULL, 4,
+            "string or table");
         if (rc == 0)
             rc = pl_update_take(L, 4, call);
     }

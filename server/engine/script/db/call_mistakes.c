@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/db/call_mistakes.h"
 
+#include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "model/expr/mistakes.h"
 
@@ -17,8 +18,8 @@ static int advise_on_condition(lua_State *L, const char *option, struct pl_bytes
     if (!pl_edition_is_new_place(L, "bare name"))
         return 0;
     rc = pl_condition_find_mistake(text, true, &mistake);
-    if (rc != 1)
-        return rc;
+    if (rc != PL_CONDITION_NAME_AS_VALUE)
+        return rc < 0 ? rc : 0;
     pl_reason_set(&rest, 0, ": %s", mistake.text);
     pl_edition_raise_or_advise(L, "", option, rest.text);
     return 0;
@@ -39,14 +40,17 @@ int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *opti
     rc = pl_condition_find_mistake(text, is_strict, &mistake);
     if (rc == 0)
         *known = hash;
-    if (rc == 1 && is_strict && !is_on && (rc = pl_condition_find_mistake(text, false, &mistake)) == 0) {
+    if (rc == PL_CONDITION_NAME_AS_VALUE && is_strict && !is_on &&
+        (rc = pl_condition_find_mistake(text, false, &mistake)) == 0) {
         *known = ~hash;
         return advise_on_condition(L, option, text);
     }
-    if (rc != 1)
+    if (rc <= 0)
         return rc;
     pl_reason_set(&message, 0, "%s: %s", option, mistake.text);
-    if (is_on || pl_edition_is_new_place(L, option))
+    if (rc == PL_CONDITION_CONSTANT)
+        pl_diagnostics_warn_caller(L, message.text);
+    else if (is_on || pl_edition_is_new_place(L, option))
         pl_edition_raise_or_warn(L, message.text);
     return 0;
 }

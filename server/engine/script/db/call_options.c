@@ -6,6 +6,7 @@
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/library_proxy.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "model/blind_write.h"
 #include "model/call_wait.h"
@@ -155,6 +156,7 @@ static int read_placeholders(lua_State *L, struct pl_call *call, char sign)
     bool any = false;
     int rc = 0, top = lua_gettop(L);
 
+    pl_contents_check(L, top, sign == '#' ? "names" : "values");
     if (!lua_istable(L, top))
         luaL_error(L, "%s: expected a table, got a %s", sign == '#' ? "names" : "values",
                    luaL_typename(L, top));
@@ -384,6 +386,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.return_old_on_failure = asks_for_old_item(L, op);
         break;
     case PL_LUA_PROJECT:
+        pl_contents_check(L, -1, "project");
         return lua_istable(L, -1) ? take_name_list(L, call)
                                   : take_expression(L, "project", call, &op->asked.projection_text);
     case PL_LUA_SELECT:
@@ -424,7 +427,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
     case PL_LUA_TOKEN:
         return take_expression(L, "token", call, &op->asked.token);
     case PL_LUA_EXPRESSION:
-        if (lua_istable(L, -1))
+        if (lua_istable(L, -1) || pl_item_view_test(L, -1) != NULL)
             break; /* read where the transaction's items are made, after the placeholders */
         return take_expression(L, "expression", call, &op->asked.update_text);
     case PL_LUA_PUT: /* read where the transaction's items are made */
@@ -482,15 +485,31 @@ static int check_segment(lua_State *L, int index, struct pl_call *call)
                   "parameter TotalSegments is present");
 }
 
+bool pl_options_inherit(lua_State *L, int index, uint32_t allowed)
+{
+    const char *names[PL_LUA_OPTION_COUNT + 1];
+    int count = 0;
+
+    if (!lua_getmetatable(L, index))
+        return false;
+    lua_pop(L, 1);
+    for (int i = 0; i < PL_LUA_OPTION_COUNT; i++)
+        if ((allowed >> i & 1) != 0)
+            names[count++] = words[i];
+    names[count] = NULL;
+    return pl_contents_inherit(L, index, names);
+}
+
 int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *call)
 {
     int rc = 0, top = lua_gettop(L);
-    bool has_on_failure = false;
+    bool has_on_failure = false, has_defaults;
 
     call->op->asked.params.arena = &call->op->arena;
     call->op->asked.params.literals = true;
     if (lua_isnoneornil(L, index))
         return 0;
+    has_defaults = pl_options_inherit(L, index, allowed);
     luaL_checktype(L, index, LUA_TTABLE);
     luaL_checkstack(L, 12, NULL);
     lua_pushnil(L);
@@ -504,6 +523,8 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
     lua_settop(L, top);
     if (rc != 0)
         return rc;
+    if (has_defaults) /* they serve many calls, so one without effect here is no mistake */
+        return check_segment(L, index, call);
     if (call->op->asked.condition_args != NULL && call->op->asked.condition_name.len == 0)
         pl_edition_raise_or_warn(
             L, "args is ignored without a named condition: add condition = \"@name\", or use values");

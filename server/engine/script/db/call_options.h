@@ -61,8 +61,11 @@ enum pl_lua_option {
     (PL_LUA_READING | PL_LUA_BIT(VALUES) | PL_LUA_BIT(FILTER) | PL_LUA_BIT(LIMIT) | PL_LUA_BIT(AFTER) |      \
      PL_LUA_BIT(SELECT) | PL_LUA_BIT(UNVALIDATED))
 
+/** pl_contents_inherit() for the `allowed` options. pl_options_read() does this too. */
+bool pl_options_inherit(lua_State *L, int index, uint32_t allowed);
+
 /**
- * Read the options at `index` (a table or nil) into the call. An option that is not in `allowed`, or has a
+ * Read the options at `index` (a table, a view or nil) into the call. An option that is not in `allowed`, or has a
  * wrong Lua type, raises. Any other failure is returned for pl_call_fail_reply().
  */
 int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *call);

@@ -4,6 +4,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_record.h"
 #include "engine/script/values/bind_rows.h"
@@ -33,6 +34,11 @@ enum {
     SCANNING = PL_LUA_WALKING | PL_LUA_BIT(SEGMENT) | PL_LUA_BIT(SEGMENTS)
 };
 
+static uint32_t allowed_options(lua_State *L, bool iterates)
+{
+    return (lua_isnil(L, WHERE) ? SCANNING : QUERYING) | (iterates ? PL_LUA_BIT(PAGE_SIZE) : 0);
+}
+
 static int take_start(lua_State *L, struct pl_call *call)
 {
     struct pl_value value;
@@ -48,12 +54,12 @@ static int take_start(lua_State *L, struct pl_call *call)
     return rc;
 }
 
-static int take(lua_State *L, struct pl_call *call, uint32_t allowed)
+static int take(lua_State *L, struct pl_call *call, bool iterates)
 {
     int rc = pl_call_source(L, SOURCE, call);
 
     if (rc == 0)
-        rc = pl_options_read(L, OPTIONS, allowed | (lua_isnil(L, WHERE) ? SCANNING : QUERYING), call);
+        rc = pl_options_read(L, OPTIONS, allowed_options(L, iterates), call);
     if (rc == 0 && !lua_isnil(L, WHERE))
         rc = pl_key_condition_take(L, WHERE, call);
     return rc != 0 ? rc : take_start(L, call);
@@ -64,7 +70,7 @@ static struct pl_call *run(lua_State *L, struct pl_iteration *iteration, uint32_
                            int *result)
 {
     struct pl_call *call = pl_call_begin(L, DB, lua_isnil(L, WHERE) ? PL_OP_SCAN : PL_OP_QUERY);
-    int rc = take(L, call, iteration != NULL ? PL_LUA_BIT(PAGE_SIZE) : 0);
+    int rc = take(L, call, iteration != NULL);
 
     call->op->asked.iteration = iteration;
     if (iteration != NULL)
@@ -117,7 +123,7 @@ static int give_page(lua_State *L)
 
 static void check_where(lua_State *L)
 {
-    pl_copy_if_view(L, WHERE);
+    pl_contents_check(L, WHERE, "where");
     luaL_argexpected(L, lua_istable(L, WHERE) || lua_type(L, WHERE) == LUA_TSTRING, WHERE, "table or string");
 }
 
@@ -262,13 +268,9 @@ static void copy_options(lua_State *L)
 {
     if (lua_isnil(L, OPTIONS))
         return;
+    pl_options_inherit(L, OPTIONS, allowed_options(L, true));
     luaL_checktype(L, OPTIONS, LUA_TTABLE);
-    lua_newtable(L);
-    for (lua_pushnil(L); lua_next(L, OPTIONS) != 0;) {
-        lua_pushvalue(L, -2);
-        lua_insert(L, -2);
-        lua_rawset(L, -4);
-    }
+    pl_contents_push_own(L, OPTIONS);
     lua_replace(L, OPTIONS);
 }
 
@@ -348,6 +350,7 @@ static int count(lua_State *L)
     lua_settop(L, ARGUMENTS_END);
     if (!lua_isnil(L, WHERE))
         check_where(L);
+    pl_options_inherit(L, OPTIONS, allowed_options(L, true));
     limit = (lua_Integer)option_count(L, OPTIONS, "limit");
     while (more && (limit == 0 || sum < limit)) {
         uint32_t size = page_limit(L, limit == 0 ? -1 : limit - sum);

@@ -4,6 +4,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
 #include "model/vector/code.h"
@@ -21,9 +22,12 @@ enum {
 static int take_where(lua_State *L, struct pl_call *call)
 {
     struct pl_asked *asked = &call->op->asked;
-    int top = lua_gettop(L), type = lua_istable(L, OPTIONS) ? lua_getfield(L, OPTIONS, "where") : LUA_TNIL,
-        rc = 0;
+    int top = lua_gettop(L), type = LUA_TNIL, rc = 0;
 
+    if (lua_istable(L, OPTIONS) && lua_getfield(L, OPTIONS, "where") != LUA_TNIL) {
+        pl_contents_check(L, -1, "where");
+        type = lua_type(L, -1);
+    }
     if (type != LUA_TNIL && type != LUA_TTABLE && type != LUA_TSTRING)
         luaL_error(L, "where: expected a table or a string, got a %s", lua_typename(L, type));
     if (type != LUA_TNIL)

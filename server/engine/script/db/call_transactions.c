@@ -6,6 +6,8 @@
 #include "engine/script/db/call_update.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/values/bind_contents.h"
+#include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_refusal.h"
 #include "engine/script/values/bind_value.h"
@@ -45,13 +47,26 @@ enum { ACTION_COUNT = sizeof actions / sizeof actions[0] };
 
 /* ---- the request ------------------------------------------------------------------------------------ */
 
+/* The entry has a function under this name. Its class may have methods such as `get` and `update`. */
+static bool is_method(lua_State *L, const char *name)
+{
+    bool is_inherited;
+
+    lua_pushstring(L, name);
+    is_inherited = lua_rawget(L, ENTRY) == LUA_TNIL;
+    lua_pop(L, 1);
+    return is_inherited;
+}
+
 /* Find the action of the entry. The name of its table is then on top of the stack. */
 static int find_action(lua_State *L, struct pl_call *call, lua_Integer i, const struct action **out)
 {
     const struct action *found = NULL;
 
     for (int a = 0; a < ACTION_COUNT; a++) {
-        if (lua_getfield(L, ENTRY, actions[a].word) == LUA_TNIL) {
+        int type = lua_getfield(L, ENTRY, actions[a].word);
+
+        if (type == LUA_TNIL || (type == LUA_TFUNCTION && is_method(L, actions[a].word))) {
             lua_pop(L, 1);
             continue;
         }
@@ -102,7 +117,8 @@ static int take_child(lua_State *L, struct pl_call *call, lua_Integer i)
     rc = pl_call_text(L, -1, call, "table's name", &child->asked.table_name);
     if (rc == 0)
         rc = pl_options_read(L, ENTRY, action->allowed, call);
-    if (rc == 0 && action->name == PL_OP_UPDATE && lua_getfield(L, ENTRY, "expression") == LUA_TTABLE)
+    if (rc == 0 && action->name == PL_OP_UPDATE && lua_getfield(L, ENTRY, "expression") != LUA_TNIL &&
+        !lua_isstring(L, -1))
         rc = pl_update_take(L, -1, call);
     if (rc != 0)
         return rc;
@@ -127,6 +143,21 @@ static int choose_name(struct pl_operation *op)
     return 0;
 }
 
+/* The entries are read again after a refusal. So if one is a view, the whole request is replaced by a copy. */
+static int push_entry(lua_State *L, lua_Integer i)
+{
+    int type = lua_rawgeti(L, REQUEST, i);
+
+    if (type != LUA_TUSERDATA)
+        return type;
+    lua_settop(L, BOX);
+    lua_pushcfunction(L, pl_copy);
+    lua_pushvalue(L, REQUEST);
+    lua_call(L, 1, 1);
+    lua_replace(L, REQUEST);
+    return lua_rawgeti(L, REQUEST, i);
+}
+
 static int take(lua_State *L, struct pl_call *call)
 {
     struct pl_operation *op = call->op;
@@ -141,7 +172,7 @@ static int take(lua_State *L, struct pl_call *call)
         return PL_ENOMEM;
     for (lua_Integer i = 1; i <= count && rc == 0; i++) {
         lua_settop(L, BOX);
-        if (lua_rawgeti(L, REQUEST, i) != LUA_TTABLE)
+        if (push_entry(L, i) != LUA_TTABLE)
             luaL_error(L, "transact: item %I: expected a table, got a %s", (LUAI_UACINT)i,
                        luaL_typename(L, -1));
         rc = take_child(L, call, i);
@@ -207,7 +238,7 @@ static bool counts_on_success(lua_State *L)
 
     for (lua_Integer i = 1; !asks && lua_rawgeti(L, REQUEST, i) == LUA_TTABLE; i++) {
         asks = pl_options_ask_back(L, ENTRY);
-        writes = writes || lua_getfield(L, ENTRY, "get") == LUA_TNIL;
+        writes = writes || lua_getfield(L, ENTRY, "get") != LUA_TSTRING;
         lua_settop(L, BOX);
     }
     lua_settop(L, BOX);
@@ -295,6 +326,7 @@ static int transact(lua_State *L)
     pl_diagnostics_take_arguments(L, OPTIONS);
     if (lua_isfunction(L, REQUEST))
         return transact_function(L);
+    pl_contents_check(L, REQUEST, "transact");
     luaL_checktype(L, REQUEST, LUA_TTABLE);
     call = pl_call_begin(L, 1, PL_OP_TRANSACT_WRITE);
     rc = pl_options_read(L, OPTIONS, PL_LUA_BIT(TOKEN) | PL_LUA_BIT(CAPACITY), call);

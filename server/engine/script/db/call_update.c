@@ -5,7 +5,9 @@
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_flat.h"
+#include "engine/script/values/bind_item.h"
 #include "model/blind_write.h"
 #include "model/expr/simple_update.h"
 
@@ -55,7 +57,7 @@ static void check_fields(lua_State *L, int index)
         if (i == CLAUSE_COUNT)
             luaL_error(L, "update: expected set, remove, add and delete, got %s",
                        luaL_tolstring(L, -2, NULL));
-        if (!lua_istable(L, -1))
+        if (!lua_istable(L, -1) && pl_item_view_test(L, -1) == NULL)
             luaL_error(L, "update: %s: expected a table, got a %s", clauses[i].field, luaL_typename(L, -1));
     }
 }
@@ -184,7 +186,9 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
     asked->params.generated_placeholders = asked->params.name_count == 0 && asked->params.value_count == 0;
     for (int i = 0; rc == 0 && i < CLAUSE_COUNT; i++) {
         lua_pushstring(L, clauses[i].field);
-        if (lua_rawget(L, index) == LUA_TTABLE)
+        lua_rawget(L, index);
+        pl_contents_check(L, -1, clauses[i].field);
+        if (lua_istable(L, -1))
             rc = write_clause(L, &clauses[i], &w);
         lua_pop(L, 1);
     }
@@ -259,6 +263,8 @@ static bool take_actions(lua_State *L, int index, struct simple *s)
         for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1))
             if (!take_action(L, s, (enum pl_action_kind)clause))
                 return false;
+        if (s->count == count_before && lua_getmetatable(L, -1))
+            return false; /* it may hide its contents */
         if (s->count > count_before || clause != PL_ACTION_ADD)
             continue;
         if (pl_edition_is_on(L))
@@ -300,9 +306,15 @@ static bool take_simple(lua_State *L, int index, struct pl_call *call)
 
 int pl_update_take(lua_State *L, int index, struct pl_call *call)
 {
-    if (!lua_istable(L, index))
+    static const char *const fields[] = { "set", "remove", "add", "delete", NULL };
+
+    if (lua_type(L, index) == LUA_TSTRING)
         return pl_call_text(L, index, call, "update expression", &call->op->asked.update_text);
     index = lua_absindex(L, index);
     luaL_checkstack(L, 8, NULL);
+    if (lua_getmetatable(L, index)) {
+        lua_pop(L, 1);
+        pl_contents_inherit(L, index, fields);
+    }
     return !needs_text(call) && take_simple(L, index, call) ? 0 : take_table(L, index, call);
 }

@@ -7,6 +7,9 @@
 #include "engine/script/library/bind_json.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_contents.h"
+#include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_record.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -132,26 +135,45 @@ void pl_diagnostics_warn_caller(lua_State *L, const char *message)
     }
 }
 
-/* Other values may be the further results of a call, as in db:get(name, key, assert(options, "message")). */
-static bool has_surplus_table(lua_State *L, int count)
+#define SURPLUS "too many arguments: a table is ignored, so check the place of the options"
+
+/* Leaves values on the stack. */
+static bool has_option(lua_State *L, int table, const char *name)
 {
-    for (int arg = count + 1; arg <= lua_gettop(L); arg++) {
-        lua_pushnil(L);
-        if (lua_istable(L, arg) && lua_next(L, arg) != 0)
-            return true;
-        lua_pop(L, 1);
-    }
-    return false;
+    int type;
+
+    /* A page or record would report the absent name as a mistake. */
+    lua_pushstring(L, name);
+    type = pl_record_is_guarded(L, table) ? lua_rawget(L, table) : pl_contents_try_field(L, table, name);
+    return type != LUA_TNIL && type != LUA_TFUNCTION;
+}
+
+/* The warning for a surplus argument, or NULL. It may be a further result of a call, as in db:get(name, key, assert(options, "message")). */
+static const char *describe_surplus(lua_State *L, int arg)
+{
+    bool has_condition, has_filter;
+
+    if (!lua_istable(L, arg) && pl_item_view_test(L, arg) == NULL)
+        return NULL;
+    has_condition = has_option(L, arg, "condition");
+    has_filter = has_option(L, arg, "filter");
+    if (has_condition && has_filter)
+        return SURPLUS ". Its condition and filter are ignored";
+    if (has_condition || has_filter)
+        return has_condition ? SURPLUS ". Its condition is ignored" : SURPLUS ". Its filter is ignored";
+    lua_pushnil(L);
+    return lua_istable(L, arg) && lua_next(L, arg) != 0 ? SURPLUS : NULL;
 }
 
 void pl_diagnostics_drop_surplus(lua_State *L, int count)
 {
-    bool is_slip = has_surplus_table(L, count);
+    for (int arg = lua_gettop(L); arg > count; arg--) {
+        const char *warning = describe_surplus(L, arg);
 
-    lua_settop(L, count);
-    if (is_slip)
-        pl_diagnostics_warn_caller(
-            L, "too many arguments: a table is ignored, so check the place of the options");
+        lua_settop(L, arg - 1);
+        if (warning != NULL)
+            pl_diagnostics_warn_caller(L, warning);
+    }
 }
 
 /* ---- errors ----------------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/sentence.h"
+#include "engine/script/modules/files.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "model/json/tree.h"
@@ -212,9 +213,23 @@ void pl_edition_forbid_in_project(lua_State *L, const char *what)
             ", because an entry must depend only on its item: store the value in the item");
 }
 
+static bool is_of_rock(const lua_Debug *line)
+{
+    static const char prefix[] = "@" PL_ROCKS_FOLDER "/";
+
+    return strncmp(line->source, prefix, sizeof prefix - 1) == 0;
+}
+
 bool pl_edition_is_read_by_lua(lua_State *L)
 {
     lua_Debug line;
 
-    return level_of_line(L, &line) == 1;
+    return level_of_line(L, &line) == 1 && !is_of_rock(&line);
+}
+
+bool pl_edition_is_in_rock(lua_State *L)
+{
+    lua_Debug line;
+
+    return level_of_line(L, &line) > 0 && is_of_rock(&line);
 }

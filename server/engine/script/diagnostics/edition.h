@@ -85,7 +85,10 @@ bool pl_edition_is_new_place(lua_State *L, const char *kind);
 /** The running code is about to use `what`, such as "the clock". In a `project`, this is pl_edition_raise_or_advise(). */
 void pl_edition_forbid_in_project(lua_State *L, const char *what);
 
-/** For a metamethod: true if Lua code has caused it, and not a C function such as rawget. */
+/** For a metamethod: true if the author's Lua code has caused it, and not a rock or a C function such as rawget. */
 bool pl_edition_is_read_by_lua(lua_State *L);
+
+/** True if the running line belongs to a rock. Libraries probe the tables that they get, and the author cannot change that. */
+bool pl_edition_is_in_rock(lua_State *L);
 
 #endif

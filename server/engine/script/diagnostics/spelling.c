@@ -57,7 +57,7 @@ static bool is_one_slip_apart(struct pl_bytes longer, struct pl_bytes shorter)
     return added == 0 && end - at == 2 && a[at] == b[at + 1] && a[at + 1] == b[at];
 }
 
-/* The absent name is at index 2. True if it has warned. */
+/* The absent name is at index 2. True if they are alike. */
 static bool warn_if_alike(lua_State *L, struct pl_bytes present)
 {
     char a[NAME_BYTES_MAX], b[NAME_BYTES_MAX], rest[NAME_BYTES_MAX + 64];
@@ -67,6 +67,8 @@ static bool warn_if_alike(lua_State *L, struct pl_bytes present)
     if (x.len == 0 || y.len == 0 || x.len > y.len + 1 || y.len > x.len + 1 ||
         !(x.len > y.len ? is_one_slip_apart(x, y) : is_one_slip_apart(y, x)))
         return false;
+    if (pl_edition_is_in_rock(L))
+        return true;
     snprintf(rest, sizeof rest, " is nil, but there is a field %.*s: check the spelling", (int)present.len,
              present.data);
     pl_diagnostics_warn(L, "the field ", absent.data, rest);

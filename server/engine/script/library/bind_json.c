@@ -2,6 +2,7 @@
 #include "engine/script/library/bind_json.h"
 
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
@@ -307,6 +308,8 @@ static void write_value(struct conversion *c)
         lua_replace(L, -2);
     }
     if (type == PL_TYPE_M) {
+        if (pl_contents_are_hidden(L, -1))
+            fail(c, PL_CONTENTS_HIDDEN);
         write_object(c);
     } else if (type == PL_TYPE_L) {
         write_array(c);

@@ -67,7 +67,7 @@ static uint64_t serial_of_argument(lua_State *L, int serials)
     return (uint64_t)lua_tointeger(L, -1);
 }
 
-/* Each read of a nested value makes a new view, so a view is known by the place of its bytes. `view` may be NULL. */
+/* A nested value can get a new view after a collection, so a view is known by the place of its bytes. `view` may be NULL. */
 static void push_identity(lua_State *L, const struct pl_item_view *view)
 {
     int serials = lua_gettop(L) + 1;

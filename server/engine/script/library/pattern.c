@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_item.h"
 
 #include <lauxlib.h>
 
@@ -600,6 +601,7 @@ static bool add_value(struct matcher *m, luaL_Buffer *out, const char *s, const 
         break;
     }
     case LUA_TTABLE:
+    case LUA_TUSERDATA: /* a view */
         push_capture(m, 0, s, e);
         lua_gettable(L, 3);
         break;
@@ -628,9 +630,10 @@ int pl_pattern_gsub(lua_State *L)
     struct matcher m;
     luaL_Buffer out;
 
-    luaL_argexpected(
-        L, type == LUA_TNUMBER || type == LUA_TSTRING || type == LUA_TFUNCTION || type == LUA_TTABLE, 3,
-        "string/function/table");
+    luaL_argexpected(L,
+                     type == LUA_TNUMBER || type == LUA_TSTRING || type == LUA_TFUNCTION ||
+                         type == LUA_TTABLE || pl_item_view_test(L, 3) != NULL,
+                     3, "string/function/table");
     prepare(&m, L, subject, pattern);
     luaL_buffinit(L, &out);
     while (count < count_max) {

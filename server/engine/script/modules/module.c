@@ -423,16 +423,25 @@ bool pl_module_is_definition(lua_State *L, int index)
 /* The module's table is the only value on the stack. */
 static int take_module(lua_State *L, struct run *run)
 {
-    if (!run->module->is_read && (read_definition(L, run) != 0 || keep_table(run) != 0))
+    struct pl_inherited inherited = pl_inheritance_push_definition(L, 1);
+    bool is_first_run = !run->module->is_read;
+
+    if (is_first_run && (read_definition(L, run) != 0 || keep_table(run) != 0))
         return 0;
-    lua_settop(L, 1);
-    if (!run->module->is_read && run->module->has_edition && pl_sandbox_of(L) != NULL)
+    lua_settop(L, 2);
+    lua_pushvalue(L, 1); /* the edition must find no new mistakes in what is inherited */
+    if (is_first_run && run->module->has_edition && pl_sandbox_of(L) != NULL)
         pl_lint_edition(L, run->file, run->module->table);
+    lua_settop(L, 2);
+    if (is_first_run)
+        run->module->inherited = inherited;
     run->module->is_read = true;
     if (run->module->table != NULL)
         find_functions(L, run->module);
     for (uint32_t i = 0; i < run->module->routines.count; i++)
         find_routine(L, run, &run->module->routines.all[i]);
+    if (is_first_run && pl_sandbox_of(L) != NULL)
+        pl_inheritance_warn(L, 1, run->file, true);
     return 0;
 }
 
@@ -497,10 +506,30 @@ int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_f
     return end_run(&run, out_of_memory(&run)); /* nothing else raises there */
 }
 
+bool pl_module_inherits(const struct pl_module *module)
+{
+    return module->inherited.before_write || module->inherited.conditions;
+}
+
+int pl_module_keep_own_table(struct pl_module *module, struct pl_reason *why)
+{
+    if (!pl_module_inherits(module))
+        return 0;
+    if (pl_table_copy(module->table, &module->own_table) != 0)
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    if (module->inherited.before_write)
+        module->own_table->has_before_write = false;
+    if (module->inherited.conditions)
+        module->own_table->condition_count = 0;
+    return 0;
+}
+
 void pl_module_deinit(struct pl_module *module)
 {
     if (module->table != NULL)
         pl_table_unref(module->table);
+    if (module->own_table != NULL)
+        pl_table_unref(module->own_table);
     free(module->routines.all);
     pl_arena_deinit(&module->routines.arena);
     free(module->conditions);

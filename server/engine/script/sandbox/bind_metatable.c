@@ -5,6 +5,7 @@
 #include "engine/script/modules/source.h"
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_record.h"
 #include "engine/script/values/bind_value.h"
 
@@ -13,14 +14,40 @@
 #define GC_WARNING   "__gc has no effect in a module: the function is never called"
 #define MODE_WARNING "__mode has no effect in a module: a weak table keeps its entries"
 
-/* The upvalues of setmetatable. They save the search for these strings. */
-enum field_name { GC_NAME = 1, MODE_NAME, CALL_NAME };
+/* The first upvalue of both functions is a struct last_answer. The others, of setmetatable, save the search for these strings. */
+enum { LAST_ANSWER = 1 };
+enum field_name { GC_NAME = LAST_ANSWER + 1, MODE_NAME, CALL_NAME };
+
+/*
+ * Lua's usual deep copy ends with setmetatable(copy, getmetatable(original)). The mark of a list is hidden, so the copy of an empty
+ * list would become a map. But giving nil to a table without a metatable has no other use, and so it passes the mark on.
+ */
+struct last_answer {
+    uint64_t
+        list_call; /* the call in which getmetatable has last answered, if that was about a list. Otherwise 0 */
+};
 
 enum { CALL_STEPS_MAX = 100 };
 
 static bool seems_plain(lua_State *L, int index)
 {
     return pl_record_is_guarded(L, index) || pl_table_is_list_or_map(L, index);
+}
+
+static uint64_t running_call(lua_State *L)
+{
+    return pl_sandbox_loan(pl_sandbox_of(L))->call;
+}
+
+static void pass_on_list_mark(lua_State *L)
+{
+    struct last_answer *last = lua_touserdata(L, lua_upvalueindex(LAST_ANSWER));
+    bool was_list = last->list_call == running_call(L);
+
+    last->list_call = 0;
+    lua_pushnil(L);
+    if (was_list && (lua_next(L, 1) == 0 || lua_isinteger(L, -2)))
+        pl_table_mark_list_if_empty(L, 1);
 }
 
 static int push_field(lua_State *L, int metatable, enum field_name name)
@@ -67,6 +94,10 @@ static int set_metatable(lua_State *L)
         pl_globals_reveal(L, 1);
         if (luaL_getmetafield(L, 1, "__metatable") != LUA_TNIL && !seems_plain(L, 1))
             return luaL_error(L, "cannot change a protected metatable");
+    } else if (type == LUA_TNIL) {
+        pass_on_list_mark(L);
+        lua_settop(L, 1);
+        return 1;
     }
     if (type == LUA_TTABLE)
         check_fields(L);
@@ -77,8 +108,15 @@ static int set_metatable(lua_State *L)
 
 static int get_metatable(lua_State *L)
 {
+    struct last_answer *last = lua_touserdata(L, lua_upvalueindex(LAST_ANSWER));
+    const struct pl_item_view *view = pl_item_view_test(L, 1);
+    bool is_data;
+
     luaL_checkany(L, 1);
-    if (!lua_getmetatable(L, 1) || seems_plain(L, 1) || pl_globals_are_hidden(L, 1))
+    is_data =
+        view != NULL ? view->value.type == PL_TYPE_M || view->value.type == PL_TYPE_L : seems_plain(L, 1);
+    last->list_call = is_data && pl_value_type_of(L, 1) == PL_TYPE_L ? running_call(L) : 0;
+    if (is_data || !lua_getmetatable(L, 1) || pl_globals_are_hidden(L, 1))
         lua_pushnil(L);
     else
         luaL_getmetafield(L, 1, "__metatable");
@@ -87,12 +125,14 @@ static int get_metatable(lua_State *L)
 
 void pl_bind_metatable_open(lua_State *L, int globals)
 {
+    *(struct last_answer *)lua_newuserdatauv(L, sizeof(struct last_answer), 0) = (struct last_answer){ 0 };
+    lua_pushvalue(L, -1);
     lua_pushliteral(L, "__gc");
     lua_pushliteral(L, "__mode");
     lua_pushliteral(L, "__call");
-    lua_pushcclosure(L, set_metatable, 3);
+    lua_pushcclosure(L, set_metatable, CALL_NAME);
     lua_setfield(L, globals, "setmetatable");
-    lua_pushcfunction(L, get_metatable);
+    lua_pushcclosure(L, get_metatable, LAST_ANSWER);
     lua_setfield(L, globals, "getmetatable");
 }
 

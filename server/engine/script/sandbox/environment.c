@@ -17,6 +17,7 @@
 #include "engine/script/sandbox/metafields.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/settings.h"
+#include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_number.h"
 
@@ -105,6 +106,7 @@ static int os_time(lua_State *L)
         lua_pushinteger(L, wall_seconds(L));
         return 1;
     }
+    pl_copy_if_view(L, 1);
     if (pl_local_time_is_utc(L, "os.time"))
         return pl_local_time_from_utc_fields(L);
     return lua_tocfunction(L, lua_upvalueindex(1))(L);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_item.h"
 
+#include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/library_proxy.h"
+#include "engine/script/sandbox/metafields.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
@@ -23,6 +26,9 @@ enum { SEARCH_DIVISOR = 4 }; /* stepping over bytes costs less than moving them 
 
 /* Stepping to one of a list's first elements costs less than a table of offsets. */
 enum { WALKED_ELEMENTS = 8 };
+
+/* In the registry: a table with weak values, which has the views of nested values under the addresses of their bytes. */
+static const char children_key;
 
 static const char *type_of_view(enum pl_type type)
 {
@@ -85,6 +91,36 @@ void pl_value_push(lua_State *L, struct pl_loan *loan, struct pl_value value)
         push_view(L, loan, value, 0);
         break;
     }
+}
+
+/*
+ * A value inside `parent`. Each read gives the same view, so that it can be a table's key. A view that the script has dropped is
+ * forgotten, or a walk over a large batch would keep all of them in memory.
+ */
+static void push_child(lua_State *L, const struct pl_item_view *parent, struct pl_value value)
+{
+    const struct pl_item_view *known;
+
+    if (!pl_type_has_wide_length(value.type)) {
+        pl_value_push(L, parent->loan, value);
+        return;
+    }
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &children_key);
+    lua_rawgetp(L, -1, value.whole.data);
+    known = lua_touserdata(L, -1);
+    if (known == NULL || pl_item_view_is_over(known)) {
+        lua_pop(L, 1);
+        push_view(L, parent->loan, value, 0);
+        lua_pushvalue(L, -1);
+        lua_rawsetp(L, -3, value.whole.data);
+    }
+    lua_remove(L, -2);
+}
+
+/* As in a table, 2.0 is the index 2, and "2" is none. 0: the key is no index. */
+static lua_Integer index_at(lua_State *L, int arg)
+{
+    return lua_type(L, arg) == LUA_TNUMBER ? lua_tointeger(L, arg) : 0;
 }
 
 struct pl_item_view *pl_item_view_test(lua_State *L, int index)
@@ -158,7 +194,7 @@ static int map_index(lua_State *L)
     name.data = lua_tolstring(L, 2, &name.len);
     pl_sandbox_charge(L, view->value.payload.len / SEARCH_DIVISOR);
     if (pl_map_find(view->value.payload, name, &value)) {
-        pl_value_push(L, view->loan, value);
+        push_child(L, view, value);
     } else {
         if (view->hidden != NULL)
             note_hidden_read(view->hidden, name);
@@ -181,36 +217,79 @@ static struct pl_bytes rest_of(const struct pl_item_view *view, lua_Integer offs
     return offset == 0 ? payload : pl_bytes(payload.data + offset, payload.len - (size_t)offset);
 }
 
-/* Upvalues: the view, and the offset of the next entry. */
+/* The upvalues of an iterator from `pairs`. With them, a step needs no search. */
+enum { WALKED_VIEW = 1, NEXT_OFFSET, LAST_KEY };
+
+static int next_in_any(lua_State *L);
+
+static int walk(lua_State *L, const char *type, lua_CFunction next)
+{
+    check_view(L, 1, type);
+    lua_pushvalue(L, 1);
+    lua_pushinteger(L, 0);
+    lua_pushnil(L);
+    lua_pushcclosure(L, next, LAST_KEY);
+    lua_pushvalue(L, 1);
+    return 2;
+}
+
+/* Like `next`, the iterator may also be called with another key, or another table. */
+static bool continues_walk(lua_State *L)
+{
+    return (lua_rawequal(L, 1, lua_upvalueindex(WALKED_VIEW)) &&
+            lua_rawequal(L, 2, lua_upvalueindex(LAST_KEY))) ||
+           lua_isnoneornil(L, 1);
+}
+
+/* The key on top of the stack was taken, and `rest` is left. */
+static void step_to(lua_State *L, const struct pl_item_view *view, struct pl_bytes rest)
+{
+    lua_copy(L, -1, lua_upvalueindex(LAST_KEY));
+    lua_pushinteger(L, rest.data - view->value.payload.data);
+    lua_replace(L, lua_upvalueindex(NEXT_OFFSET));
+}
+
+static int end_walk(lua_State *L)
+{
+    lua_pushnil(L);
+    return 1;
+}
+
 static int map_next(lua_State *L)
 {
-    struct pl_item_view *view = check_view(L, lua_upvalueindex(1), MAP_TYPE);
-    struct pl_bytes rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(2)));
+    const struct pl_item_view *view;
+    struct pl_bytes rest, name;
     struct pl_value value;
-    struct pl_bytes name;
 
+    if (!continues_walk(L))
+        return next_in_any(L);
+    view = check_view(L, lua_upvalueindex(WALKED_VIEW), MAP_TYPE);
+    rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(NEXT_OFFSET)));
     if (!pl_attribute_take(&rest, &name, &value))
-        return 0;
-    lua_pushinteger(L, rest.data - view->value.payload.data);
-    lua_replace(L, lua_upvalueindex(2));
+        return end_walk(L);
     lua_pushlstring(L, name.data, name.len);
-    pl_value_push(L, view->loan, value);
+    step_to(L, view, rest);
+    push_child(L, view, value);
     return 2;
 }
 
 static int map_pairs(lua_State *L)
 {
-    check_view(L, 1, MAP_TYPE);
-    lua_pushvalue(L, 1);
-    lua_pushinteger(L, 0);
-    lua_pushcclosure(L, map_next, 2);
-    return 1;
+    return walk(L, MAP_TYPE, map_next);
 }
 
+/* Libraries tell a list from a map by its length. A module's own files may rely on the count, which earlier releases gave. */
 static int map_len(lua_State *L)
 {
     struct pl_item_view *view = check_view(L, 1, MAP_TYPE);
 
+    if (view->value.payload.len == 0 || !pl_edition_is_read_by_lua(L)) {
+        lua_pushinteger(L, 0);
+        return 1;
+    }
+    if (pl_edition_is_new_place(L, "#"))
+        pl_diagnostics_warn(L, "# counts the attributes of a read-only map, but is 0 for any other map", "",
+                            ": count with pairs, or ask perilune.type whether it is a list");
     pl_sandbox_charge(L, view->value.payload.len / SEARCH_DIVISOR);
     lua_pushinteger(L, pl_value_count(view->value));
     return 1;
@@ -256,7 +335,7 @@ static const uint32_t *offsets_of(lua_State *L, int arg, struct pl_item_view *vi
 static int list_index(lua_State *L)
 {
     struct pl_item_view *view = check_self(L, LIST_TYPE);
-    lua_Integer i = lua_isinteger(L, 2) ? lua_tointeger(L, 2) : 0;
+    lua_Integer i = index_at(L, 2);
     struct pl_value value;
     struct pl_bytes rest;
 
@@ -270,7 +349,7 @@ static int list_index(lua_State *L)
         rest = rest_of(view, offsets_of(L, 1, view)[i - 1]);
         PL_ASSERT(pl_value_take(&rest, &value));
     }
-    pl_value_push(L, view->loan, value);
+    push_child(L, view, value);
     return 1;
 }
 
@@ -280,39 +359,21 @@ static int list_len(lua_State *L)
     return 1;
 }
 
-/* An iterator over the elements. Upvalues: the view, the offset of the next element, and its place. */
-static int walk(lua_State *L, const char *type, lua_CFunction next)
-{
-    check_view(L, 1, type);
-    lua_pushvalue(L, 1);
-    lua_pushinteger(L, 0);
-    lua_pushinteger(L, 1);
-    lua_pushcclosure(L, next, 3);
-    return 1;
-}
-
-/* An element was taken, and `rest` is left. Push the element's place, and move the iterator on. */
-static void step_to(lua_State *L, const struct pl_item_view *view, struct pl_bytes rest)
-{
-    lua_Integer place = lua_tointeger(L, lua_upvalueindex(3));
-
-    lua_pushinteger(L, rest.data - view->value.payload.data);
-    lua_replace(L, lua_upvalueindex(2));
-    lua_pushinteger(L, place + 1);
-    lua_replace(L, lua_upvalueindex(3));
-    lua_pushinteger(L, place);
-}
-
 static int list_next(lua_State *L)
 {
-    struct pl_item_view *view = check_view(L, lua_upvalueindex(1), LIST_TYPE);
-    struct pl_bytes rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(2)));
+    const struct pl_item_view *view;
     struct pl_value value;
+    struct pl_bytes rest;
 
+    if (!continues_walk(L))
+        return next_in_any(L);
+    view = check_view(L, lua_upvalueindex(WALKED_VIEW), LIST_TYPE);
+    rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(NEXT_OFFSET)));
     if (!pl_value_take(&rest, &value))
-        return 0;
+        return end_walk(L);
+    lua_pushinteger(L, lua_tointeger(L, lua_upvalueindex(LAST_KEY)) + 1);
     step_to(L, view, rest);
-    pl_value_push(L, view->loan, value);
+    push_child(L, view, value);
     return 2;
 }
 
@@ -344,11 +405,16 @@ static int set_len(lua_State *L)
 
 static int set_next(lua_State *L)
 {
-    struct pl_item_view *view = check_view(L, lua_upvalueindex(1), SET_TYPE);
-    struct pl_bytes rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(2))), element;
+    const struct pl_item_view *view;
+    struct pl_bytes rest, element;
 
+    if (!continues_walk(L))
+        return next_in_any(L);
+    view = check_view(L, lua_upvalueindex(WALKED_VIEW), SET_TYPE);
+    rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(NEXT_OFFSET)));
     if (!pl_element_take(&rest, &element))
-        return 0;
+        return end_walk(L);
+    lua_pushinteger(L, lua_tointeger(L, lua_upvalueindex(LAST_KEY)) + 1);
     step_to(L, view, rest);
     pl_element_push(L, view->value.type, element);
     return 2;
@@ -389,8 +455,8 @@ static int set_index(lua_State *L)
     struct pl_item_view *view = check_view(L, 1, SET_TYPE);
     struct pl_bytes rest = view->value.payload, element;
 
-    if (lua_isinteger(L, 2)) {
-        lua_Integer i = lua_tointeger(L, 2);
+    if (lua_type(L, 2) == LUA_TNUMBER) {
+        lua_Integer i = index_at(L, 2);
 
         pl_sandbox_charge(L, rest.len / SEARCH_DIVISOR);
         while (i >= 1 && pl_element_take(&rest, &element))
@@ -457,6 +523,12 @@ void pl_bind_item_open(lua_State *L)
     add_type(L, MAP_TYPE, map_methods);
     add_type(L, LIST_TYPE, list_methods);
     add_type(L, SET_TYPE, set_methods);
+    lua_newtable(L);
+    lua_newtable(L);
+    lua_pushliteral(L, "v");
+    pl_metafields_set(L, PL_METAFIELD_MODE);
+    lua_setmetatable(L, -2);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &children_key);
 }
 
 /* ---- base functions: each has the stock function as its upvalue -------------------------------------- */
@@ -499,25 +571,25 @@ static int next_entry(lua_State *L)
     struct pl_value value;
 
     view->next_offset = (uint32_t)(view->value.payload.len - rest.len);
-    if (!pl_attribute_take(&rest, &name, &value)) {
-        lua_pushnil(L);
-        return 1;
-    }
+    if (!pl_attribute_take(&rest, &name, &value))
+        return end_walk(L);
     lua_pushlstring(L, name.data, name.len);
-    pl_value_push(L, view->loan, value);
+    push_child(L, view, value);
     return 2;
 }
 
-static int base_next(lua_State *L)
+/* Lua's `next` for a table or a view. */
+static int next_in_any(lua_State *L)
 {
-    const struct pl_item_view *view = pl_item_view_test(L, 1);
+    const struct pl_item_view *view;
     lua_Integer i;
 
-    if (view == NULL) {
-        if (lua_isnoneornil(L, 2))
-            pl_globals_reveal(L, 1);
-        return pl_library_proxy_is(L, 1) ? pl_library_proxy_next(L) : call_stock(L);
+    if (lua_istable(L, 1)) {
+        lua_settop(L, 2);
+        return lua_next(L, 1) != 0 ? 2 : end_walk(L);
     }
+    view = pl_item_view_test(L, 1);
+    luaL_argexpected(L, view != NULL, 1, "table");
     if (view->value.type == PL_TYPE_M)
         return next_entry(L);
     i = luaL_optinteger(L, 2, 0);
@@ -525,6 +597,28 @@ static int base_next(lua_State *L)
         return luaL_error(L, "invalid key to 'next'");
     lua_pushinteger(L, i + 1);
     return lua_geti(L, 1, i + 1) == LUA_TNIL ? 1 : 2;
+}
+
+static int base_next(lua_State *L)
+{
+    if (lua_isnoneornil(L, 2))
+        pl_globals_reveal(L, 1);
+    return lua_istable(L, 1) && pl_library_proxy_is(L, 1) ? pl_library_proxy_next(L) : next_in_any(L);
+}
+
+/* Libraries such as luafun keep the iterator of pairs({}), and use it for every table. */
+static int base_pairs(lua_State *L)
+{
+    luaL_checkany(L, 1);
+    if (luaL_getmetafield(L, 1, "__pairs") != LUA_TNIL) {
+        lua_pushvalue(L, 1);
+        lua_call(L, 1, 3);
+        return 3;
+    }
+    lua_pushcfunction(L, next_in_any);
+    lua_pushvalue(L, 1);
+    lua_pushnil(L);
+    return 3;
 }
 
 static int base_rawget(lua_State *L)
@@ -550,10 +644,8 @@ static int base_rawlen(lua_State *L)
 void pl_bind_item_wrap_base(lua_State *L, int globals)
 {
     static const luaL_Reg functions[] = {
-        { "type", base_type },
-        { "next", base_next },
-        { "rawget", base_rawget },
-        { "rawlen", base_rawlen },
+        { "type", base_type },     { "next", base_next },     { "pairs", base_pairs },
+        { "rawget", base_rawget }, { "rawlen", base_rawlen },
     };
 
     for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++) {

@@ -23,7 +23,7 @@
 /** Once for a state. */
 void pl_bind_item_open(lua_State *L);
 
-/** Replace type, next, rawget and rawlen in the table of globals at `globals` by functions that treat views as tables. */
+/** Replace type, next, pairs, rawget and rawlen in the table of globals at `globals` by functions that treat views as tables. */
 void pl_bind_item_wrap_base(lua_State *L, int globals);
 
 /** Push a view of `item`, good until `loan->call` changes. */

@@ -41,9 +41,22 @@ static int refuse_list_access(lua_State *L)
     return lua_error(L);
 }
 
+static int push_raw_length(lua_State *L)
+{
+    lua_pushinteger(L, (lua_Integer)lua_rawlen(L, 1));
+    return 1;
+}
+
+static int length_of_record(lua_State *L)
+{
+    return pl_edition_is_in_rock(L) ? push_raw_length(L) : refuse_list_access(L);
+}
+
 /* The closures of an embedding program only get the warning. */
 static void report(lua_State *L, const char *before, const char *name, const char *after)
 {
+    if (pl_edition_is_in_rock(L))
+        return;
     if (pl_sandbox_of(L) != NULL && pl_edition_is_on(L))
         pl_edition_raise(L, before, name, after);
     pl_diagnostics_warn(L, before, name, after);
@@ -68,7 +81,7 @@ static int read_absent_field(lua_State *L)
     const char *name = lua_type(L, 2) == LUA_TSTRING ? lua_tostring(L, 2) : NULL;
 
     if (name == NULL)
-        return lua_toboolean(L, lua_upvalueindex(2)) ? refuse_list_access(L) : 0;
+        return lua_toboolean(L, lua_upvalueindex(2)) && !pl_edition_is_in_rock(L) ? refuse_list_access(L) : 0;
     if (strcmp(name, "old") == 0 || strcmp(name, "new") == 0) {
         check_image(L, name);
     } else if (strcmp(name, "id") == 0) {
@@ -94,7 +107,7 @@ static void push_new_metatable(lua_State *L, const struct pl_script_batch *batch
     lua_setfield(L, -2, "__index");
     if (batch->http == NULL)
         return;
-    lua_pushcfunction(L, refuse_list_access);
+    lua_pushcfunction(L, length_of_record);
     lua_setfield(L, -2, "__len");
 }
 
@@ -168,9 +181,9 @@ void pl_record_guard_list(lua_State *L)
 
 static int length_of_page(lua_State *L)
 {
-    pl_edition_raise_or_advise(L, PAGE_IS_NO_LIST, "", "");
-    lua_pushinteger(L, (lua_Integer)lua_rawlen(L, 1));
-    return 1;
+    if (!pl_edition_is_in_rock(L))
+        pl_edition_raise_or_advise(L, PAGE_IS_NO_LIST, "", "");
+    return push_raw_length(L);
 }
 
 static int read_page_as_list(lua_State *L)

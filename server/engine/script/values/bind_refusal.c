@@ -4,6 +4,8 @@
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/sandbox/stack_home.h"
+#include "engine/script/values/bind_contents.h"
+#include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_value.h"
 #include "model/refusal.h"
 
@@ -137,9 +139,10 @@ enum { FIELDS = 1, CODE, MESSAGE, DATA }; /* the stack */
 
 static void push_fields(lua_State *L)
 {
-    static const char *const names[] = { [CODE] = "code", [MESSAGE] = "message", [DATA] = "data" };
+    static const char *const names[] = { [CODE] = "code", [MESSAGE] = "message", [DATA] = "data", NULL };
 
     lua_settop(L, FIELDS);
+    pl_contents_inherit(L, FIELDS, names + CODE);
     lua_settop(L, DATA);
     for (lua_pushnil(L); lua_next(L, FIELDS) != 0;) {
         const char *name = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "a value without a name";
@@ -209,6 +212,7 @@ int pl_refusal_raise(lua_State *L)
         lua_settop(L, 1);
         return lua_error(L);
     }
+    pl_copy_if_view(L, 1);
     if (!lua_istable(L, 1))
         return raise_refusal(L, 1, pl_str(""));
     push_fields(L);

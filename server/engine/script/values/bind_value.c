@@ -2,6 +2,7 @@
 #include "engine/script/values/bind_value.h"
 
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_flat.h"
 #include "engine/script/values/bind_item.h"
@@ -11,8 +12,6 @@
 #include <lauxlib.h>
 #include <stdio.h>
 
-#define BINARY_TYPE "perilune.binary"
-
 enum {
     ELEMENT_STEP_BYTES = 64, /* the charge for looking at one element of a set */
     NAME_SHOWN_MAX = 64,
@@ -21,7 +20,7 @@ enum {
 };
 
 /* Metatables that mark a table as a list, map or set. They are in the registry under these addresses. */
-static const char list_mark, map_mark, set_mark;
+static const char list_mark, map_mark, set_mark, list_if_empty_mark;
 
 /* null: the null pointer, as in cjson and nginx, so that it passes between them and the database */
 
@@ -33,100 +32,6 @@ void pl_null_push(lua_State *L)
 static bool is_null(lua_State *L, int index)
 {
     return lua_islightuserdata(L, index) && lua_touserdata(L, index) == NULL;
-}
-
-/* binary: a userdata that holds a string, so that it differs from a string */
-
-static void wrap_binary(lua_State *L)
-{
-    lua_newuserdatauv(L, 0, 1);
-    lua_insert(L, -2);
-    lua_setiuservalue(L, -2, 1);
-    luaL_setmetatable(L, BINARY_TYPE);
-}
-
-void pl_binary_push(lua_State *L, struct pl_bytes bytes)
-{
-    lua_pushlstring(L, bytes.len == 0 ? "" : bytes.data, bytes.len);
-    wrap_binary(L);
-}
-
-bool pl_binary_is(lua_State *L, int index, struct pl_bytes *out)
-{
-    if (lua_type(L, index) != LUA_TUSERDATA || luaL_testudata(L, index, BINARY_TYPE) == NULL)
-        return false;
-    lua_getiuservalue(L, index, 1);
-    out->data = lua_tolstring(L, -1, &out->len);
-    lua_pop(L, 1); /* the userdata keeps it alive */
-    return out->data != NULL;
-}
-
-struct pl_bytes pl_bytes_check(lua_State *L, int arg)
-{
-    struct pl_bytes bytes;
-
-    if (!pl_binary_is(L, arg, &bytes))
-        bytes.data = luaL_checklstring(L, arg, &bytes.len);
-    return bytes;
-}
-
-static int new_binary(lua_State *L)
-{
-    struct pl_bytes bytes;
-
-    if (pl_binary_is(L, 1, &bytes)) {
-        lua_settop(L, 1);
-        return 1;
-    }
-    luaL_checktype(L, 1, LUA_TSTRING);
-    lua_settop(L, 1);
-    wrap_binary(L);
-    return 1;
-}
-
-static struct pl_bytes check_binary(lua_State *L, int arg)
-{
-    struct pl_bytes bytes;
-
-    if (!pl_binary_is(L, arg, &bytes))
-        luaL_typeerror(L, arg, BINARY_TYPE);
-    return bytes;
-}
-
-static int binary_tostring(lua_State *L)
-{
-    check_binary(L, 1);
-    lua_getiuservalue(L, 1, 1);
-    return 1;
-}
-
-static int binary_len(lua_State *L)
-{
-    lua_pushinteger(L, (lua_Integer)check_binary(L, 1).len);
-    return 1;
-}
-
-static int binary_eq(lua_State *L)
-{
-    struct pl_bytes a, b;
-    bool both = pl_binary_is(L, 1, &a) && pl_binary_is(L, 2, &b);
-
-    if (both)
-        pl_sandbox_charge(L, a.len);
-    lua_pushboolean(L, both && pl_bytes_equal(a, b));
-    return 1;
-}
-
-static int binary_lt(lua_State *L)
-{
-    lua_pushboolean(L, pl_bytes_compare(check_binary(L, 1), check_binary(L, 2)) < 0);
-    return 1;
-}
-
-static int binary_le(lua_State *L)
-{
-    lua_pushboolean(L, pl_bytes_compare(check_binary(L, 1), check_binary(L, 2)) <= 0);
-    return 1;
 }
 
 /* lists, maps and sets that scripts make: tables with a mark */
@@ -153,12 +58,18 @@ static void set_mark_of(lua_State *L, int index, const char *mark)
 
 bool pl_table_is_list_or_map(lua_State *L, int index)
 {
-    return has_mark(L, index, &list_mark) || has_mark(L, index, &map_mark);
+    return has_mark(L, index, &list_mark) || has_mark(L, index, &map_mark) ||
+           has_mark(L, index, &list_if_empty_mark);
 }
 
 void pl_table_mark_list(lua_State *L, int index)
 {
     set_mark_of(L, index, &list_mark);
+}
+
+void pl_table_mark_list_if_empty(lua_State *L, int index)
+{
+    set_mark_of(L, index, &list_if_empty_mark);
 }
 
 void pl_table_mark_set(lua_State *L, int index)
@@ -291,6 +202,7 @@ static int new_set(lua_State *L)
     lua_settop(L, 1);
     pl_value_unview(L, 1);
     luaL_checktype(L, 1, LUA_TTABLE);
+    pl_contents_check(L, 1, "set");
     count = (lua_Integer)lua_rawlen(L, 1);
     pl_sandbox_charge(L, (size_t)count * ELEMENT_STEP_BYTES);
     lua_newtable(L);
@@ -599,6 +511,8 @@ static int build_map(struct build *build, int index, const struct place *place)
 {
     int rc;
 
+    if (pl_contents_are_hidden(build->L, index))
+        return fail(build, place, PL_EINVALID, PL_CONTENTS_HIDDEN);
     pl_builder_begin_map(build->b);
     rc = check(build, place);
     if (rc == 0)
@@ -697,7 +611,7 @@ static enum pl_type type_of_table(lua_State *L, int index)
         return PL_TYPE_M;
     lua_pushnil(L);
     if (lua_next(L, index) == 0)
-        return PL_TYPE_M;
+        return has_mark(L, index, &list_if_empty_mark) ? PL_TYPE_L : PL_TYPE_M;
     if (lua_type(L, -2) == LUA_TNUMBER)
         type = PL_TYPE_L;
     lua_pop(L, 2);
@@ -797,6 +711,10 @@ void pl_item_build(lua_State *L, int index, struct pl_builder *b)
     }
     if (pl_flat_build_item(L, index, b))
         return;
+    if (pl_contents_are_hidden(L, index)) {
+        fail(&build, &top, PL_EINVALID, PL_CONTENTS_HIDDEN);
+        return;
+    }
     pl_builder_begin_item(b);
     if (build_entries(&build, index, &top) == 0)
         pl_builder_end(b);
@@ -837,15 +755,6 @@ static int type_name(lua_State *L)
     return 1;
 }
 
-static const luaL_Reg binary_methods[] = {
-    { "__tostring", binary_tostring },
-    { "__len", binary_len },
-    { "__eq", binary_eq },
-    { "__lt", binary_lt },
-    { "__le", binary_le },
-    { NULL, NULL },
-};
-
 static const luaL_Reg set_methods[] = {
     { "has", set_has },
     { "add", set_add },
@@ -854,8 +763,8 @@ static const luaL_Reg set_methods[] = {
 };
 
 static const luaL_Reg functions[] = {
-    { "binary", new_binary }, { "list", new_list },  { "map", new_map }, { "set", new_set },
-    { "copy", pl_copy },      { "type", type_name }, { NULL, NULL },
+    { "list", new_list }, { "map", new_map },    { "set", new_set },
+    { "copy", pl_copy },  { "type", type_name }, { NULL, NULL },
 };
 
 static void add_mark(lua_State *L, const char *mark, const luaL_Reg *methods)
@@ -873,13 +782,10 @@ static void add_mark(lua_State *L, const char *mark, const luaL_Reg *methods)
 
 void pl_bind_value_open(lua_State *L)
 {
-    luaL_newmetatable(L, BINARY_TYPE);
-    luaL_setfuncs(L, binary_methods, 0);
-    lua_pushboolean(L, 0);
-    lua_setfield(L, -2, "__metatable");
-    lua_pop(L, 1);
+    pl_bind_binary_open(L);
     add_mark(L, &list_mark, NULL);
     add_mark(L, &map_mark, NULL);
+    add_mark(L, &list_if_empty_mark, NULL);
     add_mark(L, &set_mark, set_methods);
     luaL_setfuncs(L, functions, 0);
     pl_null_push(L);

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SCRIPT_VALUES_BIND_VALUE_H
 #define PL_ENGINE_SCRIPT_VALUES_BIND_VALUE_H
 
+#include "engine/script/values/bind_binary.h"
 #include "model/item.h"
 
 #include <lua.h>
@@ -27,9 +28,6 @@ void pl_bind_value_open(lua_State *L);
 
 /** perilune.null is this light userdata. */
 void pl_null_push(lua_State *L);
-void pl_binary_push(lua_State *L, struct pl_bytes bytes);
-/** True for a perilune.binary. `out` then has its bytes, good as long as the value lives. */
-bool pl_binary_is(lua_State *L, int index, struct pl_bytes *out);
 
 /** Push `item` as plain tables without views, as perilune.copy() makes them. */
 void pl_item_push_copy(lua_State *L, struct pl_item item);
@@ -38,12 +36,12 @@ void pl_value_push_copy(lua_State *L, struct pl_value value);
 /** Replace the view at the positive index `arg`, if there is one, by such a copy. May raise. */
 void pl_value_unview(lua_State *L, int arg);
 
-/** The bytes of an argument that is a string or a perilune.binary. Raises for other types. */
-struct pl_bytes pl_bytes_check(lua_State *L, int arg);
-
 /** Make the table at `index` a perilune.list or a perilune.set. */
 void pl_table_mark_list(lua_State *L, int index);
 void pl_table_mark_set(lua_State *L, int index);
+
+/** Make it a list whenever it is empty. Otherwise its keys decide, as for a plain table. */
+void pl_table_mark_list_if_empty(lua_State *L, int index);
 
 /** The type as which the value at `index` would be stored, or 0 if there is none. */
 enum pl_type pl_value_type_of(lua_State *L, int index);
