@@ -37,6 +37,7 @@ build = {
       ["perilune.client.clauses"] = "lua/perilune/client/clauses.lua",
       ["perilune.client.connection"] = "lua/perilune/client/connection.lua",
       ["perilune.client.connector"] = "lua/perilune/client/connector.lua",
+      ["perilune.client.contents"] = "lua/perilune/client/contents.lua",
       ["perilune.client.cosocket"] = "lua/perilune/client/cosocket.lua",
       ["perilune.client.database"] = "lua/perilune/client/database.lua",
       ["perilune.client.decode"] = "lua/perilune/client/decode.lua",

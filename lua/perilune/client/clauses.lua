@@ -1,5 +1,6 @@
 --- The clauses that several verbs share. Each function takes checked options, and returns text that is empty or begins
 -- with a space.
+local contents = require "perilune.client.contents"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
@@ -34,6 +35,7 @@ end
 ---@return table<string, string>
 local function with_signs(given, option, sign, to_json)
   local signed = {}
+  contents.check(given, option)
   if given and next(given) == nil then
     failure.invalid("%s must not be empty", sign == "#" and "ExpressionAttributeNames" or "ExpressionAttributeValues")
   end

@@ -8,6 +8,7 @@
 local Load = require "perilune.client.load"
 local Session = require "perilune.client.session"
 local Tail = require "perilune.client.tail"
+local contents = require "perilune.client.contents"
 local failure = require "perilune.client.failure"
 local live_read = require "perilune.client.live_read"
 local next = require "perilune.portable.next"
@@ -56,6 +57,19 @@ local ARGUMENT_COUNTS = {
   search = 3,
 }
 
+---@param surplus table
+local function warn_of_surplus(surplus)
+  local function has(name)
+    local ok, value = pcall(contents.field, surplus, name)
+    return ok and value ~= nil
+  end
+  local lost = has "condition" and (has "filter" and "condition and filter are" or "condition is")
+    or has "filter" and "filter is"
+  if not lost and next(surplus) == nil then return end
+  failure.warn("too many arguments: a table is ignored, so check the place of the options"
+    .. (lost and ". Its " .. lost .. " ignored" or ""))
+end
+
 ---A table after the last argument is likely meant as the options. It may also be a further result of a call.
 ---@param name string of the method
 local function check_surplus(name, ...)
@@ -67,9 +81,7 @@ local function check_surplus(name, ...)
   end
   for i = count + 1, select("#", ...) do
     local value = select(i, ...)
-    if type(value) == "table" and next(value) ~= nil then
-      failure.warn "too many arguments: a table is ignored, so check the place of the options"
-    end
+    if type(value) == "table" then warn_of_surplus(value) end
   end
 end
 

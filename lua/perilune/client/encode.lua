@@ -1,5 +1,6 @@
 --- Lua values as JSON of the line protocol, on one line. A value that cannot be stored is refused with the engine's
 -- message, which begins with the value's path.
+local contents = require "perilune.client.contents"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
 local numeral = require "perilune.numeral"
@@ -172,6 +173,7 @@ writers.SS, writers.NS, writers.BS = write_set, write_set, write_set
 ---Names are sorted, so that equal values give equal text.
 local function write_members(writer, map, depth)
   local names = {}
+  if contents.are_hidden(map) then refuse(writer, contents.HIDDEN) end
   for name in next, map do
     if type(name) ~= "string" then refuse(writer, "an attribute's name is a string, and the table has another key") end
     if not unicode.is_valid(name) then refuse(writer, "an attribute's name is not UTF-8") end

@@ -1,5 +1,6 @@
 --- The `where` of a query or search as an expression.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
@@ -73,6 +74,7 @@ end
 ---@param kind? string what error messages call the expression
 ---@return string
 function key_condition.expression(where, options, placeholders, kind)
+  contents.check(where, "where")
   if type(where) == "table" and type(where.where) == "string" and next(where, (next(where))) == nil then
     where = where.where
   end

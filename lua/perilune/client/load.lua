@@ -1,5 +1,6 @@
 --- db:load. Items are sent as pipelined puts, a batch at a time, so the server writes them with shared syncs.
 local administration = require "perilune.client.methods.administration"
+local contents = require "perilune.client.contents"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
@@ -28,6 +29,7 @@ local function iterator_of(items)
   local metatable = debug.getmetatable(items)
   if type(items) == "function" or (metatable and metatable.__call) then return items end
   if type(items) ~= "table" then failure.misuse("load: expected a list or iterator, got %s", type(items)) end
+  contents.check(items, "load")
   local count, place = 0, 0
   for _ in next, items do
     count = count + 1

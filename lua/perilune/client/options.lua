@@ -1,4 +1,5 @@
 --- Checks a table of options. A wrong one is a mistake in the program, and is reported with the engine's message.
+local contents = require "perilune.client.contents"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
 
@@ -46,6 +47,7 @@ local function anything() end
 
 local function projection(value, name)
   if type(value) ~= "table" then return text(value, name) end
+  contents.check(value, name)
   for i = 1, #value do
     if type(value[i]) ~= "string" then
       failure.misuse("project: expected attributes' names, got a %s", type(value[i]))
@@ -98,14 +100,15 @@ function options.accepting(names)
     local checked = {}
     if given == nil then return checked end
     any_table(given, "options")
-    for name, value in next, given do
+    local fields, has_defaults = contents.inherit(given, names)
+    for name, value in next, fields do
       if not rules[name] then failure.misuse("there is no option '%s' here; there are: %s", tostring(name), names) end
       if name ~= "on_failure" or value ~= "RETURN" then -- a client always returns the error
         rules[name](value, name)
         checked[name] = value
       end
     end
-    if checked.args ~= nil and not (checked.condition or ""):find "^@." then
+    if checked.args ~= nil and not has_defaults and not (checked.condition or ""):find "^@." then
       failure.warn 'args is ignored without a named condition: add condition = "@name", or use values'
     end
     return checked
@@ -125,6 +128,7 @@ end
 ---@param what string
 ---@return integer
 function options.length(list, what)
+  contents.check(list, what)
   local length = #list
   for key, value in next, list do
     local is_element = type(key) == "number" and key % 1 == 0 and key >= 1 and key <= length

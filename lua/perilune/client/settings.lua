@@ -65,7 +65,7 @@ function settings.read(given)
   local addresses, named = {}, {}
   for key, value in next, options.table(given, "connect") do named[key] = value end
   for i, text in ipairs(given) do addresses[i], named[i] = parse_address(text), nil end
-  local checked = check(named)
+  local checked = check(debug.getmetatable(given) and setmetatable(named, { __index = given }) or named)
   if not addresses[1] then failure.misuse "connect: expected at least one address" end
   if (checked.user == nil) ~= (checked.secret == nil) then failure.misuse "connect: user and secret go together" end
   if checked.user and not checked.user:find "^[!-~\128-\255]+$" then failure.misuse "user: expected one word" end

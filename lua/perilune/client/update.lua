@@ -1,5 +1,6 @@
 --- The update of db:update and of a transaction: an expression, or a table that is turned into one.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
@@ -19,6 +20,7 @@ local INLINE_BYTES_MAX = 4000 -- of names and separators. An expression has at m
 local function names_of(field, clause)
   if not SIGNS[field] then failure.misuse("update: expected set, remove, add and delete, got %s", tostring(field)) end
   if type(clause) ~= "table" then failure.misuse("update: %s: expected a table, got a %s", field, type(clause)) end
+  contents.check(clause, field)
   local names, is_list = {}, field == "remove"
   for key, value in next, clause do
     if is_list and (type(key) ~= "number" or type(value) ~= "string") then
@@ -55,6 +57,7 @@ end
 ---@return string? expression nil if nothing is to be changed
 function update.expression(changes, options, placeholders)
   local names, parts, count = {}, {}, 0
+  changes = contents.inherit(changes, "set remove add delete")
   for field, clause in next, changes do names[field] = names_of(field, clause) end
   local is_inline = should_avoid_placeholders(names, options)
   local function placeholder(sign, json)

@@ -439,6 +439,49 @@ case("overlooks no slip in the arguments of a method", function(db)
   same(0, db:count("Things", nil, assert({}, "the further results of a call are no slip")))
 end)
 
+local function inherit(parent, own) return setmetatable(own or {}, { __index = parent }) end
+
+case("reads the options that a table inherits, but not the methods of its class", function(db)
+  local only_new = { condition = "attribute_not_exists(P)", get = print, returns = print, limit = 1 }
+  local function strict(_, name) return only_new[name] or error("no field " .. name) end
+  fill(db, 4)
+  same(FALSE, (select(3, db:put("Things", key(1), inherit(only_new)))))
+  same(FALSE, (select(3, db:delete("Things", key(1), inherit(strict)))))
+  same("TransactionCanceledException",
+    (select(3, db:transact { inherit(only_new, { put = "Things", item = key(1) }) })))
+  local function faulty(_, name) if name == "condition" then error("cannot compute", 0) end end
+  same({ false, "cannot compute" }, { pcall(db.delete, db, "Things", key(1), inherit(faulty)) })
+  local odd = inherit { filter = "Status = 1", page_size = 1 }
+  same({ 2, 2, 2 }, { db:count("Things", nil, odd), #collect("N", db:scan("Things", odd)),
+    db:scan_page("Things", odd).count })
+  same(1, #collect("N", db:query("Things", { P = "p" }, inherit(strict))))
+  assert(db:update("Things", key(1), inherit({ add = { Visits = 1 }, remove = print }, { set = { A = 1 } })))
+  same({ A = 1, Visits = 1 }, db:get("Things", key(1), inherit { project = { "A", "Visits" } }))
+  assert(db:batch_write { Things = inherit({ delete = { key(1) } }, { put = { key(5) } }) })
+  same(4, db:count "Things")
+end)
+
+case("does not take a read-only table for an empty one", function(db)
+  local function read_only(t)
+    return setmetatable({}, { __index = t, __pairs = function() return next, t end, __newindex = error })
+  end
+  local hidden, one = "the table has its contents behind __pairs", read_only { A = 1 }
+  fails(INVALID, "Plan: " .. hidden, db:put("Things", { P = "p", N = 1, Plan = one }))
+  for _, call in ipairs {
+    function() db:update("Things", key(1), { set = one }) end,
+    function() db:update("Things", key(1), "SET B = :A", { values = one }) end,
+    function() db:get("Things", key(1), { project = read_only { "A" } }) end,
+    function() db:query_page("Things", read_only { P = "p" }) end,
+    function() db:batch_get(read_only { Things = { key(1) } }) end,
+    function() db:batch_write { Things = { put = { key(1) }, delete = read_only { key(2) } } } end,
+    function() db:transact(read_only { { put = "Things", item = key(1) } }) end,
+    function() db:load("Things", read_only { key(1) }) end,
+  } do
+    raises(hidden, call)
+  end
+  same(0, db:count "Things")
+end)
+
 case("adds up capacity", function(db)
   local used = {}
   same({}, db:put("Things", { P = "p", N = 1, Color = "red" }, { capacity = used, returns = "ALL_OLD" }))

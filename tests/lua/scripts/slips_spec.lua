@@ -201,11 +201,17 @@ local PROGRAM_WARNINGS = {
   { "too many arguments", "assert(not db:run_job('none', extra))" },
   { "too many arguments", "assert(not db:create_table({ table = 'Things', partition_key = 'P:S' }, extra))" },
   { "too many arguments", "assert(open(where, extra)):close()" },
+  { "too many arguments: a table is ignored, so check the place of the options. Its filter is ignored",
+    "assert(db:scan('Things', nil, { filter = 'A = 1' }))" },
+  { "a table without fields of its own",
+    "assert(db:put('Things', { P = 'p', A = setmetatable({}, { __index = key }) }))" },
   { "args is ignored", "assert(db:put('Things', key, { args = 1 }))" },
   { "args is ignored", "assert(db:transact { { put = 'Things', item = key, args = 1, condition = 'P <> Q' } })" },
   { "update: nothing is added", "assert(db:update('Things', key, { add = { A = extra.B } }))" },
   { "update: a sum in quotes", "assert(db:update('Things', key, { set = { A = 'A + 1' } }))" },
   { "EVAL:1: the chunk has no result", "assert(db:eval('db:get(\"Things\", args)', key))" },
+  { "inherited fields are ignored, so assign these in their own table: ttl",
+    "db:alter_table('Things', setmetatable({ stream = 'keys_only' }, { __index = { ttl = 'T' } }))" },
   { "alter_table has no changes", "db:alter_table('Things', { ttl = nil })" },
 }
 

@@ -1,5 +1,6 @@
 --- The methods for tables, dead letters, jobs and the server as a whole.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
@@ -30,11 +31,13 @@ end
 
 function administration.create_table(definition)
   local json = encode.item(options.table(definition, "definition"))
+  contents.warn_of_inherited(definition)
   return { line = "CREATE " .. json, writes = true, results = just_true }
 end
 
 function administration.alter_table(table_name, changes)
   local json = encode.item(options.table(changes, "changes"))
+  contents.warn_of_inherited(changes)
   if json == "{}" then
     failure.warn "alter_table has no changes: to remove a field, set it to perilune.null instead of nil"
   end

@@ -1,5 +1,6 @@
 --- db:batch_get and db:batch_write.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
@@ -37,7 +38,7 @@ local function encode_writes(writes, table_name, tally)
     failure.misuse("batch_write: expected { put = {..}, delete = {..} } for %s, got a %s", table_name, type(writes))
   end
   local members = {}
-  for action, list in next, writes do
+  for action, list in next, (contents.inherit(writes, "put delete")) do
     if action ~= "put" and action ~= "delete" then
       failure.misuse("batch_write: expected put and delete, got %s", tostring(action))
     end
@@ -52,6 +53,7 @@ end
 ---@return table<string, string> members
 local function encode_batch(batch, encode_table, operation, count_max)
   local members, tally = {}, { count = 0 }
+  contents.check(batch, "batch")
   for table_name, entries in next, options.table(batch, "batch") do
     if type(table_name) ~= "string" then failure.misuse "batch: expected tables' names as keys" end
     members[table_name] = encode_table(entries, table_name, tally)

@@ -1,5 +1,6 @@
 --- db:query_page, db:scan_page and db:search.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
@@ -43,6 +44,7 @@ function pages.search(source, vector, given)
   if type(vector) ~= "table" then failure.misuse("vector: expected a list of numbers, got %s", type(vector)) end
   given = search_options(given)
   local placeholders, where = clauses.placeholders(given), given.where
+  contents.check(where, "where")
   if type(where) == "table" and next(where) == nil then where = nil end
   local condition = where and key_condition.expression(where, given, placeholders, "SearchConditionExpression")
   local json = encode.value(vector, "vector")

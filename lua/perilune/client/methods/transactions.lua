@@ -1,5 +1,6 @@
 --- db:transact, db:call and db:eval.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
@@ -32,7 +33,7 @@ local function verb_of(action, place)
   end
   local found
   for verb in next, ACTIONS do
-    if action[verb] ~= nil then
+    if contents.field(action, verb) ~= nil then
       if found then failure.invalid "TransactItems can only contain one of Check, Put, Update or Delete" end
       found = verb
     end
