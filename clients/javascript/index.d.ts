@@ -15,7 +15,10 @@ export interface Options {
   /** The time after which a silent endpoint is left for the next one: 10,000 by default. */
   attemptTimeoutMs?: number;
   /** Replaces the global `fetch`. It must obey `init.signal`. */
-  fetch?: (url: string, init: FetchInit) => Promise<{ status: number; text(): Promise<string> }>;
+  fetch?: (
+    url: string,
+    init: FetchInit,
+  ) => Promise<{ status: number; text(): Promise<string> }>;
 }
 
 export interface FetchInit {
@@ -49,7 +52,8 @@ export interface SubscribeOptions {
 }
 
 /** Yields the current result, and then each different one. A slow consumer gets only the newest. Leaving the loop closes it. */
-export interface Subscription<Result> extends AsyncIterableIterator<Result | Refusal> {
+export interface Subscription<Result>
+  extends AsyncIterableIterator<Result | Refusal> {
   /** Reads again, and resolves to a result that includes all earlier writes. The loop gets it too, if it is different. */
   refresh(): Promise<Result | Refusal>;
   /** Ends the loop without an error. */
@@ -58,11 +62,20 @@ export interface Subscription<Result> extends AsyncIterableIterator<Result | Ref
 
 export interface Client<Paths = Untyped> {
   /** Calls a procedure, which takes effect at most once. */
-  call<Name extends NameOf<Paths>>(name: Name, ...rest: Rest<Paths, Name, CallOptions>): Promise<ResultOf<Paths, Name>>;
+  call<Name extends NameOf<Paths>>(
+    name: Name,
+    ...rest: Rest<Paths, Name, CallOptions>
+  ): Promise<ResultOf<Paths, Name>>;
   /** Calls a procedure that only reads. That needs no token, so the server writes nothing. */
-  read<Name extends NameOf<Paths>>(name: Name, ...rest: Rest<Paths, Name, ReadOptions>): Promise<ResultOf<Paths, Name>>;
+  read<Name extends NameOf<Paths>>(
+    name: Name,
+    ...rest: Rest<Paths, Name, ReadOptions>
+  ): Promise<ResultOf<Paths, Name>>;
   /** Follows a procedure that only reads. Subscriptions with equal names and arguments share one request. */
-  subscribe<Name extends NameOf<Paths>>(name: Name, ...rest: Rest<Paths, Name, SubscribeOptions>): Subscription<ResultOf<Paths, Name>>;
+  subscribe<Name extends NameOf<Paths>>(
+    name: Name,
+    ...rest: Rest<Paths, Name, SubscribeOptions>
+  ): Subscription<ResultOf<Paths, Name>>;
 }
 
 /** Sends nothing yet. `Paths` is the type `paths` that openapi-typescript makes from the output of `perilune openapi`. */
@@ -100,24 +113,41 @@ export class ExactNumber {
 }
 
 type Json<Value> = { content: { "application/json": Value } };
-type Route<Args, Result> = { post: { requestBody: Json<Args>; responses: { 200: Json<Result> } } };
+type Route<Args, Result> = {
+  post: { requestBody: Json<Args>; responses: { 200: Json<Result> } };
+};
 type Untyped = Record<`/call/${string}`, Route<any, any>>;
 type RouteOf<Paths, Name extends string> = Paths[`/call/${Name}` & keyof Paths];
 type Rest<Paths, Name extends string, More> =
-  {} extends ArgsOf<Paths, Name> ? [args?: ArgsOf<Paths, Name>, options?: More] : [args: ArgsOf<Paths, Name>, options?: More];
+  {} extends ArgsOf<Paths, Name>
+    ? [args?: ArgsOf<Paths, Name>, options?: More]
+    : [args: ArgsOf<Paths, Name>, options?: More];
 
 /** The document describes JSON, in which sets and binary values are objects. */
-type Decoded<Value, Wide = never> =
-  unknown extends Value ? Value :
-  Value extends number ? (number extends Value ? number | Wide : Value) :
-  Value extends { $binary: string } ? Uint8Array :
-  Value extends { $set: (infer Element)[] } ? Set<Decoded<Element, Wide>> :
-  { [Field in keyof Value]: Decoded<Value[Field], Wide> };
+type Decoded<Value, Wide = never> = unknown extends Value
+  ? Value
+  : Value extends number
+    ? number extends Value
+      ? number | Wide
+      : Value
+    : Value extends { $binary: string }
+      ? Uint8Array
+      : Value extends { $set: (infer Element)[] }
+        ? Set<Decoded<Element, Wide>>
+        : { [Field in keyof Value]: Decoded<Value[Field], Wide> };
 
-export type NameOf<Paths, Path = keyof Paths> = Path extends `/call/${infer Name}` ? Name : never;
+export type NameOf<
+  Paths,
+  Path = keyof Paths,
+> = Path extends `/call/${infer Name}` ? Name : never;
 export type ArgsOf<Paths, Name extends string> =
-  RouteOf<Paths, Name> extends Route<infer Args, unknown> ? Decoded<Args, bigint | ExactNumber> : never;
+  RouteOf<Paths, Name> extends Route<infer Args, unknown>
+    ? Decoded<Args, bigint | ExactNumber>
+    : never;
 /** Its numbers are typed as `number`, although one with more than 15 digits can arrive as an ExactNumber. */
-export type ResultOf<Paths, Name extends string> = RouteOf<Paths, Name> extends Route<unknown, infer Result> ? Decoded<Result> : never;
+export type ResultOf<Paths, Name extends string> =
+  RouteOf<Paths, Name> extends Route<unknown, infer Result>
+    ? Decoded<Result>
+    : never;
 
 export {};

@@ -17,7 +17,10 @@ export function connect(options) {
 
   /** @param {string} name @param {string} body */
   function findPoller(name, body) {
-    const key = `${name} ${body}`, poller = pollers.get(key) ?? new Poller(transport, { name, body }, () => pollers.delete(key));
+    const key = `${name} ${body}`,
+      poller =
+        pollers.get(key) ??
+        new Poller(transport, { name, body }, () => pollers.delete(key));
     pollers.set(key, poller);
     return poller;
   }
@@ -25,15 +28,27 @@ export function connect(options) {
   return {
     /** @param {string} name @param {object} args @param {import("../index.js").CallOptions} options */
     async call(name, args = {}, { token, waitMs, signal, timeoutMs } = {}) {
-      const body = encodeMap(args), mayBeRepeat = Boolean(token);
+      const body = encodeMap(args),
+        mayBeRepeat = Boolean(token);
       token ??= await newToken();
-      if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token)) throw new TypeError("a token has 1 to 36 visible ASCII characters");
-      return decode(await transport.send({ name, body, token, mayBeRepeat, waitMs, signal }, timeoutMs));
+      if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token))
+        throw new TypeError("a token has 1 to 36 visible ASCII characters");
+      return decode(
+        await transport.send(
+          { name, body, token, mayBeRepeat, waitMs, signal },
+          timeoutMs,
+        ),
+      );
     },
 
     /** @param {string} name @param {object} args @param {import("../index.js").ReadOptions} options */
     async read(name, args = {}, { signal, timeoutMs } = {}) {
-      const result = resultOrRefusal(await transport.send({ name, body: encodeMap(args), signal }, timeoutMs));
+      const result = resultOrRefusal(
+        await transport.send(
+          { name, body: encodeMap(args), signal },
+          timeoutMs,
+        ),
+      );
       if (result instanceof Refusal) throw result;
       return result;
     },

@@ -2,10 +2,23 @@
 // The errors, and what each of them says about a retry.
 import { decode } from "./values.js";
 
-const REFUSED = ["WriteRejectedException", "ConditionalCheckFailedException", "TransactionCanceledException"];
-const BUSY = ["NotLeaderException", "ProvisionedThroughputExceededException", "RequestLimitExceeded", "ThrottlingException",
-  "TransactionConflictException"];
-const UNCERTAIN = ["InternalServerError", "ServiceUnavailable", "TransactionInProgressException"];
+const REFUSED = [
+  "WriteRejectedException",
+  "ConditionalCheckFailedException",
+  "TransactionCanceledException",
+];
+const BUSY = [
+  "NotLeaderException",
+  "ProvisionedThroughputExceededException",
+  "RequestLimitExceeded",
+  "ThrottlingException",
+  "TransactionConflictException",
+];
+const UNCERTAIN = [
+  "InternalServerError",
+  "ServiceUnavailable",
+  "TransactionInProgressException",
+];
 
 export class PeriluneError extends Error {
   name = "PeriluneError";
@@ -22,7 +35,10 @@ export class Refusal extends PeriluneError {
   name = "Refusal";
 
   /** @param {{ code?: string, message: string, data?: unknown, duplicate?: unknown }} json @param {number} [status] */
-  constructor({ code = "WriteRejectedException", message, data, duplicate }, status) {
+  constructor(
+    { code = "WriteRejectedException", message, data, duplicate },
+    status,
+  ) {
     super(code, message, { status });
     this.data = decode(data);
     this.duplicate = decode(duplicate);
@@ -34,7 +50,11 @@ export class UnknownOutcome extends PeriluneError {
 
   /** @param {string} token @param {PeriluneError} cause */
   constructor(token, cause) {
-    super("UnknownOutcomeException", `the call may have taken effect: ${cause.message}`, { cause });
+    super(
+      "UnknownOutcomeException",
+      `the call may have taken effect: ${cause.message}`,
+      { cause },
+    );
     this.token = token;
   }
 }
@@ -47,35 +67,68 @@ export class UnknownOutcome extends PeriluneError {
  */
 
 /** Whether the failure is about the call itself. An outage or a refused key says nothing about an earlier use of its token. @param {Failure} failure */
-export const isConclusive = ({ error, mayRetry }) => !mayRetry && error.code !== "ProtocolException" && ![undefined, 401, 403, 507].includes(error.status);
+export const isConclusive = ({ error, mayRetry }) =>
+  !mayRetry &&
+  error.code !== "ProtocolException" &&
+  ![undefined, 401, 403, 507].includes(error.status);
 
 /** @param {unknown} [cause] */
-export const cancellation = (cause) => new PeriluneError("CancelledException", "the request was cancelled", { cause });
+export const cancellation = (cause) =>
+  new PeriluneError("CancelledException", "the request was cancelled", {
+    cause,
+  });
 
 /** @param {URL} url @param {number} status @param {any} json @returns {Failure} */
 export function responseFailure(url, status, json) {
   const name = json?.code ?? json?.__type;
-  if (typeof name !== "string" || !/(Exception|Error|Exceeded|Unavailable)$/.test(name) || status === 502 || status === 504) {
-    const error = new PeriluneError("ProtocolException", `${url.origin} sent status ${status} without an answer of Perilune`, { status });
-    return { error, mayRetry: status >= 500 || status === 408 || status === 429, mayHaveRun: status < 400 || status >= 500 };
+  if (
+    typeof name !== "string" ||
+    !/(Exception|Error|Exceeded|Unavailable)$/.test(name) ||
+    status === 502 ||
+    status === 504
+  ) {
+    const error = new PeriluneError(
+      "ProtocolException",
+      `${url.origin} sent status ${status} without an answer of Perilune`,
+      { status },
+    );
+    return {
+      error,
+      mayRetry: status >= 500 || status === 408 || status === 429,
+      mayHaveRun: status < 400 || status >= 500,
+    };
   }
-  const code = name.replace(/.*#/, ""), mayHaveRun = UNCERTAIN.includes(code);
-  if (REFUSED.includes(code)) return { error: new Refusal({ ...json, ...json.refusal }, status) };
-  return { error: new PeriluneError(code, json.message ?? code, { status }), mayRetry: mayHaveRun || BUSY.includes(code), mayHaveRun };
+  const code = name.replace(/.*#/, ""),
+    mayHaveRun = UNCERTAIN.includes(code);
+  if (REFUSED.includes(code))
+    return { error: new Refusal({ ...json, ...json.refusal }, status) };
+  return {
+    error: new PeriluneError(code, json.message ?? code, { status }),
+    mayRetry: mayHaveRun || BUSY.includes(code),
+    mayHaveRun,
+  };
 }
 
 /** Only Node.js says at which step a request failed. Elsewhere, any request may have been sent. @param {any} cause @returns {boolean} */
 function isUnsent(cause) {
-  return cause?.errors?.every(isUnsent) ??
-    (["connect", "getaddrinfo"].includes(cause?.syscall) || /CERT|UNABLE_TO_VERIFY|CONNECT_TIMEOUT/.test(cause?.code));
+  return (
+    cause?.errors?.every(isUnsent) ??
+    (["connect", "getaddrinfo"].includes(cause?.syscall) ||
+      /CERT|UNABLE_TO_VERIFY|CONNECT_TIMEOUT/.test(cause?.code))
+  );
 }
 
 /** @param {URL} url @param {any} thrown by fetch @returns {Failure} */
 export function connectionFailure(url, thrown) {
   const cause = thrown?.cause ?? thrown;
-  const error = new PeriluneError("ConnectionException", `${url.origin}: ${cause?.message || cause?.code}`, { cause });
+  const error = new PeriluneError(
+    "ConnectionException",
+    `${url.origin}: ${cause?.message || cause?.code}`,
+    { cause },
+  );
   return { error, mayRetry: true, mayHaveRun: !isUnsent(cause) };
 }
 
 /** @param {any} answer of /read */
-export const resultOrRefusal = (answer) => (answer.refusal ? new Refusal(answer.refusal) : decode(answer.result));
+export const resultOrRefusal = (answer) =>
+  answer.refusal ? new Refusal(answer.refusal) : decode(answer.result);

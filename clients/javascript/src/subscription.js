@@ -4,7 +4,8 @@
 import { cancellation, PeriluneError, resultOrRefusal } from "./errors.js";
 import { backoffMs, sleep } from "./transport.js";
 
-const WAIT_MS = 25_000, PAUSE_MS = 100;
+const WAIT_MS = 25_000,
+  PAUSE_MS = 100;
 
 export class Poller {
   /** @type {Set<Subscription>} */
@@ -28,12 +29,15 @@ export class Poller {
   /** @param {Subscription} subscription */
   add(subscription) {
     if (this.subscriptions.add(subscription).size > 1) return;
-    this.#poll().catch((error) => this.subscriptions.forEach((each) => each.fail(error)));
+    this.#poll().catch((error) =>
+      this.subscriptions.forEach((each) => each.fail(error)),
+    );
   }
 
   /** @param {Subscription} subscription */
   remove(subscription) {
-    if (!this.subscriptions.delete(subscription) || this.subscriptions.size > 0) return;
+    if (!this.subscriptions.delete(subscription) || this.subscriptions.size > 0)
+      return;
     this.#interrupt.abort();
     this.onEnd();
   }
@@ -45,11 +49,28 @@ export class Poller {
   }
 
   async #poll() {
-    for (let failures = 0, turn = this.transport.current; this.subscriptions.size > 0;) {
-      const { signal } = this.#interrupt = new AbortController(), refreshes = this.refreshesAsked, seen = this.answer?.version;
-      this.#isWaiting = seen !== undefined && failures === 0 && refreshes === this.refreshesDone;
+    for (
+      let failures = 0, turn = this.transport.current;
+      this.subscriptions.size > 0;
+
+    ) {
+      const { signal } = (this.#interrupt = new AbortController()),
+        refreshes = this.refreshesAsked,
+        seen = this.answer?.version;
+      this.#isWaiting =
+        seen !== undefined &&
+        failures === 0 &&
+        refreshes === this.refreshesDone;
       if (this.#isWaiting) await sleep(PAUSE_MS, signal);
-      const outcome = await this.transport.attempt({ ...this.request, seen, signal, waitMs: this.#isWaiting ? WAIT_MS : 0 }, turn);
+      const outcome = await this.transport.attempt(
+        {
+          ...this.request,
+          seen,
+          signal,
+          waitMs: this.#isWaiting ? WAIT_MS : 0,
+        },
+        turn,
+      );
       if (signal.aborted) continue;
       if ("json" in outcome) {
         if (outcome.json.version !== seen) this.answer = outcome.json;
@@ -58,7 +79,8 @@ export class Poller {
         failures = 0;
       } else {
         if (!outcome.mayRetry) throw outcome.error;
-        if (++failures > this.transport.endpoints.length) this.#beginOutage(outcome.error);
+        if (++failures > this.transport.endpoints.length)
+          this.#beginOutage(outcome.error);
         turn++;
       }
       for (const subscription of this.subscriptions) subscription.wake();
@@ -71,7 +93,9 @@ export class Poller {
     if (this.outage) return;
     this.outage = error;
     if ([...this.subscriptions].some(({ options }) => !options.onOutage))
-      console.warn(`perilune: the subscription to ${this.request.name} is interrupted, and keeps trying: ${error.message}`);
+      console.warn(
+        `perilune: the subscription to ${this.request.name} is interrupted, and keeps trying: ${error.message}`,
+      );
   }
 }
 
@@ -100,9 +124,14 @@ export class Subscription {
   }
 
   async next() {
-    const poller = this.#start(), refresh = this.#lastRefresh;
+    const poller = this.#start(),
+      refresh = this.#lastRefresh;
     for (; poller && !this.#isClosed; await this.#woken()) {
-      if (poller.refreshesDone < refresh || poller.answer?.version === this.#yieldedVersion) continue;
+      if (
+        poller.refreshesDone < refresh ||
+        poller.answer?.version === this.#yieldedVersion
+      )
+        continue;
       this.#yieldedVersion = poller.answer?.version;
       return { done: false, value: resultOrRefusal(poller.answer) };
     }
@@ -113,16 +142,22 @@ export class Subscription {
   async refresh() {
     const poller = this.#start();
     if (!poller) throw cancellation();
-    const refresh = this.#lastRefresh = poller.refresh();
+    const refresh = (this.#lastRefresh = poller.refresh());
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;
       this.wake();
     }, poller.transport.timeoutMs);
-    while (poller.refreshesDone < refresh && !this.#isClosed && !isLate) await this.#woken();
+    while (poller.refreshesDone < refresh && !this.#isClosed && !isLate)
+      await this.#woken();
     clearTimeout(timer);
     if (poller.refreshesDone >= refresh) return resultOrRefusal(poller.answer);
-    if (isLate) throw new PeriluneError("TimeoutException", "the refresh got no answer in time", { cause: poller.outage });
+    if (isLate)
+      throw new PeriluneError(
+        "TimeoutException",
+        "the refresh got no answer in time",
+        { cause: poller.outage },
+      );
     throw this.#error ?? cancellation();
   }
 

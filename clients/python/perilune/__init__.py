@@ -5,4 +5,12 @@ from ._client import AsyncClient
 from ._errors import PeriluneError, Refusal, UnknownOutcome
 from ._subscription import AsyncSubscription
 
-__all__ = ["AsyncClient", "AsyncSubscription", "Client", "PeriluneError", "Refusal", "Subscription", "UnknownOutcome"]
+__all__ = [
+    "AsyncClient",
+    "AsyncSubscription",
+    "Client",
+    "PeriluneError",
+    "Refusal",
+    "Subscription",
+    "UnknownOutcome",
+]

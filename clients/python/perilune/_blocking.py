@@ -29,22 +29,34 @@ class _LoopThread(threading.Thread):
         self._submitting = threading.RLock()
 
     def run(self) -> None:
-        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:  # its exit cancels the remaining requests
+        with asyncio.Runner(
+            loop_factory=lambda: self._loop
+        ) as runner:  # its exit cancels the remaining requests
             runner.run(self._closing.wait())
             runner.run(self.client.close())
 
-    def wait_for(self, work: Coroutine[Any, Any, Any], call: Request | None = None) -> Any:
+    def wait_for(
+        self, work: Coroutine[Any, Any, Any], call: Request | None = None
+    ) -> Any:
         with self._submitting:
             if self._is_closed or self._pid != os.getpid():
                 work.close()
-                raise UnknownOutcome(call.token, cancellation()) if call and call.may_be_repeat else cancellation()
+                raise (
+                    UnknownOutcome(call.token, cancellation())
+                    if call and call.may_be_repeat
+                    else cancellation()
+                )
             future = asyncio.run_coroutine_threadsafe(work, self._loop)
         try:
             return future.result()
         except CancelledError:
-            raise (UnknownOutcome(call.token, cancellation()) if call else cancellation()) from None
+            raise (
+                UnknownOutcome(call.token, cancellation()) if call else cancellation()
+            ) from None
         except KeyboardInterrupt as error:
-            raise error from (UnknownOutcome(call.token, cancellation()) if call else None)
+            raise error from (
+                UnknownOutcome(call.token, cancellation()) if call else None
+            )
         finally:
             future.cancel()
 
@@ -65,21 +77,45 @@ class _LoopThread(threading.Thread):
 class Client:
     """The blocking form of AsyncClient, with the same parameters. Threads can share it, and it survives a fork."""
 
-    def __init__(self, endpoints: str | Sequence[str], *, key: tuple[str, str] | None = None, ca: Authority = None,
-                 timeout: float = 30, attempt_timeout: float = 10) -> None:
-        self._connect = partial(AsyncClient, endpoints, key=key, ca=ca, timeout=timeout,
-                                attempt_timeout=attempt_timeout)
-        self._threads: dict[int, _LoopThread] = {}  # by process, because a fork copies no thread
+    def __init__(
+        self,
+        endpoints: str | Sequence[str],
+        *,
+        key: tuple[str, str] | None = None,
+        ca: Authority = None,
+        timeout: float = 30,
+        attempt_timeout: float = 10,
+    ) -> None:
+        self._connect = partial(
+            AsyncClient,
+            endpoints,
+            key=key,
+            ca=ca,
+            timeout=timeout,
+            attempt_timeout=attempt_timeout,
+        )
+        self._threads: dict[int, _LoopThread] = (
+            {}
+        )  # by process, because a fork copies no thread
         self._starting = threading.Lock()
         self._thread()
 
-    def call(self, name: str, args: Args = None, *, token: str | None = None, wait: float = 0,
-             timeout: float | None = None) -> Any:
+    def call(
+        self,
+        name: str,
+        args: Args = None,
+        *,
+        token: str | None = None,
+        wait: float = 0,
+        timeout: float | None = None,
+    ) -> Any:
         """Calls a procedure, which takes effect at most once. `wait` is for its db:wait, and adds to the timeout."""
         thread, request = self._thread(), prepare_call(name, args, token, wait)
         return thread.wait_for(thread.client._send_call(request, timeout), request)
 
-    def read(self, name: str, args: Args = None, *, timeout: float | None = None) -> Any:
+    def read(
+        self, name: str, args: Args = None, *, timeout: float | None = None
+    ) -> Any:
         """Calls a procedure that only reads. That needs no token, so the server writes nothing."""
         thread = self._thread()
         return thread.wait_for(thread.client.read(name, args, timeout=timeout))

@@ -16,8 +16,13 @@ from ._values import Args, decode, encode_args
 def prepare_call(name: str, args: Args, token: str | None, wait: float) -> Request:
     if token is not None and not re.fullmatch("[!-~]{1,36}", token):
         raise ValueError("a token has 1 to 36 visible ASCII characters")
-    return Request(name, encode_args(args), token or secrets.token_hex(16), wait_s=math.ceil(wait),
-                   may_be_repeat=token is not None)
+    return Request(
+        name,
+        encode_args(args),
+        token or secrets.token_hex(16),
+        wait_s=math.ceil(wait),
+        may_be_repeat=token is not None,
+    )
 
 
 class AsyncClient:
@@ -30,13 +35,27 @@ class AsyncClient:
     attempt_timeout: the time after which a silent endpoint is left for the next one
     """
 
-    def __init__(self, endpoints: str | Sequence[str], *, key: tuple[str, str] | None = None, ca: Authority = None,
-                 timeout: float = 30, attempt_timeout: float = 10) -> None:
+    def __init__(
+        self,
+        endpoints: str | Sequence[str],
+        *,
+        key: tuple[str, str] | None = None,
+        ca: Authority = None,
+        timeout: float = 30,
+        attempt_timeout: float = 10
+    ) -> None:
         self._transport = Transport(endpoints, key, ca, timeout, attempt_timeout)
         self._pollers: dict[Request, Poller] = {}
 
-    async def call(self, name: str, args: Args = None, *, token: str | None = None, wait: float = 0,
-                   timeout: float | None = None) -> Any:
+    async def call(
+        self,
+        name: str,
+        args: Args = None,
+        *,
+        token: str | None = None,
+        wait: float = 0,
+        timeout: float | None = None
+    ) -> Any:
         """Calls a procedure, which takes effect at most once. `wait` is for its db:wait, and adds to the timeout.
 
         An earlier call may have used your `token`, so with one an outage or a refused key is an UnknownOutcome too.
@@ -50,9 +69,13 @@ class AsyncClient:
         except asyncio.CancelledError as error:
             raise error from UnknownOutcome(request.token, cancellation())
 
-    async def read(self, name: str, args: Args = None, *, timeout: float | None = None) -> Any:
+    async def read(
+        self, name: str, args: Args = None, *, timeout: float | None = None
+    ) -> Any:
         """Calls a procedure that only reads. That needs no token, so the server writes nothing."""
-        result = result_or_refusal(await self._transport.send(Request(name, encode_args(args)), timeout))
+        result = result_or_refusal(
+            await self._transport.send(Request(name, encode_args(args)), timeout)
+        )
         if isinstance(result, Refusal):
             raise result
         return result
@@ -76,5 +99,7 @@ class AsyncClient:
 
     def _find_poller(self, request: Request) -> Poller:
         if request not in self._pollers:
-            self._pollers[request] = Poller(self._transport, request, lambda: self._pollers.pop(request))
+            self._pollers[request] = Poller(
+                self._transport, request, lambda: self._pollers.pop(request)
+            )
         return self._pollers[request]

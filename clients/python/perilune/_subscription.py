@@ -17,10 +17,14 @@ _log = logging.getLogger("perilune")
 
 
 class Poller:
-    def __init__(self, transport: Transport, request: Request, on_end: Callable[[], object]) -> None:
+    def __init__(
+        self, transport: Transport, request: Request, on_end: Callable[[], object]
+    ) -> None:
         self.transport, self._request, self._on_end = transport, request, on_end
         self.subscriptions: set[AsyncSubscription] = set()
-        self.answer: dict[str, Any] = {"version": ""}  # the newest that had a result or a refusal
+        self.answer: dict[str, Any] = {
+            "version": ""
+        }  # the newest that had a result or a refusal
         self.outage: PeriluneError | None = None
         self._refreshes_asked = self.refreshes_done = 0
         self._start()
@@ -58,12 +62,18 @@ class Poller:
         failures, turn = 0, self.transport.current
         while self.subscriptions:
             refreshes, seen = self._refreshes_asked, self.answer["version"]
-            self._is_waiting = seen != "" and failures == 0 and refreshes == self.refreshes_done
+            self._is_waiting = (
+                seen != "" and failures == 0 and refreshes == self.refreshes_done
+            )
             if self._is_waiting:
                 await asyncio.sleep(_PAUSE_S)
-            request = replace(self._request, seen=seen, wait_s=_WAIT_S if self._is_waiting else 0)
+            request = replace(
+                self._request, seen=seen, wait_s=_WAIT_S if self._is_waiting else 0
+            )
             outcome = await self.transport.attempt(request, turn)
-            if asyncio.current_task() is not self._task:  # a timeout at the same moment can swallow a cancellation
+            if (
+                asyncio.current_task() is not self._task
+            ):  # a timeout at the same moment can swallow a cancellation
                 return
             if isinstance(outcome, Failure):
                 failures, turn = failures + 1, turn + 1
@@ -80,7 +90,11 @@ class Poller:
             raise failure.error
         if failures > len(self.transport.endpoints) and not self.outage:
             self.outage = failure.error
-            _log.warning("the subscription to %s is interrupted, and keeps trying: %s", self._request.name, self.outage)
+            _log.warning(
+                "the subscription to %s is interrupted, and keeps trying: %s",
+                self._request.name,
+                self.outage,
+            )
         await asyncio.sleep(backoff_s(failures))
 
 
@@ -92,7 +106,9 @@ class AsyncSubscription:
 
     def __init__(self, find_poller: Callable[[], Poller]) -> None:
         self._find_poller = find_poller
-        self._poller: Poller | None = None  # found at the first use, so that an unused subscription sends nothing
+        self._poller: Poller | None = (
+            None  # found at the first use, so that an unused subscription sends nothing
+        )
         self._changed = asyncio.Event()
         self._yielded_version = ""
         self._error: Exception | None = None
@@ -127,7 +143,9 @@ class AsyncSubscription:
                     self._check_open()
                     await self._changed.wait()
         except TimeoutError:
-            raise PeriluneError("TimeoutException", "the refresh got no answer in time") from poller.outage
+            raise PeriluneError(
+                "TimeoutException", "the refresh got no answer in time"
+            ) from poller.outage
         return result_or_refusal(poller.answer)
 
     def close(self) -> None:

@@ -15,9 +15,13 @@ def encode_args(args: Args) -> str:
 
 def _encode_map(value: Mapping[str, Any]) -> str:
     """Names are sorted, so that equal arguments have equal texts."""
-    if not isinstance(value, Mapping) or not all(isinstance(name, str) for name in value):
+    if not isinstance(value, Mapping) or not all(
+        isinstance(name, str) for name in value
+    ):
         raise TypeError("expected a mapping whose keys are strings")
-    return "{%s}" % ",".join(f"{_encode(name)}:{_encode(value[name])}" for name in sorted(value))
+    return "{%s}" % ",".join(
+        f"{_encode(name)}:{_encode(value[name])}" for name in sorted(value)
+    )
 
 
 def _marker_of(value: Mapping[str, Any]) -> str | None:
@@ -57,4 +61,7 @@ def decode(value: Any) -> Any:
         return set(decode(value[marker]))
     if marker == "$binary":
         return b64decode(value[marker])
-    return {name: decode(field) for name, field in (value[marker] if marker == "$map" else value).items()}
+    return {
+        name: decode(field)
+        for name, field in (value[marker] if marker == "$map" else value).items()
+    }

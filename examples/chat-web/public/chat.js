@@ -6,7 +6,8 @@ const TIMEOUT_MS = 40_000;
 const room = new URLSearchParams(location.search).get("room") || "lobby";
 
 /** @param {string} selector */
-const find = (selector) => /** @type {HTMLInputElement} */ (document.querySelector(selector));
+const find = (selector) =>
+  /** @type {HTMLInputElement} */ (document.querySelector(selector));
 
 /** By the JSON of their messages. @type {Map<string, Element>} */
 let bubbles = new Map();
@@ -14,14 +15,19 @@ let bubbles = new Map();
 /** @param {Message} message */
 function newBubble({ Name, Text }) {
   const bubble = document.createElement("p");
-  bubble.append(Object.assign(document.createElement("b"), { textContent: Name }), Text);
+  bubble.append(
+    Object.assign(document.createElement("b"), { textContent: Name }),
+    Text,
+  );
   bubble.classList.toggle("own", Name === find("#name").value);
   return bubble;
 }
 
 /** Unchanged bubbles stay in place, so that a screen reader announces only the new ones. @param {Message[]} messages the newest first */
 function show(messages) {
-  const list = find("#messages"), old = bubbles, isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 20;
+  const list = find("#messages"),
+    old = bubbles,
+    isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 20;
   /** @type {Element | null} */
   let newer = null;
   bubbles = new Map();
@@ -35,11 +41,18 @@ function show(messages) {
 }
 
 function follow() {
-  const events = new EventSource(`/messages?${new URLSearchParams({ room })}`), notice = find("#offline");
+  const events = new EventSource(`/messages?${new URLSearchParams({ room })}`),
+    notice = find("#offline");
   events.addEventListener("messages", ({ data }) => show(JSON.parse(data)));
-  events.addEventListener("notice", ({ data }) => (notice.textContent = JSON.parse(data)));
+  events.addEventListener(
+    "notice",
+    ({ data }) => (notice.textContent = JSON.parse(data)),
+  );
   events.addEventListener("open", () => (notice.textContent = ""));
-  events.addEventListener("error", () => (notice.textContent = "The connection is lost. Trying again."));
+  events.addEventListener(
+    "error",
+    () => (notice.textContent = "The connection is lost. Trying again."),
+  );
 }
 
 // A draft keeps its token until it is edited, so sending it again cannot store it twice.
@@ -54,13 +67,19 @@ async function send(event) {
     const response = await fetch("/messages", {
       method: "POST",
       headers: { "Content-Type": "application/json" },
-      body: JSON.stringify({ room, name: find("#name").value, text: text.value, token }),
+      body: JSON.stringify({
+        room,
+        name: find("#name").value,
+        text: text.value,
+        token,
+      }),
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     if (!response.ok) throw new Error(await response.text());
     text.value = find("#unsent").textContent = "";
   } catch (error) {
-    find("#unsent").textContent = `Sending failed: ${/** @type {Error} */ (error).message}.`;
+    find("#unsent").textContent =
+      `Sending failed: ${/** @type {Error} */ (error).message}.`;
   }
   text.readOnly = false;
 }

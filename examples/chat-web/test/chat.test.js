@@ -12,8 +12,19 @@ const LIMITS = { timeout: 60_000 };
 
 /** @param {import("node:test").TestContext} t */
 async function startDatabase(t) {
-  const flags = ["-port", "0", "-inMemory", "-sharedDb", "--scripts", "tables", "--log-level", "warn"];
-  const child = spawn("perilune", ["local", ...flags], { stdio: ["ignore", "pipe", "inherit"] });
+  const flags = [
+    "-port",
+    "0",
+    "-inMemory",
+    "-sharedDb",
+    "--scripts",
+    "tables",
+    "--log-level",
+    "warn",
+  ];
+  const child = spawn("perilune", ["local", ...flags], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   t.after(() => child.kill());
   await once(child, "spawn");
   for await (const line of createInterface(child.stdout)) {
@@ -25,21 +36,29 @@ async function startDatabase(t) {
 
 /** @param {import("node:test").TestContext} t */
 async function startChat(t) {
-  const db = await startDatabase(t), server = createChatServer(db).listen(0, "127.0.0.1");
+  const db = await startDatabase(t),
+    server = createChatServer(db).listen(0, "127.0.0.1");
   t.after(() => {
     server.close();
     server.closeAllConnections();
   });
   await once(server, "listening");
-  const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
+  const { port } = /** @type {import("node:net").AddressInfo} */ (
+    server.address()
+  );
   /** @param {object} message */
-  const post = (message) => fetch(`http://127.0.0.1:${port}/messages`,
-    { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(message) });
+  const post = (message) =>
+    fetch(`http://127.0.0.1:${port}/messages`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify(message),
+    });
   return { db, post };
 }
 
 test("a subscriber gets a new message", LIMITS, async (t) => {
-  const { db, post } = await startChat(t), conversation = db.subscribe("conversation", { room: "lobby" });
+  const { db, post } = await startChat(t),
+    conversation = db.subscribe("conversation", { room: "lobby" });
   t.after(() => conversation.close());
   assert.deepEqual((await conversation.next()).value, []);
   assert.equal((await post(HELLO)).status, 200);
