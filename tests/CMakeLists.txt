@@ -36,7 +36,7 @@ add_subdirectory(protocol)
 add_subdirectory(fault)
 add_subdirectory(fuzz)
 
-foreach(checker bash clang-format clang-tidy eslint flake8 lua-language-server luacheck mypy shellcheck tsc)
+foreach(checker bash black clang-format clang-tidy eslint flake8 lua-language-server luacheck mypy prettier shellcheck tsc)
   pl_test(lint/${checker} tests/lint ${checker})
 endforeach()
 pl_test(lint/clang-tidy-changed tests/lint --changed clang-tidy)

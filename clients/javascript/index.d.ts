@@ -6,13 +6,22 @@ export interface Key {
 }
 
 export interface Options {
-  /** The HTTP ports of one region's nodes, such as `https://db1.example.com:8000`. */
+  /**
+   * The HTTP ports of one region's nodes, such as
+   * `https://db1.example.com:8000`.
+   */
   endpoints: string | readonly string[];
   /** The access key that signs each request. */
   key?: Key;
-  /** The time for a call or read with all its retries: 30,000 by default, and at most 300,000. */
+  /**
+   * The time for a call or read with all its retries: 30,000 by default, and at
+   * most 300,000.
+   */
   timeoutMs?: number;
-  /** The time after which a silent endpoint is left for the next one: 10,000 by default. */
+  /**
+   * The time after which a silent endpoint is left for the next one: 10,000 by
+   * default.
+   */
   attemptTimeoutMs?: number;
   /** Replaces the global `fetch`. It must obey `init.signal`. */
   fetch?: (
@@ -40,21 +49,33 @@ export interface CallOptions extends ReadOptions {
    * that you give, so an outage or a refused key is then an UnknownOutcome too.
    */
   token?: string;
-  /** How long the procedure's `db:wait` may wait. It is added to the timeout, and the sum is at most 300,000. */
+  /**
+   * How long the procedure's `db:wait` may wait. It is added to the timeout,
+   * and the sum is at most 300,000.
+   */
   waitMs?: number;
 }
 
 export interface SubscribeOptions {
   /** Closes the subscription. */
   signal?: AbortSignal;
-  /** Gets the error when no endpoint answers, and `undefined` when one does again. By default, the console gets a warning. */
+  /**
+   * Gets the error when no endpoint answers, and `undefined` when one does
+   * again. By default, the console gets a warning.
+   */
   onOutage?: (error: PeriluneError | undefined) => void;
 }
 
-/** Yields the current result, and then each different one. A slow consumer gets only the newest. Leaving the loop closes it. */
+/**
+ * Yields the current result, and then each different one. A slow consumer gets
+ * only the newest. Leaving the loop closes it.
+ */
 export interface Subscription<Result>
   extends AsyncIterableIterator<Result | Refusal> {
-  /** Reads again, and resolves to a result that includes all earlier writes. The loop gets it too, if it is different. */
+  /**
+   * Reads again, and resolves to a result that includes all earlier writes. The
+   * loop gets it too, if it is different.
+   */
   refresh(): Promise<Result | Refusal>;
   /** Ends the loop without an error. */
   close(): void;
@@ -66,30 +87,45 @@ export interface Client<Paths = Untyped> {
     name: Name,
     ...rest: Rest<Paths, Name, CallOptions>
   ): Promise<ResultOf<Paths, Name>>;
-  /** Calls a procedure that only reads. That needs no token, so the server writes nothing. */
+  /**
+   * Calls a procedure that only reads. That needs no token, so the server
+   * writes nothing.
+   */
   read<Name extends NameOf<Paths>>(
     name: Name,
     ...rest: Rest<Paths, Name, ReadOptions>
   ): Promise<ResultOf<Paths, Name>>;
-  /** Follows a procedure that only reads. Subscriptions with equal names and arguments share one request. */
+  /**
+   * Follows a procedure that only reads. Subscriptions with equal names and
+   * arguments share one request.
+   */
   subscribe<Name extends NameOf<Paths>>(
     name: Name,
     ...rest: Rest<Paths, Name, SubscribeOptions>
   ): Subscription<ResultOf<Paths, Name>>;
 }
 
-/** Sends nothing yet. `Paths` is the type `paths` that openapi-typescript makes from the output of `perilune openapi`. */
+/**
+ * Sends nothing yet. `Paths` is the type `paths` that openapi-typescript makes
+ * from the output of `perilune openapi`.
+ */
 export function connect<Paths = Untyped>(options: Options): Client<Paths>;
 
 /** Unless it is an UnknownOutcome, the call has not committed. */
 export class PeriluneError extends Error {
-  /** The server's code, or `ConnectionException`, `TimeoutException`, `CancelledException` or `ProtocolException`. */
+  /**
+   * The server's code, or `ConnectionException`, `TimeoutException`,
+   * `CancelledException` or `ProtocolException`.
+   */
   code: string;
   /** The HTTP status, if there was a response. */
   status?: number;
 }
 
-/** The procedure, a condition or a rule of a table said no. If `perilune.refuse` was given a code, `code` is that one. */
+/**
+ * The procedure, a condition or a rule of a table said no. If `perilune.refuse`
+ * was given a code, `code` is that one.
+ */
 export class Refusal extends PeriluneError {
   name: "Refusal";
   data?: any;
@@ -97,14 +133,20 @@ export class Refusal extends PeriluneError {
   duplicate?: { table: string; index: string; key: Record<string, unknown> };
 }
 
-/** The call may have committed, or may still commit. For ten minutes from its start, it is safe to repeat it with `token`. */
+/**
+ * The call may have committed, or may still commit. For ten minutes from its
+ * start, it is safe to repeat it with `token`.
+ */
 export class UnknownOutcome extends PeriluneError {
   token: string;
   /** The last error. */
   cause: PeriluneError;
 }
 
-/** A number whose digits a JavaScript number would change. Arithmetic throws, so give its text to BigInt or a decimal library. */
+/**
+ * A number whose digits a JavaScript number would change. Arithmetic throws, so
+ * give its text to BigInt or a decimal library.
+ */
 export class ExactNumber {
   constructor(text: string);
   readonly text: string;
@@ -144,7 +186,10 @@ export type ArgsOf<Paths, Name extends string> =
   RouteOf<Paths, Name> extends Route<infer Args, unknown>
     ? Decoded<Args, bigint | ExactNumber>
     : never;
-/** Its numbers are typed as `number`, although one with more than 15 digits can arrive as an ExactNumber. */
+/**
+ * Its numbers are typed as `number`, although one with more than 15 digits can
+ * arrive as an ExactNumber.
+ */
 export type ResultOf<Paths, Name extends string> =
   RouteOf<Paths, Name> extends Route<unknown, infer Result>
     ? Decoded<Result>

@@ -11,7 +11,11 @@ import { Refusal } from "perilune-client";
 
 const BODY_BYTES_MAX = 10_000;
 
-/** @param {Response} response @param {number} status @param {string} text */
+/**
+ * @param {Response} response
+ * @param {number} status
+ * @param {string} text
+ */
 function reply(response, status, text, type = "text/plain") {
   response
     .writeHead(status, {
@@ -21,11 +25,19 @@ function reply(response, status, text, type = "text/plain") {
     .end(text);
 }
 
-/** Relays a subscription as server-sent events. @param {Client} db @param {string | null} room @param {Response} response */
+/**
+ * Relays a subscription as server-sent events.
+ * @param {Client} db
+ * @param {string | null} room
+ * @param {Response} response
+ */
 async function relay(db, room, response) {
-  const left = new AbortController(),
-    { signal } = left;
-  /** @param {string} event @param {unknown} data */
+  const left = new AbortController();
+  const { signal } = left;
+  /**
+   * @param {string} event
+   * @param {unknown} data
+   */
   const send = (event, data) =>
     response.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
   /** @param {Error | undefined} error */
@@ -43,29 +55,45 @@ async function relay(db, room, response) {
     { room },
     { signal, onOutage },
   )) {
-    if (result instanceof Refusal) send("notice", result.message);
-    else send("messages", result);
-    if (response.writableNeedDrain) await once(response, "drain", { signal }); // so a slow browser skips results
+    if (result instanceof Refusal) {
+      send("notice", result.message);
+    } else {
+      send("messages", result);
+    }
+    if (response.writableNeedDrain) {
+      await once(response, "drain", { signal });
+    } // so a slow browser skips results
   }
 }
 
-/** @param {Client} db @param {Request} request @param {Response} response */
+/**
+ * @param {Client} db
+ * @param {Request} request
+ * @param {Response} response
+ */
 async function say(db, request, response) {
   // A page of another site cannot send this type.
-  if (request.headers["content-type"] !== "application/json")
+  if (request.headers["content-type"] !== "application/json") {
     return reply(response, 415, "expected JSON");
-  if (!(Number(request.headers["content-length"]) <= BODY_BYTES_MAX))
+  }
+  if (!(Number(request.headers["content-length"]) <= BODY_BYTES_MAX)) {
     return reply(response, 413, "the message is too long");
+  }
   const { room, name, text, token } = Object(
     await json(request).catch(() => null),
   );
-  if (typeof token !== "string" || !/^[\w-]{1,36}$/.test(token))
+  if (typeof token !== "string" || !/^[\w-]{1,36}$/.test(token)) {
     return reply(response, 400, "expected a message with a token");
+  }
   await db.call("say", { room, name, text }, { token });
   reply(response, 200, "sent");
 }
 
-/** @param {Client} db @param {Request} request @param {Response} response */
+/**
+ * @param {Client} db
+ * @param {Request} request
+ * @param {Response} response
+ */
 async function route(db, request, response) {
   const { pathname, searchParams } = new URL(
     request.url ?? "/",
@@ -92,11 +120,17 @@ async function route(db, request, response) {
 export function createChatServer(db) {
   return createServer((request, response) =>
     route(db, request, response).catch((error) => {
-      if (error instanceof Refusal) return reply(response, 422, error.message);
-      if (error.name !== "AbortError") console.error(error);
-      if (response.headersSent) response.end();
-      else
+      if (error instanceof Refusal) {
+        return reply(response, 422, error.message);
+      }
+      if (error.name !== "AbortError") {
+        console.error(error);
+      }
+      if (response.headersSent) {
+        response.end();
+      } else {
         reply(response, 500, "the server has a problem, so please try again");
+      }
     }),
   );
 }

@@ -9,6 +9,11 @@ export default [
   { ignores: ["console/**"], languageOptions: { globals: globals.nodeBuiltin } },
   { files: ["console/**", "tests/console/**", "bench/console.mjs", "examples/chat-web/public/**", "packaging/site/**"], languageOptions: { globals: globals.browser } },
   {
+    // Users read these first. Each declaration and each assignment is a statement of its own.
+    files: ["clients/**", "examples/chat-web/**"],
+    rules: { "one-var": ["error", "never"], "no-multi-assign": "error", "no-return-assign": ["error", "always"], "no-sequences": "error", curly: "error" },
+  },
+  {
     // Stored text must reach the page only as text.
     files: ["console/**"],
     rules: {

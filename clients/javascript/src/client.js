@@ -15,24 +15,32 @@ export function connect(options) {
   /** @type {Map<string, Poller>} */
   const pollers = new Map();
 
-  /** @param {string} name @param {string} body */
+  /**
+   * @param {string} name
+   * @param {string} body
+   */
   function findPoller(name, body) {
-    const key = `${name} ${body}`,
-      poller =
-        pollers.get(key) ??
-        new Poller(transport, { name, body }, () => pollers.delete(key));
+    const key = `${name} ${body}`;
+    const poller =
+      pollers.get(key) ??
+      new Poller(transport, { name, body }, () => pollers.delete(key));
     pollers.set(key, poller);
     return poller;
   }
 
   return {
-    /** @param {string} name @param {object} args @param {import("../index.js").CallOptions} options */
+    /**
+     * @param {string} name
+     * @param {object} args
+     * @param {import("../index.js").CallOptions} options
+     */
     async call(name, args = {}, { token, waitMs, signal, timeoutMs } = {}) {
-      const body = encodeMap(args),
-        mayBeRepeat = Boolean(token);
+      const body = encodeMap(args);
+      const mayBeRepeat = Boolean(token);
       token ??= await newToken();
-      if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token))
+      if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token)) {
         throw new TypeError("a token has 1 to 36 visible ASCII characters");
+      }
       return decode(
         await transport.send(
           { name, body, token, mayBeRepeat, waitMs, signal },
@@ -41,7 +49,11 @@ export function connect(options) {
       );
     },
 
-    /** @param {string} name @param {object} args @param {import("../index.js").ReadOptions} options */
+    /**
+     * @param {string} name
+     * @param {object} args
+     * @param {import("../index.js").ReadOptions} options
+     */
     async read(name, args = {}, { signal, timeoutMs } = {}) {
       const result = resultOrRefusal(
         await transport.send(
@@ -49,11 +61,17 @@ export function connect(options) {
           timeoutMs,
         ),
       );
-      if (result instanceof Refusal) throw result;
+      if (result instanceof Refusal) {
+        throw result;
+      }
       return result;
     },
 
-    /** @param {string} name @param {object} args @param {import("../index.js").SubscribeOptions} options */
+    /**
+     * @param {string} name
+     * @param {object} args
+     * @param {import("../index.js").SubscribeOptions} options
+     */
     subscribe(name, args = {}, options = {}) {
       const body = encodeMap(args);
       return new Subscription(() => findPoller(name, body), options);

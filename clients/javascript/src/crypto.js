@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: MIT
 // Random tokens, and AWS Signature Version 4 for a POST without a query.
 
-/** Node.js 18 has no global `crypto`. @returns {Promise<Crypto>} */
+/**
+ * Node.js 18 has no global `crypto`.
+ * @returns {Promise<Crypto>}
+ */
 const webCrypto = async () =>
   globalThis.crypto ?? (await import("node:crypto")).webcrypto;
 /** @param {string} text */
@@ -18,7 +21,10 @@ const sha256 = async (text) =>
 export const newToken = async () =>
   hex((await webCrypto()).getRandomValues(new Uint8Array(16)));
 
-/** @param {Uint8Array} key @param {string[]} texts each is signed with the signature of the one before it */
+/**
+ * @param {Uint8Array} key
+ * @param {string[]} texts each is signed with the signature of the one before it
+ */
 async function hmac(key, texts) {
   const { subtle } = await webCrypto();
   for (const text of texts) {
@@ -40,21 +46,23 @@ async function hmac(key, texts) {
  * @returns {(url: URL, headers: Record<string, string>, body: string) => Promise<Record<string, string>>}
  */
 export function signer({ id, secret }) {
-  if (!id || !secret || /[^!-~]/.test(id))
+  if (!id || !secret || /[^!-~]/.test(id)) {
     throw new TypeError(
       "a key needs an id of visible ASCII characters, and a secret",
     );
+  }
   /** @type {{ scope: string, key: Promise<Uint8Array> } | undefined} */
   let today;
   return async (url, headers, body) => {
-    const time = new Date().toISOString().replace(/[-:]|\.\d+/g, ""),
-      scope = `${time.slice(0, 8)}/us-east-1/dynamodb/aws4_request`;
-    if (today?.scope !== scope)
+    const time = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
+    const scope = `${time.slice(0, 8)}/us-east-1/dynamodb/aws4_request`;
+    if (today?.scope !== scope) {
       today = { scope, key: hmac(utf8(`AWS4${secret}`), scope.split("/")) };
-    const key = await today.key,
-      dated = { ...headers, "x-amz-date": time };
-    const signed = Object.entries({ ...dated, host: url.host }).sort(),
-      names = signed.map(([name]) => name).join(";");
+    }
+    const key = await today.key;
+    const dated = { ...headers, "x-amz-date": time };
+    const signed = Object.entries({ ...dated, host: url.host }).sort();
+    const names = signed.map(([name]) => name).join(";");
     const request = [
       "POST",
       encodeURI(url.pathname),

@@ -23,7 +23,11 @@ const UNCERTAIN = [
 export class PeriluneError extends Error {
   name = "PeriluneError";
 
-  /** @param {string} code @param {string} message @param {{ status?: number, cause?: unknown }} [details] */
+  /**
+   * @param {string} code
+   * @param {string} message
+   * @param {{ status?: number, cause?: unknown }} [details]
+   */
   constructor(code, message, details = {}) {
     super(message, details);
     this.code = code;
@@ -34,7 +38,10 @@ export class PeriluneError extends Error {
 export class Refusal extends PeriluneError {
   name = "Refusal";
 
-  /** @param {{ code?: string, message: string, data?: unknown, duplicate?: unknown }} json @param {number} [status] */
+  /**
+   * @param {{ code?: string, message: string, data?: unknown, duplicate?: unknown }} json
+   * @param {number} [status]
+   */
   constructor(
     { code = "WriteRejectedException", message, data, duplicate },
     status,
@@ -48,7 +55,10 @@ export class Refusal extends PeriluneError {
 export class UnknownOutcome extends PeriluneError {
   name = "UnknownOutcome";
 
-  /** @param {string} token @param {PeriluneError} cause */
+  /**
+   * @param {string} token
+   * @param {PeriluneError} cause
+   */
   constructor(token, cause) {
     super(
       "UnknownOutcomeException",
@@ -66,7 +76,11 @@ export class UnknownOutcome extends PeriluneError {
  * @property {boolean} [mayHaveRun]
  */
 
-/** Whether the failure is about the call itself. An outage or a refused key says nothing about an earlier use of its token. @param {Failure} failure */
+/**
+ * Whether the failure is about the call itself. An outage or a refused key says
+ * nothing about an earlier use of its token.
+ * @param {Failure} failure
+ */
 export const isConclusive = ({ error, mayRetry }) =>
   !mayRetry &&
   error.code !== "ProtocolException" &&
@@ -78,7 +92,12 @@ export const cancellation = (cause) =>
     cause,
   });
 
-/** @param {URL} url @param {number} status @param {any} json @returns {Failure} */
+/**
+ * @param {URL} url
+ * @param {number} status
+ * @param {any} json
+ * @returns {Failure}
+ */
 export function responseFailure(url, status, json) {
   const name = json?.code ?? json?.__type;
   if (
@@ -98,10 +117,11 @@ export function responseFailure(url, status, json) {
       mayHaveRun: status < 400 || status >= 500,
     };
   }
-  const code = name.replace(/.*#/, ""),
-    mayHaveRun = UNCERTAIN.includes(code);
-  if (REFUSED.includes(code))
+  const code = name.replace(/.*#/, "");
+  const mayHaveRun = UNCERTAIN.includes(code);
+  if (REFUSED.includes(code)) {
     return { error: new Refusal({ ...json, ...json.refusal }, status) };
+  }
   return {
     error: new PeriluneError(code, json.message ?? code, { status }),
     mayRetry: mayHaveRun || BUSY.includes(code),
@@ -109,7 +129,12 @@ export function responseFailure(url, status, json) {
   };
 }
 
-/** Only Node.js says at which step a request failed. Elsewhere, any request may have been sent. @param {any} cause @returns {boolean} */
+/**
+ * Only Node.js says at which step a request failed. Elsewhere, any request may
+ * have been sent.
+ * @param {any} cause
+ * @returns {boolean}
+ */
 function isUnsent(cause) {
   return (
     cause?.errors?.every(isUnsent) ??
@@ -118,7 +143,11 @@ function isUnsent(cause) {
   );
 }
 
-/** @param {URL} url @param {any} thrown by fetch @returns {Failure} */
+/**
+ * @param {URL} url
+ * @param {any} thrown by fetch
+ * @returns {Failure}
+ */
 export function connectionFailure(url, thrown) {
   const cause = thrown?.cause ?? thrown;
   const error = new PeriluneError(

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: MIT
-// A Poller follows one procedure with one set of arguments, for all Subscriptions to it.
-// Versions have no order. Results are in order only because a poller has one request under way at a time.
+// A Poller follows one procedure with one set of arguments, for all
+// Subscriptions to it.
+// Versions have no order. Results are in order only because a poller has one
+// request under way at a time.
 import { cancellation, PeriluneError, resultOrRefusal } from "./errors.js";
 import { backoffMs, sleep } from "./transport.js";
 
-const WAIT_MS = 25_000,
-  PAUSE_MS = 100;
+const WAIT_MS = 25_000;
+const PAUSE_MS = 100;
 
 export class Poller {
   /** @type {Set<Subscription>} */
   subscriptions = new Set();
-  /** The newest answer that had a result or a refusal. @type {{ version: string } | undefined} */
+  /**
+   * The newest answer that had a result or a refusal.
+   * @type {{ version: string } | undefined}
+   */
   answer;
   /** @type {PeriluneError | undefined} */
   outage;
@@ -19,7 +24,11 @@ export class Poller {
   #isWaiting = false;
   #interrupt = new AbortController();
 
-  /** @param {import("./transport.js").Transport} transport @param {{ name: string, body: string }} request @param {() => void} onEnd */
+  /**
+   * @param {import("./transport.js").Transport} transport
+   * @param {{ name: string, body: string }} request
+   * @param {() => void} onEnd
+   */
   constructor(transport, request, onEnd) {
     this.transport = transport;
     this.request = request;
@@ -28,7 +37,9 @@ export class Poller {
 
   /** @param {Subscription} subscription */
   add(subscription) {
-    if (this.subscriptions.add(subscription).size > 1) return;
+    if (this.subscriptions.add(subscription).size > 1) {
+      return;
+    }
     this.#poll().catch((error) =>
       this.subscriptions.forEach((each) => each.fail(error)),
     );
@@ -36,32 +47,43 @@ export class Poller {
 
   /** @param {Subscription} subscription */
   remove(subscription) {
-    if (!this.subscriptions.delete(subscription) || this.subscriptions.size > 0)
+    if (
+      !this.subscriptions.delete(subscription) ||
+      this.subscriptions.size > 0
+    ) {
       return;
+    }
     this.#interrupt.abort();
     this.onEnd();
   }
 
-  /** A read that does not wait is left to finish, or frequent refreshes would let none finish. */
+  /**
+   * A read that does not wait is left to finish, or frequent refreshes would
+   * let none finish.
+   */
   refresh() {
-    if (this.#isWaiting) this.#interrupt.abort();
-    return ++this.refreshesAsked;
+    if (this.#isWaiting) {
+      this.#interrupt.abort();
+    }
+    this.refreshesAsked++;
+    return this.refreshesAsked;
   }
 
   async #poll() {
-    for (
-      let failures = 0, turn = this.transport.current;
-      this.subscriptions.size > 0;
-
-    ) {
-      const { signal } = (this.#interrupt = new AbortController()),
-        refreshes = this.refreshesAsked,
-        seen = this.answer?.version;
+    let failures = 0;
+    let turn = this.transport.current;
+    while (this.subscriptions.size > 0) {
+      this.#interrupt = new AbortController();
+      const { signal } = this.#interrupt;
+      const refreshes = this.refreshesAsked;
+      const seen = this.answer?.version;
       this.#isWaiting =
         seen !== undefined &&
         failures === 0 &&
         refreshes === this.refreshesDone;
-      if (this.#isWaiting) await sleep(PAUSE_MS, signal);
+      if (this.#isWaiting) {
+        await sleep(PAUSE_MS, signal);
+      }
       const outcome = await this.transport.attempt(
         {
           ...this.request,
@@ -71,36 +93,54 @@ export class Poller {
         },
         turn,
       );
-      if (signal.aborted) continue;
+      if (signal.aborted) {
+        continue;
+      }
       if ("json" in outcome) {
-        if (outcome.json.version !== seen) this.answer = outcome.json;
+        if (outcome.json.version !== seen) {
+          this.answer = outcome.json;
+        }
         this.refreshesDone = refreshes;
         this.outage = undefined;
         failures = 0;
       } else {
-        if (!outcome.mayRetry) throw outcome.error;
-        if (++failures > this.transport.endpoints.length)
+        if (!outcome.mayRetry) {
+          throw outcome.error;
+        }
+        failures++;
+        if (failures > this.transport.endpoints.length) {
           this.#beginOutage(outcome.error);
+        }
         turn++;
       }
-      for (const subscription of this.subscriptions) subscription.wake();
-      if (failures > 0) await sleep(backoffMs(failures), signal);
+      for (const subscription of this.subscriptions) {
+        subscription.wake();
+      }
+      if (failures > 0) {
+        await sleep(backoffMs(failures), signal);
+      }
     }
   }
 
   /** @param {PeriluneError} error */
   #beginOutage(error) {
-    if (this.outage) return;
+    if (this.outage) {
+      return;
+    }
     this.outage = error;
-    if ([...this.subscriptions].some(({ options }) => !options.onOutage))
+    if ([...this.subscriptions].some(({ options }) => !options.onOutage)) {
       console.warn(
         `perilune: the subscription to ${this.request.name} is interrupted, and keeps trying: ${error.message}`,
       );
+    }
   }
 }
 
 export class Subscription {
-  /** It is found at the first use, so that an unused subscription sends nothing. @type {Poller | undefined} */
+  /**
+   * It is found at the first use, so that an unused subscription sends nothing.
+   * @type {Poller | undefined}
+   */
   #poller;
   /** @type {string | undefined} */
   #yieldedVersion;
@@ -113,7 +153,10 @@ export class Subscription {
   #lastRefresh = 0;
   #isClosed = false;
 
-  /** @param {() => Poller} findPoller @param {import("../index.js").SubscribeOptions} options */
+  /**
+   * @param {() => Poller} findPoller
+   * @param {import("../index.js").SubscribeOptions} options
+   */
   constructor(findPoller, options) {
     this.findPoller = findPoller;
     this.options = options;
@@ -124,40 +167,50 @@ export class Subscription {
   }
 
   async next() {
-    const poller = this.#start(),
-      refresh = this.#lastRefresh;
+    const poller = this.#start();
+    const refresh = this.#lastRefresh;
     for (; poller && !this.#isClosed; await this.#woken()) {
       if (
         poller.refreshesDone < refresh ||
         poller.answer?.version === this.#yieldedVersion
-      )
+      ) {
         continue;
+      }
       this.#yieldedVersion = poller.answer?.version;
       return { done: false, value: resultOrRefusal(poller.answer) };
     }
-    if (this.#error) throw this.#error;
+    if (this.#error) {
+      throw this.#error;
+    }
     return { done: true, value: undefined };
   }
 
   async refresh() {
     const poller = this.#start();
-    if (!poller) throw cancellation();
-    const refresh = (this.#lastRefresh = poller.refresh());
+    if (!poller) {
+      throw cancellation();
+    }
+    const refresh = poller.refresh();
+    this.#lastRefresh = refresh;
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;
       this.wake();
     }, poller.transport.timeoutMs);
-    while (poller.refreshesDone < refresh && !this.#isClosed && !isLate)
+    while (poller.refreshesDone < refresh && !this.#isClosed && !isLate) {
       await this.#woken();
+    }
     clearTimeout(timer);
-    if (poller.refreshesDone >= refresh) return resultOrRefusal(poller.answer);
-    if (isLate)
+    if (poller.refreshesDone >= refresh) {
+      return resultOrRefusal(poller.answer);
+    }
+    if (isLate) {
       throw new PeriluneError(
         "TimeoutException",
         "the refresh got no answer in time",
         { cause: poller.outage },
       );
+    }
     throw this.#error ?? cancellation();
   }
 
@@ -180,8 +233,12 @@ export class Subscription {
   }
 
   wake() {
-    for (const resolve of this.#waiters.splice(0)) resolve();
-    if (this.#isClosed || this.#reportedOutage === this.#poller?.outage) return;
+    for (const resolve of this.#waiters.splice(0)) {
+      resolve();
+    }
+    if (this.#isClosed || this.#reportedOutage === this.#poller?.outage) {
+      return;
+    }
     this.#reportedOutage = this.#poller?.outage;
     try {
       this.options.onOutage?.(this.#reportedOutage);

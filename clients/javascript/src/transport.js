@@ -29,7 +29,13 @@ const TIMEOUT_MS_MAX = 300_000; // half of the time for which the server remembe
 export const backoffMs = (failures) =>
   (Math.min(20 * 2 ** failures, 2000) * (1 + Math.random())) / 2;
 
-/** Calls `action` after the time, or when the signal aborts. Returns what cancels that. @param {number} ms @param {AbortSignal | undefined} signal @param {() => void} action */
+/**
+ * Calls `action` after the time, or when the signal aborts. Returns what
+ * cancels that.
+ * @param {number} ms
+ * @param {AbortSignal | undefined} signal
+ * @param {() => void} action
+ */
 function schedule(ms, signal, action) {
   const timer = setTimeout(action, signal?.aborted ? 0 : ms);
   signal?.addEventListener("abort", action);
@@ -39,28 +45,38 @@ function schedule(ms, signal, action) {
   };
 }
 
-/** The signal ends it early, without an error. @param {number} ms @param {AbortSignal} [signal] @returns {Promise<void>} */
+/**
+ * The signal ends it early, without an error.
+ * @param {number} ms
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<void>}
+ */
 export function sleep(ms, signal) {
   return new Promise((resolve) => {
     const cancel = schedule(ms, signal, () => resolve(cancel()));
   });
 }
 
-/** @param {string} name @param {number} ms */
+/**
+ * @param {string} name
+ * @param {number} ms
+ */
 function checkTimeout(name, ms) {
-  if (!(Number.isFinite(ms) && ms > 0 && ms <= TIMEOUT_MS_MAX))
+  if (!(Number.isFinite(ms) && ms > 0 && ms <= TIMEOUT_MS_MAX)) {
     throw new RangeError(
       `${name} must be above 0, and at most ${TIMEOUT_MS_MAX}`,
     );
+  }
   return ms;
 }
 
 /** @param {string} endpoint */
 function checkEndpoint(endpoint) {
-  if (!/^https?:\/\/[^@?#]+$/.test(endpoint))
+  if (!/^https?:\/\/[^@?#]+$/.test(endpoint)) {
     throw new TypeError(
       "an endpoint must be a URL such as http://127.0.0.1:8000",
     );
+  }
   return new URL(endpoint).href.replace(/\/+$/, "");
 }
 
@@ -68,13 +84,25 @@ function checkEndpoint(endpoint) {
 function headersOf({ token, seen, waitMs = 0 }) {
   /** @type {Record<string, string>} */
   const headers = { "content-type": "application/json" };
-  if (token) headers["idempotency-key"] = token;
-  if (seen) headers["perilune-seen"] = seen;
-  if (waitMs > 0) headers.prefer = `wait=${Math.ceil(waitMs / 1000)}`;
+  if (token) {
+    headers["idempotency-key"] = token;
+  }
+  if (seen) {
+    headers["perilune-seen"] = seen;
+  }
+  if (waitMs > 0) {
+    headers.prefer = `wait=${Math.ceil(waitMs / 1000)}`;
+  }
   return headers;
 }
 
-/** @param {Request} request @param {URL} url @param {number} status @param {string} text @returns {Outcome} */
+/**
+ * @param {Request} request
+ * @param {URL} url
+ * @param {number} status
+ * @param {string} text
+ * @returns {Outcome}
+ */
 function outcomeOf({ token }, url, status, text) {
   let json;
   try {
@@ -97,11 +125,13 @@ export class Transport {
     fetch,
     ...others
   }) {
-    for (const name of Object.keys(others))
+    for (const name of Object.keys(others)) {
       throw new TypeError(`connect has no option ${name}`);
+    }
     this.endpoints = [endpoints].flat().map(checkEndpoint);
-    if (this.endpoints.length === 0)
+    if (this.endpoints.length === 0) {
       throw new TypeError("connect needs at least one endpoint");
+    }
     this.current = Math.floor(Math.random() * this.endpoints.length);
     this.timeoutMs = checkTimeout("timeoutMs", timeoutMs);
     this.attemptTimeoutMs = checkTimeout("attemptTimeoutMs", attemptTimeoutMs);
@@ -109,22 +139,26 @@ export class Transport {
     this.fetch = fetch;
   }
 
-  /** Retries until there is an answer, and returns its JSON. @param {Request} request */
+  /**
+   * Retries until there is an answer, and returns its JSON.
+   * @param {Request} request
+   */
   async send(request, timeoutMs = this.timeoutMs) {
-    const { token, signal } = request,
-      waitMs = Math.ceil((request.waitMs ?? 0) / 1000) * 1000;
+    const { token, signal } = request;
+    const waitMs = Math.ceil((request.waitMs ?? 0) / 1000) * 1000;
     const totalMs = checkTimeout(
       "timeoutMs plus waitMs",
       checkTimeout("timeoutMs", timeoutMs) + waitMs,
     );
-    // The monotonic clock stops while the machine is suspended, but the token keeps ageing.
-    const begun = performance.now(),
-      begunAt = Date.now(),
-      elapsedMs = () =>
-        Math.max(performance.now() - begun, Date.now() - begunAt);
-    let outcome,
-      mayHaveRun = false,
-      failures = 0;
+    // The monotonic clock stops while the machine is suspended, but the token
+    // keeps ageing.
+    const begun = performance.now();
+    const begunAt = Date.now();
+    const elapsedMs = () =>
+      Math.max(performance.now() - begun, Date.now() - begunAt);
+    let outcome;
+    let mayHaveRun = false;
+    let failures = 0;
     const first = this.current;
     do {
       outcome = await this.attempt(
@@ -132,19 +166,29 @@ export class Transport {
         first + failures,
         totalMs - elapsedMs(),
       );
-      if ("json" in outcome) return outcome.json;
+      if ("json" in outcome) {
+        return outcome.json;
+      }
       mayHaveRun ||= Boolean(outcome.mayHaveRun);
       const pauseMs = backoffMs(failures++);
-      if (!outcome.mayRetry || elapsedMs() + 2 * pauseMs > totalMs) break; // the next attempt needs some time too
+      if (!outcome.mayRetry || elapsedMs() + 2 * pauseMs > totalMs) {
+        break;
+      } // the next attempt needs some time too
       await sleep(pauseMs, signal);
     } while (elapsedMs() < totalMs);
-    if (request.mayBeRepeat && !isConclusive(outcome)) mayHaveRun = true;
+    if (request.mayBeRepeat && !isConclusive(outcome)) {
+      mayHaveRun = true;
+    }
     throw token && mayHaveRun
       ? new UnknownOutcome(token, outcome.error)
       : outcome.error;
   }
 
-  /** @param {Request} request @param {number} turn selects the endpoint @returns {Promise<Outcome>} */
+  /**
+   * @param {Request} request
+   * @param {number} turn selects the endpoint
+   * @returns {Promise<Outcome>}
+   */
   async attempt(request, turn, limitMs = Infinity) {
     const index = turn % this.endpoints.length;
     const url = new URL(
@@ -155,19 +199,27 @@ export class Transport {
       request,
       Math.min(this.attemptTimeoutMs + (request.waitMs ?? 0), limitMs),
     );
-    if ("error" in outcome && outcome.mayRetry && this.current === index)
+    if ("error" in outcome && outcome.mayRetry && this.current === index) {
       this.current = (index + 1) % this.endpoints.length;
+    }
     return outcome;
   }
 
-  /** @param {URL} url @param {Request} request @param {number} limitMs @returns {Promise<Outcome>} */
+  /**
+   * @param {URL} url
+   * @param {Request} request
+   * @param {number} limitMs
+   * @returns {Promise<Outcome>}
+   */
   async #post(url, request, limitMs) {
-    const { body, signal } = request,
-      unsigned = headersOf(request),
-      headers = (await this.sign?.(url, unsigned, body)) ?? unsigned;
-    if (signal?.aborted) return { error: cancellation(signal.reason) };
-    const stop = new AbortController(),
-      cancelStop = schedule(limitMs, signal, () => stop.abort());
+    const { body, signal } = request;
+    const unsigned = headersOf(request);
+    const headers = (await this.sign?.(url, unsigned, body)) ?? unsigned;
+    if (signal?.aborted) {
+      return { error: cancellation(signal.reason) };
+    }
+    const stop = new AbortController();
+    const cancelStop = schedule(limitMs, signal, () => stop.abort());
     try {
       const response = await (this.fetch ?? fetch)(url.href, {
         method: "POST",
@@ -178,9 +230,12 @@ export class Transport {
       });
       return outcomeOf(request, url, response.status, await response.text());
     } catch (thrown) {
-      if (signal?.aborted)
+      if (signal?.aborted) {
         return { error: cancellation(signal.reason), mayHaveRun: true };
-      if (!stop.signal.aborted) return connectionFailure(url, thrown);
+      }
+      if (!stop.signal.aborted) {
+        return connectionFailure(url, thrown);
+      }
       return {
         error: new PeriluneError(
           "TimeoutException",

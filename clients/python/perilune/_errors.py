@@ -33,7 +33,9 @@ class PeriluneError(Exception):
 
     def __init__(self, code: str, message: str, status: int | None = None) -> None:
         super().__init__(code, message)
-        self.code, self.message, self.status = code, message, status
+        self.code = code
+        self.message = message
+        self.status = status
 
     def __str__(self) -> str:
         return self.message
@@ -59,7 +61,8 @@ class UnknownOutcome(PeriluneError):
         super().__init__(
             "UnknownOutcomeException", f"the call may have taken effect: {cause}"
         )
-        self.token, self.cause = token, cause
+        self.token = token
+        self.cause = cause
         self.args = (token, cause)  # pickle passes these to the constructor
 
 
@@ -92,9 +95,8 @@ def _refusal(fields: dict[str, Any], status: int | None = None) -> Refusal:
     refusal = Refusal(
         fields.get("code", "WriteRejectedException"), fields.get("message", ""), status
     )
-    refusal.data, refusal.duplicate = decode(fields.get("data")), decode(
-        fields.get("duplicate")
-    )
+    refusal.data = decode(fields.get("data"))
+    refusal.duplicate = decode(fields.get("duplicate"))
     return refusal
 
 

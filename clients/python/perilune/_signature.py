@@ -11,10 +11,12 @@ def sign(
 ) -> dict[str, str]:
     """Returns the headers with a signature. Their names must be in lower case."""
     key_id, secret = key
-    parts, now = urlsplit(url), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    parts = urlsplit(url)
+    now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     scope = f"{now[:8]}/us-east-1/dynamodb/aws4_request"
     signed = dict(sorted((headers | {"host": parts.netloc, "x-amz-date": now}).items()))
-    names, lines = ";".join(signed), map(":".join, signed.items())
+    names = ";".join(signed)
+    lines = map(":".join, signed.items())
     request = "\n".join(
         ["POST", quote(parts.path), "", *lines, "", names, sha256(body).hexdigest()]
     )

@@ -9,7 +9,10 @@ const room = new URLSearchParams(location.search).get("room") || "lobby";
 const find = (selector) =>
   /** @type {HTMLInputElement} */ (document.querySelector(selector));
 
-/** By the JSON of their messages. @type {Map<string, Element>} */
+/**
+ * By the JSON of their messages.
+ * @type {Map<string, Element>}
+ */
 let bubbles = new Map();
 
 /** @param {Message} message */
@@ -23,11 +26,15 @@ function newBubble({ Name, Text }) {
   return bubble;
 }
 
-/** Unchanged bubbles stay in place, so that a screen reader announces only the new ones. @param {Message[]} messages the newest first */
+/**
+ * Unchanged bubbles stay in place, so that a screen reader announces only the
+ * new ones.
+ * @param {Message[]} messages the newest first
+ */
 function show(messages) {
-  const list = find("#messages"),
-    old = bubbles,
-    isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 20;
+  const list = find("#messages");
+  const old = bubbles;
+  const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 20;
   /** @type {Element | null} */
   let newer = null;
   bubbles = new Map();
@@ -36,26 +43,33 @@ function show(messages) {
     newer = old.get(key) ?? list.insertBefore(newBubble(message), newer);
     bubbles.set(key, newer);
   }
-  for (const [key, bubble] of old) if (!bubbles.has(key)) bubble.remove();
-  if (isAtEnd) list.scrollTop = list.scrollHeight;
+  for (const [key, bubble] of old) {
+    if (!bubbles.has(key)) {
+      bubble.remove();
+    }
+  }
+  if (isAtEnd) {
+    list.scrollTop = list.scrollHeight;
+  }
 }
 
 function follow() {
-  const events = new EventSource(`/messages?${new URLSearchParams({ room })}`),
-    notice = find("#offline");
+  const events = new EventSource(`/messages?${new URLSearchParams({ room })}`);
+  const notice = find("#offline");
   events.addEventListener("messages", ({ data }) => show(JSON.parse(data)));
-  events.addEventListener(
-    "notice",
-    ({ data }) => (notice.textContent = JSON.parse(data)),
-  );
-  events.addEventListener("open", () => (notice.textContent = ""));
-  events.addEventListener(
-    "error",
-    () => (notice.textContent = "The connection is lost. Trying again."),
-  );
+  events.addEventListener("notice", ({ data }) => {
+    notice.textContent = JSON.parse(data);
+  });
+  events.addEventListener("open", () => {
+    notice.textContent = "";
+  });
+  events.addEventListener("error", () => {
+    notice.textContent = "The connection is lost. Trying again.";
+  });
 }
 
-// A draft keeps its token until it is edited, so sending it again cannot store it twice.
+// A draft keeps its token until it is edited, so sending it again cannot store
+// it twice.
 let token = crypto.randomUUID();
 
 /** @param {Event} event */
@@ -75,8 +89,11 @@ async function send(event) {
       }),
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
-    if (!response.ok) throw new Error(await response.text());
-    text.value = find("#unsent").textContent = "";
+    if (!response.ok) {
+      throw new Error(await response.text());
+    }
+    text.value = "";
+    find("#unsent").textContent = "";
   } catch (error) {
     find("#unsent").textContent =
       `Sending failed: ${/** @type {Error} */ (error).message}.`;
@@ -84,7 +101,10 @@ async function send(event) {
   text.readOnly = false;
 }
 
-document.title = find("h1").textContent = `Chat: ${room}`;
-find("form").addEventListener("input", () => (token = crypto.randomUUID()));
+document.title = `Chat: ${room}`;
+find("h1").textContent = document.title;
+find("form").addEventListener("input", () => {
+  token = crypto.randomUUID();
+});
 find("form").addEventListener("submit", send);
 follow();

@@ -1,4 +1,5 @@
-// Each test has its own web server, and its own database in memory. The program `perilune` must be on the PATH.
+// Each test has its own web server, and its own database in memory. The program
+// `perilune` must be on the PATH.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -29,15 +30,17 @@ async function startDatabase(t) {
   await once(child, "spawn");
   for await (const line of createInterface(child.stdout)) {
     const endpoints = line.match(/http:\/\/[\d.:]+/)?.[0];
-    if (endpoints) return connect({ endpoints });
+    if (endpoints) {
+      return connect({ endpoints });
+    }
   }
   throw new Error("perilune did not start");
 }
 
 /** @param {import("node:test").TestContext} t */
 async function startChat(t) {
-  const db = await startDatabase(t),
-    server = createChatServer(db).listen(0, "127.0.0.1");
+  const db = await startDatabase(t);
+  const server = createChatServer(db).listen(0, "127.0.0.1");
   t.after(() => {
     server.close();
     server.closeAllConnections();
@@ -57,8 +60,8 @@ async function startChat(t) {
 }
 
 test("a subscriber gets a new message", LIMITS, async (t) => {
-  const { db, post } = await startChat(t),
-    conversation = db.subscribe("conversation", { room: "lobby" });
+  const { db, post } = await startChat(t);
+  const conversation = db.subscribe("conversation", { room: "lobby" });
   t.after(() => conversation.close());
   assert.deepEqual((await conversation.next()).value, []);
   assert.equal((await post(HELLO)).status, 200);
