@@ -46,6 +46,7 @@
 #include "daemon/forward/stamped.h"
 #include "daemon/loop/client.h"
 #include "engine/execute/read.h"
+#include "model/attempt_deadline.h"
 #include "model/live_read.h"
 #include "model/wire.h"
 #include "node/stats.h"
@@ -382,6 +383,7 @@ static int encode(struct pl_leg *leg, struct pl_role *role)
         return pl_remote_operation_prepare(&leg->forward, role, leg->op, leg->tables, &leg->request);
     if (leg->token.step == PL_TOKEN_ASKING) {
         sent = (struct pl_operation){ .name = PL_OP_LOCATE_TOKEN, .asked.token = leg->op->asked.token };
+        pl_attempt_set_deadline_ms(&sent, pl_attempt_deadline_ms(leg->op));
     } else {
         sent = *leg->op;
         leg->forward.expires_ms = leg->token.expires_ms;

@@ -4,6 +4,7 @@
 #include "daemon/http/local_endpoint.h"
 #include "daemon/line/line_call.h"
 #include "daemon/loop/audit.h"
+#include "model/attempt_deadline.h"
 #include "model/call_wait.h"
 #include "model/json/foreign.h"
 #include "model/json/json.h"
@@ -12,6 +13,7 @@
 #include "protocol/line/line_reply.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define ROOT      "/call/"
@@ -43,7 +45,7 @@ static unsigned status_of(struct pl_bytes code)
         { PL_ECONDITION, 409 }, { PL_ECONFLICT, 409 }, { PL_ECANCELLED, 409 },  { PL_EINPROGRESS, 409 },
         { PL_EREJECTED, 422 },  { PL_EMISMATCH, 422 }, { PL_ETHROUGHPUT, 429 }, { PL_EOVERLOAD, 429 },
         { PL_ESCRIPT, 500 },    { PL_EIO, 500 },       { PL_ECLOSED, 503 },     { PL_ENOTLEADER, 503 },
-        { PL_EFULL, 507 },
+        { PL_EFULL, 507 },      { PL_EDEADLINE, 412 },
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
@@ -75,6 +77,17 @@ static void answer(struct pl_exchange *x, unsigned status)
     pl_local_endpoint_answer(x);
 }
 
+static void append_database_time(struct pl_buf *body, struct pl_bytes message)
+{
+    size_t len = strlen(PL_DEADLINE_TIME_WORDS);
+    const char *words = memmem(message.data, message.len, PL_DEADLINE_TIME_WORDS, len);
+
+    if (words != NULL)
+        pl_buf_append_format(body, ",\"time_ms\":%" PRIu64,
+                             pl_attempt_deadline_parse(
+                                 pl_bytes(words + len, (size_t)(message.data + message.len - words) - len)));
+}
+
 static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes code,
                          struct pl_bytes message, struct pl_bytes row)
 {
@@ -84,6 +97,8 @@ static void answer_error(struct pl_exchange *x, unsigned status, struct pl_bytes
     pl_json_write_string(body, code);
     pl_buf_append_bytes(body, pl_str(",\"message\":"));
     pl_json_write_string(body, message);
+    if (pl_bytes_equal(code, pl_str(pl_error_code(PL_EDEADLINE))))
+        append_database_time(body, message);
     if (pl_bytes_has_prefix(row, pl_str(PL_REFUSAL_ROW_START)))
         pl_buf_append_format(body, ",%.*s", (int)row.len - 2, row.data + 1);
     else if (row.len > 0)
@@ -316,6 +331,21 @@ static int append_wait(struct pl_buf *line, const struct pl_http_head *head, str
     return 0;
 }
 
+#define ASKS_FOR_DUPLICATE " ELSE DUPLICATE"
+
+static int append_deadline(struct pl_buf *line, const struct pl_http_head *head, struct pl_reason *why)
+{
+    struct pl_bytes digits = pl_http_find(head, pl_str("perilune-deadline"));
+    uint64_t deadline_ms = pl_attempt_deadline_parse(digits);
+
+    if (digits.data == NULL)
+        return 0;
+    if (deadline_ms == 0)
+        return pl_reason_set(why, PL_EINVALID, "Perilune-Deadline must be a time in milliseconds since 1970");
+    pl_buf_append_format(line, " DEADLINE %" PRIu64, deadline_ms);
+    return 0;
+}
+
 static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf *line, struct pl_reason *why)
 {
     int rc = append_name(line, x, why);
@@ -330,6 +360,11 @@ static int write_line(struct pl_exchange *x, struct pl_bytes body, struct pl_buf
         rc = append_seen(line, &x->head, why);
     if (rc == 0)
         rc = append_wait(line, &x->head, why);
+    if (rc == 0 && !is_live_read(x) &&
+        line->len + strlen(ASKS_FOR_DUPLICATE) <= loop_of(x)->options.settings.line_bytes_max)
+        pl_buf_append_bytes(line, pl_str(ASKS_FOR_DUPLICATE));
+    if (rc == 0)
+        rc = append_deadline(line, &x->head, why);
     return rc != 0 ? rc : pl_buf_status(line);
 }
 
@@ -341,19 +376,22 @@ struct running_call {
     struct pl_exchange *exchange;
 };
 
-#define ASKS_FOR_DUPLICATE " ELSE DUPLICATE"
-
 static void run(struct pl_exchange *x, struct pl_bytes line);
 
 /* A leader of an older release refuses that clause. After a syntax error nothing was done. */
 static bool repeats_without_clause(struct pl_exchange *x, struct pl_reply_line reply)
 {
     struct pl_buf *line = &x->rpc_request;
-    size_t len = strlen(ASKS_FOR_DUPLICATE);
+    struct pl_bytes before = pl_buf_view(line);
+    size_t len = strlen(ASKS_FOR_DUPLICATE), end;
 
-    if (!pl_reply_line_has_code(&reply, PL_ESYNTAX) || line->len < len ||
-        memcmp(line->data + line->len - len, ASKS_FOR_DUPLICATE, len) != 0)
+    if (!pl_reply_line_has_code(&reply, PL_ESYNTAX))
         return false;
+    (void)pl_line_cut_deadline(&before);
+    end = before.len;
+    if (end < len || memcmp(line->data + end - len, ASKS_FOR_DUPLICATE, len) != 0)
+        return false;
+    memmove(line->data + end - len, line->data + end, line->len - end);
     line->len -= len;
     run(x, pl_buf_view(line));
     return true;
@@ -453,8 +491,6 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     } else if (loop_of(x)->options.local != NULL && inject_fault(x)) {
         pl_procedure_endpoint_fail(x, op->reply.rc, op->reply.why);
     } else {
-        if (!is_live_read(x) && line->len + strlen(ASKS_FOR_DUPLICATE) <= bytes_max)
-            pl_buf_append_bytes(line, pl_str(ASKS_FOR_DUPLICATE));
         run(x, pl_buf_view(line));
     }
 }

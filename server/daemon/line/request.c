@@ -6,6 +6,7 @@
 #include "daemon/line/connection.h"
 #include "daemon/line/handlers.h"
 #include "daemon/line/waiting_call.h"
+#include "model/attempt_deadline.h"
 #include "protocol/line/line_authorize.h"
 #include "protocol/line/line_reply.h"
 
@@ -388,6 +389,8 @@ static bool run(struct pl_request *request)
         return pl_request_end(request, PL_ENOMEM);
     if (!parse(request))
         return true;
+    if (request->deadline_ms != 0 && pl_operation_has_token(&request->op))
+        pl_attempt_set_deadline_ms(&request->op, request->deadline_ms);
     if (request->authenticated != NULL &&
         !pl_auth_was_allowed(request->authenticated, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
@@ -468,7 +471,7 @@ void pl_request_write_attempt(const struct pl_request *attempt, struct pl_buf *o
     pl_buf_append_bytes(out, pl_str(line->verb->word));
     pl_buf_append(out, line->rest.data, (size_t)(line->word.data - line->rest.data));
     pl_buf_append_format(out, "%u", attempt->wait_left_ms);
-    pl_buf_append(out, after_time, (size_t)(line->rest.data + line->rest.len - after_time));
+    pl_buf_append(out, after_time, (size_t)(pl_request_deadline_clause(attempt).data - after_time));
 }
 
 /* A procedure's own error message may contain any words, so PL_EUNSURE also needs its code. */
@@ -521,6 +524,15 @@ static enum pl_forward_kind kind_of(const struct pl_request *request)
     return changes_cluster(request) ? PL_FORWARD_WRITE : PL_FORWARD_READ;
 }
 
+/* A leader of an older release would refuse a deadline in the line, but ignores it in the body. An attempt's `text` ends with its body. */
+static void move_end_to_body(const struct pl_request *request, struct pl_rpc_request *sent)
+{
+    size_t len = request->line.deadline_len + (request->is_attempt ? strlen(PL_WORKING_TIME_REQUEST) : 0);
+
+    sent->head.len -= len;
+    sent->body = pl_bytes(sent->head.data + sent->head.len, len);
+}
+
 void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue,
                         void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why))
 {
@@ -542,8 +554,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
         forward->request.head = pl_buf_view(&request->text);
     if (is_verb(request, PL_VERB_RELOAD))
         forward->request.body = pl_buf_view(&request->answer);
-    if (request->is_attempt)
-        forward->request.body = pl_str(PL_WORKING_TIME_REQUEST);
+    else
+        move_end_to_body(request, &forward->request);
     pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);
 }
 

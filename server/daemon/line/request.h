@@ -32,6 +32,7 @@ struct pl_request {
     bool is_attempt;         /* of a waiting call (waiting_call.h) */
     bool may_redirect;       /* see pl_call_allow_redirect() */
     uint32_t wait_left_ms;   /* of an attempt: it replaces the time in the line's WAIT clause */
+    uint64_t deadline_ms;    /* that another node has sent beside the line; 0: none */
     bool wants_working_time; /* see waiting_call.h */
     bool is_broadcast;       /* another node has sent it to all (broadcast.h) */
     bool deferrable;         /* a GET may wait for the end of the turn */
@@ -125,8 +126,16 @@ static inline bool pl_request_end(struct pl_request *request, int rc)
 /** Scatter a request that `may_leave` has held back. `done` is called exactly once: now, or later. */
 void pl_request_leave(struct pl_request *request);
 
-/** Append the line of a parsed attempt from its verb on, with `wait_left_ms` as the time of its WAIT clause. */
+/** Append the line of a parsed attempt from its verb on, with `wait_left_ms` as the time of its WAIT clause, and no deadline. */
 void pl_request_write_attempt(const struct pl_request *attempt, struct pl_buf *out);
+
+/** The end of a parsed line that is its DEADLINE clause. It may be empty. */
+static inline struct pl_bytes pl_request_deadline_clause(const struct pl_request *request)
+{
+    const struct pl_line *line = &request->line;
+
+    return pl_bytes(line->rest.data + line->rest.len - line->deadline_len, line->deadline_len);
+}
 
 /** Give an attempt the error with which another server has answered its line, if `lines` end with one. */
 void pl_request_take_error(struct pl_request *attempt, struct pl_bytes lines);

@@ -66,7 +66,7 @@ struct waiting_call {
     struct pl_bytes procedure; /* a view into the request's `text` */
     uint32_t attempts;
     uint32_t unsure_attempts; /* with an unknown outcome, since the token was last found unused */
-    bool has_token, is_live, is_withdrawn;
+    bool has_token, has_deadline, is_live, is_withdrawn;
     bool counts_as_parked; /* it is among the client's `parked_calls` */
 };
 
@@ -166,6 +166,12 @@ static bool is_in_doubt(const struct waiting_call *call)
     return call->unsure_attempts > 0 && !call->is_live;
 }
 
+/* A client that sends deadlines must learn of each attempt that may still commit, so it repeats the call itself. */
+static bool may_repeat(const struct waiting_call *call)
+{
+    return call->is_live || (call->has_token && !call->has_deadline);
+}
+
 static bool pass_reply(struct waiting_call *call)
 {
     struct pl_request *request = call->request;
@@ -188,7 +194,7 @@ static bool take_outcome(struct waiting_call *call)
         call->unsure_attempts = 0;
         return pl_client_has_left(call->client) && end_without_client(call->request);
     }
-    if (rc == PL_EUNSURE && (call->has_token || call->is_live) && !pl_client_has_left(call->client) &&
+    if (rc == PL_EUNSURE && may_repeat(call) && !pl_client_has_left(call->client) &&
         call->unsure_attempts++ < UNSURE_ATTEMPTS_MAX)
         return false;
     if (rc == PL_EUNSURE && call->is_live)
@@ -261,6 +267,8 @@ static bool forward_if_refused(struct pl_request *attempt)
     pl_buf_append_bytes(&attempt->text, attempt->line.tag);
     pl_buf_append(&attempt->text, " ", attempt->line.tag.len > 0);
     pl_request_write_attempt(attempt, &attempt->text);
+    pl_buf_append_bytes(&attempt->text, pl_str(PL_WORKING_TIME_REQUEST));
+    pl_buf_append_bytes(&attempt->text, pl_request_deadline_clause(attempt));
     attempt->op.reply = (struct pl_reply){ .rc = pl_buf_status(&attempt->text) };
     if (attempt->op.reply.rc != 0)
         return false;
@@ -336,7 +344,8 @@ static struct waiting_call *new_call(struct pl_request *request)
                                    .began_ns = now_ns,
                                    .deadline_ns = now_ns + (uint64_t)wait_ms * PL_MS_NS,
                                    .is_live = pl_call_is_live(&request->op),
-                                   .has_token = request->op.asked.token.data != NULL };
+                                   .has_token = request->op.asked.token.data != NULL,
+                                   .has_deadline = request->line.deadline_len > 0 };
     call->procedure = request->op.asked.procedure;
     call->procedure.data = request->text.data + (call->procedure.data - request->line.text.data);
     (void)pl_line_read(pl_buf_view(&request->text), &request->line, NULL);

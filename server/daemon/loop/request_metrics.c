@@ -112,6 +112,7 @@ static enum pl_reply_class outcome_of_code(struct pl_bytes code)
         { "TransactionCanceled", PL_CLASS_REJECTED },
         { "TransactionConflict", PL_CLASS_REJECTED },
         { "TransactionInProgress", PL_CLASS_REJECTED },
+        { "DeadlineExceeded", PL_CLASS_REJECTED },
         { "DuplicateItem", PL_CLASS_REJECTED },
         { "WriteRejected", PL_CLASS_REJECTED },
         { "ProvisionedThroughputExceeded", PL_CLASS_THROTTLED },

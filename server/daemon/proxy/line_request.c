@@ -134,6 +134,7 @@ const struct pl_buf *pl_line_request_text(const struct pl_request *request)
     }
     if (request->is_attempt) {
         pl_request_write_attempt(request, text);
+        pl_buf_append_bytes(text, pl_request_deadline_clause(request));
         return text;
     }
     pl_buf_append_bytes(text, pl_str(line->verb->word));

@@ -6,7 +6,9 @@
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
-#include "model/token_home.h"
+#include "model/attempt_deadline.h"
+
+#include <inttypes.h>
 
 _Static_assert(PL_TOKEN_SEND_MS + PL_TOKEN_COMMIT_MS + PL_TOKEN_LIFE_MS < PL_TOKEN_POINTER_LIFE_MS,
                "a pointer must outlive its token");
@@ -16,6 +18,16 @@ static uint64_t wall_ms(const struct pl_shard *shard)
     int64_t now = pl_clock_wall_ms(&shard->options.clock);
 
     return now > 0 ? (uint64_t)now : 0;
+}
+
+/* The time from which a token or pointer ages. It must outlive every other attempt of its call, and those have similar deadlines. */
+static uint64_t stamp_ms(const struct pl_shard *shard, const struct pl_operation *op)
+{
+    uint64_t now_ms = wall_ms(shard), deadline_ms = pl_attempt_deadline_ms(op);
+
+    if (deadline_ms > now_ms + PL_DEADLINE_AHEAD_MS_MAX)
+        return now_ms + PL_DEADLINE_AHEAD_MS_MAX;
+    return deadline_ms > now_ms ? deadline_ms : now_ms;
 }
 
 static bool has_pointers(const struct pl_shard *shard)
@@ -48,12 +60,12 @@ static int look_up(struct pl_shard *shard, const struct pl_operation *op, struct
 static void put_pointer(const struct pl_shard *shard, const struct pl_operation *op, struct pl_token old,
                         uint16_t home, struct pl_buf *change)
 {
-    uint64_t now_ms = wall_ms(shard);
+    uint64_t time_ms = stamp_ms(shard, op);
 
     old.is_pointer = true;
     old.home = home;
-    pl_token_set(op->asked.token, op->plan.partition, &old, NULL, now_ms > old.time_ms ? now_ms : old.time_ms,
-                 change);
+    pl_token_set(op->asked.token, op->plan.partition, &old, NULL,
+                 time_ms > old.time_ms ? time_ms : old.time_ms, change);
 }
 
 /* A call that may run for minutes would be sent back again and again. */
@@ -104,6 +116,30 @@ int pl_shard_find_token(struct pl_shard *shard, struct pl_operation *op, struct 
     return rc;
 }
 
+/* A small step back is believed at once. It must not revive a deadline that a client has been told is over. */
+static uint64_t deadline_clock_ms(struct pl_shard *shard)
+{
+    uint64_t now_ms = wall_ms(shard);
+
+    if (now_ms > shard->deadline_clock_ms || now_ms + PL_CLOCK_STEP_MS < shard->deadline_clock_ms)
+        shard->deadline_clock_ms = now_ms;
+    return shard->deadline_clock_ms;
+}
+
+int pl_shard_check_deadline(struct pl_shard *shard, struct pl_operation *op)
+{
+    uint64_t deadline_ms = pl_attempt_deadline_ms(op), now_ms;
+
+    if (deadline_ms == 0)
+        return 0;
+    now_ms = deadline_clock_ms(shard);
+    if (now_ms <= deadline_ms && deadline_ms <= now_ms + PL_DEADLINE_AHEAD_MS_MAX)
+        return 0;
+    return pl_operation_refuse(op, PL_EDEADLINE,
+                               "the deadline %s, and nothing was done: " PL_DEADLINE_TIME_WORDS "%" PRIu64,
+                               now_ms > deadline_ms ? "has passed" : "is more than 15 minutes ahead", now_ms);
+}
+
 /* From the reply the sender also learns that all nodes understand pointers. */
 int pl_shard_put_token(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found,
                        struct pl_buf *change)
@@ -118,6 +154,6 @@ int pl_shard_put_token(struct pl_shard *shard, struct pl_operation *op, struct p
         put_pointer(shard, op, found->pointer, found->home, change);
     found->token.is_pointer = false;
     found->token.result = op->reply.result != NULL ? op->reply.result->whole : pl_str("");
-    pl_token_set(op->asked.token, found->home, &found->token, &op->plan.digest, wall_ms(shard), change);
+    pl_token_set(op->asked.token, found->home, &found->token, &op->plan.digest, stamp_ms(shard, op), change);
     return home != NULL ? pl_shard_hear_stamp(shard, (int64_t)home->stamp_ms) : 0;
 }

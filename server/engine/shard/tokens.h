@@ -19,6 +19,9 @@ int pl_shard_locate_token(struct pl_shard *shard, struct pl_operation *op);
 /** `op` has a token. PL_EMOVED: its sender must ask for the home. PL_ECORRUPT, PL_EIO. */
 int pl_shard_find_token(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *out);
 
+/** For a request whose token is not remembered. PL_EDEADLINE: it must not commit (model/attempt_deadline.h). */
+int pl_shard_check_deadline(struct pl_shard *shard, struct pl_operation *op);
+
 /** Add the token, with the operation's result, to the change that commits it. PL_EMOVED: as above, so do not append the change. */
 int pl_shard_put_token(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found,
                        struct pl_buf *change);

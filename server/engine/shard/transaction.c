@@ -67,6 +67,8 @@ static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_toke
     *found = (struct pl_token_lookup){ 0 };
     if (op->asked.token.data != NULL)
         rc = pl_shard_find_token(shard, op, found);
+    if (rc == 0 && op->asked.token.data != NULL && !found->is_remembered)
+        rc = pl_shard_check_deadline(shard, op);
     if (rc != 0)
         return rc;
     if (!found->is_remembered)

@@ -43,6 +43,7 @@ struct pl_line {
         struct pl_bytes value; /* of CONFIG SET, whose `word` is the setting's name */
     };
     uint32_t arguments_len; /* of `rest`, up to the clauses */
+    uint32_t deadline_len;  /* of the DEADLINE clause, with which `rest` and `text` end; 0: there is none */
     bool confirms_clock;    /* of NODE */
     bool lists_nodes;       /* of NODE */
     bool removes;           /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
@@ -92,6 +93,12 @@ int pl_line_read(struct pl_bytes text, struct pl_line *out, struct pl_reason *wh
  * argument and say what was expected. On failure `op` can only be reset.
  */
 int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reason *why);
+
+/**
+ * Cut a DEADLINE clause, with the space before it, off the end of `text`, and return its time. 0: there is none.
+ * The clause always stands last, so that it is easy to keep from a server of an older release, which would refuse it.
+ */
+uint64_t pl_line_cut_deadline(struct pl_bytes *text);
 
 /* Replies. Each appends whole lines to `out`. A lack of memory shows in pl_buf_status(). */
 void pl_line_write_ok(struct pl_buf *out, struct pl_bytes tag, struct pl_bytes json); /* json may be empty */

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/line/line_parser.h"
 
+#include "model/attempt_deadline.h"
+
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -703,6 +706,52 @@ static void take_fill(struct pl_line_parser *p)
         p->op->asked.is_fill = p->op->asked.waits_for_locks = pl_line_take_keyword(p, "FILL");
 }
 
+/* The last word of `text` is cut off, with the space after it. */
+static struct pl_bytes cut_last_word(struct pl_bytes *text)
+{
+    size_t end;
+
+    while (text->len > 0 && pl_line_is_space(text->data[text->len - 1]))
+        text->len--;
+    for (end = text->len; text->len > 0 && isalnum((unsigned char)text->data[text->len - 1]);)
+        text->len--;
+    return pl_bytes(text->data + text->len, end - text->len);
+}
+
+uint64_t pl_line_cut_deadline(struct pl_bytes *text)
+{
+    struct pl_bytes rest = *text;
+    uint64_t deadline_ms = rest.len == 0 ? 0 : pl_attempt_deadline_parse(cut_last_word(&rest));
+
+    if (deadline_ms == 0 || !pl_bytes_equal(cut_last_word(&rest), pl_str("DEADLINE")) || rest.len == 0 ||
+        !pl_line_is_space(rest.data[rest.len - 1]))
+        return 0;
+    text->len = rest.len - 1;
+    return deadline_ms;
+}
+
+static int take_deadline(struct pl_line_parser *p)
+{
+    struct pl_bytes before = p->line->rest;
+    uint64_t deadline_ms = pl_line_cut_deadline(&before);
+
+    if (deadline_ms == 0 || pl_line_skip_space(before.data + before.len, p->end) != p->at)
+        return pl_reason_set(p->why, PL_ESYNTAX,
+                             "DEADLINE must be the last clause, with a time in milliseconds since 1970");
+    if (p->op->asked.token.data == NULL)
+        return pl_reason_set(p->why, PL_EINVALID, "a deadline needs a token");
+    pl_attempt_set_deadline_ms(p->op, deadline_ms);
+    p->line->deadline_len = (uint32_t)(p->line->rest.len - before.len);
+    p->at = p->end;
+    return 0;
+}
+
+static bool is_at_deadline(const struct pl_line_parser *p)
+{
+    return (p->verb->operation == PL_OP_CALL || p->verb->operation == PL_OP_TRANSACT_WRITE) &&
+           pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("DEADLINE"));
+}
+
 int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reason *why)
 {
     struct pl_line_parser p = {
@@ -726,7 +775,7 @@ int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reaso
     if (p.at < p.end)
         take_fill(&p);
     while (p.at < p.end) {
-        rc = pl_line_take_clause(&p);
+        rc = is_at_deadline(&p) ? take_deadline(&p) : pl_line_take_clause(&p);
         if (rc != 0)
             return rc;
         p.at = pl_line_skip_space(p.at, p.end);

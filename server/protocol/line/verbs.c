@@ -113,7 +113,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .grammar = "TRANSACT [TOKEN \"token\"] [{\"put\":\"table\",\"item\":{item}} | "
                    "{\"update\":\"table\",\"key\":{key},\"set\":\"SET path = value, ...\"} | "
                    "{\"delete\":\"table\",\"key\":{key}} | {\"check\":\"table\",\"key\":{key}}, ...] "
-                   "[CAPACITY TOTAL|INDEXES] [RAW], each with \"if\":\"condition\" (or \"@name\" and \"args\"), "
+                   "[CAPACITY TOTAL|INDEXES] [RAW] [DEADLINE time], each with \"if\":\"condition\" (or \"@name\" and \"args\"), "
                    "\"else\":\"ALL_OLD\", \"names\":{..}, \"values\":{..} as needed | "
                    "TRANSACT [{\"get\":\"table\",\"key\":{key},\"project\":\"path, ...\",\"names\":{..}}, ...] "
                    "[CAPACITY TOTAL|INDEXES]",
@@ -125,14 +125,15 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_CALL] = {
         .word = "CALL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_CALL },
         .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
-        .grammar = "CALL procedure [{arguments}] [TOKEN \"token\"] [SEEN \"version\"] [WAIT ms] [ELSE DUPLICATE|REFUSAL]",
+        .grammar = "CALL procedure [{arguments}] [TOKEN \"token\"] [SEEN \"version\"] [WAIT ms] [ELSE DUPLICATE|REFUSAL] "
+                   "[DEADLINE time]",
         .summary = "run a Lua procedure as one transaction",
         .example = "CALL checkout {\"product\":\"mug\"} TOKEN \"order-17\"",
     },
     [PL_VERB_EVAL] = {
         .word = "EVAL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_EVAL },
         .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
-        .grammar = "EVAL \"lua source\" [{arguments}] [TOKEN \"token\"] [ELSE REFUSAL]",
+        .grammar = "EVAL \"lua source\" [{arguments}] [TOKEN \"token\"] [ELSE REFUSAL] [DEADLINE time]",
         .summary = "run Lua code as one transaction, with the variables db and args",
         .example = "EVAL \"return args.a + 2\" {\"a\":3}",
     },

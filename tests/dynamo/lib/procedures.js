@@ -93,6 +93,32 @@ export function itCallsProcedures(start) {
     assert.equal(outcome(await add("one", "b")), "422 IdempotentParameterMismatchException");
   });
 
+  it("commits a call only before its deadline, and knows its token afterwards", async () => {
+    for (const prefer of ["wait=0", "wait=100"]) {
+      const add = (deadline) => call("add", { p: prefer }, { headers: { "idempotency-key": prefer, "perilune-deadline": `${deadline}`, prefer } });
+      const missed = await add(1), now = missed.json.time_ms;
+      assert.equal(outcome(missed), "412 DeadlineExceededException");
+      for (const deadline of [now - 1, now + 3_600_000]) assert.equal((await add(deadline)).status, 412);
+      for (const deadline of [now + 600_000, now + 500_000, 1]) assert.equal((await add(deadline)).json, 1);
+      for (const deadline of [0, -1, "soon", "1 WAIT 5", 1e20]) assert.equal(outcome(await add(deadline)), "400 ValidationException");
+    }
+    assert.equal(outcome(await call("add", { p: "a" }, { headers: { "perilune-deadline": "1" } })), "400 ValidationException");
+  });
+
+  it("takes a deadline as the last clause of a line with a token", async (t) => {
+    const client = await signIn(server, "root");
+    t.after(() => client.close());
+    const put = '[{"put":"Counters","item":{"p":"late"}},{"put":"Counters","item":{"p":"later"}}]';
+    for (const line of ['CALL nothing TOKEN "call"', 'CALL nothing TOKEN "wait" WAIT 9000', 'EVAL "return" TOKEN "eval"', `TRANSACT TOKEN "put" ${put}`]) {
+      const [, now] = /^#t ERR DeadlineExceededException .* (\d+)$/.exec(await client.ask(`#t ${line} DEADLINE 1 `));
+      assert.equal(await client.ask('GET Counters {"p":"late"} CONSISTENT'), "OK");
+      for (const deadline of [Number(now) + 600_000, 1]) assert.match(await client.ask(`${line} DEADLINE ${deadline}`), /^OK/);
+    }
+    for (const end of ["", "0", "x", "5 WAIT 5", "5 DEADLINE 5"])
+      assert.match(await client.ask(`CALL nothing TOKEN "t" DEADLINE ${end}`), /^ERR SerializationException DEADLINE must be the last clause/);
+    assert.equal(await client.ask(`TRANSACT ${put} DEADLINE 5`), "ERR ValidationException a deadline needs a token");
+  });
+
   it("needs a key that may call the procedure", async () => {
     assert.equal(outcome(await call("echo", {}, { id: "caller" })), "200 OK");
     for (const id of ["caller", "writer"]) assert.equal(outcome(await call("nothing", {}, { id })), "403 AccessDeniedException");

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_MODEL_ATTEMPT_DEADLINE_H
+#define PL_MODEL_ATTEMPT_DEADLINE_H
+
+#include "model/token_home.h"
+
+/**
+ * A request with a token may have a *deadline*: the database's time, in milliseconds since 1970, after which it must not commit.
+ * docs/internals/deadlines.md explains why that makes a client's retries safe. The deadline is no part of the request's digest.
+ *
+ * It travels in fields of `asked.walk`, which an older release ignores in such a request.
+ */
+enum { PL_DEADLINE_AHEAD_MS_MAX = 15 * 60 * 1000 };
+
+/** The message of PL_EDEADLINE ends with these words and the database's time. Clients read it. */
+#define PL_DEADLINE_TIME_WORDS "the database's time is "
+
+/** 0: it has none. */
+static inline uint64_t pl_attempt_deadline_ms(const struct pl_operation *op)
+{
+    if (!pl_operation_has_token(op) && op->name != PL_OP_LOCATE_TOKEN)
+        return 0;
+    return (uint64_t)op->asked.walk.segment_count << 32 | op->asked.walk.page_bytes;
+}
+
+static inline void pl_attempt_set_deadline_ms(struct pl_operation *op, uint64_t deadline_ms)
+{
+    op->asked.walk.segment_count = (uint32_t)(deadline_ms >> 32);
+    op->asked.walk.page_bytes = (uint32_t)deadline_ms;
+}
+
+/** Read a client's decimal number. 0: it is no deadline. */
+static inline uint64_t pl_attempt_deadline_parse(struct pl_bytes digits)
+{
+    enum { DIGITS_MAX = 15 };
+    uint64_t ms = 0;
+
+    for (size_t i = 0; i < digits.len; i++) {
+        if (i == DIGITS_MAX || digits.data[i] < '0' || digits.data[i] > '9')
+            return 0;
+        ms = 10 * ms + (uint64_t)(digits.data[i] - '0');
+    }
+    return ms;
+}
+
+#endif
