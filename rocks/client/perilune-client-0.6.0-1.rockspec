@@ -24,6 +24,7 @@ build = {
     ["perilune.client.contents"] = "lua/perilune/client/contents.lua",
     ["perilune.client.cosocket"] = "lua/perilune/client/cosocket.lua",
     ["perilune.client.database"] = "lua/perilune/client/database.lua",
+    ["perilune.client.deadlines"] = "lua/perilune/client/deadlines.lua",
     ["perilune.client.decode"] = "lua/perilune/client/decode.lua",
     ["perilune.client.encode"] = "lua/perilune/client/encode.lua",
     ["perilune.client.failure"] = "lua/perilune/client/failure.lua",

@@ -7,6 +7,7 @@ local LINE_BYTES_MAX = 64 * 1024 * 1024 -- more than the longest line of any rep
 ---@class perilune.connection
 ---@field socket perilune.socket
 ---@field address perilune.address
+---@field clock perilune.database_clock
 ---@field deadline_ms number
 ---@field silence_ms number  the server sends an empty line every second while it works on a request
 ---@field buffer string
@@ -19,10 +20,11 @@ Connection.__index = Connection
 ---@param socket perilune.socket
 ---@param address perilune.address
 ---@param deadline_ms number
+---@param clock perilune.database_clock
 ---@return perilune.connection
-function Connection.new(socket, address, deadline_ms)
+function Connection.new(socket, address, deadline_ms, clock)
   return setmetatable({
-    socket = socket, address = address, deadline_ms = deadline_ms, silence_ms = math.huge,
+    socket = socket, address = address, clock = clock, deadline_ms = deadline_ms, silence_ms = math.huge,
     buffer = "", at = 1, start = {}, start_bytes = 0,
   }, Connection)
 end

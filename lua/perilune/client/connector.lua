@@ -21,6 +21,7 @@ local values = require "perilune.values"
 ---@field led_there table<string, boolean> the addresses that have led to it
 ---@field led_ms number    when it was last seen with a leader
 ---@field login string     tells keys apart in the names of pools, which nginx may log
+---@field clock perilune.database_clock
 
 ---@class perilune.connector
 ---@field settings perilune.settings
@@ -47,6 +48,7 @@ function Connector.new(settings)
     became = {},
     led_there = {},
     led_ms = 0,
+    clock = {},
     login = settings.user and values.hex(values.hmac_sha256(settings.secret, settings.user)) or "",
   }
   return setmetatable({
@@ -145,7 +147,7 @@ function Connector:open_at(address, deadline_ms, pending)
   local timeout_ms = math.max(0, deadline_ms - transport.now_ms())
   local socket, refusal, is_reused = self.pool:open(address, self:pool_key(address, identity), timeout_ms)
   if not socket then return nil, Connection.failure(address, refusal), nil end
-  local connection = Connection.new(socket, address, deadline_ms)
+  local connection = Connection.new(socket, address, deadline_ms, self.shared.clock)
   if is_reused then
     self.identity = identity
     return connection

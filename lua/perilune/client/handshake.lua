@@ -1,4 +1,5 @@
 --- The first requests on a new connection. They ask for the database's identity, and prove that the client has a key.
+local deadlines = require "perilune.client.deadlines"
 local decode = require "perilune.client.decode"
 local failure = require "perilune.client.failure"
 local refusal = require "perilune.client.refusal"
@@ -34,6 +35,7 @@ function handshake.hello(connection)
   local identity, problem, object = ask(connection, "HELLO 2", "database")
   if not object then return nil, problem end
   refusal.note_version(connection.address, object.version)
+  deadlines.note_version(connection.address, object.version)
   return identity, nil, type(object.instance) == "string" and object.instance or nil,
     type(object.founded_from) == "string" and object.founded_from or nil
 end

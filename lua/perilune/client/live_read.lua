@@ -79,15 +79,17 @@ end
 ---@param session perilune.session
 ---@param until_ms number
 ---@return perilune.results
+---@return boolean is_transient whether the subscription outlasts its error
 function Subscription:poll(session, until_ms)
   local pause_ms = math.min(self.due_ms, until_ms) - transport.now_ms()
   if pause_ms > 0 then transport.sleep(math.ceil(math.min(pause_ms, RETRY_MS))) end
   local began_ms = transport.now_ms()
   local wait_ms = math.ceil(math.max(0, math.min(POLL_MS, until_ms - began_ms)))
-  local outcome =
-    session:run { line = self.line .. self.seen, results = update_results, wait_ms = wait_ms, sends_wait = true }
+  local request = { line = self.line .. self.seen, results = update_results, wait_ms = wait_ms, sends_wait = true }
+  local outcome = session:run(request)
   self.due_ms = began_ms + (outcome[1] and PAUSE_MS or RETRY_MS)
-  return outcome
+  local has_no_free_connection = request.found_no_node and outcome[3] == "LimitExceededException"
+  return outcome, TRANSIENT[outcome[3]] or has_no_free_connection or false
 end
 
 ---@param session perilune.session
@@ -97,14 +99,14 @@ end
 function Subscription:next(session)
   local until_ms = transport.now_ms() + self.wait_ms
   while true do
-    local outcome = self:poll(session, until_ms)
+    local outcome, is_transient = self:poll(session, until_ms)
     local update, message, code = outcome[1], outcome[2], outcome[3]
     local version = update and encode.text(update.version, "version")
     if update and version ~= self.seen then
       self.seen = version
       return update
     end
-    if (code and not TRANSIENT[code]) or transport.now_ms() >= until_ms or session.is_closed then
+    if (code and not is_transient) or transport.now_ms() >= until_ms or session.is_closed then
       return nil, message, code
     end
   end

@@ -5,8 +5,10 @@
 --     any other write                        only after NotLeaderException, which guarantees that it had no effect
 --
 -- A write that may have been applied, and whose outcome no later attempt has shown, fails with UnknownOutcomeException.
+-- An error shows the outcome only if no earlier attempt can still commit (deadlines.lua).
 local Connector = require "perilune.client.connector"
 local Scout = require "perilune.client.scout"
+local deadlines = require "perilune.client.deadlines"
 local decode = require "perilune.client.decode"
 local failure = require "perilune.client.failure"
 local refusal = require "perilune.client.refusal"
@@ -18,7 +20,7 @@ local transport = require "perilune.client.transport"
 ---@field writes? boolean
 ---@field table_name? string  with `key`, if it concerns one partition key
 ---@field key? table          has that attribute. It may be the program's own table, so it is good only during the call
----@field has_token? boolean
+---@field token? string
 ---@field results fun(answer: perilune.reply): perilune.results  for a reply that is not ERR
 ---@field detail? fun(row: string): any, any  makes the fourth and fifth results from a row before ERR
 ---@field detail_code? string  the only error that has such a result
@@ -29,6 +31,10 @@ local transport = require "perilune.client.transport"
 ---@field wait_until_ms? number  set by the session
 ---@field outcome? perilune.results  of the latest attempt; set by the session
 ---@field is_in_doubt? boolean       an attempt may have been applied; set by the session
+---@field found_no_node? boolean     it has ended because no node gave it a connection; set by the session
+---@field only_asks? boolean         its next attempt only looks the token up; set by the session
+---@field deadline_ms? number        of the latest attempt; set by deadlines.lua
+---@field doubt? perilune.doubt      set by deadlines.lua
 
 ---@class perilune.session
 ---@field connector perilune.connector
@@ -40,6 +46,7 @@ Session.__index = Session
 
 -- A server does not read while its replies are not read. So no more is sent at once than the kernel's buffers take.
 local WINDOW_BYTES, WINDOW_REQUESTS = 32 * 1024, 1000
+local WINDOW_WAIT_MS = 600000 -- with longer waits, a deadline would be too far ahead
 local PAUSE_MS_STEP, PAUSE_MS_MAX = 20, 250
 local REPEAT_MS_MAX = 540000 -- a long wait must not be repeated once the server has forgotten its token
 local IN_DOUBT = "the write may or may not have happened"
@@ -48,6 +55,11 @@ local IN_DOUBT = "the write may or may not have happened"
 local BROKEN = { ConnectionException = true, TimeoutException = true, ProtocolException = true }
 -- The codes for which another node may do better.
 local NODE_FAILED = { NotLeaderException = true, ServiceUnavailable = true }
+-- The codes that say nothing against the node.
+local CONTENDED = {
+  TransactionInProgressException = true, TransactionConflictException = true,
+  ProvisionedThroughputExceededException = true, [deadlines.MISSED] = true,
+}
 -- The codes that do not say what became of an earlier attempt with the same token.
 local INCONCLUSIVE = {
   InternalServerError = true, TransactionInProgressException = true, TransactionConflictException = true,
@@ -109,7 +121,8 @@ local function exchange(connection, requests)
   local lines, else_clauses = {}, {}
   for i, request in ipairs(requests) do
     else_clauses[i] = refusal.clause(connection.address, request, #requests == 1)
-    lines[i] = request.line .. else_clauses[i] .. wait_clause(request) .. "\n"
+    lines[i] = request.line .. else_clauses[i] .. wait_clause(request)
+      .. deadlines.clause(connection, request, i == #requests) .. "\n"
   end
   local problem = connection:send(table.concat(lines))
   for i, request in ipairs(requests) do
@@ -117,7 +130,9 @@ local function exchange(connection, requests)
     if problem then request.outcome = reply.failed(problem) end
     if else_clauses[i] ~= "" then refusal.fall_back(connection.address, request.outcome) end
     local says_so = request.outcome[3] == "InternalServerError" and request.outcome[2]:find(IN_DOUBT, 1, true)
-    if request.writes and (problem or says_so) then request.is_in_doubt = true end
+    local may_have_run = request.writes and (problem or says_so) and true or false
+    if may_have_run then request.is_in_doubt = true end
+    if request.deadline_ms then deadlines.note_outcome(connection, request, may_have_run) end
   end
 end
 
@@ -175,14 +190,14 @@ end
 ---@param request perilune.request
 local function is_unsettled(request)
   local code = request.outcome[3]
-  return BROKEN[code] or NODE_FAILED[code] or (request.is_in_doubt and INCONCLUSIVE[code])
+  return BROKEN[code] or NODE_FAILED[code] or code == deadlines.MISSED or (request.is_in_doubt and INCONCLUSIVE[code])
 end
 
 ---@param request perilune.request
 local function may_repeat(request)
   local code = request.outcome[3]
   if code == "ProtocolException" then return false end
-  return not request.writes or code == "NotLeaderException" or (request.has_token and is_unsettled(request))
+  return not request.writes or code == "NotLeaderException" or (request.token and is_unsettled(request))
 end
 
 ---Requests must take effect in order. So all from the first unsettled one on are repeated, or none.
@@ -190,13 +205,22 @@ end
 ---@return perilune.request[] rest
 ---@return boolean is_repeatable
 local function unsettled_rest(requests)
-  local rest, is_repeatable = {}, true
+  local rest, is_repeatable, has_missed = {}, true, false
   for _, request in ipairs(requests) do
     if rest[1] or is_unsettled(request) then
       rest[#rest + 1], is_repeatable = request, is_repeatable and may_repeat(request)
+      if has_missed and request.writes and not request.outcome[3] then is_repeatable = false end
+      has_missed = has_missed or request.outcome[3] == deadlines.MISSED
     end
   end
   return rest, is_repeatable
+end
+
+---@param request perilune.request
+local function report_doubt(request)
+  local cause = request.outcome[2]
+  local message = cause:find(IN_DOUBT, 1, true) and cause or IN_DOUBT .. ": " .. cause
+  request.outcome = reply.results(nil, message, "UnknownOutcomeException")
 end
 
 ---Gives their final outcome to requests that will not be tried again.
@@ -204,11 +228,11 @@ end
 ---@param problem perilune.failure? why those that have no outcome yet were not sent
 local function give_up(requests, problem)
   for _, request in ipairs(requests) do
-    if request.is_in_doubt and is_unsettled(request) then
-      local cause = request.outcome[2]
-      local message = cause:find(IN_DOUBT, 1, true) and cause or IN_DOUBT .. ": " .. cause
-      request.outcome = reply.results(nil, message, "UnknownOutcomeException")
-    elseif problem and (not request.outcome or is_unsettled(request)) then
+    request.found_no_node = problem ~= nil
+    request.outcome = request.outcome or reply.failed(assert(problem))
+    if request.is_in_doubt and (is_unsettled(request) or problem and request.outcome[3] and request.doubt) then
+      report_doubt(request)
+    elseif problem and is_unsettled(request) then
       request.outcome = reply.failed(problem)
     end
   end
@@ -226,35 +250,97 @@ local function plan_waits(requests)
   return until_ms
 end
 
+---@param connection perilune.connection
+---@param requests perilune.request[]
+---@param ticket? perilune.routes.ticket
+function Session:attempt(connection, requests, ticket)
+  if self.scout then exchange_routed(self.scout, connection, requests, ticket) else exchange(connection, requests) end
+end
+
+---Closes or keeps the connection of an attempt after which requests are unsettled.
+---@param connection perilune.connection
+---@param rest perilune.request[]
+function Session:end_failed_attempt(connection, rest)
+  local blames_node, has_only_missed = false, true
+  for _, request in ipairs(rest) do
+    local code = request.outcome[3]
+    blames_node = blames_node or (is_unsettled(request) and not CONTENDED[code])
+    has_only_missed = has_only_missed and (code == deadlines.MISSED or not is_unsettled(request))
+  end
+  if has_only_missed then return self.connector:release(connection) end
+  if not blames_node then return connection.socket:close() end
+  self.connector:abandon(connection)
+  if self.scout then self.scout:avoid(connection.address) end
+end
+
+---@param requests perilune.request[]
+---@param ticket? perilune.routes.ticket for the first attempt
+---@param deadline_ms number
+---@return boolean are_settled
+function Session:repeat_until(requests, ticket, deadline_ms)
+  local pause_ms = 0
+  while true do
+    local connection = ticket and ticket.address and self.scout:open(ticket.address, deadline_ms)
+    local problem, is_repeatable
+    if not connection then connection, problem = self.connector:open(deadline_ms) end
+    if connection then
+      self:attempt(connection, requests, ticket)
+      requests, is_repeatable = unsettled_rest(requests)
+      if not requests[1] then
+        self.connector:release(connection)
+        return true
+      end
+      self:end_failed_attempt(connection, requests)
+      if requests[1].sends_wait and requests[1].is_in_doubt then
+        deadline_ms = math.min(deadline_ms, transport.now_ms() + REPEAT_MS_MAX)
+      end
+    else
+      is_repeatable = requests[1].doubt ~= nil -- it would have to wait for its deadline anyway
+    end
+    if not is_repeatable or transport.now_ms() + pause_ms + PAUSE_MS_STEP >= deadline_ms then
+      give_up(requests, problem)
+      return false
+    end
+    if pause_ms > 0 then transport.sleep(pause_ms) end
+    ticket, pause_ms = nil, math.min(2 * pause_ms + PAUSE_MS_STEP, PAUSE_MS_MAX)
+  end
+end
+
+---Waits until no attempt of a failed request can commit, so that any process may repeat it. Its error stands if the
+---database then confirms that none has committed.
+---@param request perilune.request
+---@param deadline_ms number
+function Session:settle(request, deadline_ms)
+  local refused, clock = request.outcome, self.connector.shared.clock
+  local pause_ms = math.min(deadlines.until_expired_ms(clock, request.doubt), deadline_ms - transport.now_ms())
+  if pause_ms > 0 then transport.sleep(math.ceil(pause_ms)) end
+  if refused[3] == "UnknownOutcomeException" then return end
+  local connection = transport.now_ms() < deadline_ms and self.connector:open(deadline_ms)
+  if connection then
+    request.only_asks = true
+    self:attempt(connection, { request })
+    self:end_failed_attempt(connection, { request })
+  end
+  if request.outcome[3] then request.outcome = refused end
+  if request.outcome[3] and request.doubt then report_doubt(request) end
+end
+
 ---@param requests perilune.request[] no more than a window, unless their replies are known to be small
 ---@param ticket? perilune.routes.ticket for the first attempt
 ---@return boolean are_settled
 function Session:deliver(requests, ticket)
-  local deadline_ms, pause_ms = plan_waits(requests) + self.timeout_ms, 0
-  while true do
-    local connection = ticket and ticket.address and self.scout:open(ticket.address, deadline_ms)
-    local problem
-    if not connection then connection, problem = self.connector:open(deadline_ms) end
-    if not connection then
-      give_up(requests, problem)
-      return false
-    end
-    if self.scout then exchange_routed(self.scout, connection, requests, ticket) else exchange(connection, requests) end
-    local rest, is_repeatable = unsettled_rest(requests)
-    if not rest[1] then
-      self.connector:release(connection)
-      return true
-    end
-    self.connector:abandon(connection)
-    if self.scout then self.scout:avoid(connection.address) end
-    if rest[1].sends_wait then deadline_ms = math.min(deadline_ms, transport.now_ms() + REPEAT_MS_MAX) end
-    if not is_repeatable or transport.now_ms() + pause_ms + PAUSE_MS_STEP >= deadline_ms then
-      give_up(rest)
-      return false
-    end
-    if pause_ms > 0 then transport.sleep(pause_ms) end
-    requests, ticket, pause_ms = rest, nil, math.min(2 * pause_ms + PAUSE_MS_STEP, PAUSE_MS_MAX)
+  local deadline_ms = plan_waits(requests) + self.timeout_ms
+  for _, request in ipairs(requests) do
+    if request.token then deadlines.inherit_doubt(request) end
   end
+  local are_settled = self:repeat_until(requests, ticket, deadline_ms)
+  for _, request in ipairs(requests) do
+    if request.doubt and request.outcome[3] then
+      self:settle(request, deadline_ms)
+      are_settled = are_settled and request.outcome[3] ~= "UnknownOutcomeException"
+    end
+  end
+  return are_settled
 end
 
 ---@param request perilune.request
@@ -272,13 +358,15 @@ end
 ---Gives each request its outcome, with few round trips. After a request that stays unsettled, no more are sent.
 ---@param requests perilune.request[]
 function Session:run_all(requests)
-  local window, bytes = {}, 0
+  local window, bytes, wait_ms, shared = {}, 0, 0, self.connector.shared
   for i, request in ipairs(requests) do
-    window[#window + 1], bytes = request, bytes + #request.line
+    window[#window + 1], bytes, wait_ms = request, bytes + #request.line, wait_ms + (request.wait_ms or 0)
     local following = requests[i + 1]
-    if not following or #window == WINDOW_REQUESTS or bytes + #following.line > WINDOW_BYTES then
+    if not following or #window == WINDOW_REQUESTS or bytes + #following.line > WINDOW_BYTES
+      or wait_ms + (following.wait_ms or 0) > WINDOW_WAIT_MS
+      or request.token and deadlines.need_reading(shared.clock, self.connector.settings.addresses[shared.current]) then
       if not self:deliver(window) then break end
-      window, bytes = {}, 0
+      window, bytes, wait_ms = {}, 0, 0
     end
   end
   for _, request in ipairs(requests) do

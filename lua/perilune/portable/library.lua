@@ -51,7 +51,7 @@ function library.unbase64(text)
 end
 
 function library.now()
-  return math.floor(require("perilune.client.transport").now_ms()) / 1000
+  return math.floor(require("perilune.client.transport").time_of_day_ms()) / 1000
 end
 
 function library.random(count)

@@ -8,7 +8,7 @@ local server = require "server"
 
 local PROGRAM = [[
 local socket = require "socket"
-local scripts, identity = %s, %q
+local scripts, identity, version = %s, %q, %q
 local listener = assert(socket.bind("127.0.0.1", 0))
 local sockets, states, log = { listener }, {}, {}
 print((select(2, listener:getsockname()))) io.stdout:flush()
@@ -21,7 +21,7 @@ local function serve(client, state)
   elseif line == "HELLO 2" then
     log[#log + 1] = {}
     state.number = #log
-    return client:send('OK {"database":"' .. identity .. '"}\n')
+    return client:send('OK {"database":"' .. identity .. '"' .. version .. '}\n')
   elseif line then
     table.insert(log[state.number], line)
     local bytes = (scripts[state.number] or {})[#log[state.number] ] or ""
@@ -69,7 +69,8 @@ Mock.__close = Mock.requests
 local function start(_, scripts)
   local lists = {}
   for i, script in ipairs(scripts) do lists[i] = "{" .. ("%q,"):rep(#script):format(table.unpack(script)) .. "}" end
-  local program = PROGRAM:format("{" .. table.concat(lists, ",") .. "}", scripts.identity or "one")
+  local program = PROGRAM:format("{" .. table.concat(lists, ",") .. "}", scripts.identity or "one",
+    scripts.version and (',"version":"%s"'):format(scripts.version) or "")
   local pipe = assert(io.popen("exec lua5.4 -e " .. server.quote(program)))
   local port = assert(pipe:read "l", "the mock did not start")
   return setmetatable({ pipe = pipe, port = port, address = "127.0.0.1:" .. port }, Mock)

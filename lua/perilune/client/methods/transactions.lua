@@ -113,7 +113,7 @@ function transactions.transact(actions, given)
     line = "TRANSACT" .. clauses.token(given) .. " [" .. table.concat(parts, ",") .. "]"
       .. clauses.optional("CAPACITY", given.capacity and "INDEXES"),
     writes = gets == 0,
-    has_token = given.token ~= nil,
+    token = given.token,
     results = function(answer)
       if gets == 0 then return reply.done(answer, given.capacity) and reply.results(true) end
       reply.summary(answer, given.capacity)
@@ -138,7 +138,7 @@ end
 local function call_request(head, args, given, results)
   local json = args ~= nil and " " .. encode.item(options.table(args, "args")) or ""
   local line = head .. json .. clauses.token(given)
-  return { line = line, writes = true, has_token = given.token ~= nil, results = results }
+  return { line = line, writes = true, token = given.token, results = results }
 end
 
 function transactions.call(name, args, given)
