@@ -24,10 +24,14 @@ export interface Options {
    */
   attemptTimeoutMs?: number;
   /** Replaces the global `fetch`. It must obey `init.signal`. */
-  fetch?: (
-    url: string,
-    init: FetchInit,
-  ) => Promise<{ status: number; text(): Promise<string> }>;
+  fetch?: (url: string, init: FetchInit) => Promise<FetchResponse>;
+}
+
+export interface FetchResponse {
+  status: number;
+  /** With its `Date`, signatures work although this machine's clock is wrong. */
+  headers?: { get(name: string): string | null };
+  text(): Promise<string>;
 }
 
 export interface FetchInit {
@@ -134,8 +138,8 @@ export class Refusal extends PeriluneError {
 }
 
 /**
- * The call may have committed, or may still commit. For ten minutes from its
- * start, it is safe to repeat it with `token`.
+ * The call may have committed, or may still commit. It is safe to repeat it
+ * with `token`, if that ends within ten minutes of its start.
  */
 export class UnknownOutcome extends PeriluneError {
   token: string;

@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync, writeFileSync, writeSync } from "node:
 import { Nodes } from "../../bench/support/nodes.mjs";
 
 /** Where the members of `struct surroundings` are. */
-const OFFSETS = { clockAheadMs: 0, syncUs: 8, diskMbPerSecond: 12, diskHangs: 16, detour: 20, diskFull: 36, slowGroups: 48, groupSyncUs: 52,
+const OFFSETS = { clockAheadMs: 0, syncUs: 8, diskMbPerSecond: 12, diskHangs: 16, detour: 20, diskFull: 36, suspendedS: 44, slowGroups: 48, groupSyncUs: 52,
   stallUs: 56 };
 const BYTES = 60;
 const SYNC_US = 2000; // as of a disk in a data centre's network

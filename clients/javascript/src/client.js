@@ -2,6 +2,7 @@
 // The package's entry point. index.d.ts documents it.
 import { newToken } from "./crypto.js";
 import { Refusal, resultOrRefusal } from "./errors.js";
+import { Retries } from "./retries.js";
 import { Poller, Subscription } from "./subscription.js";
 import { Transport } from "./transport.js";
 import { decode, encodeMap } from "./values.js";
@@ -41,12 +42,8 @@ export function connect(options) {
       if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token)) {
         throw new TypeError("a token has 1 to 36 visible ASCII characters");
       }
-      return decode(
-        await transport.send(
-          { name, body, token, mayBeRepeat, waitMs, signal },
-          timeoutMs,
-        ),
-      );
+      const request = { name, body, token, mayBeRepeat, waitMs, signal };
+      return decode(await new Retries(transport, request, timeoutMs).run());
     },
 
     /**
@@ -55,12 +52,9 @@ export function connect(options) {
      * @param {import("../index.js").ReadOptions} options
      */
     async read(name, args = {}, { signal, timeoutMs } = {}) {
-      const result = resultOrRefusal(
-        await transport.send(
-          { name, body: encodeMap(args), signal },
-          timeoutMs,
-        ),
-      );
+      const request = { name, body: encodeMap(args), signal };
+      const answer = await new Retries(transport, request, timeoutMs).run();
+      const result = resultOrRefusal(answer);
       if (result instanceof Refusal) {
         throw result;
       }

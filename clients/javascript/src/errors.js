@@ -7,18 +7,21 @@ const REFUSED = [
   "ConditionalCheckFailedException",
   "TransactionCanceledException",
 ];
-const BUSY = [
-  "NotLeaderException",
-  "ProvisionedThroughputExceededException",
-  "RequestLimitExceeded",
-  "ThrottlingException",
-  "TransactionConflictException",
-];
-const UNCERTAIN = [
-  "InternalServerError",
-  "ServiceUnavailable",
-  "TransactionInProgressException",
-];
+
+/** The errors after which a request is repeated, and what else they say. */
+const TRANSIENT = new Map([
+  ["ProvisionedThroughputExceededException", {}],
+  ["ThrottlingException", {}],
+  ["TransactionConflictException", {}],
+  ["TransactionInProgressException", { mayHaveRun: true }],
+  ["NotLeaderException", { blamesNode: true }],
+  ["RequestLimitExceeded", { blamesNode: true }],
+  ["InternalServerError", { blamesNode: true, mayHaveRun: true }],
+  ["ServiceUnavailable", { blamesNode: true, mayHaveRun: true }],
+]);
+
+const PROXY_HINT =
+  "If the secret is right, a proxy may have changed the header Host or the path.";
 
 export class PeriluneError extends Error {
   name = "PeriluneError";
@@ -74,6 +77,9 @@ export class UnknownOutcome extends PeriluneError {
  * @property {PeriluneError} error
  * @property {boolean} [mayRetry]
  * @property {boolean} [mayHaveRun]
+ * @property {boolean} [blamesNode] another node may do better
+ * @property {boolean} [correctsClock] the next attempt has a better time
+ * @property {number} [timeMs] the database's, at which it did not have the token
  */
 
 /**
@@ -111,22 +117,37 @@ export function responseFailure(url, status, json) {
       `${url.origin} sent status ${status} without an answer of Perilune`,
       { status },
     );
-    return {
-      error,
-      mayRetry: status >= 500 || status === 408 || status === 429,
-      mayHaveRun: status < 400 || status >= 500,
-    };
+    const mayRetry = status >= 500 || status === 408 || status === 429;
+    const mayHaveRun = status < 400 || status >= 500;
+    return { error, mayRetry, mayHaveRun, blamesNode: mayRetry };
   }
   const code = name.replace(/.*#/, "");
-  const mayHaveRun = UNCERTAIN.includes(code);
   if (REFUSED.includes(code)) {
     return { error: new Refusal({ ...json, ...json.refusal }, status) };
   }
-  return {
-    error: new PeriluneError(code, json.message ?? code, { status }),
-    mayRetry: mayHaveRun || BUSY.includes(code),
-    mayHaveRun,
-  };
+  let message = json.message ?? code;
+  if (code === "InvalidSignatureException") {
+    message += `\n${PROXY_HINT}`;
+  }
+  const error = new PeriluneError(code, message, { status });
+  if (code === "DeadlineExceededException") {
+    return { error, mayRetry: true, correctsClock: true, timeMs: json.time_ms };
+  }
+  // With this status, the node has no free connection.
+  if (code === "LimitExceededException" && status === 503) {
+    return { error, mayRetry: true, blamesNode: true };
+  }
+  return { error, mayRetry: TRANSIENT.has(code), ...TRANSIENT.get(code) };
+}
+
+/**
+ * @param {URL} url
+ * @returns {Failure}
+ */
+export function timeoutFailure(url) {
+  const message = `${url.origin} did not answer in time`;
+  const error = new PeriluneError("TimeoutException", message);
+  return { error, mayRetry: true, mayHaveRun: true, blamesNode: true };
 }
 
 /**
@@ -155,7 +176,12 @@ export function connectionFailure(url, thrown) {
     `${url.origin}: ${cause?.message || cause?.code}`,
     { cause },
   );
-  return { error, mayRetry: true, mayHaveRun: !isUnsent(cause) };
+  return {
+    error,
+    mayRetry: true,
+    mayHaveRun: !isUnsent(cause),
+    blamesNode: true,
+  };
 }
 
 /** @param {any} answer of /read */

@@ -4,7 +4,7 @@
 // Versions have no order. Results are in order only because a poller has one
 // request under way at a time.
 import { cancellation, PeriluneError, resultOrRefusal } from "./errors.js";
-import { backoffMs, sleep } from "./transport.js";
+import { backoffMs, sleep } from "./timers.js";
 
 const WAIT_MS = 25_000;
 const PAUSE_MS = 100;
@@ -111,7 +111,9 @@ export class Poller {
         if (failures > this.transport.endpoints.length) {
           this.#beginOutage(outcome.error);
         }
-        turn++;
+        if (outcome.blamesNode) {
+          turn++;
+        }
       }
       for (const subscription of this.subscriptions) {
         subscription.wake();

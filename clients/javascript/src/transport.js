@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MIT
-// Sends requests to one endpoint until it fails, and then to the next.
-import { signer } from "./crypto.js";
+// Sends single attempts. It stays with one endpoint until that fails.
+import { Signer } from "./crypto.js";
+import { DatabaseClock } from "./deadlines.js";
 import {
   cancellation,
   connectionFailure,
-  isConclusive,
-  PeriluneError,
   responseFailure,
-  UnknownOutcome,
+  timeoutFailure,
 } from "./errors.js";
+import { checkTimeout, schedule } from "./timers.js";
 import { parse } from "./values.js";
 
 /**
@@ -16,59 +16,13 @@ import { parse } from "./values.js";
  * @property {string} name of the procedure
  * @property {string} body
  * @property {string} [token] without one, the request is a read
- * @property {boolean} [mayBeRepeat] the token is the caller's, so an earlier call may have used it
+ * @property {boolean} [mayBeRepeat] an earlier call may have used the token
+ * @property {number} [deadline] of a call's attempt
  * @property {string} [seen] the version that a subscription has
  * @property {number} [waitMs]
  * @property {AbortSignal} [signal]
  */
 /** @typedef {{ json: any } | import("./errors.js").Failure} Outcome */
-
-const TIMEOUT_MS_MAX = 300_000; // half of the time for which the server remembers a token
-
-/** @param {number} failures */
-export const backoffMs = (failures) =>
-  (Math.min(20 * 2 ** failures, 2000) * (1 + Math.random())) / 2;
-
-/**
- * Calls `action` after the time, or when the signal aborts. Returns what
- * cancels that.
- * @param {number} ms
- * @param {AbortSignal | undefined} signal
- * @param {() => void} action
- */
-function schedule(ms, signal, action) {
-  const timer = setTimeout(action, signal?.aborted ? 0 : ms);
-  signal?.addEventListener("abort", action);
-  return () => {
-    clearTimeout(timer);
-    signal?.removeEventListener("abort", action);
-  };
-}
-
-/**
- * The signal ends it early, without an error.
- * @param {number} ms
- * @param {AbortSignal} [signal]
- * @returns {Promise<void>}
- */
-export function sleep(ms, signal) {
-  return new Promise((resolve) => {
-    const cancel = schedule(ms, signal, () => resolve(cancel()));
-  });
-}
-
-/**
- * @param {string} name
- * @param {number} ms
- */
-function checkTimeout(name, ms) {
-  if (!(Number.isFinite(ms) && ms > 0 && ms <= TIMEOUT_MS_MAX)) {
-    throw new RangeError(
-      `${name} must be above 0, and at most ${TIMEOUT_MS_MAX}`,
-    );
-  }
-  return ms;
-}
 
 /** @param {string} endpoint */
 function checkEndpoint(endpoint) {
@@ -81,11 +35,12 @@ function checkEndpoint(endpoint) {
 }
 
 /** @param {Request} request */
-function headersOf({ token, seen, waitMs = 0 }) {
+function headersOf({ token, deadline, seen, waitMs = 0 }) {
   /** @type {Record<string, string>} */
   const headers = { "content-type": "application/json" };
   if (token) {
     headers["idempotency-key"] = token;
+    headers["perilune-deadline"] = String(deadline);
   }
   if (seen) {
     headers["perilune-seen"] = seen;
@@ -116,6 +71,8 @@ function outcomeOf({ token }, url, status, text) {
 }
 
 export class Transport {
+  clock = new DatabaseClock();
+
   /** @param {import("../index.js").Options} options */
   constructor({
     endpoints,
@@ -135,53 +92,8 @@ export class Transport {
     this.current = Math.floor(Math.random() * this.endpoints.length);
     this.timeoutMs = checkTimeout("timeoutMs", timeoutMs);
     this.attemptTimeoutMs = checkTimeout("attemptTimeoutMs", attemptTimeoutMs);
-    this.sign = key ? signer(key) : undefined;
+    this.signer = key ? new Signer(key) : undefined;
     this.fetch = fetch;
-  }
-
-  /**
-   * Retries until there is an answer, and returns its JSON.
-   * @param {Request} request
-   */
-  async send(request, timeoutMs = this.timeoutMs) {
-    const { token, signal } = request;
-    const waitMs = Math.ceil((request.waitMs ?? 0) / 1000) * 1000;
-    const totalMs = checkTimeout(
-      "timeoutMs plus waitMs",
-      checkTimeout("timeoutMs", timeoutMs) + waitMs,
-    );
-    // The monotonic clock stops while the machine is suspended, but the token
-    // keeps ageing.
-    const begun = performance.now();
-    const begunAt = Date.now();
-    const elapsedMs = () =>
-      Math.max(performance.now() - begun, Date.now() - begunAt);
-    let outcome;
-    let mayHaveRun = false;
-    let failures = 0;
-    const first = this.current;
-    do {
-      outcome = await this.attempt(
-        { ...request, waitMs: Math.max(waitMs - elapsedMs(), 0) },
-        first + failures,
-        totalMs - elapsedMs(),
-      );
-      if ("json" in outcome) {
-        return outcome.json;
-      }
-      mayHaveRun ||= Boolean(outcome.mayHaveRun);
-      const pauseMs = backoffMs(failures++);
-      if (!outcome.mayRetry || elapsedMs() + 2 * pauseMs > totalMs) {
-        break;
-      } // the next attempt needs some time too
-      await sleep(pauseMs, signal);
-    } while (elapsedMs() < totalMs);
-    if (request.mayBeRepeat && !isConclusive(outcome)) {
-      mayHaveRun = true;
-    }
-    throw token && mayHaveRun
-      ? new UnknownOutcome(token, outcome.error)
-      : outcome.error;
   }
 
   /**
@@ -189,17 +101,17 @@ export class Transport {
    * @param {number} turn selects the endpoint
    * @returns {Promise<Outcome>}
    */
-  async attempt(request, turn, limitMs = Infinity) {
+  async attempt(
+    request,
+    turn,
+    limitMs = this.attemptTimeoutMs + (request.waitMs ?? 0),
+  ) {
     const index = turn % this.endpoints.length;
-    const url = new URL(
-      `${this.endpoints[index]}/${request.token ? "call" : "read"}/${encodeURIComponent(request.name)}`,
-    );
-    const outcome = await this.#post(
-      url,
-      request,
-      Math.min(this.attemptTimeoutMs + (request.waitMs ?? 0), limitMs),
-    );
-    if ("error" in outcome && outcome.mayRetry && this.current === index) {
+    const route = request.token ? "call" : "read";
+    const name = encodeURIComponent(request.name);
+    const url = new URL(`${this.endpoints[index]}/${route}/${name}`);
+    const outcome = await this.#post(url, request, limitMs);
+    if ("error" in outcome && outcome.blamesNode && this.current === index) {
       this.current = (index + 1) % this.endpoints.length;
     }
     return outcome;
@@ -214,7 +126,9 @@ export class Transport {
   async #post(url, request, limitMs) {
     const { body, signal } = request;
     const unsigned = headersOf(request);
-    const headers = (await this.sign?.(url, unsigned, body)) ?? unsigned;
+    const signedAt = this.signer?.now() ?? 0;
+    const headers =
+      (await this.signer?.sign(url, unsigned, body, signedAt)) ?? unsigned;
     if (signal?.aborted) {
       return { error: cancellation(signal.reason) };
     }
@@ -228,22 +142,22 @@ export class Transport {
         redirect: "manual",
         signal: stop.signal,
       });
-      return outcomeOf(request, url, response.status, await response.text());
+      const { status } = response;
+      const outcome = outcomeOf(request, url, status, await response.text());
+      if (
+        status === 401 &&
+        this.signer?.correct(signedAt, response.headers?.get("date"))
+      ) {
+        return { ...outcome, mayRetry: true, correctsClock: true };
+      }
+      return outcome;
     } catch (thrown) {
       if (signal?.aborted) {
         return { error: cancellation(signal.reason), mayHaveRun: true };
       }
-      if (!stop.signal.aborted) {
-        return connectionFailure(url, thrown);
-      }
-      return {
-        error: new PeriluneError(
-          "TimeoutException",
-          `${url.origin} did not answer in time`,
-        ),
-        mayRetry: true,
-        mayHaveRun: true,
-      };
+      return stop.signal.aborted
+        ? timeoutFailure(url)
+        : connectionFailure(url, thrown);
     } finally {
       cancelStop();
     }

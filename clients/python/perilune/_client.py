@@ -1,38 +1,23 @@
 # SPDX-License-Identifier: MIT
-"""The client for asyncio."""
-import asyncio
-import math
-import re
-import secrets
+"""The blocking client. A request runs on its caller's thread, with no event loop."""
+
+import os
+import weakref
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
-from ._errors import Refusal, UnknownOutcome, cancellation, result_or_refusal
-from ._subscription import AsyncSubscription, Poller
-from ._transport import Authority, Request, Transport
+from ._endpoints import Authority, Endpoints, Request, prepare_call
+from ._errors import UnknownOutcome, cancellation, result_of_read
+from ._session import Session
+from ._subscription import Subscription
 from ._values import Args, decode, encode_args
 
 
-def prepare_call(name: str, args: Args, token: str | None, wait: float) -> Request:
-    if token is not None and not re.fullmatch("[!-~]{1,36}", token):
-        raise ValueError("a token has 1 to 36 visible ASCII characters")
-    return Request(
-        name,
-        encode_args(args),
-        token or secrets.token_hex(16),
-        wait_s=math.ceil(wait),
-        may_be_repeat=token is not None,
-    )
+class Client:
+    """The blocking form of AsyncClient, with the same parameters.
 
-
-class AsyncClient:
-    """A client for one event loop. It connects at its first request. All times are in seconds.
-
-    endpoints: the HTTP ports of one region's nodes, such as "https://db1.example.com:8000"
-    key: the ID and the secret of an access key
-    ca: the file of a private certificate authority, or an SSLContext
-    timeout: the time for a call or read with all its retries, at most 300
-    attempt_timeout: the time after which a silent endpoint is left for the next one
+    Threads and gevent's greenlets can share it, and it survives a fork.
     """
 
     def __init__(
@@ -42,64 +27,62 @@ class AsyncClient:
         key: tuple[str, str] | None = None,
         ca: Authority = None,
         timeout: float = 30,
-        attempt_timeout: float = 10
+        attempt_timeout: float = 10,
     ) -> None:
-        self._transport = Transport(endpoints, key, ca, timeout, attempt_timeout)
-        self._pollers: dict[Request, Poller] = {}
+        self._configure = partial(
+            Endpoints, endpoints, key, ca, timeout, attempt_timeout
+        )
+        self._sessions: dict[int, Session] = {}  # by process
+        self._configure()  # only checks. Locks are made later, after gevent's patches
 
-    async def call(
+    def call(
         self,
         name: str,
         args: Args = None,
         *,
         token: str | None = None,
         wait: float = 0,
-        timeout: float | None = None
+        timeout: float | None = None,
     ) -> Any:
-        """Calls a procedure, which takes effect at most once. `wait` is for its db:wait, and adds to the timeout.
+        """Calls a procedure, which takes effect at most once.
 
-        An earlier call may have used your `token`, so with one an outage or a refused key is an UnknownOutcome too.
-        If the task is cancelled, the CancelledError has an UnknownOutcome as its __cause__.
+        `wait` is for its db:wait, and adds to the timeout.
         """
-        return await self._send_call(prepare_call(name, args, token, wait), timeout)
-
-    async def _send_call(self, request: Request, timeout: float | None) -> Any:
+        request = prepare_call(name, args, token, wait)
         try:
-            return decode(await self._transport.send(request, timeout))
-        except asyncio.CancelledError as error:
+            return decode(self._session().send(request, timeout))
+        except Exception:
+            raise
+        except BaseException as error:  # such as KeyboardInterrupt or gevent.Timeout
             raise error from UnknownOutcome(request.token, cancellation())
 
-    async def read(
+    def read(
         self, name: str, args: Args = None, *, timeout: float | None = None
     ) -> Any:
-        """Calls a procedure that only reads. That needs no token, so the server writes nothing."""
-        result = result_or_refusal(
-            await self._transport.send(Request(name, encode_args(args)), timeout)
-        )
-        if isinstance(result, Refusal):
-            raise result
-        return result
-
-    def subscribe(self, name: str, args: Args = None) -> AsyncSubscription:
-        """Follows a procedure that only reads. Subscriptions with equal names and arguments share one request."""
+        """Calls a procedure that only reads. The server then writes nothing."""
         request = Request(name, encode_args(args))
-        return AsyncSubscription(lambda: self._find_poller(request))
+        return result_of_read(self._session().send(request, timeout))
 
-    async def close(self) -> None:
-        """Ends all subscriptions, and closes the connections."""
-        for poller in list(self._pollers.values()):
-            poller.end()
-        await self._transport.close()
+    def subscribe(self, name: str, args: Args = None) -> Subscription:
+        """Follows a procedure that only reads.
 
-    async def __aenter__(self) -> "AsyncClient":
+        Subscriptions with equal names and arguments share one request.
+        """
+        return Subscription(self._session, Request(name, encode_args(args)))
+
+    def close(self) -> None:
+        """Cancels the requests of all threads, and ends the subscriptions."""
+        self._session().close()
+
+    def __enter__(self) -> "Client":
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
-    def _find_poller(self, request: Request) -> Poller:
-        if request not in self._pollers:
-            self._pollers[request] = Poller(
-                self._transport, request, lambda: self._pollers.pop(request)
-            )
-        return self._pollers[request]
+    def _session(self) -> Session:
+        pid = os.getpid()
+        if pid not in self._sessions:
+            session = self._sessions.setdefault(pid, Session(self._configure()))
+            weakref.finalize(self, session.close).atexit = False
+        return self._sessions[pid]

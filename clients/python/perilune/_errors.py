@@ -10,12 +10,19 @@ _REFUSED = {
     "ConditionalCheckFailedException",
     "TransactionCanceledException",
 }
-_BUSY = {
-    "NotLeaderException",
+# After these a request is repeated: at the same node, or at the next one.
+_CONTENDED = {
+    "DeadlineExceededException",
     "ProvisionedThroughputExceededException",
-    "RequestLimitExceeded",
     "ThrottlingException",
     "TransactionConflictException",
+    "TransactionInProgressException",
+}
+_NODE_FAILED = {
+    "InternalServerError",
+    "NotLeaderException",
+    "RequestLimitExceeded",
+    "ServiceUnavailable",
 }
 _UNCERTAIN = {
     "InternalServerError",
@@ -23,12 +30,17 @@ _UNCERTAIN = {
     "TransactionInProgressException",
 }
 
+_PROXY_HINT = (
+    "If the secret is right, a proxy may have changed the header Host or the path."
+)
+
 
 class PeriluneError(Exception):
     """Unless it is an UnknownOutcome, the call has not committed.
 
-    `code` is the server's, or ConnectionException, TimeoutException, CancelledException or ProtocolException.
-    `status` is the HTTP status, if there was a response.
+    `code` is the server's, or ConnectionException, TimeoutException,
+    CancelledException or ProtocolException. `status` is the HTTP status, if there was
+    a response.
     """
 
     def __init__(self, code: str, message: str, status: int | None = None) -> None:
@@ -44,7 +56,8 @@ class PeriluneError(Exception):
 class Refusal(PeriluneError):
     """The procedure, a condition or a rule of a table said no.
 
-    `code` and `data` are those of perilune.refuse, if it was given any. `duplicate` is what a unique index has refused.
+    `code` and `data` are those of perilune.refuse, if it was given any. `duplicate` is
+    what a unique index has refused.
     """
 
     data: Any = None
@@ -54,7 +67,7 @@ class Refusal(PeriluneError):
 class UnknownOutcome(PeriluneError):
     """The call may have committed, or may still commit. `cause` is the last error.
 
-    For ten minutes from its start, it is safe to repeat the call with `token`.
+    It is safe to repeat it with `token`, if that ends within ten minutes of its start.
     """
 
     def __init__(self, token: str, cause: PeriluneError) -> None:
@@ -73,9 +86,15 @@ class Failure:
     error: PeriluneError
     may_retry: bool = False
     may_have_run: bool = False
+    blames_node: bool = False  # another node may do better
+    corrects_clock: bool = False  # the next attempt has a better time
+    time_ms: int | None = None  # the database's, at which it did not have the token
 
     def is_conclusive(self) -> bool:
-        """Whether it is about the call itself. An outage or a refused key says nothing about its token's past."""
+        """Whether it is about the call itself.
+
+        An outage or a refused key says nothing about an earlier use of its token.
+        """
         error = self.error
         return not (
             self.may_retry
@@ -107,18 +126,42 @@ def response_failure(endpoint: str, status: int, body: object) -> Failure:
         ("Exception", "Error", "Exceeded", "Unavailable")
     ) or status in (502, 504):
         message = f"{endpoint} sent status {status} without an answer of Perilune"
+        may_retry = status >= 500 or status in (408, 429)
         return Failure(
             PeriluneError("ProtocolException", message, status),
-            may_retry=status >= 500 or status in (408, 429),
+            may_retry=may_retry,
             may_have_run=not 400 <= status < 500,
+            blames_node=may_retry,
         )
     if code in _REFUSED:
         return Failure(_refusal(fields | fields.get("refusal", {}), status))
+    message = fields.get("message", code)
+    if code == "InvalidSignatureException":
+        message += f"\n{_PROXY_HINT}"
+    has_no_free_connection = code == "LimitExceededException" and status == 503
+    blames_node = code in _NODE_FAILED or has_no_free_connection
     return Failure(
-        PeriluneError(code, fields.get("message", code), status),
-        may_retry=code in _BUSY | _UNCERTAIN,
+        PeriluneError(code, message, status),
+        may_retry=blames_node or code in _CONTENDED,
         may_have_run=code in _UNCERTAIN,
+        blames_node=blames_node,
+        corrects_clock="time_ms" in fields,
+        time_ms=fields.get("time_ms"),
     )
+
+
+def timeout_failure(endpoint: str, may_have_run: bool) -> Failure:
+    error = PeriluneError("TimeoutException", f"{endpoint} did not answer in time")
+    return Failure(error, may_retry=True, may_have_run=may_have_run, blames_node=True)
+
+
+def connection_failure(endpoint: str, cause: Exception, may_have_run: bool) -> Failure:
+    error = PeriluneError("ConnectionException", f"{endpoint}: {cause}")
+    return Failure(error, may_retry=True, may_have_run=may_have_run, blames_node=True)
+
+
+def late_refresh() -> PeriluneError:
+    return PeriluneError("TimeoutException", "the refresh got no answer in time")
 
 
 def result_or_refusal(answer: dict[str, Any]) -> Any:
@@ -127,3 +170,10 @@ def result_or_refusal(answer: dict[str, Any]) -> Any:
         if "refusal" in answer
         else decode(answer.get("result"))
     )
+
+
+def result_of_read(answer: dict[str, Any]) -> Any:
+    result = result_or_refusal(answer)
+    if isinstance(result, Refusal):
+        raise result
+    return result

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""Python's values in the server's JSON, which has numbers of 38 digits, and markers such as {"$set":[...]}."""
+"""Python's values in the server's JSON.
+
+That has numbers of 38 digits, and markers such as {"$set":[...]}.
+"""
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Mapping, Set

@@ -53,7 +53,7 @@ describe("the JavaScript client", () => {
     await assert.rejects(client.call("put", { Id: id }), { name: "Refusal", code: "ConditionalCheckFailedException" });
     await assert.rejects(client.call("fail"), { name: "PeriluneError", code: "ScriptErrorException", status: 500 });
     await assert.rejects(client.read("add", { id }), { name: "PeriluneError" });
-    assert.equal(counts[id], 5);
+    assert.equal(counts[id], 6); // the first one has only learned the database's time
   });
 
   it("takes effect once when connections break before and after the commit", async () => {
@@ -74,12 +74,35 @@ describe("the JavaScript client", () => {
   });
 
   it("keeps an outcome unknown while a repeat does not reach the procedure", async () => {
-    const id = "repeat", client = faulty(id, "lose,deny,deny,busy"), down = connect({ endpoints: `http://127.0.0.1:${await freePort()}` });
+    const id = "repeat", client = faulty(id, "none,lose,deny,deny,busy", { attemptTimeoutMs: 2000 }), down = connect({ endpoints: `http://127.0.0.1:${await freePort()}` });
     const { token } = await client.call("add", { id }).catch((thrown) => thrown);
     for (const [each, options] of [[client, {}], [down, { timeoutMs: 300 }], [db, { signal: AbortSignal.abort() }]])
       await assert.rejects(each.call("add", { id }, { token, ...options }), { name: "UnknownOutcome", token });
     await assert.rejects(client.call("even", { id }, { token: "unused" }), Refusal);
     assert.equal(await client.call("add", { id }, { token }), 1);
+  });
+
+  it("reports a refusal after a cancelled attempt only when that has expired", async () => {
+    const id = "cancelled", cancel = new AbortController(), options = { token: id, signal: cancel.signal };
+    await db.call("add", { id });
+    const call = faulty(id, "none,trickle", { attemptTimeoutMs: 100_000 }).call("even", { id }, options);
+    await eventually(() => counts[id] === 2);
+    cancel.abort();
+    await assert.rejects(call, UnknownOutcome);
+    await assert.rejects(db.call("even", { id }, { token: id, timeoutMs: 500 }), UnknownOutcome);
+    await assert.rejects(faulty("expired", "none,drop", { attemptTimeoutMs: 1000 }).call("even", { id }), Refusal);
+  });
+
+  it("leaves a node without a free connection, but not one that has a conflict", async (t) => {
+    t.mock.method(Math, "random", () => 0);
+    const between = (id, faults) => connect({ endpoints: [`${proxy}/${id}/${faults}`, `${proxy}/${id}-next/none`] });
+    await between("crowded", "crowded").call("echo");
+    const subscription = between("subscribed", "crowded").subscribe("count", { id: "none" }), contended = between("contended", "busy,busy");
+    assert.equal(await next(subscription), 0);
+    subscription.close();
+    await contended.call("echo");
+    await contended.read("echo");
+    assert.deepEqual([counts.crowded, counts.subscribed, counts["contended-next"]], [1, 1, undefined]);
   });
 
   it("waits, and can be cancelled", async () => {
@@ -99,7 +122,11 @@ describe("the JavaScript client", () => {
     const using = (secret) => connect({ endpoints: plain.endpoint, key: { id: "app", secret }, fetch: (url, init) => urls.push(url) && fetch(url, init) });
     assert.deepEqual(await using("secret-of-app").call("echo", { a: "é" }), { a: "é" });
     await assert.rejects(using("wrong").call("echo"), { name: "PeriluneError", status: 401 });
-    assert.equal(urls.length, 2);
+    assert.equal(urls.length, 3);
+    const late = t.mock.method(Date, "now", () => 1e12);
+    assert.deepEqual(await using("secret-of-app").call("echo", { a: 1 }), { a: 1 });
+    await assert.rejects(using("wrong").call("echo"), /a proxy may have changed/);
+    late.mock.restore();
     const onOutage = (error) => assert.fail(error);
     await assert.rejects(connect({ endpoints: secure.endpoint }).subscribe("echo", {}, { onOutage }).next(), /certificate/);
   });

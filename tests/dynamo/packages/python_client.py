@@ -3,10 +3,13 @@
 import asyncio
 import os
 import pickle
+import socket
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
+from unittest.mock import patch
 from urllib.request import urlopen
 
 from perilune import AsyncClient, Client, PeriluneError, Refusal, UnknownOutcome
@@ -69,7 +72,7 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(self.fails(Refusal, client.call, "put", {"Id": "refused"}).status, 409)
         self.assertEqual(self.fails(PeriluneError, client.call, "fail").code, "ScriptErrorException")
         self.assertEqual(self.fails(PeriluneError, list, client.subscribe("fail")).code, "ScriptErrorException")
-        self.assertEqual(requests("refused"), 5)
+        self.assertEqual(requests("refused"), 6)  # the first one has only learned the database's time
 
     def test_a_call_takes_effect_once_when_connections_break(self):
         self.assertEqual(faulty("once", "drop,lose,down,full,hang", attempt_timeout=1).call("add", {"id": "once"}), 1)
@@ -83,7 +86,7 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(self.fails(PeriluneError, Client([CLOSED, f"{STAGE}/known/busy,deny"]).call, "echo").status, 403)
 
     def test_an_outcome_stays_unknown_while_a_repeat_does_not_reach_the_procedure(self):
-        client, closed, args = faulty("repeat", "lose,deny,deny,busy"), Client(CLOSED), {"id": "repeat"}
+        client, closed, args = faulty("repeat", "none,lose,deny,deny,busy", attempt_timeout=2), Client(CLOSED), {"id": "repeat"}
         closed.close()
         token = self.fails(UnknownOutcome, client.call, "add", args).token
         for each in [client, Client(CLOSED, timeout=0.3), closed]:
@@ -95,10 +98,82 @@ class ClientTest(unittest.TestCase):
         with ThreadPoolExecutor() as pool, faulty("closed", "none") as client:
             call = pool.submit(client.call, "first", {"id": "closed"}, wait=200)
             results = pool.submit(list, client.subscribe("count", {"id": "closed"}))
-            until(lambda: requests("closed") >= 3)
+            until(lambda: requests("closed") >= 4)
         self.fails(UnknownOutcome, call.result)
         self.assertEqual(results.result(), [0])
         self.assertEqual(self.fails(PeriluneError, client.call, "echo").code, "CancelledException")
+
+    def test_a_refusal_after_a_cancelled_attempt_is_reported_only_when_that_has_expired(self):
+        args = {"id": "cancelled"}
+        db.call("add", args)
+        with ThreadPoolExecutor() as pool, faulty("cancelled", "none,trickle", attempt_timeout=100) as client:
+            call = pool.submit(client.call, "even", args)
+            until(lambda: requests("cancelled") == 2)
+        token = self.fails(UnknownOutcome, call.result).token
+        self.fails(UnknownOutcome, db.call, "even", args, token=token, timeout=0.5)
+        self.fails(Refusal, faulty("expired", "none,drop", attempt_timeout=1).call, "even", args)
+
+    def test_a_node_is_left_without_a_free_connection_but_not_after_a_conflict(self):
+        def between(name, faults):
+            return Client([f"{STAGE}/{name}/{faults}", f"{STAGE}/{name}-next/none"])
+        with patch("random.randrange", return_value=0):
+            between("crowded", "crowded").call("echo")
+            with between("subscribed", "crowded").subscribe("count", {"id": "none"}) as counts:
+                self.assertEqual(next(counts), 0)
+            with between("contended", "busy,busy") as contended:
+                contended.call("echo")
+                contended.read("echo")
+        self.assertEqual([requests(name) for name in ["crowded", "subscribed", "contended-next"]], [1, 1, 0])
+
+    def test_a_request_ends_by_its_timeout_although_its_answer_trickles_in(self):
+        self.assertEqual(self.fails(PeriluneError, faulty("trickle", "trickle").read, "echo", timeout=0.5).code, "TimeoutException")
+
+    def test_a_hanging_look_up_of_a_name_holds_no_request_up(self):
+        entered, over = threading.Semaphore(0), threading.Event()
+
+        def look_up(*_):
+            entered.release()
+            over.wait()
+            raise socket.gaierror()
+        with patch("socket.getaddrinfo", look_up), ThreadPoolExecutor() as pool:
+            self.assertEqual(self.fails(PeriluneError, Client(SERVER).call, "echo", timeout=0.2).code, "TimeoutException")
+            entered.acquire()
+            with Client(SERVER, timeout=300, attempt_timeout=300) as client:
+                read = pool.submit(client.read, "echo")
+                entered.acquire()
+            self.assertEqual(self.fails(PeriluneError, read.result).code, "CancelledException")
+        over.set()
+
+    def test_a_subscription_from_before_a_fork_fails_clearly_in_the_child(self):
+        with db.subscribe("count", {"id": "forked"}) as used:
+            unused = db.subscribe("count", {"id": "forked"})
+            self.assertEqual(next(used), 0)
+            if (child := os.fork()) == 0:
+                try:
+                    self.assertIn("fork", str(self.fails(RuntimeError, next, used)))
+                    used.close()
+                    db.call("add", {"id": "forked"})
+                    code = 7 * next(unused)
+                    db.close()
+                    os._exit(code)
+                finally:
+                    os._exit(1)
+            self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 7)
+            self.assertEqual(next(used), 1)
+
+    def test_the_asyncio_client_subscribes_and_refreshes(self):
+        async def follow():
+            async with AsyncClient(f"{STAGE}/async/crowded,none,hang") as client:
+                counts, seen = client.subscribe("count", {"id": "async"}), []
+                async for count in counts:
+                    seen.append(count)
+                    if count == 2:
+                        return seen
+                    await asyncio.to_thread(until, lambda: requests("async") >= 3)
+                    await client.call("add", {"id": "async"})
+                    if count == 0:
+                        self.assertEqual(await counts.refresh(), 1)
+        self.assertEqual(asyncio.run(follow()), [0, 1, 2])
 
     def test_a_cancelled_task_learns_its_token(self):
         async def cancel():
@@ -118,6 +193,8 @@ class ClientTest(unittest.TestCase):
     def test_keys_and_authorities(self):
         self.assertEqual(Client(SECURE, key=("app", "secret-of-app"), ca=CA).call("echo", {"a": "é"}), {"a": "é"})
         self.assertEqual(self.fails(PeriluneError, Client(SECURE, key=("app", "wrong"), ca=CA).call, "echo").status, 401)
+        with patch("time.time", return_value=1e9):
+            self.assertEqual(Client(SECURE, key=("app", "secret-of-app"), ca=CA).call("echo", {"a": 1}), {"a": 1})
         with self.assertLogs("perilune"), Client(SECURE, timeout=0.1).subscribe("echo") as subscription:
             self.assertEqual(self.fails(PeriluneError, subscription.refresh).code, "TimeoutException")
             until(lambda: "certificate" in str(subscription.outage))

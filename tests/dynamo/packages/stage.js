@@ -26,6 +26,7 @@ return { edition = 2027, table = "Things", partition_key = "Id:S", procedures = 
 const REPLIES = {
   busy: [409, '{"code":"TransactionConflictException","message":"busy"}'],
   full: [400, '{"__type":"com.amazonaws.dynamodb.v20120810#RequestLimitExceeded","message":"full"}'],
+  crowded: [503, '{"__type":"com.amazonaws.dynamodb.v20120810#LimitExceededException","message":"no free connection"}'],
   deny: [403, '{"code":"AccessDeniedException","message":"denied"}'],
   down: [502, "<h1>Bad Gateway</h1>"],
   page: [200, "<h1>Welcome</h1>"],
@@ -39,10 +40,14 @@ export async function startStage() {
     if (incoming.method === "GET") return response.end(`${counts[name]}`);
     const fault = faults.split(",")[counts[name]++];
     if (fault in REPLIES) return response.writeHead(REPLIES[fault][0]).end(REPLIES[fault][1]);
+    if (fault === "trickle") {
+      const timer = setInterval(() => response.write(" "), 20);
+      return response.on("close", () => clearInterval(timer));
+    }
     if (fault === "drop") return response.destroy();
     const outgoing = request(`${server.endpoint}/${path.join("/")}`, { method: "POST", headers: incoming.headers, agent: false }, (answer) => {
       if (fault === "lose") response.destroy();
-      else if (fault !== "hang") answer.pipe(response.writeHead(answer.statusCode));
+      else if (fault !== "hang") answer.pipe(response.writeHead(answer.statusCode, { date: answer.headers.date }));
     });
     incoming.pipe(outgoing).on("error", () => response.destroy());
     response.on("close", () => outgoing.destroy());
