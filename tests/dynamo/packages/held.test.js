@@ -10,6 +10,7 @@ import { surround, Surrounded } from "../../disturbed/surrounded.mjs";
 import { folderWith } from "../lib/local.js";
 import { execute } from "../lib/packages.js";
 import { BINARY } from "../lib/server.js";
+import { eventually } from "../lib/wait.js";
 import { scripts, startCallers } from "./callers.js";
 import { Relay } from "./relay.js";
 
@@ -169,8 +170,29 @@ async function runKnownDangers(trial) {
   await trial.relay.release();
 }
 
+async function checkServerRules(t, db) {
+  const line = client(db.entrances[0]().line);
+  t.after(line.close);
+  /** Repeats it while the nodes are not ready. */
+  const add = (id, deadline) => eventually(() => line.ask(`CALL add {"id":"${id}"} TOKEN "${id}" DEADLINE ${deadline}`), (reply) => /^(OK|ERR Deadline)/.test(reply));
+  const now = async () => Number(/\d+$/.exec(await add("unused", 1)));
+  const ids = Array.from({ length: 12 }, (_, i) => `kept-${i}`), begun = await now();
+  for (const id of ids) assert.equal(await add(id, begun + 840_000), "OK");
+  db.pass(1200);
+  await eventually(async () => await now() > begun + 1_200_000);
+  for (const id of ids) assert.equal(await add(id, 1), "OK", "a token lasts until ten minutes after its deadline");
+  db.pass(1200);
+  await eventually(async () => await add(ids[0], 1) !== "OK");
+
+  const passed = await now() - 1;
+  db.step(db.names, -8);
+  if (db.names.length === 1) assert.match(await add("unused", passed), /has passed/, "a small step back revives no deadline");
+}
+
 for (const [name, startDatabase] of [["one server and its cache", startSingle], ["a ring", startRing]]) {
   describe(`attempts that are held back on their way to ${name}`, () => {
+    it("meet a token that has outlived them, and a time that does not go back", async (t) => checkServerRules(t, await startDatabase(t)));
+
     it("never contradict what a client has reported, as they do without their deadlines", async (t) => {
       const trial = await startTrial(t, startDatabase);
       await runKnownDangers(trial);
