@@ -333,9 +333,14 @@ static int append_wait(struct pl_buf *line, const struct pl_http_head *head, str
 
 #define ASKS_FOR_DUPLICATE " ELSE DUPLICATE"
 
+static struct pl_bytes deadline_of(const struct pl_http_head *head)
+{
+    return pl_http_find(head, pl_str("perilune-deadline"));
+}
+
 static int append_deadline(struct pl_buf *line, const struct pl_http_head *head, struct pl_reason *why)
 {
-    struct pl_bytes digits = pl_http_find(head, pl_str("perilune-deadline"));
+    struct pl_bytes digits = deadline_of(head);
     uint64_t deadline_ms = pl_attempt_deadline_parse(digits);
 
     if (digits.data == NULL)
@@ -461,11 +466,16 @@ static void run(struct pl_exchange *x, struct pl_bytes line)
     pl_line_call_run(&running->call, line);
 }
 
-/* A call that will be denied must leave a requested failure for the next one. True: the call has failed. */
+/*
+ * A call that will be denied, or whose deadline 1 only asks for the time, must leave a requested failure for the next one.
+ * True: the call has failed.
+ */
 static bool inject_fault(struct pl_exchange *x)
 {
     const struct pl_access_key *key = x->call.dynamo.access.key;
 
+    if (pl_attempt_deadline_parse(deadline_of(&x->head)) == 1)
+        return false;
     return (key == NULL || pl_key_may(key, PL_PERMISSION_CALL, name_of(x))) &&
            pl_api_call_inject_fault(&x->call);
 }

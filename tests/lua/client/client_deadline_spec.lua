@@ -79,8 +79,8 @@ end)
 describe("the choice of a node", function()
   it("is not changed by throttling or a conflict", function()
     local first <close> = mock { { CLOSE } }
-    local second <close> =
-      mock { { "ERR ProvisionedThroughputExceededException -\n" }, { "ERR TransactionConflictException -\n" }, { "OK 5\n" } }
+    local second <close> = mock { { "ERR ProvisionedThroughputExceededException -\n" },
+      { "ERR TransactionConflictException -\n" }, { "OK 5\n" } }
     assert.are.equal(5, connect(first, second):call("f", nil, { token = "i" }))
     assert.are.equal(1, #first:requests())
   end)
