@@ -76,8 +76,9 @@ end
 
 ---@param request perilune.request
 local function add_doubt(request)
-  local first_ms = request.doubt and request.doubt.first_ms or request.deadline_ms
-  request.doubt = { first_ms = first_ms, latest_ms = request.deadline_ms, noted_at_ms = transport.now_ms() }
+  local latest_ms = assert(request.deadline_ms)
+  local first_ms = request.doubt and request.doubt.first_ms or latest_ms
+  request.doubt = { first_ms = first_ms, latest_ms = latest_ms, noted_at_ms = transport.now_ms() }
   if doubt_count == DOUBTS_MAX then doubts, older_doubts, doubt_count = {}, doubts, 0 end
   doubts[request.token], doubt_count = request.doubt, doubt_count + 1
 end

@@ -311,7 +311,7 @@ end
 ---@param request perilune.request
 ---@param deadline_ms number
 function Session:settle(request, deadline_ms)
-  local refused, clock = request.outcome, self.connector.shared.clock
+  local refused, clock = assert(request.outcome), self.connector.shared.clock
   local pause_ms = math.min(deadlines.until_expired_ms(clock, request.doubt), deadline_ms - transport.now_ms())
   if pause_ms > 0 then transport.sleep(math.ceil(pause_ms)) end
   if refused[3] == "UnknownOutcomeException" then return end
