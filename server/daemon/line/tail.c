@@ -71,6 +71,19 @@ static uint64_t missing_entry(const struct pl_role *role)
     return role == NULL || pl_role_has_own_writes(role) ? 0 : pl_role_watermark(role);
 }
 
+/* A replica that has just started may need long to catch up, or have no room for that. Releases before the ring serve no other node's tail. */
+static bool is_for_leader(const struct pl_loop *loop)
+{
+    const struct pl_role *role = loop->role;
+
+    if (role == NULL)
+        return false;
+    if (loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)))
+        return true;
+    return pl_role_awaits_catch_up(role) && pl_role_leader(role).node != 0 &&
+           (pl_role_is_ring(role) || atomic_load(&role->peers_keep_order));
+}
+
 static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remote, uint64_t watermark,
                        struct pl_reason *why)
 {
@@ -103,9 +116,7 @@ int pl_tail_begin(const struct pl_tail_owner *owner, struct pl_bytes tag, struct
     pl_buf_append_bytes(&tail->table, table);
     rc = pl_buf_status(&tail->tag) != 0 ? PL_ENOMEM : pl_buf_status(&tail->table);
     if (rc == 0)
-        rc = open_reader(tail, from,
-                         owner->client->loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)),
-                         watermark, why);
+        rc = open_reader(tail, from, is_for_leader(owner->client->loop), watermark, why);
     if (rc != 0) {
         free_tail(tail);
         return rc;

@@ -171,14 +171,13 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
     return 0;
 }
 
-static void note_older_peers(struct pl_neighbours *neighbours, const struct pl_peer_status *links,
-                             uint32_t count)
+/* A node that has not been connected since the start has an empty release, which counts as older. */
+static void note_older_peers(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     bool keep_order = true;
 
-    for (const struct pl_peer_status *link = links; link < links + count; link++)
-        if (link->connected && pl_gate_find_unsupported(&link->hello, PL_FEATURE_DEFINITIONS_5) != NULL)
-            keep_order = false;
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        keep_order = keep_order && strverscmp(node->release, "0.6.0") >= 0;
     atomic_store(&pl_node_role(neighbours->node)->peers_keep_order, keep_order);
 }
 
@@ -856,7 +855,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     if (neighbours->gossip.lacks_ring && roster.standing.leads)
         leave_lead_to_informed(neighbours, &roster);
     pl_gate_drop_excluded(neighbours, &roster, links, count);
-    note_older_peers(neighbours, links, count);
+    note_older_peers(neighbours, &roster);
     atomic_store(&neighbours->any_node_may_stop, pl_groups_check_all(&roster, NULL) == 0);
     show_missing(neighbours, &roster);
     log_part(neighbours, &roster);

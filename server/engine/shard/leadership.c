@@ -160,6 +160,10 @@ static void note_readable(struct pl_shard *shard)
         pl_sequences_suspend(&shard->sequences, false);
         pl_shard_wake_stream_readers(shard);
     }
+    /* An elected shard that lacks the modules does not lead, and hears no other leader either. */
+    if (!leadership->leads && pl_shard_is_elected(shard) &&
+        pl_shard_applied(shard)->entry >= pl_group_lead_index(shard->group))
+        leadership->current_ns = pl_shard_now_ns(shard);
     if (has_applied_told(shard)) {
         leadership->current_ns = leadership->told_ns;
         leadership->told_commit = 0;
