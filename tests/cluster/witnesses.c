@@ -82,7 +82,7 @@ static void start_over(struct witness *witness, struct caller *caller, const cha
 
 /* What a writer knows of one counter. */
 struct counter {
-    long own;  /* acknowledged on this connection */
+    long own;  /* acknowledged by its node, also before a restart */
     long most; /* additions that were sent, and not refused */
 };
 
@@ -203,13 +203,11 @@ static bool orders_by_key(const struct witness *writer)
     return writer->number % 2 == 1;
 }
 
-static bool go_home(struct witness *writer, struct counter *counters)
+static bool go_home(struct witness *writer)
 {
     caller_go_to(&writer->caller, writer->number % all.trio->count);
     if (writer->caller.link.fd >= 0)
         return true;
-    for (int key = 0; key < KEYS; key++)
-        counters[key].own = 0;
     return begins(caller_ask_once(&writer->caller, orders_by_key(writer) ? "ORDER KEY\n" : "PING\n"), "OK");
 }
 
@@ -219,7 +217,7 @@ static bool write_round(struct witness *writer, struct counter *counters)
     struct round round;
     bool is_whole = true;
 
-    if (!go_home(writer, counters) || !send_steps(writer, counters, &round)) {
+    if (!go_home(writer) || !send_steps(writer, counters, &round)) {
         start_over(writer, &writer->caller, NULL);
         return false;
     }

@@ -39,11 +39,11 @@ async function cut({ world, random, say, hold }, pairs) {
     world.setLink(b, a, here);
   });
   say(`${pairs.map(([a, b]) => `${a.name}-${b.name}`).join(" ")}: ${kind}`);
-  world.cutUntilMs = Infinity;
+  for (const pair of pairs.filter((machines) => machines.every((machine) => world.nodes.includes(machine))))
+    for (const node of pair) world.cutProcesses.add(node.process);
   set(forth, back);
   await hold();
   set("up", "up");
-  world.cutUntilMs = Date.now();
 }
 
 /** Each stall is long enough for an election, and too short for the node to count as missing. @param {Scene} scene */

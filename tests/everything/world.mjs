@@ -37,8 +37,8 @@ export class World {
   #turn = Promise.resolve();
   /** When a clock was last wrong. */
   wrongClockMs = 0;
-  /** When a link was last cut. */
-  cutUntilMs = 0;
+  /** The processes of nodes whose link to another node has been cut. */
+  cutProcesses = new Set();
 
   /** @param {string} folder @param {(error: Error) => void} fail is told of a process that ends by itself */
   constructor(folder, fail) {

@@ -104,7 +104,6 @@ let serial = 0;
 /** Runs the checks in turn at a node or a cache. Its two keys change after a failure, because that write may still arrive. */
 class Checker {
   misses = [];
-  slowestWriteMs = 0;
   /** The checks that have ended since the test last cleared this. */
   done = new Set();
   /** A call, a SYNC or a transaction across groups sends all reads of its node to the leader, which hides mistakes with keys. So these have their own phase. */
@@ -132,13 +131,14 @@ class Checker {
     const { at } = this, c = this.#client;
     const items = ["a", "b"].map((letter) => ({ P: `${letter}${this.#key}`, S: 0, V: ++serial, G: `g${serial}` }));
     const item = WRITES[how].length > 3 ? pick(items) : items[0];
+    let mayIndexLag = false; // a write waits only so long for the groups of its index entries
     const write = (where) => {
       const beganMs = performance.now();
-      return WRITES[how](c, where, ...items).finally(() => (this.slowestWriteMs = Math.max(this.slowestWriteMs, performance.now() - beganMs)));
+      return WRITES[how](c, where, ...items).finally(() => (mayIndexLag = this.origin.isRing && performance.now() - beganMs > 0.9 * INDEX_WAIT_MS));
     };
     try {
       const isSeen = await CHECKS[name]({ c, at, item, write, elsewhere: pick(this.origin.running()) });
-      if (!isSeen) this.misses.push(`${name} at ${at.name} misses ${how} of ${json(item)}`);
+      if (!isSeen && !(mayIndexLag && name.includes("global index"))) this.misses.push(`${name} at ${at.name} misses ${how} of ${json(item)}`);
       this.done.add(name);
     } catch (error) {
       if (!INTERRUPTED.test(error.message)) this.misses.push(`${name} at ${at.name} fails: ${error.message}`);
@@ -206,8 +206,7 @@ for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMEN
       stop.abort();
       await Promise.all(running);
     }
-    const mayIndexLag = groups && checkers.some(({ slowestWriteMs }) => slowestWriteMs > 0.9 * INDEX_WAIT_MS);
-    assert.deepEqual(checkers.flatMap(({ misses }) => misses).filter((miss) => !(mayIndexLag && /global index.* misses/.test(miss))).slice(0, 10), []);
+    assert.deepEqual(checkers.flatMap(({ misses }) => misses).slice(0, 10), []);
   });
 
   it("finds no state before its write when its node has crashed and started again", async () => {
@@ -219,8 +218,9 @@ for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMEN
       await origin.kill(at);
       await origin.startNode(at);
       await Promise.all(items.flatMap((item) => ["GetItem", "Query", "COUNT of the table"].map(async (name) => {
-        const found = await READS[name](c, at, item).catch((error) => assert.match(error.message, INTERRUPTED));
-        assert.ok(found === undefined || found === 1 || found[0]?.V === item.V, `${name} at ${at.name} misses ${json(item)}`);
+        let found;
+        await until(async () => (found = await READS[name](c, at, item).catch((error) => assert.match(error.message, INTERRUPTED))) !== undefined);
+        assert.ok(found === 1 || found[0]?.V === item.V, `${name} at ${at.name} misses ${json(item)}`);
       })));
     }
     c.close();

@@ -18,7 +18,7 @@ class Register {
   /** The newest versions that the cache has acknowledged, and that the other region has shown. */
   cached = 0;
   abroad = 0;
-  /** By node, the newest write that it has acknowledged. @type {Map<object, { version: number, life: object, atMs: number }>} */
+  /** By node, the newest write that it has acknowledged. @type {Map<object, { version: number, life: object }>} */
   acknowledged = new Map();
 
   /** @param {string} name */
@@ -89,7 +89,7 @@ export class Registers {
       throw reply;
     }
     register.show(version);
-    register.acknowledged.set(at, { version, life, atMs: Date.now() });
+    register.acknowledged.set(at, { version, life });
     if (at === this.world.cache) register.cached = version;
   }
 
@@ -122,7 +122,7 @@ export class Registers {
     const { table, world } = this, where = `P = "${register.name}"`, own = register.acknowledged.get(at);
     const line = pick([`GET ${table} ${register.key}`, `QUERY ${table} WHERE ${where}`, `QUERY ${table}/Local WHERE ${where}`, `SCAN ${table} FILTER ${where}`]);
     const { value, rows } = await world.clients.ask(at, line), version = (rows[0] ?? value)?.V ?? 0;
-    if (own && (at.process === own.life || world.cutUntilMs < own.atMs)) register.expect("own writes", `${line} at ${at.name}`, version, own.version);
+    if (own && (at.process === own.life || !world.cutProcesses.has(at.process))) register.expect("own writes", `${line} at ${at.name}`, version, own.version);
     register.show(version);
   }
 
