@@ -570,6 +570,12 @@ uint64_t pl_node_catalog_version(const struct pl_node *node)
     return 0;
 }
 
+uint64_t pl_node_own_code_hash(struct pl_node *node, uint64_t stored)
+{
+    (void)node;
+    return stored;
+}
+
 void pl_node_tell_missing(struct pl_node *node, struct pl_buf *out)
 {
     (void)node, (void)out;

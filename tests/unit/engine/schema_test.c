@@ -182,7 +182,7 @@ static void a_rebuild_does_not_turn_a_first_backfill_into_a_refill(void)
 
     start_backfill(PL_PROJECT_FUNCTION);
     id = find()->indexes[0].id;
-    CHECK(pl_schema_rebuild_computed(&catalog, find(), catalog.next_id, &change) == 1);
+    CHECK(pl_schema_rebuild_computed(&catalog, find(), catalog.next_id, false, &change) == 1);
     CHECK(!pl_index_has_all_counts(&find()->indexes[0]));
     CHECK(catalog.garbage_count == 1 && catalog.garbage[0].id == id);
     CHECK(pl_schema_stop_fill(&catalog, pl_index_fill_id(&find()->indexes[0]), &change) == 0);
