@@ -60,12 +60,13 @@ static void prefetch(const struct page *page, uint32_t first)
     pl_snapshot_prefetch(page->shard->evaluator.view.snapshot, keys, count);
 }
 
-/* 1: the batch is full or the turn is over, and rows are left. */
+/* 1: the batch is full or the turn is over, and rows are left. The next turn passes over the stored rows again, which is not timed. */
 static int store_rows(struct page *page)
 {
     struct pl_shard *shard = page->shard;
     struct pl_region_plan *plan = page->plan;
-    uint64_t began_ns = pl_shard_now_ns(shard);
+    uint64_t began_ns = 0;
+    bool has_stored = false;
     int rc = pl_shard_check_space(shard);
 
     if (rc == 0)
@@ -73,12 +74,15 @@ static int store_rows(struct page *page)
     for (uint32_t i = 0; i < plan->row_count && rc == 0; i++) {
         if (i % PL_STORE_PREFETCH_MAX == 0)
             prefetch(page, i);
+        if (!has_stored)
+            began_ns = pl_shard_now_ns(shard);
         rc =
             pl_evaluate_received(&shard->evaluator, &plan->rows[i], page->table, page->script, &plan->result);
         if (rc != 0)
             return pl_operation_fail(page->op, rc, &shard->evaluator.why);
         if (shard->evaluator.change.len == 0)
             continue;
+        has_stored = true;
         rc = append(page, PL_JOURNAL_GROW);
         plan->result.received += plan->result.received < plan->row_count;
         if (rc == 0 && i + 1 < plan->row_count &&

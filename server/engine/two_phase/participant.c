@@ -608,10 +608,27 @@ static void renew_deadline(const struct pl_participant *participant, const struc
     waiter->renewals++;
 }
 
-/* What one waiter does matters only to those behind it, so one pass is enough. */
-static bool serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
+/* Returns the time that this has taken. */
+static uint64_t serve(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
+                      enum pl_lock_verdict verdict)
 {
     uint64_t began_ns = pl_clock_monotonic_ns(turn->writer.clock);
+
+    if (verdict == PL_LOCK_WAIT)
+        give_up(participant, turn, waiter);
+    else
+        go_on(participant, turn, waiter, verdict);
+    free_waiter(waiter);
+    return pl_clock_monotonic_ns(turn->writer.clock) - began_ns;
+}
+
+/*
+ * What one waiter does matters only to those behind it, so one pass is enough. A pass that runs out of time starts again at the
+ * front. So only serving counts as its time, or else a long queue for one lock would let only one other waiter through in each turn.
+ */
+static bool serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
+{
+    uint64_t served_ns = 0;
     bool is_held_up = false, is_late = false;
 
     for (struct waiter **at = &participant->waiters; *at != NULL && !is_late;) {
@@ -630,14 +647,8 @@ static bool serve_waiters(struct pl_participant *participant, struct pl_leader_t
             at = &waiter->next;
             continue;
         }
-        dequeue(participant, at);
-        if (verdict == PL_LOCK_WAIT)
-            give_up(participant, turn, waiter);
-        else
-            go_on(participant, turn, waiter, verdict);
-        free_waiter(waiter);
-        is_late = *at != NULL && !turn->is_stopping &&
-                  pl_deadline_passed(pl_clock_monotonic_ns(turn->writer.clock), began_ns, PL_TURN_MS);
+        served_ns += serve(participant, turn, dequeue(participant, at), verdict);
+        is_late = *at != NULL && !turn->is_stopping && served_ns >= PL_TURN_MS * PL_MS_NS;
     }
     participant->holds.has_changed = is_held_up || is_late;
     return is_late;

@@ -370,6 +370,49 @@ static void a_call_keeps_its_place_in_a_queue_that_moves(void)
     CHECK(wait_behind(10, 1, false) == 3 && transaction.reply.rc == PL_ECLOSED);
 }
 
+static uint64_t checked_waiters;
+
+/* The participant asks this while it checks a waiter whose lock is free. */
+static bool count_check(const struct pl_leader_turn *turn)
+{
+    checked_waiters++;
+    return rig_may_write(turn);
+}
+
+/* Checking a waiter takes 10 ms, and serving it takes 2 ms. */
+static uint64_t time_of_waiters_ns(void *state)
+{
+    return rig_monotonic_ns(state) + (10 * checked_waiters + 2 * (uint64_t)participant.replies) * 1000000;
+}
+
+static void waiters_are_served_in_order_for_5_ms_however_long_their_checks_take(void)
+{
+    enum { WAITERS = 7, IN_A_TURN = 3 };
+    struct pl_operation waiters[WAITERS];
+
+    begin();
+    lock_the_item("SET V = 1");
+    for (uint64_t i = 0; i < WAITERS; i++) {
+        rig_prepare(&participant, &waiters[i], HERE, "SET V = 0");
+        waiters[i].reply.rc = PL_EINPROGRESS;
+        CHECK(pl_participant_admit(participant.participant, &participant.turn, &waiters[i],
+                                   (struct pl_priority){ UINT64_MAX, i }) == 1);
+    }
+    carry(&participant, &coordinator);
+    carry(&coordinator, &participant);
+    participant.turn.applied_batch = participant.batch;
+    participant.turn.may_write = count_check;
+    participant.evaluator.clock.monotonic_ns = time_of_waiters_ns;
+    for (uint32_t served = IN_A_TURN; served < WAITERS; served += IN_A_TURN) {
+        CHECK(pl_participant_step(participant.participant, &participant.turn));
+        CHECK(participant.replies == served && waiters[served - 1].reply.rc == 0 &&
+              waiters[served].reply.rc == PL_EINPROGRESS);
+    }
+    CHECK(!pl_participant_step(participant.participant, &participant.turn) && participant.replies == WAITERS);
+    for (int i = 0; i < WAITERS; i++)
+        pl_operation_deinit(&waiters[i]);
+}
+
 /* ---- the queues --------------------------------------------------------------------------------------- */
 
 static int entries(struct rig *rig)
@@ -948,6 +991,7 @@ int main(void)
     RUN(a_resolve_waits_for_disk_space_with_its_lock);
     RUN(an_abort_needs_no_disk_space);
     RUN(a_call_keeps_its_place_in_a_queue_that_moves);
+    RUN(waiters_are_served_in_order_for_5_ms_however_long_their_checks_take);
     RUN(a_full_queue_throttles_neither_deletes_nor_resolves);
     RUN(a_direct_write_does_not_overtake_a_queued_one);
     RUN(a_delivery_that_comes_again_changes_nothing);
