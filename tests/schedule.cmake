@@ -57,7 +57,7 @@ pl_schedule(lua/scripts/task_spec_with_newest_libcurl lua/server/webhooks_spec_w
             lua/server/webhook_connections_spec_with_newest_libcurl dynamo/copy/client_with_newest_libcurl
             dynamo/copy/copy_with_newest_libcurl dynamo/copy/evidence_with_newest_libcurl GROUPS long SECONDS 40)
 pl_schedule(lua/cli/bucket_spec SECONDS 30)
-pl_schedule(lua/cli/top_spec lua/scripts/slow_function_spec SECONDS 10)
+pl_schedule(lua/cli/top_spec lua/ring/ring_lagging_group_spec lua/scripts/slow_function_spec SECONDS 10)
 pl_schedule(lua/cli/archive_s3_spec GROUPS long sanitized SECONDS 40)
 pl_schedule(dynamo/copy/ dynamo/lambda/ GROUPS long sanitized WEIGHT 2 SECONDS 50 IN_MEMORY)
 pl_schedule(dynamo/copy/copy GROUPS slow)

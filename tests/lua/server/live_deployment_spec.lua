@@ -7,6 +7,7 @@ local perilune = require "perilune"
 local scratch = require "scratch"
 local server = require "server"
 local socket = require "socket"
+local surroundings = require "surroundings"
 
 local CARDS = 40
 local ROUNDS = tonumber(os.getenv "PL_ROUNDS") or os.getenv "PL_QUICK" and 2 or 10
@@ -146,35 +147,6 @@ for _, way in ipairs { "server", "cache", "ring #long" } do
       for _, client in ipairs(clients) do client:close() end
     end)
 
-    -- A slow hook keeps one group from taking a reload, while its worker scans what the others have migrated.
-    if kind == "ring" then it("outlasts a scan of items that other groups have migrated earlier", function()
-      local WAIT = "while perilune.now() < (%s.Until or 0) do end "
-      local HOOK = "before_write = function(_, new) " .. WAIT:format "new" .. "return true end,"
-      local function first(name)
-        return WAIT:format "args" .. 'return 0 + db:scan_page("Late", { limit = 1 }).items[1].' .. name
-      end
-      create("Late", HOOK, first "Days0")
-      local slow = card(0)
-      local leader
-      repeat
-        slow = card(slow.No + 1)
-        local groups = cluster.ask("n1", "RING").groups
-        local group = cluster.ask("n1", ('RING WHERE Late {"Team":"%s","No":0}'):format(slow.Team)).group
-        leader = groups[1 + tonumber(group:sub(2))].leader
-      until leader ~= groups[1].leader or slow.No == CARDS
-      local reader <close> = line_client.connect(deployment.nodes[leader].address)
-      local writer <close> = line_client.connect(deployment.nodes[leader].address)
-      scratch.write_scripts(deployment.scripts, module("Late", HOOK .. [[migrations = { { name = "hours",
-        run = function(old) return { Team = old.Team, No = old.No, Hours = 8 } end } },]], first "Hours"))
-      slow.Until = socket.gettime() + 0.6
-      reader:send('CALL Late {"Until":%.3f} SEEN ""', slow.Until - 0.15)
-      socket.sleep(0.05)
-      writer:send("PUT Late %s", perilune.json.encode(slow))
-      cluster.wait_until("the modules are reloaded", function() return deployment.db:reload() end)
-      result_of(reader:reply())
-      await_result("Late", 8)
-    end) end
-
     it("ends if its procedure is broken or removed", function()
       for body, expected in pairs {
         ['db:count("Broken") error "no"'] = "ScriptErrorException",
@@ -197,11 +169,18 @@ for _, way in ipairs { "server", "cache", "ring #long" } do
         return count
       end
       local viewer = line_client.connect(fronts[1].address)
-      viewer:send('CALL First SEEN "%s" WAIT 600000', viewer:ask 'CALL First SEEN ""':match '"version":"(%x+)"')
+      local version = viewer:ask 'CALL First SEEN ""':match '"version":"(%x+)"'
+      viewer:send('CALL First SEEN "%s" WAIT 600000', version)
       eventually("the viewer waits", function() return waiting() == 1 end)
       viewer:close()
+      eventually("the viewer is gone", function() return waiting() == 0 end)
+      local browser = assert(socket.connect(fronts[1].http:match "//(.*):(%d+)"))
+      browser:send(("POST /read/First HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+        .. "Prefer: wait=600\r\nPerilune-Seen: %s\r\nContent-Length: 0\r\n\r\n"):format(version))
+      eventually("the browser waits", function() return waiting() == 1 end)
+      browser:close()
       for _, node in ipairs { fronts[1], deployment.node } do
-        eventually("both requests are counted", function() return stats(node).procedure_requests.First.calls == 2 end)
+        eventually("all requests are counted", function() return stats(node).procedure_requests.First.calls == 3 end)
         assert.are.equal(0, stats(node).procedure_requests.First.errors)
       end
     end)
@@ -222,5 +201,35 @@ describe("a live read that runs out of time #direct", function()
     server.pause(node.pid)
     server.execute("sleep 2; kill -CONT " .. node.pid)
     assert.matches("^ERR RequestLimitExceeded .*ran longer than", client:reply())
+  end)
+end)
+
+describe("a live read whose migration has no disk space #direct", function()
+  after_each(scratch.clean)
+
+  it("may be repeated, and has its result when there is space again", function()
+    local folder, READ = scratch.directory(), 'return db:get("Full", { Team = "t1", No = 1 }).Hours'
+    local function migration(days)
+      return ('migrations = { { name = "hours", run = function(old) return { Team = old.Team, No = old.No, '
+        .. "Hours = old.%s * 8 } end } },"):format(days)
+    end
+    local scripts = scratch.scripts(module("Full", "", "return 0"))
+    surroundings.fill_disk(folder .. "/around", false)
+    local node = assert(server.start_with(surroundings.environment(folder .. "/around"), folder .. "/log",
+      "--data", folder .. "/data", "--scripts", scripts))
+    finally(function() node:stop() end)
+    local client <close> = line_client.connect(node.address)
+    assert.are.equal("OK", client:ask("PUT Full %s", perilune.json.encode(card(1))))
+    scratch.write_scripts(scripts, module("Full", migration "Absent", READ)) -- so that the item stays unmigrated
+    assert.matches("^OK", client:ask "RELOAD")
+
+    surroundings.fill_disk(folder .. "/around", true)
+    eventually("a plain call is refused", function() return client:ask("CALL Full"):find "^ERR StorageFull" end)
+    assert.matches("^ERR RequestLimitExceeded .*disk is full", client:ask 'CALL Full SEEN ""')
+
+    surroundings.fill_disk(folder .. "/around", false)
+    scratch.write_scripts(scripts, module("Full", migration "Days0", READ))
+    eventually("the migration is corrected", function() return client:ask("RELOAD"):find "^OK" end)
+    eventually("the read has its result", function() return client:ask 'CALL Full SEEN ""':find '"result":8' end)
   end)
 end)

@@ -10,7 +10,8 @@ busy_worker.__index = busy_worker
 busy_worker.MODULE = [[
   return { table = "Released", partition_key = "N:N", procedures = {
     occupy = function(db, args)
-      repeat db:count("Released", nil, { unvalidated = true }) until db:get("Released", { N = args.n })
+      db:count("Released", nil, { unvalidated = true })
+      repeat until db:count("Released", { N = args.n }, { unvalidated = true }) > 0
     end,
     probe = function(db) db:count("Released", nil, { unvalidated = true }) end } }]]
 

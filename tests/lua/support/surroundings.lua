@@ -54,9 +54,11 @@ function surroundings.set_suspended(path, total_s) write(path, 44, ("I4"):pack(t
 --- The first call must come before the server starts.
 ---@param path string
 ---@param ports integer[]
-function surroundings.cut_links(path, ports)
+---@param only? "sent"|"received" lose only these bytes
+function surroundings.cut_links(path, ports, only)
+  local loss = only == "sent" and "\2" or only == "received" and "\4" or "\6"
   local flags = (#ports > 0 and "\1" or "\0") .. ("\0"):rep(65535)
-  for _, port in ipairs(ports) do flags = flags:sub(1, port) .. "\6" .. flags:sub(port + 2) end
+  for _, port in ipairs(ports) do flags = flags:sub(1, port) .. loss .. flags:sub(port + 2) end
   write(path .. ".cuts", 0, flags)
 end
 
