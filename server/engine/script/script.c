@@ -508,8 +508,6 @@ pl_feature_set pl_script_features(const struct pl_script *script)
             features |= PL_FEATURE_MIGRATIONS; /* even if the list is empty */
         if (script->tables[i].module.has_edition)
             features |= PL_FEATURE_DEFINITIONS_4;
-        if (pl_module_inherits(&script->tables[i].module))
-            features |= PL_FEATURE_DEFINITIONS_5;
         if (script->tables[i].file->imports.needs_feature)
             features |= PL_FEATURE_LIBRARY;
         if (script->tables[i].module.table != NULL && script->tables[i].module.table->attributes.all != NULL)

@@ -52,7 +52,10 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
 /** The definition that these functions were read from: it says which of them exist. */
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table);
 
-/** The same without the fields that it inherits, as releases before PL_FEATURE_DEFINITIONS_5 read it. The same pointer if there are none. */
+/**
+ * The same without the fields that it inherits, as releases before PL_FEATURE_DEFINITIONS_5 read it. The same pointer if there are
+ * none. It lives as long as the script, so take no reference to it.
+ */
 const struct pl_table *pl_table_script_own_definition(const struct pl_table_script *table);
 
 /** The hash of their file's text, and of the files that it may require. */

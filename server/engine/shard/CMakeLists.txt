@@ -27,6 +27,7 @@ add_library(pl_engine_shard STATIC
   health.c
   history_gaps.c
   index_changes.c
+  inherited_rules.c
   leadership.c
   load.c
   maintain.c

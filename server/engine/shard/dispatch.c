@@ -19,6 +19,7 @@
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/index_changes.h"
+#include "engine/shard/inherited_rules.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
@@ -152,7 +153,7 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
              ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
              : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
     if (rc == 0)
-        rc = pl_schema_attach_waiting(next, writer.script, pl_shard_may_inherit(shard),
+        rc = pl_schema_attach_waiting(next, writer.script, pl_inherited_rules_apply(shard, next),
                                       pl_clock_wall_ms(writer.clock), change, pl_operation_why(op));
     if (rc == 0)
         rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,

@@ -15,6 +15,7 @@
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/index_changes.h"
+#include "engine/shard/inherited_rules.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
@@ -209,11 +210,13 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
 {
     int rc = check_jobs(shard, script, logger, why);
 
+    if (rc == 0)
+        rc = pl_inherited_rules_enable(shard, script, next, why);
     next->may_refill = pl_shard_is_upgraded(shard);
     next->features |= features_of_jobs(shard, script);
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
-        const struct pl_table *definition = pl_script_definition(script, i);
-        const struct pl_table_script *module = pl_script_table(script, definition->name);
+        const struct pl_table_script *module = pl_script_table(script, pl_script_definition(script, i)->name);
+        const struct pl_table *definition = pl_inherited_rules_definition(shard, module, next);
 
         rc = check_change(shard, module, why);
         if (rc == 0 && !is_being_restored(next, definition->name))
@@ -353,42 +356,6 @@ static bool has_stopped_index(const struct pl_tables *tables)
     return false;
 }
 
-bool pl_shard_may_inherit(const struct pl_shard *shard)
-{
-    return !shard->member || (pl_shard_catalog(shard)->features & PL_FEATURE_DEFINITIONS_5) != 0;
-}
-
-/*
- * Writes run only the functions that the catalog names. So what a module inherits has no effect while its table is as an older
- * release has defined it, and all nodes agree. Returns the first such module from `*at` on, or NULL.
- */
-static const struct pl_table *next_with_unused_inheritance(struct pl_shard *shard, struct pl_script *script,
-                                                           uint32_t *at)
-{
-    while (*at < pl_script_table_count(script)) {
-        const struct pl_table *definition = pl_script_definition(script, (*at)++);
-        const struct pl_table *table = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
-
-        if (table != NULL &&
-            pl_table_script_own_definition(pl_script_table(script, table->name)) != definition &&
-            (table->has_before_write != definition->has_before_write ||
-             table->condition_count != definition->condition_count))
-            return definition;
-    }
-    return NULL;
-}
-
-static void log_unused_inheritance(struct pl_shard *shard, struct pl_script *script)
-{
-    const struct pl_table *definition;
-
-    for (uint32_t at = 0; (definition = next_with_unused_inheritance(shard, script, &at)) != NULL;)
-        pl_log(shard->options.logger, PL_LOG_WARN, "a script has a likely mistake",
-               "%.*s: its inherited before_write or conditions are ignored: run RELOAD when all nodes are "
-               "upgraded",
-               (int)definition->module.len, definition->module.data);
-}
-
 static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_reason *why)
 {
@@ -399,7 +366,7 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
 
     if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash &&
         !has_stopped_index(pl_shard_catalog(shard)->tables) &&
-        next_with_unused_inheritance(shard, script, &(uint32_t){ 0 }) == NULL)
+        !pl_inherited_rules_are_ignored(script, pl_shard_catalog(shard)))
         return 0;
     rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)
@@ -426,7 +393,7 @@ static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
     if (script != NULL && (!shard->member || pl_shard_has_modules(shard)))
         pl_code_hash_log_outdated(shard, script, pl_shard_catalog(shard), shard->options.logger);
     if (script != NULL && shard->member && pl_shard_has_modules(shard))
-        log_unused_inheritance(shard, script);
+        pl_inherited_rules_log_ignored(script, pl_shard_catalog(shard), shard->options.logger);
 }
 
 /* An elected node takes new modules though it lacks the old ones: else nobody could replace a set that no node can load. */
@@ -507,6 +474,8 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
     if (rc == 0) {
         log_doubts(shard, script, logger, next.tables);
         pl_code_hash_log_outdated(shard, script, &next, logger);
+        if (shard->member)
+            pl_inherited_rules_log_ignored(script, &next, logger);
         *tables = pl_tables_ref(next.tables);
         *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &
                     ~pl_shard_catalog(shard)->features;

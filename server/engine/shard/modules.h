@@ -35,7 +35,4 @@ void pl_shard_define_first(struct pl_shard *shard);
 bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script,
                                 const struct pl_table *table, const struct pl_index *index);
 
-/** False in a cluster whose older nodes may lack the functions that modules inherit: see pl_table_script_own_definition(). */
-bool pl_shard_may_inherit(const struct pl_shard *shard);
-
 #endif

@@ -6,10 +6,21 @@ local server = require "server"
 local PREVIOUS = os.getenv "PL_PREVIOUS"
 local NAMES = { "n1", "n2", "n3" }
 
+local RULE = 'before_write = function() return nil, "closed for good" end'
+local OWN = ('return { table = "Rules", partition_key = "P:N", %s }'):format(RULE)
+local INHERITING = ('return setmetatable({ table = "Rules", partition_key = "P:N" }, { __index = { %s } })')
+  :format(RULE)
+local IGNORED = "rules.lua: its inherited before_write or conditions are ignored"
+
 describe("an inherited before_write in a cluster #direct", function()
   local folder, nodes, programs
 
   local function start(name, ...) cluster.start(name, { "--scripts", folder .. "/scripts", ... }) end
+
+  local function write_module(text)
+    local file <close> = assert(io.open(folder .. "/scripts/rules.lua", "w"))
+    file:write(text)
+  end
 
   local function found()
     start("n1", "--bootstrap-expect", "1", "--name", "n1", "--partitions", "4")
@@ -37,9 +48,7 @@ describe("an inherited before_write in a cluster #direct", function()
       return "exec " .. server.quote(programs[name] or server.program) .. arguments
     end)
     assert(require("lfs").mkdir(folder .. "/scripts"))
-    local file <close> = assert(io.open(folder .. "/scripts/rules.lua", "w"))
-    file:write [[return setmetatable({ table = "Rules", partition_key = "P:N" },
-      { __index = { before_write = function() return nil, "closed for good" end } })]]
+    write_module(INHERITING)
   end)
 
   after_each(cluster.close)
@@ -49,19 +58,38 @@ describe("an inherited before_write in a cluster #direct", function()
     cluster.says(put_at_leader "n2", "closed for good")
   end)
 
+  it("cannot replace a rule in force while a node is missing", function()
+    write_module(OWN)
+    found()
+    cluster.lead "n1"
+    cluster.stop "n3"
+    write_module(INHERITING)
+    cluster.wait_until("the missing node is noticed", function()
+      return nodes.n1:shell("-c", "RELOAD CHECK"):find "now inherits.*definitions%-5.*n3 is missing"
+    end)
+    cluster.says(nodes.n1:shell("-c", "RELOAD"), "definitions-5")
+    cluster.says(nodes.n1:shell("-c", 'PUT Rules {"P":1}'), "closed for good")
+  end)
+
   if not PREVIOUS or release.version_of(PREVIOUS) ~= "0.5.0" then return end
 
   it("applies only after a reload, once all nodes are upgraded #long", function()
     for _, name in ipairs(NAMES) do programs[name] = PREVIOUS end
     found()
     upgrade "n1"
-    cluster.wait_for("n1", "rules.lua: its inherited before_write or conditions are ignored")
+    cluster.wait_for("n1", IGNORED)
     cluster.says(put_at_leader "n1", "OK")
-    cluster.says(nodes.n1:shell("-c", "RELOAD"), "definitions-5")
+    write_module(INHERITING .. " -- edited")
+    cluster.says(nodes.n1:shell("-c", "RELOAD CHECK"), IGNORED)
+    assert.are.equal(0, select(2, nodes.n1:shell("-c", "RELOAD")))
+    for _, name in ipairs { "n1", "n2" } do cluster.says(put_at_leader(name), "OK") end
     upgrade "n2"
     upgrade "n3"
     cluster.says(put_at_leader "n2", "OK")
-    cluster.wait_until("the reload is accepted", function() return select(2, nodes.n2:shell("-c", "RELOAD")) == 0 end)
+    cluster.wait_until("a reload applies the rule", function()
+      nodes.n2:shell("-c", "RELOAD")
+      return nodes.n2:shell("-c", 'PUT Rules {"P":1}'):find "closed for good"
+    end)
     for _, name in ipairs(NAMES) do cluster.says(put_at_leader(name), "closed for good") end
   end)
 end)

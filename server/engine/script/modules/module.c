@@ -506,21 +506,24 @@ int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_f
     return end_run(&run, out_of_memory(&run)); /* nothing else raises there */
 }
 
-bool pl_module_inherits(const struct pl_module *module)
-{
-    return module->inherited.before_write || module->inherited.conditions;
-}
-
+/* pl_table_copy() would lose the fields that only a module's definition has, and refuses an attached one, which has no keys. */
 int pl_module_keep_own_table(struct pl_module *module, struct pl_reason *why)
 {
-    if (!pl_module_inherits(module))
+    struct pl_table *own;
+
+    if (!module->inherited.before_write && !module->inherited.conditions)
         return 0;
-    if (pl_table_copy(module->table, &module->own_table) != 0)
+    own = malloc(sizeof *own);
+    if (own == NULL)
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    *own = *module->table;
+    atomic_init(&own->digest, 0);
+    atomic_init(&own->properties, 0);
     if (module->inherited.before_write)
-        module->own_table->has_before_write = false;
+        own->has_before_write = false;
     if (module->inherited.conditions)
-        module->own_table->condition_count = 0;
+        own->condition_count = 0;
+    module->own_table = own;
     return 0;
 }
 
@@ -528,8 +531,7 @@ void pl_module_deinit(struct pl_module *module)
 {
     if (module->table != NULL)
         pl_table_unref(module->table);
-    if (module->own_table != NULL)
-        pl_table_unref(module->own_table);
+    free(module->own_table);
     free(module->routines.all);
     pl_arena_deinit(&module->routines.arena);
     free(module->conditions);
