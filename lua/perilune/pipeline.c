@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
+#include "engine/script/db/call_options.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
 
 #include <lauxlib.h>
@@ -33,20 +35,60 @@ static void pack(lua_State *L, int first)
     lua_setfield(L, first, "n");
 }
 
-/* The program may reuse a table for its next request. Only the option `capacity` must stay the program's own. */
+static void push_copy(lua_State *L, int index)
+{
+    lua_pushcfunction(L, pl_copy);
+    lua_pushvalue(L, index);
+    lua_call(L, 1, 1);
+}
+
+/* The option `capacity` receives results, so the copy on top of the stack gets the program's own table. */
+static void share_capacity(lua_State *L, int original)
+{
+    int copy = lua_gettop(L);
+
+    lua_pushliteral(L, "capacity");
+    lua_pushliteral(L, "capacity");
+    if (lua_istable(L, original) && lua_rawget(L, original) == LUA_TTABLE)
+        lua_rawset(L, copy);
+    lua_settop(L, copy);
+}
+
+/* The copy on top of the stack still shares the table from which it inherits. Give it a copy of the fields that a request reads. */
+static void copy_inherited(lua_State *L)
+{
+#define OPTION_WORD(name, word) word,
+    static const char *const names[] = { PL_LUA_OPTION_MAP(OPTION_WORD) "set", "remove", "add", NULL };
+#undef OPTION_WORD
+    int copy = lua_gettop(L), fields = copy + 1;
+
+    if (lua_istable(L, copy) && luaL_getmetafield(L, copy, "__index") == LUA_TTABLE) {
+        lua_copy(L, copy, fields);
+        if (pl_contents_inherit(L, fields, names)) {
+            lua_getmetatable(L, copy);
+            pl_contents_push_own(L, -1);
+            push_copy(L, fields);
+            share_capacity(L, fields);
+            lua_setfield(L, -2, "__index");
+            lua_setmetatable(L, copy);
+        }
+    }
+    lua_settop(L, copy);
+}
+
+/* The program may reuse a table for its next request. The entries of a transaction or batch can inherit fields too. */
 static void copy_argument(lua_State *L, int arg, bool may_be_options)
 {
-    int top = lua_gettop(L);
+    int copy = lua_gettop(L) + 1;
 
-    lua_pushcfunction(L, pl_copy);
-    lua_pushvalue(L, arg);
-    lua_call(L, 1, 1);
-    lua_pushliteral(L, "capacity");
-    lua_pushliteral(L, "capacity");
-    if (may_be_options && lua_istable(L, arg) && lua_rawget(L, arg) == LUA_TTABLE)
-        lua_rawset(L, top + 1);
-    lua_copy(L, top + 1, arg);
-    lua_settop(L, top);
+    push_copy(L, arg);
+    copy_inherited(L);
+    if (lua_istable(L, copy))
+        for (lua_pushnil(L); lua_next(L, copy) != 0; lua_pop(L, 1))
+            copy_inherited(L);
+    if (may_be_options)
+        share_capacity(L, arg);
+    lua_replace(L, arg);
 }
 
 /* Its upvalue is the method's name. */

@@ -461,6 +461,21 @@ case("reads the options that a table inherits, but not the methods of its class"
   same(4, db:count "Things")
 end)
 
+case("gives each request of a pipeline what it inherited at that time", function(db)
+  local defaults, change = { values = {}, capacity = {} }, { set = {} }
+  local action = { update = "Things", expression = "SET C = :n", values = defaults.values }
+  db:pipeline(function(p)
+    for n = 1, 2 do
+      defaults.values.n, change.set.B = n, n
+      p:update("Things", key(n), "SET A = :n", inherit(defaults))
+      p:update("Things", key(n), inherit(change))
+      p:transact { inherit(action, { key = key(n) }) }
+    end
+  end)
+  for n = 1, 2 do same({ P = "p", N = n, A = n, B = n, C = n }, db:get("Things", key(n))) end
+  same(2, defaults.capacity.total)
+end)
+
 case("does not take a read-only table for an empty one", function(db)
   local function read_only(t)
     return setmetatable({}, { __index = t, __pairs = function() return next, t end, __newindex = error })
