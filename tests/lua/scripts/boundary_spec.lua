@@ -100,6 +100,52 @@ describe("at the boundary between Lua and the engine,", function()
     for _ = 1, 2 do assert.are.equal('[{},[],{},[],{},{"A":1},[],{}]', db:call "p") end
   end)
 
+  it("a deep copy in Penlight's order keeps sets and lists, of a view and of a plain item", function()
+    local db = open([[local function deep_copy(original)
+        if type(original) ~= "table" then return original end
+        local copy, metatable = {}, getmetatable(original)
+        for key, value in pairs(original) do copy[key] = deep_copy(value) end
+        return setmetatable(copy, metatable)
+      end
+      local function describe(item)
+        local copy = deep_copy { item, { {} } }
+        local plain, tags = copy[2], copy[1].Tags
+        copy = copy[1]
+        copy.Rows[1][1], copy.Lines[1], copy.Map.L, plain[1] = nil, nil, nil, nil
+        tags:add "b"
+        return perilune.json.encode { copy.Rows, copy.Lines, copy.Map, plain, perilune.type(tags), #tags,
+          perilune.type(copy.Bytes) }
+      end
+      return { table = "Things", partition_key = "P:N", before_write = function(_, new)
+        return { P = new.P, View = describe(new), Plain = describe(perilune.copy(new)) }
+      end }]], {})
+    assert(db:put("Things", { P = 1, Rows = { { { 1 } } }, Lines = { { A = 1 } }, Map = { L = { 1 } },
+      Tags = perilune.set { "a" }, Bytes = perilune.set { perilune.binary "a" } }))
+    local expected = '[[[]],[],{},{},"SS",2,"BS"]'
+    assert.are.same({ P = 1, View = expected, Plain = expected }, db:get("Things", { P = 1 }))
+  end)
+
+  for _, body in ipairs {
+    "setmetatable({}, false)", "getmetatable(perilune.set { 1 }) setmetatable({}, getmetatable(math))",
+    "setmetatable(math, getmetatable(perilune.set { 1 }))",
+  } do
+    it("false is no metatable in: " .. body, function()
+      says("nil or table expected", select(2, open(procedure(body)):call "p"))
+    end)
+  end
+
+  it("a batch whose inherited list changes between two reads is refused", function()
+    for second, message in pairs { ["nil"] = "shrank", ["{ { P = 1 } }"] = "shrank",
+      ["{ { P = 1 }, { P = 2 }, { P = 3 } }"] = "grew" } do
+      local db = open(procedure(([[local lists = { %s, { { P = 1 }, { P = 2 } }, n = 3 }
+        db:batch_write { Things = inherit(function(_, name)
+          if name == "put" then lists.n = lists.n - 1 return lists[lists.n] end
+        end) }]]):format(second)))
+      says("the request " .. message, select(2, db:call "p"))
+      assert.are.equal(0, db:count "Things")
+    end
+  end)
+
   it("the views of a long list are not all kept", function()
     local db, list = open([[return { table = "Lists", partition_key = "P:N", before_write = function(_, new)
       for _, map in ipairs(new.L) do assert(next(map) == nil) end
@@ -115,12 +161,12 @@ describe("at the boundary between Lua and the engine,", function()
       "assert(db:put('Maps', { P = 1, A = 1 }))"))
   end)
 
-  it("a rock may probe arguments, records, pages and items, but an own file may not", function()
+  it("a rock may probe arguments, records, pages, items and db, but an own file may not", function()
     local probe = "return function(t) return t.locale or t.Nmae or t[5] or #t end"
     local text = [[local probe = require "probe"
       return { edition = 2027, table = "Things", partition_key = "P:N", stream = "new_image",
         procedures = { p = { args = { M = { type = "M", fields = { Name = "S" } } }, run = function(db, args)
-          probe(args) probe(args.M) probe(db:scan_page "Things")
+          probe(args) probe(args.M) probe(db:scan_page "Things") require "ask"(db)
         end } },
         triggers = { t = { retries = 0,
           run = function(records) probe(records) probe(records[1]) probe(records[1].new) end },
@@ -128,7 +174,7 @@ describe("at the boundary between Lua and the engine,", function()
     assert.are.equal("", warnings_of(text, [[assert(db:call("p", { M = { Name = "n" } }))
       assert(db:put("Things", { P = 1, Name = "n" })) db:run_triggers() db:run_due()
       assert(not db:dead_letters("Things/t").items[1] and not db:dead_letters("Things/d").items[1])]],
-      { [ROCKS .. "probe.lua"] = probe }))
+      { [ROCKS .. "probe.lua"] = probe, [ROCKS .. "ask.lua"] = "return function(t) return t.locale end" }))
     says("locale is not declared", select(2, open(text, { ["probe.lua"] = probe }):call("p", { M = { Name = "n" } })))
   end)
 
@@ -178,6 +224,12 @@ describe("a definition", function()
     local text = ("return inherit(inherit %s, { table = 'Rules', partition_key = 'P:N' })"):format(BASE)
     check_rules(open(text))
     assert.are.equal("", warnings_of(text))
+  end)
+
+  it("that is attached inherits them too", function()
+    local db = open(("return inherit(%s, { table = 'Rules', attach = true })"):format(BASE))
+    assert(db:create_table { table = "Rules", partition_key = "P:N" })
+    check_rules(db)
   end)
 
   it("of db:define inherits them too", function()
@@ -233,6 +285,14 @@ describe("a definition", function()
     assert.are.equal("", warnings_of(with "function(_, name) error(name) end"))
     assert.are.equal("", warnings_of(with "{ _name = 'Class', stream = print, ttl = print, batch = print }"))
     assert(open(with "function(t, name) t[name] = {} return t[name] end"):put("Rules", { P = 1 }))
+  end)
+
+  it("cannot escape the time limit with a cycle that its __index adds", function()
+    local _, why = perilune.open { memory = true, log = "off", scripts = scratch.scripts { ["main.lua"] = HELPERS .. [[
+      local cycle = {}
+      for i = 1, 20 do cycle[i] = cycle end
+      return inherit(function(t) t.cycle = cycle end, { procedures = {} })]] } }
+    says("ran longer than", why)
   end)
 
   it("warns of every field that the readers of its parts know", function()

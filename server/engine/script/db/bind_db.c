@@ -223,7 +223,7 @@ static int read_absent_method(lua_State *L)
         lua_pushliteral(L, "db is not a list: " ARGUMENTS);
         return lua_error(L);
     }
-    if (lua_type(L, 2) != LUA_TSTRING)
+    if (lua_type(L, 2) != LUA_TSTRING || pl_edition_is_in_rock(L))
         return 0;
     if (pl_edition_is_on(L))
         pl_edition_raise(L, before, lua_tostring(L, 2), after);

@@ -140,7 +140,10 @@ static int take(lua_State *L, struct pl_call *call)
     if (call->op->children == NULL)
         return PL_ENOMEM;
     batch = (struct batch){ .call = call, .room = total };
-    return walk_tables(L, &batch);
+    rc = walk_tables(L, &batch);
+    if (rc == 0 && batch.count < total) /* an __index may give another list each time */
+        luaL_error(L, "batch: the request shrank while it was read");
+    return rc;
 }
 
 static struct pl_call *run(lua_State *L, enum pl_operation_name name, uint32_t allowed, int *result)

@@ -9,7 +9,7 @@
 
 #include <lauxlib.h>
 
-enum { STACK_SLOTS = 12, DEPTH_MAX = 16, ANCESTORS_MAX = 16 };
+enum { STACK_SLOTS = 12, DEPTH_MAX = 16, ANCESTORS_MAX = 16, ENTRY_CHARGE_BYTES = 256 };
 
 static bool has_own_field(lua_State *L, int table, const char *name)
 {
@@ -200,6 +200,7 @@ static void review_entries(lua_State *L, struct review *review, const struct pla
             bool is_of_class = (lua_isfunction(L, value) && !has_functions) ||
                                (lua_type(L, key) == LUA_TSTRING && lua_tostring(L, key)[0] == '_');
 
+            pl_sandbox_charge(L, ENTRY_CHARGE_BYTES);
             lua_pushvalue(L, key);
             if (!is_of_class && lua_rawget(L, table) == LUA_TNIL)
                 note_ignored(L, review, place, key);
@@ -218,6 +219,8 @@ static void review_table(lua_State *L, struct review *review, const struct place
         const char *name = lua_type(L, key) == LUA_TSTRING ? lua_tostring(L, key) : "-";
         struct place inner = { .depth = place->depth + 1 };
 
+        /* An __index may have added cycles since the definition was read. */
+        pl_sandbox_charge(L, ENTRY_CHARGE_BYTES);
         if (!lua_istable(L, value) || inner.depth > DEPTH_MAX)
             continue;
         inner.path = push_path(L, place, key);

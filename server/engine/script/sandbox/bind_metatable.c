@@ -14,17 +14,22 @@
 #define GC_WARNING   "__gc has no effect in a module: the function is never called"
 #define MODE_WARNING "__mode has no effect in a module: a weak table keeps its entries"
 
-/* The first upvalue of both functions is a struct last_answer. The others, of setmetatable, save the search for these strings. */
-enum { LAST_ANSWER = 1 };
-enum field_name { GC_NAME = LAST_ANSWER + 1, MODE_NAME, CALL_NAME };
+/* The first upvalue of both functions is a struct answers. The others, of setmetatable, save the search for these strings. */
+enum { ANSWERS = 1 };
+enum field_name { GC_NAME = ANSWERS + 1, MODE_NAME, CALL_NAME };
 
 /*
- * Lua's usual deep copy ends with setmetatable(copy, getmetatable(original)). The mark of a list is hidden, so the copy of an empty
- * list would become a map. But giving nil to a table without a metatable has no other use, and so it passes the mark on.
+ * Lua's usual deep copy ends with setmetatable(copy, getmetatable(original)). But getmetatable hides our marks: it gives nil for a
+ * list, and false for a set. Giving those to a table without a metatable has no other use, and so it passes the mark on.
+ *
+ * Penlight asks for a table's metatable before it copies the children, and sets it afterwards. So the answers form a stack.
  */
-struct last_answer {
+struct answers {
+    uint64_t call; /* of the sandbox, in which they were given */
     uint64_t
-        list_call; /* the call in which getmetatable has last answered, if that was about a list. Otherwise 0 */
+        list_bits; /* a bit for each nil that setmetatable has not yet got, the newest lowest: 1 for a list */
+    bool is_nil_last; /* the newest of those is the last answer of all */
+    bool is_false_of_set;
 };
 
 enum { CALL_STEPS_MAX = 100 };
@@ -34,20 +39,31 @@ static bool seems_plain(lua_State *L, int index)
     return pl_record_is_guarded(L, index) || pl_table_is_list_or_map(L, index);
 }
 
-static uint64_t running_call(lua_State *L)
+static struct answers *answers_of_call(lua_State *L)
 {
-    return pl_sandbox_loan(pl_sandbox_of(L))->call;
+    struct answers *answers = lua_touserdata(L, lua_upvalueindex(ANSWERS));
+    uint64_t call = pl_sandbox_loan(pl_sandbox_of(L))->call;
+
+    if (answers->call != call)
+        *answers = (struct answers){ .call = call };
+    return answers;
 }
 
+/* An empty table has no children, so only the last answer can be meant for it. */
 static void pass_on_list_mark(lua_State *L)
 {
-    struct last_answer *last = lua_touserdata(L, lua_upvalueindex(LAST_ANSWER));
-    bool was_list = last->list_call == running_call(L);
+    struct answers *answers = answers_of_call(L);
 
-    last->list_call = 0;
     lua_pushnil(L);
-    if (was_list && (lua_next(L, 1) == 0 || lua_isinteger(L, -2)))
+    if ((answers->list_bits & 1) != 0 && (lua_next(L, 1) == 0 ? answers->is_nil_last : lua_isinteger(L, -2)))
         pl_table_mark_list_if_empty(L, 1);
+    answers->list_bits >>= 1;
+    answers->is_nil_last = false;
+}
+
+static bool is_false(lua_State *L, int index)
+{
+    return lua_isboolean(L, index) && !lua_toboolean(L, index);
 }
 
 static int push_field(lua_State *L, int metatable, enum field_name name)
@@ -89,6 +105,11 @@ static int set_metatable(lua_State *L)
     int type = lua_type(L, 2);
 
     luaL_checktype(L, 1, LUA_TTABLE);
+    if (is_false(L, 2) && answers_of_call(L)->is_false_of_set && !lua_getmetatable(L, 1)) {
+        pl_table_mark_set(L, 1);
+        lua_settop(L, 1);
+        return 1;
+    }
     luaL_argexpected(L, type == LUA_TTABLE || type == LUA_TNIL, 2, "nil or table");
     if (lua_getmetatable(L, 1)) {
         pl_globals_reveal(L, 1);
@@ -108,31 +129,35 @@ static int set_metatable(lua_State *L)
 
 static int get_metatable(lua_State *L)
 {
-    struct last_answer *last = lua_touserdata(L, lua_upvalueindex(LAST_ANSWER));
+    struct answers *answers = answers_of_call(L);
     const struct pl_item_view *view = pl_item_view_test(L, 1);
-    bool is_data;
+    bool is_table = view != NULL || lua_istable(L, 1), is_data;
 
     luaL_checkany(L, 1);
     is_data =
         view != NULL ? view->value.type == PL_TYPE_M || view->value.type == PL_TYPE_L : seems_plain(L, 1);
-    last->list_call = is_data && pl_value_type_of(L, 1) == PL_TYPE_L ? running_call(L) : 0;
     if (is_data || !lua_getmetatable(L, 1) || pl_globals_are_hidden(L, 1))
         lua_pushnil(L);
     else
         luaL_getmetafield(L, 1, "__metatable");
+    answers->is_nil_last = is_table && lua_isnil(L, -1);
+    if (answers->is_nil_last)
+        answers->list_bits = answers->list_bits << 1 | (is_data && pl_value_type_of(L, 1) == PL_TYPE_L);
+    else if (is_table && is_false(L, -1))
+        answers->is_false_of_set = view != NULL || pl_table_is_set(L, 1);
     return 1;
 }
 
 void pl_bind_metatable_open(lua_State *L, int globals)
 {
-    *(struct last_answer *)lua_newuserdatauv(L, sizeof(struct last_answer), 0) = (struct last_answer){ 0 };
+    *(struct answers *)lua_newuserdatauv(L, sizeof(struct answers), 0) = (struct answers){ 0 };
     lua_pushvalue(L, -1);
     lua_pushliteral(L, "__gc");
     lua_pushliteral(L, "__mode");
     lua_pushliteral(L, "__call");
     lua_pushcclosure(L, set_metatable, CALL_NAME);
     lua_setfield(L, globals, "setmetatable");
-    lua_pushcclosure(L, get_metatable, LAST_ANSWER);
+    lua_pushcclosure(L, get_metatable, ANSWERS);
     lua_setfield(L, globals, "getmetatable");
 }
 

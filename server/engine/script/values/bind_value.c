@@ -62,6 +62,11 @@ bool pl_table_is_list_or_map(lua_State *L, int index)
            has_mark(L, index, &list_if_empty_mark);
 }
 
+bool pl_table_is_set(lua_State *L, int index)
+{
+    return has_mark(L, index, &set_mark);
+}
+
 void pl_table_mark_list(lua_State *L, int index)
 {
     set_mark_of(L, index, &list_mark);

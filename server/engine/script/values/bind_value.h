@@ -58,5 +58,7 @@ void pl_item_build(lua_State *L, int index, struct pl_builder *b);
 
 /** True for a table that is marked as a list or as a map. */
 bool pl_table_is_list_or_map(lua_State *L, int index);
+/** True for a table that is marked as a set, whatever its elements are. */
+bool pl_table_is_set(lua_State *L, int index);
 
 #endif
