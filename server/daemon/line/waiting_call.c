@@ -144,9 +144,12 @@ static void add_working_time(struct waiting_call *call)
 
 /* --- the end of an attempt --- */
 
-static bool end_without_client(struct pl_request *request)
+/* It is a failure only if the server has ended the connection. */
+static bool end_without_client(const struct waiting_call *call)
 {
-    request->is_given_up = !request->loop->stopping;
+    struct pl_request *request = call->request;
+
+    request->is_given_up = !request->loop->stopping && !call->client->ignores_input;
     return pl_request_end(
         request,
         pl_operation_refuse(&request->op, PL_ECLOSED, "%s, so the call waits no longer: nothing was done",
@@ -192,7 +195,7 @@ static bool take_outcome(struct waiting_call *call)
 
     if (pl_call_is_interrupted(&call->attempt->op)) {
         call->unsure_attempts = 0;
-        return pl_client_has_left(call->client) && end_without_client(call->request);
+        return pl_client_has_left(call->client) && end_without_client(call);
     }
     if (rc == PL_EUNSURE && may_repeat(call) && !pl_client_has_left(call->client) &&
         call->unsure_attempts++ < UNSURE_ATTEMPTS_MAX)
@@ -204,7 +207,7 @@ static bool take_outcome(struct waiting_call *call)
     if (rc != 0 && is_in_doubt(call) && !proves_token_unused(rc))
         return pl_request_end(call->request, PL_EUNSURE);
     if (rc == PL_ECLOSED && call->is_withdrawn)
-        return end_without_client(call->request); /* an origin's message would be about its own client */
+        return end_without_client(call); /* an origin's message would be about its own client */
     return pass_reply(call);
 }
 
