@@ -1,5 +1,6 @@
 --- perilune.decimal: a numeral with operators, each of which is exact or raises an error.
--- A stored decimal, which the program has read, computes as a float instead of raising (engine/script/values/bind_number.h).
+-- A stored decimal, which the program has read, computes as a float instead of raising
+-- (engine/script/values/bind_number.h).
 local natural = require "perilune.portable.natural"
 local next = require "perilune.portable.next"
 local numeral = require "perilune.numeral"

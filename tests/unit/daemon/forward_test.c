@@ -74,7 +74,9 @@ static char choose(const struct node *node, const struct choice *choice)
     static const char letters[] = {
         [PL_RUN_HERE] = '.', [PL_SEND_BYTES] = 'b', [PL_SEND_OPERATION] = 'o', [PL_SEND_LEGS] = 'l'
     };
-    struct pl_role role = { .lead_term = node->leads, .whole = node->has_data, .is_ring = node->is_ring };
+    struct pl_role role = {
+        .lead_term = node->leads, .whole = node->has_data, .is_ring = node->is_ring, .has_caught_up = true
+    };
     struct pl_loop loop = { .role = node->is_member ? &role : NULL, .is_spread = node->is_spread };
     struct pl_operation op = { .name = choice->name, .asked.consistent = choice->consistent };
 
