@@ -132,12 +132,24 @@ static uint32_t read_timeout_ms(lua_State *L, const struct pl_task *task)
     return (uint32_t)((uint64_t)timeout_ms < left_ms ? (uint64_t)timeout_ms : left_ms);
 }
 
+/*
+ * A request fails if the server closes its idle connection at that moment, because nothing is sent twice. Programs do not expect that
+ * of an idempotent method, so it avoids a connection that is near even a short idle timeout.
+ */
+static uint32_t idle_ms_max_of(const char *method)
+{
+    enum { IDLE_MS_MAX = 500 };
+
+    return strcmp(method, "POST") == 0 || strcmp(method, "PATCH") == 0 ? 0 : IDLE_MS_MAX;
+}
+
 static void read_request(lua_State *L, struct pl_task *task, struct pl_http_client_request *out)
 {
     push_fields(L);
     out->url = check_string(L, URL, "url");
     out->body = read_body(L);
     read_method(L, out);
+    out->idle_ms_max = idle_ms_max_of(out->method);
     out->timeout_ms = read_timeout_ms(L, task);
     pl_http_client_reset(&task->client);
     if (!read_headers(L, &task->client) && !lua_isnil(L, JSON))

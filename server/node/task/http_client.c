@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/http_client.h"
 
+#include "base/clock.h"
+#include "base/deadline.h"
 #include "node/task/authorities.h"
 #include "node/task/url.h"
 
@@ -239,8 +241,15 @@ static bool may_be_closed(const struct pl_http_origin *origin)
     return origin->fd >= 0 && poll(&(struct pollfd){ .fd = origin->fd, .events = POLLIN }, 1, 0) != 0;
 }
 
+static uint64_t now_ns(void)
+{
+    struct pl_clock clock = pl_clock_system();
+
+    return pl_clock_monotonic_ns(&clock);
+}
+
 /* Set `client->curl` to a handle that has a sound connection to the origin, or none. */
-static int take_handle(struct pl_http_client *client, uint64_t origin_hash)
+static int take_handle(struct pl_http_client *client, uint64_t origin_hash, uint32_t idle_ms_max)
 {
     struct pl_authorities authorities = authorities_of(client);
 
@@ -251,9 +260,13 @@ static int take_handle(struct pl_http_client *client, uint64_t origin_hash)
         client->authorities_version != pl_authorities_version(&authorities))
         close_origins(client);
     for (uint32_t i = client->origin_count; i-- > 0;) {
-        if (may_be_closed(&client->origins[i]))
+        const struct pl_http_origin *origin = &client->origins[i];
+        bool is_wanted = origin->hash == origin_hash;
+
+        if (may_be_closed(origin) || (is_wanted && idle_ms_max != 0 && origin->fd >= 0 &&
+                                      pl_deadline_passed(now_ns(), origin->idle_since_ns, idle_ms_max)))
             close_handle(remove_origin(client, i));
-        else if (client->origins[i].hash == origin_hash)
+        else if (is_wanted)
             client->curl = remove_origin(client, i);
     }
     if (client->curl == NULL)
@@ -264,7 +277,7 @@ static int take_handle(struct pl_http_client *client, uint64_t origin_hash)
 /* A connection that has failed is not kept. Every retry would reach the one failing server behind a balancer, or a dead peer. */
 static void keep_or_close_handle(struct pl_http_client *client, uint64_t origin_hash, CURLcode code)
 {
-    struct pl_http_origin origin = { .hash = origin_hash, .curl = client->curl };
+    struct pl_http_origin origin = { .hash = origin_hash, .curl = client->curl, .idle_since_ns = now_ns() };
     struct stat status;
 
     client->curl = NULL;
@@ -478,7 +491,7 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
     origin_hash = hash_origin(request->url, &host);
     rc = load(why);
     if (rc == 0)
-        rc = take_handle(client, origin_hash);
+        rc = take_handle(client, origin_hash, request->idle_ms_max);
     if (rc != 0)
         return rc;
     code = transfer(client, request);

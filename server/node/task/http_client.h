@@ -40,7 +40,8 @@ struct pl_http_sender {
 struct pl_http_origin {
     uint64_t hash;
     void *curl;
-    int fd; /* of the kept connection, which belongs to `curl`; -1: there is none */
+    int fd;                 /* of the kept connection, which belongs to `curl`; -1: there is none */
+    uint64_t idle_since_ns; /* by the boot clock */
 };
 
 /** Set the fields before `origins`, and zero the rest. The strings must outlive the client, which must not move. */
@@ -76,6 +77,7 @@ struct pl_http_client_request {
     struct pl_bytes body;     /* `data` is NULL if there is no body */
     uint32_t timeout_ms;      /* for the whole request; at least 1 */
     uint32_t stall_timeout_s; /* for connecting, and for a transfer that stands still; 0: none */
+    uint32_t idle_ms_max;     /* it does not use a connection that has been idle for longer; 0: no limit */
 };
 
 /** Check the settings when the server starts. Each may be NULL. PL_ECONFIG. */

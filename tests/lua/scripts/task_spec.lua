@@ -86,6 +86,16 @@ describe("http.request", function()
     end
   end)
 
+  it("does not risk a GET on a connection that its server may be closing as idle", function()
+    assert(run [[return http.request { url = URL .. "/ok" }]])
+    for _, case in ipairs { { "POST", 0 }, { "GET", 1 } } do
+      local before = web:connection_count()
+      os.execute "sleep 0.6"
+      assert(run(([[return http.request { url = URL .. "/ok", method = %q }]]):format(case[1])))
+      assert.equal(case[2], web:connection_count() - before, case[1])
+    end
+  end)
+
   it("sends each POST that follows a status of 5xx, on a new connection", function()
     local before = web:connection_count()
     assert(run [[for _ = 1, 5 do
