@@ -467,14 +467,14 @@ static void run(struct pl_exchange *x, struct pl_bytes line)
 }
 
 /*
- * A call that will be denied, or whose deadline 1 only asks for the time, must leave a requested failure for the next one.
+ * A call that will be denied, or that only asks for the time, must leave a requested failure for the next one.
  * True: the call has failed.
  */
 static bool inject_fault(struct pl_exchange *x)
 {
     const struct pl_access_key *key = x->call.dynamo.access.key;
 
-    if (pl_attempt_deadline_parse(deadline_of(&x->head)) == 1)
+    if (pl_attempt_deadline_parse(deadline_of(&x->head)) == PL_DEADLINE_ONLY_ASKS)
         return false;
     return (key == NULL || pl_key_may(key, PL_PERMISSION_CALL, name_of(x))) &&
            pl_api_call_inject_fault(&x->call);

@@ -2,6 +2,7 @@
 #include "daemon/line/line_metrics.h"
 
 #include "daemon/line/tail.h"
+#include "model/attempt_deadline.h"
 #include "protocol/line/line_reply.h"
 
 /* --- what a request names --- */
@@ -74,6 +75,16 @@ static bool has_line(const struct pl_request *request)
     return request->op.reply.rc != PL_ENOMEM && (request->kept || !request->complete);
 }
 
+/* Every healthy client does that. It is no failure, and the call follows with a real deadline. */
+static bool has_only_asked_for_time(const struct pl_request *request, struct pl_bytes error_code)
+{
+    struct pl_bytes text = request->line.rest;
+
+    return error_code.len > 0 && pl_bytes_has_prefix(error_code, pl_str(pl_error_code(PL_EDEADLINE))) &&
+           (has_line(request) ? pl_line_cut_deadline(&text) : pl_attempt_deadline_ms(&request->op)) ==
+               PL_DEADLINE_ONLY_ASKS;
+}
+
 static struct pl_client *client_of(const struct pl_request *request)
 {
     return pl_container_of(request->link, struct pl_client, link);
@@ -95,6 +106,8 @@ __attribute__((noinline)) static void count(struct pl_request_meter *meter, cons
                                               verb->kind == PL_VERB_OPERATION && !request->is_given_up };
     bool has_children = op->child_count > 0 && has_line(request);
 
+    if (has_only_asked_for_time(request, metered.error_code))
+        return;
     if (verb->kind == PL_VERB_OPERATION && verb->operation <= PL_OP_SEARCH)
         metered.table = op->plan.table;
     if (metered.table == NULL && has_line(request))

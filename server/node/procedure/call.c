@@ -6,7 +6,7 @@
 #include "base/feature.h"
 #include "engine/execute/remote_reads.h"
 #include "engine/script/script_modules.h"
-#include "model/token_home.h"
+#include "model/attempt_deadline.h"
 #include "node/procedure/live_read.h"
 
 #include <xxhash.h>
@@ -106,6 +106,9 @@ static int call_function(struct pl_operation *op, struct pl_script *script,
     struct pl_live_timer timer = { 0 };
     int rc;
 
+    /* It cannot commit. The shard still looks its token up, and gives the error its message. */
+    if (pl_attempt_deadline_ms(op) == PL_DEADLINE_ONLY_ASKS)
+        return PL_EDEADLINE;
     if (pl_call_is_live(op) && eval != NULL)
         timer = pl_live_timer_start(eval->time_ms);
     pl_buf_clear(arguments.buf);

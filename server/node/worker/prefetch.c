@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/prefetch.h"
 
+#include "model/attempt_deadline.h"
 #include "model/live_read.h"
 #include "model/wire.h"
 #include "node/procedure/call.h"
@@ -112,8 +113,9 @@ bool pl_prefetch_begin(struct pl_prefetch *prefetch, struct pl_operation *call)
 {
     const struct pl_remote_reads *reads;
     const atomic_int *score;
+    bool runs = call != NULL && pl_attempt_deadline_ms(call) != PL_DEADLINE_ONLY_ASKS;
 
-    prefetch->call = call != NULL && pl_procedure_call_of(call)->conflicts < CONFLICTS_MAX ? call : NULL;
+    prefetch->call = runs && pl_procedure_call_of(call)->conflicts < CONFLICTS_MAX ? call : NULL;
     prefetch->used_rows = prefetch->misses = prefetch->used_answers = prefetch->used_rounds = 0;
     prefetch->is_interrupted = false;
     score = next_score(prefetch);

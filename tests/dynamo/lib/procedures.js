@@ -105,6 +105,19 @@ export function itCallsProcedures(start) {
     assert.equal(outcome(await call("add", { p: "a" }, { headers: { "perilune-deadline": "1" } })), "400 ValidationException");
   });
 
+  it("counts no failure for a request that only asks for the time", async (t) => {
+    const client = await signIn(server, "root");
+    t.after(() => client.close());
+    const countRejected = async () => JSON.parse((await client.ask("METRICS")).slice(3)).requests.reduce((sum, { outcomes }) => sum + outcomes.rejected, 0);
+    const before = await countRejected(), put = '[{"put":"Counters","item":{"p":"never"}}]';
+    for (const [deadline, count] of [[1, 0], [2, 5]]) {
+      for (const line of ['CALL nothing TOKEN "t"', 'CALL nothing TOKEN "t" WAIT 9000', 'EVAL "return" TOKEN "t"', `TRANSACT TOKEN "t" ${put}`])
+        assert.match(await client.ask(`${line} DEADLINE ${deadline}`), /^ERR DeadlineExceededException/);
+      assert.equal((await call("nothing", {}, { headers: { "idempotency-key": "t", "perilune-deadline": `${deadline}` } })).status, 412);
+      assert.equal(await countRejected() - before, count);
+    }
+  });
+
   it("takes a deadline as the last clause of a line with a token", async (t) => {
     const client = await signIn(server, "root");
     t.after(() => client.close());

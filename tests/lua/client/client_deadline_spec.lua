@@ -36,6 +36,22 @@ describe("a request with a token", function()
     assert.is_near(NOW_MS + 708000, deadline_of(lines[3]), 30000)
   end)
 
+  it("runs its procedure only once, though it first asks for the time #direct", function()
+    local folder = server.new_folder()
+    local scripts = require("scratch").scripts { ["f.lua"] = [[return { table = "Things", partition_key = "Id:N",
+      procedures = { f = function() print "it has run" return 5 end } }]] }
+    local node = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts))
+    finally(function()
+      if not node.stopped then node:stop() end
+      server.remove(folder)
+      require("scratch").clean()
+    end)
+    assert.are.equal(5, connect(node):call("f", nil, { token = "once" }))
+    node:stop()
+    local log <close> = assert(io.open(folder .. "/log"))
+    assert.are.equal(1, select(2, log:read("a"):gsub("it has run", "")))
+  end)
+
   it("has nothing behind it in a pipeline until that time is known", function()
     local node <close> = current { { missed(NOW_MS), "OK\n", "OK\n", "OK\n" } }
     connect(node):pipeline(function(p)
