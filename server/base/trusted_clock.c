@@ -14,6 +14,7 @@ enum {
     LEAP_GRAIN_MS = 60000,    /* a leap grows in such steps, because each change is written to the disk */
     DAY_MS = 24 * 3600 * 1000,
     DOWNTIME_MS_MAX = 7 * DAY_MS, /* a longer one may be a wrong date */
+    DEADLINE_SLEW = 2000,         /* a lead shrinks by 1 ms in so many. Clients allow for twice that rate */
 };
 
 struct pl_clock_reading pl_clock_read(const struct pl_clock *clock)
@@ -172,6 +173,46 @@ static void note_leap(struct pl_trusted_clock *trust)
                                          .size_ms = step_ms(trust) });
 }
 
+static int64_t trusted_now_ms(const struct pl_trusted_clock *trust)
+{
+    return trust->boot_ms + atomic_load(&trust->trusted_offset_ms);
+}
+
+static void set_deadline_clock(struct pl_trusted_clock *trust, int64_t time_ms)
+{
+    trust->deadline_clock_ms = time_ms;
+    trust->deadline_clock_boot_ms = trust->boot_ms;
+}
+
+/* 0: it was never set, or is too far ahead. */
+static int64_t read_deadline_clock(const struct pl_trusted_clock *trust)
+{
+    int64_t passed_ms = trust->boot_ms - trust->deadline_clock_boot_ms;
+    int64_t time_ms = trust->deadline_clock_ms + passed_ms - passed_ms / DEADLINE_SLEW;
+
+    return trust->deadline_clock_ms != 0 && time_ms <= trusted_now_ms(trust) + PL_CLOCK_DEADLINE_LEAD_MS_MAX
+               ? time_ms
+               : 0;
+}
+
+/* Without the margin, nodes would push each other ahead by their errors of rounding. */
+static void raise_deadline_clock(struct pl_trusted_clock *trust, int64_t time_ms)
+{
+    if (time_ms > read_deadline_clock(trust) + MEMBER_NOISE_MS &&
+        time_ms <= trusted_now_ms(trust) + PL_CLOCK_DEADLINE_LEAD_MS_MAX)
+        set_deadline_clock(trust, time_ms);
+}
+
+static int64_t update_deadline_clock(struct pl_trusted_clock *trust)
+{
+    int64_t time_ms = read_deadline_clock(trust), now_ms = trusted_now_ms(trust);
+
+    if (time_ms > now_ms)
+        return time_ms;
+    set_deadline_clock(trust, now_ms);
+    return now_ms;
+}
+
 /* Take the lock, and look at the source. */
 static void enter(struct pl_trusted_clock *trust)
 {
@@ -211,6 +252,8 @@ static void leave(struct pl_trusted_clock *trust)
         trust->stepped_to_ms = trust->boot_ms + trust->offset_ms;
     atomic_store(&trust->is_in_doubt,
                  has_cause || trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED);
+    if (!atomic_load(&trust->is_in_doubt))
+        (void)update_deadline_clock(trust);
     if (has_cause && !trust->was_logged) {
         explain_doubt(trust, text);
         pl_log(trust->options.logger, PL_LOG_WARN, "the clock is in doubt", "%s", text);
@@ -321,6 +364,7 @@ void pl_trusted_clock_set_last_run(struct pl_trusted_clock *trust, int64_t last_
 {
     enter(trust);
     trust->last_run_ms = last_run_ms;
+    raise_deadline_clock(trust, last_run_ms);
     leave(trust);
 }
 
@@ -455,6 +499,27 @@ enum pl_clock_pause pl_trusted_clock_explain(struct pl_trusted_clock *trust,
         }
     leave(trust);
     return out[0] != '\0' ? pause : PL_PAUSES_NOTHING;
+}
+
+/* ---- deadlines ---------------------------------------------------------------------------------------- */
+
+int64_t pl_trusted_clock_deadline_time_ms(struct pl_trusted_clock *trust)
+{
+    int64_t time_ms;
+
+    enter(trust);
+    time_ms = update_deadline_clock(trust);
+    leave(trust);
+    return time_ms;
+}
+
+/* A node whose clock is wrong may not know that yet. */
+void pl_trusted_clock_hear_deadline_time(struct pl_trusted_clock *trust, int64_t time_ms, int64_t wall_ms)
+{
+    enter(trust);
+    if (wall_ms > 0 && are_near(wall_ms, trusted_now_ms(trust)))
+        raise_deadline_clock(trust, time_ms);
+    leave(trust);
 }
 
 /* ---- ages --------------------------------------------------------------------------------------------- */

@@ -21,8 +21,9 @@
  * each call looks at the source. Any thread may call. A NULL `trust` is a clock that is always believed.
  */
 enum {
-    PL_CLOCK_STEP_MS = 10000,       /* times that differ by no more than this agree */
-    PL_CLOCK_SETTLE_MS = 5 * 60000, /* the default */
+    PL_CLOCK_STEP_MS = 10000,                   /* times that differ by no more than this agree */
+    PL_CLOCK_SETTLE_MS = 5 * 60000,             /* the default */
+    PL_CLOCK_DEADLINE_LEAD_MS_MAX = 65 * 60000, /* of the deadline clock over the view */
 };
 
 enum pl_clock_witness { PL_WITNESS_NODES, PL_WITNESS_REGIONS, PL_WITNESSES };
@@ -93,6 +94,8 @@ struct pl_trusted_clock {
     enum pl_comparison comparisons[PL_WITNESSES];
     int64_t doubted_since_ms; /* by the boot clock, while `is_in_doubt` */
     struct pl_clock_leaps leaps;
+    int64_t deadline_clock_ms;      /* the time to which the deadline clock was last set; 0: none */
+    int64_t deadline_clock_boot_ms; /* when that was, by the boot clock */
 };
 
 /** Both times of a clock at one moment, even if the thread is interrupted between the two. */
@@ -123,6 +126,15 @@ bool pl_trusted_clock_is_in_doubt(struct pl_trusted_clock *trust);
  * age must ask this and not subtract, because a stamp from a time of doubt may be too early (clock_leaps.h).
  */
 int64_t pl_trusted_clock_age_ms(struct pl_trusted_clock *trust, int64_t stamp_ms, int64_t now_ms);
+
+/**
+ * The time with which the deadlines of calls are compared (docs/internals/deadlines.md). It is the view's, but runs on when that steps
+ * back, so that no deadline becomes valid again. It gives up its lead slowly, or at once if that is too large. `trust` is not NULL.
+ */
+int64_t pl_trusted_clock_deadline_time_ms(struct pl_trusted_clock *trust);
+
+/** Another node has shown that time, while its machine's clock showed `wall_ms`. `trust` is not NULL. */
+void pl_trusted_clock_hear_deadline_time(struct pl_trusted_clock *trust, int64_t time_ms, int64_t wall_ms);
 
 /** The leaps to store and to tell other nodes, and those of an earlier run or another node. `trust` is not NULL. */
 struct pl_clock_leaps pl_trusted_clock_leaps(struct pl_trusted_clock *trust);

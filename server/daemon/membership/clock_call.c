@@ -4,7 +4,12 @@
 #include "node/node_clock.h"
 #include "node/node_instance.h"
 
-enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 8, NEWS_BYTES = HEAD_BYTES + 7 * 8 };
+enum {
+    HEAD_BYTES = 1 + 8,
+    SHORT_ANSWER_BYTES = HEAD_BYTES + 8, /* of an older release */
+    ANSWER_BYTES = SHORT_ANSWER_BYTES + 8,
+    NEWS_BYTES = HEAD_BYTES + 7 * 8
+};
 
 static bool is_due(struct pl_neighbours *neighbours, const struct pl_roster *roster,
                    const struct pl_roster_node *to)
@@ -80,11 +85,14 @@ static void hear_news(struct pl_node *node, uint16_t from, struct pl_bytes quest
 static void answer(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes question)
 {
     struct pl_peers *peers = atomic_load(&neighbours->peers);
+    struct pl_trusted_clock *trust = pl_node_trust(neighbours->node);
     uint8_t reply[ANSWER_BYTES] = { PL_ROLL_CALL_CLOCK_ANSWER };
 
     if (peers == NULL)
         return;
     memcpy(reply + 1, question.data + 1, 8);
+    if (!pl_trusted_clock_is_in_doubt(trust))
+        pl_put_le64(reply + SHORT_ANSWER_BYTES, (uint64_t)pl_trusted_clock_deadline_time_ms(trust));
     pl_put_le64(reply + HEAD_BYTES, (uint64_t)pl_clock_wall_ms(&neighbours->clocks.machine));
     (void)pl_peers_post(peers, from, PL_FRAME_ROLL_CALL, 0, pl_bytes(reply, sizeof reply));
     hear_news(neighbours->node, from, question);
@@ -96,11 +104,15 @@ bool pl_clock_call_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
         answer(neighbours, from, payload);
         return true;
     }
-    if (payload.len < ANSWER_BYTES || payload.data[0] != PL_ROLL_CALL_CLOCK_ANSWER)
+    if (payload.len < SHORT_ANSWER_BYTES || payload.data[0] != PL_ROLL_CALL_CLOCK_ANSWER)
         return false;
     pthread_mutex_lock(&neighbours->lock);
     pl_clocks_measure(&neighbours->clocks, from, (int64_t)pl_get_le64(payload.data + HEAD_BYTES),
                       pl_get_le64(payload.data + 1));
     pthread_mutex_unlock(&neighbours->lock);
+    if (payload.len >= ANSWER_BYTES)
+        pl_trusted_clock_hear_deadline_time(pl_node_trust(neighbours->node),
+                                            (int64_t)pl_get_le64(payload.data + SHORT_ANSWER_BYTES),
+                                            (int64_t)pl_get_le64(payload.data + HEAD_BYTES));
     return true;
 }

@@ -10,7 +10,7 @@
  * and the slow spell and the pending gaps (model/pending_gaps.h). The first two are their numbers, u64 each.
  *
  *     CLOCK_QUESTION   the monotonic time at the asking node in ms, u64 ▸ instance ▸ spell ▸ gaps ▸ leaps (base/clock_leaps.h)
- *     CLOCK_ANSWER     that time u64 ▸ the wall clock of the answering machine in ms, u64
+ *     CLOCK_ANSWER     that time u64 ▸ the wall clock of the answering machine in ms, u64 ▸ its deadline clock, u64 (0: it is in doubt)
  */
 
 /** After each status. Unless that was for all (status_pace.h), other groups' nodes are asked only if there is a reason. */

@@ -62,7 +62,6 @@ struct pl_shard {
     struct pl_feature_gate feature_gate;
     struct pl_evaluator evaluator;
     struct pl_transact transact;
-    uint64_t deadline_clock_ms;  /* the time with which a deadline was last compared (tokens.c) */
     struct pl_shard_stats stats; /* only the counters of events are kept up to date */
 
     /* The parts. */

@@ -24,9 +24,10 @@ static uint64_t wall_ms(const struct pl_shard *shard)
 static uint64_t stamp_ms(const struct pl_shard *shard, const struct pl_operation *op)
 {
     uint64_t now_ms = wall_ms(shard), deadline_ms = pl_attempt_deadline_ms(op);
+    uint64_t latest_ms = now_ms + PL_CLOCK_DEADLINE_LEAD_MS_MAX + PL_DEADLINE_AHEAD_MS_MAX;
 
-    if (deadline_ms > now_ms + PL_DEADLINE_AHEAD_MS_MAX)
-        return now_ms + PL_DEADLINE_AHEAD_MS_MAX;
+    if (deadline_ms > latest_ms)
+        return latest_ms;
     return deadline_ms > now_ms ? deadline_ms : now_ms;
 }
 
@@ -116,14 +117,11 @@ int pl_shard_find_token(struct pl_shard *shard, struct pl_operation *op, struct 
     return rc;
 }
 
-/* A small step back is believed at once. It must not revive a deadline that a client has been told is over. */
-static uint64_t deadline_clock_ms(struct pl_shard *shard)
+static uint64_t deadline_clock_ms(const struct pl_shard *shard)
 {
-    uint64_t now_ms = wall_ms(shard);
+    struct pl_trusted_clock *trust = shard->options.trust;
 
-    if (now_ms > shard->deadline_clock_ms || now_ms + PL_CLOCK_STEP_MS < shard->deadline_clock_ms)
-        shard->deadline_clock_ms = now_ms;
-    return shard->deadline_clock_ms;
+    return trust != NULL ? (uint64_t)pl_trusted_clock_deadline_time_ms(trust) : wall_ms(shard);
 }
 
 int pl_shard_check_deadline(struct pl_shard *shard, struct pl_operation *op)

@@ -17,6 +17,7 @@ export const scripts = folderWith({ "counts.lua": `return { edition = 2027, tabl
     if db:get("Counts", { Id = "closed " .. args.id }) then perilune.refuse { code = "closed", message = "it is closed" } end
     db:update("Counts", { Id = args.id }, { add = { N = 1 } })
   end,
+  now = function() return perilune.now() end,
 } }` });
 
 const COMMANDS = {

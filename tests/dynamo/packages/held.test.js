@@ -74,7 +74,7 @@ async function startRing(t) {
     names,
     entrances: names.map((name) => () => nodes.running.get(name)),
     set: (name, member, value) => nodes.set(name, member, value),
-    askOnce: (line) => nodes.ask("n2", line),
+    askOnce: (line, name = "n2") => nodes.ask(name, line),
     restart: (name) => nodes.kill(name).then(() => pause(2000)).then(() => start(name)),
   });
   db.step(names, -3 * DAY_S);
@@ -129,10 +129,9 @@ async function startTrial(t, startDatabase) {
   return new Trial(db, relay, await startCallers(t, relay, db.entrances, 2));
 }
 
-/** After a step back, a client's estimate of the database's time is late, and only its own process knows which attempts are in doubt. */
 async function runRound(trial, round) {
   const { db, relay } = trial, pick = randomFrom(SEED + 100 * round), odd = [pick(db.names)];
-  const [names, seconds] = pick([[[], 0], [db.names, 8], [db.names, -8], [odd, 3600], [odd, -3600], [odd, 400 * DAY_S]]);
+  const [names, seconds] = pick([[[], 0], [db.names, 8], [db.names, -8], [db.names, -300], [odd, 3600], [odd, -3600], [odd, 400 * DAY_S]]);
   const steps = pause(pick([0, 500, 2500])).then(() => db.step(names, seconds));
   const restart = round % 3 === 1 && db.restart && pause(pick([0, 1000, 3000])).then(db.restart.bind(db, pick(db.names)));
   await trial.forEachClient(async (caller, other, number) => {
@@ -144,7 +143,7 @@ async function runRound(trial, round) {
         faults: Array.from({ length: count }, () => choose(["pass", "stall", "stall", "cut", "cut", "lag", "lose"])),
         closed: choose([false, true]),
         releases: choose([false, true]),
-        repeater: seconds === -8 ? caller : choose([caller, other]),
+        repeater: choose([caller, other]),
         clockS: choose([0, 90, -90, 700, -700, 400 * DAY_S, -400 * DAY_S]),
         stepS: choose([0, 0, 30, -30, 700, -700]),
       });
@@ -174,7 +173,7 @@ async function checkServerRules(t, db) {
   const line = client(db.entrances[0]().line);
   t.after(line.close);
   /** Repeats it while the nodes are not ready. */
-  const add = (id, deadline) => eventually(() => line.ask(`CALL add {"id":"${id}"} TOKEN "${id}" DEADLINE ${deadline}`), (reply) => /^(OK|ERR Deadline)/.test(reply));
+  const add = (id, deadline, to = line) => eventually(() => to.ask(`CALL add {"id":"${id}"} TOKEN "${id}" DEADLINE ${deadline}`), (reply) => /^(OK|ERR Deadline)/.test(reply));
   const now = async () => Number(/\d+$/.exec(await add("unused", 1)));
   const ids = Array.from({ length: 12 }, (_, i) => `kept-${i}`), begun = await now();
   for (const id of ids) assert.equal(await add(id, begun + 840_000), "OK");
@@ -184,9 +183,21 @@ async function checkServerRules(t, db) {
   db.pass(1200);
   await eventually(async () => await add(ids[0], 1) !== "OK");
 
-  const passed = await now() - 1;
-  db.step(db.names, -8);
-  if (db.names.length === 1) assert.match(await add("unused", passed), /has passed/, "a small step back revives no deadline");
+  const passed = await now() - 1, offsetS = async () => await db.ask("CALL now") - performance.now() / 1000;
+  for (const seconds of [-8, -600]) {
+    const before = await offsetS();
+    db.step(db.names, seconds);
+    if (db.names.length === 1) await db.ask("NODE CONFIRM CLOCK"); // the nodes of a ring confirm it to each other
+    await eventually(async () => await offsetS() < before + seconds / 2);
+    assert.match(await add("unused", passed), /has passed/, "a step back revives no deadline");
+  }
+  for (const name of db.restart ? db.names : []) {
+    await db.restart(name);
+    await eventually(() => db.askOnce("CALL now", name).then(() => true, () => false));
+  }
+  const restarted = client(db.entrances[0]().line);
+  t.after(restarted.close);
+  for (const id of ids) assert.match(await add(`new-${id}`, passed, restarted), /has passed/, "nor does a restart of each node");
 }
 
 for (const [name, startDatabase] of [["one server and its cache", startSingle], ["a ring", startRing]]) {

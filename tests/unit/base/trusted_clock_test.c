@@ -300,6 +300,52 @@ static void what_a_slow_member_wrote_in_a_long_dispute_keeps_its_age(void)
     pl_trusted_clock_deinit(&m.trust);
 }
 
+/* How far the deadline clock is from the true time. */
+static int64_t deadline_error_ms(void)
+{
+    return pl_trusted_clock_deadline_time_ms(&m.trust) - NOON_MS - m.passed_ms;
+}
+
+static void the_deadline_clock_runs_on_when_a_step_back_is_believed(void)
+{
+    static const int64_t steps_ms[] = { 1, PL_CLOCK_STEP_MS, 60000, HOUR_MS };
+
+    for (size_t i = 0; i < sizeof steps_ms / sizeof *steps_ms; i++) {
+        begin(false, false);
+        CHECK(!doubts_after(0) && pl_trusted_clock_step_ms(&m.trust) == 0);
+        m.ahead_ms = -steps_ms[i];
+        pl_trusted_clock_confirm(&m.trust);
+        CHECK(error_ms() == m.ahead_ms && deadline_error_ms() == 0);
+        m.passed_ms += 2000;
+        CHECK(deadline_error_ms() == -1);
+        m.passed_ms += 2000 * steps_ms[i];
+        CHECK(deadline_error_ms() == m.ahead_ms);
+        m.ahead_ms -= 2 * (int64_t)HOUR_MS;
+        pl_trusted_clock_confirm(&m.trust);
+        CHECK(deadline_error_ms() == m.ahead_ms);
+        pl_trusted_clock_deinit(&m.trust);
+    }
+}
+
+static void the_deadline_clock_follows_the_last_run_and_nodes_with_the_right_time(void)
+{
+    begin(true, false);
+    m.ahead_ms = HOUR_MS;
+    CHECK(doubts_after(0));
+    m.ahead_ms = 0;
+    agree(PL_WITNESS_NODES);
+    CHECK(deadline_error_ms() == 0);
+    pl_trusted_clock_hear_deadline_time(&m.trust, NOON_MS + 60000, NOON_MS + 60000);
+    pl_trusted_clock_hear_deadline_time(&m.trust, NOON_MS + 2 * (int64_t)HOUR_MS, NOON_MS);
+    pl_trusted_clock_hear_deadline_time(&m.trust, NOON_MS + 1, NOON_MS);
+    CHECK(deadline_error_ms() == 0);
+    pl_trusted_clock_set_last_run(&m.trust, NOON_MS + 30000);
+    CHECK(deadline_error_ms() == 30000);
+    pl_trusted_clock_hear_deadline_time(&m.trust, NOON_MS + 60000, NOON_MS);
+    CHECK(deadline_error_ms() == 60000);
+    pl_trusted_clock_deinit(&m.trust);
+}
+
 int main(void)
 {
     RUN(a_step_is_not_used_until_it_has_held);
@@ -315,5 +361,7 @@ int main(void)
     RUN(global_tables_wait_for_the_regions);
     RUN(a_start_in_doubt_is_taken_to_be_ahead_only_with_evidence);
     RUN(what_a_slow_member_wrote_in_a_long_dispute_keeps_its_age);
+    RUN(the_deadline_clock_runs_on_when_a_step_back_is_believed);
+    RUN(the_deadline_clock_follows_the_last_run_and_nodes_with_the_right_time);
     return test_summary();
 }
