@@ -25,6 +25,15 @@ static bool take_digits(struct pl_bytes *in, int count, int *out)
     return count == 0;
 }
 
+static size_t count_letters(struct pl_bytes in)
+{
+    size_t len = 0;
+
+    while (len < in.len && (in.data[len] | 0x20) >= 'a' && (in.data[len] | 0x20) <= 'z')
+        len++;
+    return len;
+}
+
 /* The colons are optional. Returns how many of the three numbers were there, or 0 after a mistake. */
 static int take_clock(struct pl_bytes *in, struct tm *out)
 {
@@ -74,6 +83,7 @@ static bool parse_offset(struct pl_bytes in, struct pl_date_text *out)
     out->has_offset = in.len > 0;
     if (in.len == 0 || pl_bytes_equal(in, pl_str("UTC")) || (in.len == 1 && is_next(&in, "Zz")))
         return true;
+    out->has_unknown_zone = in.len >= 3 && count_letters(in) == in.len;
     if (!take(&in, "+-") || take_clock(&in, &offset) == 0)
         return false;
     out->east_s = sign * (offset.tm_hour * 3600 + offset.tm_min * 60 + offset.tm_sec);
@@ -115,10 +125,8 @@ static bool take_spaces(struct pl_bytes *in)
 /* Take one of `names` in any case, or its first three letters. Returns its index, or -1 and takes nothing. */
 static int take_name(struct pl_bytes *in, const char *const *names, int count)
 {
-    size_t len = 0;
+    size_t len = count_letters(*in);
 
-    while (len < in->len && (in->data[len] | 0x20) >= 'a' && (in->data[len] | 0x20) <= 'z')
-        len++;
     for (int i = 0; i < count; i++)
         if ((len == 3 || len == strlen(names[i])) && strncasecmp(in->data, names[i], len) == 0) {
             *in = pl_bytes(in->data + len, in->len - len);

@@ -13,6 +13,8 @@ struct pl_date_text {
     bool has_offset;
     bool is_utc_by_default; /* the form of asctime(), which has no offset. In HTTP it means UTC */
     int32_t east_s;
+    bool
+        has_unknown_zone; /* after a failure: it is a date of HTTP or e-mail, except for a zone such as CET */
 };
 
 /** False: `text` has another form. Digits after the microseconds are dropped, and a leap second becomes the second before it. */

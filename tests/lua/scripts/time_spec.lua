@@ -27,6 +27,8 @@ describe("perilune.time", function()
       assert.matches("is not a valid time", problem)
     end
     assert.matches("no time zone was given", select(2, time.parse "2027-03-28 09:00"))
+    assert.matches("the name of its zone", select(2, time.parse "Sun, 28 Mar 2027 07:00:00 CET"))
+    assert.matches("expected a date", select(2, time.parse "28 Mar 2027 07:00 PM"))
     assert.matches("does not exist", select(2, time.parse("2027-03-28 02:30", BERLIN, { ambiguous = "reject" })))
   end)
 

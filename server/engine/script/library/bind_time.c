@@ -233,8 +233,10 @@ static bool read_text(lua_State *L, struct pl_bytes text, int64_t *out_us)
     int64_t time_s;
 
     if (!pl_date_text_parse(text, &date)) {
-        lua_pushliteral(L,
-                        "expected a date such as 2027-03-28, 2027-03-28 09:00 or 2027-03-28T09:00:00+02:00");
+        lua_pushstring(
+            L, date.has_unknown_zone
+                   ? "the name of its zone is unknown or ambiguous: use an offset such as +01:00"
+                   : "expected a date such as 2027-03-28, 2027-03-28 09:00 or 2027-03-28T09:00:00+02:00");
         return false;
     }
     if (!date.has_offset && !has_zone && !date.is_utc_by_default) {
