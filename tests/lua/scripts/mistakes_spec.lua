@@ -115,6 +115,15 @@ describe("a script", function()
       db:call("p", { sum = perilune.decimal "8.83333333333333333" }))
   end)
 
+  it("converts a decimal of its own with tonumber", function()
+    local db = open { ["a.lua"] = module [[p = function(_, args)
+      local decimal = perilune.decimal
+      assert(tonumber(perilune.binary "1") == nil and math.type(tonumber(decimal "2")) == "integer")
+      return { tonumber(decimal "2.5"), tonumber(decimal "9007199254740993"), tonumber(args.sum + decimal(1)) }
+    end]] }
+    scratch.same({ 2.5, 9007199254740993, 1.5 }, db:call("p", { sum = perilune.decimal "0.50000000000000000001" }))
+  end)
+
   it("may use libraries that name _ENV and require standard libraries, and gains no access by that", function()
     local db = open { ["lib/a.lua"] = "local rep = require 'string'.rep; local _ENV = nil; return rep",
       ["a.lua"] = module [[p = function()

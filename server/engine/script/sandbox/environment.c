@@ -162,8 +162,9 @@ static int push_stock(lua_State *L, lua_CFunction open)
 
 static int to_number(lua_State *L)
 {
-    pl_number_round_stored(L, 1);
-    if (lua_type(L, 1) == LUA_TSTRING)
+    if (lua_type(L, 1) == LUA_TUSERDATA)
+        pl_number_round_any(L, 1);
+    else if (lua_type(L, 1) == LUA_TSTRING)
         pl_sandbox_charge(L, lua_rawlen(L, 1));
     return lua_tocfunction(L, lua_upvalueindex(1))(L);
 }

@@ -76,6 +76,18 @@ bool pl_number_round_stored(lua_State *L, int index)
     return true;
 }
 
+void pl_number_round_any(lua_State *L, int index)
+{
+    struct pl_number number;
+
+    if (pl_number_round_stored(L, index) || !test_decimal(L, index, &number))
+        return;
+    index = lua_absindex(L, index);
+    pl_number_push(L, &number);
+    pl_number_round_stored(L, -1);
+    lua_replace(L, index);
+}
+
 bool pl_number_is(lua_State *L, int index)
 {
     return lua_type(L, index) == LUA_TNUMBER || luaL_testudata(L, index, DECIMAL_TYPE) != NULL;

@@ -30,6 +30,9 @@ void pl_number_push(lua_State *L, const struct pl_number *number);
 /** If the value at `index` is a stored decimal, replace it by the nearest float, and return true. */
 bool pl_number_round_stored(lua_State *L, int index);
 
+/** The same for any decimal, for a script that asks for a conversion. One that is not stored becomes an integer if it equals one. */
+void pl_number_round_any(lua_State *L, int index);
+
 /** True, with `out` set, when the value at `index` is a number of any of the three kinds. */
 bool pl_number_is(lua_State *L, int index);
 
