@@ -351,7 +351,7 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
         script->files.noted_features = pl_sandbox_noted_features(script->sandbox);
     if (rc == 0) {
         pl_zones_warn(script, &script->files, log);
-        pl_repairs_log(script, &script->files, log);
+        pl_repairs_find(&script->files, log);
     }
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL) {

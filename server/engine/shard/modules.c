@@ -7,6 +7,7 @@
 #include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
+#include "engine/script/diagnostics/repairs.h"
 #include "engine/script/modules/pack.h"
 #include "engine/script/modules/zones.h"
 #include "engine/shard/catalog_state.h"
@@ -41,6 +42,7 @@ struct pl_modules {
     struct pl_buf packed;            /* a single server's loaded set, for backups */
     uint64_t failed_hash, failed_ns; /* of the last set that did not load */
     uint32_t retry_ms;               /* 0: none has failed */
+    uint32_t next_id; /* the catalog's, before the change that the next set brings. 0: unknown */
 };
 
 static void unload(struct pl_modules *modules)
@@ -388,10 +390,15 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
 
 static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
 {
+    const struct pl_catalog *catalog = pl_shard_catalog(shard);
+    uint32_t first_new_id = shard->modules->next_id != 0 ? shard->modules->next_id : catalog->next_id;
+
     unload(shard->modules);
-    *shard->modules = (struct pl_modules){ .script = script, .hash = hash };
-    if (script != NULL && (!shard->member || pl_shard_has_modules(shard)))
-        pl_code_hash_log_outdated(shard, script, pl_shard_catalog(shard), shard->options.logger);
+    *shard->modules = (struct pl_modules){ .script = script, .hash = hash, .next_id = catalog->next_id };
+    if (script != NULL && (!shard->member || pl_shard_has_modules(shard))) {
+        pl_code_hash_log_outdated(shard, script, catalog, shard->options.logger);
+        pl_repairs_log_indexes(script, catalog->tables, first_new_id, shard->options.logger);
+    }
     if (script != NULL && shard->member && pl_shard_has_modules(shard))
         pl_inherited_rules_log_ignored(script, pl_shard_catalog(shard), shard->options.logger);
 }
@@ -435,6 +442,7 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
         pl_buf_append_bytes(&copy, packed);
         rc = pl_buf_status(&copy);
     }
+    shard->modules->next_id = pl_shard_catalog(shard)->next_id;
     if (rc == 0)
         rc = pl_shard_leads(shard) ? define(shard, script, packed, why)
                                    : define_and_lead(shard, script, packed, why);
@@ -474,6 +482,7 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
     if (rc == 0) {
         log_doubts(shard, script, logger, next.tables);
         pl_code_hash_log_outdated(shard, script, &next, logger);
+        pl_repairs_log_indexes(script, next.tables, pl_shard_catalog(shard)->next_id, logger);
         if (shard->member)
             pl_inherited_rules_log_ignored(script, &next, logger);
         *tables = pl_tables_ref(next.tables);

@@ -72,8 +72,15 @@ describe("code that Lua compiles wrongly", function()
     start(server.program)
     if not IS_FAULTY then return assert.are.equal("", logged(REPAIRED) .. logged(INDEX)) end
     assert.matches("^entries.lua: [^\n]* lines: 6\nlib/kind.lua: [^\n]* lines: 301$", logged(REPAIRED))
+    assert.are.equal("", logged(INDEX), "this load has created the indexes")
+    start(server.program)
     assert.matches("^table Entries, index ByKind: [^\n]*add a comment to entries.lua, and reload\n" ..
       "table Pinned, index Same: [^\n]* lib/kind.lua [^\n]*raise its version in pinned.lua, and reload$", logged(INDEX))
+
+    write(MIGRATION .. " --[[ rebuilds ByKind ]]")
+    ask "RELOAD"
+    assert.are.equal(1, select(2, logged(INDEX):gsub("index ByKind", "")))
+    assert.are.equal(2, select(2, logged(INDEX):gsub("index Same", "")))
   end)
 
   if not PREVIOUS or release.is_before(PREVIOUS, "0.5.0") then return end

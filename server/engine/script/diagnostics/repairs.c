@@ -4,6 +4,7 @@
 #include "engine/script/diagnostics/log_recent.h"
 #include "engine/script/modules/compile.h"
 #include "engine/script/script_modules.h"
+#include "model/tables.h"
 
 #include <stdlib.h>
 
@@ -24,7 +25,7 @@ static bool log_lines(const struct pl_logger *logger, const struct pl_lua_file *
 }
 
 /* The first repaired file that the module may use, or NULL. Without memory for the search, it may use any. */
-static const struct pl_lua_file *find_repaired(const struct pl_script_module *module, const bool *is_repaired)
+static const struct pl_lua_file *find_repaired(const struct pl_script_module *module)
 {
     const struct pl_lua_files *files = module->files;
     bool *is_used = calloc(files->count, sizeof *is_used);
@@ -32,51 +33,64 @@ static const struct pl_lua_file *find_repaired(const struct pl_script_module *mo
     const struct pl_lua_file *found = NULL;
 
     for (uint32_t i = 0; found == NULL && i < files->count; i++)
-        if (is_repaired[i] && (!is_known || is_used[i]))
+        if (files->all[i].is_repaired && (!is_known || is_used[i]))
             found = &files->all[i];
     free(is_used);
     return found;
 }
 
 static void log_indexes(const struct pl_logger *logger, const struct pl_script_module *module,
-                        const struct pl_lua_file *repaired)
+                        const struct pl_table *table, uint32_t first_new_id)
 {
-    const struct pl_table *table = module->module->table;
+    const struct pl_lua_file *repaired = find_repaired(module);
 
-    for (uint32_t i = 0; i < table->index_count; i++) {
+    for (uint32_t i = 0; repaired != NULL && i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
 
-        if (index->projection == PL_PROJECT_FUNCTION)
-            pl_log(logger, PL_LOG_WARN, "an index may have entries from miscompiled code",
-                   "table %.*s, index %.*s: releases before 0.6.0 ran %s wrongly. If one of them has written "
-                   "entries, rebuild the index: %s %s, and reload",
-                   (int)table->name.len, table->name.data, (int)index->name.len, index->name.data,
-                   repaired->name, index->version != 0 ? "raise its version in" : "add a comment to",
-                   module->file->name);
+        if (index->projection == PL_PROJECT_FUNCTION && index->id < first_new_id &&
+            index->rebuild_id < first_new_id)
+            pl_log(
+                logger, PL_LOG_WARN, "an index may have entries from miscompiled code",
+                "table %.*s, index %.*s: releases before 0.6.0 ran %s wrongly. Ignore this if the index was "
+                "built or rebuilt after the upgrade. To end this warning, put the comparison of each t[a < "
+                "b] "
+                "into a local variable. To rebuild the index, %s %s, and reload",
+                (int)table->name.len, table->name.data, (int)index->name.len, index->name.data,
+                repaired->name, index->version != 0 ? "raise its version in" : "add a comment to",
+                module->file->name);
     }
 }
 
-void pl_repairs_log(const struct pl_script *script, const struct pl_lua_files *files,
-                    struct pl_script_log *log)
+void pl_repairs_find(struct pl_lua_files *files, struct pl_script_log *log)
 {
-    bool *is_repaired = log != NULL && files->count > 0 ? calloc(files->count, sizeof *is_repaired) : NULL;
-    bool has_repairs = false;
-    struct pl_script_module module;
-
-    if (is_repaired == NULL)
-        return;
-    for (uint32_t i = 0; i < files->count; i++) {
-        const struct pl_lua_file *file = &files->all[i];
+    for (uint32_t i = 0; log != NULL && i < files->count; i++) {
+        struct pl_lua_file *file = &files->all[i];
 
         if ((file->is_top_level || file->is_required) && file->problem == NULL)
-            is_repaired[i] = log_lines(pl_script_log_logger(log), file);
-        has_repairs |= is_repaired[i];
+            file->is_repaired = log_lines(pl_script_log_logger(log), file);
     }
-    for (uint32_t i = 0; has_repairs && pl_script_module(script, i, &module); i++) {
-        const struct pl_lua_file *repaired = find_repaired(&module, is_repaired);
+}
 
-        if (repaired != NULL && module.module->table != NULL)
-            log_indexes(pl_script_log_logger(log), &module, repaired);
+static bool has_repairs(const struct pl_lua_files *files)
+{
+    for (uint32_t i = 0; i < files->count; i++)
+        if (files->all[i].is_repaired)
+            return true;
+    return false;
+}
+
+void pl_repairs_log_indexes(const struct pl_script *script, const struct pl_tables *tables,
+                            uint32_t first_new_id, const struct pl_logger *logger)
+{
+    struct pl_script_module module;
+
+    if (!pl_script_module(script, 0, &module) || !has_repairs(module.files))
+        return;
+    for (uint32_t i = 0; pl_script_module(script, i, &module); i++) {
+        const struct pl_table *definition = module.module->table;
+        const struct pl_table *table = definition != NULL ? pl_tables_find(tables, definition->name) : NULL;
+
+        if (table != NULL)
+            log_indexes(logger, &module, table, first_new_id);
     }
-    free(is_repaired);
 }

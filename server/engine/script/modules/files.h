@@ -28,6 +28,7 @@ struct pl_lua_file {
     bool is_rock;
     bool is_top_level;  /* a module, unless it only serves other files */
     bool is_required;   /* a module may require it, directly or not */
+    bool is_repaired;   /* see diagnostics/repairs.h */
     bool may_use_terms; /* it names perilune.terms, or a file that it may require does */
     uint64_t text_hash;
     uint64_t
