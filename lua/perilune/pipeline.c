@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
+#include "engine/script/db/call_keys.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
@@ -63,8 +64,10 @@ static void copy_inherited(lua_State *L)
     int copy = lua_gettop(L), fields = copy + 1;
 
     if (lua_istable(L, copy) && luaL_getmetafield(L, copy, "__index") == LUA_TTABLE) {
+        pl_key_condition_inherit(L, copy);
         lua_copy(L, copy, fields);
         if (pl_contents_inherit(L, fields, names)) {
+            pl_contents_warn_misspelled(L, copy, (const char *const[]){ "condition", "filter", NULL });
             lua_getmetatable(L, copy);
             pl_contents_push_own(L, -1);
             push_copy(L, fields);

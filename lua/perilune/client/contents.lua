@@ -19,6 +19,66 @@ function contents.field(given, name)
   if ok and (type(value) ~= "function" or rawget(given, name) ~= nil) then return value end
 end
 
+---A class has methods, and fields of its library such as __index and _name.
+local function is_data(name, value)
+  return type(value) ~= "function" and (type(name) ~= "string" or name:sub(1, 1) ~= "_")
+end
+
+local ANCESTORS_MAX = 16
+
+---The data that a table inherits from other tables. It misses what an __index function would return.
+---@param given table
+---@return table
+function contents.inherited(given)
+  local found, ancestor = {}, given
+  for _ = 1, ANCESTORS_MAX do
+    local metatable = debug.getmetatable(ancestor)
+    ancestor = metatable and rawget(metatable, "__index")
+    if type(ancestor) ~= "table" then break end
+    for name, value in next, ancestor do
+      if is_data(name, value) and rawget(given, name) == nil and found[name] == nil then found[name] = value end
+    end
+  end
+  return found
+end
+
+---@param container table
+---@param what string begins the message
+function contents.warn_of_ignored(container, what)
+  if not debug.getmetatable(container) then return end
+  local inherited, first = contents.inherited(container), nil
+  if next(inherited) == nil then return end
+  for name in next, inherited do
+    if type(name) == "string" and (not first or name < first) then first = name end
+  end
+  failure.warn(("%s: inherited fields are ignored, so assign %s in the table itself")
+    :format(what, first or "the elements"))
+end
+
+---True if one letter is added, left out, replaced, or swapped with the next.
+---@param a string
+---@param b string which differs from `a`
+local function is_one_slip_apart(a, b)
+  local at = 1
+  while a:byte(at) == b:byte(at) do at = at + 1 end
+  local rest_a, rest_b = a:sub(at + 1), b:sub(at + 1)
+  return rest_a == rest_b or rest_a == b:sub(at) or a:sub(at) == rest_b
+    or a:sub(at, at + 1):reverse() .. a:sub(at + 2) == b:sub(at)
+end
+
+---@param given table
+---@param names string separated by spaces
+local function warn_of_misspelled(given, names)
+  for name in next, contents.inherited(given) do
+    local is_unknown = type(name) == "string" and not (" " .. names .. " "):find(" " .. name .. " ", 1, true)
+    for known in (is_unknown and names or ""):gmatch "%S+" do
+      if is_one_slip_apart(name, known) then
+        failure.warn(("the inherited field '%s' is ignored: did you mean '%s'?"):format(name, known))
+      end
+    end
+  end
+end
+
 ---An inherited function is a method of a class, and is left out.
 ---@param given table
 ---@param names string separated by spaces
@@ -26,6 +86,7 @@ end
 ---@return boolean? has_inherited
 function contents.inherit(given, names)
   if not debug.getmetatable(given) then return given end
+  warn_of_misspelled(given, names .. " condition filter")
   local fields, has_inherited = {}, false
   for name, value in next, given do fields[name] = value end
   for name in names:gmatch "%S+" do
@@ -35,11 +96,6 @@ function contents.inherit(given, names)
     end
   end
   return fields, has_inherited
-end
-
----A class has methods, and fields of its library such as __index and _name.
-local function is_data(name, value)
-  return type(value) ~= "function" and (type(name) ~= "string" or name:sub(1, 1) ~= "_")
 end
 
 ---@param parent table
@@ -62,7 +118,7 @@ function contents.are_hidden(container)
   if walks and rawget(metatable, "__newindex") then return not is_table or next(parent) ~= nil end
   if is_table and has_data(parent) or not is_table and parent and (walks or rawget(metatable, "__len")) then
     failure.warn("a table without fields of its own counts as empty, whatever its metatable shows: "
-      .. "copy the contents into a plain table first")
+      .. "use perilune.list { table.unpack(t) } for a list, or copy the contents into a plain table")
   end
   return false
 end
@@ -70,9 +126,9 @@ end
 ---@param container any
 ---@param what string begins the message
 function contents.check(container, what)
-  if type(container) == "table" and contents.are_hidden(container) then
-    failure.misuse("%s: %s", what, contents.HIDDEN)
-  end
+  if type(container) ~= "table" then return end
+  if contents.are_hidden(container) then failure.misuse("%s: %s", what, contents.HIDDEN) end
+  contents.warn_of_ignored(container, what)
 end
 
 ---The client does not know the fields of a definition, so it looks for any data in a parent.

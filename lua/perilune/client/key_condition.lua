@@ -68,12 +68,28 @@ local function from_table(where, options, placeholders)
   return table.concat(parts, " AND ")
 end
 
+---Other inherited data may be a constant of a class, so it only causes a warning. A read-only proxy is refused later.
+---@param where any
+---@return any where or a copy that has the inherited ranges itself
+function key_condition.inherit(where)
+  local metatable = type(where) == "table" and debug.getmetatable(where)
+  if not metatable or rawget(metatable, "__pairs") then return where end
+  local copy = {}
+  for attribute, value in next, contents.inherited(where) do
+    if not values.type(value) and RANGES[tostring(value)] then copy[attribute] = value end
+  end
+  if next(copy) == nil then return where end
+  for attribute, value in next, where do copy[attribute] = value end
+  return setmetatable(copy, metatable)
+end
+
 ---@param where any
 ---@param options table
 ---@param placeholders perilune.placeholders gets those that the expression uses
 ---@param kind? string what error messages call the expression
 ---@return string
 function key_condition.expression(where, options, placeholders, kind)
+  where = key_condition.inherit(where)
   contents.check(where, "where")
   if type(where) == "table" and type(where.where) == "string" and next(where, (next(where))) == nil then
     where = where.where

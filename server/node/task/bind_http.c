@@ -50,8 +50,10 @@ static bool is_one_of(struct pl_bytes word, const char *const *words)
 
 static void push_fields(lua_State *L)
 {
-    if (lua_gettop(L) == 1)
+    if (lua_gettop(L) == 1) {
+        pl_contents_warn_misspelled(L, OPTIONS, fields);
         pl_contents_inherit(L, OPTIONS, fields);
+    }
     if (lua_gettop(L) != 1 || !lua_istable(L, OPTIONS))
         refuse(L, "expected one table, as in http.request { url = ... }");
     for (lua_pushnil(L); lua_next(L, OPTIONS) != 0; lua_pop(L, 1))

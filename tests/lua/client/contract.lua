@@ -461,6 +461,14 @@ case("reads the options that a table inherits, but not the methods of its class"
   same(4, db:count "Things")
 end)
 
+case("reads the range that a key condition inherits, also from a grandparent and on later pages", function(db)
+  local base = { N = perilune.gt(1), describe = print }
+  fill(db, 4)
+  same(3, db:count("Things", inherit(base, { P = "p" })))
+  same({ 2, 3, 4 }, collect("N", db:query("Things", inherit(inherit(base), { P = "p" }), { page_size = 1 })))
+  same(1, db:count("Things", inherit(base, { P = "p", N = 1 })))
+end)
+
 case("gives each request of a pipeline what it inherited at that time", function(db)
   local defaults, change = { values = {}, capacity = {} }, { set = {} }
   local action = { update = "Things", expression = "SET C = :n", values = defaults.values }

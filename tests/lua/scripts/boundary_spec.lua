@@ -6,6 +6,7 @@ local server = require "server"
 
 local ROCKS = "lua_modules/share/lua/5.4/"
 local HIDDEN = "the table has its contents behind __pairs"
+local IGNORED = "inherited fields are ignored, so assign "
 
 -- All on the first line of a module.
 local HELPERS = ([[local function inherit(parent, own) return setmetatable(own or {}, { __index = parent }) end
@@ -80,6 +81,39 @@ describe("at the boundary between Lua and the engine,", function()
     says("main.lua:1: a table without fields of its own counts as empty",
       warnings_of(procedure "db:put('Things', { P = 1, Plan = inherit { Seats = 3 } })", "assert(db:call 'p')"))
   end)
+
+  it("the warning for a library's empty list recommends perilune.list, which stores a list", function()
+    local body = "local t = inherit { default = 1 } return perilune.json.encode { %s }"
+    local advice = "perilune.list { table.unpack(t) }"
+    says(advice, warnings_of(procedure(body:format "t"), "assert(db:call 'p')"))
+    assert.are.equal("", warnings_of(procedure(body:format(advice)), "assert(db:call 'p' == '[[]]')"))
+  end)
+
+  for call, warning in pairs {
+    ["update('Things', { P = 1 }, { set = inherit({ B = 1 }, { A = 2 }) })"] = "set: " .. IGNORED .. "B ",
+    ["update('Things', { P = 1 }, { add = inherit(inherit { B = 1 }, { A = 2 }) })"] = "add: " .. IGNORED .. "B ",
+    ["update('Things', { P = 1 }, { remove = inherit({ 'A', 'B' }, { 'A' }) })"] = IGNORED .. "the elements",
+    ["count('Things', inherit({ N = 1 }, { P = 1 }))"] = "where: " .. IGNORED .. "N ",
+    ["get('Things', inherit({ N = 1 }, { P = 1 }))"] = "key: " .. IGNORED .. "N ",
+    ["put('Things', { P = 1 }, inherit { conditon = 'P = 2' })"] = "'conditon' is ignored: did you mean 'condition'",
+    ["put('Things', { P = 1 }, inherit { fitler = 'P = 2' })"] = "'fitler' is ignored: did you mean 'filter'",
+    ["count('Things', nil, inherit { limt = 1 })"] = "did you mean 'limit'",
+    ["update('Things', { P = 1 }, inherit({ ad = { B = 1 } }, { set = { A = 1 } }))"] = "did you mean 'add'",
+    ["update('Things', { P = 1 }, { set = inherit({ A = 1, _name = 'C', m = print }, { A = 2 }) })"] = false,
+    ["put('Things', inherit({ B = 1 }, { P = 1 }), inherit { filter = 'P = 2', label = 'x' })"] = false,
+  } do
+    it(("the engine and the client %s of db:%s"):format(warning and "warn" or "do not warn", call), function()
+      local folder = scratch.scripts { ["lua/things.lua"] = THINGS }
+      local running = assert(server.start(folder .. "/log", "--scripts", folder .. "/lua", "--data", folder .. "/data"))
+      finally(function() running:stop() end)
+      local connect = ("local db = assert(require('perilune').connect(%q)) "):format(running.address)
+      for _, output in ipairs {
+        warnings_of(procedure("db:" .. call), "db:call 'p'"), warnings_of(procedure "", connect .. "db:" .. call),
+      } do
+        if warning then says(warning, output) else assert.are.equal("", output) end
+      end
+    end)
+  end
 
   it("inherited options that have no effect on a call are no mistake in the edition", function()
     local db = open(procedure "db:put('Things', { P = 1 }, inherit { on_failure = 'RETURN', args = 1, limit = 1 })")

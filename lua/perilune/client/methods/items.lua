@@ -1,6 +1,7 @@
 --- db:put, db:get, db:update and db:delete. Like all modules of this directory, it turns the arguments of a method into
 -- a perilune.request, and uses no socket.
 local clauses = require "perilune.client.clauses"
+local contents = require "perilune.client.contents"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local options = require "perilune.client.options"
@@ -16,6 +17,7 @@ local write_options = options.accepting "condition args names values returns on_
 
 local function head(verb, table_name, item)
   options.table(item, verb == "PUT" and "item" or "key")
+  if verb ~= "PUT" then contents.warn_of_ignored(item, "key") end
   return verb .. " " .. syntax.table(table_name) .. " " .. encode.item(item)
 end
 

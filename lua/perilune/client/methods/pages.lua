@@ -43,7 +43,7 @@ function pages.search(source, vector, given)
   local line = "SEARCH " .. syntax.source(source)
   if type(vector) ~= "table" then failure.misuse("vector: expected a list of numbers, got %s", type(vector)) end
   given = search_options(given)
-  local placeholders, where = clauses.placeholders(given), given.where
+  local placeholders, where = clauses.placeholders(given), key_condition.inherit(given.where)
   contents.check(where, "where")
   if type(where) == "table" and next(where) == nil then where = nil end
   local condition = where and key_condition.expression(where, given, placeholders, "SearchConditionExpression")

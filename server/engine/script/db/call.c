@@ -3,6 +3,7 @@
 
 #include "engine/script/sandbox/metafields.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_flat.h"
 #include "engine/script/values/bind_refusal.h"
 #include "engine/script/values/bind_value.h"
@@ -208,12 +209,21 @@ lua_Integer pl_call_list_length(lua_State *L, int index, const char *what)
     return length;
 }
 
+static bool takes_key(enum pl_operation_name name)
+{
+    return name == PL_OP_GET || name == PL_OP_UPDATE || name == PL_OP_DELETE || name == PL_OP_CONDITION_CHECK;
+}
+
 int pl_call_item(lua_State *L, int index, struct pl_call *call, struct pl_operation *op, struct pl_item *out)
 {
     struct pl_builder b;
     struct pl_reason why;
     int rc;
 
+    if (takes_key(op->name) && lua_getmetatable(L, index)) {
+        lua_pop(L, 1);
+        pl_contents_warn_inherited(L, index, "key");
+    }
     pl_builder_init(&b, &op->bytes, &op->arena);
     pl_item_build(L, index, &b);
     why.text[0] = '\0';

@@ -82,6 +82,7 @@ static int walk_writes(lua_State *L, struct batch *batch, struct pl_bytes table)
     static const char *const fields[] = { "put", "delete", NULL };
     int rc = 0, writes = lua_gettop(L);
 
+    pl_contents_warn_misspelled(L, writes, fields);
     pl_contents_inherit(L, writes, fields);
     if (!lua_istable(L, writes))
         refuse_type(L, "batch_write: expected { put = {..}, delete = {..} } for", table);

@@ -3,6 +3,7 @@
 
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_options.h"
+#include "engine/script/values/bind_contents.h"
 #include "model/expr/internal.h"
 
 #include <lauxlib.h>
@@ -76,6 +77,31 @@ void pl_key_condition_register(lua_State *L)
         lua_pushcclosure(L, new_range, 1);
         lua_setfield(L, -2, forms[i].name);
     }
+}
+
+void pl_key_condition_inherit(lua_State *L, int index)
+{
+    int top = lua_gettop(L), inherited = top + 1, copy = top + 2, key = top + 3;
+    bool has_range = false;
+
+    index = lua_absindex(L, index);
+    if (!pl_contents_push_inherited(L, index))
+        return;
+    pl_contents_push_own(L, index);
+    for (lua_pushnil(L); lua_next(L, inherited) != 0; lua_settop(L, key))
+        if (luaL_testudata(L, -1, RANGE_TYPE) != NULL) {
+            lua_pushvalue(L, key);
+            lua_insert(L, -2);
+            lua_rawset(L, copy);
+            has_range = true;
+        }
+    /* A read-only proxy must stay empty, so that it is refused. */
+    if (has_range && luaL_getmetafield(L, index, "__pairs") == LUA_TNIL) {
+        lua_getmetatable(L, index);
+        lua_setmetatable(L, copy);
+        lua_copy(L, copy, index);
+    }
+    lua_settop(L, top);
 }
 
 /* ---- from a table to an expression ------------------------------------------------------------------ */
@@ -216,7 +242,8 @@ static bool is_where(lua_State *L, int index)
     if (field != LUA_TSTRING)
         return false;
     lua_pushnil(L);
-    lua_next(L, index);
+    if (lua_next(L, index) == 0)
+        return true;
     lua_pop(L, 1);
     alone = lua_next(L, index) == 0;
     if (!alone)

@@ -485,18 +485,26 @@ static int check_segment(lua_State *L, int index, struct pl_call *call)
                   "parameter TotalSegments is present");
 }
 
+static void list_words(uint32_t options, const char *names[PL_LUA_OPTION_COUNT + 1])
+{
+    int count = 0;
+
+    for (int i = 0; i < PL_LUA_OPTION_COUNT; i++)
+        if ((options >> i & 1) != 0)
+            names[count++] = words[i];
+    names[count] = NULL;
+}
+
 bool pl_options_inherit(lua_State *L, int index, uint32_t allowed)
 {
     const char *names[PL_LUA_OPTION_COUNT + 1];
-    int count = 0;
 
     if (!lua_getmetatable(L, index))
         return false;
     lua_pop(L, 1);
-    for (int i = 0; i < PL_LUA_OPTION_COUNT; i++)
-        if ((allowed >> i & 1) != 0)
-            names[count++] = words[i];
-    names[count] = NULL;
+    list_words(allowed | PL_LUA_BIT(CONDITION) | PL_LUA_BIT(FILTER), names);
+    pl_contents_warn_misspelled(L, index, names);
+    list_words(allowed, names);
     return pl_contents_inherit(L, index, names);
 }
 

@@ -123,6 +123,7 @@ static int give_page(lua_State *L)
 
 static void check_where(lua_State *L)
 {
+    pl_key_condition_inherit(L, WHERE);
     pl_contents_check(L, WHERE, "where");
     luaL_argexpected(L, lua_istable(L, WHERE) || lua_type(L, WHERE) == LUA_TSTRING, WHERE, "table or string");
 }

@@ -25,6 +25,7 @@ static int take_where(lua_State *L, struct pl_call *call)
     int top = lua_gettop(L), type = LUA_TNIL, rc = 0;
 
     if (lua_istable(L, OPTIONS) && lua_getfield(L, OPTIONS, "where") != LUA_TNIL) {
+        pl_key_condition_inherit(L, -1);
         pl_contents_check(L, -1, "where");
         type = lua_type(L, -1);
     }

@@ -263,8 +263,8 @@ static bool take_actions(lua_State *L, int index, struct simple *s)
         for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1))
             if (!take_action(L, s, (enum pl_action_kind)clause))
                 return false;
-        if (s->count == count_before && lua_getmetatable(L, -1))
-            return false; /* it may hide its contents */
+        if (lua_getmetatable(L, -1))
+            return false; /* it may hide or inherit contents */
         if (s->count > count_before || clause != PL_ACTION_ADD)
             continue;
         if (pl_edition_is_on(L))
@@ -314,6 +314,7 @@ int pl_update_take(lua_State *L, int index, struct pl_call *call)
     luaL_checkstack(L, 8, NULL);
     if (lua_getmetatable(L, index)) {
         lua_pop(L, 1);
+        pl_contents_warn_misspelled(L, index, fields);
         pl_contents_inherit(L, index, fields);
     }
     return !needs_text(call) && take_simple(L, index, call) ? 0 : take_table(L, index, call);

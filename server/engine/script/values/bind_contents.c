@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_contents.h"
 
+#include "base/text.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/sandbox/sandbox.h"
@@ -10,6 +11,7 @@
 #include <lauxlib.h>
 
 enum { STACK_SLOTS = 12, EXAMINED_FIELDS_MAX = 32, ENTRY_CHARGE_BYTES = 64 };
+enum { ANCESTORS_MAX = 16, INHERITED_FIELDS_MAX = 1024, LONG_NAME_BYTES = 8 };
 
 /* LUA_TNIL if there is no such field. Leaves the stack as it is. */
 static int type_of_metafield(lua_State *L, int index, const char *name)
@@ -103,6 +105,105 @@ bool pl_contents_inherit(lua_State *L, int index, const char *const *names)
     return has_inherited;
 }
 
+/* ---- inherited fields with any names ---------------------------------------------------------------- */
+
+/* A key and its value are on top of the stack. A class has methods, and fields of its library such as __index and _name. */
+static bool is_data(lua_State *L)
+{
+    return lua_isuserdata(L, -1) ||
+           (!lua_isfunction(L, -1) && (lua_type(L, -2) != LUA_TSTRING || lua_tostring(L, -2)[0] != '_'));
+}
+
+static bool has_key(lua_State *L, int table, int key)
+{
+    bool has;
+
+    lua_pushvalue(L, key);
+    has = lua_rawget(L, table) != LUA_TNIL;
+    lua_pop(L, 1);
+    return has;
+}
+
+bool pl_contents_push_inherited(lua_State *L, int index)
+{
+    int found = lua_gettop(L) + 1, ancestor = found + 1, key = found + 2, examined = 0;
+    bool has_found = false;
+
+    index = lua_absindex(L, index);
+    luaL_checkstack(L, STACK_SLOTS, NULL);
+    if (!lua_istable(L, index) || type_of_metafield(L, index, "__index") != LUA_TTABLE)
+        return false;
+    lua_newtable(L);
+    lua_pushvalue(L, index);
+    for (int i = 0; i < ANCESTORS_MAX && luaL_getmetafield(L, ancestor, "__index") == LUA_TTABLE; i++) {
+        lua_replace(L, ancestor);
+        for (lua_pushnil(L); examined++ < INHERITED_FIELDS_MAX && lua_next(L, ancestor) != 0;
+             lua_settop(L, key)) {
+            pl_sandbox_charge(L, ENTRY_CHARGE_BYTES);
+            if (is_data(L) && !has_key(L, index, key) && !has_key(L, found, key)) {
+                lua_pushvalue(L, key);
+                lua_insert(L, -2);
+                lua_rawset(L, found);
+                has_found = true;
+            }
+        }
+        lua_settop(L, ancestor);
+    }
+    lua_settop(L, has_found ? found : found - 1);
+    return has_found;
+}
+
+void pl_contents_warn_inherited(lua_State *L, int index, const char *what)
+{
+    int top = lua_gettop(L);
+    const char *first = NULL; /* in alphabetical order, so that a line always gets the same warning */
+
+    if (!pl_contents_push_inherited(L, index))
+        return;
+    for (lua_pushnil(L); lua_next(L, top + 1) != 0; lua_pop(L, 1))
+        if (lua_type(L, -2) == LUA_TSTRING && (first == NULL || strcmp(lua_tostring(L, -2), first) < 0))
+            first = lua_tostring(L, -2);
+    if (!pl_edition_is_in_rock(L))
+        pl_diagnostics_warn_caller(
+            L, lua_pushfstring(L, "%s: inherited fields are ignored, so assign %s in the table itself", what,
+                               first != NULL ? first : "the elements"));
+    lua_settop(L, top);
+}
+
+/* NULL if `name` is one of `names`, or unlike all of them. */
+static const char *find_similar(const char *name, const char *const *names)
+{
+    const char *similar = NULL;
+
+    for (; *names != NULL; names++) {
+        uint32_t distance = pl_text_distance(pl_str(name), pl_str(*names));
+
+        if (distance == 0)
+            return NULL;
+        if (distance <= (strlen(*names) >= LONG_NAME_BYTES ? 2 : 1))
+            similar = *names;
+    }
+    return similar;
+}
+
+void pl_contents_warn_misspelled(lua_State *L, int index, const char *const *names)
+{
+    int top = lua_gettop(L), key = top + 2;
+
+    if (!pl_contents_push_inherited(L, index))
+        return;
+    for (lua_pushnil(L); lua_next(L, top + 1) != 0; lua_settop(L, key)) {
+        const char *similar =
+            lua_type(L, key) == LUA_TSTRING ? find_similar(lua_tostring(L, key), names) : NULL;
+
+        if (similar != NULL && !pl_edition_is_in_rock(L))
+            pl_diagnostics_warn_caller(
+                L, lua_pushfstring(L, "the inherited field '%s' is ignored: did you mean '%s'?",
+                                   lua_tostring(L, key), similar));
+    }
+    lua_settop(L, top);
+}
+
 /* ---- hidden contents -------------------------------------------------------------------------------- */
 
 static bool is_empty(lua_State *L, int table)
@@ -114,12 +215,11 @@ static bool is_empty(lua_State *L, int table)
     return false;
 }
 
-/* A class has methods, and fields of its library such as __index and _name. */
 static bool has_data(lua_State *L, int table)
 {
     lua_pushnil(L);
     for (int i = 0; i < EXAMINED_FIELDS_MAX && lua_next(L, table) != 0; i++, lua_pop(L, 1))
-        if (!lua_isfunction(L, -1) && (lua_type(L, -2) != LUA_TSTRING || lua_tostring(L, -2)[0] != '_'))
+        if (is_data(L))
             return true;
     return false;
 }
@@ -151,8 +251,10 @@ bool pl_contents_are_hidden(lua_State *L, int index)
                      type_of_metafield(L, index, "__newindex") != LUA_TNIL &&
                      !(lua_istable(L, -1) && is_empty(L, top + 1));
         if (!are_hidden && seems_to_have_contents(L, index) && !pl_edition_is_in_rock(L))
-            pl_diagnostics_warn_caller(L, "a table without fields of its own counts as empty, whatever its "
-                                          "metatable shows: copy the contents into a plain table first");
+            pl_diagnostics_warn_caller(L,
+                                       "a table without fields of its own counts as empty, whatever its "
+                                       "metatable shows: use perilune.list { table.unpack(t) } for a list, "
+                                       "or copy the contents into a plain table");
     }
     lua_settop(L, top);
     return are_hidden;
@@ -166,4 +268,5 @@ void pl_contents_check(lua_State *L, int index, const char *what)
     pl_copy_if_view(L, index);
     if (pl_contents_are_hidden(L, index))
         luaL_error(L, "%s: " PL_CONTENTS_HIDDEN, what);
+    pl_contents_warn_inherited(L, index, what);
 }

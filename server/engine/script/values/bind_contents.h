@@ -30,7 +30,19 @@ int pl_contents_try_field(lua_State *L, int index, const char *name);
 /** Push a table with the own fields of the table at `index`, and without its metatable. */
 void pl_contents_push_own(lua_State *L, int index);
 
-/** Replace a view at `index` by a table, and raise if a table's contents are hidden. `what` begins the message. */
+/**
+ * Push a table with the data that the table at `index` inherits from other tables, without the methods of its class. False if there
+ * is none, and then nothing is pushed. Runs no code of the script, so it misses what an __index function would return.
+ */
+bool pl_contents_push_inherited(lua_State *L, int index);
+
+/** Warn that such data is ignored. `what` begins the message. */
+void pl_contents_warn_inherited(lua_State *L, int index, const char *what);
+
+/** Warn of such data under a name that is almost one of `names`. Call it before pl_contents_inherit(), which drops those fields. */
+void pl_contents_warn_misspelled(lua_State *L, int index, const char *const *names);
+
+/** Replace a view at `index` by a table. Raise if a table's contents are hidden, and warn if it inherits some. `what` begins the message. */
 void pl_contents_check(lua_State *L, int index, const char *what);
 
 #define PL_CONTENTS_HIDDEN "the table has its contents behind __pairs: copy them into a plain table first"
