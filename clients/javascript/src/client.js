@@ -2,6 +2,7 @@
 // The package's entry point. index.d.ts documents it.
 import { newToken } from "./crypto.js";
 import { Refusal, resultOrRefusal } from "./errors.js";
+import { warnOfIgnoredOptions } from "./options.js";
 import { Retries } from "./retries.js";
 import { Poller, Subscription } from "./subscription.js";
 import { Transport } from "./transport.js";
@@ -35,10 +36,12 @@ export function connect(options) {
      * @param {object} args
      * @param {import("../index.js").CallOptions} options
      */
-    async call(name, args = {}, { token, waitMs, signal, timeoutMs } = {}) {
+    async call(name, args = {}, options = {}) {
+      warnOfIgnoredOptions("call", options);
+      const { token: givenToken, waitMs, signal, timeoutMs } = options;
       const body = encodeMap(args);
-      const mayBeRepeat = Boolean(token);
-      token ??= await newToken();
+      const mayBeRepeat = Boolean(givenToken);
+      const token = givenToken ?? (await newToken());
       if (typeof token !== "string" || !/^[!-~]{1,36}$/.test(token)) {
         throw new TypeError("a token has 1 to 36 visible ASCII characters");
       }
@@ -51,7 +54,9 @@ export function connect(options) {
      * @param {object} args
      * @param {import("../index.js").ReadOptions} options
      */
-    async read(name, args = {}, { signal, timeoutMs } = {}) {
+    async read(name, args = {}, options = {}) {
+      warnOfIgnoredOptions("read", options);
+      const { signal, timeoutMs } = options;
       const request = { name, body: encodeMap(args), signal };
       const answer = await new Retries(transport, request, timeoutMs).run();
       const result = resultOrRefusal(answer);
@@ -67,6 +72,7 @@ export function connect(options) {
      * @param {import("../index.js").SubscribeOptions} options
      */
     subscribe(name, args = {}, options = {}) {
+      warnOfIgnoredOptions("subscribe", options);
       const body = encodeMap(args);
       return new Subscription(() => findPoller(name, body), options);
     },

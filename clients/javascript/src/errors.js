@@ -151,6 +151,18 @@ export function timeoutFailure(url) {
 }
 
 /**
+ * The end of a call's time, when no attempt's error is to blame.
+ * @param {boolean} isInDoubt
+ * @returns {Failure}
+ */
+export function callTimeoutFailure(isInDoubt) {
+  const message = isInDoubt
+    ? "an attempt got no answer, and the call has timed out"
+    : "the call has timed out";
+  return { error: new PeriluneError("TimeoutException", message) };
+}
+
+/**
  * Only Node.js says at which step a request failed. Elsewhere, any request may
  * have been sent.
  * @param {any} cause

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Repeats a request until it has an answer, and decides what a failure means.
 import { Doubt, EXPIRED } from "./deadlines.js";
-import { isConclusive, UnknownOutcome } from "./errors.js";
+import { callTimeoutFailure, isConclusive, UnknownOutcome } from "./errors.js";
 import { backoffMs, checkTimeout, sleep } from "./timers.js";
 
 /** @typedef {import("./transport.js").Outcome} Outcome */
@@ -49,6 +49,9 @@ export class Retries {
       this.#doubt.resolve();
       return outcome.json;
     }
+    if (outcome.timeMs !== undefined) {
+      outcome = callTimeoutFailure(this.#doubt.exists);
+    }
     if (
       token &&
       (this.#doubt.exists || (mayBeRepeat && !isConclusive(outcome)))
@@ -92,18 +95,39 @@ export class Retries {
    * @returns {Promise<Outcome>}
    */
   async #settle(failure) {
+    await this.#outwaitDoubt();
+    if (!isConclusive(failure)) {
+      return failure;
+    }
+    const { attemptTimeoutMs } = this.#transport;
+    let obstacle = callTimeoutFailure(true);
+    for (let failures = 0; this.#leftMs() > 0; failures++) {
+      const limitMs = Math.min(attemptTimeoutMs, this.#leftMs());
+      const outcome = await this.#attempt(0, EXPIRED, limitMs);
+      if ("json" in outcome) {
+        return outcome;
+      }
+      if (!this.#doubt.exists) {
+        return failure;
+      }
+      obstacle = outcome;
+      const pauseMs = backoffMs(failures);
+      if (!outcome.mayRetry || 2 * pauseMs > this.#leftMs()) {
+        break;
+      }
+      await sleep(pauseMs, this.#request.signal);
+      await this.#outwaitDoubt();
+    }
+    return obstacle;
+  }
+
+  async #outwaitDoubt() {
     const now = this.#transport.clock.now() ?? Infinity;
     const untilExpiredMs = (this.#doubt.latest - now) * 1.002 + CLOCK_MARGIN_MS;
     if (untilExpiredMs > 0) {
       const pauseMs = Math.min(untilExpiredMs, this.#leftMs());
       await sleep(pauseMs, this.#request.signal);
     }
-    if (!isConclusive(failure) || this.#leftMs() <= 0) {
-      return failure;
-    }
-    const limitMs = Math.min(this.#transport.attemptTimeoutMs, this.#leftMs());
-    const outcome = await this.#attempt(0, EXPIRED, limitMs);
-    return "json" in outcome ? outcome : failure;
   }
 
   #attemptInTime() {

@@ -155,6 +155,14 @@ def timeout_failure(endpoint: str, may_have_run: bool) -> Failure:
     return Failure(error, may_retry=True, may_have_run=may_have_run, blames_node=True)
 
 
+def call_timeout_failure(is_in_doubt: bool) -> Failure:
+    """The end of a call's time, when no attempt's error is to blame."""
+    message = "the call has timed out"
+    if is_in_doubt:
+        message = f"an attempt got no answer, and {message}"
+    return Failure(PeriluneError("TimeoutException", message))
+
+
 def connection_failure(endpoint: str, cause: Exception, may_have_run: bool) -> Failure:
     error = PeriluneError("ConnectionException", f"{endpoint}: {cause}")
     return Failure(error, may_retry=True, may_have_run=may_have_run, blames_node=True)

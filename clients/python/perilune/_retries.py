@@ -14,7 +14,7 @@ from typing import Any
 
 from ._deadlines import EXPIRED, Doubt
 from ._endpoints import Attempt, Endpoints, Request, check_timeout
-from ._errors import Failure, UnknownOutcome
+from ._errors import Failure, UnknownOutcome, call_timeout_failure
 
 Steps = Generator[Attempt | float, Any, Any]
 
@@ -52,6 +52,8 @@ class Retries:
         if not isinstance(outcome, Failure):
             self._doubt.resolve()
             return outcome
+        if outcome.time_ms is not None:
+            outcome = call_timeout_failure(self._doubt.exists)
         says_nothing = request.may_be_repeat and not outcome.is_conclusive()
         if request.token and (self._doubt.exists or says_nothing):
             raise UnknownOutcome(request.token, outcome.error)
@@ -81,15 +83,32 @@ class Retries:
 
         A refusal stands if the database then confirms that none has committed.
         """
+        yield from self._outwait_doubt()
+        if not failure.is_conclusive():
+            return failure
+        obstacle = call_timeout_failure(is_in_doubt=True)
+        failures = 0
+        while self._left_s() > 0:
+            limit_s = min(self._endpoints.attempt_timeout_s, self._left_s())
+            outcome = yield from self._attempt(0, EXPIRED, limit_s)
+            if not isinstance(outcome, Failure):
+                return outcome
+            if not self._doubt.exists:
+                return failure
+            obstacle = outcome
+            pause_s = backoff_s(failures)
+            failures += 1
+            if not outcome.may_retry or 2 * pause_s > self._left_s():
+                break
+            yield pause_s
+            yield from self._outwait_doubt()
+        return obstacle
+
+    def _outwait_doubt(self) -> Steps:
         now_ms = self._endpoints.clock.now_ms() or math.inf
         until_expired_s = (self._doubt.latest - now_ms) / 1000 * 1.002 + _CLOCK_MARGIN_S
         if until_expired_s > 0:
             yield max(min(until_expired_s, self._left_s()), 0.0)
-        if not failure.is_conclusive() or self._left_s() <= 0:
-            return failure
-        limit_s = min(self._endpoints.attempt_timeout_s, self._left_s())
-        outcome = yield from self._attempt(0, EXPIRED, limit_s)
-        return failure if isinstance(outcome, Failure) else outcome
 
     def _attempt_in_time(self) -> Steps:
         wait_s = max(math.ceil(self._request.wait_s - self._elapsed_s()), 0)

@@ -93,6 +93,26 @@ describe("the JavaScript client", () => {
     await assert.rejects(faulty("expired", "none,drop", { attemptTimeoutMs: 1000 }).call("even", { id }), Refusal);
   });
 
+  it("keeps asking whether a lost attempt has committed, and names what prevents that", async () => {
+    const id = "asking", options = { attemptTimeoutMs: 1000 };
+    await db.call("add", { id });
+    await assert.rejects(faulty(id, "none,drop,none,down,full", options).call("even", { id }), Refusal);
+    await assert.rejects(faulty("prevented", "none,drop,none,down,deny", options).call("even", { id }), { name: "UnknownOutcome", message: /: denied$/ });
+  });
+
+  it("reports a timeout when its attempts have missed their deadlines", async () => {
+    await assert.rejects(faulty("late", Array(30).fill("late")).call("echo", {}, { timeoutMs: 1000 }), { message: /timed out|in time/ });
+  });
+
+  it("warns once of each option that it ignores", async (t) => {
+    const warn = t.mock.method(console, "warn", () => {});
+    for (const options of ["U4", "U5", { Token: "U2" }, { token: "known", timeoutMs: 30_000, waitMs: 0, signal: undefined }]) await db.call("echo", {}, options);
+    await db.read("echo", {}, { timeout: 1 });
+    db.subscribe("echo", {}, new AbortController().signal).close();
+    assert.deepEqual(warn.mock.calls.map((call) => /^perilune: (.*?)[,.]/.exec(call.arguments[0])[1]), ["call ignores its third argument",
+      "call ignores the unknown option Token", "read ignores the unknown option timeout", "subscribe ignores its third argument"]);
+  });
+
   it("leaves a node without a free connection, but not one that has a conflict", async (t) => {
     t.mock.method(Math, "random", () => 0);
     const between = (id, faults) => connect({ endpoints: [`${proxy}/${id}/${faults}`, `${proxy}/${id}-next/none`] });

@@ -94,6 +94,17 @@ class ClientTest(unittest.TestCase):
         self.fails(Refusal, client.call, "even", args, token="unused")
         self.assertEqual(client.call("add", args, token=token), 1)
 
+    def test_it_keeps_asking_whether_a_lost_attempt_has_committed(self):
+        args = {"id": "asking"}
+        db.call("add", args)
+        self.fails(Refusal, faulty("asking", "none,drop,none,down,full", attempt_timeout=1).call, "even", args)
+        error = self.fails(UnknownOutcome, faulty("prevented", "none,drop,none,down,deny", attempt_timeout=1).call, "even", args)
+        self.assertEqual(error.cause.code, "AccessDeniedException")
+
+    def test_missed_deadlines_end_with_a_timeout(self):
+        with self.assertRaisesRegex(PeriluneError, "timed out|in time"):
+            faulty("late", ",".join(["late"] * 30)).call("echo", timeout=1)
+
     def test_closing_ends_the_requests_of_other_threads(self):
         with ThreadPoolExecutor() as pool, faulty("closed", "none") as client:
             call = pool.submit(client.call, "first", {"id": "closed"}, wait=200)

@@ -28,6 +28,7 @@ const REPLIES = {
   full: [400, '{"__type":"com.amazonaws.dynamodb.v20120810#RequestLimitExceeded","message":"full"}'],
   crowded: [503, '{"__type":"com.amazonaws.dynamodb.v20120810#LimitExceededException","message":"no free connection"}'],
   deny: [403, '{"code":"AccessDeniedException","message":"denied"}'],
+  late: [412, '{"code":"DeadlineExceededException","message":"the deadline has passed","time_ms":1000}'],
   down: [502, "<h1>Bad Gateway</h1>"],
   page: [200, "<h1>Welcome</h1>"],
 };
