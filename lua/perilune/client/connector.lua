@@ -156,6 +156,7 @@ function Connector:open_at(address, deadline_ms, pending)
   problem = problem or connection:has_surplus() and connection:malformed "expected no more" or nil
   if not problem then return connection end
   socket:close()
+  problem.was_accepted = problem.code == "ConnectionException"
   return nil, problem, successor
 end
 
@@ -167,6 +168,7 @@ end
 function Connector:try_each(deadline_ms)
   local addresses, first, messages, code, successor = self.settings.addresses, self.shared.current, {}, nil, nil
   local silence_ms = #addresses > 1 and self.settings.silence_ms or math.huge
+  local was_accepted = false
   for tried = 0, #addresses - 1 do
     local place, now_ms = (first + tried - 1) % #addresses + 1, transport.now_ms()
     local share_ms = math.min((deadline_ms - now_ms) / (#addresses - tried), silence_ms)
@@ -179,8 +181,11 @@ function Connector:try_each(deadline_ms)
     if problem.code == "UnrecognizedClientException" then return nil, problem end -- all nodes have the same keys
     messages[#messages + 1], successor = problem.message, successor or candidate
     if not code or code == "ConnectionException" then code = problem.code end -- any other code says more
+    was_accepted = was_accepted or problem.was_accepted == true
   end
-  return nil, failure.new(code, "%s", table.concat(messages, "; ")), successor
+  local summary = failure.new(code, "%s", table.concat(messages, "; "))
+  summary.was_accepted = was_accepted
+  return nil, summary, successor
 end
 
 ---After a cluster has restarted, the node that this client has used may be cut off, or never return.

@@ -5,6 +5,7 @@ local failure = {}
 ---@class perilune.failure
 ---@field code? string   absent for a mistake in the program, which is raised as an error
 ---@field message string
+---@field was_accepted? boolean  a node, or a balancer, accepted a connection and closed it before any request
 
 local Failure = {}
 

@@ -6,6 +6,7 @@
 --
 -- A write that may have been applied, and whose outcome no later attempt has shown, fails with UnknownOutcomeException.
 -- An error shows the outcome only if no earlier attempt can still commit (deadlines.lua).
+-- An outage never shows the outcome of a write with a token, because another process may have used that token.
 local Connector = require "perilune.client.connector"
 local Scout = require "perilune.client.scout"
 local deadlines = require "perilune.client.deadlines"
@@ -50,6 +51,7 @@ local WINDOW_WAIT_MS = 600000 -- with longer waits, a deadline would be too far 
 local PAUSE_MS_STEP, PAUSE_MS_MAX = 20, 250
 local REPEAT_MS_MAX = 540000 -- a long wait must not be repeated once the server has forgotten its token
 local IN_DOUBT = "the write may or may not have happened"
+local TIMED_OUT = "the request has timed out"
 
 -- The codes after which a connection is out of step with the server.
 local BROKEN = { ConnectionException = true, TimeoutException = true, ProtocolException = true }
@@ -216,17 +218,39 @@ local function unsettled_rest(requests)
   return rest, is_repeatable
 end
 
+---Whether the requests wait for a node after none has given them a connection.
+---@param requests perilune.request[]
+---@param problem perilune.failure
+---@return boolean
+local function may_wait_for_node(requests, problem)
+  if requests[1].doubt then return true end -- it would have to wait for its deadline anyway
+  for _, request in ipairs(requests) do
+    if request.writes and not request.token then return false end
+  end
+  return problem.was_accepted == true
+end
+
 ---@param request perilune.request
 local function report_doubt(request)
   local cause = request.outcome[2]
+  if request.outcome[3] == deadlines.MISSED then cause = "an attempt got no answer, and " .. TIMED_OUT end
   local message = cause:find(IN_DOUBT, 1, true) and cause or IN_DOUBT .. ": " .. cause
   request.outcome = reply.results(nil, message, "UnknownOutcomeException")
+end
+
+---Whether its error only says that the database was not available.
+---@param request perilune.request
+local function has_met_outage(request)
+  local code = request.outcome[3]
+  return BROKEN[code] or NODE_FAILED[code] or code == "WrongDatabaseException"
+    or request.found_no_node and code == "LimitExceededException"
 end
 
 ---Gives their final outcome to requests that will not be tried again.
 ---@param requests perilune.request[]
 ---@param problem perilune.failure? why those that have no outcome yet were not sent
-local function give_up(requests, problem)
+---@param has_timed_out boolean
+local function give_up(requests, problem, has_timed_out)
   for _, request in ipairs(requests) do
     request.found_no_node = problem ~= nil
     request.outcome = request.outcome or reply.failed(assert(problem))
@@ -234,6 +258,11 @@ local function give_up(requests, problem)
       report_doubt(request)
     elseif problem and is_unsettled(request) then
       request.outcome = reply.failed(problem)
+    end
+    if request.token and has_met_outage(request) then
+      report_doubt(request)
+    elseif has_timed_out and request.outcome[3] == deadlines.MISSED then
+      request.outcome = reply.results(nil, TIMED_OUT, "TimeoutException")
     end
   end
 end
@@ -295,10 +324,10 @@ function Session:repeat_until(requests, ticket, deadline_ms)
         deadline_ms = math.min(deadline_ms, transport.now_ms() + REPEAT_MS_MAX)
       end
     else
-      is_repeatable = requests[1].doubt ~= nil -- it would have to wait for its deadline anyway
+      is_repeatable = may_wait_for_node(requests, assert(problem))
     end
     if not is_repeatable or transport.now_ms() + pause_ms + PAUSE_MS_STEP >= deadline_ms then
-      give_up(requests, problem)
+      give_up(requests, problem, is_repeatable)
       return false
     end
     if pause_ms > 0 then transport.sleep(pause_ms) end
@@ -306,23 +335,47 @@ function Session:repeat_until(requests, ticket, deadline_ms)
   end
 end
 
+---@param doubt perilune.doubt
+---@param deadline_ms number
+function Session:outwait(doubt, deadline_ms)
+  local until_expired_ms = deadlines.until_expired_ms(self.connector.shared.clock, doubt)
+  local pause_ms = math.min(until_expired_ms, deadline_ms - transport.now_ms())
+  if pause_ms > 0 then transport.sleep(math.ceil(pause_ms)) end
+end
+
+---Makes an attempt that only looks the token up.
+---@param request perilune.request
+---@param deadline_ms number
+---@return boolean may_ask_again
+function Session:ask_for_token(request, deadline_ms)
+  local connection, problem = self.connector:open(deadline_ms)
+  if not connection then
+    request.outcome = reply.failed(assert(problem))
+    return true
+  end
+  request.only_asks = true
+  self:attempt(connection, { request })
+  self:end_failed_attempt(connection, { request })
+  return request.doubt and is_unsettled(request) and may_repeat(request) or false
+end
+
 ---Waits until no attempt of a failed request can commit, so that any process may repeat it. Its error stands if the
 ---database then confirms that none has committed.
 ---@param request perilune.request
 ---@param deadline_ms number
 function Session:settle(request, deadline_ms)
-  local refused, clock = assert(request.outcome), self.connector.shared.clock
-  local pause_ms = math.min(deadlines.until_expired_ms(clock, request.doubt), deadline_ms - transport.now_ms())
-  if pause_ms > 0 then transport.sleep(math.ceil(pause_ms)) end
+  local refused, pause_ms = assert(request.outcome), 0
+  self:outwait(request.doubt, deadline_ms)
   if refused[3] == "UnknownOutcomeException" then return end
-  local connection = transport.now_ms() < deadline_ms and self.connector:open(deadline_ms)
-  if connection then
-    request.only_asks = true
-    self:attempt(connection, { request })
-    self:end_failed_attempt(connection, { request })
+  request.outcome = reply.results(nil, TIMED_OUT, deadlines.MISSED) -- stands if there is no time to ask
+  while transport.now_ms() < deadline_ms and self:ask_for_token(request, deadline_ms) do
+    pause_ms = math.min(2 * pause_ms + PAUSE_MS_STEP, PAUSE_MS_MAX)
+    if transport.now_ms() + pause_ms + PAUSE_MS_STEP >= deadline_ms then break end
+    transport.sleep(pause_ms)
+    self:outwait(request.doubt, deadline_ms)
   end
-  if request.outcome[3] then request.outcome = refused end
-  if request.outcome[3] and request.doubt then report_doubt(request) end
+  if not request.outcome[3] then return end
+  if request.doubt then report_doubt(request) else request.outcome = refused end
 end
 
 ---@param requests perilune.request[] no more than a window, unless their replies are known to be small
@@ -370,8 +423,11 @@ function Session:run_all(requests)
     end
   end
   for _, request in ipairs(requests) do
-    request.outcome = request.outcome
-      or reply.results(nil, "not sent, because an earlier request of the pipeline failed", "ConnectionException")
+    if not request.outcome then
+      request.outcome =
+        reply.results(nil, "not sent, because an earlier request of the pipeline failed", "ConnectionException")
+      if request.token then report_doubt(request) end
+    end
   end
 end
 

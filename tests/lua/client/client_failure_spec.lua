@@ -164,6 +164,66 @@ describe("a client whose server misbehaves", function()
   end)
 end)
 
+describe("a client in an outage", function()
+  local NOW_MS, REFUSED, DOWN = 1000000000000, "ERR WriteRejectedException refused\n", "ERR ServiceUnavailable down\n"
+
+  local function missed(time_ms)
+    return ("ERR DeadlineExceededException the deadline has passed: the database's time is %d\n"):format(time_ms)
+  end
+
+  local function then_always(scripts, bytes)
+    for _ = 1, 100 do scripts[#scripts + 1] = { bytes } end
+    scripts.version = "0.6.0"
+    return mock(scripts)
+  end
+
+  it("does not say that a token is unused, because another process may have used it", function()
+    local node <close> = then_always({}, DOWN)
+    local db = connect(node)
+    check.fails(UNKNOWN, "", impatient(db, 300):call("f", nil, { token = "outage" }))
+    node:requests()
+    check.fails(UNKNOWN, node.address, impatient(db, 120000):call("f", nil, { token = "no node" }))
+    check.fails("ConnectionException", node.address, db:call "f")
+    local results = db:pipeline(function(p)
+      p:put("T", { Id = ("x"):rep(40000) })
+      p:call("f", nil, { token = "unsent" })
+    end)
+    assert.are.same({ "ConnectionException", UNKNOWN }, { results[1][3], results[2][3] })
+  end)
+
+  it("keeps asking whether a lost attempt has committed before it reports a refusal", function()
+    local node <close> = mock { version = "0.6.0",
+      { missed(NOW_MS), CLOSE }, { missed(NOW_MS), REFUSED, DOWN }, { CLOSE }, { missed(NOW_MS + 200000) } }
+    local db = connect(node)
+    db.session.outwait = function() end -- the mock's time jumps instead
+    check.fails("WriteRejectedException", "refused", db:call("f", nil, { token = "asks again" }))
+  end)
+
+  it("names what has kept it from finding that out", function()
+    local node <close> = mock { version = "0.6.0", { missed(NOW_MS), CLOSE }, { REFUSED, "YES\n" } }
+    local db = connect(node)
+    db.session.outwait = function() end
+    check.fails(UNKNOWN, "malformed reply", db:call("f", nil, { token = "cannot ask" }))
+  end)
+
+  it("reports a time-out when its attempts have missed their deadlines", function()
+    local replies = {}
+    for i = 1, 100 do replies[i] = missed(NOW_MS + i * 60000) end
+    local node <close> = mock { version = "0.6.0", replies }
+    check.fails("TimeoutException", "timed out", impatient(connect(node), 1000):call("f", nil, { token = "late" }))
+  end)
+
+  it("repeats reads and writes with a token while a balancer closes new connections", function()
+    local shut = { closes_at_once = true }
+    local node <close> = mock { { CLOSE }, shut, shut, { 'OK {"Id":1}\n', DOWN }, shut,
+      { "OK 5\n", NOT_LEADER }, shut }
+    local db = connect(node)
+    assert.are.same(KEY, db:get("T", KEY))
+    assert.are.equal(5, db:call("f", nil, { token = "balanced" }))
+    check.fails("ConnectionException", node.address, db:put("T", KEY))
+  end)
+end)
+
 describe("a client of a server that restarts", function()
   -- A cache refuses TAIL.
   it("writes and tails on, without a failure #uncached", function()

@@ -4,11 +4,12 @@
 --
 -- Each list is for one connection, and has the bytes to send for each request after HELLO. A request beyond the list
 -- gets no reply. `node:requests()` ends the server, and returns the requests of each connection.
+-- With `closes_at_once = true` in its list, a connection is closed instead of answering HELLO.
 local server = require "server"
 
 local PROGRAM = [[
 local socket = require "socket"
-local scripts, identity, version = %s, %q, %q
+local scripts, identity, version, unanswered = %s, %q, %q, %s
 local listener = assert(socket.bind("127.0.0.1", 0))
 local sockets, states, log = { listener }, {}, {}
 print((select(2, listener:getsockname()))) io.stdout:flush()
@@ -21,6 +22,7 @@ local function serve(client, state)
   elseif line == "HELLO 2" then
     log[#log + 1] = {}
     state.number = #log
+    if unanswered[#log] then return false end
     return client:send('OK {"database":"' .. identity .. '"' .. version .. '}\n')
   elseif line then
     table.insert(log[state.number], line)
@@ -67,10 +69,13 @@ end
 Mock.__close = Mock.requests
 
 local function start(_, scripts)
-  local lists = {}
-  for i, script in ipairs(scripts) do lists[i] = "{" .. ("%q,"):rep(#script):format(table.unpack(script)) .. "}" end
+  local lists, unanswered = {}, {}
+  for i, script in ipairs(scripts) do
+    lists[i] = "{" .. ("%q,"):rep(#script):format(table.unpack(script)) .. "}"
+    unanswered[i] = tostring(script.closes_at_once)
+  end
   local program = PROGRAM:format("{" .. table.concat(lists, ",") .. "}", scripts.identity or "one",
-    scripts.version and (',"version":"%s"'):format(scripts.version) or "")
+    scripts.version and (',"version":"%s"'):format(scripts.version) or "", "{" .. table.concat(unanswered, ",") .. "}")
   local pipe = assert(io.popen("exec lua5.4 -e " .. server.quote(program)))
   local port = assert(pipe:read "l", "the mock did not start")
   return setmetatable({ pipe = pipe, port = port, address = "127.0.0.1:" .. port }, Mock)
