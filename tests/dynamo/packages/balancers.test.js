@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { get } from "node:https";
 import { connect } from "node:net";
 import { dirname, resolve } from "node:path";
 import { after, describe, it } from "node:test";
@@ -75,7 +76,10 @@ describe("clients behind a load balancer", { concurrency: true }, () => {
 
   for (const name of Object.keys(BALANCERS))
     it(`count exactly, and can wait, with the manual's settings for ${name}`, async (t) => {
-      assert.deepEqual(await runClients(await startBalancer(t, name), name), ["20 20 0\n", "20 20 0\n"]);
+      const endpoint = await startBalancer(t, name);
+      assert.deepEqual(await runClients(endpoint, name), ["20 20 0\n", "20 20 0\n"]);
+      const [outside] = await once(get(new URL("/", endpoint), { ca: readFileSync(ca), agent: false }), "response");
+      assert.equal(outside.resume().statusCode, 404);
     });
 
   it("point to the proxy when it has changed the header Host", async (t) => {

@@ -70,7 +70,8 @@ describe("a job's latest result #direct", function()
   it("raises no alert while the job is paused, or after its removal", function()
     restart()
     run("mail", "no stamps")
-    for _, step in ipairs { { { mail = "paused = true" }, 0 }, { { mail = "" }, 1 }, { { other = "" } } } do
+    local active = { { mail = "" }, 1 }
+    for _, step in ipairs { { { mail = "paused = true" }, 0 }, active, { { other = "" } }, active } do
       define(step[1])
       send "RELOAD"
       assert.are.equal(step[2], job_results.gauge(running, "mail"))
