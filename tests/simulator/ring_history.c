@@ -268,7 +268,7 @@ static void print_request(const struct ring *ring, const struct ring_request *re
             request->has_token ? ", token" : "", request->only_adds ? ", adds" : "",
             request->cancelled != 0 ? ", cancelled" : "", (unsigned long long)request->begun_ms,
             (unsigned long long)request->begun, (unsigned long long)request->decided);
-    for (uint16_t r = 0; r < RING_REGISTERS; r++) {
+    for (unsigned r = 0; r < RING_REGISTERS; r++) {
         if (request->reads[r] != RING_UNREAD && request->kind != RING_SNAPSHOT)
             fprintf(stderr, " reads %u@%d", r, request->reads[r]);
         if (request->writes[r] > 0)
