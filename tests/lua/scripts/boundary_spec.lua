@@ -162,6 +162,7 @@ describe("at the boundary between Lua and the engine,", function()
   for _, body in ipairs {
     "setmetatable({}, false)", "getmetatable(perilune.set { 1 }) setmetatable({}, getmetatable(math))",
     "setmetatable(math, getmetatable(perilune.set { 1 }))",
+    "getmetatable(perilune.set { 1 }) setmetatable({}, getmetatable(''))",
   } do
     it("false is no metatable in: " .. body, function()
       says("nil or table expected", select(2, open(procedure(body)):call "p"))

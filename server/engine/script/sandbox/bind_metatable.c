@@ -143,8 +143,8 @@ static int get_metatable(lua_State *L)
     answers->is_nil_last = is_table && lua_isnil(L, -1);
     if (answers->is_nil_last)
         answers->list_bits = answers->list_bits << 1 | (is_data && pl_value_type_of(L, 1) == PL_TYPE_L);
-    else if (is_table && is_false(L, -1))
-        answers->is_false_of_set = view != NULL || pl_table_is_set(L, 1);
+    else if (is_false(L, -1))
+        answers->is_false_of_set = is_table && (view != NULL || pl_table_is_set(L, 1));
     return 1;
 }
 
