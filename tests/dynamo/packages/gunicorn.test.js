@@ -17,7 +17,8 @@ const { ca, flags } = await security(), server = await startNode("--scripts", sc
 
 async function startGunicorn(t, words) {
   const address = `127.0.0.1:${await freePort()}`, env = { ...process.env, ...PYTHON_ENV, SERVER: server.endpoint, CA: ca };
-  const common = ["--bind", address, "--workers", "2", "--timeout", "300", "--log-level", "error", "--pythonpath", "tests/dynamo/packages"];
+  const common = ["--bind", address, "--workers", "2", "--timeout", "300", "--log-level", "error", "--pythonpath", "tests/dynamo/packages",
+    "--keep-alive", "300"]; // by default it closes a connection after 2 s, even if a request is on its way
   const child = spawn(PYTHON, ["-W", "ignore", "-m", "gunicorn", ...common, ...words, "gunicorn_app"], { env, stdio: ["ignore", "ignore", "inherit"] });
   const ended = once(child, "exit");
   t.after(() => (child.kill("SIGINT"), ended));
