@@ -43,7 +43,7 @@ struct pl_pipeline {
     struct pl_fronts fronts;
     uint64_t synced_ns;       /* when the journal was last completely durable */
     uint64_t active_ns;       /* when a tick last found the shard at work */
-    uint64_t durable_file_ns; /* when a sync of the journal's file `durable` was last scheduled */
+    uint64_t durable_file_ns; /* when a sync of the journal's file `durable` was last scheduled or under way */
 
     /* Written by the worker that prepares journal segments. */
     atomic_int prepare_error;
@@ -447,6 +447,9 @@ static void keep_interval(struct pl_shard *shard, uint64_t now)
 /* An idle shard leaves this to sync_when_idle(), so that the first write after a pause waits for only one sync. */
 static void sync_durable_file_when_busy(struct pl_shard *shard, uint64_t now)
 {
+    /* The interval counts from the end of the last such sync. Otherwise a slow disk would sync twice for every batch. */
+    if (pl_journal_is_syncing_durable_file(shard->files.journal))
+        shard->pipeline->durable_file_ns = now;
     if (pl_shard_is_idle(shard) ||
         !pl_deadline_passed(now, shard->pipeline->durable_file_ns, DURABLE_FILE_INTERVAL_MS))
         return;

@@ -239,6 +239,11 @@ void pl_journal_schedule_durable_file(struct pl_journal *journal)
     journal->is_durable_file_due = true;
 }
 
+bool pl_journal_is_syncing_durable_file(const struct pl_journal *journal)
+{
+    return journal->in_flight && journal->flight.sync && journal->flight.syncs_durable_file;
+}
+
 bool pl_journal_seal(struct pl_journal *journal, bool sync, uint64_t *end)
 {
     struct batch swapped = journal->flight;

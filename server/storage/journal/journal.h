@@ -164,6 +164,9 @@ int pl_journal_mark(struct pl_journal *journal);
  */
 void pl_journal_schedule_durable_file(struct pl_journal *journal);
 
+/** Whether the batch in flight also syncs that file. */
+bool pl_journal_is_syncing_durable_file(const struct pl_journal *journal);
+
 /**
  * The gathered records become the batch in flight, up to `*end`. False when there is nothing to write (nor,
  * with `sync`, to sync), when a batch is in flight, or after a failure.
