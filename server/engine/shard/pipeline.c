@@ -43,7 +43,9 @@ struct pl_pipeline {
     struct pl_fronts fronts;
     uint64_t synced_ns;       /* when the journal was last completely durable */
     uint64_t active_ns;       /* when a tick last found the shard at work */
-    uint64_t durable_file_ns; /* when a sync of the journal's file `durable` was last scheduled or under way */
+    uint64_t durable_file_ns; /* when a sync of the file `durable` was last scheduled or under way */
+    uint64_t sealed_ns;       /* when the batch in flight set out */
+    uint64_t flight_ms;       /* how long the last one took */
 
     /* Written by the worker that prepares journal segments. */
     atomic_int prepare_error;
@@ -351,6 +353,7 @@ void pl_shard_seal(struct pl_shard *shard)
     if (pl_journal_seal(shard->files.journal, must_sync(shard), &end)) {
         pipeline->in_flight = pipeline->gathering;
         pipeline->in_flight->end = end;
+        pipeline->sealed_ns = pl_shard_now_ns(shard);
     } else if (pl_journal_failed(shard->files.journal)) {
         /*
          * The journal failed while a worker prepared a segment. The gathered changes will never be written,
@@ -402,6 +405,7 @@ void pl_shard_end_sync(struct pl_shard *shard, int rc, const struct pl_reason *w
 
     pl_journal_end_sync(shard->files.journal, rc);
     pipeline->in_flight = NULL;
+    pipeline->flight_ms = (pl_shard_now_ns(shard) - pipeline->sealed_ns) / PL_MS_NS;
     if (rc != 0)
         pl_shard_fail(shard, rc, why);
     append_durable(shard, batch);
@@ -417,15 +421,18 @@ void pl_shard_end_sync(struct pl_shard *shard, int rc, const struct pl_reason *w
 
 /*
  * After a second without work, record how far the journal is durable. With --sync interval, also sync the
- * last writes.
+ * last writes. That takes two syncs, for which the next write must wait. So a slow disk must be idle for as long.
  */
 static void sync_when_idle(struct pl_shard *shard, uint64_t now)
 {
+    uint64_t cost_ms = 2 * shard->pipeline->flight_ms;
+    uint64_t pause_ms = cost_ms > MARK_AFTER_MS ? cost_ms : MARK_AFTER_MS;
+
     if (!pl_shard_is_idle(shard)) {
         shard->pipeline->active_ns = now;
         return;
     }
-    if (!pl_deadline_passed(now, shard->pipeline->active_ns, MARK_AFTER_MS) || pl_shard_has_failed(shard))
+    if (!pl_deadline_passed(now, shard->pipeline->active_ns, pause_ms) || pl_shard_has_failed(shard))
         return;
     if (shard->options.settings.sync.mode == PL_SYNC_NEVER)
         return;

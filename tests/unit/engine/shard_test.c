@@ -394,6 +394,29 @@ static void a_write_behind_a_slow_sync_of_the_durable_file_waits_for_no_other(vo
     end(&r);
 }
 
+static void a_slow_disk_rests_for_two_syncs_before_the_mark(void)
+{
+    struct rig r;
+    struct pl_operation op;
+
+    start(&r);
+    CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
+    prepare_put(&r, &op, "{\"P\":\"1\"}");
+    pl_shard_submit(r.shard, &op);
+    pl_shard_turn(r.shard);
+    CHECK(pl_shard_wants_sync(r.shard));
+    pass_ms(&r, 1500);
+    run_until_idle(&r);
+    CHECK(pl_shard_take(r.shard) == &op && op.reply.rc == 0);
+    pass_ms(&r, 2900);
+    CHECK(!pl_shard_wants_sync(r.shard));
+    pass_ms(&r, 200);
+    CHECK(pl_shard_wants_sync(r.shard));
+    run_until_idle(&r);
+    pl_operation_deinit(&op);
+    end(&r);
+}
+
 /* ---- failure ---------------------------------------------------------------------------------------- */
 
 enum { MANY = 5000 };
@@ -730,6 +753,7 @@ int main(void)
     RUN(with_an_interval_the_last_write_is_synced_within_it);
     RUN(a_shard_that_is_never_idle_syncs_its_durable_file_once_a_second);
     RUN(a_write_behind_a_slow_sync_of_the_durable_file_waits_for_no_other);
+    RUN(a_slow_disk_rests_for_two_syncs_before_the_mark);
     RUN(a_failed_shard_refuses_however_much_was_gathered);
     RUN(background_work_that_is_stopped_goes_on_with_the_next_start);
     RUN(an_index_that_lost_its_function_keeps_no_other_work_waiting);
