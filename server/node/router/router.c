@@ -2,6 +2,7 @@
 /* Prepares an operation, and decides where it runs: here (reads.c, measure.c), on a worker, or at the shard. */
 #include "node/router/router.h"
 
+#include "engine/execute/cold.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/region_read.h"
@@ -306,6 +307,35 @@ static bool park_or_start(struct pl_router *router, struct pl_operation *op)
     return false;
 }
 
+void pl_router_set_disk_wait(struct pl_router *router, void (*on_disk_wait)(void *context, bool begins),
+                             void *context)
+{
+    router->on_disk_wait = on_disk_wait;
+    router->disk_wait_context = context;
+}
+
+void pl_router_fetch_children(struct pl_router *router, struct pl_operation *op)
+{
+    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
+    struct pl_snapshot *snapshot = router->read_context.snapshot;
+    uint32_t count = 0;
+
+    if (router->on_disk_wait == NULL || router->replica.state == NULL ||
+        !pl_cold_sampler_is_due(&router->parking.sampler) || pl_router_refresh_snapshot(router) != 0)
+        return;
+    for (uint32_t i = 0; i <= op->child_count && count < PL_STORE_FETCH_MAX; i++) {
+        ranges[count] = i == 0 ? pl_cold_range(op, router->options.partition_count)
+                               : (struct pl_store_range){ .key = op->children[i - 1].plan.place.key };
+        count += ranges[count].key.data != NULL && pl_snapshot_is_cold(snapshot, &ranges[count]);
+    }
+    pl_cold_sampler_note(&router->parking.sampler, 1, count);
+    if (count == 0)
+        return;
+    router->on_disk_wait(router->disk_wait_context, true);
+    pl_snapshot_fetch(snapshot, ranges, count);
+    router->on_disk_wait(router->disk_wait_context, false);
+}
+
 /* A replica that has replaced the one it was parked at may still be empty. */
 static bool resume(struct pl_router *router, struct pl_operation *op)
 {
@@ -328,6 +358,8 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op) &&
         op->name != PL_OP_REGION_READ)
         return park_or_start(router, op);
+    if (router->on_disk_wait != NULL)
+        pl_router_fetch_children(router, op);
     return start(router, op);
 }
 

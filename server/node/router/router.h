@@ -139,6 +139,19 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op);
  */
 void pl_router_release_snapshot(struct pl_router *router);
 
+/**
+ * For a thread that serves one request at a time. From now on the router reads the cold pages of its operations on this thread, before
+ * they run or go to the shard. It calls `on_disk_wait` before and after each such wait, which must not use the router. NULL ends that.
+ */
+void pl_router_set_disk_wait(struct pl_router *router, void (*on_disk_wait)(void *context, bool begins),
+                             void *context);
+
+/**
+ * Do the same for the prepared children of `op`, without running it, so that the shard need not wait for their old items.
+ * It may renew the snapshot, so call pl_router_release_snapshot() before the thread sleeps.
+ */
+void pl_router_fetch_children(struct pl_router *router, struct pl_operation *op);
+
 /** Release the router's snapshot, and return it. With `keeps`, the caller renews it, and all reads use it as it is until the next call. */
 struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps);
 

@@ -470,6 +470,11 @@ bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_ran
            pl_txn_is_cold(snapshot->txn, range);
 }
 
+void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count)
+{
+    (void)pl_txn_fetch(snapshot->txn, ranges, count);
+}
+
 int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why)
 {
     return pl_txn_verify_names(snapshot->txn, why);

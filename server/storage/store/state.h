@@ -133,6 +133,9 @@ void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *k
 /** True if a read of `range` would have to wait for the disk. See pl_txn_is_cold(). */
 bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
 
+/** See pl_txn_fetch(). */
+void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count);
+
 /* See pl_txn_verify_names() and pl_txn_verify_pieces(). */
 int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why);
 int pl_snapshot_verify_pieces(struct pl_snapshot *snapshot, struct pl_reason *why);
