@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "node/exposition.h"
+#include "node/worker/trigger_stats.h"
 
 #include "base/prometheus.h"
 #include "engine/script/sandbox/sandbox.h"
@@ -10,6 +10,7 @@
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
 #include "node/space_meter.h"
+#include "node/worker/trigger_stats.h"
 
 #include <math.h>
 #include <stdlib.h>

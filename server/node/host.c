@@ -246,7 +246,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
 
     /* An attachment has two readers: for requests, and for the streams that it reads. */
     options.recovery.store.readers_max =
-        2 * (node->options.reader_count + 2 * PL_WORKERS_MAX) + PL_SEARCH_THREADS_MAX + SPARE_READERS;
+        2 * (node->options.reader_count + 3 * PL_WORKERS_MAX) + PL_SEARCH_THREADS_MAX + SPARE_READERS;
     options.recovery.store.map_bytes = node->options.map_bytes;
     options.recovery.store.logger = node->options.logger;
     options.recovery.store.read_only = node->options.read_only;

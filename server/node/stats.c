@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "node/stats.h"
+#include "node/worker/trigger_stats.h"
 
 #include "model/json/tree.h"
 #include "model/tzdata.h"
@@ -11,6 +11,7 @@
 #include "node/scripts.h"
 #include "node/space_meter.h"
 #include "node/stream/feed.h"
+#include "node/worker/trigger_stats.h"
 
 #include <math.h>
 

@@ -23,6 +23,10 @@ struct pl_executor {
     bool (*pause)(struct pl_executor *executor, uint32_t time_ms);
     /** Begin or end reading from one unchanging state, which has all acknowledged writes. True if that has begun. Only on a worker. */
     bool (*pin)(struct pl_executor *executor, bool pins);
+    /** Keep the shard from waiting for the disk for the items of a prepared request. False: the run is abandoned instead. May be NULL. */
+    bool (*fetch_items)(struct pl_executor *executor, struct pl_operation *request);
+    /** Like `wait`, but other runs go on meanwhile, and the budget does not count it. Only a limited run has this. */
+    void (*wait_suspended)(struct pl_executor *executor);
     uint64_t patience_ms;             /* for how long one request may be repeated (repeat.h) */
     struct pl_script_log *script_log; /* may be NULL */
     struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads, and in a direct run */
@@ -36,9 +40,16 @@ struct pl_executor {
     uint32_t migration_patience_ms; /* for how long a run may wait for migrations in all. 0: without limit */
     uint64_t migration_wait_ns;     /* of the current run */
     uint64_t excused_ns;            /* waits that the runner has yet to add to the run's time limit */
+    uint64_t suspended_ns;          /* of the current run: for how long it has waited for the disk */
     uint64_t migrated_keys
         [PL_MIGRATED_KEYS_MAX]; /* hashes of some partition keys without pending items (migrated.c) */
 };
+
+/** PL_ECONFLICT: the run is abandoned. The runner ends the function after that error, whatever it catches. */
+static inline int pl_executor_fetch_items(struct pl_executor *executor, struct pl_operation *request)
+{
+    return executor->fetch_items == NULL || executor->fetch_items(executor, request) ? 0 : PL_ECONFLICT;
+}
 
 /** Run one operation and return the `rc` of its reply. */
 static inline int pl_executor_run(struct pl_executor *executor, struct pl_operation *op)

@@ -19,6 +19,7 @@ enum {
     PARALLEL_ITEMS = 64,
     COLLECTION_PAGE_ITEMS = 1000,
     COLLECTION_PAGES_MAX = 200,
+    FEW_ITEMS = 16,
 };
 
 /* NULL unless it has an unfinished migration. */
@@ -63,7 +64,21 @@ static int check_patience(struct pl_executor *executor, struct pl_operation *req
 {
     uint64_t patience_ns = executor->migration_patience_ms * PL_MS_NS;
 
+    if (executor->budget != NULL)
+        patience_ns += executor->suspended_ns;
     return patience_ns != 0 && executor->migration_wait_ns >= patience_ns ? give_up(executor, request) : 0;
+}
+
+/*
+ * Even one item waits behind the slices of others, and short calls would queue for the short thread if each held it for that long.
+ * A run that migrates many items keeps its slot, because otherwise the slices of many such runs would stand before each write.
+ */
+static void await_commits(struct pl_executor *executor, uint64_t item_count)
+{
+    if (item_count <= FEW_ITEMS && executor->wait_suspended != NULL)
+        executor->wait_suspended(executor);
+    else
+        executor->wait(executor);
 }
 
 /* Where no patience limits the waits, only those that have made progress are excused. So an endless loop of reads still ends. */
@@ -81,8 +96,8 @@ static void note_wait(struct pl_executor *executor, uint64_t began_ns, bool has_
 enum { UNFINISHED = 1 };
 
 /* The workers of a pool send their repeated slices one at a time, so that a write does not wait behind a slice of each. */
-static int commit_slice(struct pl_executor *executor, struct pl_bytes entries, bool is_repeat,
-                        struct pl_operation *request)
+static int commit_slice(struct pl_executor *executor, struct pl_bytes entries, uint64_t item_count,
+                        bool is_repeat, struct pl_operation *request)
 {
     struct pl_commit commit = { .reads = entries, .seed = PL_MIGRATION_SLICE_SEED };
     uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
@@ -93,7 +108,9 @@ static int commit_slice(struct pl_executor *executor, struct pl_bytes entries, b
 
     pl_operation_init(&op, PL_OP_COMMIT);
     op.plan.commit = &commit;
-    rc = pl_executor_run(executor, &op);
+    executor->submit(executor, &op);
+    await_commits(executor, item_count);
+    rc = op.reply.rc;
     if (generation != 0)
         pl_run_lock_release(executor->slice_lock, generation);
     if (pl_migrate_is_unfinished(&op.reply))
@@ -113,13 +130,13 @@ static int commit_reads(struct pl_executor *executor, const struct pl_read_set *
                                                  : check_patience(executor, request);
 
     if (rc == 0)
-        rc = commit_slice(executor, entries, false, request);
+        rc = commit_slice(executor, entries, reads->item_count, false, request);
     while (rc == UNFINISHED) {
         if (executor->budget != NULL || !executor->pause(executor, 0))
             return give_up(executor, request);
         rc = check_patience(executor, request);
         if (rc == 0)
-            rc = commit_slice(executor, entries, true, request);
+            rc = commit_slice(executor, entries, reads->item_count, true, request);
     }
     return rc;
 }
@@ -142,6 +159,7 @@ static void begin_item(struct pl_executor *executor, const struct pl_table *tabl
     pl_operation_init(&get, PL_OP_GET);
     rc = pl_prepare_place(&get, table, key, executor->partition_count);
     if (rc == 0) {
+        (void)pl_executor_fetch_items(executor, &get); /* the commit of an abandoned run is refused */
         pl_read_set_add_item(&item->reads, &get.plan.place, NULL);
         rc = pl_buf_status(&item->reads.entries);
     }
@@ -160,7 +178,7 @@ static int end_items(struct pl_executor *executor, struct item_commit *items, ui
     uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
     int rc = 0;
 
-    executor->wait(executor);
+    await_commits(executor, count);
     note_wait(executor, began_ns, false);
     for (uint32_t i = 0; i < count; i++) {
         if (rc == 0 && items[i].op.reply.rc != 0 && items[i].op.reply.rc != PL_ECONFLICT)
@@ -216,10 +234,10 @@ static int ignore_row(struct pl_operation *op, struct pl_item item)
 
 /*
  * A trial of `asked` finds the range of items that `query` needs. `asked` then continues after it, or has no start key at the end.
- * With `must_end`, a page that is not the last is refused. Returns 1 if items have changed since the trial.
+ * If `refuse_more` is not NULL, it gives the error for a page that is not the last. Returns 1 if items have changed since the trial.
  */
 static int migrate_page(struct pl_executor *executor, struct pl_operation *query, struct pl_asked *asked,
-                        bool must_end)
+                        int (*refuse_more)(struct pl_executor *executor, struct pl_operation *query))
 {
     struct pl_read_set reads = { .seed = PL_MIGRATION_SLICE_SEED };
     uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
@@ -239,8 +257,8 @@ static int migrate_page(struct pl_executor *executor, struct pl_operation *query
         asked->walk.start_key.bytes = pl_arena_copy(&query->arena, trial.reply.last_key.bytes);
         if (asked->walk.start_key.bytes.data == NULL)
             rc = pl_operation_fail(query, PL_ENOMEM, NULL);
-        else if (must_end)
-            rc = refuse_index(query);
+        else if (refuse_more != NULL)
+            rc = refuse_more(executor, query);
     }
     if (rc == 0 && commit_reads(executor, &reads, pl_buf_view(&reads.entries), query) != 0)
         rc = query->reply.rc != 0 ? query->reply.rc : 1;
@@ -257,12 +275,18 @@ static int run_query(struct pl_executor *executor, struct pl_operation *query)
     for (int pass = 0; pass < QUERY_PASSES_MAX && rc == 1; pass++) {
         struct pl_asked asked = query->asked;
 
-        rc = migrate_page(executor, query, &asked, false);
+        rc = migrate_page(executor, query, &asked, NULL);
     }
     return rc < 0 ? rc : pl_executor_run(executor, query);
 }
 
 /* ---- indexes ------------------------------------------------------------------------------------------ */
+
+static int refuse_rekeyed(struct pl_executor *executor, struct pl_operation *query)
+{
+    (void)executor;
+    return refuse_index(query);
+}
 
 static int walk_collection(struct pl_result_page *page, struct pl_value partition_key)
 {
@@ -280,14 +304,17 @@ static int walk_collection(struct pl_result_page *page, struct pl_value partitio
         .key_condition_text = pl_str("#p = :p"),
         .walk = { .limit = COLLECTION_PAGE_ITEMS, .select = PL_SELECT_COUNT },
     };
+    int (*refuse_more)(struct pl_executor *, struct pl_operation *) = NULL;
 
+    if (page->is_rekeyed)
+        refuse_more = refuse_rekeyed;
+    else if (page->executor->budget != NULL) /* it could not finish, so others need not wait for its slice */
+        refuse_more = give_up;
     for (int i = 0; i < COLLECTION_PAGES_MAX; i++) {
-        int rc = migrate_page(page->executor, query, &asked, page->is_rekeyed);
+        int rc = migrate_page(page->executor, query, &asked, refuse_more);
 
         if (rc < 0 || !asked.walk.has_start_key)
             return rc < 0 ? rc : 0;
-        if (page->executor->budget != NULL)
-            return give_up(page->executor, query);
     }
     return refuse_index(query);
 }

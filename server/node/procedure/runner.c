@@ -123,7 +123,10 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
     op.plan.commit = &commit;
     op.plan.partition = parts[0].plan.partition;
     runner->has_dry_run = true;
-    rc = fetches_items(runner) ? pl_fetch_stored(runner->executor, &op, request->name == PL_OP_BATCH_GET) : 0;
+    if (fetches_items(runner))
+        rc = pl_fetch_stored(runner->executor, &op, request->name == PL_OP_BATCH_GET);
+    else /* a direct run's dry run looks at its items by itself */
+        rc = runner->executor->is_direct ? 0 : pl_executor_fetch_items(runner->executor, request);
     if (rc == 0)
         rc = pl_executor_run(runner->executor, &op);
     if (rc != 0)
@@ -252,6 +255,9 @@ int pl_runner_buffer_write(struct pl_runner *runner, struct pl_operation *reques
         fail_run(runner, request, rc, site);
     if (rc == 0 && !is_blind)
         rc = dry_run(runner, request, images);
+    else if (rc == 0 &&
+             runner->executor->budget != NULL) /* other runs fetch all written items at their end */
+        rc = pl_executor_fetch_items(runner->executor, request);
     if (rc == PL_ECANCELLED && request->name == PL_OP_BATCH_WRITE) {
         request->reply.why = pl_commit_find_refused(request, rc)->reply.why;
         return cause_of(request, rc);
@@ -597,6 +603,8 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     runner->paused_ms = 0;
     runner->is_noted = false;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
+    if (rc == 0 && runner->executor->budget != NULL && runner->executor->budget->is_abandoned)
+        rc = PL_ECONFLICT;
     request->reply.rc = rc;
     if (runner->executor->excused_ns >= PL_MS_NS) {
         runner->paused_ms += (uint32_t)(runner->executor->excused_ns / PL_MS_NS);
@@ -680,7 +688,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->has_unvalidated = runner->has_written = runner->has_added = runner->is_noted = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
-    executor->migration_wait_ns = executor->excused_ns = 0;
+    executor->migration_wait_ns = executor->excused_ns = executor->suspended_ns = 0;
     runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
     runner->reads.seed = choose_seed(runner);
     /* A run that fails or waits may still be validated, so every other one is exclusive. */
@@ -721,6 +729,21 @@ static void unlock(struct pl_runner *runner)
     if (runner->lock_generation != 0)
         pl_run_lock_release(runner->executor->run_lock, runner->lock_generation);
     runner->lock_generation = 0;
+}
+
+void pl_runner_suspend(struct pl_runner *runner)
+{
+    runner->is_suspended =
+        runner->lock_generation != 0 && runner->options.conflicts < EXCLUSIVE_AFTER_CONFLICTS;
+    if (runner->is_suspended)
+        unlock(runner);
+}
+
+void pl_runner_resume(struct pl_runner *runner)
+{
+    if (runner->is_suspended)
+        runner->lock_generation = pl_run_lock_acquire(runner->executor->run_lock, false);
+    runner->is_suspended = false;
 }
 
 void pl_runner_end(struct pl_runner *runner)

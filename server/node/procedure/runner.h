@@ -87,6 +87,7 @@ struct pl_runner {
     /* Private. */
     struct pl_arena arena;           /* of the buffered writes, unless the options have one */
     uint64_t lock_generation;        /* 0: the run lock is not held */
+    bool is_suspended;               /* it has given up its share of the run lock */
     struct pl_tables *pinned_tables; /* a reference, while the run reads from a snapshot. Otherwise NULL */
     bool aborted;                    /* the function must end at once */
     uint64_t claimed_tables;         /* by this exclusive run (engine/execute/commit.h) */
@@ -136,6 +137,13 @@ void pl_runner_end(struct pl_runner *runner);
 
 /** The same for a run whose commit will not reach the shard, and so cannot end its claim. */
 void pl_runner_abandon(struct pl_runner *runner);
+
+/**
+ * Call these around a wait for the disk. A run gives up its share of the run lock meanwhile, because an exclusive run would wait for it,
+ * and all later runs for that one. They do nothing between two runs.
+ */
+void pl_runner_suspend(struct pl_runner *runner);
+void pl_runner_resume(struct pl_runner *runner);
 
 /** Whether `rc` is an error that the function has not caused, and that may soon be over. */
 bool pl_runner_is_transient(int rc);

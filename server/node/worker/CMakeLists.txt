@@ -3,15 +3,18 @@ add_library(pl_node_worker STATIC
   direct.c
   direct_executor.c
   eager.c
+  extra_workers.c
   jobs.c
   limited_run.c
   prefetch.c
   procedures.c
   relay.c
   reload_gate.c
+  run_slots.c
   scout.c
   task_pool.c
   tasks.c
+  trigger_stats.c
   triggers.c
   worker.c
   worker_relay.c)

@@ -64,22 +64,26 @@ static bool take_from_flow(struct pl_call_scheduler *scheduler, uint32_t length_
     return true;
 }
 
-bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, bool is_short_thread,
+bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_slot slot,
                             struct pl_call_turn *out)
 {
-    uint32_t length_count = is_short_thread ? 1 : PL_CALL_LENGTHS;
+    uint32_t length_count = slot == PL_FREE_SHORT ? 1 : PL_CALL_LENGTHS, length = length_count - 1;
 
     *out = (struct pl_call_turn){ 0 };
     if (scheduler->count == 0)
         return false;
-    for (uint32_t i = length_count; i > 0 && out->call == NULL;
-         i--) /* only this worker can take a long one */
-        if (scheduler->reserved[i - 1].first != NULL)
-            out->call = pl_operation_queue_pop(&scheduler->reserved[i - 1]);
-    out->is_reserved = out->call != NULL;
-    if (!out->is_reserved && !take_from_flow(scheduler, length_count, out))
+    /* The long ones go first, because no short slot can take them. */
+    while (length > 0 && scheduler->reserved[length].first == NULL)
+        length--;
+    out->is_reserved = scheduler->reserved[length].first != NULL;
+    if (out->is_reserved)
+        out->call = pl_operation_queue_pop(&scheduler->reserved[length]);
+    else if (take_from_flow(scheduler, length_count, out))
+        length = out->class / PL_FLOW_KINDS;
+    else
         return false;
-    if (is_short_thread && !out->is_reserved)
+    out->is_short = slot != PL_FREE_ORDINARY && length == PL_CALL_MAY_BE_SHORT;
+    if (out->is_short && !out->is_reserved)
         out->budget_ms = scheduler->medium_runs[out->procedure] < MEDIUM_RUNS_IN_A_ROW ? PL_LIMITED_RUN_MS
                                                                                        : SMALLER_BUDGET_MS;
     scheduler->count--;

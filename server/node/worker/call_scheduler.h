@@ -7,8 +7,8 @@
 /**
  * Decides which waiting call a worker runs next, and with what budget. It has no threads and no clock.
  *
- *     push ─▸ first queue ─▸ the short thread ─ the run is abandoned ─▸ long queue
- *                  ╰───────▸ any other worker ◂────────────────────────────╯
+ *     push ─▸ first queue ─▸ a short slot ─ the run is abandoned ─▸ long queue
+ *                  ╰───────▸ an ordinary slot ◂────────────────────────╯
  *
  * The flows of a queue (engine/execute/call_queue.h) share the workers' time, and not the number of runs: the flow that has used
  * the least time goes next. One level higher, so do the *classes*, which are the plain and the woken flows of each queue. A run is
@@ -21,6 +21,9 @@
 enum { PL_LIMITED_RUN_MS = 50 };
 enum pl_call_length { PL_CALL_MAY_BE_SHORT, PL_CALL_IS_LONG, PL_CALL_LENGTHS };
 enum { PL_CALL_CLASSES = PL_CALL_LENGTHS * PL_FLOW_KINDS };
+
+/** The best slot that is free (run_slots.h). In a borrowed one, a call of the first queue gets a budget, and a long call does not. */
+enum pl_free_slot { PL_FREE_ORDINARY, PL_FREE_BORROWED, PL_FREE_SHORT };
 
 /** Of the flows of one class, or of the classes. */
 struct pl_time_shares {
@@ -41,6 +44,7 @@ struct pl_call_scheduler {
 struct pl_call_turn {
     struct pl_operation *call;
     uint32_t budget_ms; /* 0: the run is not limited */
+    bool is_short;      /* it takes a short slot */
     bool is_reserved;
     uint32_t class, flow, procedure;
 
@@ -51,11 +55,11 @@ struct pl_call_turn {
 void pl_call_scheduler_push(struct pl_call_scheduler *scheduler, struct pl_operation *call,
                             enum pl_call_length length);
 
-/** True if the short thread would get a call. */
+/** True if there is a call for a short slot. */
 bool pl_call_scheduler_has_short(const struct pl_call_scheduler *scheduler);
 
-/** False: there is no call for such a worker. */
-bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, bool is_short_thread,
+/** False: there is no call for such a slot. */
+bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_slot slot,
                             struct pl_call_turn *out);
 
 /** The run is over. Its call is not looked at, so it may be gone. */

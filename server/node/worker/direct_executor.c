@@ -38,6 +38,12 @@ static bool may_be_locked(const struct pl_direct_view *view, const struct pl_ope
            part->plan.read_set == NULL && pl_lock_table_may_block(view->locks, pl_key_hash(part->plan.pk));
 }
 
+static bool is_cold(struct pl_direct_executor *direct, struct pl_operation *part)
+{
+    return pl_parking_is_cold(&direct->parking, direct->context.snapshot, direct->executor.partition_count,
+                              part);
+}
+
 /* Whether an item of another group is fetched shows only when it is read. */
 static bool can_read_part(struct pl_direct_executor *direct, const struct pl_operation *request,
                           struct pl_operation *part)
@@ -45,9 +51,7 @@ static bool can_read_part(struct pl_direct_executor *direct, const struct pl_ope
     if (!pl_remote_reads_allow(part->plan.table))
         return false;
     if (is_own(direct, part))
-        return !may_be_locked(direct->view, part) &&
-               !pl_parking_is_cold(&direct->parking, direct->context.snapshot,
-                                   direct->executor.partition_count, part);
+        return !may_be_locked(direct->view, part) && !is_cold(direct, part);
     if (is_of_global_index(part))
         pl_prefetch_miss(&direct->prefetch, direct->view->tables, part);
     return request->name != PL_OP_QUERY && request->name != PL_OP_TRANSACT_GET;
@@ -191,6 +195,18 @@ static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
     return pl_eager_dry_run(&direct->eager, op, &rc) ? rc : direct->view->evaluate(direct->view->shard, op);
 }
 
+static bool fetch_items(struct pl_executor *executor, struct pl_operation *request)
+{
+    struct pl_direct_executor *direct = direct_of(executor);
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(request, &count);
+
+    for (struct pl_operation *part = parts; part < parts + count; part++)
+        if (is_own(direct, part) && is_cold(direct, part))
+            direct->needs_worker = direct->budget.is_abandoned = true;
+    return !direct->budget.is_abandoned;
+}
+
 /* Items in a reply need no copy, because nothing is applied or appended during the run. */
 static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
@@ -232,6 +248,7 @@ static int init(struct pl_direct_executor *direct, const struct pl_workers_optio
                                              .wait = wait_for_nothing,
                                              .tables = tables,
                                              .is_spread = is_spread,
+                                             .fetch_items = fetch_items,
                                              .script_log = options->script_log,
                                              .budget = &direct->budget,
                                              .is_direct = true,

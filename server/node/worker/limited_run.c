@@ -18,6 +18,15 @@ struct pl_run_budget pl_limited_run_budget(uint32_t budget_ms, int64_t work)
     return (struct pl_run_budget){ .work_left = work, .time_ms = budget_ms - GRACE_MS, .grace_ms = GRACE_MS };
 }
 
+static void wait_suspended(struct pl_executor *executor)
+{
+    struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
+
+    (void)pl_worker_begin_wait(worker);
+    executor->wait(executor);
+    pl_worker_end_wait(worker);
+}
+
 void pl_limited_run_begin(struct pl_limited_run *run, struct pl_worker *worker, uint32_t budget_ms)
 {
     run->budget = pl_limited_run_budget(budget_ms, INT64_MAX);
@@ -25,6 +34,7 @@ void pl_limited_run_begin(struct pl_limited_run *run, struct pl_worker *worker, 
                        worker->pool->options.settings->trigger_time_ms * PL_MS_NS;
     worker->limited = run;
     worker->executor.budget = &run->budget;
+    worker->executor.wait_suspended = wait_suspended;
     pl_router_defer_charges(pl_attachment_router(worker->attachment), &run->charges);
 }
 
@@ -35,6 +45,7 @@ bool pl_limited_run_end(struct pl_worker *worker)
     pl_router_defer_charges(pl_attachment_router(worker->attachment), NULL);
     pl_deferred_charges_end(&run->charges, !run->budget.is_abandoned, &worker->executor.clock);
     worker->executor.budget = NULL;
+    worker->executor.wait_suspended = NULL;
     worker->limited = NULL;
     return run->budget.is_abandoned;
 }

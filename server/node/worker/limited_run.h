@@ -6,8 +6,9 @@
 #include "node/worker/worker.h"
 
 /**
- * A run of a procedure on the short thread (call_scheduler.h). It is abandoned if it needs more than its budget, which does not
- * count the waits for other groups, or if it meets a long migration (node/procedure/migrated.h).
+ * A run of a procedure in a short slot (run_slots.h). It is abandoned if it needs more than its budget, which does not count the
+ * waits for the disk or for other groups. So it is if it meets a long migration (node/procedure/migrated.h), or would have to keep
+ * its slot while it waits for the disk.
  *
  * An abandoned run must not be charged for throughput, because the call's next run is. So its charges are deferred until its end.
  * Those that the shard or another node would make cannot be deferred, so the run is abandoned before such a read.

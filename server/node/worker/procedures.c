@@ -8,6 +8,7 @@
 #include "node/procedure/migrated.h"
 #include "node/worker/call_scheduler.h"
 #include "node/worker/direct.h"
+#include "node/worker/extra_workers.h"
 #include "node/worker/limited_run.h"
 #include "node/worker/worker_relay.h"
 
@@ -18,14 +19,15 @@ enum { QUEUED_MAX = 65536, QUEUE_WAIT_MS = 30000 };
 enum { SCOUT_WORK_MAX = 256 << 20, SCOUT_TIME_MS = 2000 }; /* twice the requests that a call may make */
 enum { ABANDONED = 1 };                                    /* in place of an error */
 
+static const char THREAD_NAME[] = "pl-procedure";
+
 struct worker {
     struct pl_procedures *procedures;
     struct pl_worker *base;
     struct pl_runner runner;
     struct pl_prefetch prefetch;
     struct pl_buf scratch;
-    bool is_short_thread;
-    struct pl_call_turn turn; /* the current or last one. Before the first it has no call */
+    struct pl_call_turn turn;
     struct pl_limited_run limited;
 };
 
@@ -35,19 +37,31 @@ struct pl_procedures {
     struct pl_eval_options eval;
     atomic_bool awaits_modules;
     _Atomic uint64_t catalog_version;
-    uint32_t worker_count;
-    uint32_t unlimited_max; /* the number of ordinary workers */
-    atomic_uint unlimited;  /* their runs that are under way. It grows only under the lock */
+    uint32_t worker_count; /* of the permanent ones */
     struct pl_prefetch_scores scores;
     struct pl_direct
         *direct; /* NULL without threads. Otherwise the pool has one more member, for its Lua state */
 
     pthread_mutex_t lock; /* protects the fields below */
-    pthread_cond_t wake, wake_short_thread;
     struct pl_call_scheduler scheduler;
-    uint32_t started; /* workers */
+    struct pl_run_slots slots;
+    uint64_t sleepers;    /* a bit for each worker, by its place in the pool */
+    uint32_t woken_count; /* workers that have been woken, and have not yet looked for a call */
+    pthread_cond_t wake[PL_WORKERS_MAX];
+    uint32_t started; /* permanent workers */
     struct worker workers[];
 };
+
+static void slot_lent(struct pl_run_slots *slots);
+static void *work_as_extra(void *arg);
+
+static void deinit_worker(struct worker *worker)
+{
+    pl_runner_deinit(&worker->runner);
+    pl_buf_deinit(&worker->scratch);
+    pl_prefetch_deinit(&worker->prefetch);
+    pl_limited_run_deinit(&worker->limited);
+}
 
 int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
                       struct pl_procedures **out)
@@ -57,16 +71,16 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
 
     if (procedures == NULL)
         return PL_ENOMEM;
-    pl_workers_init(&procedures->pool, options, count + 1);
+    pl_workers_init(&procedures->pool, options, count + 1, &procedures->slots);
     procedures->worker_count = options->threads ? count : 1;
-    procedures->unlimited_max = options->threads ? count - 1 : 1;
+    pl_run_slots_init(&procedures->slots, options->threads ? count - 1 : 1, &procedures->lock, slot_lent);
     procedures->counts = counts;
     procedures->eval = (struct pl_eval_options){ .time_ms = (uint32_t)options->settings->trigger_time_ms,
                                                  .memory_bytes = options->settings->script_memory_bytes,
                                                  .clock = pl_workers_script_clock(&procedures->pool) };
     pthread_mutex_init(&procedures->lock, NULL);
-    pthread_cond_init(&procedures->wake, NULL);
-    pthread_cond_init(&procedures->wake_short_thread, NULL);
+    for (uint32_t i = 0; i < procedures->pool.capacity; i++)
+        pl_deadline_cond_init(&procedures->wake[i]);
     if (options->threads &&
         (procedures->direct = pl_direct_new(&procedures->pool.all[count], &procedures->awaits_modules, counts,
                                             &procedures->scores)) == NULL) {
@@ -81,17 +95,14 @@ void pl_procedures_free(struct pl_procedures *procedures)
 {
     if (procedures == NULL)
         return;
-    for (uint32_t i = 0; i < procedures->started; i++) {
-        pl_runner_deinit(&procedures->workers[i].runner);
-        pl_buf_deinit(&procedures->workers[i].scratch);
-        pl_prefetch_deinit(&procedures->workers[i].prefetch);
-        pl_limited_run_deinit(&procedures->workers[i].limited);
-    }
+    for (uint32_t i = 0; i < procedures->started; i++)
+        deinit_worker(&procedures->workers[i]);
     pl_direct_free(procedures->direct);
     pl_workers_deinit(&procedures->pool);
     pthread_mutex_destroy(&procedures->lock);
-    pthread_cond_destroy(&procedures->wake);
-    pthread_cond_destroy(&procedures->wake_short_thread);
+    pl_run_slots_deinit(&procedures->slots);
+    for (uint32_t i = 0; i < procedures->pool.capacity; i++)
+        pthread_cond_destroy(&procedures->wake[i]);
     free(procedures);
 }
 
@@ -174,6 +185,8 @@ static int run_function(struct worker *worker, struct pl_operation *op, struct p
         pl_limited_run_begin(&worker->limited, worker->base, budget_ms);
     executor->migration_patience_ms = budget_ms != 0 ? budget_ms : procedures->eval.time_ms;
     rc = pl_procedure_run(op, script, &procedures->eval, &worker->runner, &worker->scratch);
+    if (rc == 0 && budget_ms == 0 && op->child_count > 0) /* the commit reads the old items of its writes */
+        (void)pl_executor_fetch_items(executor, op);
     executor->migration_patience_ms = 0;
     executor->guesses = NULL;
     if (budget_ms == 0)
@@ -188,7 +201,7 @@ static int scout_or_run(struct worker *worker, struct pl_operation *op)
     struct pl_script *script = pl_worker_script(worker->base);
     bool scouts = pl_prefetch_begin(&worker->prefetch, pl_worker_is_spread(worker->base) ? op : NULL);
 
-    if (script == NULL && worker->base->script != NULL)
+    if (worker->base->has_failed_to_load)
         return pl_operation_refuse(op, PL_EOVERLOAD, "a worker could not load the Lua modules: see the log");
     for (; !scouts || !scout(worker, op, script); scouts = true) {
         int rc = run_function(worker, op, script);
@@ -205,7 +218,7 @@ static int scout_or_run(struct worker *worker, struct pl_operation *op)
     return 0;
 }
 
-/* A call with a reservation is never limited, so the short thread gets it only if its last run was short. The caller holds the lock. */
+/* A call with a reservation is never limited, so it gets a short slot only if its last run was short. The caller holds the lock. */
 static void insert(struct pl_procedures *procedures, struct pl_operation *op)
 {
     const struct pl_procedure_call *call = pl_procedure_call_of(op);
@@ -227,7 +240,6 @@ static void move_to_long_queue(struct worker *worker, struct pl_operation *op)
     pthread_mutex_lock(&procedures->lock);
     insert(procedures, op);
     pthread_mutex_unlock(&procedures->lock);
-    pthread_cond_signal(&procedures->wake);
 }
 
 static void hand_over(struct worker *worker, struct pl_operation *op, int rc)
@@ -251,6 +263,18 @@ static void hand_over(struct worker *worker, struct pl_operation *op, int rc)
     pl_runner_end(&worker->runner);
 }
 
+/* Before the reply, so that the next call of a lone client finds the same worker eligible. */
+static void end_turn(struct worker *worker)
+{
+    struct pl_procedures *procedures = worker->procedures;
+
+    worker->base->runner = NULL;
+    pthread_mutex_lock(&procedures->lock);
+    pl_call_scheduler_charge(&procedures->scheduler, &worker->turn);
+    pl_run_slots_release(&procedures->slots, worker->base->slot);
+    pthread_mutex_unlock(&procedures->lock);
+}
+
 static void run(struct worker *worker)
 {
     struct pl_procedures *procedures = worker->procedures;
@@ -259,67 +283,145 @@ static void run(struct worker *worker)
     uint64_t began_ns = pl_clock_monotonic_ns(&procedures->pool.options.clock);
     int rc = atomic_load(&procedures->awaits_modules) ? PL_ENOTLEADER : check_serving(procedures);
 
+    worker->base->executor.suspended_ns = 0;
     if (rc == 0 && began_ns > call->deadline_ns)
         rc = pl_operation_refuse(turn->call, PL_EOVERLOAD,
                                  "no worker was free to run the procedure for %d seconds",
                                  QUEUE_WAIT_MS / 1000);
     if (rc == 0)
         rc = scout_or_run(worker, turn->call);
-    turn->time_ns = pl_clock_monotonic_ns(&procedures->pool.options.clock) - began_ns;
+    turn->time_ns = pl_clock_monotonic_ns(&procedures->pool.options.clock) - began_ns -
+                    worker->base->executor.suspended_ns;
     turn->is_abandoned = rc == ABANDONED;
     call->was_slow = turn->budget_ms == 0 && turn->time_ns > PL_LIMITED_RUN_MS * PL_MS_NS;
-    /* Before the reply, so that the next call of a lone client does not go to the short thread, whose caches are cold. */
-    if (!worker->is_short_thread)
-        atomic_fetch_sub(&procedures->unlimited, 1);
+    end_turn(worker);
     if (turn->is_abandoned)
         move_to_long_queue(worker, turn->call);
     else
         hand_over(worker, turn->call, rc);
 }
 
-static bool is_saturated(const struct pl_procedures *procedures)
+/* ---- which thread takes a call ---------------------------------------------------------------------- */
+
+static uint32_t place_of(const struct worker *worker)
 {
-    return atomic_load(&procedures->unlimited) >= procedures->unlimited_max;
+    return (uint32_t)(worker->base - worker->procedures->pool.all);
 }
 
-/* During a stop the short thread refuses long calls too, because the other workers may have ended. The caller holds the lock. */
-static bool take_turn(struct worker *worker, bool is_stopping)
+/*
+ * Any worker can use any slot. But the first --trigger-threads of them are preferred, because their caches are warm, and so that extra
+ * workers become idle. One of them is free, or will be in a moment, while there are fewer runs than that. Under the lock.
+ */
+static uint64_t find_eligible(const struct pl_procedures *procedures)
+{
+    const struct pl_run_slots *slots = &procedures->slots;
+
+    return pl_run_slots_under_way(slots) < slots->ordinary_count ? (UINT64_C(1) << slots->ordinary_count) - 1
+                                                                 : UINT64_MAX;
+}
+
+/* Returns the variable to signal, best after unlocking. NULL: no other thread is needed, or none is asleep. Under the lock. */
+static pthread_cond_t *wake_another(struct pl_procedures *procedures)
+{
+    uint64_t sleepers;
+    enum pl_slot_kind kind;
+
+    if (procedures->scheduler.count <= procedures->woken_count)
+        return NULL;
+    kind = pl_call_scheduler_has_short(&procedures->scheduler) ? PL_SLOT_SHORT : PL_SLOT_ORDINARY;
+    if (pl_run_slots_free(&procedures->slots, kind) <= procedures->woken_count)
+        return NULL;
+    sleepers = procedures->sleepers & find_eligible(procedures);
+    if (sleepers == 0) {
+        pl_extra_worker_start(&procedures->pool, procedures->worker_count, THREAD_NAME, work_as_extra);
+        return NULL;
+    }
+    procedures->sleepers &= ~(sleepers & -sleepers);
+    procedures->woken_count++;
+    return &procedures->wake[__builtin_ctzll(sleepers)];
+}
+
+static void signal_if_any(pthread_cond_t *wake)
+{
+    if (wake != NULL)
+        pthread_cond_signal(wake);
+}
+
+static void slot_lent(struct pl_run_slots *slots)
+{
+    signal_if_any(wake_another(pl_container_of(slots, struct pl_procedures, slots)));
+}
+
+/* With `is_alone` it takes any call, because there is no other worker, or the others may have ended. Under the lock. */
+static bool take_turn(struct worker *worker, bool is_alone)
 {
     struct pl_procedures *procedures = worker->procedures;
+    struct pl_run_slots *slots = &procedures->slots;
+    enum pl_free_slot slot = PL_FREE_ORDINARY;
 
-    if (worker->is_short_thread)
-        return (is_stopping || is_saturated(procedures)) &&
-               pl_call_scheduler_take(&procedures->scheduler, !is_stopping, &worker->turn);
-    if (!pl_call_scheduler_take(&procedures->scheduler, false, &worker->turn))
+    if (!is_alone) {
+        if ((find_eligible(procedures) >> place_of(worker) & 1) == 0 ||
+            pl_run_slots_free(slots, PL_SLOT_SHORT) == 0)
+            return false;
+        slot = pl_run_slots_free(slots, PL_SLOT_ORDINARY) == 0 ? PL_FREE_SHORT
+               : pl_run_slots_are_borrowed(slots)              ? PL_FREE_BORROWED
+                                                               : PL_FREE_ORDINARY;
+    }
+    if (!pl_call_scheduler_take(&procedures->scheduler, slot, &worker->turn))
         return false;
-    atomic_fetch_add(&procedures->unlimited, 1);
-    if (procedures->scheduler.count > 0 && is_saturated(procedures) &&
-        pl_call_scheduler_has_short(&procedures->scheduler))
-        pthread_cond_signal(&procedures->wake_short_thread);
+    worker->base->slot = worker->turn.is_short ? PL_SLOT_SHORT : PL_SLOT_ORDINARY;
+    worker->base->runner = &worker->runner;
+    pl_run_slots_take(slots, worker->base->slot);
     return true;
 }
 
-/* False: the pool is stopping, and the queue is empty. */
+/* False: it is an extra worker, and nobody has needed it. Under the lock. */
+static bool sleep_until_woken(struct worker *worker)
+{
+    struct pl_procedures *procedures = worker->procedures;
+    pthread_cond_t *wake = &procedures->wake[place_of(worker)];
+    uint64_t bit = UINT64_C(1) << place_of(worker);
+    bool is_extra = pl_worker_is_extra(worker->base), is_over = false;
+    struct timespec until = is_extra ? pl_deadline_in(PL_EXTRA_IDLE_MS * PL_MS_NS) : (struct timespec){ 0 };
+
+    procedures->sleepers |= bit;
+    while ((procedures->sleepers & bit) != 0 && !is_over && !atomic_load(&procedures->pool.stopping))
+        is_over = (is_extra ? pthread_cond_timedwait(wake, &procedures->lock, &until)
+                            : pthread_cond_wait(wake, &procedures->lock)) != 0;
+    if ((procedures->sleepers & bit) == 0) {
+        procedures->woken_count--;
+        return true;
+    }
+    procedures->sleepers &= ~bit;
+    return !is_over;
+}
+
+/* False: the worker should end. */
 static bool await_turn(struct worker *worker)
 {
     struct pl_procedures *procedures = worker->procedures;
+    pthread_cond_t *wake;
     bool has_turn;
 
     pthread_mutex_lock(&procedures->lock);
-    if (worker->turn.call != NULL)
-        pl_call_scheduler_charge(&procedures->scheduler, &worker->turn);
     for (;;) {
         bool is_stopping = atomic_load(&procedures->pool.stopping);
 
         has_turn = take_turn(worker, is_stopping);
+        wake = is_stopping ? NULL : wake_another(procedures);
         if (has_turn || is_stopping)
             break;
-        pthread_cond_wait(worker->is_short_thread ? &procedures->wake_short_thread : &procedures->wake,
-                          &procedures->lock);
+        signal_if_any(wake);
+        wake = NULL;
+        if (!sleep_until_woken(worker))
+            break;
     }
     pthread_mutex_unlock(&procedures->lock);
+    signal_if_any(wake);
     return has_turn;
 }
+
+/* ---- starting and stopping -------------------------------------------------------------------------- */
 
 static void *work(void *arg)
 {
@@ -332,6 +434,32 @@ static void *work(void *arg)
     return NULL;
 }
 
+static void init_worker(struct worker *worker, struct pl_procedures *procedures, struct pl_worker *base)
+{
+    worker->procedures = procedures;
+    worker->base = base;
+    base->serves_clients = true;
+    base->prefetch = &worker->prefetch;
+    worker->prefetch.scout.options = &procedures->pool.options;
+    worker->prefetch.scores = &procedures->scores;
+    worker->prefetch.counts = procedures->counts;
+    worker->runner.executor = &base->executor;
+}
+
+static void *work_as_extra(void *arg)
+{
+    struct pl_worker *base = arg;
+    struct worker worker = { 0 };
+
+    init_worker(&worker, pl_container_of(base->pool, struct pl_procedures, pool), base);
+    if (pl_extra_worker_prepare(base, NULL, NULL))
+        work(&worker);
+    deinit_worker(&worker);
+    base->prefetch = NULL;
+    pl_extra_worker_finish(base);
+    return NULL;
+}
+
 /* The caller holds the lock. After a failure the next call continues with the missing workers. */
 static int start_workers(struct pl_procedures *procedures)
 {
@@ -340,17 +468,9 @@ static int start_workers(struct pl_procedures *procedures)
         struct pl_worker *base = &procedures->pool.all[procedures->started];
         int rc = base->attachment != NULL ? 0 : pl_worker_attach(base, NULL, NULL);
 
-        worker->procedures = procedures;
-        worker->base = base;
-        worker->is_short_thread = procedures->started == procedures->unlimited_max;
-        base->serves_clients = true;
-        base->prefetch = &worker->prefetch;
-        worker->prefetch.scout.options = &procedures->pool.options;
-        worker->prefetch.scores = &procedures->scores;
-        worker->prefetch.counts = procedures->counts;
-        worker->runner.executor = &base->executor;
+        init_worker(worker, procedures, base);
         if (rc == 0 && procedures->pool.options.threads)
-            rc = pl_worker_start(base, "pl-procedure", work, worker);
+            rc = pl_worker_start(base, THREAD_NAME, work, worker);
         if (rc != 0)
             return rc;
     }
@@ -361,8 +481,8 @@ void pl_procedures_stop(struct pl_procedures *procedures)
 {
     pthread_mutex_lock(&procedures->lock);
     atomic_store(&procedures->pool.stopping, true);
-    pthread_cond_broadcast(&procedures->wake);
-    pthread_cond_broadcast(&procedures->wake_short_thread);
+    for (uint32_t i = 0; i < procedures->pool.capacity; i++)
+        pthread_cond_signal(&procedures->wake[i]);
     pthread_mutex_unlock(&procedures->lock);
     pl_workers_join(&procedures->pool);
     pl_workers_detach(&procedures->pool);
@@ -382,6 +502,8 @@ int pl_procedures_executor(struct pl_procedures *procedures, struct pl_executor 
 static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
 {
     const struct pl_workers_options *options = &procedures->pool.options;
+    pthread_cond_t *wake = NULL;
+    bool has_turn = false;
     int rc;
 
     op->plan.commit->direct = NULL;
@@ -392,14 +514,15 @@ static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
         rc = start_workers(procedures);
     if (rc == 0)
         insert(procedures, op);
+    if (rc == 0 && options->threads)
+        wake = wake_another(procedures);
+    else if (rc == 0)
+        has_turn = take_turn(&procedures->workers[0], true);
     pthread_mutex_unlock(&procedures->lock);
-    if (rc != 0)
-        return rc;
-    if (options->threads)
-        pthread_cond_signal(is_saturated(procedures) ? &procedures->wake_short_thread : &procedures->wake);
-    else if (await_turn(&procedures->workers[0]))
+    signal_if_any(wake);
+    if (has_turn)
         run(&procedures->workers[0]);
-    return 0;
+    return rc;
 }
 
 /* A mistake in the procedure is logged for its author, who may never see the client's error. */

@@ -10,8 +10,9 @@
  * call. Short and contended calls run on the shard's thread instead (direct.h). In an engine without threads a call
  * runs in its caller's thread.
  *
- * There are --trigger-threads ordinary workers. One more, the *short thread*, takes calls only while all of those are busy, and
- * makes limited runs (limited_run.h). So long calls cannot take all threads. call_scheduler.h decides the order.
+ * There are --trigger-threads ordinary slots (run_slots.h). One more is used only while all of those are busy, for limited runs
+ * (limited_run.h). So long calls cannot take all threads. Each slot has a permanent thread, and extra ones start while runs wait for
+ * the disk (extra_workers.h). call_scheduler.h decides the order.
  */
 struct pl_procedures;
 struct cJSON;
@@ -25,7 +26,7 @@ struct pl_procedure_counts {
     struct pl_wait_counts waits;
 };
 
-/** Including the short thread. */
+/** Of the permanent threads. */
 static inline uint32_t pl_procedures_thread_count(const struct pl_engine_settings *settings)
 {
     return (uint32_t)settings->trigger_threads + 1;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/relay.h"
 
+#include "base/deadline.h"
+
 void pl_relay_init(struct pl_relay *relay)
 {
     pthread_mutex_init(&relay->lock, NULL);
@@ -36,6 +38,16 @@ void pl_relay_post(struct pl_relay *relay, struct pl_relay_request *request)
         return;
     pl_operation_fail(request->op, PL_ECLOSED, NULL);
     pl_relay_finish(request);
+}
+
+bool pl_relay_poll(struct pl_relay_request *request, uint64_t time_ns)
+{
+    struct timespec until = pl_deadline_in(time_ns);
+
+    if (sem_clockwait(&request->finished, CLOCK_MONOTONIC, &until) != 0)
+        return false;
+    sem_post(&request->finished);
+    return true;
 }
 
 void pl_relay_wait(struct pl_relay_request *request)

@@ -50,6 +50,8 @@ void pl_relay_deinit(struct pl_relay *relay);
 
 /** Call pl_relay_wait() once afterwards. The reply is PL_ECLOSED while no thread takes requests. */
 void pl_relay_post(struct pl_relay *relay, struct pl_relay_request *request);
+/** Wait for the reply, but at most `time_ns`. True: it is there, and pl_relay_wait() will return at once. */
+bool pl_relay_poll(struct pl_relay_request *request, uint64_t time_ns);
 /** Wait until the operation has its reply. */
 void pl_relay_wait(struct pl_relay_request *request);
 

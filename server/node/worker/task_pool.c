@@ -47,7 +47,7 @@ int pl_task_pool_new(const struct pl_workers_options *options, void (*finished)(
 
     if (pool == NULL)
         return PL_ENOMEM;
-    pl_workers_init(&pool->base, options, PL_WORKERS_MAX);
+    pl_workers_init(&pool->base, options, PL_WORKERS_MAX, NULL);
     pool->finished = finished;
     pool->state = state;
     pool->wait_limit.clock = options->clock;

@@ -2,9 +2,9 @@
 #include "node/worker/triggers.h"
 
 #include "base/deadline.h"
-#include "model/json/tree.h"
 #include "node/stream/dead_letters.h"
 #include "node/stream/feed.h"
+#include "node/worker/extra_workers.h"
 #include "node/worker/worker_relay.h"
 
 #include <stdio.h>
@@ -21,8 +21,8 @@
  * step may leave it to the worker, which takes other lanes meanwhile. The lane is given back when the commit has its reply.
  */
 
-enum { LAG_RECORDS_MAX = 10000, LEARN_PAUSE_NS = 200 * 1000 * 1000, ROUND_NS = 10 * 1000 * 1000 };
-enum { LAG_SAMPLE_RECORDS = 64, SAVE_MS = 1000, LAST_SAVE_MS_MAX = 5000 };
+enum { LEARN_PAUSE_NS = 200 * 1000 * 1000, ROUND_NS = 10 * 1000 * 1000 };
+enum { SAVE_MS = 1000, LAST_SAVE_MS_MAX = 5000 };
 enum { OPEN_STEPS_MAX = 16 }; /* of a worker. Beyond that, a step waits for its commit */
 
 /* A step whose commit is under way. */
@@ -41,6 +41,8 @@ struct worker {
     struct pl_trigger_context context;
     struct open_step *open_steps; /* OPEN_STEPS_MAX of them, allocated when first needed */
     uint32_t open_count;
+    uint64_t
+        end_ns; /* an extra worker ends then, unless it is needed again. A permanent one has UINT64_MAX */
 
     /* Under the lock. */
     bool woken;
@@ -48,7 +50,7 @@ struct worker {
 
 struct pl_triggers {
     struct pl_workers pool;
-    const struct pl_sequences *sequences;
+    uint64_t database_id;
     atomic_bool are_defined, awaits_modules;
     struct worker workers[PL_WORKERS_MAX];
     bool turning; /* without threads: pl_triggers_turn() is running */
@@ -56,6 +58,8 @@ struct pl_triggers {
     pthread_mutex_t lock;  /* of everything below */
     pthread_cond_t wake;   /* there is something to do */
     pthread_cond_t urgent; /* the same, but for work that must not wait for the next round */
+    pthread_cond_t has_slot;
+    struct pl_run_slots slots;
     struct pl_schedule *schedule;
     struct pl_snapshot *snapshot; /* for what the group owns; NULL on a single server */
     struct pl_tables *known;      /* the tables that the schedule has learned; NULL: none yet */
@@ -64,7 +68,10 @@ struct pl_triggers {
     bool request_runs; /* only one worker at a time handles dead letters */
 };
 
+static const char THREAD_NAME[] = "pl-trigger";
+
 static void finish_all(struct worker *worker);
+static void slot_lent(struct pl_run_slots *slots);
 
 /* ---- new and free ----------------------------------------------------------------------------------- */
 
@@ -74,8 +81,10 @@ int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers
 
     if (triggers == NULL)
         return PL_ENOMEM;
-    pl_workers_init(&triggers->pool, options, (uint32_t)options->settings->trigger_threads);
+    pl_workers_init(&triggers->pool, options, (uint32_t)options->settings->trigger_threads, &triggers->slots);
     pthread_mutex_init(&triggers->lock, NULL);
+    pl_run_slots_init(&triggers->slots, triggers->pool.count, &triggers->lock, slot_lent);
+    pl_deadline_cond_init(&triggers->has_slot);
     pl_deadline_cond_init(&triggers->wake);
     pl_deadline_cond_init(&triggers->urgent);
     *out = triggers;
@@ -92,6 +101,8 @@ void pl_triggers_free(struct pl_triggers *triggers)
     pthread_mutex_destroy(&triggers->lock);
     pthread_cond_destroy(&triggers->wake);
     pthread_cond_destroy(&triggers->urgent);
+    pthread_cond_destroy(&triggers->has_slot);
+    pl_run_slots_deinit(&triggers->slots);
     free(triggers);
 }
 
@@ -121,7 +132,7 @@ int pl_triggers_load(struct pl_triggers *triggers, const struct pl_script *scrip
 static void wake_all(struct pl_triggers *triggers)
 {
     pthread_mutex_lock(&triggers->lock);
-    for (uint32_t i = 0; i < triggers->pool.count; i++)
+    for (uint32_t i = 0; i < triggers->pool.capacity; i++)
         triggers->workers[i].woken = true;
     wake_at_once(triggers);
     pthread_mutex_unlock(&triggers->lock);
@@ -335,7 +346,7 @@ static void do_request(struct worker *worker, struct pl_operation *op)
 /* Other workers sleep until a time that they computed earlier. Now something may be due before it. Under the lock. */
 static void notify_others(struct pl_triggers *triggers)
 {
-    for (uint32_t i = 0; i < triggers->pool.count; i++)
+    for (uint32_t i = 0; i < triggers->pool.capacity; i++)
         triggers->workers[i].woken = true;
     pthread_cond_broadcast(&triggers->wake);
 }
@@ -498,6 +509,38 @@ static void finish_all(struct worker *worker)
 
 /* ---- the next task ---------------------------------------------------------------------------------- */
 
+/* Only with extra workers can all slots be taken. Under the lock, which it releases while it waits. */
+static bool await_slot(struct worker *worker)
+{
+    struct pl_triggers *triggers = worker->triggers;
+    struct timespec until;
+
+    if (triggers->pool.slots == NULL || pl_run_slots_free(&triggers->slots, PL_SLOT_ORDINARY) > 0)
+        return true;
+    until = pl_deadline_in(ROUND_NS);
+    (void)pthread_cond_timedwait(&triggers->has_slot, &triggers->lock, &until);
+    return false;
+}
+
+/* Under the lock. */
+static void take_slot(struct worker *worker, uint64_t now_ns)
+{
+    struct pl_run_slots *slots = &worker->triggers->slots;
+
+    if (pl_worker_is_extra(worker->base) && pl_run_slots_waiting(slots) > 0)
+        worker->end_ns = now_ns + PL_EXTRA_IDLE_MS * PL_MS_NS;
+    worker->base->runner = &worker->context.runner;
+    pl_run_slots_take(slots, PL_SLOT_ORDINARY);
+}
+
+static void release_slot(struct worker *worker)
+{
+    worker->base->runner = NULL;
+    pthread_mutex_lock(&worker->triggers->lock);
+    pl_run_slots_release(&worker->triggers->slots, PL_SLOT_ORDINARY);
+    pthread_mutex_unlock(&worker->triggers->lock);
+}
+
 /* Do the next task, of any kind. False: nothing is due before `*due_ns`. */
 static bool do_next(struct worker *worker, uint64_t *due_ns)
 {
@@ -510,9 +553,15 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
     finish_answered(worker);
     now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
     pthread_mutex_lock(&triggers->lock);
+    if (!await_slot(worker)) {
+        pthread_mutex_unlock(&triggers->lock);
+        return true;
+    }
     request = take_request(triggers);
     taken = request == NULL && take_step(triggers, false, NULL, now_ns, &task, due_ns);
     worker->base->term = taken ? triggers->term : 0;
+    if (request != NULL || taken)
+        take_slot(worker, now_ns);
     pthread_mutex_unlock(&triggers->lock);
     /* Only now: a node gets its modules just before it begins to lead. */
     worker->context.script = pl_worker_script(worker->base);
@@ -520,7 +569,10 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
         do_request(worker, request);
     else if (taken)
         begin_step(worker, &task);
-    return request != NULL || taken;
+    else
+        return false;
+    release_slot(worker);
+    return true;
 }
 
 /* ---- with threads ----------------------------------------------------------------------------------- */
@@ -566,14 +618,22 @@ static void keep_apart(struct worker *worker)
     worker->round_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
 }
 
+static bool is_over(const struct worker *worker)
+{
+    const struct pl_workers *pool = &worker->triggers->pool;
+
+    return atomic_load(&pool->stopping) ||
+           (worker->end_ns != UINT64_MAX && pl_clock_monotonic_ns(&pool->options.clock) >= worker->end_ns);
+}
+
 static void *work(void *arg)
 {
     struct worker *worker = arg;
     uint64_t due_ns;
 
-    while (!atomic_load(&worker->triggers->pool.stopping))
+    while (!is_over(worker))
         if (!do_next(worker, &due_ns)) {
-            sleep_until(worker, due_ns);
+            sleep_until(worker, due_ns < worker->end_ns ? due_ns : worker->end_ns);
             if (worker->open_count == 0)
                 keep_apart(worker);
         }
@@ -630,7 +690,7 @@ void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operat
         do_next(&triggers->workers[0], &due_ns);
 }
 
-static int attach(struct pl_triggers *triggers, struct worker *worker, uint64_t database_id)
+static int attach(struct pl_triggers *triggers, struct worker *worker)
 {
     int rc;
 
@@ -643,7 +703,8 @@ static int attach(struct pl_triggers *triggers, struct worker *worker, uint64_t 
         rc = pl_triggers_init_context(worker->base, &worker->context);
     if (rc != 0)
         return rc;
-    worker->context.database_id = database_id;
+    worker->context.database_id = triggers->database_id;
+    worker->end_ns = UINT64_MAX;
     worker->watch.notified = notified;
     pl_attachment_watch(worker->base->attachment, &worker->watch);
     return 0;
@@ -665,7 +726,6 @@ int pl_triggers_open(struct pl_triggers *triggers)
     pthread_mutex_lock(&triggers->lock);
     rc = pl_schedule_new(&options, &triggers->schedule);
     pthread_mutex_unlock(&triggers->lock);
-    triggers->sequences = replica->sequences;
     return rc != 0 || replica->lease == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
 }
 
@@ -673,11 +733,13 @@ int pl_triggers_start(struct pl_triggers *triggers, uint64_t database_id)
 {
     int rc = 0;
 
+    if (!triggers->pool.all[0].has_thread) /* threads read it without the lock */
+        triggers->database_id = database_id;
     for (uint32_t i = 0; rc == 0 && i < triggers->pool.count; i++)
-        rc = attach(triggers, &triggers->workers[i], database_id);
+        rc = attach(triggers, &triggers->workers[i]);
     for (uint32_t i = 0; rc == 0 && i < triggers->pool.count && triggers->pool.options.threads; i++)
         if (!triggers->pool.all[i].has_thread)
-            rc = pl_worker_start(&triggers->pool.all[i], "pl-trigger", work, &triggers->workers[i]);
+            rc = pl_worker_start(&triggers->pool.all[i], THREAD_NAME, work, &triggers->workers[i]);
     return rc;
 }
 
@@ -704,6 +766,32 @@ static void detach(struct worker *worker)
     pl_attachment_unwatch(worker->base->attachment, &worker->watch);
     worker->watch.notified = NULL;
     pl_trigger_context_deinit(&worker->context);
+}
+
+static void *work_as_extra(void *arg)
+{
+    struct pl_worker *base = arg;
+    struct pl_triggers *triggers = pl_container_of(base->pool, struct pl_triggers, pool);
+    struct worker *worker = &triggers->workers[base - triggers->pool.all];
+
+    worker->triggers = triggers;
+    if (pl_extra_worker_prepare(base, wake_worker, worker) && attach(triggers, worker) == 0) {
+        worker->end_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock) + PL_EXTRA_IDLE_MS * PL_MS_NS;
+        work(worker);
+        detach(worker);
+        wake_all(triggers); /* it may have been the only one to know when a lane is due */
+    }
+    pl_extra_worker_finish(base);
+    return NULL;
+}
+
+/* A worker that sleeps has found nothing to do, so only those that wait for a slot are told. */
+static void slot_lent(struct pl_run_slots *slots)
+{
+    struct pl_triggers *triggers = pl_container_of(slots, struct pl_triggers, slots);
+
+    pthread_cond_signal(&triggers->has_slot);
+    pl_extra_worker_start(&triggers->pool, triggers->pool.count, THREAD_NAME, work_as_extra);
 }
 
 /* The workers have ended, so the calling thread can use the first one's context. */
@@ -768,82 +856,18 @@ int pl_triggers_find_positions(struct pl_triggers *triggers, struct pl_snapshot 
     return known ? 0 : pl_slot_positions_get(snapshot, partition, source->trigger.id, positions);
 }
 
-/* Once many records are counted, each further partition adds an estimate from a sample. */
-static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
-                    const struct pl_trigger_source *source, struct pl_span span, struct pl_lag *lag)
+struct pl_schedule_report pl_triggers_report(struct pl_triggers *triggers, uint32_t trigger_id)
 {
-    struct pl_slot_positions positions;
-    int rc = pl_snapshot_renew(snapshot);
-
-    for (uint32_t p = span.first; rc == 0 && p <= span.last; p++) {
-        if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
-            continue;
-        rc = pl_triggers_find_positions(triggers, snapshot, source, (uint16_t)p, &positions);
-        if (rc == 0 &&
-            source->trigger
-                .is_unordered) { /* the snapshot must have the retries of all records that are passed */
-            pl_snapshot_reset(snapshot);
-            rc = pl_snapshot_renew(snapshot);
-        }
-        if (lag->records_max < lag->records + LAG_SAMPLE_RECORDS)
-            lag->records_max = lag->records + LAG_SAMPLE_RECORDS;
-        if (rc == 0)
-            rc = pl_lag_add(snapshot, source, (uint16_t)p, &positions, lag);
-    }
-    pl_snapshot_reset(snapshot);
-    return rc;
-}
-
-static void add_lag(struct pl_triggers *triggers, const struct pl_trigger_source *source, struct pl_span span,
-                    struct pl_snapshot *snapshot, cJSON *json)
-{
-    struct pl_lag lag = { .records_max = LAG_RECORDS_MAX };
-    int64_t now_ms = pl_clock_wall_ms(&triggers->pool.options.clock);
-
-    if (snapshot == NULL || find_lag(triggers, snapshot, source, span, &lag) != 0)
-        return; /* the figures that are known are added */
-    pl_json_add_number(json, "lag_records", lag.records + lag.estimated);
-    pl_json_add_number(json, "lag_ms",
-                       lag.oldest_ms == 0 || lag.oldest_ms > now_ms ? 0 : (uint64_t)(now_ms - lag.oldest_ms));
-}
-
-static void add_work(struct pl_triggers *triggers, const struct pl_trigger_source *source,
-                     struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
-{
-    struct pl_schedule_report report = { 0 }; /* of a trigger that was declared a moment ago */
+    struct pl_schedule_report report = { 0 };
 
     pthread_mutex_lock(&triggers->lock);
-    (void)pl_schedule_report(triggers->schedule, source->trigger.id,
+    (void)pl_schedule_report(triggers->schedule, trigger_id,
                              pl_clock_monotonic_ns(&triggers->pool.options.clock), &report);
     pthread_mutex_unlock(&triggers->lock);
-    pl_json_add_number(json, "runs", report.runs);
-    pl_json_add_number(json, "records", report.records);
-    pl_json_add_number(json, "failures", report.failures);
-    pl_json_add_number(json, "waiting", report.waiting);
-    pl_json_add_number(json, "failing_ms", report.failing_ms);
-    pl_json_add_number(json, "trimmed", 0);
-    pl_json_add_number(json, "conflicts", report.conflicts);
-    pl_json_add_number(json, "autocommit_runs", report.autocommit_runs);
-    pl_json_add_number(json, "invalid_requests", report.invalid_requests);
-    add_lag(triggers, source, span, snapshot, json);
+    return report;
 }
 
-int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
-                      struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
+const struct pl_workers_options *pl_triggers_options(const struct pl_triggers *triggers)
 {
-    cJSON *all = table->trigger_count == 0 ? NULL : pl_json_add_object(json, "triggers");
-
-    for (uint32_t i = 0; i < table->trigger_count; i++) {
-        struct pl_trigger_source source = { .table = table, .trigger = table->triggers[i] };
-        cJSON *at = pl_json_add_named_object(all, source.trigger.name);
-
-        if (triggers != NULL)
-            source = pl_trigger_source_of(table, &table->triggers[i], triggers->pool.options.settings);
-        pl_json_add_if_true(at, "paused", source.trigger.paused);
-        pl_json_add_number(at, "dead_letters",
-                           pl_counters_sum(counters, source.trigger.id, span.first, span.last).items);
-        if (triggers != NULL)
-            add_work(triggers, &source, span, snapshot, at);
-    }
-    return pl_json_status(json);
+    return &triggers->pool.options;
 }

@@ -2,7 +2,6 @@
 #ifndef PL_NODE_WORKER_TRIGGERS_H
 #define PL_NODE_WORKER_TRIGGERS_H
 
-#include "engine/records/counters.h"
 #include "node/stream/lag.h"
 #include "node/stream/schedule.h"
 #include "node/worker/worker.h"
@@ -18,7 +17,6 @@
  *                                             │ reads and writes, as a client
  */
 struct pl_triggers;
-struct cJSON;
 
 /** Create the triggers. They do not run until they are opened and started. */
 int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers **out);
@@ -60,12 +58,10 @@ void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operat
  */
 uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms);
 
-/**
- * Add the table's triggers to `json`, for STATS. Lag and dead letters are those of `span`. Any thread. `triggers` may be NULL. So may
- * the snapshot, which belongs to the caller, and is renewed and reset here. PL_ENOMEM.
- */
-int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
-                      struct pl_span span, struct pl_snapshot *snapshot, struct cJSON *json);
+/** What the trigger has done here. Zeroes if it was declared only a moment ago. Any thread. */
+struct pl_schedule_report pl_triggers_report(struct pl_triggers *triggers, uint32_t trigger_id);
+
+const struct pl_workers_options *pl_triggers_options(const struct pl_triggers *triggers);
 
 /**
  * How far the trigger has come in a partition, which can be beyond its checkpoints in `snapshot`. Any thread. `triggers`

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "engine/execute/commit.h"
 #include "node/procedure/migrated.h"
+#include "node/procedure/runner.h"
 #include "node/worker/limited_run.h"
 #include "node/worker/worker_relay.h"
 
@@ -16,12 +17,17 @@ uint32_t pl_workers_default_count(uint32_t core_count)
     return core_count < DEFAULT_COUNT_MAX ? core_count : DEFAULT_COUNT_MAX;
 }
 
-void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count)
+void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count,
+                     struct pl_run_slots *slots)
 {
     pool->options = *options;
     pool->count = options->threads ? count : 1;
+    pool->slots = options->threads ? slots : NULL;
+    pool->capacity = pool->count + (pool->slots != NULL ? PL_LENT_SLOTS_MAX : 0);
+    PL_ASSERT(pool->capacity <= PL_WORKERS_MAX);
     pl_run_lock_init(&pool->slice_lock);
-    for (uint32_t i = 0; i < pool->count; i++) {
+    pthread_mutex_init(&pool->source_lock, NULL);
+    for (uint32_t i = 0; i < pool->capacity; i++) {
         pool->all[i].pool = pool;
         pthread_mutex_init(&pool->all[i].lock, NULL);
         pthread_cond_init(&pool->all[i].wake, NULL);
@@ -30,12 +36,14 @@ void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *o
 
 void pl_workers_deinit(struct pl_workers *pool)
 {
-    for (uint32_t i = 0; i < pool->count; i++) {
+    for (uint32_t i = 0; i < pool->capacity; i++) {
         pl_script_free(pool->all[i].script);
         pl_script_free(pool->all[i].next_script);
         pthread_mutex_destroy(&pool->all[i].lock);
         pthread_cond_destroy(&pool->all[i].wake);
     }
+    pl_script_free(pool->source);
+    pthread_mutex_destroy(&pool->source_lock);
     pl_run_lock_deinit(&pool->slice_lock);
 }
 
@@ -64,16 +72,22 @@ void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts)
 {
     for (int i = 0; i < PL_WORKERS_MAX; i++)
         pl_script_free(scripts->all[i]);
+    pl_script_free(scripts->source);
     *scripts = (struct pl_worker_scripts){ 0 };
+}
+
+static struct pl_script_limits limits_of(const struct pl_workers *pool)
+{
+    return (struct pl_script_limits){ .time_ms = (uint32_t)pool->options.settings->trigger_time_ms,
+                                      .memory_bytes = pool->options.settings->script_memory_bytes };
 }
 
 int pl_workers_load(struct pl_workers *pool, const struct pl_script *script, struct pl_worker_scripts *out,
                     struct pl_reason *why)
 {
     struct pl_clock clock = pl_workers_script_clock(pool);
-    struct pl_script_limits limits = { .time_ms = (uint32_t)pool->options.settings->trigger_time_ms,
-                                       .memory_bytes = pool->options.settings->script_memory_bytes };
-    int rc = 0;
+    struct pl_script_limits limits = limits_of(pool);
+    int rc = pool->slots == NULL ? 0 : pl_script_clone_lazily(script, &limits, clock, &out->source);
 
     for (uint32_t i = 0; rc == 0 && i < pool->count; i++)
         rc = i < out->lazy_count ? pl_script_clone_lazily(script, &limits, clock, &out->all[i])
@@ -95,26 +109,56 @@ void pl_workers_switch(struct pl_workers *pool, struct pl_worker_scripts *script
         pthread_mutex_unlock(&worker->lock);
         scripts->all[i] = NULL;
     }
+    pthread_mutex_lock(&pool->source_lock);
+    pl_script_free(pool->source);
+    pool->source = scripts->source;
+    for (uint32_t i = pool->count; i < pool->capacity; i++)
+        atomic_store(&pool->all[i].has_next_script, true);
+    pthread_mutex_unlock(&pool->source_lock);
+    scripts->source = NULL;
 }
 
-static void take_next_script(struct pl_worker *worker)
+static int copy_source(struct pl_worker *worker)
 {
+    struct pl_workers *pool = worker->pool;
+    struct pl_script_limits limits = limits_of(pool);
+    int rc = 0;
+
+    pthread_mutex_lock(&pool->source_lock);
+    if (pool->source != NULL)
+        rc = pl_script_clone_lazily(pool->source, &limits, pl_workers_script_clock(pool), &worker->script);
+    atomic_store(&worker->has_next_script, rc != 0);
+    pthread_mutex_unlock(&pool->source_lock);
+    return rc;
+}
+
+static int take_next_script(struct pl_worker *worker)
+{
+    int rc = 0;
+
     pl_script_free(worker->script);
-    pthread_mutex_lock(&worker->lock);
-    worker->script = worker->next_script;
-    worker->next_script = NULL;
-    atomic_store(&worker->has_next_script, false);
-    pthread_mutex_unlock(&worker->lock);
+    worker->script = NULL;
+    if (pl_worker_is_extra(worker)) {
+        rc = copy_source(worker);
+    } else {
+        pthread_mutex_lock(&worker->lock);
+        worker->script = worker->next_script;
+        worker->next_script = NULL;
+        atomic_store(&worker->has_next_script, false);
+        pthread_mutex_unlock(&worker->lock);
+    }
     pl_worker_await_tables(worker);
+    return rc;
 }
 
 /* Another reload may come while the worker loads. */
 struct pl_script *pl_worker_script(struct pl_worker *worker)
 {
     do {
-        if (atomic_load(&worker->has_next_script))
-            take_next_script(worker);
-        if (worker->script == NULL || !pl_script_finish_clone(&worker->script))
+        worker->has_failed_to_load =
+            (atomic_load(&worker->has_next_script) && take_next_script(worker) != 0) ||
+            (worker->script != NULL && !pl_script_finish_clone(&worker->script));
+        if (worker->script == NULL || worker->has_failed_to_load)
             return NULL;
     } while (atomic_load(&worker->has_next_script));
     return worker->script;
@@ -129,6 +173,59 @@ void pl_worker_await_tables(struct pl_worker *worker)
         return;
     pl_reload_gate_wait(pool->options.reload_gate, &pool->stopping);
     pl_router_renew_tables(pl_attachment_router(worker->attachment));
+}
+
+/* ---- waiting for the disk --------------------------------------------------------------------------- */
+
+bool pl_worker_begin_wait(struct pl_worker *worker)
+{
+    struct pl_run_slots *slots = worker->pool->slots;
+    struct pl_worker_wait *wait = &worker->wait;
+
+    if (wait->depth++ > 0)
+        return wait->has_lent;
+    wait->began_ns = pl_clock_monotonic_ns(&worker->executor.clock);
+    wait->has_lent = false;
+    if (slots == NULL || worker->runner == NULL)
+        return false;
+    pl_runner_suspend(worker->runner);
+    pthread_mutex_lock(slots->lock);
+    wait->has_lent = pl_run_slots_lend(slots, worker->slot);
+    pthread_mutex_unlock(slots->lock);
+    return wait->has_lent;
+}
+
+/* The function's own time limit counts the disk's time, but not the time that other runs have then taken. */
+void pl_worker_end_wait(struct pl_worker *worker)
+{
+    struct pl_executor *executor = &worker->executor;
+    struct pl_run_slots *slots = worker->pool->slots;
+    struct pl_worker_wait *wait = &worker->wait;
+    uint64_t ready_ns, now_ns;
+
+    if (--wait->depth > 0)
+        return;
+    ready_ns = pl_clock_monotonic_ns(&executor->clock);
+    if (wait->has_lent) {
+        pthread_mutex_lock(slots->lock);
+        pl_run_slots_take_back(slots, worker->slot);
+        pthread_mutex_unlock(slots->lock);
+    }
+    if (worker->runner != NULL)
+        pl_runner_resume(worker->runner);
+    now_ns = pl_clock_monotonic_ns(&executor->clock);
+    executor->suspended_ns += now_ns - wait->began_ns;
+    executor->excused_ns += now_ns - (worker->limited != NULL ? wait->began_ns : ready_ns);
+}
+
+static void on_disk_wait(void *state, bool begins)
+{
+    struct pl_worker *worker = state;
+
+    if (!begins)
+        pl_worker_end_wait(worker);
+    else if (!pl_worker_begin_wait(worker) && worker->limited != NULL)
+        worker->limited->budget.is_abandoned = true;
 }
 
 /* ---- the executor ----------------------------------------------------------------------------------- */
@@ -179,6 +276,14 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
         copy_from_snapshot(op, &op->reply.item);
     if (op->reply.rc == 0 && op->reply.has_last_key)
         copy_from_snapshot(op, &op->reply.last_key);
+}
+
+static bool fetch_items(struct pl_executor *executor, struct pl_operation *request)
+{
+    struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
+
+    pl_router_fetch_children(pl_attachment_router(worker->attachment), request);
+    return worker->limited == NULL || !worker->limited->budget.is_abandoned;
 }
 
 static void wake(void *state)
@@ -261,6 +366,7 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
     /* Without threads the whole program waits with the request. */
     uint64_t patience_ms =
         options->threads ? options->settings->task_time_ms : options->settings->trigger_time_ms;
+    int rc;
 
     worker->notify = notify;
     worker->notify_state = state;
@@ -271,6 +377,7 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                               .is_spread = is_spread,
                               .pause = pause_function,
                               .pin = pin,
+                              .fetch_items = options->threads ? fetch_items : NULL,
                               .patience_ms = patience_ms,
                               .script_log = options->script_log,
                               .run_lock = options->threads ? options->run_lock : NULL,
@@ -278,8 +385,11 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                               .partition_count = options->attachments->partition_count,
                               .random = options->random,
                               .clock = options->clock };
-    return pl_attachment_open(options->attachments, options->attachments->replica->group,
-                              options->threads ? wake : NULL, worker, &worker->attachment);
+    rc = pl_attachment_open(options->attachments, options->attachments->replica->group,
+                            options->threads ? wake : NULL, worker, &worker->attachment);
+    if (rc == 0 && options->threads)
+        pl_router_set_disk_wait(pl_attachment_router(worker->attachment), on_disk_wait, worker);
+    return rc;
 }
 
 int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg)
@@ -293,7 +403,7 @@ int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*b
 void pl_workers_join(struct pl_workers *pool)
 {
     pl_reload_gate_wake(pool->options.reload_gate);
-    for (uint32_t i = 0; i < pool->count; i++) {
+    for (uint32_t i = 0; i < pool->capacity; i++) {
         if (pool->all[i].has_thread)
             pthread_join(pool->all[i].thread, NULL);
         pool->all[i].has_thread = false;

@@ -8,6 +8,7 @@
 #include "node/procedure/run_lock.h"
 #include "node/replica/attachment.h"
 #include "node/worker/reload_gate.h"
+#include "node/worker/run_slots.h"
 
 /**
  * A pool of workers that run Lua functions: triggers, procedures or tasks. Each worker has its own Lua state
@@ -42,8 +43,17 @@ struct pl_worker {
     uint64_t term;                    /* in which its work began. 0: the current one */
     bool
         serves_clients; /* then it need not wait for index entries, because each client has waited for its own */
+    bool has_failed_to_load;  /* that is why pl_worker_script() has last returned NULL */
+    struct pl_runner *runner; /* not NULL while it has a slot of `pool->slots` */
+    enum pl_slot_kind slot;
 
     /* Private. */
+    struct pl_worker_wait {
+        uint32_t depth; /* waits can be nested, and only the outermost counts */
+        bool has_lent;
+        uint64_t began_ns;
+    } wait;
+    bool is_serving;                   /* of an extra worker, under the pool's lock */
     struct pl_worker_relayed *relayed; /* see worker_relay.h */
     void (*notify)(void *state);
     void *notify_state;
@@ -60,16 +70,28 @@ struct pl_worker {
 struct pl_workers {
     struct pl_workers_options options;
     atomic_bool stopping; /* set by the owner. It makes running functions exceed their time limit at once */
-    struct pl_run_lock slice_lock; /* see node/procedure/migrated.c */
-    uint32_t count;
+    struct pl_run_lock slice_lock;  /* see node/procedure/migrated.c */
+    struct pl_run_slots *slots;     /* NULL: its workers never lend anything */
+    uint32_t count;                 /* of the permanent workers */
+    uint32_t capacity;              /* with the extra ones (extra_workers.h) */
+    uint32_t extra_count;           /* that have a thread now. Under the pool's lock */
+    _Atomic uint64_t next_start_ns; /* before which no extra worker starts */
+    pthread_mutex_t source_lock;
+    struct pl_script *source; /* the texts from which extra workers load their modules */
     struct pl_worker all[PL_WORKERS_MAX];
 };
+
+static inline bool pl_worker_is_extra(const struct pl_worker *worker)
+{
+    return worker >= worker->pool->all + worker->pool->count;
+}
 
 /** One for each core up to 16, but at least two, so that one slow function does not stop all others. */
 uint32_t pl_workers_default_count(uint32_t core_count);
 
-/** `pool` must be zeroed, and must not move afterwards. */
-void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count);
+/** `pool` must be zeroed, and must not move afterwards. With `slots` and threads, it can have extra workers. */
+void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count,
+                     struct pl_run_slots *slots);
 /** The workers must be detached. */
 void pl_workers_deinit(struct pl_workers *pool);
 
@@ -79,7 +101,8 @@ struct pl_clock pl_workers_script_clock(struct pl_workers *pool);
 /** One set of modules for each worker of a pool, or none at all. Begin with zeroes. */
 struct pl_worker_scripts {
     struct pl_script *all[PL_WORKERS_MAX];
-    uint32_t lazy_count; /* so many of the first workers load their set themselves, when they need it */
+    struct pl_script *source; /* for the extra workers */
+    uint32_t lazy_count;      /* so many of the first workers load their set themselves, when they need it */
 };
 void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts);
 
@@ -108,6 +131,13 @@ int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*b
  * and flushes the attachment.
  */
 bool pl_worker_run_here(struct pl_worker *worker, struct pl_operation *op);
+
+/**
+ * Call these around a wait for the disk, or for something that may be waiting for it. The run lends its slot and its share of the run
+ * lock meanwhile, and a limited run does not use up its budget. False: too many runs wait, so this one keeps its slot.
+ */
+bool pl_worker_begin_wait(struct pl_worker *worker);
+void pl_worker_end_wait(struct pl_worker *worker);
 
 /** Wait until the threads have ended, after `stopping` was set. A second call does nothing. */
 void pl_workers_join(struct pl_workers *pool);

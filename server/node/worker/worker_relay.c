@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/worker_relay.h"
 
+#include "base/deadline.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
 #include "model/wire.h"
 #include "node/worker/limited_run.h"
 #include "node/worker/prefetch.h"
 #include "node/worker/relay.h"
+
+enum { SLOW_READ_MS = 5 };
 
 /* In the operation's arena. */
 struct pl_worker_relayed {
@@ -347,20 +350,32 @@ static void finish(struct pl_worker_relayed *relayed)
         op->reply.rc = finish_read(relayed->worker, op, relayed->read_set);
 }
 
-/* Waiting for another group does not count against the budget of a limited run. */
-static void await_reply(struct pl_worker *worker, struct pl_relay_request *request)
+/*
+ * Waiting for another group does not count against the budget of a limited run. A slow read may be waiting for that group's disk, so
+ * the run lends its slot. Quick reads do not, or every busy ring would have extra workers.
+ */
+static void await_reply(struct pl_worker *worker, struct pl_worker_relayed *relayed)
 {
-    uint64_t began_ns = worker->limited != NULL ? pl_clock_monotonic_ns(&worker->executor.clock) : 0;
+    bool is_excused = worker->limited != NULL && worker->wait.depth == 0;
+    uint64_t began_ns = is_excused ? pl_clock_monotonic_ns(&worker->executor.clock) : 0;
+    bool is_slow = worker->runner != NULL && !relayed->writes &&
+                   !pl_relay_poll(&relayed->request, SLOW_READ_MS * PL_MS_NS);
 
-    pl_relay_wait(request);
-    if (worker->limited != NULL)
+    if (!is_slow)
+        pl_relay_wait(&relayed->request);
+    if (is_excused)
         worker->executor.excused_ns += pl_clock_monotonic_ns(&worker->executor.clock) - began_ns;
+    if (!is_slow)
+        return;
+    (void)pl_worker_begin_wait(worker);
+    pl_relay_wait(&relayed->request);
+    pl_worker_end_wait(worker);
 }
 
 void pl_worker_relay_wait(struct pl_worker *worker)
 {
     for (; worker->relayed != NULL; worker->relayed = worker->relayed->next) {
-        await_reply(worker, &worker->relayed->request);
+        await_reply(worker, worker->relayed);
         finish(worker->relayed);
     }
 }

@@ -17,6 +17,7 @@ pl_unit_test(parking_test pl_node)
 pl_unit_test(profile_test pl_node)
 pl_unit_test(procedure_retry_test pl_node)
 pl_unit_test(call_scheduler_test pl_node_worker)
+pl_unit_test(run_slots_test pl_node_worker)
 pl_unit_test(prefetch_test pl_node_worker)
 target_link_options(prefetch_test PRIVATE
   -Wl,--wrap=pl_shard_own_epochs,--wrap=pl_shard_lead_term,--wrap=pl_shard_finish,--wrap=pl_snapshot_is_cold)

@@ -57,7 +57,7 @@ static uint32_t count_slow_runs_before(const struct pl_operation *wanted, uint64
     struct pl_call_turn turn;
     uint32_t count = 0;
 
-    while (pl_call_scheduler_take(&scheduler, false, &turn)) {
+    while (pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn)) {
         turn.time_ns = is_named(turn.call, "slow") ? slow_ms * PL_MS_NS : PL_MS_NS / 10;
         pl_call_scheduler_charge(&scheduler, &turn);
         if (turn.call == wanted)
@@ -73,13 +73,28 @@ static void the_short_thread_gets_a_budget_and_no_long_call(void)
 
     begin();
     push("a", 0, 1, PL_CALL_IS_LONG);
-    CHECK(!pl_call_scheduler_has_short(&scheduler) && !pl_call_scheduler_take(&scheduler, true, &turn));
+    CHECK(!pl_call_scheduler_has_short(&scheduler) &&
+          !pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn));
     push("b", 0, 1, PL_CALL_MAY_BE_SHORT);
-    CHECK(pl_call_scheduler_has_short(&scheduler) && pl_call_scheduler_take(&scheduler, true, &turn));
+    CHECK(pl_call_scheduler_has_short(&scheduler) &&
+          pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn));
     CHECK(is_named(turn.call, "b") && turn.budget_ms == PL_LIMITED_RUN_MS);
-    CHECK(pl_call_scheduler_take(&scheduler, false, &turn) && is_named(turn.call, "a") &&
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn) && is_named(turn.call, "a") &&
           turn.budget_ms == 0);
-    CHECK(scheduler.count == 0 && !pl_call_scheduler_take(&scheduler, false, &turn));
+    CHECK(scheduler.count == 0 && !pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn));
+}
+
+static void a_borrowed_slot_limits_only_calls_that_may_be_short(void)
+{
+    struct pl_call_turn turn;
+
+    begin();
+    push("a", 0, 1, PL_CALL_MAY_BE_SHORT);
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_BORROWED, &turn) && turn.is_short &&
+          turn.budget_ms == PL_LIMITED_RUN_MS);
+    push("a", 0, 1, PL_CALL_IS_LONG);
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_BORROWED, &turn) && !turn.is_short &&
+          turn.budget_ms == 0);
 }
 
 static void a_call_with_a_reservation_goes_first_and_is_never_limited(void)
@@ -94,10 +109,10 @@ static void a_call_with_a_reservation_goes_first_and_is_never_limited(void)
         call->plan.commit->history.reservation.term = 1;
         pl_call_scheduler_push(&scheduler, call, (enum pl_call_length)length);
     }
-    CHECK(pl_call_scheduler_take(&scheduler, true, &turn) && is_named(turn.call, "short") &&
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn) && is_named(turn.call, "short") &&
           turn.budget_ms == 0);
-    CHECK(pl_call_scheduler_take(&scheduler, true, &turn) && is_named(turn.call, "plain"));
-    CHECK(pl_call_scheduler_take(&scheduler, false, &turn) && is_named(turn.call, "long"));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn) && is_named(turn.call, "plain"));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn) && is_named(turn.call, "long"));
 }
 
 static void procedures_share_the_time_and_not_the_number_of_runs(void)
@@ -149,13 +164,13 @@ static uint32_t run_after_abandonment(uint64_t time_ms)
     uint32_t budget_ms;
 
     push("p", 0, 1, PL_CALL_MAY_BE_SHORT);
-    CHECK(pl_call_scheduler_take(&scheduler, true, &turn));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn));
     budget_ms = turn.budget_ms;
     turn.is_abandoned = true;
     turn.time_ns = budget_ms * PL_MS_NS;
     pl_call_scheduler_charge(&scheduler, &turn);
     pl_call_scheduler_push(&scheduler, turn.call, PL_CALL_IS_LONG);
-    CHECK(pl_call_scheduler_take(&scheduler, false, &turn));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn));
     turn.time_ns = time_ms * PL_MS_NS;
     pl_call_scheduler_charge(&scheduler, &turn);
     return budget_ms;
@@ -175,6 +190,7 @@ static void the_budget_shrinks_only_while_abandoned_runs_would_waste_much(void)
 int main(void)
 {
     RUN(the_short_thread_gets_a_budget_and_no_long_call);
+    RUN(a_borrowed_slot_limits_only_calls_that_may_be_short);
     RUN(a_call_with_a_reservation_goes_first_and_is_never_limited);
     RUN(procedures_share_the_time_and_not_the_number_of_runs);
     RUN(woken_calls_share_the_time_with_plain_ones_however_many_flows_they_have);
