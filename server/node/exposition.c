@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "node/exposition.h"
 #include "node/worker/trigger_stats.h"
 
 #include "base/prometheus.h"
@@ -10,7 +11,6 @@
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
 #include "node/space_meter.h"
-#include "node/worker/trigger_stats.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "node/problems.h"
 #include "node/worker/trigger_stats.h"
 
 #include "base/text.h"
@@ -8,7 +9,6 @@
 #include "node/metrics.h"
 #include "node/owned.h"
 #include "node/router/table_stats.h"
-#include "node/worker/trigger_stats.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "node/stats.h"
 #include "node/worker/trigger_stats.h"
 
 #include "model/json/tree.h"
@@ -11,7 +12,6 @@
 #include "node/scripts.h"
 #include "node/space_meter.h"
 #include "node/stream/feed.h"
-#include "node/worker/trigger_stats.h"
 
 #include <math.h>
 
