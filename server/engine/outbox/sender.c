@@ -36,6 +36,7 @@ struct queue {
     struct pl_outbox_pair pair;
     uint64_t removed, acknowledged, sent, drawn;
     uint64_t gate;
+    uint64_t catalog_version, covered; /* the records up to `covered` were made with no newer catalog */
     uint64_t bytes;
     uint64_t advanced_ns; /* when a record was last acknowledged, or it got its first */
     uint64_t timeout_ns;  /* of what was sent; 0: no answer is expected */
@@ -178,7 +179,7 @@ static void adopt(struct pl_outbox *outbox, struct queue *queue, const struct pl
 {
     queue->removed = queue->acknowledged = queue->sent = head->removed;
     queue->drawn = head->drawn;
-    queue->gate = queue->timeout_ns = 0;
+    queue->gate = queue->covered = queue->timeout_ns = 0;
     restart_clocks(queue, now_ns);
     queue->is_own = true;
     set_bytes(outbox, queue, head->bytes);
@@ -386,14 +387,13 @@ static void end_limited_waits(struct pl_outbox *outbox, struct queue *queue,
 
 /* ---- sending ------------------------------------------------------------------------------------------ */
 
-static void begin_delivery(struct pl_outbox *outbox, const struct queue *queue,
-                           const struct pl_leader_turn *turn)
+static void begin_delivery(struct pl_outbox *outbox, const struct queue *queue)
 {
     struct pl_buf *message = &outbox->rpcs->message;
 
     pl_fields_put(message, queue->pair.source, 2);
     pl_fields_put(message, queue->pair.target, 2);
-    pl_fields_put(message, turn->writer.catalog->tables->catalog_version, 8);
+    pl_fields_put(message, queue->catalog_version, 8);
     pl_fields_put(message, queue->sent + 1, 8);
 }
 
@@ -408,8 +408,20 @@ static void end_delivery(struct pl_outbox *outbox, struct queue *queue, const st
 static void probe(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
 {
     queue->is_probing = true;
-    begin_delivery(outbox, queue, turn);
+    begin_delivery(outbox, queue);
     end_delivery(outbox, queue, turn);
+}
+
+/*
+ * The target refuses records until it has their catalog. So they keep their version when they are sent again, and later ones wait
+ * for them. Otherwise a target that follows a series of schema changes could be too late for every repetition.
+ */
+static void cover_records(struct queue *queue, uint64_t catalog_version)
+{
+    if (catalog_version != queue->catalog_version && queue->acknowledged < queue->covered)
+        return;
+    queue->catalog_version = catalog_version;
+    queue->covered = queue->drawn;
 }
 
 /* The snapshot has only what is applied, and only that may be told to another group. */
@@ -417,7 +429,8 @@ static void send_records(struct pl_outbox *outbox, struct queue *queue, const st
 {
     struct pl_buf *message = &outbox->rpcs->message;
 
-    while (queue->sent < queue->drawn && queue->sent - queue->acknowledged < WINDOW_RECORDS &&
+    cover_records(queue, turn->writer.catalog->tables->catalog_version);
+    while (queue->sent < queue->covered && queue->sent - queue->acknowledged < WINDOW_RECORDS &&
            message->len < MESSAGE_BYTES) {
         uint8_t key[PL_OUTBOX_KEY_BYTES];
         struct pl_bytes record;
@@ -426,7 +439,7 @@ static void send_records(struct pl_outbox *outbox, struct queue *queue, const st
                             &record) != 0)
             break;
         if (message->len == 0)
-            begin_delivery(outbox, queue, turn);
+            begin_delivery(outbox, queue);
         pl_fields_put_sized(message, record);
         queue->sent++;
     }

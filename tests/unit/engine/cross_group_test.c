@@ -473,6 +473,19 @@ static void a_target_with_an_older_catalog_takes_nothing(void)
     CHECK(count(&coordinator, 0, PL_KIND_INBOX) == 0 && pl_outbox_stats(participant.outbox).records == 1);
 }
 
+static void a_target_that_is_always_one_catalog_behind_takes_the_older_records(void)
+{
+    begin();
+    for (uint32_t change = 0; change < 4; change++) {
+        coordinator.catalog.tables->catalog_version = participant.catalog.tables->catalog_version++;
+        CHECK(write_item(SET_G(THERE)) == 0);
+        rig_pass_ms(&participant, 1000);
+        exchange();
+        CHECK(pl_outbox_stats(participant.outbox).records == 1);
+        CHECK(!pl_outbox_stats(participant.outbox).is_lagging);
+    }
+}
+
 static void an_entry_of_a_dropped_index_only_moves_the_number(void)
 {
     begin();
@@ -997,6 +1010,7 @@ int main(void)
     RUN(a_delivery_that_comes_again_changes_nothing);
     RUN(a_delivery_is_acknowledged_when_it_is_committed);
     RUN(a_target_with_an_older_catalog_takes_nothing);
+    RUN(a_target_that_is_always_one_catalog_behind_takes_the_older_records);
     RUN(an_entry_of_a_dropped_index_only_moves_the_number);
     RUN(nobody_waits_for_a_queue_that_lags);
     RUN(the_age_is_that_of_the_oldest_entry_that_has_not_arrived);
