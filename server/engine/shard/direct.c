@@ -10,6 +10,7 @@
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
+#include "engine/shard/tokens.h"
 #include "engine/shard/turn.h"
 
 #include <stdlib.h>
@@ -160,6 +161,11 @@ static bool rerun(struct pl_shard *shard, struct pl_operation *op)
              ? PL_ECONFLICT
              : check_holders(shard, op);
     op->plan.commit->is_current = rc == 0;
+    /* A repetition gets its token's result. After too many conflicts its client would be told that nothing was written. */
+    if (rc != 0 && pl_shard_is_token_used(shard, op)) {
+        pl_commit_discard(op);
+        return true;
+    }
     if (rc != 0)
         fail(shard, op, rc);
     return rc == 0;

@@ -394,17 +394,6 @@ static bool is_of_dropped_table(struct pl_shard *shard, struct pl_bytes key)
                NULL;
 }
 
-/* True if the token has been used since the call's run, or now has its home elsewhere. An error counts as true. */
-static bool is_token_used(struct pl_shard *shard, struct pl_operation *call)
-{
-    uint16_t token_home = call->reply.token_home;
-    struct pl_token_lookup found;
-    bool is_used = pl_shard_find_token(shard, call, &found) != 0 || found.is_remembered;
-
-    call->reply.token_home = token_home;
-    return is_used;
-}
-
 /* True if the call is a live read that should wait in another group. Its reply then says where. */
 static bool redirect_live_read(struct pl_shard *shard, struct pl_operation *call)
 {
@@ -431,7 +420,7 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
     pl_buf_clear(out);
     if (redirect_live_read(shard, wait->call))
         return PL_EMOVED;
-    if (rc == 0 && wait->call->asked.token.data != NULL && is_token_used(shard, wait->call))
+    if (rc == 0 && pl_shard_is_token_used(shard, wait->call))
         return PL_ECONFLICT;
     while (rc == 0 && pl_read_set_take(&rest, &read)) {
         if (!owns(shard, &read)) {

@@ -117,6 +117,17 @@ int pl_shard_find_token(struct pl_shard *shard, struct pl_operation *op, struct 
     return rc;
 }
 
+bool pl_shard_is_token_used(struct pl_shard *shard, struct pl_operation *op)
+{
+    uint16_t token_home = op->reply.token_home;
+    struct pl_token_lookup found;
+    bool is_used =
+        op->asked.token.data != NULL && (pl_shard_find_token(shard, op, &found) != 0 || found.is_remembered);
+
+    op->reply.token_home = token_home;
+    return is_used;
+}
+
 static uint64_t deadline_clock_ms(const struct pl_shard *shard)
 {
     struct pl_trusted_clock *trust = shard->options.trust;

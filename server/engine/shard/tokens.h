@@ -19,6 +19,9 @@ int pl_shard_locate_token(struct pl_shard *shard, struct pl_operation *op);
 /** `op` has a token. PL_EMOVED: its sender must ask for the home. PL_ECORRUPT, PL_EIO. */
 int pl_shard_find_token(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *out);
 
+/** True if `op` has a token that is remembered, or whose home is elsewhere. An error counts as true. The reply stays as it is. */
+bool pl_shard_is_token_used(struct pl_shard *shard, struct pl_operation *op);
+
 /** For a request whose token is not remembered. PL_EDEADLINE: it must not commit (model/attempt_deadline.h). */
 int pl_shard_check_deadline(struct pl_shard *shard, struct pl_operation *op);
 
