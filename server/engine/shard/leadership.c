@@ -36,6 +36,8 @@ struct pl_leadership {
     uint64_t told_term;   /* of that leader */
     uint64_t told_ns;     /* when the leader sent it */
     uint64_t current_ns;  /* see struct pl_shard_stats */
+    uint64_t met_term;    /* of the last leader that it has heard before it was first current */
+    uint64_t met_ns;      /* that leader's clock in its first message */
 };
 
 struct pl_leadership *pl_leadership_new(bool is_member)
@@ -210,6 +212,19 @@ bool pl_shard_may_answer(const struct pl_shard *shard)
 
 /* ---- for who drives it ------------------------------------------------------------------------------ */
 
+/*
+ * Before a crash, this node may have acknowledged a write of a leader whose term it had not stored yet. A deposed leader lacks that
+ * write. So the sender must have been the newest leader at some time since this start (rule 11 of storage/raft/consensus.c).
+ */
+static bool has_led_since_start(struct pl_leadership *leadership, const struct pl_consensus_message *append)
+{
+    if (append->term != leadership->met_term) {
+        leadership->met_term = append->term;
+        leadership->met_ns = append->clock_ns;
+    }
+    return append->stored == 0 || append->stored >= leadership->met_ns;
+}
+
 static void note_commit(struct pl_shard *shard, const struct pl_consensus_message *message)
 {
     struct pl_leadership *leadership = shard->leadership;
@@ -220,6 +235,8 @@ static void note_commit(struct pl_shard *shard, const struct pl_consensus_messag
     sent_ns = pl_leader_clock_translate(&leadership->leader_clock, message->term, message->clock_ns,
                                         pl_shard_now_ns(shard));
     if (leadership->told_commit != 0 || sent_ns == 0)
+        return;
+    if (leadership->current_ns == 0 && !has_led_since_start(leadership, message))
         return;
     leadership->told_commit = message->commit;
     leadership->told_term = message->term;

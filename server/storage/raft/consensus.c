@@ -21,6 +21,8 @@
  * 10. A member whose state is still being copied counts for no commit and does not stand: it could not go on alone. It votes,
  *     or there might be no majority for the one that it copies from. What came to its log meanwhile keeps nobody from being
  *     elected, for it has answered for none of that.
+ * 11. The field `stored` of an APPEND has the latest time, on the leader's clock, at which there was certainly no later leader.
+ *     A deposed leader cannot raise it. Releases up to 0.5.0 send 0, and ignore it.
  */
 
 enum { HEARTBEAT_MS = 50, ELECTION_MS = 300, ENTRIES_IN_FLIGHT = 1024, SLOW_HANDOVER_TIMEOUTS = 10 };
@@ -140,6 +142,23 @@ static uint64_t end_of_message(const struct pl_consensus *c, const struct peer *
     return last;
 }
 
+static uint64_t clock_of(const struct pl_consensus *c, uint16_t node)
+{
+    const struct peer *peer = find_peer(c, node);
+
+    if (node == c->options.node)
+        return UINT64_MAX;
+    return peer == NULL ? 0 : peer->clock_ns;
+}
+
+/* Rule 11. Without a lease, it is when the newest message was sent that a majority has answered. Never 0. */
+static uint64_t confirmed_ns(const struct pl_consensus *c)
+{
+    uint64_t ns = pl_consensus_lease_ns(c) > c->now_ns ? c->now_ns : pl_consensus_majority(c, clock_of);
+
+    return ns > 0 ? ns : 1;
+}
+
 /* Entries when there are some and the member can take them; else this is a heartbeat. */
 static void send_append(struct pl_consensus *c, struct peer *peer)
 {
@@ -157,6 +176,7 @@ static void send_append(struct pl_consensus *c, struct peer *peer)
     message->last = end_of_message(c, peer);
     message->entry_term = pl_outline_term(&c->log, message->last);
     message->clock_ns = c->now_ns;
+    message->stored = confirmed_ns(c);
     configuration = pl_outline_configuration(&c->log, message->last);
     if (message->last > message->index && configuration->index == message->last) {
         message->has_members = true;
@@ -582,15 +602,6 @@ static void receive_append_reply(struct pl_consensus *c, const struct pl_consens
         return;
     offer_entries(c, peer);
     tell_successor(c);
-}
-
-static uint64_t clock_of(const struct pl_consensus *c, uint16_t node)
-{
-    const struct peer *peer = find_peer(c, node);
-
-    if (node == c->options.node)
-        return UINT64_MAX;
-    return peer == NULL ? 0 : peer->clock_ns;
 }
 
 static uint64_t heard_of(const struct pl_consensus *c, uint16_t node)

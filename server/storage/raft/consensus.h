@@ -54,7 +54,7 @@ struct pl_consensus_message {
      * may be the leader's, and its term. */
     uint64_t last, entry_term;
     uint64_t commit;   /* APPEND and its reply: what the sender knows to be committed */
-    uint64_t stored;   /* APPEND_REPLY: up to here the log is on disk, and the leader's */
+    uint64_t stored;   /* APPEND_REPLY: up to here the log is on disk, and the leader's. APPEND: rule 11 */
     uint64_t clock_ns; /* APPEND: the leader's. APPEND_REPLY: given back */
     bool trial;        /* VOTE and its reply: would you vote for me? Nothing is promised */
     bool transfer;     /* VOTE: the leader has asked for this election */

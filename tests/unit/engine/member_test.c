@@ -3,6 +3,7 @@
 
 #include "member_rig.h"
 
+#include "base/deadline.h"
 #include "engine/script/modules/pack.h"
 #include "engine/shard/internal.h"
 
@@ -515,6 +516,32 @@ static void a_follower_is_not_current_until_its_new_leader_has_committed(void)
     end(&r);
 }
 
+/* A learner may have forwarded a write to the next leader, and crashed before that leader's term was on its disk. */
+static void a_deposed_leader_does_not_make_a_started_follower_current(void)
+{
+    struct pl_consensus_message append = { .kind = PL_CONSENSUS_APPEND, .clock_ns = 9000 * PL_MS_NS };
+    struct rig r;
+
+    begin_one_of_three(&r);
+    elect(&r);
+    follow_another(&r);
+    append.index = append.last = append.commit = pl_shard_stats(r.shard).applied_entry;
+    append.term = append.index_term = append.entry_term = pl_shard_stats(r.shard).term;
+    reopen(&r, false);
+    append.stored = append.clock_ns - 1;
+    for (int beat = 0; beat < 3; beat++, append.clock_ns += 50 * PL_MS_NS) {
+        pass_ms(&r, 50);
+        say(&r, 3, append, pl_str(""));
+        CHECK(pl_shard_role(r.shard).applied_entry == append.commit);
+        CHECK(pl_shard_role(r.shard).behind_ms == UINT64_MAX);
+    }
+
+    append.stored++; /* a majority has answered the first of those, however late */
+    say(&r, 3, append, pl_str(""));
+    CHECK(pl_shard_role(r.shard).behind_ms == 0);
+    end(&r);
+}
+
 /* A delete of what is not there, although it must be. */
 static void prepare_refused(struct rig *r, struct pl_operation *op)
 {
@@ -1024,6 +1051,7 @@ int main(void)
     RUN(small_writes_gather_until_a_crowded_entry_is_applied);
     RUN(a_write_whose_place_another_entry_has_taken_did_not_happen);
     RUN(a_follower_is_not_current_until_its_new_leader_has_committed);
+    RUN(a_deposed_leader_does_not_make_a_started_follower_current);
     RUN(after_three_seconds_without_news_a_write_may_have_happened);
     RUN(modules_that_the_next_leader_has_cut_off_are_not_led_with);
     RUN(modules_that_are_refused_or_the_same_leave_nothing_behind);

@@ -302,6 +302,41 @@ static void answers_to_old_heartbeats_keep_the_lead(void)
     pl_consensus_free(c);
 }
 
+static uint64_t confirmed_at(struct pl_consensus *c, uint64_t now_ns)
+{
+    struct pl_consensus_step step;
+
+    pl_consensus_tick(c, now_ns, &step);
+    CHECK(step.message_count > 0 && step.messages[0].kind == PL_CONSENSUS_APPEND);
+    return step.messages[0].stored;
+}
+
+static void a_heartbeat_says_until_when_no_other_has_led(void)
+{
+    struct pl_consensus *c = open_at(0, 0, 3);
+    struct pl_consensus_message answer = { .kind = PL_CONSENSUS_APPEND_REPLY,
+                                           .from = 2,
+                                           .to = 1,
+                                           .term = 1,
+                                           .index = 1,
+                                           .stored = 1,
+                                           .clock_ns = 600 * MS,
+                                           .granted = true };
+    struct pl_consensus_step step;
+
+    elect(c, 600 * MS, &step);
+    pl_consensus_stored(c, 601 * MS, 1, 1, &step);
+    CHECK(confirmed_at(c, 650 * MS) == 1); /* 0 would mean an older release */
+    pl_consensus_receive(c, 660 * MS, &answer, &step);
+    CHECK(confirmed_at(c, 800 * MS) == 800 * MS);
+    CHECK(confirmed_at(c, 900 * MS) == 600 * MS);
+
+    answer.clock_ns = 800 * MS; /* too slow for a lease */
+    pl_consensus_receive(c, 1100 * MS, &answer, &step);
+    CHECK(confirmed_at(c, 1100 * MS) == 800 * MS);
+    pl_consensus_free(c);
+}
+
 /* It says that another term has begun, and nothing about the log. */
 static void an_answer_to_an_older_term_brings_no_copy(void)
 {
@@ -695,6 +730,7 @@ int main(void)
     RUN(members_that_are_new_cost_nobody_the_lead);
     RUN(a_leader_that_is_to_be_alone_is_not_yet);
     RUN(answers_to_old_heartbeats_keep_the_lead);
+    RUN(a_heartbeat_says_until_when_no_other_has_led);
     RUN(an_answer_to_an_older_term_brings_no_copy);
     RUN(where_two_logs_part_is_found_a_term_at_a_time);
     RUN(a_member_that_copies_a_state_counts_for_no_commit);
