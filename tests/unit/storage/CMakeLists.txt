@@ -63,6 +63,7 @@ pl_unit_test(ring_records_test pl_storage_ring pl_engine_execute)
 
 pl_mutant(learner_never_stands consensus_test)
 pl_mutant(copies_count consensus_test)
+pl_mutant(deposed_confirms consensus_test)
 pl_mutant(store_first state_threads_test)
 pl_mutant(no_pin recovery_test)
 pl_mutant(skip_sync recovery_test)
