@@ -3,7 +3,7 @@ set(server ${CMAKE_SOURCE_DIR}/server)
 set(planted ${CMAKE_BINARY_DIR}/tests/mutants)
 
 set(engine ${server}/storage/raft/consensus.c ${server}/storage/raft/consensus_status.c ${server}/storage/raft/election.c
-           ${server}/storage/raft/fork.c ${server}/storage/raft/outline.c)
+           ${server}/storage/raft/fork.c ${server}/storage/raft/outline.c ${server}/storage/raft/quorum.c)
 
 set(cluster consensus_test.c cluster.c rules.c ${server}/base/bytes.c ${server}/base/clock.c ${server}/base/error.c)
 add_library(consensus_cluster OBJECT ${cluster})

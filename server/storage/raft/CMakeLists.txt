@@ -14,6 +14,7 @@ add_library(pl_storage_raft STATIC
   members.c
   message.c
   outline.c
+  quorum.c
   receipts.c
   state_transfer.c)
 target_link_libraries(pl_storage_raft PUBLIC pl_storage_store)

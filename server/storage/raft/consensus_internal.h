@@ -10,6 +10,7 @@
  *
  *     consensus.c         the log of a leader and of its followers, leases, events
  *     election.c          who may stand, who gets a vote, who has won
+ *     quorum.c            who votes, and what a majority has reached
  *     fork.c              members whose committed entries are not the leader's
  *     consensus_status.c  what callers may ask about the present state
  */
@@ -77,14 +78,8 @@ struct pl_consensus {
 
 /* ---- consensus.c ---- */
 
-/** Is the node in the list? */
-bool pl_consensus_lists(const uint16_t *nodes, uint32_t count, uint16_t node);
-bool pl_consensus_is_voter(const struct pl_members *members, uint16_t node);
 /** The configuration that counts. */
 const struct pl_configuration *pl_consensus_newest(const struct pl_consensus *c);
-/** The greatest value that a majority has reached; in a joint configuration, a majority of both halves. */
-uint64_t pl_consensus_majority(const struct pl_consensus *c,
-                               uint64_t (*value_of)(const struct pl_consensus *c, uint16_t node));
 
 /** A message of this step, to be filled in. */
 struct pl_consensus_message *pl_consensus_send(struct pl_consensus *c, enum pl_consensus_kind kind,
@@ -97,6 +92,15 @@ void pl_consensus_begin_term(struct pl_consensus *c, uint64_t term, uint16_t vot
 void pl_consensus_enter_term(struct pl_consensus *c, uint64_t term);
 /** The election is won. */
 void pl_consensus_lead(struct pl_consensus *c);
+
+/* ---- quorum.c ---- */
+
+/** Is the node in the list? */
+bool pl_consensus_lists(const uint16_t *nodes, uint32_t count, uint16_t node);
+bool pl_consensus_is_voter(const struct pl_members *members, uint16_t node);
+/** The greatest value that a majority has reached; in a joint configuration, a majority of both halves. */
+uint64_t pl_consensus_majority(const struct pl_consensus *c,
+                               uint64_t (*value_of)(const struct pl_consensus *c, uint16_t node));
 
 /* ---- fork.c ---- */
 
