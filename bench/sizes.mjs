@@ -5,8 +5,9 @@ import { createHash } from "node:crypto";
 import { mkdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { output } from "./support/contenders.mjs";
 import { client, PROGRAM } from "./support/nodes.mjs";
-import { output, startPostgres } from "./procedures/databases.mjs";
+import { startPostgres } from "./support/postgres.mjs";
 import { startServer } from "./support/server.mjs";
 import { printTable, whole } from "./sustained/database.mjs";
 

@@ -2,6 +2,7 @@
 #ifndef LOAD_CONNECTION_H
 #define LOAD_CONNECTION_H
 
+#include "load/mix.h"
 #include "load/reply.h"
 #include "load/request.h"
 
@@ -24,6 +25,8 @@ struct connection {
     bool waits_to_send; /* its poll set holds EPOLLOUT */
     uint32_t streams;   /* gRPC: how many requests were made */
     struct reply_reader replies;
+    struct mix_request mixed; /* with a mix: the one request in flight */
+    uint64_t mixed_rows;      /* that its reply has had so far */
 };
 
 /** Connect, waiting for it. -1 with errno set. `request_bytes` is the length of one request. */

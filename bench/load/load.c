@@ -2,6 +2,7 @@
 #include "load/auth.h"
 #include "load/connection.h"
 #include "load/grpc.h"
+#include "load/mix_wire.h"
 #include "load/template.h"
 #include "load/timeline.h"
 #include "load/zipf.h"
@@ -45,6 +46,7 @@ struct options {
     const char *host;
     const char *template;      /* replaces `operation`; NULL: none */
     const char *pattern;       /* replaces the text of `operation`; NULL: none */
+    struct mix mix;            /* replaces `operation` */
     uint32_t more_commands;    /* in `pattern`, after its first */
     const char *user;          /* the id of an access key; NULL: none */
     SSL_CTX *tls;              /* NULL: plain text */
@@ -78,6 +80,8 @@ struct load {
     uint64_t measured; /* answered within the measured time */
     struct zipf zipf;
     struct histogram latency;
+    struct histogram latency_by_kind[MIX_KINDS];
+    struct mix_text mix_text;
     struct timeline timeline;
     struct reply_totals totals;
 };
@@ -97,6 +101,7 @@ static const char *const operations[] = { "put",
                                           "get-consistent",
                                           "template",
                                           "query-from",
+                                          "mix",
                                           NULL };
 
 static void die(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
@@ -184,6 +189,18 @@ static void add_from_template(struct load *l, struct connection *c, uint64_t num
     l->in_flight++;
 }
 
+static void add_from_mix(struct load *l, struct connection *c, uint64_t number, uint64_t made_ns)
+{
+    char bytes[MIX_REQUEST_MAX];
+    size_t len;
+
+    mix_draw(&l->options.mix, number, &c->mixed);
+    c->mixed_rows = 0;
+    len = mix_write(&c->mixed, l->options.protocol, &l->mix_text, bytes);
+    memcpy(connection_add_request(c, len, made_ns), bytes, len);
+    l->in_flight++;
+}
+
 static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
 {
     uint64_t number = l->made++, key, sort = 0;
@@ -192,6 +209,10 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
 
     if (l->options.template != NULL) {
         add_from_template(l, c, number, made_ns);
+        return;
+    }
+    if (l->options.operation == OPERATION_MIX) {
+        add_from_mix(l, c, number, made_ns);
         return;
     }
     if (l->options.operation == OPERATION_FILL_RANGES) {
@@ -266,12 +287,20 @@ static void make_due(struct load *l)
     }
 }
 
+static void take_mixed_reply(struct load *l, const struct connection *c, bool is_empty, uint64_t latency_ns)
+{
+    if (l->totals.errors == 0 &&
+        !mix_reply_is_complete(&c->mixed, l->options.protocol, c->mixed_rows, is_empty))
+        die("--mix: rows are missing for a request of the kind %s", mix_kind_names[c->mixed.kind]);
+    histogram_add(&l->latency_by_kind[c->mixed.kind], latency_ns);
+}
+
 /* False: nothing has arrived. */
 static bool take_replies(struct load *l, struct connection *c)
 {
     static char bytes[256 * 1024];
     ssize_t len = connection_receive(c, bytes, sizeof bytes);
-    uint64_t at_ns;
+    uint64_t at_ns, rows_before = l->totals.rows, empty_before = l->totals.empty;
     int64_t replies;
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
@@ -283,11 +312,14 @@ static bool take_replies(struct load *l, struct connection *c)
         die("this is not the reply of a server for --protocol %s: %.60s", protocols[l->options.protocol],
             c->replies.head);
     at_ns = now_ns();
+    c->mixed_rows += l->totals.rows - rows_before;
     for (int64_t i = 0; i < replies; i++) {
         uint64_t latency_ns = at_ns - connection_take_reply(c);
 
         histogram_add(&l->latency, latency_ns);
         timeline_add(&l->timeline, at_ns, latency_ns);
+        if (l->options.operation == OPERATION_MIX)
+            take_mixed_reply(l, c, l->totals.empty > empty_before, latency_ns);
     }
     l->answered += (uint64_t)replies;
     l->in_flight -= (uint64_t)replies;
@@ -300,14 +332,16 @@ static bool take_replies(struct load *l, struct connection *c)
 
 /* --- the run ----------------------------------------------------------------------------------------- */
 
-enum { EVENTS_MAX = 256, PATIENCE_MS = 30000, IPROTO_GREETING_BYTES = 128 };
+enum { EVENTS_MAX = 256, PATIENCE_MS = 120000, IPROTO_GREETING_BYTES = 128 };
 
-static void start_postgres(struct connection *c, const char *template)
+static void start_postgres(struct connection *c, const struct options *o)
 {
-    char bytes[TEMPLATE_REQUEST_MAX];
+    char bytes[MIX_REQUEST_MAX];
+    size_t start_len = o->template != NULL ? template_write_postgres_start(o->template, bytes)
+                                           : mix_write_postgres_start(&o->mix, bytes);
     struct reply_totals totals = { 0 };
 
-    if (send(c->fd, bytes, template_write_postgres_start(template, bytes), MSG_NOSIGNAL) < 0)
+    if (send(c->fd, bytes, start_len, MSG_NOSIGNAL) < 0)
         die("the server closed a connection: %s", strerror(errno));
     for (int64_t missing = 2; missing > 0;) {
         ssize_t len = connection_receive(c, bytes, sizeof bytes);
@@ -339,7 +373,7 @@ static void prepare_connection(const struct options *o, struct connection *c)
         recv(c->fd, reply, IPROTO_GREETING_BYTES, MSG_WAITALL) != IPROTO_GREETING_BYTES)
         die("Tarantool sent no greeting");
     if (o->protocol == PROTOCOL_POSTGRES)
-        start_postgres(c, o->template);
+        start_postgres(c, o);
     if (o->order_key) {
         connection_ask(c, "ORDER KEY\n", reply);
         if (strcmp(reply, "OK") != 0)
@@ -355,6 +389,8 @@ static void open_connections(struct load *l)
 
     if (l->options.template != NULL)
         request_bytes = TEMPLATE_REQUEST_MAX;
+    if (l->options.operation == OPERATION_MIX)
+        request_bytes = MIX_REQUEST_MAX;
     if (inet_pton(AF_INET, l->options.host, &address.sin_addr) != 1)
         die("--host: %s is no IPv4 address", l->options.host);
     l->poll_fd = epoll_create1(EPOLL_CLOEXEC);
@@ -432,6 +468,24 @@ static void start_all(struct load *l)
         fill_window(l, &l->connections[i], now_ns());
 }
 
+static void print_kinds(const struct load *l)
+{
+    const char *before = "";
+
+    printf("\"kinds\":{");
+    for (enum mix_kind kind = 0; kind < MIX_KINDS; kind++) {
+        const struct histogram *latency = &l->latency_by_kind[kind];
+
+        if (latency->total == 0)
+            continue;
+        printf("%s\"%s\":{\"p50_us\":%.1f,\"p99_us\":%.1f}", before, mix_kind_names[kind],
+               (double)histogram_percentile_ns(latency, 0.5) / 1e3,
+               (double)histogram_percentile_ns(latency, 0.99) / 1e3);
+        before = ",";
+    }
+    printf("},");
+}
+
 static void run(struct load *l)
 {
     const struct options *o = &l->options;
@@ -443,7 +497,11 @@ static void run(struct load *l)
         start_all(l);
         run_for(l, o->warmup_seconds);
         histogram_clear(&l->latency);
+        for (enum mix_kind kind = 0; kind < MIX_KINDS; kind++)
+            histogram_clear(&l->latency_by_kind[kind]);
         warmup_errors = l->totals.errors;
+        if (warmup_errors > 0 && o->operation == OPERATION_MIX)
+            die("an error in the warm-up: %s", l->totals.first_error);
         l->totals = (struct reply_totals){ 0 };
         l->answered = 0;
     }
@@ -476,6 +534,8 @@ static void run(struct load *l)
     /* These two include the warm-up and the last replies, so that a caller can check the server's data. */
     printf("\"sent\":%llu,\"failed\":%llu,", (unsigned long long)l->made,
            (unsigned long long)(warmup_errors + l->totals.errors));
+    if (o->operation == OPERATION_MIX)
+        print_kinds(l);
     if (o->window_seconds > 0) {
         printf("\"windows\":");
         timeline_print(&l->timeline, now_ns(), stdout);
@@ -503,6 +563,8 @@ static const char usage[] =
     "--protocol grpc is for etcd, with --operation put or get-consistent. memcached has put and get.\n"
     "--template TEXT replaces --operation: see bench/load/template.h. It also works with --protocol iproto\n"
     "(Tarantool) and postgres.\n"
+    "--mix KIND=WEIGHT,... replaces --operation, for --protocol line and postgres: see bench/load/mix.h.\n"
+    "--keys is then the number of items or messages, and --hot PERCENT of the requests use 200 fixed keys.\n"
     "--pattern TEXT is sent as it is, with a key and a value: see bench/load/request.h. --protocol http "
     "needs it.\n"
     "--commands N says how many commands of --protocol resp it has.\n"
@@ -566,6 +628,20 @@ static void check_grpc(const struct options *o)
             GRPC_IN_FLIGHT_BYTES);
 }
 
+static void start_mix(struct options *o)
+{
+    if (o->mix.weight_sum == 0 || o->template != NULL)
+        die("--operation mix: needs --mix, and no --template");
+    if ((o->protocol != PROTOCOL_LINE && o->protocol != PROTOCOL_POSTGRES) || o->pipeline > 1)
+        die("--mix: only for --protocol line and postgres, and without a pipeline");
+    o->mix.rows = o->keys;
+    o->mix.is_zipf = o->zipf;
+    if (!mix_start(&o->mix, now_ns()))
+        die("--mix: --keys must be a multiple of 1000, and at least 20000 for messages");
+    if (mix_load_requests(&o->mix) > 0)
+        o->requests = mix_load_requests(&o->mix);
+}
+
 static struct options parse_options(int argc, char **argv)
 {
     static const struct option names[] = {
@@ -573,6 +649,8 @@ static struct options parse_options(int argc, char **argv)
         { "operation", required_argument, NULL, 'o' },
         { "template", required_argument, NULL, 'e' },
         { "pattern", required_argument, NULL, 'a' },
+        { "mix", required_argument, NULL, 'm' },
+        { "hot", required_argument, NULL, 'x' },
         { "commands", required_argument, NULL, 'C' },
         { "host", required_argument, NULL, 'h' },
         { "user", required_argument, NULL, 'u' },
@@ -617,6 +695,14 @@ static struct options parse_options(int argc, char **argv)
             break;
         case 'a':
             o.pattern = optarg;
+            break;
+        case 'm':
+            if (!mix_parse(&o.mix, optarg))
+                die("--mix: %s is not valid; see bench/load/mix.h", optarg);
+            o.operation = OPERATION_MIX;
+            break;
+        case 'x':
+            o.mix.hot_percent = (uint32_t)number_option("hot", optarg, 0, 100);
             break;
         case 'C':
             o.more_commands = (uint32_t)number_option("commands", optarg, 1, 100) - 1;
@@ -689,12 +775,15 @@ static struct options parse_options(int argc, char **argv)
         fputs(usage, stderr);
         exit(2);
     }
+    if (o.operation == OPERATION_MIX)
+        start_mix(&o);
     if (o.operation == OPERATION_TEMPLATE && o.template == NULL)
         die("--operation template: needs --template");
     if (o.template != NULL && !template_is_valid(o.template, o.protocol))
         die("--template: not valid for --protocol %s; see bench/load/template.h", protocols[o.protocol]);
-    if (o.protocol >= PROTOCOL_IPROTO && (o.template == NULL || o.tls != NULL))
-        die("--protocol %s: needs --template, and has no TLS", protocols[o.protocol]);
+    if (o.protocol >= PROTOCOL_IPROTO &&
+        ((o.template == NULL && o.operation != OPERATION_MIX) || o.tls != NULL))
+        die("--protocol %s: needs --template or --mix, and has no TLS", protocols[o.protocol]);
     if (o.protocol == PROTOCOL_HTTP && o.pattern == NULL)
         die("--protocol http: needs --pattern");
     if (o.pattern != NULL && (o.operation != OPERATION_PUT || o.protocol == PROTOCOL_GRPC))
@@ -728,13 +817,16 @@ static struct options parse_options(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    static struct load l = { .random = UINT64_C(0x9E3779B97F4A7C15) };
+    static struct load l;
     const struct reply_totals *totals = &l.totals;
     const struct options *o = &l.options;
 
     l.options = parse_options(argc, argv);
     l.first_sequence = now_ns();
-    l.random ^= l.first_sequence; /* or each run would find the keys of the last one in the caches */
+    /* With a fixed seed, each run would find the keys of the last one in the caches. */
+    l.random = UINT64_C(0x9E3779B97F4A7C15) ^ l.first_sequence;
+    if (o->operation == OPERATION_MIX)
+        mix_text_init(&l.mix_text, l.random);
     if (o->zipf)
         zipf_init(&l.zipf, key_count(o));
     if (o->write_percent > 0 &&
@@ -744,7 +836,7 @@ int main(int argc, char **argv)
         die("out of memory");
     if (o->pattern != NULL && request_init_pattern(&l.request, o->pattern, o->value_bytes) != 0)
         die("--pattern: too many keys and values");
-    if (o->template == NULL && o->pattern == NULL &&
+    if (o->template == NULL && o->pattern == NULL && o->operation != OPERATION_MIX &&
         request_init(&l.request, o->protocol, o->operation, o->value_bytes) != 0)
         die("out of memory");
     open_connections(&l);

@@ -197,7 +197,7 @@ static void framed_replies_count_however_they_are_cut(void)
     CHECK(counts_bytes(PROTOCOL_IPROTO, iproto, sizeof iproto - 1, 2,
                        (struct reply_totals){ .errors = 1, .first_error = "            no" }));
     CHECK(counts_bytes(PROTOCOL_POSTGRES, postgres, sizeof postgres - 1, 2,
-                       (struct reply_totals){ .errors = 1, .first_error = "E    no" }));
+                       (struct reply_totals){ .errors = 1, .rows = 1, .first_error = "E    no" }));
 }
 
 static void templates_get_their_numbers(void)

@@ -236,6 +236,7 @@ static bool take_frame(struct reply_reader *r, struct reply_totals *totals)
                 r->head[i] = ' ';
         note_error(r, totals);
     }
+    totals->rows += r->protocol == PROTOCOL_POSTGRES && r->head[0] == 'D';
     return r->protocol == PROTOCOL_IPROTO || r->head[0] == 'Z';
 }
 

@@ -26,6 +26,7 @@ enum operation {
     OPERATION_GET_CONSISTENT,
     OPERATION_TEMPLATE,   /* has no pattern: template.h makes its requests */
     OPERATION_QUERY_FROM, /* from a random sort key on, so of 1 to 100 items */
+    OPERATION_MIX,        /* has no pattern: mix.h chooses its requests */
     OPERATION_FILL_RANGES
 };
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "load/template.h"
 
+#include "load/wire.h"
+
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define PUT_LITERAL(out, literal) ((char *)mempcpy(out, literal, sizeof(literal) - 1))
 
 static unsigned count_words(const char *text)
 {
@@ -76,13 +76,6 @@ static char *expand(char *out, const char *text, uint64_t seed, uint64_t id)
     return out;
 }
 
-static char *put_big_endian(char *out, int bytes, uint64_t number)
-{
-    while (bytes-- > 0)
-        *out++ = (char)(number >> 8 * bytes);
-    return out;
-}
-
 static char *put_resp(char *out, char *words)
 {
     out += sprintf(out, "*%u\r\n", count_words(words));
@@ -115,9 +108,8 @@ static char *put_postgres(char *out, const char *words)
 
         at = mempcpy(put_big_endian(at, 4, len), words, len);
     }
-    at = put_big_endian(at, 2, 0);
-    put_big_endian(out + 1, 4, (uint64_t)(at - out - 1));
-    return PUT_LITERAL(at, "E\0\0\0\x09\0\0\0\0\0S\0\0\0\x04");
+    at = end_postgres_message(out, put_big_endian(at, 2, 0));
+    return PUT_LITERAL(at, POSTGRES_EXECUTE POSTGRES_SYNC);
 }
 
 size_t template_write(const char *text, enum protocol protocol, uint64_t seed, uint64_t id, char *out)
@@ -135,13 +127,12 @@ size_t template_write(const char *text, enum protocol protocol, uint64_t seed, u
 /* StartupMessage of protocol 3.0, Parse for the statement "s", and Sync. */
 size_t template_write_postgres_start(const char *text, char *out)
 {
-    char *parse = PUT_LITERAL(out, "\0\0\0\x14\0\3\0\0user\0bench\0\0");
+    char *parse = PUT_LITERAL(out, POSTGRES_STARTUP);
     char *at = PUT_LITERAL(parse, "P....s\0");
 
     at += sprintf(at, "SELECT %.*s(", (int)strcspn(text, " "), text);
     for (unsigned i = 1; i < count_words(text); i++)
         at += sprintf(at, "%s$%u", i > 1 ? "," : "", i);
-    at = PUT_LITERAL(at, ")\0\0\0");
-    put_big_endian(parse + 1, 4, (uint64_t)(at - parse - 1));
-    return (size_t)(PUT_LITERAL(at, "S\0\0\0\x04") - out);
+    at = end_postgres_message(parse, PUT_LITERAL(at, ")\0\0\0"));
+    return (size_t)(PUT_LITERAL(at, POSTGRES_SYNC) - out);
 }

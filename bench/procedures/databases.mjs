@@ -1,8 +1,9 @@
 // Starts each database on loopback, in an empty directory, with a workload's tables. All sync a write before they acknowledge it.
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { environmentFor, pathsIn, startRedis, UNPACKED } from "../support/contenders.mjs";
-import { client, freePort, Nodes, PROGRAM, run, until } from "../support/nodes.mjs";
+import { output, startRedis } from "../support/contenders.mjs";
+import { client, Nodes, PROGRAM } from "../support/nodes.mjs";
+import { startPostgres } from "../support/postgres.mjs";
 import { launch, startServer } from "../support/server.mjs";
 
 /** @typedef {import("./workloads.mjs").Workload} Workload */
@@ -16,13 +17,6 @@ import { launch, startServer } from "../support/server.mjs";
 /** @typedef {(directory: string, workload: Workload, program?: string) => Promise<Database>} Start */
 
 const HERE = "bench/procedures";
-
-/** Runs a command, and returns what it prints. @param {(string | number)[]} command */
-export async function output(command, input = "") {
-  const running = run(`${command[0]}`, command.slice(1).map(String), { timeout: 300000 });
-  running.child.stdin?.on("error", () => {}).end(input); // the exit status reports a failure
-  return (await running).stdout;
-}
 
 // --- Perilune ---------------------------------------------------------------------------------------------------------
 
@@ -100,56 +94,12 @@ export async function tarantool(directory, { tables }) {
   throw new Error("Tarantool did not start");
 }
 
-/**
- * PostgreSQL refuses to run as root, so root runs it as the user `nobody`, from a copy in a place that this user can reach.
- * @param {string} directory
- * @returns {Promise<{ home: string, root: string, asUser: string[] }>} where the data and the programs are, and a prefix for commands
- */
-async function placeForPostgres(directory) {
-  if (process.getuid?.() !== 0) return { home: directory, root: UNPACKED, asUser: [] };
-  const asUser = ["setpriv", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups"];
-  const isReachable = await output([...asUser, "test", "-e", directory]).then(() => true, () => false);
-  if (!isReachable && statSync("/var/tmp").dev !== statSync(directory).dev)
-    throw new Error(`PostgreSQL runs as the user nobody, who cannot reach ${directory}; choose another --directory`);
-  const home = isReachable ? directory : mkdtempSync("/var/tmp/perilune-bench-");
-  const root = `${home}/programs`;
-  await output(["cp", "--archive", ...(statSync(UNPACKED).dev === statSync(home).dev ? ["--link"] : []), UNPACKED, root]);
-  await output(["chown", "nobody", home]);
-  return { home, root, asUser };
-}
-
 /** @param {import("./workloads.mjs").Table} table */
 const tableAsSql = ({ name, columns, types, keys, rows }) => [
   `CREATE TABLE ${name} (${columns.map((column, i) => `${column} ${types[i]}`)}, PRIMARY KEY (${columns.slice(0, keys)}));`,
   name === "Queue" ? "CREATE INDEX ON Queue (Id, Due);" : "",
   `COPY ${name} FROM STDIN;`, ...rows.map((row) => row.join("\t")), "\\.", `VACUUM ANALYZE ${name};`,
 ].join("\n");
-
-/** Without `enable_seqscan=off`, it would scan the small, hot tables with all their dead rows. */
-const POSTGRES_SETTINGS = ["fsync=on", "synchronous_commit=on", "shared_buffers=512MB", "max_connections=200", "enable_seqscan=off",
-  "jit=off", "listen_addresses=127.0.0.1", "unix_socket_directories=", "log_min_messages=panic"];
-
-/** An empty database. @param {string} directory */
-export async function startPostgres(directory) {
-  const { home, root, asUser } = await placeForPostgres(directory);
-  const [data, port] = [`${home}/data`, await freePort()];
-  /** Packages that were already installed are not unpacked. @param {string} name */
-  const command = (name) => {
-    const versions = [root, ""].flatMap((prefix) => pathsIn(`${prefix}/usr/lib/postgresql`).reverse());
-    const program = versions.map((version) => `${version}/bin/${name}`).find(existsSync) ?? name;
-    return [...asUser, "env", "-i", "--chdir", home, `LD_LIBRARY_PATH=${environmentFor(root).LD_LIBRARY_PATH}`, program];
-  };
-  await output([...command("initdb"), "--no-sync", "--locale", "C", "--username", "postgres", data]);
-  // Clients need no password, so they must not become the superuser.
-  await output([...command("postgres"), "--single", "-D", data, "postgres"], "CREATE USER bench\nCREATE DATABASE bench OWNER bench\n");
-  writeFileSync(`${data}/pg_hba.conf`, "host bench bench 127.0.0.1/32 trust\n");
-  const { pid, stop } = launch([...command("postgres"), "-D", data, "-p", `${port}`, ...POSTGRES_SETTINGS.map((setting) => `--${setting}`)]);
-  process.on("exit", () => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
-  const sql = (/** @type {string} */ text) =>
-    output([...command("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", port, "-U", "bench"], text);
-  await until("PostgreSQL is ready", () => sql("SELECT 1").catch(() => false), 60000);
-  return { pid, port, stop, sql };
-}
 
 /** @type {Start} */
 export async function postgres(directory, { tables }) {

@@ -8,6 +8,8 @@ const MOUNT = "/sys/fs/cgroup";
  * @typedef {object} Cap
  * @property {1 | 2} version of the control groups
  * @property {string[]} command runs the command that follows it under the cap
+ * @property {() => number[]} pids of the processes under the cap
+ * @property {(name: NodeJS.Signals) => void} signal sends it to all of them
  * @property {() => { all: number, sockets: number }} usedBytes now. The kernel's socket buffers are part of `all`
  */
 
@@ -32,10 +34,24 @@ function findParent(controller) {
 /** @param {string} group */
 const commandIn = (group) => ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', group];
 
+/** @param {string} group */
+const pidsIn = (group) => (read(`${group}/cgroup.procs`).match(/\d+/g) ?? []).map(Number);
+
+/** @param {string} group @param {NodeJS.Signals} name */
+function signal(group, name) {
+  for (const pid of pidsIn(group)) {
+    try {
+      process.kill(pid, name);
+    } catch (error) {
+      if (/** @type {NodeJS.ErrnoException} */ (error).code !== "ESRCH") throw error; // otherwise it has just ended
+    }
+  }
+}
+
 /** A process that was just killed keeps its group for a moment. @param {string} group */
 function remove(group) {
-  for (const pid of read(`${group}/cgroup.procs`).match(/\d+/g) ?? []) process.kill(Number(pid), "SIGKILL");
-  for (let tries = 0; tries < 100 && read(`${group}/cgroup.procs`) !== ""; tries++) {
+  for (let tries = 0; tries < 600 && pidsIn(group).length > 0; tries++) {
+    signal(group, "SIGKILL");
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
   }
   rmdirSync(group);
@@ -44,10 +60,11 @@ function remove(group) {
 /**
  * Throws if this user cannot create a control group.
  * @param {number} bytes
+ * @param {string} [groupName] unique in this process
  * @returns {Cap}
  */
-export function createCap(bytes) {
-  const [version, parent] = findParent("memory"), group = `${parent}/perilune-bench-${process.pid}`;
+export function createCap(bytes, groupName = "cap") {
+  const [version, parent] = findParent("memory"), group = `${parent}/perilune-bench-${process.pid}-${groupName}`;
   mkdirSync(group);
   process.on("exit", () => remove(group));
   // Version 1 counts and limits socket buffers apart from other memory. The files for swap exist only if the kernel counts it.
@@ -60,6 +77,8 @@ export function createCap(bytes) {
   return {
     version,
     command: commandIn(group),
+    pids: () => pidsIn(group),
+    signal: (name) => signal(group, name),
     usedBytes() {
       if (version === 2) return { all: number("current"), sockets: Number(/^sock (\d+)/m.exec(read(`${group}/memory.stat`))?.[1]) };
       const sockets = number("kmem.tcp.usage_in_bytes");

@@ -25,6 +25,13 @@ export const environmentFor = (root) => ({
 });
 Object.assign(process.env, environmentFor(UNPACKED));
 
+/** Runs a command, and returns what it prints. @param {(string | number)[]} command */
+export async function output(command, input = "") {
+  const running = run(`${command[0]}`, command.slice(1).map(String), { timeout: 300000 });
+  running.child.stdin?.on("error", () => {}).end(input); // the exit status reports a failure
+  return (await running).stdout;
+}
+
 /**
  * @param {string} directory
  * @param {string} scripts
@@ -83,7 +90,11 @@ export async function installDynalite() {
 }
 
 /** @typedef {{ per_second: number, p99_us: number, max_us: number }} Rates */
-/** @typedef {Rates & { requests: number, sent: number, failed: number, p50_us: number, windows: Rates[] }} Result `windows` needs the option --window */
+/**
+ * `windows` needs the option --window, and `kinds` needs --mix.
+ * @typedef {Rates & { requests: number, sent: number, failed: number, seconds: number, p50_us: number, windows: Rates[],
+ *   kinds: Record<string, { p50_us: number, p99_us: number }> }} Result
+ */
 
 /**
  * One run of the load generator.
