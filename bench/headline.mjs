@@ -2,7 +2,7 @@
 //
 //   node bench/headline.mjs DIRECTORY [--quick] [--row NAME]... [--packaged] [--baseline PROGRAM]
 //
-// All but the floor sync every write before they acknowledge it. See "Small tables" in docs/internals/benchmarks.md.
+// All but the floor sync every write before they acknowledge it. headline.md has the rows and their targets.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";

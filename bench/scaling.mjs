@@ -108,11 +108,13 @@ async function measureUnderQuotas(nodes, clients) {
   }
   /** @param {(string | number)[]} ports @param {string} operation @param {number} seconds */
   const rate = async (ports, operation, seconds) => (await runClients(ports, operation, clients, seconds, seconds / 4)).per_second;
-  return {
+  const rates = {
     "eventual gets a second": await rate(any, "get", SECONDS / 2),
     "eventual gets a second, from clients that know the groups": await rate(routed, "get", SECONDS / 2),
     "puts a second": await rate(any, "put", SECONDS),
   };
+  const cores = nodes.running.size * QUOTA_US / PERIOD_US;
+  return { ...rates, ...Object.fromEntries(Object.entries(rates).map(([title, each]) => [`${title}, for each core`, each / cores])) };
 }
 
 /** @type {Measure} */

@@ -88,7 +88,7 @@ async function measure(name, all, { pairs, scale, isQuick }) {
 async function measureSingleServers(names, options) {
   const { directory, size } = options;
   const postgres = options.systems.includes("postgres") ? [new Postgres("postgres", directory, size)] : [];
-  const systems = [...forEachStore(Perilune, options), ...postgres];
+  const systems = [...postgres, ...forEachStore(Perilune, options)]; // PostgreSQL is the most likely one not to start
   const missing = systems.filter((system) => !system.isLoaded());
   // Data that an earlier run has kept stays. The control groups have ended the servers before this runs.
   if (!options.isKept) process.on("exit", () => missing.forEach((system) => system.removeData()));

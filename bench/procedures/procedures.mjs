@@ -1,5 +1,5 @@
 // Measures procedures: node bench/procedures/procedures.mjs DIRECTORY [--quick] [--row NAME]... [--baseline PROGRAM] [--module FILE] [--packaged]
-// docs/internals/benchmarks.md describes the rows and the method.
+// README.md describes the rows and the method.
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";

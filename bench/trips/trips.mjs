@@ -1,4 +1,4 @@
-// What a transaction costs when three nodes become six. docs/internals/benchmarks.md has the method.
+// What a transaction costs when three nodes become six. README.md has the method.
 //
 //   node bench/trips/trips.mjs [trips] [pace] [cpu] [--row NAME]... [--runs N] [--run-ms MS] [--delay-ms MS] [--groups N] [--quick] [DIRECTORY]
 import { parseArgs } from "node:util";
