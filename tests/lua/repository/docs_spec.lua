@@ -339,7 +339,8 @@ for _, folder in ipairs(explained) do
   end)
 end
 
-local OTHER_PAGES = "C*.md SECURITY.md bench/README.md examples/README.md examples/*/*.md tests/*.md tests/*/README.md"
+local OTHER_PAGES = "C*.md SECURITY.md bench/*.md bench/*/README.md examples/README.md " ..
+  "examples/*/*.md tests/*.md tests/*/README.md"
 for path in server.execute("ls " .. OTHER_PAGES):gmatch "%S+" do
   describe(path, function() check_links(path, markdown.read(path)) end)
 end
