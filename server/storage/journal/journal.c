@@ -27,6 +27,7 @@ enum {
     RESERVE_SHARE = 8, /* one eighth of a segment is for deletes and checkpoints */
     BUFFER_KEPT_BYTES = 4 << 20,
     REWRITE_BYTES = 256 << 10,
+    BLOCK_BYTES = 4096, /* of the file system. A batch's buffer has so many to spare: see write_end() */
 };
 
 /** The point in a batch at which it goes on in the next segment. */
@@ -159,7 +160,7 @@ static int gather(struct pl_journal *journal, struct pl_journal_record record, e
     uint64_t bytes = pl_journal_record_bytes(record.payload.len);
     uint64_t others = use == PL_JOURNAL_HELD ? 0 : journal->held;
     struct pl_buf *buf = &journal->gather.bytes;
-    char *to = pl_buf_reserve(buf, bytes + others);
+    char *to = pl_buf_reserve(buf, bytes + others + BLOCK_BYTES);
     int rc;
 
     PL_ASSERT(use != PL_JOURNAL_HELD || bytes <= journal->held);
@@ -211,7 +212,7 @@ int pl_journal_hold(struct pl_journal *journal, uint64_t bytes, struct pl_reason
         return PL_EREADONLY;
     if (bytes <= journal->held)
         return 0;
-    if (pl_buf_reserve(&journal->gather.bytes, bytes) == NULL) {
+    if (pl_buf_reserve(&journal->gather.bytes, bytes + BLOCK_BYTES) == NULL) {
         journal->gather.bytes.failed = false;
         return PL_ENOMEM;
     }
@@ -286,6 +287,24 @@ static int write_at(struct pl_journal *journal, const char *from, size_t len, ui
                          PL_JOURNAL_DATA_OFFSET + (position - to->start), why);
 }
 
+/*
+ * Write the batch from `from` on. Before the kernel changes a part of a block that is not cached, it reads that block. So a write
+ * that begins a block fills it with zeros. Those replace only leftovers, so a torn write can spoil nothing more than without them.
+ */
+static int write_end(struct pl_journal *journal, struct batch *batch, size_t from, struct pl_reason *why)
+{
+    const struct pl_journal_segment *to = &journal->current;
+    size_t len = batch->bytes.len - from;
+    uint64_t end = PL_JOURNAL_DATA_OFFSET + (batch->first + batch->bytes.len - to->start);
+    size_t used = end % BLOCK_BYTES, zeros = BLOCK_BYTES - used;
+
+    if (used > 0 && used <= len && end + zeros <= to->bytes) {
+        memset(batch->bytes.data + batch->bytes.len, 0, zeros);
+        len += zeros;
+    }
+    return write_at(journal, batch->bytes.data + from, len, batch->first + from, why);
+}
+
 /* Complete the current segment. Only when that is durable does the next one get its name. */
 static int turn_over(struct pl_journal *journal, const struct batch *batch, struct cut *cut,
                      struct pl_reason *why)
@@ -331,7 +350,7 @@ int pl_journal_run_sync(struct pl_journal *journal, struct pl_reason *why)
         from = cut->at;
     }
     if (rc == 0)
-        rc = write_at(journal, batch->bytes.data + from, batch->bytes.len - from, batch->first + from, why);
+        rc = write_end(journal, batch, from, why);
     if (rc == 0 && batch->sync)
         rc = pl_disk_sync(journal->files.disk, journal->current.file, why);
     if (rc != 0 || !batch->sync)

@@ -18,8 +18,8 @@
  *               40 durable   48 generation u32   52 check u32, over bytes 8 to 52
  *               56 payload, then zeros up to the next border
  *
- * Leftovers are the old contents of a recycled segment, or a tail that was cut. They cannot be taken for live
- * records: positions are never used again, and what was cut has a lower generation than what follows it.
+ * Leftovers are zeros, the old contents of a recycled segment, or a tail that was cut. They cannot be taken for
+ * live records: positions are never used again, and what was cut has a lower generation than what follows it.
  *
  * Both checksums are seeded with the journal's identity, a random number, so nothing that a client stores
  * looks like a record. The second one covers only the header. It shows quickly that bytes are no record when

@@ -168,6 +168,66 @@ static void trimmed_segments_are_used_again_and_their_past_stays_past(void)
     CHECK(fault.open_files == 0);
 }
 
+enum { BLOCK = 4096 };
+
+static int partly_begun_blocks;
+
+/* The kernel would read such a block first. */
+static int count_partly_begun_blocks(void *state, struct pl_file *file, const void *from, size_t len,
+                                     uint64_t offset, struct pl_reason *why)
+{
+    uint64_t used = (offset + len) % BLOCK;
+
+    partly_begun_blocks += offset >= PL_JOURNAL_DATA_OFFSET && used > 0 && used <= len;
+    return pl_disk_system().write(state, file, from, len, offset, why);
+}
+
+/* A segment's last records and its END are excepted. */
+static void no_batch_begins_a_block_without_filling_it(void)
+{
+    struct pl_journal *journal = create();
+    uint64_t seed = test_seed(), position = 0, id = 0;
+    struct seen seen;
+
+    fault.below.write = count_partly_begun_blocks;
+    while (position < 6 * (uint64_t)SEGMENT) {
+        uint64_t number = 1;
+
+        while (!exists(number, ".journal") || exists(number + 1, ".journal"))
+            number++;
+        partly_begun_blocks = 0;
+        for (uint64_t left = 1 + test_random(&seed) % 3; left > 0; left--)
+            CHECK(try_put(journal, id++, 8 + test_random(&seed) % 3000, PL_JOURNAL_GROW, &position) == 0);
+        flush(journal);
+        CHECK(partly_begun_blocks <= (exists(number + 1, ".journal") ? 2 : 0));
+        pl_journal_trim(journal, position);
+        CHECK(pl_journal_prepare(journal, NULL) == 0);
+        if (test_random(&seed) % 8 == 0) {
+            journal = reopen(journal, &seen);
+            CHECK(seen.ids[seen.count - 1] == id - 1 && pl_journal_tail_at_open(journal).torn_bytes == 0);
+        }
+    }
+    pl_journal_close(journal);
+}
+
+static void a_segment_that_ends_within_a_block_keeps_its_size(void)
+{
+    struct pl_journal_options o = options();
+    struct pl_journal *journal = NULL;
+    struct seen seen;
+
+    scratch_dir_empty(&dir);
+    fault_disk_init(&fault, pl_disk_system());
+    o.first_segment_bytes = FIRST + BLOCK / 2;
+    CHECK(pl_journal_create(dir.path, &o, &journal, NULL) == 0);
+    CHECK(try_put(journal, 0, FIRST - PL_JOURNAL_DATA_OFFSET + 100, PL_JOURNAL_SHRINK, NULL) == 0);
+    flush(journal);
+    CHECK(!exists(2, ".journal"));
+    journal = reopen(journal, &seen);
+    CHECK(seen.count == 1);
+    pl_journal_close(journal);
+}
+
 static void at_most_two_spares_are_kept(void)
 {
     struct pl_journal *journal = create();
@@ -316,6 +376,8 @@ int main(void)
     RUN(segments_grow_up_to_their_full_size);
     RUN(a_journal_is_not_made_over_another);
     RUN(trimmed_segments_are_used_again_and_their_past_stays_past);
+    RUN(no_batch_begins_a_block_without_filling_it);
+    RUN(a_segment_that_ends_within_a_block_keeps_its_size);
     RUN(at_most_two_spares_are_kept);
     RUN(a_crash_between_end_and_next_segment_loses_nothing);
     RUN(a_cursor_follows_through_segments);
