@@ -5,11 +5,12 @@
 #include "storage/store/leaf_filler.h"
 #include "storage/store/leaf_packer.h"
 #include "storage/store/merge.h"
+#include "storage/store/page_fetcher.h"
 #include "storage/store/run_writer.h"
 #include "storage/store/store_internal.h"
 #include "storage/store/write_behind.h"
 
-enum { NODES_AHEAD = 3, COLD_SAMPLE = 8, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4, STAGES_PER_TREE = 16 };
+enum { NODES_AHEAD = 3, RUN_BYTES_MAX = 4 << 20, TIGHT_FACTOR = 4, STAGES_PER_TREE = 16 };
 enum { PAGE_BYTES_PER_TABLE_BYTE = 4 }; /* at most, because pages can stay half empty */
 enum { PACED_DIRTY_DIVISOR = 4, PACED_TREE_BYTES_MIN = 256 << 20 };
 
@@ -22,6 +23,7 @@ struct flush {
     struct pl_leaf_packer packer;
     uint64_t replaced_bytes, dirty_bytes; /* of the tree's pages, in this call */
     atomic_size_t *done_count;
+    struct pl_page_fetcher fetcher;
     struct pl_write_behind behind;
     bool is_tight;                       /* the store has runs, and the flush may lack space */
     bool writes_run;                     /* in this pass over the table. The other pass writes the tree */
@@ -34,8 +36,7 @@ struct flush {
 /* One transaction, or as many keys for the run. */
 struct round {
     struct pl_txn *txn; /* NULL: no key has needed the tree yet */
-    bool is_cold, is_paced;
-    size_t fetched_count; /* of the next keys, whose pages were read */
+    bool is_paced;
     uint64_t tree_bytes, run_bytes;
 };
 
@@ -44,45 +45,25 @@ static bool is_for_run(const struct flush *flush, struct pl_bytes key)
     return flush->run.runs != NULL && pl_run_list_takes(flush->run.runs->current, key);
 }
 
-/* Read the tree's pages for the next `count` keys at most. */
-static void fetch_pages(const struct flush *flush, struct round *round, size_t count)
-{
-    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
-    size_t n = 0;
-
-    for (const struct pl_memtable_node *node = flush->node;
-         node != NULL && n < count && !is_for_run(flush, pl_memtable_key(node));
-         node = pl_memtable_next(node))
-        ranges[n++] = (struct pl_store_range){ .key = pl_memtable_key(node) };
-    round->is_cold = pl_txn_fetch(round->txn, ranges, n) > 0;
-    round->fetched_count = n;
-}
-
 static int pack_leaves(struct flush *flush, const struct round *round)
 {
     int rc = pl_leaf_filler_restore(&flush->filler, round->txn);
 
-    return rc != 0 ? rc : pl_leaf_packer_pack(&flush->packer, round->txn);
+    return rc != 0 ? rc
+                   : pl_leaf_packer_pack(&flush->packer, round->txn, pl_page_fetcher_is_on(&flush->fetcher));
 }
 
-/* The tree's pages are read ahead if a sample shows that they are not cached. */
 static int put_into_tree(struct flush *flush, struct round *round, const struct pl_memtable_entry *entry)
 {
-    int rc;
+    int rc = round->txn == NULL ? pl_txn_begin(flush->store, &round->txn) : 0;
 
-    if (round->txn == NULL) {
-        rc = pl_txn_begin(flush->store, &round->txn);
-        if (rc != 0)
-            return rc;
-        fetch_pages(flush, round, COLD_SAMPLE);
-    }
+    if (rc != 0)
+        return rc;
+    pl_page_fetcher_advance(&flush->fetcher, round->txn, flush->node, round->is_paced);
     rc = pl_leaf_packer_is_due(&flush->packer, round->txn, entry->key) ? pack_leaves(flush, round) : 0;
     if (rc != 0)
         return rc;
     pl_leaf_packer_add(&flush->packer, round->txn, entry->key);
-    if (round->is_cold && round->fetched_count == 0)
-        fetch_pages(flush, round, PL_STORE_FETCH_MAX);
-    round->fetched_count -= round->fetched_count > 0;
     round->tree_bytes += entry->key.len + entry->value.len;
     rc = entry->tombstone ? pl_leaf_filler_delete(&flush->filler, round->txn, entry->key)
                           : pl_leaf_filler_put(&flush->filler, round->txn, entry->key, entry->value);
@@ -115,15 +96,6 @@ static const struct pl_memtable_node *look_ahead(const struct pl_memtable_node *
     return node;
 }
 
-static void skip_kind(struct flush *flush)
-{
-    struct pl_bytes key = pl_memtable_key(flush->node);
-    char room[PL_STORE_KIND_AT + 2];
-
-    flush->node =
-        pl_store_is_own_key(key) ? NULL : pl_memtable_seek(flush->table, pl_store_next_kind(key, room));
-}
-
 static bool is_in_pass(const struct flush *flush, struct pl_bytes key)
 {
     uint8_t kind = key.len > PL_STORE_KIND_AT ? (uint8_t)key.data[PL_STORE_KIND_AT] : 0;
@@ -134,12 +106,38 @@ static bool is_in_pass(const struct flush *flush, struct pl_bytes key)
            (flush->progress->phase == PL_FLUSH_LAST_KINDS);
 }
 
-/* A journal's sync waits for the pages that are on their way. So a large flush that nobody waits for sends few at a time. */
+/* The first node from `node` on that this pass writes. */
+static const struct pl_memtable_node *skip_other_kinds(const void *arg, const struct pl_memtable_node *node)
+{
+    const struct flush *flush = arg;
+    char room[PL_STORE_KIND_AT + 2];
+
+    while (node != NULL && !is_in_pass(flush, pl_memtable_key(node))) {
+        struct pl_bytes key = pl_memtable_key(node);
+
+        node =
+            pl_store_is_own_key(key) ? NULL : pl_memtable_seek(flush->table, pl_store_next_kind(key, room));
+    }
+    return node;
+}
+
+static void begin_pass(struct flush *flush, const struct pl_memtable_node *first)
+{
+    flush->node = first;
+    flush->fetcher =
+        (struct pl_page_fetcher){ .table = flush->table, .skip = skip_other_kinds, .arg = flush };
+}
+
+/*
+ * A journal's sync waits for the pages that are on their way, and so do the clients' cold reads. So a large or cold flush that nobody
+ * waits for sends few at a time.
+ */
 static bool is_paced(const struct flush *flush)
 {
     const struct pl_pacer *pacer = &flush->store->pacer;
+    bool is_cold = flush->run.runs == NULL && pl_page_fetcher_is_on(&flush->fetcher);
 
-    return flush->progress->phase == PL_FLUSH_STAGES &&
+    return (flush->progress->phase == PL_FLUSH_STAGES || is_cold) &&
            pl_store_tree_bytes(flush->store) > PACED_TREE_BYTES_MIN && atomic_load(&pacer->is_on) &&
            !pl_pacer_is_hurried(pacer);
 }
@@ -154,7 +152,7 @@ static int fill_round(struct flush *flush, struct round *round)
     while (flush->node != NULL && rc == 0 && round->run_bytes < RUN_BYTES_MAX &&
            (round->txn == NULL || flush->is_tight || pl_txn_dirty_bytes(round->txn) < dirty_bytes_max)) {
         if (!is_in_pass(flush, pl_memtable_key(flush->node))) {
-            skip_kind(flush);
+            flush->node = skip_other_kinds(flush, flush->node);
             ahead = look_ahead(flush->node);
             continue;
         }
@@ -176,7 +174,7 @@ static int write_run(struct flush *flush)
     int rc = 0;
 
     flush->writes_run = true;
-    for (flush->node = pl_memtable_first(flush->table); flush->node != NULL && rc == 0;) {
+    for (begin_pass(flush, pl_memtable_first(flush->table)); flush->node != NULL && rc == 0;) {
         struct round round = { 0 };
 
         rc = fill_round(flush, &round);
@@ -199,8 +197,11 @@ static int write_round(struct flush *flush)
     const struct pl_write_totals *totals = &flush->store->write_check.totals;
     struct round round = { .is_paced = is_paced(flush) };
     int rc = fill_round(flush, &round);
+    uint64_t cold_bytes = 0;
 
     if (rc == 0 && round.txn != NULL) {
+        if (round.is_paced && pl_page_fetcher_is_on(&flush->fetcher))
+            cold_bytes = (uint64_t)totals->leaves * flush->store->page_bytes;
         flush->replaced_bytes += (uint64_t)(totals->leaves * flush->store->page_bytes + totals->value_bytes);
         flush->dirty_bytes += pl_txn_dirty_bytes(round.txn);
     }
@@ -212,7 +213,7 @@ static int write_round(struct flush *flush)
     flush->store->is_partly_flushed = flush->node != NULL || flush->progress->phase == PL_FLUSH_STAGES;
     if (flush->node != NULL) {
         pl_write_behind_add(&flush->behind, round.is_paced);
-        pl_pacer_spend(&flush->store->pacer, round.tree_bytes);
+        pl_pacer_spend_cold(&flush->store->pacer, round.tree_bytes, cold_bytes);
     }
     return 0;
 }
@@ -222,7 +223,7 @@ static int write_tree(struct flush *flush)
     int rc = 0;
 
     flush->writes_run = false;
-    for (flush->node = pl_memtable_first(flush->table); flush->node != NULL && rc == 0;)
+    for (begin_pass(flush, pl_memtable_first(flush->table)); flush->node != NULL && rc == 0;)
         rc = write_round(flush);
     return rc;
 }
@@ -268,7 +269,7 @@ static int write_stage(struct flush *flush)
     if (flush->dirty_bytes_max > bytes)
         flush->dirty_bytes_max = bytes;
     flush->count = atomic_load_explicit(flush->done_count, memory_order_relaxed);
-    for (flush->node = progress->next; flush->node != NULL; progress->next = flush->node) {
+    for (begin_pass(flush, progress->next); flush->node != NULL; progress->next = flush->node) {
         int rc;
 
         if (progress->phase == PL_FLUSH_STAGES && flush->replaced_bytes >= bytes &&
@@ -279,7 +280,7 @@ static int write_stage(struct flush *flush)
             return rc;
         if (flush->node == NULL && progress->phase == PL_FLUSH_STAGES) {
             progress->phase = PL_FLUSH_LAST_KINDS;
-            flush->node = pl_memtable_first(flush->table);
+            begin_pass(flush, pl_memtable_first(flush->table));
         }
     }
     return 0;

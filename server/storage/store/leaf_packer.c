@@ -4,6 +4,7 @@
 #include "base/fields.h"
 #include "storage/store/leaf_put.h"
 #include "storage/store/page.h"
+#include "storage/store/page_fetcher.h"
 #include "storage/store/store_internal.h"
 
 enum {
@@ -62,13 +63,18 @@ static bool lay_out(struct layout *layout, const struct pl_store *store, MDB_val
     return is_first;
 }
 
+static int64_t copy_bytes_max(const struct packing *packing)
+{
+    return COPY_FACTOR_MAX * packing->leaves_max * room_of(packing->store);
+}
+
 /* Any failure means that the window stays as it is. A damaged key would go back to another place, so checksums are verified. */
 static int copy_records(void *arg)
 {
     const struct packing *packing = arg;
     struct pl_leaf_packer *packer = packing->packer;
     struct layout layout = { .room_bytes = room_of(packing->store) };
-    size_t bytes_max = (size_t)(COPY_FACTOR_MAX * packing->leaves_max * layout.room_bytes);
+    size_t bytes_max = (size_t)copy_bytes_max(packing);
     MDB_val key = val_of(packer->first), value;
     struct pl_bytes unused;
     int rc = mdb_cursor_get(packing->cursor, &key, &value, MDB_SET_RANGE);
@@ -146,7 +152,19 @@ static bool seems_worthwhile(const struct packing *packing)
            bytes <= packing->leaves_max * room_of(packing->store) * FILL_PERCENT / 100;
 }
 
-static int pack(struct pl_leaf_packer *packer, struct pl_txn *txn)
+/* The check sees the last commit, which still has the long values that the window's writes have replaced. */
+static bool check_window(const struct packing *packing, struct pl_txn *txn, int64_t leaves_max, bool is_cold)
+{
+    const struct pl_leaf_packer *packer = packing->packer;
+    const struct pl_write_totals *now = &txn->store->write_check.totals;
+
+    if (is_cold && now->skipped_leaves > packer->before.skipped_leaves)
+        pl_page_fetcher_request_range(txn, packer->first, packer->last, leaves_max);
+    return pl_write_check_range(txn, packer->first, packer->last, leaves_max,
+                                copy_bytes_max(packing) + now->value_bytes - packer->before.value_bytes);
+}
+
+static int pack(struct pl_leaf_packer *packer, struct pl_txn *txn, bool is_cold)
 {
     int64_t old_leaves = txn->store->write_check.totals.leaves - packer->before.leaves;
     int64_t new_leaves = old_leaves + count_leaves(txn) - packer->leaves_before;
@@ -156,7 +174,7 @@ static int pack(struct pl_leaf_packer *packer, struct pl_txn *txn)
     int rc = 0;
 
     if (!seems_worthwhile(&packing) ||
-        !pl_write_check_range(txn, packer->first, packer->last, old_leaves + READ_FACTOR_MAX * new_leaves) ||
+        !check_window(&packing, txn, old_leaves + READ_FACTOR_MAX * new_leaves, is_cold) ||
         mdb_cursor_open(txn->mdb, txn->store->dbi, &packing.cursor) != 0)
         return 0;
     if (pl_guard_run_lmdb(copy_records, &packing) == 0) {
@@ -193,9 +211,9 @@ void pl_leaf_packer_add(struct pl_leaf_packer *packer, struct pl_txn *txn, struc
     packer->last = key;
 }
 
-int pl_leaf_packer_pack(struct pl_leaf_packer *packer, struct pl_txn *txn)
+int pl_leaf_packer_pack(struct pl_leaf_packer *packer, struct pl_txn *txn, bool is_cold)
 {
-    int rc = packer->first.len == 0 ? 0 : pack(packer, txn);
+    int rc = packer->first.len == 0 ? 0 : pack(packer, txn, is_cold);
 
     packer->first.len = 0;
     return rc;

@@ -24,8 +24,11 @@ bool pl_leaf_packer_is_due(const struct pl_leaf_packer *packer, const struct pl_
 /** Call it before each write. The key must stay valid until the window is packed. */
 void pl_leaf_packer_add(struct pl_leaf_packer *packer, struct pl_txn *txn, struct pl_bytes key);
 
-/** End the window, also before each commit. It stays as it is if damage is near or memory is short. Fails as pl_txn_put(). */
-int pl_leaf_packer_pack(struct pl_leaf_packer *packer, struct pl_txn *txn);
+/**
+ * End the window, also before each commit. It stays as it is if damage is near or memory is short. With `is_cold`, its unchanged
+ * leaves are read ahead. Fails as pl_txn_put().
+ */
+int pl_leaf_packer_pack(struct pl_leaf_packer *packer, struct pl_txn *txn, bool is_cold);
 
 void pl_leaf_packer_deinit(struct pl_leaf_packer *packer);
 

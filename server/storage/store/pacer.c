@@ -12,6 +12,7 @@ enum {
     IDLE_AFTER_MS = 200,
     CREDIT_BYTES_MAX = 2 << 20,
     SLEEP_MS = 2,
+    COLD_COST_DIVISOR = 2,
 };
 
 void pl_pacer_refill(struct pl_pacer *pacer, uint64_t now_ns)
@@ -26,6 +27,7 @@ void pl_pacer_refill(struct pl_pacer *pacer, uint64_t now_ns)
               (pl_deadline_passed(now_ns, pacer->applied_ns, IDLE_AFTER_MS) ? IDLE_BYTES_PER_MS
                                                                             : BUSY_BYTES_PER_MS) /
               1000;
+    by_time = (uint64_t)((double)by_time / (1 + pacer->slowdown));
     earned = (by_writes > by_time ? by_writes : by_time) * (pacer->lags ? 2 : 1);
     pacer->credit_bytes += (int64_t)(earned < missing ? earned : missing);
     pacer->seen_bytes = applied;
@@ -46,4 +48,11 @@ void pl_pacer_spend(struct pl_pacer *pacer, uint64_t bytes)
     }
     if (pacer->credit_bytes < 0)
         pacer->credit_bytes = 0;
+}
+
+void pl_pacer_spend_cold(struct pl_pacer *pacer, uint64_t bytes, uint64_t cold_bytes)
+{
+    pacer->slowdown = bytes == 0 ? 0 : (double)cold_bytes / COLD_COST_DIVISOR / (double)bytes;
+    pl_pacer_spend(pacer, bytes);
+    pacer->slowdown = 0;
 }

@@ -17,7 +17,8 @@ struct pl_pacer {
     atomic_bool is_hurried; /* somebody waits for the worker: no pauses, and a merge ends its step early */
 
     /* The worker's. */
-    bool lags; /* merges have fallen behind, so the rate is doubled */
+    bool lags;       /* merges have fallen behind, so the rate is doubled */
+    double slowdown; /* the fixed rate is divided by one plus this */
     int64_t credit_bytes;
     uint64_t seen_bytes, seen_ns; /* at the last refill */
     uint64_t applied_ns;          /* when `applied_bytes` was last seen to grow */
@@ -28,6 +29,12 @@ enum { PL_PACER_FREE_BYTES = 1 << 20 };
 
 /** Worker: sleep until `bytes` more may be written. */
 void pl_pacer_spend(struct pl_pacer *pacer, uint64_t bytes);
+
+/**
+ * The same for records that went into `cold_bytes` of pages, which may have come from the disk. Those pages lower the fixed rate,
+ * but not the rate that follows the clients' writes.
+ */
+void pl_pacer_spend_cold(struct pl_pacer *pacer, uint64_t bytes, uint64_t cold_bytes);
 
 /** Worker: add the credit that is due at `now_ns`. Only tests need to call it. */
 void pl_pacer_refill(struct pl_pacer *pacer, uint64_t now_ns);

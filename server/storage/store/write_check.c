@@ -192,6 +192,8 @@ static int check_neighbours(void *arg)
         if (!pass_leaves(write->tree, &path, by, (int64_t)write->tree->page_bytes / 4 * 3))
             return PL_ECORRUPT;
         (void)mark_changed(write->check, &path);
+        if (pl_bytes_compare(path.low, write->check->merged_low) > 0)
+            write->check->merged_low = path.low;
     }
     return 0;
 }
@@ -278,6 +280,8 @@ static int check_step(void *arg)
         return PL_ECORRUPT;
     if (pl_bytes_compare(write->key, key_of(check->leaf, count_of(check->leaf) - 1)) < 0)
         return 0;
+    if (check->path.high.len > 0 && pl_bytes_compare(check->path.high, check->merged_low) > 0)
+        return PL_ENOTFOUND;
     path = check->path;
     return pass_leaves(write->tree, &path, 1, 1) ? 0 : PL_ECORRUPT;
 }
@@ -286,7 +290,18 @@ struct range {
     struct write write; /* of the first key */
     struct pl_bytes last;
     int64_t leaves_max;
+    int64_t value_bytes_left;
 };
+
+static int64_t value_bytes_of(const uint8_t *leaf)
+{
+    int64_t bytes = 0;
+
+    for (uint32_t i = 0; i < count_of(leaf); i++)
+        if (pl_page_node_flags(node_of(leaf, i)) == PL_PAGE_NODE_BIG)
+            bytes += pl_page_node_value_len(node_of(leaf, i));
+    return bytes;
+}
 
 static bool can_free_values(const struct pl_store_tree *tree, const uint8_t *leaf)
 {
@@ -308,6 +323,9 @@ static int check_range(void *arg)
     check->leaf = NULL;
     check->used_bytes = 0;
     for (int64_t i = 0; i < range->leaves_max; i++) {
+        range->value_bytes_left -= value_bytes_of(check->path.pages[tree->depth - 1]);
+        if (range->value_bytes_left < 0)
+            return PL_ELIMIT; /* before a page of each value is read */
         if (!can_free_values(tree, check->path.pages[tree->depth - 1]))
             return PL_ECORRUPT;
         if (check->path.high.len == 0 || pl_bytes_compare(range->last, check->path.high) < 0)
@@ -357,10 +375,11 @@ int pl_write_check_put(struct pl_txn *txn, struct pl_bytes key, size_t stored_le
     return run(check_write, txn, key, pl_write_check_node_bytes(txn->store, key.len, stored_len));
 }
 
-bool pl_write_check_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last, int64_t leaves_max)
+bool pl_write_check_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last, int64_t leaves_max,
+                          int64_t value_bytes_max)
 {
     struct pl_write_check *check = &txn->store->write_check;
-    struct range range = { { &txn->tree, check, first, 0 }, last, leaves_max };
+    struct range range = { { &txn->tree, check, first, 0 }, last, leaves_max, value_bytes_max };
 
     return check->is_on && !check->has_shrunk_near_damage && pl_guard_run(check_range, &range) == 0;
 }

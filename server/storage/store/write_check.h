@@ -48,6 +48,7 @@ struct pl_write_check {
 
     bool has_written;
     struct pl_bytes changed_low; /* leaves whose `low` is above this are unchanged */
+    struct pl_bytes merged_low;  /* leaves whose `low` is above this have given no record to the one before */
     bool has_shrunk_near_damage; /* a put has, so merges of leaves may reach further than a delete expects */
     uint64_t shrunk_span;        /* of the first such put, which is to blame for refused deletes */
 };
@@ -59,12 +60,15 @@ void pl_write_check_begin(struct pl_txn *txn);
 
 int pl_write_check_put(struct pl_txn *txn, struct pl_bytes key, size_t stored_len);
 int pl_write_check_delete(struct pl_txn *txn, struct pl_bytes key);
-/** For a cursor's step from `key` to the next one. */
+/** For a cursor's step from `key` to the next one. PL_ENOTFOUND: that is in another leaf, which may not be cached. */
 int pl_write_check_step(struct pl_txn *txn, struct pl_bytes key);
 
-/** True if all records from `first` to `last` may be read, deleted and put again. False also if they span more than `leaves_max`. */
-bool pl_write_check_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last,
-                          int64_t leaves_max);
+/**
+ * True if all records from `first` to `last` may be read, deleted and put again. False also if they span more than `leaves_max`, or if
+ * their leaves have more than `value_bytes_max` of long values.
+ */
+bool pl_write_check_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last, int64_t leaves_max,
+                          int64_t value_bytes_max);
 
 /** The bytes that a record takes in its leaf. */
 int64_t pl_write_check_node_bytes(const struct pl_store *store, size_t key_len, size_t stored_len);

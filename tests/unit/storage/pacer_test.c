@@ -31,6 +31,15 @@ static void a_pause_raises_the_floor_but_saves_up_little(void)
           earned(&pacer, 1, 0) == 128 << 10);
 }
 
+static void cold_pages_lower_only_the_floor(void)
+{
+    struct pl_pacer pacer = { .slowdown = 3 };
+
+    CHECK(earned(&pacer, 1, 100000) == 400000 && earned(&pacer, 1, 100) == 8 << 10);
+    pl_pacer_spend_cold(&pacer, 1000, 4096);
+    CHECK(earned(&pacer, 1, 100) == 32 << 10);
+}
+
 /* A terabyte would take hours. */
 static void nobody_waits_for_a_pacer_that_is_off_or_hurried(void)
 {
@@ -47,6 +56,7 @@ int main(void)
 {
     RUN(the_rate_follows_the_writes_and_has_a_floor);
     RUN(a_pause_raises_the_floor_but_saves_up_little);
+    RUN(cold_pages_lower_only_the_floor);
     RUN(nobody_waits_for_a_pacer_that_is_off_or_hurried);
     return test_summary();
 }
