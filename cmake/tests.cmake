@@ -15,15 +15,15 @@ elseif(CMAKE_CROSSCOMPILING_EMULATOR)
   set(PL_TIME_FACTOR 4)
 else()
   set(PL_TEST_BUILD release)
-  set(PL_TEST_GROUPS core ci long extended planted upgrades)
+  set(PL_TEST_GROUPS core ci long optimized extended planted upgrades)
   set(PL_TIME_FACTOR 1)
 endif()
 
-set(PL_SCHEDULE_FIELDS GROUPS WEIGHT SECONDS DEADLINE ALONE IN_MEMORY NICE)
+set(PL_SCHEDULE_FIELDS GROUPS RELEASE WEIGHT SECONDS DEADLINE ALONE IN_MEMORY NICE)
 
 # pl_schedule(TEST... FIELD [VALUE...]...): a row of tests/schedule.cmake, which describes the fields.
 function(pl_schedule)
-  cmake_parse_arguments(row "ALONE;IN_MEMORY;NICE" "WEIGHT;SECONDS;DEADLINE" "GROUPS" ${ARGN})
+  cmake_parse_arguments(row "ALONE;IN_MEMORY;NICE" "WEIGHT;SECONDS;DEADLINE" "GROUPS;RELEASE" ${ARGN})
   foreach(test ${row_UNPARSED_ARGUMENTS})
     set_property(GLOBAL APPEND PROPERTY PL_SCHEDULED ${test})
     foreach(field ${PL_SCHEDULE_FIELDS})
@@ -55,10 +55,12 @@ function(pl_read_schedule name)
 endfunction()
 
 # Call this after the last test. It checks that no renamed test has lost its row, and writes tests.tsv for tests/run. A line of that
-# file has a test's name, its tiers, its script and its targets.
+# file has a test's name, its tiers, its script and its targets. A line of groups.tsv has its name, its weight and its groups.
 function(pl_finish_schedule)
   get_property(listing GLOBAL PROPERTY PL_LISTING)
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/tests.tsv CONTENT "${listing}" @ONLY)
+  get_property(listing GLOBAL PROPERTY PL_GROUP_LISTING)
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/groups.tsv CONTENT "${listing}" @ONLY)
   get_property(rows GLOBAL PROPERTY PL_SCHEDULED)
   foreach(row ${rows})
     get_property(is_used GLOBAL PROPERTY PL_USED_${row})
@@ -68,7 +70,7 @@ function(pl_finish_schedule)
   endforeach()
 endfunction()
 
-# Adds a test to tests.tsv. The tier "changed" means that CI runs it when its script has changed.
+# Adds a test to tests.tsv and groups.tsv. The tier "changed" means that CI runs it when its script has changed.
 function(pl_list_test name script targets)
   set(groups core "quick|ci" "long|slow|threads")
   set(names core ci long)
@@ -85,6 +87,8 @@ function(pl_list_test name script targets)
   endif()
   string(REPLACE ";" " " line "${name}\t${tiers}\t${script}\t${targets}\n")
   set_property(GLOBAL APPEND_STRING PROPERTY PL_LISTING "${line}")
+  string(REPLACE ";" " " line "${name}\t${WEIGHT}\t${GROUPS}\n")
+  set_property(GLOBAL APPEND_STRING PROPERTY PL_GROUP_LISTING "${line}")
 endfunction()
 
 # Changes GROUPS as the marks in a test's source ask. A list of these files could miss one, whose parts would then never run.
@@ -100,7 +104,7 @@ function(pl_read_marks source)
     list(TRANSFORM GROUPS REPLACE "^ci$" long)
   endif()
   if(marks MATCHES "${larger}" AND GROUPS MATCHES "core|quick|slow" AND NOT extended IN_LIST GROUPS)
-    list(APPEND GROUPS long sanitized)
+    list(APPEND GROUPS long)
   endif()
   if(marks MATCHES "#threads")
     list(APPEND GROUPS threads)
@@ -122,6 +126,7 @@ function(pl_test name program)
   elseif(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${program}.c)
     pl_read_marks(${program}.c)
   endif()
+  list(APPEND GROUPS ${RELEASE})
 
   if(TARGET ${program})
     set(program ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${program}>)

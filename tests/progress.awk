@@ -7,6 +7,7 @@ BEGIN { most = 60; brief = 25 }
   id = $1 + 0
   sub(/^[0-9]+: /, "")
   if (/^skipped: /) skipped[id, skip_count[id]++] = substr($0, 10)
+  if (/^[0-9]+ passed, [1-9][0-9]* failed$/) has_failures[id] = 1
   if (/^used: [0-9.]+ [0-9.]+$/) cpu[id] = $2 + $3
   else if (/^(skipped|note): / || /: not true: |ERROR: .*Sanitizer|runtime error|WARNING: Thread/) notes[id] = notes[id] "           " $0 "\n"
   else lines[id, count[id]++ % most] = substr($0, 1, 300)
@@ -22,6 +23,7 @@ BEGIN { most = 60; brief = 25 }
     for (i = count[id] > brief ? count[id] - brief : 0; i < count[id]; i++) print "   | " lines[id, i % most] >>failures
   }
   for (i = 0; skips != "" && i < skip_count[id]; i++) print $4 ": " skipped[id, i] >>skips
-  if (times != "") printf "%s\t%s\t%.1f\t%.1f\t%s\n", $4, size, $(NF - 1), cpu[id], ok ? "ok" : "failed" >>times
+  if (times != "") printf "%s\t%s\t%.1f\t%.1f\t%s\n", $4, size, $(NF - 1), cpu[id], ok && !has_failures[id] ? "ok" : "failed" >>times
+  close(skips); close(times) # an interrupted run keeps its results
   fflush()
 }

@@ -199,6 +199,8 @@ static void try(const struct story *story)
 
 int main(int count, char **args)
 {
+    const char *word = count > 3 ? args[3] : getenv("PL_UPGRADES") != NULL ? "upgrade" : NULL;
+
     if (getenv("PL_KILLS") != NULL)
         kills = (unsigned)atoi(getenv("PL_KILLS"));
     if (getenv("PL_REST_MS") != NULL)
@@ -216,7 +218,7 @@ int main(int count, char **args)
     library = args[2];
     seed = test_seed();
     for (size_t i = 0; i < sizeof stories / sizeof stories[0]; i++)
-        if (count == 3 || strcmp(args[3], stories[i].word) == 0)
+        if (word == NULL || strcmp(word, stories[i].word) == 0)
             try(&stories[i]);
     if (test_fail_count > 0)
         fprintf(stderr, "PL_SEED=%" PRIu64 "\n", test_seed());

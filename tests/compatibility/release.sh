@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced in the repository's root: looks up a row of tests/releases.
+# Sourced in the repository's root: looks up the rows of tests/releases.
 
 # find_release NAME|COMMIT|newest: sets $release and $commit. Exits with 2 if there is no such row.
 find_release() {
@@ -12,4 +12,9 @@ find_release() {
 # False in a tarball or a shallow clone.
 has_history() {
   [ -e .git ] && git cat-file -e "$commit^{commit}" 2>/dev/null
+}
+
+# The releases before the newest whose clusters can be upgraded. 0.1-rings runs together with 0.1-clusters, which has no rings.
+older_releases() {
+  awk '/^[^#]/ && $1 != "0.1-single" && $1 != "0.1-rings" { print $1 }' tests/releases | head -n -1
 }

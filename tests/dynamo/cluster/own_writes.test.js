@@ -178,7 +178,7 @@ const DEPLOYMENTS = {
 
 for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMENTS)) if (what.includes(process.env.PL_ORIGIN ?? "")) describe(`a client of ${what}`, () => {
   const origin = new Origin();
-  const applies = (name) => (name === "no fault") === Boolean(process.env.PL_QUICK) && (groups || !name.includes("move")) && (previous || !name.includes("upgrade"));
+  const applies = (name) => (name === "no fault") === Boolean(process.env.PL_QUICK) && (groups || !name.includes("move")) && (name.includes("upgrade") ? previous : !process.env.PL_UPGRADES);
   let cache;
   before(() => origin.start(size, { flags, groups, modules: MODULES, adjust(node, folder) {
     if (applies("a rolling upgrade")) node.program = previous;

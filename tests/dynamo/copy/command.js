@@ -30,7 +30,7 @@ export const runInShell = (line, variables) =>
 function launch(program, words, variables) {
   const inherited = Object.entries(process.env).filter(([name]) => !/^AWS_|_proxy$/i.test(name));
   const env = { ...Object.fromEntries(inherited), HOME: folder, ...variables };
-  const child = spawn(program, words, { cwd: folder, env, timeout: 240_000 });
+  const child = spawn(program, words, { cwd: folder, env, timeout: 240_000 * Number(process.env.PL_TIME_FACTOR ?? 1) });
   const ended = once(child, "close");
   const command = {
     out: "",

@@ -11,7 +11,7 @@ export const PYTHON_ENV = { PYTHONPATH: resolve("clients/python"), PYTHONDONTWRI
 
 /** Resolves to what the command prints. It finds this build's `perilune`. */
 export async function execute([program, ...words], { cwd, env } = {}) {
-  const options = { cwd, timeout: 400_000, env: { ...process.env, PATH: `${dirname(resolve(BINARY))}:${process.env.PATH}`, ...env } };
+  const options = { cwd, timeout: 400_000 * Number(process.env.PL_TIME_FACTOR ?? 1), env: { ...process.env, PATH: `${dirname(resolve(BINARY))}:${process.env.PATH}`, ...env } };
   const { stdout, stderr } = await promisify(execFile)(program, words, options).catch((error) => {
     throw new Error(error.message + error.stdout);
   });

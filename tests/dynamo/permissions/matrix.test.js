@@ -267,6 +267,7 @@ async function startBehindCache(_, folder) {
 const SERVERS = { "one node": (flags) => startNode(...flags), "a ring's node without data": startSpare, "a cache": startBehindCache };
 if (!process.env.PL_QUICK) Object.assign(SERVERS, { "a follower": startFollower, "a ring of several groups": startGroups });
 if (process.env.PL_PREVIOUS) SERVERS["a follower of an older leader"] = startBehindOlderLeader;
+if (process.env.PL_UPGRADES) for (const what in SERVERS) if (!what.includes("older")) delete SERVERS[what];
 
 for (const [what, start] of Object.entries(SERVERS)) {
   describe(`permissions at ${what}`, () => {

@@ -312,7 +312,7 @@ describe("an archive #direct", function()
   if previous and not release.is_before(previous, "0.2.0") then
     local function old_once() at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once())) end
 
-    it("continues a timeline of the previous release, which can still read it #long", function()
+    it("continues a timeline of the previous release, which can still read it #long #upgrade", function()
       at:stop()
       at:run "rm -r data"
       restart(0, previous)
@@ -330,7 +330,7 @@ describe("an archive #direct", function()
       at:run(("%s restore %s back"):format(previous, store.words), "restored 6 items")
     end)
 
-    it("runs against a server of the previous release, which may refuse its notice #long", function()
+    it("runs against a server of the previous release, which may refuse its notice #long #upgrade", function()
       at:stop()
       at:run "rm -r data"
       restart(0, previous)
@@ -347,7 +347,7 @@ describe("an archive #direct", function()
       assert.are.same({ 1, 2 }, { #store:timelines(), (count_restored()) })
     end)
 
-    it("stays complete if the previous release archives compressed items and a unique index #long", function()
+    it("stays complete if the previous release archives compressed items and a unique index #long #upgrade", function()
       local address, member = at.server.address, 'PUT Staff {"Org":"acme","Id":%d,"Mail":"ada@example.org"}'
       store.archiver = previous
       local archiver = store:start(address)

@@ -219,7 +219,7 @@ describe("a node with damaged files", function()
     cluster.says(server.execute(("curl -si --noproxy '*' --max-time 60 http://%s/"):format(http)), "HTTP/1.1 503")
   end)
 
-  it("is rebuilt from nodes of the previous release #long", function()
+  it("is rebuilt from nodes of the previous release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "PL_PREVIOUS is not set" end
     for _, name in ipairs { "n2", "n3" } do

@@ -163,7 +163,7 @@ describe("perilune node wait #long", function()
     assert.is_nil(long:find(nodes.n3.address, 1, true), long)
   end)
 
-  it("works while the leader or a follower runs the previous release", function()
+  it("works while the leader or a follower runs the previous release #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     folder, nodes = cluster.open(function(name, line)
       return "exec " .. (name == "n1" and server.quote(previous) .. line:sub(#server.quote(server.program) + 1) or line)

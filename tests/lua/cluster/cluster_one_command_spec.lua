@@ -193,7 +193,7 @@ describe("nodes of a platform #long", function()
     cluster.wait_for("n4", "rebuilt this replica")
   end)
 
-  it("found a cluster from the one directory with data, whatever its name", function()
+  it("found a cluster from the one directory with data, whatever its name #upgrade", function()
     make_single "n3"
     make_single "n4"
     local previous = os.getenv "PL_PREVIOUS_RING"
@@ -281,7 +281,7 @@ describe("nodes of a platform #long", function()
     cluster.wait_for_items("n6", 20)
   end)
 
-  it("rejoin a cluster whose other nodes do not watch, and leave its modules alone", function()
+  it("rejoin a cluster whose other nodes do not watch, and leave its modules alone #upgrade", function()
     flags = "--ring --scripts NAME.d"
     deploy("n1 n2 n3", 1)
     deploy("n4", 2)
@@ -298,7 +298,7 @@ describe("nodes of a platform #long", function()
   end)
 
   -- The early releases stored no lineage, so their last node looks like one that has just created a cluster.
-  it("do not wait for a removed node of --join, after an upgrade of the only one that is left", function()
+  it("do not wait for a removed node of --join, after an upgrade of the only one that is left #upgrade", function()
     flags, founders = "", { ports.n1.peer, ports.n2.peer }
     launch("n1 n2", os.getenv "PL_PREVIOUS_RING")
     wait_for_page("n1 n2", "/readyz", "^ready")

@@ -98,7 +98,7 @@ describe("jobs on three nodes #direct", function()
   local previous = os.getenv "PL_PREVIOUS"
   if not previous or require("release").version_of(previous) ~= "0.4.0" then return end
 
-  it("lose no run in a rolling upgrade, and get the new fields only after it", function()
+  it("lose no run in a rolling upgrade, and get the new fields only after it #upgrade", function()
     programs = { n1 = previous, n2 = previous, n3 = previous }
     found('hourly = { cron = "@hourly", run = note "hourly" }, other = { cron = "@daily", run = print }', "05-01 00:10")
     local runs = {}

@@ -3,6 +3,7 @@ local server = require "server"
 
 local DEV = [[#!/bin/sh
 echo "$2" >>ran
+[ "$1" = campaign ] || echo "$*"
 case $2 in
   shards) echo "seed $PL_SEED is wrong"; exit 1 ;;
   ring) sleep 600 & echo $! >hung; wait ;;
@@ -50,10 +51,8 @@ describe("tests/campaigns", function()
     assert.is_true(count > 10, cases)
   end)
 
-  it("runs the marked campaigns for a release", function()
-    local marked = server.execute [[./dev campaign | awk '$1 == "*" { print $2 }']]
-    assert.matches("\nplanted\n", marked)
-    assert.are.equal(marked, output_of "rm ran && tests/campaigns release >/dev/null && cat ran")
+  it("has another name for ./dev release", function()
+    assert.are.equal("release --list planted\n", output_of "tests/campaigns release --list planted")
   end)
 
   it("refuses a time that is no number", function()

@@ -166,7 +166,7 @@ describe("the archive #long", function()
 
   local previous = os.getenv "PL_PREVIOUS_RING"
   if previous and not release.is_before(previous, "0.2.0") then
-    it("restores the times before, during and after the upgrade of six nodes and their archiver", function()
+    it("restores the times before, during and after the upgrade of six nodes and their archiver #upgrade", function()
       local addresses, moments, compresses = {}, {}, not release.is_before(previous, "0.3.0")
       for i = 1, 6 do
         addresses[i], ring.programs["n" .. i] = cluster.free_address(), previous

@@ -276,7 +276,7 @@ describe("a bank in a ring", function()
     expect_rebuilt_indexes(total_of(2000))
   end)
 
-  it("is backed up with the newest tables if the copy of g0 is outdated #long", function()
+  it("is backed up with the newest tables if the copy of g0 is outdated #long #upgrade", function()
     found(1, 1)
     local put_back = save_group "g0"
     ring.start "n1"

@@ -38,7 +38,7 @@ describe("compression in a ring", function()
 
   local previous = os.getenv "PL_PREVIOUS_RING"
   if previous then
-    it("lets nodes of the previous release join", function()
+    it("lets nodes of the previous release join #upgrade", function()
       ring.programs.n1 = previous -- That release cannot join a ring that this one has founded.
       ring.start("n1", "--ring", "--bootstrap-expect", "1")
       cluster.wait_until("n1 has founded the ring", function() return cluster.ask("n1", "RING").version end)

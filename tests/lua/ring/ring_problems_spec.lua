@@ -103,7 +103,7 @@ describe("PROBLEMS in a cluster without a ring", function()
 end)
 
 describe("PROBLEMS with a node of an older release #long", function()
-  it("names it, sends it no request, and is complete after its upgrade", function()
+  it("names it, sends it no request, and is complete after its upgrade #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then return pending "it needs PL_PREVIOUS_RING" end
     local _, nodes = ring.open()

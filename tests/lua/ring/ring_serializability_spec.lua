@@ -355,7 +355,7 @@ describe("the calls of a bank on a ring are serializable and happen once #long",
 
   if not PREVIOUS then return pending "upgrades need PL_PREVIOUS_RING #long" end
 
-  it("while the nodes are upgraded one at a time #direct", function()
+  it("while the nodes are upgraded one at a time #direct #upgrade", function()
     open_bank(PREVIOUS)
     for i, name in ipairs(NAMES) do
       kill_and_start(name)

@@ -223,7 +223,7 @@ describe("shared locks in a ring", function()
     expect_total(table.concat(items))
   end)
 
-  it("wait for the upgrade of the last node, without any error #long #direct", function()
+  it("wait for the upgrade of the last node, without any error #long #direct #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then pending "it needs PL_PREVIOUS_RING" end
     found({ ["accounts.lua"] = BANK }, 2, 2, { n1 = previous, n2 = previous })

@@ -90,7 +90,7 @@ describe("A node of a ring that loses the lead", function()
     restart_in_order()
   end)
 
-  it("is not blamed for it either if it runs an older release #long", function()
+  it("is not blamed for it either if it runs an older release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then return pending "it needs PL_PREVIOUS_RING" end
     if release.is_before(previous, "0.3.0") then return pending "releases before 0.3.0 cannot open a new ring" end

@@ -194,7 +194,7 @@ describe("perilune ring on #long", function()
     end)
   end
 
-  it("follows an upgrade under load, which can be undone until then", function()
+  it("follows an upgrade under load, which can be undone until then #upgrade", function()
     folder, nodes = ring.open()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then pending "it needs PL_PREVIOUS" end

@@ -323,7 +323,7 @@ describe("tokens in a ring #long #direct", function()
     expect_once("a", replies, total)
   end)
 
-  it("count once across an upgrade, which enables pointers only on request", function()
+  it("count once across an upgrade, which enables pointers only on request #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then return pending "it needs PL_PREVIOUS_RING" end
     local function restart(name, program)

@@ -141,7 +141,7 @@ local function specify(edition)
     end)
   end
 
-  it("have the same results in the previous release #long", function()
+  it("have the same results in the previous release #long #upgrade", function()
     local previous, folder = os.getenv "PL_PREVIOUS", scratch.directory()
     if not previous then return pending "it needs PL_PREVIOUS" end
     if require("release").is_before(previous, "0.3.0") then return end -- which lacks some of these options

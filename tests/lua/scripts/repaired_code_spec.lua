@@ -85,7 +85,7 @@ describe("code that Lua compiles wrongly", function()
 
   if not PREVIOUS or release.is_before(PREVIOUS, "0.5.0") then return end
 
-  it("makes an upgrade rebuild no index and repeat no migration #long", function()
+  it("makes an upgrade rebuild no index and repeat no migration #long #upgrade", function()
     write ""
     start(PREVIOUS)
     ask 'PUT Entries {"Id":1,"Amount":-5}'

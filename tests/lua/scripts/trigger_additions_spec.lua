@@ -366,7 +366,7 @@ describe("a data directory with marks of additions #direct", function()
     assert.are.equal("", (server.execute(("grep ^feature %s/format"):format(data))))
   end)
 
-  it("can go back to the previous release #long", function()
+  it("can go back to the previous release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "it needs PL_PREVIOUS" end
     if release.is_before(previous, "0.1-rings") then return pending "the Lua client needs 0.1-rings or later" end

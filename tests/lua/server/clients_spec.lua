@@ -297,7 +297,7 @@ describe("a client of a cluster #long #direct", function()
   end)
 end)
 
-describe("a cluster that is partly upgraded #long #direct", function()
+describe("a cluster that is partly upgraded #long #direct #upgrade", function()
   local previous = os.getenv "PL_PREVIOUS"
   if os.getenv "PERILUNE_IO_URING" then return end -- the previous release refuses that setting
   if not previous then return pending "needs the previous release in PL_PREVIOUS" end

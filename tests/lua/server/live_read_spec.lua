@@ -232,7 +232,7 @@ describe("a live read #direct", function()
     assert.are.equal(1, hasty().result)
   end)
 
-  it("never runs as a plain call on a node of the previous release #long", function()
+  it("never runs as a plain call on a node of the previous release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "PL_PREVIOUS is not set" end
     local _, nodes = ring.open("--voters", "1", "--partitions", "8", "--scripts", scratch.scripts { ["rooms.lua"] = [[

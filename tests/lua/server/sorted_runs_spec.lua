@@ -403,7 +403,7 @@ describe("sorted runs in a cluster #long #direct", function()
 
   local released = os.getenv "PL_PREVIOUS_RING"
   if released and not release.is_before(released, "0.1-console") then
-    it("are read by a release that has them", function()
+    it("are read by a release that has them #upgrade", function()
       join "n1"
       client = line_client.connect(nodes.n1.address)
       fill("Things", 1000)
@@ -418,7 +418,7 @@ describe("sorted runs in a cluster #long #direct", function()
     return -- the tests below need a release without sorted runs
   end
 
-  it("wait for --runs on in a new node of an earlier release's cluster", function()
+  it("wait for --runs on in a new node of an earlier release's cluster #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then return pending "it needs PL_PREVIOUS_RING" end
     join("n1", previous)
@@ -434,7 +434,7 @@ describe("sorted runs in a cluster #long #direct", function()
     assert.is_false(has_feature "n2")
   end)
 
-  it("wait until all nodes have them", function()
+  it("wait until all nodes have them #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS_RING"
     if not previous then return pending "it needs PL_PREVIOUS_RING" end
     join "n1"
