@@ -3,6 +3,7 @@
 local cluster = require "cluster"
 local eventually = require "eventually"
 local line_client = require "line_client"
+local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -30,6 +31,7 @@ end }]]
 describe("a migration during a rolling upgrade #direct", function()
   it("migrates each item once", function()
     if not PREVIOUS then return pending "PL_PREVIOUS_RING names no older server" end
+    if release.is_before(PREVIOUS, "0.2.0") then return pending "releases before 0.2.0 cannot read so many items" end
     local scripts = scratch.scripts { ["numbers.lua"] = MODULE:format "" }
     local _, nodes = ring.open("--voters", "3", "--partitions", "8", "--scripts", scripts)
     finally(function() ring.close() scratch.clean() end)
