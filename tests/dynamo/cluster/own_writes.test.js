@@ -171,7 +171,7 @@ const FAULTS = {
 
 // The fourth node of a ring shares the zone of the third, and reads from it what it does not hold.
 const DEPLOYMENTS = {
-  "a cluster": { size: 3, previous: process.env.PL_PREVIOUS },
+  "a cluster": { size: 3, previous: process.env.PL_PREVIOUS_RING }, // 0.1-clusters lacks --bootstrap-expect
   "a ring with one group and a spare": { size: 4, flags: ["--ring"], previous: process.env.PL_PREVIOUS_RING },
   "a ring with several groups": { size: 4, groups: 4, previous: process.env.PL_PREVIOUS_RING },
 };
