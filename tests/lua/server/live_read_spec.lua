@@ -233,8 +233,9 @@ describe("a live read #direct", function()
   end)
 
   it("never runs as a plain call on a node of the previous release #long #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then return pending "PL_PREVIOUS_RING is not set" end
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then return pending "PL_PREVIOUS is not set" end
+    previous = os.getenv "PL_PREVIOUS_RING" or previous -- 0.1-clusters has no rings
     local _, nodes = ring.open("--voters", "1", "--partitions", "8", "--scripts", scratch.scripts { ["rooms.lua"] = [[
       return { table = "Rooms", partition_key = "Id:S",
         procedures = { writes = function(db, key)
