@@ -46,8 +46,10 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
             lua/cli/backup_spec lua/cli/export_spec lua/cli/import_spec lua/cli/offline_backup_spec lua/cli/terminal_spec
             lua/data/recovery_life_spec lua/repository/examples_spec
             lua/scripts/rebuild_spec lua/scripts/trigger_kill_spec lua/server/cache_line_spec lua/server/clients_spec
-            lua/server/cold_spec lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
+            lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long SECONDS 30)
+pl_schedule(lua/server/cold_spec GROUPS long SECONDS 60)
+pl_schedule(unit/node/cold_reads_test GROUPS long SECONDS 10)
 pl_schedule(lua/server/clients_spec_without_uring lua/server/tls_spec_without_uring GROUPS long SECONDS 30)
 pl_schedule(dynamo/equivalence/ lua/client/client_values_spec GROUPS quick long)
 pl_schedule(lua/cli/bucket_servers_spec GROUPS long SECONDS 40)

@@ -93,13 +93,29 @@ static void line_done(struct pl_request *request)
 {
     struct pl_rpc_server *c = request->owner;
     struct pl_request *next = request == state_of(c)->writes ? request->next : NULL;
+    size_t begun;
 
     pl_request_end_hold(request, request->line.text.len);
-    answer_line(c, request, pl_rpc_server_begin_reply(c));
+    begun = pl_rpc_server_begin_reply(c);
+    if (request->rows == &request->reply && pl_buf_status(&request->reply) == 0)
+        pl_buf_append_bytes(pl_rpc_server_out(c), pl_buf_view(&request->reply));
+    answer_line(c, request, begun);
     if (next == NULL)
         return;
     pl_rpc_client_hurry(&pl_rpc_server_loop(c)->meta->rpc_client);
     pl_request_leave(next);
+}
+
+/* In a ring the data may spread at any time, and then a scattered write would overtake a parked one. */
+static bool may_park(struct pl_rpc_server *c, const struct pl_verb *verb)
+{
+    const struct pl_operation_sequence *writes = pl_rpc_server_sequence(c, PL_OP_PUT);
+
+    if (verb->kind != PL_VERB_OPERATION)
+        return false;
+    if (pl_operation_kind(verb->operation) == PL_OPERATION_READ && verb != &pl_verbs[PL_VERB_BATCH])
+        return true;
+    return !pl_role_is_ring(pl_rpc_server_port(c)->role) || (writes != NULL && writes->first != NULL);
 }
 
 /* Reads are not deferred: unless it is parked, each is answered before the next begins, so unsent replies can hold the link in time. */
@@ -123,8 +139,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     request->is_broadcast = pl_rpc_server_term(c) == PL_RPC_ANY_TERM;
     request->link = pl_rpc_server_link(c);
     request->rows = pl_rpc_server_out(c);
-    request->may_park = line->verb == &pl_verbs[PL_VERB_GET]; /* rows must stand inside their reply's frame */
-    request->sequence = pl_rpc_server_sequence(c);
+    request->may_park = may_park(c, line->verb);
     request->done = line_done;
     request->may_leave = may_leave;
     request->owner = c;
@@ -135,6 +150,9 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     } else {
         pl_frame_cancel(pl_rpc_server_out(c), begun);
         pl_request_hold(request, line->text.len);
+        if (request->rows == pl_rpc_server_out(c)) /* rows that come later wait for their reply's frame */
+            request->rows = &request->reply;
+        pl_buf_clear(&request->reply);
     }
 }
 
@@ -235,6 +253,12 @@ static void call_done(struct pl_api_call *call)
     release_call(c, served);
 }
 
+static void check_parked_call(struct pl_api_call *call)
+{
+    pl_rpc_server_check_parked(pl_container_of(call, struct served_call, call)->connection, &call->dynamo.op,
+                               NULL);
+}
+
 static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
 {
     struct served_call *served = take_call(c);
@@ -253,6 +277,7 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
     served->call.loop = pl_rpc_server_loop(c);
     served->call.clock = pl_clock_system();
     served->call.done = call_done;
+    served->call.check_parked = check_parked_call;
     pl_rpc_server_hold(c, served->call.asked.body.len);
     sync_once(c);
     pl_api_call_run(&served->call);

@@ -116,6 +116,7 @@ static void resume(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
 
+    pl_rpc_server_check_parked(request->owner, op, &request->waiting);
     pl_request_end_hold(request, request->frame_bytes);
     run(request);
 }
@@ -244,7 +245,7 @@ void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
         run_region_read(request);
         return;
     }
-    request->op.resume = pl_operation_kind(request->op.name) == PL_OPERATION_READ ? resume : NULL;
-    request->op.sequence = request->op.name == PL_OP_GET ? pl_rpc_server_sequence(server) : NULL;
+    request->op.resume = resume;
+    request->op.sequence = pl_rpc_server_sequence(server, request->op.name);
     run(request);
 }

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "node/internal.h"
 #include "node/replica/stream_watch.h"
+#include "node/router/parking.h"
 #include "node/stream/record_json.h"
 
 #include <stdlib.h>
@@ -24,6 +25,12 @@ struct pending {
     char words[];
 };
 
+/* Describes the reader's next read to the fetcher. It outlives a reader that is closed meanwhile. */
+struct parked_read {
+    struct pl_operation op;
+    struct pl_stream_reader *reader; /* NULL: it was closed */
+};
+
 struct pl_stream_reader {
     struct pl_stream_watch watch;
     struct pl_attachment *attachment;
@@ -35,7 +42,59 @@ struct pl_stream_reader {
     struct pl_buf keys, json;
     void (*ready)(void *state);
     void *state;
+    bool may_park;
+    bool
+        has_fetched; /* its next read is not checked again, so that it gets on even if pages are evicted at once */
+    struct parked_read *parked; /* NULL: none */
 };
+
+static void free_parked(struct parked_read *parked)
+{
+    pl_operation_deinit(&parked->op);
+    free(parked);
+}
+
+static void fetched(struct pl_operation *op)
+{
+    struct parked_read *parked = pl_container_of(op, struct parked_read, op);
+    struct pl_stream_reader *reader = parked->reader;
+    bool has_fetched = op->parked->rc == 0;
+
+    free_parked(parked);
+    if (reader == NULL)
+        return;
+    reader->parked = NULL;
+    reader->has_fetched = has_fetched;
+    reader->ready(reader->state);
+}
+
+static bool park_if_cold(void *state, const struct pl_stream_walk *walk, uint64_t after)
+{
+    struct pl_stream_reader *reader = state;
+    struct pl_router *router = pl_attachment_router(reader->attachment);
+    struct parked_read *parked =
+        !reader->has_fetched && pl_router_checks_next(router) ? malloc(sizeof *parked) : NULL;
+
+    reader->has_fetched = false;
+    if (parked == NULL)
+        return false;
+    pl_operation_init(&parked->op, PL_OP_RECORDS);
+    parked->op.asked.records.id = walk->stream_id;
+    parked->op.asked.records.partition = walk->partition;
+    parked->op.asked.records.from = PL_RECORDS_AFTER;
+    parked->op.asked.records.after = after;
+    parked->op.asked.walk.limit = PL_FEED_RECORDS_MAX;
+    parked->op.asked.walk.page_bytes = PL_READ_PAGE_BYTES_MAX - READ_BYTES - PL_FEED_EXTRA_BYTES;
+    parked->op.resume = fetched;
+    parked->reader = reader;
+    if (!pl_router_park_if_cold(router, walk->snapshot, &parked->op)) {
+        free_parked(parked);
+        return false;
+    }
+    reader->parked = parked;
+    pl_attachment_flush_parked(reader->attachment);
+    return true;
+}
 
 static void notified(struct pl_stream_watch *watch)
 {
@@ -94,6 +153,8 @@ static int begin(struct pl_stream_reader *reader, const struct pl_stream_reader_
     if (rc == 0)
         rc = pl_attachment_feed_source(reader->attachment, &source);
     source.partitions = options->partitions;
+    source.is_cold = reader->may_park ? park_if_cold : NULL;
+    source.state = reader;
     if (rc == 0)
         rc = pl_feed_open(&source, table->stream_id, options->from, &reader->feed, why);
     if (rc == 0)
@@ -188,6 +249,7 @@ int pl_stream_reader_open(struct pl_attachment *attachment, const struct pl_stre
     reader->node = pl_attachment_node(attachment);
     reader->ready = options->ready;
     reader->state = options->state;
+    reader->may_park = options->may_park;
     reader->watch.notified = notified;
     rc = options->watermark != 0 ? 0 : begin(reader, options, why);
     if (options->watermark != 0 || (!newest && may_be_early(rc, options->from)))
@@ -209,6 +271,8 @@ void pl_stream_reader_close(struct pl_stream_reader *reader)
         pl_stream_watch_remove(&reader->watch);
     if (reader->pending != NULL)
         end_pending(reader);
+    if (reader->parked != NULL)
+        reader->parked->reader = NULL;
     pl_feed_close(reader->feed);
     pl_table_unref(reader->table);
     pl_buf_deinit(&reader->keys);
@@ -266,8 +330,12 @@ static int read_feed(struct giving *giving, pl_feed_give_fn give, struct pl_stre
 {
     const struct pl_sequences *sequences = giving->reader->replica->sequences;
     bool ended = !pl_sequences_are_suspended(sequences) && has_ended(giving->reader);
-    int rc = pl_feed_read(giving->reader->feed, READ_BYTES, give, giving, &progress->more);
+    int rc = giving->reader->parked != NULL
+                 ? 0
+                 : pl_feed_read(giving->reader->feed, READ_BYTES, give, giving, &progress->more);
 
+    progress->is_parked = giving->reader->parked != NULL;
+    progress->more |= progress->is_parked;
     progress->ended = rc == 0 && ended && !progress->more && !pl_sequences_are_suspended(sequences);
     return rc;
 }

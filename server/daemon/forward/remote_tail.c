@@ -397,7 +397,7 @@ struct poll {
     uint32_t number;
     struct pl_stream_reader *reader;
     struct pl_buf partitions; /* that were asked for, and that the group owns */
-    bool has_records, is_waiting;
+    bool has_records, is_waiting, is_parked;
 };
 
 static void end_poll(struct poll *poll)
@@ -434,6 +434,7 @@ static void fail_poll(struct poll *poll, int rc, const char *sentence)
 /*
  * A reader is pending only while this node has no lease, so the poll is sent again. One write may wake thousands of polls:
  * those for which the link has no room are told to ask again. So is one whose partition has left, and the next reply shows which.
+ * A poll that has only cold records waits for them until the next look.
  */
 static void read_on(struct poll *poll, bool may_wait)
 {
@@ -448,7 +449,9 @@ static void read_on(struct poll *poll, bool may_wait)
     if ((rc != 0 && rc != PL_EMOVED) || progress.pending) {
         pl_frame_cancel(out, begun);
         fail_poll(poll, progress.pending ? PL_ENOTLEADER : rc, progress.sentence);
-    } else if (may_wait && !poll->has_records && !more && !progress.ended) {
+    } else if (!poll->has_records &&
+               (progress.is_parked ? !poll->is_parked || may_wait : may_wait && !more && !progress.ended)) {
+        poll->is_parked = progress.is_parked;
         pl_frame_cancel(out, begun);
         poll->is_waiting = true;
     } else {
@@ -496,7 +499,8 @@ static int open_poll(struct poll *poll, const struct question *question, struct 
                                                 .from = from,
                                                 .partitions = &poll->partitions,
                                                 .ready = stream_changed,
-                                                .state = poll };
+                                                .state = poll,
+                                                .may_park = true };
     int rc;
 
     pl_buf_append_bytes(&poll->partitions, question->partitions);

@@ -138,6 +138,8 @@ static void resume(struct pl_operation *op)
 {
     struct pl_api_call *call = op->owner;
 
+    if (call->check_parked != NULL)
+        call->check_parked(call);
     if (pl_router_run(router_of(call), op))
         op->done(op);
 }
@@ -211,8 +213,8 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
             if (!pl_scatter_run(call->loop, op, call->client, true))
                 return;
         } else if (form == PL_RUN_HERE) {
-            /* A forwarded write is not parked: see pl_rpc_server_sequence(). */
-            op->resume = call->deferrable || pl_operation_kind(op->name) == PL_OPERATION_READ ? resume : NULL;
+            op->resume = resume;
+            op->sequence = &call->sequence;
             op->is_abandoned = call->client == NULL ? NULL : &call->client->closing;
             if (!pl_router_run(router_of(call), op))
                 return;

@@ -20,6 +20,8 @@ struct pl_api_call {
     void (*done)(struct pl_api_call *call);
     /** Run `dynamo.op` at another node, and then call pl_api_call_resume(). NULL: such a call is refused whole. */
     void (*send)(struct pl_api_call *call);
+    /** `dynamo.op` was parked, and is about to run: see pl_rpc_server_check_parked(). May be NULL. */
+    void (*check_parked)(struct pl_api_call *call);
 
     /* Set by a cache, and cleared by the owner in `done`. */
     const char *cache_result; /* "hit" or "miss"; NULL: it was passed through, or refused */
@@ -30,7 +32,8 @@ struct pl_api_call {
 
     bool was_sent; /* one of its operations */
     enum pl_outcome outcome;
-    struct pl_dynamo_request dynamo; /* fresh, or reset */
+    struct pl_operation_sequence sequence; /* tells the router that a connection has only this one */
+    struct pl_dynamo_request dynamo;       /* fresh, or reset */
 };
 
 /** `done` is called exactly once: now, or when the call's operations are back. */

@@ -437,7 +437,8 @@ static bool may_leave(struct pl_request *request)
 
 static bool is_single_read(const struct pl_verb *verb)
 {
-    return verb == &pl_verbs[PL_VERB_GET] || verb == &pl_verbs[PL_VERB_QUERY];
+    return verb == &pl_verbs[PL_VERB_GET] || verb == &pl_verbs[PL_VERB_QUERY] ||
+           verb == &pl_verbs[PL_VERB_SCAN] || verb == &pl_verbs[PL_VERB_COUNT];
 }
 
 static void run(struct pl_connection *c, const struct pl_line *line)

@@ -157,7 +157,7 @@ static bool ends_at_once(const struct pl_request *request)
         return !request->deferrable && !request->may_park;
     if (request->loop->options.backend != NULL)
         return false;
-    if (is_verb(request, PL_VERB_QUERY) && request->may_park)
+    if ((is_verb(request, PL_VERB_QUERY) || is_verb(request, PL_VERB_SCAN)) && request->may_park)
         return false;
     if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
         return false;
@@ -265,6 +265,8 @@ static void resume(struct pl_operation *op)
 
     if (request->link->closing)
         op->row = NULL;
+    if (request->is_from_node)
+        pl_rpc_server_check_parked(request->owner, op, &request->waiting);
     if (!pl_router_run(pl_request_router(request), op))
         return;
     if (op->reply.rc == PL_ENOTLEADER)
@@ -327,7 +329,8 @@ static bool run_operation(struct pl_request *request)
     own_operation(request);
     op->asked.deferrable = request->deferrable;
     op->resume = request->may_park && request->kept ? resume : NULL;
-    op->sequence = request->sequence;
+    op->sequence =
+        request->is_from_node ? pl_rpc_server_sequence(request->owner, op->name) : request->sequence;
     op->is_abandoned = &request->link->closing;
     return pl_router_run(pl_request_router(request), op) && !goes_on_counting(request);
 }

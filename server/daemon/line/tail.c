@@ -91,7 +91,8 @@ static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remot
                                                 .from = from,
                                                 .watermark = watermark,
                                                 .ready = ready,
-                                                .state = tail };
+                                                .state = tail,
+                                                .may_park = true };
     struct pl_attachment *attachment =
         tail->owner.guest != NULL ? tail->owner.guest->attachment : loop_of(tail)->attachment;
     int rc = is_remote ? PL_ENOTLEADER : pl_stream_reader_open(attachment, &options, &tail->reader, why);
@@ -274,7 +275,7 @@ static void read_on(struct pl_tail *tail)
     uint64_t before = tail->count;
     int rc = read_records(tail, &progress);
 
-    if (rc == 0 && progress.pending && tail->count == before)
+    if (rc == 0 && (progress.pending || progress.is_parked) && tail->count == before)
         return;
     if (tail->count > before)
         pl_client_mark_dirty(tail->owner.client);
@@ -286,9 +287,9 @@ static void read_on(struct pl_tail *tail)
         end(tail, "ended");
     else if (progress.more && is_page(tail) && out(tail)->len >= PAGE_BYTES)
         end(tail, "more");
-    else if (progress.more)
+    else if (progress.more && !progress.is_parked)
         enlist(tail);
-    else if (is_last(tail) && !progress.pending)
+    else if (is_last(tail) && !progress.pending && !progress.is_parked)
         end(tail, NULL);
 }
 

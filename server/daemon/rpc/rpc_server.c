@@ -31,7 +31,7 @@ struct pl_rpc_server {
     struct pl_budget_share share;
     struct pl_rpc_session *sessions;
     uint32_t session_count;
-    struct pl_operation_sequence gets;
+    struct pl_operation_sequence gets, writes;
     uint64_t closing_ms; /* when CLOSE was sent; 0: it was not */
     bool gone;           /* the link is closed, but requests may still be on their way back */
     max_align_t state[]; /* see pl_rpc_server_state() */
@@ -199,9 +199,22 @@ uint64_t pl_rpc_server_term(const struct pl_rpc_server *c)
     return c->open.term;
 }
 
-struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c)
+struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c, enum pl_operation_name name)
 {
-    return c->loop->is_spread ? NULL : &c->gets;
+    if (pl_operation_kind(name) == PL_OPERATION_READ)
+        return name == PL_OP_GET && !c->loop->is_spread ? &c->gets : NULL;
+    return !c->loop->is_spread || c->writes.first != NULL ? &c->writes : NULL;
+}
+
+void pl_rpc_server_check_parked(const struct pl_rpc_server *c, struct pl_operation *op,
+                                const struct pl_rpc_waiting_call *waiting)
+{
+    if (pl_operation_kind(op->name) == PL_OPERATION_READ)
+        return;
+    if (c->link.link.closing || c->open.term != pl_role_lead_term(c->port->role))
+        pl_router_refuse_parked(op);
+    else if (waiting != NULL && waiting->call == op && waiting->is_withdrawn)
+        pl_call_set_wait_ms(op, 0);
 }
 
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *c)
@@ -297,6 +310,7 @@ static void withdraw(struct pl_rpc_server *c, uint32_t number)
         if (number != 0 && number != waiting->number)
             continue;
         pl_procedure_withdraw(waiting->call);
+        waiting->is_withdrawn = true; /* it may be parked, and so not have begun */
         pl_list_remove(at);
         if (number != 0)
             return;

@@ -30,10 +30,10 @@ static bool is_cold(struct pl_peek *peek, struct pl_bytes key)
 {
     bool found;
 
-    if (!pl_cold_sampler_is_due(&peek->sampler))
+    if (!pl_cold_alert_is_due(&peek->alert))
         return false;
     found = pl_snapshot_is_cold(peek->context.snapshot, &(struct pl_store_range){ .key = key });
-    pl_cold_sampler_note(&peek->sampler, 1, found);
+    pl_cold_alert_note(&peek->alert, 1, found);
     return found;
 }
 
@@ -54,7 +54,7 @@ int pl_peek_item(struct pl_peek *peek, const struct pl_place *place, struct pl_i
 int pl_peek_query(struct pl_peek *peek, struct pl_operation *query)
 {
     if (!pl_run_budget_spend(peek->overlay.budget, PL_WORK_OF_ROW) ||
-        pl_cold_check(&peek->sampler, peek->context.snapshot, peek->context.partition_count, query))
+        pl_cold_check(&peek->alert, peek->context.snapshot, peek->context.partition_count, query))
         return PL_EOVERLOAD;
     query->asked.is_free = true;
     return pl_read(&peek->context, query);

@@ -3,6 +3,7 @@
 #define PL_ENGINE_EXECUTE_PEEK_H
 
 #include "engine/execute/read.h"
+#include "storage/store/cold_alert.h"
 
 /**
  * Reads for calls that may never use the result (remote_reads.h). They see only applied writes, wait for no lock or disk, and are
@@ -12,7 +13,7 @@ struct pl_peek {
     struct pl_read_context context;
     struct pl_read_overlay overlay; /* only for its budget */
     struct pl_inflight *no_writes;
-    struct pl_cold_sampler sampler;
+    struct pl_cold_alert alert;
 };
 
 void pl_peek_deinit(struct pl_peek *peek);

@@ -156,6 +156,22 @@ struct walk {
 
 enum { GO_ON = 0, STOP = 1 };
 
+int pl_read_locate_item(const struct pl_table *table, uint32_t partition_count, struct pl_item entry,
+                        struct pl_arena *arena, struct pl_place *out)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, table->id, partition_count };
+    struct pl_buf pk = { 0 }, tail = { 0 };
+    int rc = PL_ECORRUPT;
+
+    if (pl_key_schema_encode(&table->keys, entry, &pk, &tail, NULL) == PL_KEY_WHOLE)
+        rc = pl_buf_status(&pk) != 0 || pl_buf_status(&tail) != 0
+                 ? PL_ENOMEM
+                 : pl_place_make(out, &space, pl_buf_view(&pk), pl_buf_view(&tail), arena);
+    pl_buf_deinit(&pk);
+    pl_buf_deinit(&tail);
+    return rc;
+}
+
 /*
  * Fetch the item for a local index that does not hold all requested attributes. PL_ENOTFOUND: it was deleted
  * after the walk found its entry, because a snapshot reads the newest values.
@@ -163,21 +179,11 @@ enum { GO_ON = 0, STOP = 1 };
 static int fetch_item(struct walk *walk, struct pl_item entry, struct pl_item *out)
 {
     struct pl_operation *op = walk->op;
-    struct pl_keyspace space = { PL_KIND_ITEM, op->plan.table->id, walk->space.partition_count };
-    struct pl_buf pk = { 0 }, tail = { 0 };
     struct pl_place place;
-    int rc = PL_ECORRUPT;
+    int rc = pl_read_locate_item(op->plan.table, walk->space.partition_count, entry, &walk->context->scratch,
+                                 &place);
 
-    if (pl_key_schema_encode(&op->plan.table->keys, entry, &pk, &tail, NULL) == PL_KEY_WHOLE) {
-        rc = pl_buf_status(&pk) != 0 || pl_buf_status(&tail) != 0 ? PL_ENOMEM : 0;
-        if (rc == 0)
-            rc = pl_place_make(&place, &space, pl_buf_view(&pk), pl_buf_view(&tail), &walk->context->scratch);
-        if (rc == 0)
-            rc = look_up(walk->context, &place, op->plan.read_set, out);
-    }
-    pl_buf_deinit(&pk);
-    pl_buf_deinit(&tail);
-    return rc;
+    return rc != 0 ? rc : look_up(walk->context, &place, op->plan.read_set, out);
 }
 
 static void add_key_attributes(struct pl_builder *b, const struct pl_key_attribute *attributes,
@@ -676,8 +682,7 @@ static int query_in_transaction(struct walk *walk)
 
 /* ---- scans ------------------------------------------------------------------------------------------ */
 
-/* The hashes of a segment: [first, last], both included. */
-static void segment_range(const struct pl_asked_walk *asked, uint64_t *first, uint64_t *last)
+void pl_read_segment(const struct pl_asked_walk *asked, uint64_t *first, uint64_t *last)
 {
     unsigned __int128 whole = (unsigned __int128)1 << 64;
 
@@ -750,7 +755,7 @@ struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_co
         return pl_run_span(run, partition_count);
     if (op->name != PL_OP_SCAN)
         return span;
-    segment_range(&op->asked.walk, &first, &last);
+    pl_read_segment(&op->asked.walk, &first, &last);
     if (op->asked.walk.has_start_key)
         first = pl_key_hash(op->plan.walk.start_pk);
     span =
@@ -772,7 +777,7 @@ static int scan(struct walk *walk)
     uint64_t first, last;
     int rc = GO_ON;
 
-    segment_range(walk->asked, &first, &last);
+    pl_read_segment(walk->asked, &first, &last);
     pl_key_scan_start(&begin, &walk->space, first);
     from = pl_key_view(&begin);
     if (walk->asked->has_start_key) {

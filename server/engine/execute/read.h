@@ -76,6 +76,13 @@ struct pl_span pl_run_span(const struct pl_asked_run *run, uint32_t partition_co
 /** The partitions that a prepared GET, QUERY or SCAN may read. Of a SCAN, only those within its run count. */
 struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count);
 
+/** The hashes that a SCAN covers: [first, last], both included. */
+void pl_read_segment(const struct pl_asked_walk *asked, uint64_t *first, uint64_t *last);
+
+/** The place of the item that an entry of a local index belongs to, with its keys in `arena`. PL_ECORRUPT, PL_ENOMEM. */
+int pl_read_locate_item(const struct pl_table *table, uint32_t partition_count, struct pl_item entry,
+                        struct pl_arena *arena, struct pl_place *out);
+
 /** The items or index entries that a prepared QUERY or SCAN walks over. */
 struct pl_keyspace pl_read_keyspace(const struct pl_operation *op, uint32_t partition_count);
 

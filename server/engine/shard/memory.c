@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/memory.h"
 
+#include "base/machine.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
@@ -50,6 +51,21 @@ static uint64_t flush_disk_bytes_max(const struct pl_store_room *room)
     return FLUSH_DISK_BYTES_MIN + (bytes - smaller(bytes, PL_JOURNAL_SEGMENT_BYTES)) / FLUSH_DISK_DIVISOR;
 }
 
+/* A budget above the default takes its memory from the page cache, so it says nothing about what that can hold. */
+static bool fits_page_cache(const struct pl_shard *shard, uint64_t live_bytes)
+{
+    static _Atomic uint64_t machine_bytes; /* reading it opens several files */
+    uint64_t budget_bytes = shard->options.settings.memory_bytes,
+             share_bytes = shard->memory_limits.share_bytes;
+    uint64_t shard_count = shard->options.shard_count == NULL ? 1 : atomic_load(shard->options.shard_count);
+
+    if (live_bytes > CACHED_SHARES * share_bytes)
+        return false;
+    if (machine_bytes == 0)
+        machine_bytes = pl_machine_memory_bytes();
+    return live_bytes * shard_count + budget_bytes <= machine_bytes / 2;
+}
+
 void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_room *room)
 {
     const struct pl_shard_options *options = &shard->options;
@@ -74,7 +90,7 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
     limits->flush_disk_bytes = flush_disk_bytes_max(room);
     pl_store_set_read_around(shard->files.store, !limits->has_runs &&
                                                      room->live_bytes >= READ_AROUND_BYTES_MIN &&
-                                                     room->live_bytes <= CACHED_SHARES * limits->share_bytes);
+                                                     fits_page_cache(shard, room->live_bytes));
     pl_journal_keep_spares(shard->files.journal, limits->is_store_large ? limits->checkpoint_bytes : 0);
 }
 

@@ -7,6 +7,7 @@
 
 #include <sched.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 struct pl_attachment {
     const struct pl_attachment_source *source;
@@ -225,6 +226,10 @@ void pl_attachment_close(struct pl_attachment *attachment)
 {
     if (attachment == NULL)
         return;
+    while (pl_router_has_parked(attachment->router)) { /* for a stream's reader that was closed meanwhile */
+        usleep(1000);
+        pl_attachment_deliver(attachment);
+    }
     PL_ASSERT(attachment->returned.first == NULL && attachment->to_shard.first == NULL &&
               attachment->to_fetcher.first == NULL);
     PL_ASSERT(atomic_load(&attachment->jobs) == 0 && attachment->watcher.watches == NULL);
@@ -253,18 +258,25 @@ struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment)
     return attachment->replica;
 }
 
+void pl_attachment_flush_parked(struct pl_attachment *attachment)
+{
+    struct pl_operation_queue to_fetcher = attachment->to_fetcher;
+
+    attachment->to_fetcher = (struct pl_operation_queue){ 0 };
+    if (to_fetcher.first != NULL)
+        pl_fetcher_submit(attachment->replica->fetcher, to_fetcher.first, to_fetcher.last);
+}
+
 void pl_attachment_flush(struct pl_attachment *attachment)
 {
-    struct pl_operation_queue to_shard, to_fetcher;
+    struct pl_operation_queue to_shard;
 
     pl_router_flush(attachment->router);
     to_shard = attachment->to_shard;
-    to_fetcher = attachment->to_fetcher;
-    attachment->to_shard = attachment->to_fetcher = (struct pl_operation_queue){ 0 };
+    attachment->to_shard = (struct pl_operation_queue){ 0 };
     if (to_shard.first != NULL)
         pl_driver_submit(attachment->replica->driver, to_shard.first, to_shard.last);
-    if (to_fetcher.first != NULL)
-        pl_fetcher_submit(attachment->replica->fetcher, to_fetcher.first, to_fetcher.last);
+    pl_attachment_flush_parked(attachment);
     if (attachment->source->threads)
         return;
     do

@@ -51,7 +51,7 @@ struct pl_attachment_source {
  */
 int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group, void (*wake)(void *state),
                        void *state, struct pl_attachment **out);
-/** No operation may be on its way. NULL is allowed. */
+/** No operation may be on its way, except those of pl_router_park_if_cold(), for which it waits. NULL is allowed. */
 void pl_attachment_close(struct pl_attachment *attachment);
 
 struct pl_node *pl_attachment_node(struct pl_attachment *attachment);
@@ -68,6 +68,9 @@ struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment);
  * writes to the shard in one go. Without threads, drives the shard until every reply is there.
  */
 void pl_attachment_flush(struct pl_attachment *attachment);
+
+/** Only hand the parked operations to the fetcher. It calls nothing back, so it may be used at any time. */
+void pl_attachment_flush_parked(struct pl_attachment *attachment);
 
 /** Without threads: let the shard do the work that is due by the clock, such as an interval's sync. */
 void pl_attachment_tick(struct pl_attachment *attachment);

@@ -211,7 +211,8 @@ int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
     r->is_running = true;
     sender.driver = replica->driver;
     if (r->threads)
-        rc = pl_fetcher_start(replica->store, finished, r, &replica->fetcher);
+        rc = pl_fetcher_start(replica->state, replica->sequences->partition_count, finished, r,
+                              &replica->fetcher);
     return rc != 0 || r->transport.send_copy == NULL ? rc : pl_state_sender_start(&sender, &replica->sender);
 }
 

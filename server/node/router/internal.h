@@ -19,9 +19,8 @@ struct pl_router {
     struct pl_hot_keys *hot_keys;
     struct pl_operation_queue deferred; /* GETs, prepared */
     struct pl_parking parking;
-    void (*on_disk_wait)(void *context, bool begins); /* see pl_router_set_disk_wait() */
-    void *disk_wait_context;
-    uint32_t generation; /* counts the changes of `replica` */
+    struct pl_disk_wait disk_wait; /* see pl_router_set_disk_wait() */
+    uint32_t generation;           /* counts the changes of `replica` */
 };
 
 /** The term in which this node leads. Ask before taking the snapshot, which may be from before the node led. */

@@ -1,39 +1,93 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/router/parking.h"
 
-#include "engine/execute/cold.h"
+#include "base/machine.h"
 
 enum {
     FETCHING_WEIGHT_MAX = 2048,
-    ROWS_WEIGHT = 16, /* of a read of several items */
+    FIRST_FETCHING_WEIGHT_MAX = 16 * FETCHING_WEIGHT_MAX, /* for a connection that has nothing parked yet */
+    ROWS_WEIGHT = 16,                                     /* of a read of several items */
 };
 
 static uint32_t weight_of(const struct pl_operation *op)
 {
-    return op->name == PL_OP_QUERY || op->child_count > 0 ? ROWS_WEIGHT : 1;
+    return pl_rehearsal_is_needed(op) || op->child_count > 0 ? ROWS_WEIGHT : 1;
 }
 
 /* ---- what an operation will read ---- */
 
-static void add_if_cold(struct pl_parked *parked, struct pl_snapshot *snapshot, struct pl_store_range range)
+/* `*next` counts the keys that have been checked: the operation's own, and then those of its children. */
+static uint32_t find_cold_keys(struct pl_snapshot *snapshot, struct pl_operation *op, uint32_t *next,
+                               struct pl_store_range *out)
 {
-    if (range.key.data != NULL && parked->range_count < PL_STORE_FETCH_MAX &&
-        pl_snapshot_is_cold(snapshot, &range))
-        parked->ranges[parked->range_count++] = range;
+    uint32_t count = 0;
+
+    for (; *next <= op->child_count && count < PL_STORE_FETCH_MAX; ++*next) {
+        out[count] = (struct pl_store_range){ .key = *next == 0 ? pl_cold_key(op)
+                                                                : op->children[*next - 1].plan.place.key };
+        count += out[count].key.data != NULL && pl_snapshot_is_cold(snapshot, &out[count]);
+    }
+    return count;
 }
 
-static void find_cold_ranges(struct pl_parked *parked, struct pl_snapshot *snapshot, uint32_t partition_count,
-                             struct pl_operation *op)
+static void note(struct pl_parking *parking, const struct pl_operation *op, uint32_t key_count, bool has_walk)
 {
-    add_if_cold(parked, snapshot, pl_cold_range(op, partition_count));
-    for (uint32_t i = 0; i < op->child_count; i++)
-        add_if_cold(parked, snapshot, (struct pl_store_range){ .key = op->children[i].plan.place.key });
+    pl_cold_alert_note(&parking->alert, op->child_count > 0 ? op->child_count : 1,
+                       key_count + (has_walk ? PL_REHEARSAL_READS : 0));
+}
+
+/* NULL if the walk is cached, and without memory. */
+static struct pl_rehearsal *find_cold_walk(struct pl_snapshot *snapshot, uint32_t partition_count,
+                                           struct pl_operation *op)
+{
+    struct pl_rehearsal rehearsal, *copy;
+
+    if (!pl_rehearsal_begin(snapshot, partition_count, op, &rehearsal))
+        return NULL;
+    copy = pl_arena_alloc(&op->arena, sizeof *copy);
+    if (copy != NULL)
+        *copy = rehearsal;
+    return copy;
+}
+
+static void find_cold(struct pl_parking *parking, struct pl_parked *parked, struct pl_snapshot *snapshot,
+                      uint32_t partition_count, struct pl_operation *op)
+{
+    uint32_t next = 0;
+
+    parked->range_count = find_cold_keys(snapshot, op, &next, parked->ranges);
+    if (pl_rehearsal_is_needed(op))
+        parked->rehearsal = find_cold_walk(snapshot, partition_count, op);
+    if (parked->rehearsal != NULL)
+        parked->deadline_ms = pl_machine_uptime_ms() + PL_PARKING_WAIT_S * UINT64_C(1000);
+    note(parking, op, parked->range_count, parked->rehearsal != NULL);
+    parked->is_fetching = parked->range_count > 0 || parked->rehearsal != NULL;
 }
 
 bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
                         struct pl_operation *op)
 {
-    return pl_cold_check(&parking->sampler, snapshot, partition_count, op);
+    return pl_cold_check(&parking->alert, snapshot, partition_count, op);
+}
+
+void pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                     struct pl_operation *op, const struct pl_disk_wait *wait)
+{
+    struct pl_store_range keys[PL_STORE_FETCH_MAX];
+    struct pl_rehearsal rehearsal;
+    uint32_t next = 0, count = find_cold_keys(snapshot, op, &next, keys);
+    bool has_walk =
+        pl_rehearsal_is_needed(op) && pl_rehearsal_begin(snapshot, partition_count, op, &rehearsal);
+
+    note(parking, op, count, has_walk);
+    if (count == 0 && !has_walk)
+        return;
+    wait->note(wait->context, true);
+    for (; count > 0; count = find_cold_keys(snapshot, op, &next, keys))
+        pl_snapshot_fetch(snapshot, keys, count);
+    while (has_walk)
+        has_walk = pl_rehearsal_fetch(snapshot, partition_count, op, &rehearsal);
+    wait->note(wait->context, false);
 }
 
 /* ---- parking and resuming ---- */
@@ -51,17 +105,15 @@ int pl_parking_add(struct pl_parking *parking, struct pl_snapshot *snapshot, uin
                    struct pl_operation *op)
 {
     bool is_behind = op->sequence != NULL && op->sequence->first != NULL;
+    uint32_t weight_max =
+        op->sequence != NULL && !is_behind ? FIRST_FETCHING_WEIGHT_MAX : FETCHING_WEIGHT_MAX;
     struct pl_parked *parked =
         pl_arena_zalloc(&op->arena, 1, sizeof *parked + (1 + op->child_count) * sizeof parked->ranges[0]);
 
     if (parked == NULL)
         return is_behind ? PL_ENOMEM : 0;
-    if (snapshot != NULL && parking->fetching_weight < FETCHING_WEIGHT_MAX) {
-        find_cold_ranges(parked, snapshot, partition_count, op);
-        pl_cold_sampler_note(&parking->sampler, op->child_count > 0 ? op->child_count : 1,
-                             parked->range_count);
-        parked->is_fetching = parked->range_count > 0;
-    }
+    if (snapshot != NULL && parking->fetching_weight < weight_max)
+        find_cold(parking, parked, snapshot, partition_count, op);
     if (!parked->is_fetching && !is_behind)
         return 0;
     op->parked = parked;

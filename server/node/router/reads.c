@@ -297,6 +297,8 @@ void pl_router_flush(struct pl_router *router)
     struct pl_operation *gets[PL_STORE_PREFETCH_MAX];
     size_t count;
 
+    if (router->options.callbacks.fetch != NULL)
+        pl_cold_alert_poll();
     while ((count = take_deferred(router, gets)) > 0) {
         uint64_t term = pl_router_lease_term(router);
         int rc = pl_router_take_snapshot(router);
@@ -378,10 +380,10 @@ int pl_router_read_batch(struct pl_router *router, struct pl_operation *batch)
 
 /* ---- simple gets --------------------------------------------------------------------------------------- */
 
-/* While reads are cold, each is checked and may have to be parked. That is left to the general path. */
+/* Only the general path can park a read. While many are cold, it is cheaper to begin there. */
 bool pl_router_begin_simple_gets(struct pl_router *router, struct pl_operation *op)
 {
-    return router->replica.state != NULL && router->parking.sampler.checks_left == 0 &&
+    return router->replica.state != NULL && router->parking.alert.dense_left == 0 &&
            pl_prepare_table(op, pl_router_tables(router)) == 0 && pl_router_take_snapshot(router) == 0;
 }
 

@@ -2,7 +2,6 @@
 /* Prepares an operation, and decides where it runs: here (reads.c, measure.c), on a worker, or at the shard. */
 #include "node/router/router.h"
 
-#include "engine/execute/cold.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/region_read.h"
@@ -290,9 +289,15 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     }
 }
 
+static void hand_to_fetcher(struct pl_router *router, struct pl_operation *op)
+{
+    op->parked->generation = router->generation;
+    if (op->parked->is_fetching)
+        router->options.callbacks.fetch(router->options.callbacks.state, op);
+}
+
 static bool park_or_start(struct pl_router *router, struct pl_operation *op)
 {
-    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
     struct pl_snapshot *snapshot =
         pl_router_refresh_snapshot(router) == 0 ? router->read_context.snapshot : NULL;
     int rc = pl_parking_add(&router->parking, snapshot, router->options.partition_count, op);
@@ -301,49 +306,65 @@ static bool park_or_start(struct pl_router *router, struct pl_operation *op)
         return complete(op, rc);
     if (op->parked == NULL)
         return start(router, op);
-    op->parked->generation = router->generation;
-    if (op->parked->is_fetching)
-        callbacks->fetch(callbacks->state, op);
+    hand_to_fetcher(router, op);
     return false;
+}
+
+bool pl_router_checks_next(struct pl_router *router)
+{
+    return router->options.callbacks.fetch != NULL && pl_cold_alert_is_due(&router->parking.alert);
+}
+
+bool pl_router_park_if_cold(struct pl_router *router, struct pl_snapshot *snapshot, struct pl_operation *op)
+{
+    if (pl_parking_add(&router->parking, snapshot, router->options.partition_count, op) != 0 ||
+        op->parked == NULL)
+        return false;
+    hand_to_fetcher(router, op);
+    return true;
+}
+
+void pl_router_refuse_parked(struct pl_operation *op)
+{
+    op->parked->rc = PL_ENOTLEADER;
+}
+
+bool pl_router_has_parked(const struct pl_router *router)
+{
+    return router->parking.fetching_weight > 0;
 }
 
 void pl_router_set_disk_wait(struct pl_router *router, void (*on_disk_wait)(void *context, bool begins),
                              void *context)
 {
-    router->on_disk_wait = on_disk_wait;
-    router->disk_wait_context = context;
+    router->disk_wait = (struct pl_disk_wait){ on_disk_wait, context };
 }
 
 void pl_router_fetch_children(struct pl_router *router, struct pl_operation *op)
 {
-    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
-    struct pl_snapshot *snapshot = router->read_context.snapshot;
-    uint32_t count = 0;
-
-    if (router->on_disk_wait == NULL || router->replica.state == NULL ||
-        !pl_cold_sampler_is_due(&router->parking.sampler) || pl_router_refresh_snapshot(router) != 0)
+    if (router->disk_wait.note == NULL || router->replica.state == NULL)
         return;
-    for (uint32_t i = 0; i <= op->child_count && count < PL_STORE_FETCH_MAX; i++) {
-        ranges[count] = i == 0 ? pl_cold_range(op, router->options.partition_count)
-                               : (struct pl_store_range){ .key = op->children[i - 1].plan.place.key };
-        count += ranges[count].key.data != NULL && pl_snapshot_is_cold(snapshot, &ranges[count]);
-    }
-    pl_cold_sampler_note(&router->parking.sampler, 1, count);
-    if (count == 0)
-        return;
-    router->on_disk_wait(router->disk_wait_context, true);
-    pl_snapshot_fetch(snapshot, ranges, count);
-    router->on_disk_wait(router->disk_wait_context, false);
+    pl_cold_alert_poll();
+    if (pl_cold_alert_is_due(&router->parking.alert) && pl_router_refresh_snapshot(router) == 0)
+        pl_parking_wait(&router->parking, router->read_context.snapshot, router->options.partition_count, op,
+                        &router->disk_wait);
 }
 
 /* A replica that has replaced the one it was parked at may still be empty. */
 static bool resume(struct pl_router *router, struct pl_operation *op)
 {
     uint32_t generation = op->parked->generation;
+    int rc = op->parked->rc;
 
     op->parked = NULL;
-    if (generation != router->generation)
+    if (generation != router->generation || rc == PL_ENOTLEADER)
         return complete(op, pl_router_refuse_without_lead(router, op));
+    if (rc == PL_EOVERLOAD)
+        pl_operation_refuse(op, rc,
+                            "this read has waited %d seconds for the disk: try again, or set a lower limit",
+                            PL_PARKING_WAIT_S);
+    if (rc != 0)
+        return complete(op, rc);
     return check_after_wait(router, op) != 0 || start(router, op);
 }
 
@@ -358,7 +379,7 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op) &&
         op->name != PL_OP_REGION_READ)
         return park_or_start(router, op);
-    if (router->on_disk_wait != NULL)
+    if (router->disk_wait.note != NULL)
         pl_router_fetch_children(router, op);
     return start(router, op);
 }

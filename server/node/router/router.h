@@ -139,6 +139,20 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op);
  */
 void pl_router_release_snapshot(struct pl_router *router);
 
+/*
+ * For a reader that does not use pl_router_run(). If the first function returns true, it describes its next read as an operation with
+ * `resume` and without a sequence, and gives that to the second, with a renewed snapshot of the replica. True: `resume` will be
+ * called when the pages are cached, and need not run the operation.
+ */
+bool pl_router_checks_next(struct pl_router *router);
+bool pl_router_park_if_cold(struct pl_router *router, struct pl_snapshot *snapshot, struct pl_operation *op);
+
+/** For `op->resume`: let the next pl_router_run() fail with PL_ENOTLEADER, and do nothing. */
+void pl_router_refuse_parked(struct pl_operation *op);
+
+/** True while the fetcher has operations of this router. */
+bool pl_router_has_parked(const struct pl_router *router);
+
 /**
  * For a thread that serves one request at a time. From now on the router reads the cold pages of its operations on this thread, before
  * they run or go to the shard. It calls `on_disk_wait` before and after each such wait, which must not use the router. NULL ends that.

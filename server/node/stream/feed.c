@@ -5,7 +5,11 @@
 
 #include <stdlib.h>
 
-enum { READ_RECORDS = 256, WALK_RECORDS = 64, WALK_BYTES = 256 << 10 };
+enum {
+    WALK_RECORDS = 64,
+    READ_RECORDS = PL_FEED_RECORDS_MAX - WALK_RECORDS,
+    WALK_BYTES = PL_FEED_EXTRA_BYTES
+};
 
 struct pl_feed {
     struct pl_feed_source source;
@@ -260,6 +264,14 @@ static bool is_behind_in(const struct pl_feed *feed, uint32_t p)
     return feed->places[p].epoch != 0 && feed->places[p].applied > feed->position.seen[p];
 }
 
+static bool is_cold_in(const struct pl_feed *feed, uint32_t p)
+{
+    struct pl_stream_walk walk = walk_of(feed, p);
+
+    return feed->source.is_cold != NULL &&
+           feed->source.is_cold(feed->source.state, &walk, feed->position.seen[p]);
+}
+
 static int read_partition(struct reading *reading, uint32_t p)
 {
     struct pl_feed *feed = reading->feed;
@@ -305,6 +317,8 @@ int pl_feed_read(struct pl_feed *feed, size_t bytes_max, pl_feed_give_fn give, v
     for (uint32_t i = 0; i < count && rc == 0 && !is_over(&reading); i++) {
         uint32_t p = feed->next;
 
+        if (is_behind_in(feed, p) && is_cold_in(feed, p))
+            break;
         feed->next = (p + 1) % count;
         if (is_behind_in(feed, p))
             rc = read_partition(&reading, p);

@@ -34,6 +34,9 @@ struct pl_feed_source {
      * position is good only for the others. NULL: all of them, or PL_EMOVED.
      */
     struct pl_buf *partitions;
+    /** Asked before a partition is read. After true, the call ends, and the next one begins with that partition. May be NULL. */
+    bool (*is_cold)(void *state, const struct pl_stream_walk *walk, uint64_t after);
+    void *state;
 };
 
 /**
@@ -50,6 +53,9 @@ void pl_feed_close(struct pl_feed *feed); /* NULL is allowed */
  * not given.
  */
 typedef int (*pl_feed_give_fn)(void *state, const struct pl_stream_record *record);
+
+/** The most that one call of pl_feed_read() looks at in a partition: so many records, or so many bytes beyond its `bytes_max`. */
+enum { PL_FEED_RECORDS_MAX = 256 + 64, PL_FEED_EXTRA_BYTES = 256 << 10 };
 
 /**
  * Give some records (a few hundred at most, or about `bytes_max`). PL_ETRIMMED: some records were trimmed

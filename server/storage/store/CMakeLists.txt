@@ -1,6 +1,7 @@
 add_library(pl_storage_store STATIC
   checkpoint.c
   codec.c
+  cold_alert.c
   compaction.c
   compression.c
   deleted_ranges.c
@@ -42,6 +43,7 @@ add_library(pl_storage_store STATIC
   store_holes.c
   store_lock.c
   store_prefetch.c
+  store_probe.c
   store_purge.c
   store_reader.c
   store_room.c

@@ -2,10 +2,10 @@
 #include "storage/store/piece_cursor.h"
 
 #include "base/prefetch.h"
-#include "storage/store/guard.h"
+#include "storage/store/store_internal.h"
 
 enum {
-    READ_AHEAD_AFTER_BYTES = 48 << 10, /* a shorter walk was fetched before, if it was cold (store_fetch.c) */
+    READ_AHEAD_AFTER_BYTES = 48 << 10, /* a shorter walk was fetched before, if it was cold (store_probe.c) */
     READ_AHEAD_BYTES_MAX = 1 << 20,
     LONG_BLOCK_BYTES = 16 << 10,
     SCRUB_BLOCKS = 64,
@@ -147,8 +147,10 @@ static bool is_filter_intact_for(const struct pl_piece *piece, uint32_t block)
 /* Come to the block's first record, or with `by` -1 to its last one. */
 static int enter_block(struct pl_piece_cursor *cursor, uint32_t block, int by)
 {
-    int rc = pl_piece_read_block(cursor->piece, block, &cursor->records);
+    int rc = cursor->probe == NULL ? 0 : pl_page_probe_block(cursor, block);
 
+    if (rc == 0)
+        rc = pl_piece_read_block(cursor->piece, block, &cursor->records);
     if (rc == 0 && cursor->scrubs && block % SCRUB_BLOCKS == 0 && !is_filter_intact_for(cursor->piece, block))
         rc = PL_ECORRUPT;
     if (rc != 0)
@@ -176,6 +178,8 @@ static void read_ahead(struct pl_piece_cursor *cursor, uint32_t block, int by)
     size_t left = by > 0 ? cursor->piece->facts.data_bytes - offset : offset + bytes.len;
     size_t walked = cursor->walked_bytes + bytes.len, done = cursor->ahead_bytes, wanted = 0;
 
+    if (cursor->probe != NULL)
+        return;
     walked = walked < READ_AHEAD_BYTES_MAX ? walked : READ_AHEAD_BYTES_MAX;
     if (walked >= READ_AHEAD_AFTER_BYTES && done < bytes.len + walked)
         wanted = bytes.len + 2 * walked < left ? bytes.len + 2 * walked : left;

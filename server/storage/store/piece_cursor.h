@@ -7,6 +7,8 @@
 
 /** Finds records in one piece, and walks over them. */
 
+struct pl_page_probe;
+
 /** Views that are good as long as the piece is. */
 struct pl_run_record {
     struct pl_bytes key, value;
@@ -66,6 +68,8 @@ struct pl_piece_cursor {
     bool scrubs;  /* a walk also verifies its share of the filter */
     const struct pl_discards
         *discards; /* a walk upwards passes damage that lies within one of these; may be NULL */
+    const struct pl_page_probe *probe; /* see store.h; may be NULL */
+    struct pl_bytes cached;            /* with a probe: pages that are known to be. Empty at first */
 };
 
 /* PL_ENOTFOUND: the piece has no such record. PL_ECORRUPT. */

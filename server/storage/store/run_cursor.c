@@ -181,7 +181,7 @@ static int seek_runs(void *arg)
     const struct seek *seek = arg;
     struct pl_run_cursor *cursor = seek->cursor;
     struct pl_bytes prefix = pl_bytes(cursor->prefix, cursor->walk.prefix_len);
-    bool uses_filters = prefix.len == PL_PIECE_PREFIX_BYTES;
+    bool uses_filters = prefix.len == PL_PIECE_PREFIX_BYTES, is_cold = false;
     uint64_t hash = uses_filters ? pl_filter_hash(prefix) : 0;
     int rc = 0;
 
@@ -193,13 +193,19 @@ static int seek_runs(void *arg)
         source->at.is_walk = true;
         source->at.discards = cursor->walk.discards;
         source->at.scrubs = prefix.len == 0;
+        source->at.probe = cursor->walk.probe;
+        source->at.cached = pl_bytes(NULL, 0);
         answer = uses_filters ? pl_run_ask_prefix(source->run, prefix, hash) : PL_FILTER_MAYBE;
         if (answer == PL_FILTER_MAYBE)
             rc = add_head(cursor, source, seek_run(source, seek->key, cursor->by));
         else if (answer == PL_FILTER_DAMAGED)
             rc = PL_ECORRUPT;
+        if (rc == PL_EOVERLOAD && cursor->walk.probe->starts_reads) { /* those of the other runs too */
+            is_cold = true;
+            rc = 0;
+        }
     }
-    return rc;
+    return rc == 0 && is_cold ? PL_EOVERLOAD : rc;
 }
 
 int pl_run_cursor_seek(struct pl_run_cursor *cursor, const struct pl_run_sources *sources,

@@ -15,6 +15,7 @@ struct pl_run_sources {
     bool only_items;        /* of the tree, only keys that belong in runs. Only for a walk upwards */
     size_t prefix_len;      /* the walk ends where keys no longer begin with so much of its first key */
     const struct pl_discards *discards; /* see struct pl_piece_cursor */
+    const struct pl_page_probe *probe;  /* see store.h; may be NULL */
 };
 
 /** NULL: no memory. */

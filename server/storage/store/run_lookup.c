@@ -28,6 +28,7 @@ static int look_in(const struct pl_piece *piece, struct pl_bytes key, uint64_t h
         return answer == PL_FILTER_NO ? PL_ENOTFOUND : PL_ECORRUPT;
     cursor.is_walk = cursor.scrubs = false;
     cursor.discards = NULL;
+    cursor.probe = NULL;
     rc = pl_piece_seek(&cursor, piece, key);
     if (rc != 0 || !pl_bytes_equal(cursor.record.key, key))
         return rc != 0 ? rc : PL_ENOTFOUND;
@@ -62,6 +63,19 @@ static const struct pl_piece *find_candidate(const struct pl_run_list *list, uin
             return piece;
     }
     return NULL;
+}
+
+bool pl_run_lookup_is_ambiguous(const struct pl_run_list *list, struct pl_bytes key)
+{
+    uint64_t hash = pl_filter_hash(key);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < list->count && count < 2; i++) {
+        const struct pl_piece *piece = piece_for(&list->runs[i], key);
+
+        count += piece != NULL && pl_filter_may_have(&piece->filter, hash);
+    }
+    return count > 1;
 }
 
 static struct pl_bytes block_of(const struct pl_piece *piece, struct pl_bytes key)
@@ -220,18 +234,23 @@ enum pl_filter_answer pl_run_ask_prefix(const struct pl_run *run, struct pl_byte
     return index < run->piece_count ? pl_filter_ask(&run->pieces[index]->filter, hash) : PL_FILTER_NO;
 }
 
-/* With a block more on each side, into which a walk looks to find its ends. */
-static struct pl_bytes span_of_walk(const struct pl_piece *piece, const struct pl_store_range *range)
+struct pl_bytes pl_run_lookup_blocks(const struct pl_piece *piece, uint32_t block, struct pl_bytes prefix,
+                                     uint32_t more, bool is_descending)
 {
-    struct pl_bytes prefix = pl_bytes(range->key.data, range->prefix_len);
-    uint32_t first = pl_piece_find_block(piece, range->key), end = first + 1;
-    uint32_t count = piece->facts.block_count, left = (range->leaves_max + 1u) * BLOCKS_IN_A_LEAF;
+    uint32_t first = block, end = first + 1, count = piece->facts.block_count;
 
-    for (; left > 0 && range->is_descending && first > 0 && begins_with(piece, first, prefix); left--)
+    for (; more > 0 && is_descending && first > 0 && begins_with(piece, first, prefix); more--)
         first--;
-    for (; left > 0 && !range->is_descending && end < count && begins_with(piece, end, prefix); left--)
+    for (; more > 0 && !is_descending && end < count && begins_with(piece, end, prefix); more--)
         end++;
     return pl_piece_blocks(piece, first - (first > 0), end + (end < count));
+}
+
+static struct pl_bytes span_of_walk(const struct pl_piece *piece, const struct pl_store_range *range)
+{
+    return pl_run_lookup_blocks(piece, pl_piece_find_block(piece, range->key),
+                                pl_bytes(range->key.data, range->prefix_len),
+                                (range->leaves_max + 1u) * BLOCKS_IN_A_LEAF, range->is_descending);
 }
 
 static void visit_walk(const struct pl_run_list *list, const struct pl_store_range *range,

@@ -38,4 +38,11 @@ enum pl_filter_answer pl_run_ask_prefix(const struct pl_run *run, struct pl_byte
 bool pl_run_lookup_spans(const struct pl_run_list *list, const struct pl_store_range *range,
                          bool (*visit)(void *arg, struct pl_bytes span), void *arg);
 
+/** True if the filters of several runs say maybe, so that a lookup may need more than the block that pl_run_lookup_spans() gives. */
+bool pl_run_lookup_is_ambiguous(const struct pl_run_list *list, struct pl_bytes key);
+
+/** A block, up to `more` that follow it in a walk within `prefix`, and one more on each side, into which a walk looks to find its ends. */
+struct pl_bytes pl_run_lookup_blocks(const struct pl_piece *piece, uint32_t block, struct pl_bytes prefix,
+                                     uint32_t more, bool is_descending);
+
 #endif

@@ -107,6 +107,7 @@ int pl_run_walk_seek(struct pl_run_walk *walk, struct pl_txn *txn, struct pl_byt
     walk->sources = (struct pl_run_sources){
         .list = list, .count = list->count, .tree = needs_tree ? walk->tree : NULL, .prefix_len = prefix_len
     };
+    walk->sources.probe = pl_cursor_probe(walk->tree);
     return seek(walk, at, by, key, value);
 }
 

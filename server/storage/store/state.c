@@ -475,6 +475,11 @@ void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range
     (void)pl_txn_fetch(snapshot->txn, ranges, count);
 }
 
+void pl_snapshot_set_probe(struct pl_snapshot *snapshot, const struct pl_page_probe *probe)
+{
+    pl_cursor_set_probe(snapshot->cursor, probe);
+}
+
 int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why)
 {
     return pl_txn_verify_names(snapshot->txn, why);

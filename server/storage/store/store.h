@@ -147,8 +147,8 @@ enum { PL_STORE_FETCH_MAX = 128 };
 size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count);
 
 /**
- * Decides which reads are worth a check of whether they are cold: a small sample, and all of them for as long as that saves
- * more time than it takes. Zeroes are a new one.
+ * Decides when reading ahead is worth a check of whether pages are cold: for a small sample, and always for as long as that saves
+ * more time than it takes. Requests need cold_alert.h instead. Zeroes are a new one.
  */
 struct pl_cold_sampler {
     uint32_t skips_left, checks_left;
@@ -221,6 +221,30 @@ int pl_cursor_seek_before_in(struct pl_cursor *cursor, struct pl_bytes below, si
                              struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_next(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
+
+/**
+ * Makes a cursor ask whether a page is cached before it touches it. If it is not, the move fails with PL_EOVERLOAD, and the cursor needs
+ * a new seek. The owner may change the fields between two moves. Such a cursor's records must not be used for a reply.
+ */
+struct pl_page_probe {
+    bool starts_reads; /* of a page that is missing, and of those that the walk is likely to need after it */
+    bool may_wait;     /* for such a page, so that the move does not fail */
+
+    /* What is left of the walk. These only limit what is read ahead. */
+    bool is_descending;
+    struct pl_bytes prefix, end; /* of its keys. `end` is included; empty: there is none */
+    uint32_t rows_left, bytes_left;
+};
+
+static inline bool pl_page_probe_covers(const struct pl_page_probe *probe, struct pl_bytes key)
+{
+    int order = probe->end.len == 0 ? 0 : pl_bytes_compare(key, probe->end);
+
+    return pl_bytes_has_prefix(key, probe->prefix) && (probe->is_descending ? order >= 0 : order <= 0);
+}
+
+/** For a reader's cursor, whose moves must then get `key` and `value`. NULL ends it. After either, seek again. */
+void pl_cursor_set_probe(struct pl_cursor *cursor, const struct pl_page_probe *probe);
 
 struct pl_store_record {
     struct pl_bytes key, value;

@@ -45,6 +45,8 @@ struct pl_cursor {
 
     struct pl_run_walk *runs; /* made when it is first needed */
     bool walks_runs;          /* since the last seek */
+
+    struct pl_store_path path; /* while it has a probe, `page` is NULL and LMDB is not used */
 };
 
 enum { READ_AHEAD_MIN = 4, READ_AHEAD_MAX = 128 };
@@ -259,6 +261,18 @@ int pl_cursor_renew(struct pl_cursor *cursor, struct pl_txn *txn)
     return pl_store_error_from_mdb(mdb_cursor_renew(txn->mdb, cursor->mdb));
 }
 
+void pl_cursor_set_probe(struct pl_cursor *cursor, const struct pl_page_probe *probe)
+{
+    cursor->path.probe = probe;
+    cursor->page = cursor->next_leaf = NULL;
+    cursor->ahead = cursor->walks_runs = false;
+}
+
+const struct pl_page_probe *pl_cursor_probe(const struct pl_cursor *cursor)
+{
+    return cursor->path.probe;
+}
+
 void pl_cursor_close(struct pl_cursor *cursor)
 {
     if (cursor == NULL || atomic_load(&cursor->store->forked))
@@ -361,6 +375,8 @@ static int seek_in_tree(void *arg)
 int pl_cursor_seek_tree(struct pl_cursor *cursor, struct pl_bytes at, int by, struct pl_bytes *key,
                         struct pl_bytes *value)
 {
+    if (cursor->path.probe != NULL)
+        return pl_page_probe_move(cursor->txn, &cursor->path, &at, by, key, value);
     return run_move(seek_in_tree, &(struct move){ cursor, by, key, value, at });
 }
 
@@ -401,6 +417,8 @@ int pl_cursor_step_tree(struct pl_cursor *cursor, int by, struct pl_bytes *key, 
 
     if (step_in_leaf(cursor, by, &found, &stored))
         return give(cursor, found, stored, key, value);
+    if (cursor->path.probe != NULL)
+        return pl_page_probe_move(cursor->txn, &cursor->path, NULL, by, key, value);
     return run_move(step_by_lmdb, &(struct move){ cursor, by, key, value });
 }
 

@@ -15,11 +15,11 @@
  * All of this is advice. What is damaged or unexpected ends a look-up, and the real read then finds the same.
  */
 enum {
-    CHECKED_LEVELS = 2, /* those above have a ten-thousandth of the pages, and every read passes them */
     RUN_PAGES_MAX = 256,
     SAMPLE_ONE_IN = 127,
     CHECKS_FOR_A_COLD_READ = 32, /* so many checks take about as long as one read from an SSD */
     CHECKS_MAX = 1024,
+    MANY_COLD_CHECKS = 256,
     WALKED_BYTES_MAX = 1 << 20,
     SYSTEM_PAGE_BYTES_MIN = 4096,
 };
@@ -79,9 +79,8 @@ static void wait_for(const struct pl_store_tree *tree, struct run run)
 
 /* ---- nodes ---- */
 
-/* Node `index` of the slot's page. NULL: there is none, or it does not fit into the page with `value_bytes` after its key. */
-static const uint8_t *node_at(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
-                              uint32_t index, size_t value_bytes)
+const uint8_t *pl_store_node_at(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                                uint32_t index, size_t value_bytes)
 {
     size_t at, key_at;
 
@@ -99,7 +98,7 @@ static const uint8_t *node_at(const struct pl_store_tree *tree, const struct pl_
 static struct run target_of(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
                             uint32_t index)
 {
-    const uint8_t *node = node_at(tree, slot, index, slot->is_leaf ? sizeof(uint64_t) : 0);
+    const uint8_t *node = pl_store_node_at(tree, slot, index, slot->is_leaf ? sizeof(uint64_t) : 0);
     uint64_t count;
 
     if (node != NULL && !slot->is_leaf)
@@ -111,19 +110,22 @@ static struct run target_of(const struct pl_store_tree *tree, const struct pl_st
                          count < RUN_PAGES_MAX ? (uint32_t)count : RUN_PAGES_MAX };
 }
 
-/* Start to read the targets of up to `count` nodes, from `index` on. A flush writes neighbours into consecutive pages. */
-static uint32_t read_targets(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
-                             uint32_t index, int by, uint32_t count)
+/* A flush writes neighbours into consecutive pages. */
+uint32_t pl_store_read_targets(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                               uint32_t index, int by, uint32_t count)
 {
     struct run run = { 0 };
     uint32_t done = 0;
 
     for (; done < count && index < slot->count; done++, index += (uint32_t)by) {
         struct run next = target_of(tree, slot, index);
+        bool is_before = next.first + next.count == run.first;
 
-        if (next.first != run.first + run.count || run.count + next.count > RUN_PAGES_MAX) {
+        if ((!is_before && next.first != run.first + run.count) || run.count + next.count > RUN_PAGES_MAX) {
             start_reading(tree, run);
             run = (struct run){ next.first, 0 };
+        } else if (is_before) {
+            run.first = next.first;
         }
         run.count += next.count;
     }
@@ -164,7 +166,7 @@ static bool is_next_missing(struct pl_txn *txn, const struct lookup *l)
 
     if (l->level <= 1)
         return is_missing(&txn->tree, l->next);
-    if (l->level > CHECKED_LEVELS || !pl_cold_sampler_is_due(&txn->branch_sampler))
+    if (l->level > PL_STORE_CHECKED_LEVELS || !pl_cold_sampler_is_due(&txn->branch_sampler))
         return false;
     missing = is_missing(&txn->tree, l->next);
     pl_cold_sampler_note(&txn->branch_sampler, 1, missing);
@@ -237,6 +239,22 @@ struct request {
     size_t count;
 };
 
+/*
+ * A rare cold key often has a cold branch too, which a sample would miss. While many keys are cold, lookups keep their branches in the
+ * cache, and a second system call for each would lower the rate by a twentieth.
+ */
+static bool is_tree_cold(struct pl_txn *txn, struct pl_bytes key)
+{
+    struct lookup l = begin(&txn->tree);
+
+    if (txn->leaf_sampler.checks_left > MANY_COLD_CHECKS)
+        return descend_to_missing(txn, &l, key);
+    for (; l.next.count > 0; descend(&txn->tree, &l, key))
+        if (l.level <= PL_STORE_CHECKED_LEVELS && is_missing(&txn->tree, l.next))
+            return true;
+    return false;
+}
+
 /* Returns 1 if the first range is cold. */
 static int check_range(void *arg)
 {
@@ -244,14 +262,14 @@ static int check_range(void *arg)
     const struct pl_store_range *range = request->ranges;
     struct pl_txn *txn = request->txn;
     bool is_cold = false;
-    struct lookup l;
 
     if (txn->runs != NULL && (!pl_run_lookup_spans(txn->runs, range, check_span, &is_cold) || is_cold))
         return is_cold;
     if (!pl_txn_find_tree(txn))
         return 0;
-    l = begin(&txn->tree);
-    return descend_to_missing(txn, &l, range->key);
+    is_cold = is_tree_cold(txn, range->key);
+    pl_cold_sampler_note(&txn->leaf_sampler, 1, is_cold);
+    return is_cold;
 }
 
 bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range)
@@ -268,7 +286,7 @@ static uint32_t count_leaves(const struct pl_store_tree *tree, const struct pl_s
     uint32_t count = 0;
 
     for (; count < range->leaves_max; count++) {
-        const uint8_t *node = node_at(
+        const uint8_t *node = pl_store_node_at(
             tree, branch, range->is_descending ? branch->index - count : branch->index + count + 1, 0);
 
         if (node == NULL ||
@@ -283,8 +301,8 @@ static void start_lookup(const struct pl_store_tree *tree, const struct lookup *
                          const struct pl_store_range *range)
 {
     if (l->level == 1 && l->above.page != NULL)
-        read_targets(tree, &l->above, l->above.index, range->is_descending ? -1 : 1,
-                     1 + count_leaves(tree, &l->above, range));
+        pl_store_read_targets(tree, &l->above, l->above.index, range->is_descending ? -1 : 1,
+                              1 + count_leaves(tree, &l->above, range));
     else
         start_reading(tree, l->next);
 }
@@ -331,6 +349,18 @@ static size_t finish_lookups(struct pl_txn *txn, const struct pl_store_range *ra
     }
 }
 
+/* Each run's filter says maybe to one absent key in a hundred. Then the block that was fetched lacks the key, and an older run has it. */
+static void pass_false_positives(const struct pl_run_list *list, const struct pl_store_range *ranges,
+                                 size_t count)
+{
+    struct pl_run_record unused;
+
+    for (size_t i = 0; i < count; i++)
+        if (ranges[i].prefix_len == 0 && pl_run_list_takes(list, ranges[i].key) &&
+            pl_run_lookup_is_ambiguous(list, ranges[i].key))
+            (void)pl_run_lookup(list, ranges[i].key, &unused);
+}
+
 static size_t fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
 {
     struct lookup lookups[PL_STORE_FETCH_MAX];
@@ -351,6 +381,8 @@ static size_t fetch(struct pl_txn *txn, const struct pl_store_range *ranges, siz
     reads = finish_lookups(txn, ranges, lookups, count);
     for (size_t i = 0; i < spans.count; i++)
         touch(spans.at[i]);
+    if (spans.count > 0 && txn->runs->count > 1)
+        pass_false_positives(txn->runs, ranges, count);
     return reads + spans.count;
 }
 
@@ -373,7 +405,9 @@ size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, siz
 static uint32_t read_ahead(const struct pl_store_tree *tree, const struct pl_store_slot *slot, uint32_t index,
                            int by, uint32_t count)
 {
-    return is_missing(tree, target_of(tree, slot, index)) ? read_targets(tree, slot, index, by, count) : 0;
+    return is_missing(tree, target_of(tree, slot, index))
+               ? pl_store_read_targets(tree, slot, index, by, count)
+               : 0;
 }
 
 uint32_t pl_txn_read_leaves_ahead(struct pl_txn *txn, struct pl_bytes key, int by, uint32_t count)

@@ -109,7 +109,7 @@ struct pl_txn {
     size_t place, place_count;                           /* the next one to be asked for again, and the end */
     const uint8_t
         *found[1 << PL_STORE_FOUND_BITS]; /* nodes of recent searches, by their key's hash; or NULL */
-    struct pl_cold_sampler sampler, branch_sampler;
+    struct pl_cold_sampler sampler, branch_sampler, leaf_sampler;
 };
 
 struct pl_reader {
@@ -229,6 +229,35 @@ struct pl_store_slot {
 /* False: there is none, or the page is not as expected. */
 bool pl_store_tree_search(const struct pl_store_tree *tree, uint64_t page, struct pl_bytes key,
                           struct pl_store_slot *out);
+
+/* Node `index` of the slot's page. NULL: there is none, or it does not fit into the page with `value_bytes` after its key. */
+const uint8_t *pl_store_node_at(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                                uint32_t index, size_t value_bytes);
+
+/* Start to read the children or long values of up to `count` nodes, from `index` on. Returns the number of those nodes. */
+uint32_t pl_store_read_targets(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                               uint32_t index, int by, uint32_t count);
+
+enum {
+    PL_STORE_CHECKED_LEVELS =
+        2,                   /* those above have a ten-thousandth of the pages, and every read passes them */
+    PL_STORE_DEPTH_MAX = 16, /* that a probe can follow */
+};
+
+/* Where a cursor with a probe stands in the tree. */
+struct pl_store_path {
+    const struct pl_page_probe *probe;
+    struct pl_bytes cached;                          /* pages that are known to be */
+    struct pl_store_slot at[PL_STORE_DEPTH_MAX + 2]; /* by level: 1 is the leaf */
+};
+
+/* store_probe.c. A seek, or a step if `at` is NULL. PL_ENOTFOUND also if only LMDB can read the tree. */
+int pl_page_probe_move(struct pl_txn *txn, struct pl_store_path *path, const struct pl_bytes *at, int by,
+                       struct pl_bytes *key, struct pl_bytes *value);
+/* 0 if a cursor with a probe may read that block of its piece, or else PL_EOVERLOAD. */
+struct pl_piece_cursor;
+int pl_page_probe_block(struct pl_piece_cursor *cursor, uint32_t block);
+const struct pl_page_probe *pl_cursor_probe(const struct pl_cursor *cursor);
 
 /*
  * For a walk that goes `by` 1 or -1. If the leaf after that of `key` is not cached, start to read it and those that follow,

@@ -82,7 +82,7 @@ end
 
 --- Mapped pages stay, and a start reads a small store to verify it. So call this right after a restart.
 local function evict(folder)
-  local said, code = server.execute(("find %s -name '*.mdb' -exec dd if={} iflag=nocache count=0 ';'"):format(folder))
+  local said, code = server.execute(("find %s -name '*.mdb*' -exec dd if={} iflag=nocache count=0 ';'"):format(folder))
   assert(code == 0, said)
 end
 
@@ -101,6 +101,97 @@ local function read_until_noticed(address, nodes, versions)
     if cold_requests(nodes) > 10 then return cold_requests(nodes) end
   end
   error "no request was cold"
+end
+
+--- n1 has the only vote, so it leads however slow the machine is.
+local function start_pair(nodes, ...)
+  local words = { "--voters", "1", "--partitions", "4", "--log-level", "warn", ... }
+  cluster.start("n1", { "--bootstrap-expect", "1", table.unpack(words) })
+  cluster.start("n2", { "--join", nodes.n1.peer, "--election-timeout-ms", "60000", table.unpack(words) })
+  cluster.wait_until("n2 reaches the leader", function()
+    local said = nodes.n2:shell("-c", ("GET Things %s CONSISTENT"):format(key(0, 0)))
+    return not said:find "ERR" or said:find "ResourceNotFound", said
+  end)
+end
+
+local function restart_pair(folder, nodes, ...)
+  cluster.wait_until("n2 needs no copy, which would read the whole store", function()
+    return cluster.ask("n2", "STATS").applied_entry == cluster.ask("n1", "STATS").applied_entry
+  end)
+  cluster.stop "n2"
+  cluster.stop "n1"
+  start_pair(nodes, ...)
+  evict(folder)
+end
+
+--- Each returns a line for a random group `p` and item `s`. The last groups have long values.
+local MIXED = {
+  function(p, s) return "GET Mixed " .. key(p, s) .. " CONSISTENT" end,
+  function(p, s) return ('BATCH GET {"Mixed":[%s,%s]} CONSISTENT'):format(key(p, s), key(p + 1, s)) end,
+  function(p, s) return ('TRANSACT [{"get":"Mixed","key":%s}]'):format(key(p, s)) end,
+  function(p, s) return ('QUERY Mixed WHERE P = "%d" AND S >= %d LIMIT 30 CONSISTENT'):format(p, s) end,
+  function(p, s) return ('QUERY Mixed WHERE P = "%d" AND S < %d DESC CONSISTENT'):format(p, s) end,
+  function(p, s) return ('QUERY Mixed/ByL WHERE P = "%d" SELECT Pad LIMIT %d DESC CONSISTENT'):format(p, s) end,
+  function(p, s) return ("QUERY Mixed/ByG WHERE G = %d LIMIT %d"):format(p % 50, s) end,
+  function(p, s) return ("SCAN Mixed SELECT P, S LIMIT %d AFTER %s CONSISTENT"):format(3 * s, key(p, s)) end,
+  function(p) return ('COUNT Mixed WHERE P = "%d" CONSISTENT'):format(p) end,
+  function(p, s) return ("UPDATE Mixed %s ADD V 1 RETURN ALL_NEW"):format(key(p, s)) end,
+  function(p, s) return ("DEL Mixed %s RETURN ALL_OLD"):format(key(p, s)) end,
+  function(p, s) return "CALL count_group " .. key(p, s) end,
+}
+local MIXED_GROUPS, MIXED_ITEMS = 200, 40
+local MIXED_MODULE = [[return { table = "Mixed", partition_key = "P:S", sort_key = "S:N", stream = "new_image",
+  indexes = { ByL = { sort_key = "L:N", project = "keys_only" }, ByG = { partition_key = "G:N", sort_key = "L:N" } },
+  procedures = { count_group = function(db, key)
+    local count = 0
+    for _ in db:query("Mixed", { P = key.P }) do count = count + 1 end
+    db:put("Mixed", { P = key.P, S = key.S, V = count })
+    return count
+  end } }]]
+
+local function fill_mixed(address)
+  local steps = {}
+  for n = 0, MIXED_GROUPS * MIXED_ITEMS - 1 do
+    local p, s = n % MIXED_GROUPS + 1, n // MIXED_GROUPS + 1
+    local pad = p > MIXED_GROUPS - 10 and PADDING:rep(12) or PADDING
+    local line = ('PUT Mixed {"P":"%d","S":%d,"L":%d,"G":%d,"Pad":"%s"}'):format(p, s, n * 7919 % 10007, p % 50, pad)
+    steps[#steps + 1] = { line = line, reply = "OK" }
+  end
+  run(address, steps)
+end
+
+--- The stream's records, without their times and numbers.
+local function tail_mixed(address)
+  local connection <close> = line_client.connect(address)
+  local records = {}
+  connection:send "TAIL Mixed FROM oldest"
+  while #records < MIXED_GROUPS * MIXED_ITEMS do
+    local row = assert(connection.from:read "l")
+    assert.matches("^ROW ", row)
+    records[#records + 1] = row:match '"keys":.*'
+  end
+  table.sort(records)
+  return records
+end
+
+--- Run generated requests on a new server, whose items are in memory. Returns them as steps, and the first stream.
+local function steps_of_cached_server(scripts)
+  local folder, steps = server.new_folder(), {}
+  local cached = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--partitions", "4",
+    "--scripts", scripts))
+  local connection <close> = line_client.connect(cached.address)
+  fill_mixed(cached.address)
+  local records = tail_mixed(cached.address)
+  math.randomseed(SEED)
+  for i = 1, 400 do
+    local line = MIXED[math.random(#MIXED)](math.random(MIXED_GROUPS), math.random(MIXED_ITEMS))
+    local reply, rows = connection:send("%s", line):reply()
+    assert.not_matches("^ERR", reply)
+    steps[i] = { line = line, reply = reply, rows = rows }
+  end
+  assert.equal(0, cached:stop())
+  server.remove(folder)
+  return steps, records
 end
 
 describe("a cold store #direct #threads", function()
@@ -210,6 +301,74 @@ describe("a cold store #direct #threads", function()
     end)
   end)
 
+  describe("gives the results of a cached one", function()
+    local scripts, steps, records
+
+    setup(function()
+      scripts = scratch.scripts { ["mixed.lua"] = MIXED_MODULE }
+      steps, records = steps_of_cached_server(scripts)
+    end)
+
+    teardown(scratch.clean)
+
+    --- The stream lies apart from the items, so these are still cold after it was read.
+    local function compare(address, nodes)
+      local before = cold_requests(nodes)
+      assert.same(records, tail_mixed(address))
+      local after_stream = cold_requests(nodes)
+      assert.is_true(after_stream > before)
+      run(address, steps)
+      assert.is_true(cold_requests(nodes) > after_stream + 30)
+    end
+
+    local STORES = { LMDB = {}, runs = { "--runs-after-bytes", "3000000" }, compression = { "--compress", "on" } }
+
+    for name, flags in pairs(STORES) do
+      on_disk("with " .. name, function()
+        local folder = server.new_folder()
+        local function start()
+          return assert(server.start(folder .. "/log", "--data", folder .. "/data", "--partitions", "4",
+            "--scrub-every-s", "0", "--scripts", scripts, table.unpack(flags)))
+        end
+        local running = start()
+        finally(function()
+          assert.equal(0, running:stop())
+          server.remove(folder)
+        end)
+        fill_mixed(running.address)
+        cluster.wait_until("the items are in runs", function()
+          local stats = running:shell("-c", "STATS")
+          return name ~= "runs" or stats:find '"sorted_runs":[1-9]' and stats:find '"unmerged_bytes":0', stats
+        end)
+        assert.equal(0, running:stop())
+        running = start()
+        evict(folder)
+        compare(running.address, { running })
+
+        -- The server must outlive tails that leave while they wait, and must stop while their records are fetched.
+        assert.equal(0, running:stop())
+        running = start()
+        evict(folder)
+        for _ = 1, 20 do
+          local connection <close> = line_client.connect(running.address)
+          connection:send "TAIL Mixed FROM oldest"
+        end
+      end)
+    end
+
+    for name, flags in pairs { cluster = {}, ring = { "--ring", "--groups", "0" } } do
+      on_disk("through a follower of a " .. name, function()
+        local folder, nodes = cluster.open()
+        finally(cluster.close)
+        start_pair(nodes, "--scripts", scripts, table.unpack(flags))
+        cluster.wait_until("the table is there", function() return nodes.n1:shell("-c", "TABLES"):find "Mixed" end)
+        fill_mixed(nodes.n1.address)
+        restart_pair(folder, nodes, "--scripts", scripts, table.unpack(flags))
+        compare(nodes.n2.address, nodes)
+      end)
+    end
+  end)
+
   on_disk("is read for another region's first copy and for verify by the fetcher #long", function()
     local folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "2" } }
     finally(regions.close)
@@ -233,34 +392,33 @@ describe("a cold store #direct #threads", function()
   describe("behind another node", function()
     local folder, nodes
 
-    -- n1 has the only vote, so it leads however slow the machine is.
-    local function start(...)
-      local words = { "--voters", "1", "--partitions", "4", "--log-level", "warn", ... }
-      cluster.start("n1", { "--bootstrap-expect", "1", table.unpack(words) })
-      cluster.start("n2", { "--join", nodes.n1.peer, "--election-timeout-ms", "60000", table.unpack(words) })
-      cluster.wait_until("n2 reaches the leader", function()
-        local said = nodes.n2:shell("-c", ("GET Things %s CONSISTENT"):format(key(0, 0)))
-        return not said:find "ERR" or said:find "ResourceNotFound", said
-      end)
+    local function start_cold(...)
+      folder, nodes = cluster.open()
+      start_pair(nodes, ...)
+      local versions = fill(nodes.n1.address)
+      restart_pair(folder, nodes, ...)
+      return versions
     end
 
     local function check_order(...)
-      folder, nodes = cluster.open()
-      start(...)
-      local versions = fill(nodes.n1.address)
-      cluster.wait_until("n2 needs no copy, which would read the whole store", function()
-        return cluster.ask("n2", "STATS").applied_entry == cluster.ask("n1", "STATS").applied_entry
-      end)
-      cluster.stop "n2"
-      cluster.stop "n1"
-      start(...)
-      evict(folder)
+      local versions = start_cold(...)
       local before = read_until_noticed(nodes.n2.address, nodes, versions)
       run(nodes.n2.address, random_steps(versions))
       assert.is_true(cold_requests(nodes) > before + 50)
     end
 
     after_each(cluster.close)
+
+    on_disk("parks forwarded queries and writes at the leader", function()
+      local versions = start_cold()
+      read_until_noticed(nodes.n2.address, nodes, versions)
+      for i, kind in ipairs { KINDS[2], KINDS[4] } do
+        local steps, before = {}, cold_requests { nodes.n1 }
+        for p = 1, 200 do steps[p] = kind(versions, 200 * i + p, 1) end
+        run(nodes.n2.address, steps)
+        assert.is_true(cold_requests { nodes.n1 } > before + 50)
+      end
+    end)
 
     on_disk("keeps the order of forwarded lines", function() check_order() end)
     on_disk("keeps the order of a ring's RPCs", function() check_order("--ring", "--groups", "0") end)

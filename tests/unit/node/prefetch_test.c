@@ -39,6 +39,8 @@ const uint32_t *__wrap_pl_shard_own_epochs(const struct pl_shard *shard);
 uint64_t __wrap_pl_shard_lead_term(const struct pl_shard *shard);
 void __wrap_pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
 bool __wrap_pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
+bool __wrap_pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, uint32_t partition_count,
+                          struct pl_operation *op);
 
 const uint32_t *__wrap_pl_shard_own_epochs(const struct pl_shard *shard)
 {
@@ -61,6 +63,13 @@ void __wrap_pl_shard_finish(struct pl_shard *shard, struct pl_operation *op)
 bool __wrap_pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range)
 {
     (void)snapshot, (void)range;
+    return f.is_cold;
+}
+
+bool __wrap_pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, uint32_t partition_count,
+                          struct pl_operation *op)
+{
+    (void)alert, (void)snapshot, (void)partition_count, (void)op;
     return f.is_cold;
 }
 
