@@ -305,7 +305,9 @@ static bool go_on(struct pl_snapshot *snapshot, uint32_t partition_count, const 
                          .op = op,
                          .rehearsal = rehearsal,
                          .partition_count = partition_count,
-                         .probe = { .starts_reads = starts_reads, .may_wait = rehearsal->has_started_reads },
+                         .probe = { .starts_reads = starts_reads,
+                                    .may_wait = rehearsal->has_started_reads,
+                                    .started_leaves = rehearsal->started_leaves },
                          .row_count_max = row_count_max_of(op) };
     int rc;
 
@@ -318,6 +320,7 @@ static bool go_on(struct pl_snapshot *snapshot, uint32_t partition_count, const 
     fetch_items(&walk);
     pl_arena_deinit(&walk.arena);
     rehearsal->has_started_reads = starts_reads && rc == PL_EOVERLOAD;
+    rehearsal->started_leaves = walk.probe.started_leaves;
     return rc == PL_EOVERLOAD || rc == PAUSE;
 }
 

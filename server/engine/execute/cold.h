@@ -22,7 +22,8 @@ struct pl_rehearsal {
     struct pl_key from; /* where it goes on */
     bool has_passed_from;
     bool has_begun;
-    bool has_started_reads; /* at the place where it has stopped */
+    bool has_started_reads;  /* at the place where it has stopped */
+    uint32_t started_leaves; /* see struct pl_page_probe */
     uint64_t row_count, size_bytes;
 };
 

@@ -178,7 +178,7 @@ static void read_ahead(struct pl_piece_cursor *cursor, uint32_t block, int by)
     size_t left = by > 0 ? cursor->piece->facts.data_bytes - offset : offset + bytes.len;
     size_t walked = cursor->walked_bytes + bytes.len, done = cursor->ahead_bytes, wanted = 0;
 
-    if (cursor->probe != NULL)
+    if (cursor->probe != NULL && !cursor->probe->may_wait)
         return;
     walked = walked < READ_AHEAD_BYTES_MAX ? walked : READ_AHEAD_BYTES_MAX;
     if (walked >= READ_AHEAD_AFTER_BYTES && done < bytes.len + walked)

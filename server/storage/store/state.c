@@ -475,7 +475,7 @@ void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range
     (void)pl_txn_fetch(snapshot->txn, ranges, count);
 }
 
-void pl_snapshot_set_probe(struct pl_snapshot *snapshot, const struct pl_page_probe *probe)
+void pl_snapshot_set_probe(struct pl_snapshot *snapshot, struct pl_page_probe *probe)
 {
     pl_cursor_set_probe(snapshot->cursor, probe);
 }

@@ -137,7 +137,7 @@ bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_ran
 void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count);
 
 /** See pl_cursor_set_probe(). It applies to the walks of a renewed snapshot, and not to its gets. */
-void pl_snapshot_set_probe(struct pl_snapshot *snapshot, const struct pl_page_probe *probe);
+void pl_snapshot_set_probe(struct pl_snapshot *snapshot, struct pl_page_probe *probe);
 
 /* See pl_txn_verify_names() and pl_txn_verify_pieces(). */
 int pl_snapshot_verify_names(struct pl_snapshot *snapshot, struct pl_reason *why);

@@ -229,6 +229,11 @@ int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_byt
 struct pl_page_probe {
     bool starts_reads; /* of a page that is missing, and of those that the walk is likely to need after it */
     bool may_wait;     /* for such a page, so that the move does not fail */
+    /*
+     * The cursor enters so many leaves without asking, because their reads have been started. It sets this itself. Keep it for the seek
+     * that resumes the walk, which then saves most of its system calls.
+     */
+    uint32_t started_leaves;
 
     /* What is left of the walk. These only limit what is read ahead. */
     bool is_descending;
@@ -244,7 +249,7 @@ static inline bool pl_page_probe_covers(const struct pl_page_probe *probe, struc
 }
 
 /** For a reader's cursor, whose moves must then get `key` and `value`. NULL ends it. After either, seek again. */
-void pl_cursor_set_probe(struct pl_cursor *cursor, const struct pl_page_probe *probe);
+void pl_cursor_set_probe(struct pl_cursor *cursor, struct pl_page_probe *probe);
 
 struct pl_store_record {
     struct pl_bytes key, value;

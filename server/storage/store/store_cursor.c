@@ -261,7 +261,7 @@ int pl_cursor_renew(struct pl_cursor *cursor, struct pl_txn *txn)
     return pl_store_error_from_mdb(mdb_cursor_renew(txn->mdb, cursor->mdb));
 }
 
-void pl_cursor_set_probe(struct pl_cursor *cursor, const struct pl_page_probe *probe)
+void pl_cursor_set_probe(struct pl_cursor *cursor, struct pl_page_probe *probe)
 {
     cursor->path.probe = probe;
     cursor->page = cursor->next_leaf = NULL;

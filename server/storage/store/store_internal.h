@@ -246,7 +246,7 @@ enum {
 
 /* Where a cursor with a probe stands in the tree. */
 struct pl_store_path {
-    const struct pl_page_probe *probe;
+    struct pl_page_probe *probe;
     struct pl_bytes cached;                          /* pages that are known to be */
     struct pl_store_slot at[PL_STORE_DEPTH_MAX + 2]; /* by level: 1 is the leaf */
 };

@@ -13,7 +13,8 @@
 
 enum {
     CHECKED_PAGES_MAX = 256,
-    NEIGHBOUR_PAGES = 8, /* on each side: a flush writes neighbouring keys into neighbouring pages */
+    NEIGHBOUR_PAGES =
+        12, /* in the walk's direction: a flush writes neighbouring keys into neighbouring pages */
     GUESSED_LEAF_ROWS = 4,
     GUESSED_LEAVES_MAX = 32,
     AHEAD_BYTES_MAX = 256 << 10,
@@ -25,9 +26,10 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 }
 
 /* `bytes` lie in `file`, which begins on a page. `known` keeps their cached neighbours, which saves most system calls of a walk. */
-static bool is_cached(struct pl_bytes *known, struct pl_bytes bytes, struct pl_bytes file)
+static bool is_cached(const struct pl_page_probe *probe, struct pl_bytes *known, struct pl_bytes bytes,
+                      struct pl_bytes file)
 {
-    unsigned char present[CHECKED_PAGES_MAX + 2 * NEIGHBOUR_PAGES];
+    unsigned char present[CHECKED_PAGES_MAX + NEIGHBOUR_PAGES + 1];
     size_t page_bytes, at = (size_t)(bytes.data - file.data), first, end, from, to, low, high;
 
     if ((uintptr_t)bytes.data >= (uintptr_t)known->data &&
@@ -36,8 +38,9 @@ static bool is_cached(struct pl_bytes *known, struct pl_bytes bytes, struct pl_b
     page_bytes = (size_t)sysconf(_SC_PAGESIZE);
     first = at / page_bytes;
     end = smaller((at + bytes.len + page_bytes - 1) / page_bytes, first + CHECKED_PAGES_MAX);
-    from = first - smaller(first, NEIGHBOUR_PAGES);
-    to = smaller(end + NEIGHBOUR_PAGES, (file.len + page_bytes - 1) / page_bytes);
+    from = first - smaller(first, probe->is_descending ? NEIGHBOUR_PAGES : 1);
+    to =
+        smaller(end + (probe->is_descending ? 1 : NEIGHBOUR_PAGES), (file.len + page_bytes - 1) / page_bytes);
     if (mincore((void *)(uintptr_t)(file.data + from * page_bytes), (to - from) * page_bytes, present) != 0)
         return true;
     for (high = first; high < to && (present[high - from] & 1) != 0;)
@@ -55,6 +58,7 @@ static uint64_t ahead_bytes(const struct pl_page_probe *probe)
 
 /* ---- pieces ---- */
 
+/* A walk that may wait has started the reads of all its runs before. If it goes further, it reads ahead as any other. */
 int pl_page_probe_block(struct pl_piece_cursor *cursor, uint32_t block)
 {
     const struct pl_piece *piece = cursor->piece;
@@ -62,8 +66,8 @@ int pl_page_probe_block(struct pl_piece_cursor *cursor, uint32_t block)
     const struct pl_page_probe *probe = cursor->probe;
     uint64_t count;
 
-    if (is_cached(&cursor->cached, pl_piece_blocks(piece, block, block + 1),
-                  pl_bytes(piece->map, facts->data_bytes)))
+    if (probe->may_wait || is_cached(probe, &cursor->cached, pl_piece_blocks(piece, block, block + 1),
+                                     pl_bytes(piece->map, facts->data_bytes)))
         return 0;
     if (probe->starts_reads && facts->record_count > 0 && facts->data_bytes > 0) {
         count = smaller((uint64_t)probe->rows_left * facts->block_count / facts->record_count,
@@ -71,7 +75,7 @@ int pl_page_probe_block(struct pl_piece_cursor *cursor, uint32_t block)
         pl_piece_read_ahead(
             pl_run_lookup_blocks(piece, block, probe->prefix, (uint32_t)count, probe->is_descending));
     }
-    return probe->may_wait ? 0 : PL_EOVERLOAD;
+    return PL_EOVERLOAD;
 }
 
 /* ---- the tree ---- */
@@ -79,7 +83,7 @@ int pl_page_probe_block(struct pl_piece_cursor *cursor, uint32_t block)
 struct move {
     const struct pl_store_tree *tree;
     struct pl_store_path *path;
-    const struct pl_page_probe *probe;
+    struct pl_page_probe *probe;
     const struct pl_bytes *at; /* of a seek */
     int by;
     struct pl_bytes *key, *value;
@@ -102,8 +106,8 @@ static bool is_in_walk(const struct move *m, const struct pl_store_slot *slot, u
     return node != NULL && pl_page_probe_covers(m->probe, key_of(node));
 }
 
-/* Start to read the targets of a page's current node, and of up to `more` nodes that the walk will come to after it. */
-static void read_from(const struct move *m, const struct pl_store_slot *slot, uint64_t more)
+/* Start to read the targets of a page's current node, and of up to `more` nodes that the walk will come to after it. Returns how many. */
+static uint32_t read_from(const struct move *m, const struct pl_store_slot *slot, uint64_t more)
 {
     int by = m->probe->is_descending ? -1 : 1;
     uint32_t count = 1,
@@ -111,7 +115,7 @@ static void read_from(const struct move *m, const struct pl_store_slot *slot, ui
 
     while (count <= more && is_in_walk(m, slot, slot->index + (uint32_t)by * count + shift))
         count++;
-    (void)pl_store_read_targets(m->tree, slot, slot->index, by, count);
+    return pl_store_read_targets(m->tree, slot, slot->index, by, count);
 }
 
 /* How many leaves the walk is likely to need after the one that is missing. It assumes that they are like the last one. */
@@ -128,6 +132,29 @@ static uint64_t guess_leaves(const struct move *m)
     return smaller((rows - (rows > 0)) / last->count, leaves);
 }
 
+/* PL_EOVERLOAD: the walk must not touch this page of the tree. A walk that resumes may first enter the leaf before the missing one again. */
+static int admit(const struct move *m, uint32_t level, const uint8_t *page)
+{
+    struct pl_page_probe *probe = m->probe;
+    const struct pl_store_slot *above = &m->path->at[level + 1];
+
+    if (level == m->tree->depth || level > PL_STORE_CHECKED_LEVELS)
+        return 0;
+    if (probe->started_leaves > 0) {
+        probe->started_leaves -= level == 1;
+        return 0;
+    }
+    if (is_cached(m->probe, &m->path->cached, pl_bytes(page, m->tree->page_bytes), file_of(m->tree)))
+        return 0;
+    if (probe->starts_reads) {
+        uint32_t count = read_from(m, above, level == 1 ? guess_leaves(m) : 0);
+
+        if (level == 1)
+            probe->started_leaves = probe->may_wait ? count - 1 : count + (m->path->at[1].page != NULL);
+    }
+    return probe->may_wait ? 0 : PL_EOVERLOAD;
+}
+
 /* Come to the first node of a page, or with `by` -1 to its last one. */
 static int enter(const struct move *m, uint32_t level, int by)
 {
@@ -141,13 +168,8 @@ static int enter(const struct move *m, uint32_t level, int by)
     if (number > tree->last_page)
         return PL_ECORRUPT;
     page = tree->map + number * tree->page_bytes;
-    if (!is_root && level <= PL_STORE_CHECKED_LEVELS &&
-        !is_cached(&m->path->cached, pl_bytes(page, tree->page_bytes), file_of(tree))) {
-        if (m->probe->starts_reads)
-            read_from(m, above, level == 1 ? guess_leaves(m) : 0);
-        if (!m->probe->may_wait)
-            return PL_EOVERLOAD;
-    }
+    if (admit(m, level, page) != 0)
+        return PL_EOVERLOAD;
     if (pl_page_lower(page) < PL_PAGE_HEADER_BYTES + 2 || pl_page_lower(page) > tree->page_bytes ||
         (pl_page_flags(page) & (level == 1 ? PL_PAGE_LEAF : PL_PAGE_BRANCH)) == 0)
         return PL_ECORRUPT;
@@ -206,7 +228,7 @@ static int find_long_value(const struct move *m, const uint8_t *node, struct pl_
     if (page > m->tree->last_page || len == 0 || len > file.len - at)
         return PL_ECORRUPT;
     *out = pl_bytes(file.data + at, len);
-    if (is_cached(&m->path->cached, *out, file))
+    if (is_cached(m->probe, &m->path->cached, *out, file))
         return 0;
     if (m->probe->starts_reads)
         read_from(m, &m->path->at[1],
