@@ -3,6 +3,8 @@ local busy_worker = require "busy_worker"
 local deployments = require "deployments"
 local eventually = require "eventually"
 local line_client = require "line_client"
+local scratch = require "scratch"
+local surroundings = require "surroundings"
 
 local LINES = [[
   local runs = 0
@@ -13,12 +15,13 @@ local LINES = [[
   end
   return { table = "Lines", partition_key = "id:S", sort_key = "n:N", %s procedures = { p = body } }]]
 local METERED = "throughput = { read = 1, write = 1 },"
+local MIGRATION = [[migrations = { { name = "m", run = function(old) return { id = old.id, n = old.n, migrated = true } end } },]]
 
 local deployment, worker, client, other
 
-local function start(body, fields)
+local function start(body, fields, ...)
   deployment = deployments.open("server", { ["lines.lua"] = LINES:format(body, fields or ""),
-    ["released.lua"] = busy_worker.MODULE }, "--trigger-threads", "1")
+    ["released.lua"] = busy_worker.MODULE }, "--trigger-threads", "1", ...)
   local address = deployment.node.address
   worker, client, other = busy_worker.connect(address), line_client.connect(address), line_client.connect(address)
   assert.are.equal("OK", client:ask('PUT Lines {"id":"a","n":1,"v":"%s"}', ("x"):rep(40000)))
@@ -124,6 +127,30 @@ describe("the short thread #threads #direct", function()
     assert.are.equal("OK", other:ask 'PUT Lines {"id":"go","n":1}')
     assert.are.equal('OK "woken"', client:reply())
   end)
+
+  for what, read in pairs { get = 'db:get("Lines", { id = "a", n = 1 })', query = 'db:query_page("Lines", { id = "a" }).items[1]' } do
+    it(("serves others while a %s waits for a few migrated items"):format(what), function()
+      local disk, body = scratch.directory() .. "/disk", ("return %s.migrated"):format(read)
+      surroundings.hang_disk(disk, false)
+      deployments.environment = surroundings.environment(disk)
+      finally(function()
+        deployments.environment = nil
+        surroundings.hang_disk(disk, false)
+      end)
+      start(body, "", "--hold", "yes")
+      worker:release()
+      deployment:reload { ["lines.lua"] = LINES:format(body, MIGRATION) }
+      worker:occupy()
+      surroundings.hang_disk(disk, true)
+      local runs = worker:metric "limited_runs"
+      client:send "CALL p"
+      for _ = 1, 20 do other:send '#probe CALL probe' end
+      eventually("the other calls have run", function() return worker:metric "limited_runs" == runs + 20 end)
+      surroundings.hang_disk(disk, false)
+      assert.are.equal("OK true", client:reply())
+      assert.are.equal(0, worker:metric "long_calls")
+    end)
+  end
 
   it("does not keep the server from stopping while long calls wait", function()
     start "spin()"
