@@ -28,6 +28,7 @@ EXPORTED ssize_t getrandom(void *bytes, size_t len, unsigned flags);
 EXPORTED ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at);
 EXPORTED ssize_t writev(int fd, const struct iovec *parts, int count);
 EXPORTED int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *out);
+EXPORTED int madvise(void *address, size_t len, int advice);
 EXPORTED int fdatasync(int fd);
 EXPORTED int fsync(int fd);
 EXPORTED int statvfs(const char *path, struct statvfs *out);
@@ -143,6 +144,13 @@ static void await_disk(void)
 {
     while (atomic_load(&around->disk_hangs))
         usleep(5000);
+}
+
+int madvise(void *address, size_t len, int advice)
+{
+    while (advice == MADV_WILLNEED && atomic_load(&around->holds_fetches))
+        usleep(5000);
+    return (int)syscall(SYS_madvise, address, len, advice);
 }
 
 static ssize_t note_written(ssize_t count)

@@ -29,6 +29,7 @@ struct surroundings {
     _Atomic uint32_t group_sync_us; /* each sync of their journals takes so much longer */
     _Atomic uint32_t
         stall_us; /* each shard and I/O thread stops for so long at random points, for up to half of its time */
+    _Atomic uint32_t holds_fetches; /* a thread that asks for cold pages waits until this is 0 again */
 };
 
 #endif

@@ -27,6 +27,10 @@ function surroundings.limit_disk(path, mb_per_second) write(path, 12, ("I4"):pac
 ---@param hangs boolean whether writes and syncs wait until this is undone
 function surroundings.hang_disk(path, hangs) write(path, 16, ("I4"):pack(hangs and 1 or 0)) end
 
+---@param path string
+---@param holds boolean whether a thread that asks for cold pages waits until this is undone
+function surroundings.hold_fetches(path, holds) write(path, 60, ("I4"):pack(holds and 1 or 0)) end
+
 --- Lead the server's new connections to another port.
 ---@param path string
 ---@param from integer

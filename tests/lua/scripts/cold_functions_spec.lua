@@ -1,0 +1,167 @@
+--- A procedure or trigger that waits for the disk delays only itself. The test holds every read of a cold page for as long as it likes.
+local busy_worker = require "busy_worker"
+local deployments = require "deployments"
+local eventually = require "eventually"
+local line_client = require "line_client"
+local scratch = require "scratch"
+local server = require "server"
+local surroundings = require "surroundings"
+
+local ITEMS, PERMANENT_THREADS, EXTRA_THREADS = 20000, 2, 32
+
+local is_in_memory = server.execute 'stat -f -c %T "${TMPDIR:-/tmp}"' == "tmpfs\n"
+local on_disk = is_in_memory and function(name) pending(name .. ": the temporary directory is in memory") end or it
+
+local function things(version)
+  return ([[
+    return { table = "Things", partition_key = "N:N", procedures = {
+      read = function(db, args) return db:get("Things", { N = args.n }).N + %d end,
+      put = function(db, args) db:put("Things", { N = args.n, V = "put" }) end,
+      replace = function(db, args) db:put("Things", { N = args.n, V = "replaced" }, { condition = "N > 0" }) end,
+      long = function(db) %s return db:get("Things", { N = 0 }).N end } }]]):format(version, busy_worker.OVERRUN)
+end
+
+local ORDERS = [[
+  return { table = "Orders", partition_key = "N:N", triggers = {
+    cold = function(record, db) print("found " .. db:get("Things", { N = record.new.N }).N) end } }]]
+local NOTES = [[
+  return { table = "Notes", partition_key = "N:N", triggers = {
+    cached = function(record, _db) print("noted " .. record.new.N) end } }]]
+
+local deployment, disk, control, clients
+
+local function count_threads(name)
+  return select(2, server.execute(("cat /proc/%d/task/*/comm"):format(deployment.node.pid)):gsub(name, ""))
+end
+
+local function await_log(text)
+  eventually("the log has: " .. text, function() return deployment.node:read_log():find(text, 1, true) end)
+end
+
+--- Each client names an item of its own, far from the others.
+local function item_of(client) return 1000 + 300 * client end
+
+local function send_from_new_clients(count, format)
+  for _ = 1, count do
+    clients[#clients + 1] = line_client.connect(deployment.node.address)
+    clients[#clients]:send(format, item_of(#clients))
+  end
+end
+
+local function await_threads(name, count)
+  eventually(("there are %d threads %s"):format(count, name), function() return count_threads(name) >= count end)
+end
+
+local function assert_all_have_read(version)
+  surroundings.hold_fetches(disk, false)
+  for i, client in ipairs(clients) do assert.are.equal("OK " .. item_of(i) + version, client:reply()) end
+end
+
+describe("a function that waits for the disk #direct #threads", function()
+  setup(function()
+    disk = scratch.directory() .. "/disk"
+    surroundings.hold_fetches(disk, false)
+    deployments.environment = surroundings.environment(disk)
+    deployment = deployments.open("server", { ["things.lua"] = things(0), ["orders.lua"] = ORDERS, ["notes.lua"] = NOTES },
+      "--trigger-threads", "1", "--scrub-every-s", "0")
+    for first = 1, ITEMS, 25 do
+      local items = {}
+      for n = first, first + 24 do items[#items + 1] = { N = n, Pad = ("x"):rep(600) } end
+      assert(deployment.db:batch_write { Things = { put = items } })
+    end
+  end)
+
+  -- Pages that a server has mapped cannot be evicted, so each test has a new one.
+  before_each(function()
+    assert.are.equal(0, deployment.node:stop())
+    deployment.start()
+    local said, code = server.execute(("find %s -name '*.mdb' -exec dd if={} iflag=nocache count=0 ';'"):format(deployment.folder))
+    assert(code == 0, said)
+    control, clients = line_client.connect(deployment.node.address), {}
+    assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
+    for n = 0, 200 do assert.are.equal("OK " .. n, control:ask('CALL read {"n":%d}', n)) end
+    assert.are.equal("OK", control:ask 'PUT Notes {"N":0}')
+    assert.are.equal("OK", control:ask 'PUT Orders {"N":0}')
+    await_log "found 0"
+    surroundings.hold_fetches(disk, true)
+  end)
+
+  after_each(function()
+    surroundings.hold_fetches(disk, false)
+    for _, client in ipairs { control, table.unpack(clients) } do client:close() end
+  end)
+
+  teardown(function()
+    deployments.environment = nil
+    deployment:close()
+  end)
+
+  on_disk("holds up neither a short call nor a long one", function()
+    send_from_new_clients(8, 'CALL read {"n":%d}')
+    await_threads("pl%-procedure", 8)
+    assert.are.equal("OK 0", control:ask 'CALL read {"n":0}')
+    assert.are.equal("OK 0", control:ask "CALL long")
+    assert_all_have_read(0)
+  end)
+
+  on_disk("leaves a thread for cached items, however many calls wait", function()
+    send_from_new_clients(60, 'CALL read {"n":%d}')
+    eventually("a run has found no slot to lend", function() return control:ask("STATS"):match '"long_calls":[1-9]' end)
+    for _ = 1, 10 do assert.are.equal("OK 0", control:ask 'CALL read {"n":0}') end
+    assert(count_threads "pl%-procedure" <= PERMANENT_THREADS + EXTRA_THREADS)
+    assert_all_have_read(0)
+  end)
+
+  for _, name in ipairs { "put", "replace" } do
+    on_disk(("does not leave the item of its write to the shard: %s"):format(name), function()
+      local line = ('CALL %s {"n":%%d}'):format(name)
+      for _ = 1, 100 do assert.matches("^OK", (control:ask(line, 1))) end
+      assert.matches('"direct_runs":[1-9]', (control:ask "STATS"))
+      send_from_new_clients(4, line)
+      await_threads("pl%-procedure", 4)
+      assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
+      surroundings.hold_fetches(disk, false)
+      for i, client in ipairs(clients) do
+        assert.matches("^OK", (client:reply()))
+        assert.matches('"V":"' .. name, (control:ask('GET Things {"N":%d} CONSISTENT', item_of(i))))
+      end
+    end)
+  end
+
+  on_disk("holds up no other trigger", function()
+    assert.are.equal("OK", control:ask 'PUT Orders {"N":9000}')
+    await_threads("pl%-trigger", 2)
+    assert.are.equal("OK", control:ask 'PUT Notes {"N":7}')
+    await_log "noted 7"
+    surroundings.hold_fetches(disk, false)
+    await_log "found 9000"
+  end)
+
+  on_disk("has extra threads that end when they are idle, and start again #long", function()
+    assert.are.equal("OK", control:ask 'PUT Orders {"N":9000}')
+    send_from_new_clients(8, 'CALL read {"n":%d}')
+    await_threads("pl%-procedure", 8)
+    await_threads("pl%-trigger", 2)
+    assert_all_have_read(0)
+    eventually("the extra threads have ended", function()
+      assert.are.equal("OK 0", control:ask 'CALL read {"n":0}')
+      return count_threads "pl%-procedure" == PERMANENT_THREADS and count_threads "pl%-trigger" == 1
+    end)
+    for _, client in ipairs(clients) do client:send('CALL read {"n":%d}', ITEMS - 300 * _) end
+    for i, client in ipairs(clients) do assert.are.equal("OK " .. ITEMS - 300 * i, client:reply()) end
+  end)
+
+  on_disk("has extra threads that run the newest modules", function()
+    send_from_new_clients(8, 'CALL read {"n":%d}')
+    await_threads("pl%-procedure", 8)
+    assert_all_have_read(0)
+    scratch.write_scripts(deployment.scripts, { ["things.lua"] = things(5) })
+    finally(function() scratch.write_scripts(deployment.scripts, { ["things.lua"] = things(0) }) end)
+    assert.matches("^OK", (control:ask "RELOAD"))
+    surroundings.hold_fetches(disk, true)
+    send_from_new_clients(16, 'CALL read {"n":%d}')
+    await_threads("pl%-procedure", 16)
+    surroundings.hold_fetches(disk, false)
+    for i = 9, #clients do assert.are.equal("OK " .. item_of(i) + 5, clients[i]:reply()) end
+  end)
+end)
