@@ -603,8 +603,6 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     runner->paused_ms = 0;
     runner->is_noted = false;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
-    if (rc == 0 && runner->executor->budget != NULL && runner->executor->budget->is_abandoned)
-        rc = PL_ECONFLICT;
     request->reply.rc = rc;
     if (runner->executor->excused_ns >= PL_MS_NS) {
         runner->paused_ms += (uint32_t)(runner->executor->excused_ns / PL_MS_NS);

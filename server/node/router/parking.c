@@ -70,8 +70,8 @@ bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot
     return pl_cold_check(&parking->alert, snapshot, partition_count, op);
 }
 
-void pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
-                     struct pl_operation *op, const struct pl_disk_wait *wait)
+int pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                    struct pl_operation *op, const struct pl_disk_wait *wait)
 {
     struct pl_store_range keys[PL_STORE_FETCH_MAX];
     struct pl_rehearsal rehearsal;
@@ -81,13 +81,15 @@ void pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, u
 
     note(parking, op, count, has_walk);
     if (count == 0 && !has_walk)
-        return;
-    wait->note(wait->context, true);
+        return 0;
+    if (!wait->note(wait->context, true))
+        return PL_EOVERLOAD;
     for (; count > 0; count = find_cold_keys(snapshot, op, &next, keys))
         pl_snapshot_fetch(snapshot, keys, count);
     while (has_walk)
         has_walk = pl_rehearsal_fetch(snapshot, partition_count, op, &rehearsal);
-    wait->note(wait->context, false);
+    (void)wait->note(wait->context, false);
+    return 0;
 }
 
 /* ---- parking and resuming ---- */

@@ -60,14 +60,17 @@ bool pl_parking_add_ranges(struct pl_parking *parking, struct pl_operation *op,
 /** `op` is back from the fetcher. Calls `resume` of the operations that may run now. */
 void pl_parking_fetched(struct pl_parking *parking, struct pl_operation *op);
 
-/** For a thread that may wait for the disk itself. `note` is called before and after each wait. */
+/** For a thread that may wait for the disk itself. `note` is called before and after each wait, and can refuse it by returning false before. */
 struct pl_disk_wait {
-    void (*note)(void *context, bool begins);
+    bool (*note)(void *context, bool begins);
     void *context;
 };
 
-/** Instead of parking a prepared operation, read its cold pages and those of its children here. Call it if the alert is due. */
-void pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
-                     struct pl_operation *op, const struct pl_disk_wait *wait);
+/**
+ * Instead of parking a prepared operation, read its cold pages and those of its children here. Call it if the alert is due.
+ * PL_EOVERLOAD: the wait was refused.
+ */
+int pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                    struct pl_operation *op, const struct pl_disk_wait *wait);
 
 #endif

@@ -315,7 +315,7 @@ void pl_router_flush(struct pl_router *router)
 
 static bool is_cold(struct pl_router *router, struct pl_operation *op)
 {
-    return router->options.callbacks.fetch != NULL &&
+    return router->options.callbacks.fetch != NULL && router->disk_wait.note == NULL &&
            pl_parking_is_cold(&router->parking, router->read_context.snapshot,
                               router->options.partition_count, op);
 }
@@ -327,6 +327,8 @@ static int get_at_once(struct pl_router *router, struct pl_operation *op)
                  ? PL_ENOTLEADER
                  : pl_prepare(op, pl_router_tables(router), router->options.partition_count);
 
+    if (rc == 0)
+        rc = pl_router_fetch_children(router, op);
     if (rc == 0)
         rc = pl_router_take_snapshot(router);
     if (rc != 0)

@@ -334,20 +334,21 @@ bool pl_router_has_parked(const struct pl_router *router)
     return router->parking.fetching_weight > 0;
 }
 
-void pl_router_set_disk_wait(struct pl_router *router, void (*on_disk_wait)(void *context, bool begins),
+void pl_router_set_disk_wait(struct pl_router *router, bool (*on_disk_wait)(void *context, bool begins),
                              void *context)
 {
     router->disk_wait = (struct pl_disk_wait){ on_disk_wait, context };
 }
 
-void pl_router_fetch_children(struct pl_router *router, struct pl_operation *op)
+int pl_router_fetch_children(struct pl_router *router, struct pl_operation *op)
 {
     if (router->disk_wait.note == NULL || router->replica.state == NULL)
-        return;
+        return 0;
     pl_cold_alert_poll();
-    if (pl_cold_alert_is_due(&router->parking.alert) && pl_router_refresh_snapshot(router) == 0)
-        pl_parking_wait(&router->parking, router->read_context.snapshot, router->options.partition_count, op,
-                        &router->disk_wait);
+    if (!pl_cold_alert_is_due(&router->parking.alert) || pl_router_refresh_snapshot(router) != 0)
+        return 0;
+    return pl_parking_wait(&router->parking, router->read_context.snapshot, router->options.partition_count,
+                           op, &router->disk_wait);
 }
 
 /* A replica that has replaced the one it was parked at may still be empty. */
@@ -379,8 +380,8 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op) &&
         op->name != PL_OP_REGION_READ)
         return park_or_start(router, op);
-    if (router->disk_wait.note != NULL)
-        pl_router_fetch_children(router, op);
+    if (router->disk_wait.note != NULL && pl_router_fetch_children(router, op) != 0)
+        return complete(op, PL_EOVERLOAD);
     return start(router, op);
 }
 

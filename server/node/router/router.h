@@ -99,6 +99,7 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op);
 /**
  * Answer a routed GET if that takes no waiting. True: it is complete, with its result or PL_ETHROUGHPUT, and the item is its own.
  * False: it is cold, a lock is in its way, or it has failed otherwise. Then `op` is as it was, and can be run or sent.
+ * After pl_router_set_disk_wait(), it waits for cold pages.
  */
 bool pl_router_try_get(struct pl_router *router, struct pl_operation *op);
 
@@ -156,15 +157,16 @@ bool pl_router_has_parked(const struct pl_router *router);
 /**
  * For a thread that serves one request at a time. From now on the router reads the cold pages of its operations on this thread, before
  * they run or go to the shard. It calls `on_disk_wait` before and after each such wait, which must not use the router. NULL ends that.
+ * If it returns false before a wait, the operation fails with PL_EOVERLOAD instead.
  */
-void pl_router_set_disk_wait(struct pl_router *router, void (*on_disk_wait)(void *context, bool begins),
+void pl_router_set_disk_wait(struct pl_router *router, bool (*on_disk_wait)(void *context, bool begins),
                              void *context);
 
 /**
  * Do the same for the prepared children of `op`, without running it, so that the shard need not wait for their old items.
- * It may renew the snapshot, so call pl_router_release_snapshot() before the thread sleeps.
+ * It may renew the snapshot, so call pl_router_release_snapshot() before the thread sleeps. PL_EOVERLOAD, as above.
  */
-void pl_router_fetch_children(struct pl_router *router, struct pl_operation *op);
+int pl_router_fetch_children(struct pl_router *router, struct pl_operation *op);
 
 /** Release the router's snapshot, and return it. With `keeps`, the caller renews it, and all reads use it as it is until the next call. */
 struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps);

@@ -78,6 +78,8 @@ bool pl_limited_run_allows_sending(struct pl_worker *worker, struct pl_operation
     uint32_t count;
     const struct pl_operation *parts = pl_request_parts(read, &count);
 
+    if (worker->limited->budget.is_abandoned) /* while it tried to read here */
+        return abandon(worker->limited, read);
     for (const struct pl_operation *part = parts; part < parts + count; part++) {
         const struct pl_table *table = pl_tables_find(tables, part->asked.table_name);
 

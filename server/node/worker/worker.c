@@ -218,14 +218,17 @@ void pl_worker_end_wait(struct pl_worker *worker)
     executor->excused_ns += now_ns - (worker->limited != NULL ? wait->began_ns : ready_ns);
 }
 
-static void on_disk_wait(void *state, bool begins)
+/* A limited run must not keep its slot, because that may be the last one for calls of cached items. */
+static bool on_disk_wait(void *state, bool begins)
 {
     struct pl_worker *worker = state;
 
-    if (!begins)
-        pl_worker_end_wait(worker);
-    else if (!pl_worker_begin_wait(worker) && worker->limited != NULL)
+    if (begins && (pl_worker_begin_wait(worker) || worker->limited == NULL))
+        return true;
+    pl_worker_end_wait(worker);
+    if (begins)
         worker->limited->budget.is_abandoned = true;
+    return !begins;
 }
 
 /* ---- the executor ----------------------------------------------------------------------------------- */
@@ -282,8 +285,7 @@ static bool fetch_items(struct pl_executor *executor, struct pl_operation *reque
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
-    pl_router_fetch_children(pl_attachment_router(worker->attachment), request);
-    return worker->limited == NULL || !worker->limited->budget.is_abandoned;
+    return pl_router_fetch_children(pl_attachment_router(worker->attachment), request) == 0;
 }
 
 static void wake(void *state)

@@ -70,13 +70,14 @@ static void evict(void)
     fclose(maps);
 }
 
-static void note_wait(void *context, bool begins)
+static bool note_wait(void *context, bool begins)
 {
     (void)context;
     world.faults_in_waits += begins ? -count_faults() : count_faults();
     world.wait_count += begins;
     if (!begins && world.evicts_after_wait)
         evict();
+    return true;
 }
 
 /* ---- requests ---- */
