@@ -21,12 +21,11 @@ local function things(version)
       long = function(db) %s return db:get("Things", { N = 0 }).N end } }]]):format(version, busy_worker.OVERRUN)
 end
 
-local ORDERS = [[
-  return { table = "Orders", partition_key = "N:N", triggers = {
-    cold = function(record, db) print("found " .. db:get("Things", { N = record.new.N }).N) end } }]]
-local NOTES = [[
-  return { table = "Notes", partition_key = "N:N", triggers = {
-    cached = function(record, _db) print("noted " .. record.new.N) end } }]]
+local STREAMED = [[
+  return { table = "%s", partition_key = "N:N", stream = "new_image", triggers = {
+    show = { run = function(records, db) for _, record in ipairs(records) do print(%s) end end } } }]]
+local ORDERS = STREAMED:format("Orders", '"found " .. db:get("Things", { N = record.new.N }).N')
+local NOTES = STREAMED:format("Notes", '"noted " .. record.new.N')
 
 local deployment, disk, control, clients
 
@@ -34,18 +33,28 @@ local function count_threads(name)
   return select(2, server.execute(("cat /proc/%d/task/*/comm"):format(deployment.node.pid)):gsub(name, ""))
 end
 
+--- Pages that a server has mapped stay, and its start reads a few MB. So this works only around a start, and for most items.
+local function evict()
+  local said, code = server.execute(("find %s -name '*.mdb*' -exec dd if={} iflag=nocache count=0 ';'"):format(deployment.folder))
+  assert(code == 0, said)
+end
+
 local function await_log(text)
   eventually("the log has: " .. text, function() return deployment.node:read_log():find(text, 1, true) end)
 end
 
---- Each client names an item of its own, far from the others.
-local function item_of(client) return 1000 + 300 * client end
+--- Each client names an item of its own.
+local function item_of(client) return 1000 + 150 * client end
 
 local function send_from_new_clients(count, format)
   for _ = 1, count do
     clients[#clients + 1] = line_client.connect(deployment.node.address)
     clients[#clients]:send(format, item_of(#clients))
   end
+end
+
+local function send_cold_orders()
+  for n = 9000, 9009 do assert.are.equal("OK", control:ask('PUT Orders {"N":%d}', n)) end
 end
 
 local function await_threads(name, count)
@@ -63,23 +72,22 @@ describe("a function that waits for the disk #direct #threads", function()
     surroundings.hold_fetches(disk, false)
     deployments.environment = surroundings.environment(disk)
     deployment = deployments.open("server", { ["things.lua"] = things(0), ["orders.lua"] = ORDERS, ["notes.lua"] = NOTES },
-      "--trigger-threads", "1", "--scrub-every-s", "0")
+      "--trigger-threads", "1", "--scrub-every-s", "0", "--memory-mb", "8")
     for first = 1, ITEMS, 25 do
       local items = {}
-      for n = first, first + 24 do items[#items + 1] = { N = n, Pad = ("x"):rep(600) } end
+      for n = first, first + 24 do items[#items + 1] = { N = n, Pad = ("x"):rep(1900) } end
       assert(deployment.db:batch_write { Things = { put = items } })
     end
   end)
 
-  -- Pages that a server has mapped cannot be evicted, so each test has a new one.
   before_each(function()
     assert.are.equal(0, deployment.node:stop())
+    evict()
     deployment.start()
-    local said, code = server.execute(("find %s -name '*.mdb' -exec dd if={} iflag=nocache count=0 ';'"):format(deployment.folder))
-    assert(code == 0, said)
+    evict()
     control, clients = line_client.connect(deployment.node.address), {}
     assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
-    for n = 0, 200 do assert.are.equal("OK " .. n, control:ask('CALL read {"n":%d}', n)) end
+    for n = 0, 20 do assert.are.equal("OK " .. n, control:ask('CALL read {"n":%d}', n)) end
     assert.are.equal("OK", control:ask 'PUT Notes {"N":0}')
     assert.are.equal("OK", control:ask 'PUT Orders {"N":0}')
     await_log "found 0"
@@ -97,7 +105,7 @@ describe("a function that waits for the disk #direct #threads", function()
   end)
 
   on_disk("holds up neither a short call nor a long one", function()
-    send_from_new_clients(8, 'CALL read {"n":%d}')
+    send_from_new_clients(24, 'CALL read {"n":%d}')
     await_threads("pl%-procedure", 8)
     assert.are.equal("OK 0", control:ask 'CALL read {"n":0}')
     assert.are.equal("OK 0", control:ask "CALL long")
@@ -105,7 +113,7 @@ describe("a function that waits for the disk #direct #threads", function()
   end)
 
   on_disk("leaves a thread for cached items, however many calls wait", function()
-    send_from_new_clients(60, 'CALL read {"n":%d}')
+    send_from_new_clients(100, 'CALL read {"n":%d}')
     eventually("a run has found no slot to lend", function() return control:ask("STATS"):match '"long_calls":[1-9]' end)
     for _ = 1, 10 do assert.are.equal("OK 0", control:ask 'CALL read {"n":0}') end
     assert(count_threads "pl%-procedure" <= PERMANENT_THREADS + EXTRA_THREADS)
@@ -117,7 +125,7 @@ describe("a function that waits for the disk #direct #threads", function()
       local line = ('CALL %s {"n":%%d}'):format(name)
       for _ = 1, 100 do assert.matches("^OK", (control:ask(line, 1))) end
       assert.matches('"direct_runs":[1-9]', (control:ask "STATS"))
-      send_from_new_clients(4, line)
+      send_from_new_clients(16, line)
       await_threads("pl%-procedure", 4)
       assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
       surroundings.hold_fetches(disk, false)
@@ -129,7 +137,7 @@ describe("a function that waits for the disk #direct #threads", function()
   end
 
   on_disk("holds up no other trigger", function()
-    assert.are.equal("OK", control:ask 'PUT Orders {"N":9000}')
+    send_cold_orders()
     await_threads("pl%-trigger", 2)
     assert.are.equal("OK", control:ask 'PUT Notes {"N":7}')
     await_log "noted 7"
@@ -138,8 +146,8 @@ describe("a function that waits for the disk #direct #threads", function()
   end)
 
   on_disk("has extra threads that end when they are idle, and start again #long", function()
-    assert.are.equal("OK", control:ask 'PUT Orders {"N":9000}')
-    send_from_new_clients(8, 'CALL read {"n":%d}')
+    send_cold_orders()
+    send_from_new_clients(24, 'CALL read {"n":%d}')
     await_threads("pl%-procedure", 8)
     await_threads("pl%-trigger", 2)
     assert_all_have_read(0)
@@ -147,21 +155,21 @@ describe("a function that waits for the disk #direct #threads", function()
       assert.are.equal("OK 0", control:ask 'CALL read {"n":0}')
       return count_threads "pl%-procedure" == PERMANENT_THREADS and count_threads "pl%-trigger" == 1
     end)
-    for _, client in ipairs(clients) do client:send('CALL read {"n":%d}', ITEMS - 300 * _) end
-    for i, client in ipairs(clients) do assert.are.equal("OK " .. ITEMS - 300 * i, client:reply()) end
+    for i, client in ipairs(clients) do client:send('CALL read {"n":%d}', ITEMS - 150 * i) end
+    for i, client in ipairs(clients) do assert.are.equal("OK " .. ITEMS - 150 * i, client:reply()) end
   end)
 
   on_disk("has extra threads that run the newest modules", function()
-    send_from_new_clients(8, 'CALL read {"n":%d}')
+    send_from_new_clients(24, 'CALL read {"n":%d}')
     await_threads("pl%-procedure", 8)
     assert_all_have_read(0)
     scratch.write_scripts(deployment.scripts, { ["things.lua"] = things(5) })
     finally(function() scratch.write_scripts(deployment.scripts, { ["things.lua"] = things(0) }) end)
     assert.matches("^OK", (control:ask "RELOAD"))
     surroundings.hold_fetches(disk, true)
-    send_from_new_clients(16, 'CALL read {"n":%d}')
-    await_threads("pl%-procedure", 16)
+    send_from_new_clients(60, 'CALL read {"n":%d}')
+    await_threads("pl%-procedure", 24)
     surroundings.hold_fetches(disk, false)
-    for i = 9, #clients do assert.are.equal("OK " .. item_of(i) + 5, clients[i]:reply()) end
+    for i = 25, #clients do assert.are.equal("OK " .. item_of(i) + 5, clients[i]:reply()) end
   end)
 end)
