@@ -3,6 +3,7 @@
 
 #include "base/prefetch.h"
 #include "node/replica/search_pool.h"
+#include "node/router/parking.h"
 #include "node/stream/feed.h"
 
 #include <sched.h>
@@ -17,6 +18,7 @@ struct pl_attachment {
     void (*wake)(void *state);
     void *wake_state;
     struct pl_operation_queue to_shard, to_fetcher;
+    struct pl_operation_queue rehearsed; /* back from the fetcher, and waiting for their turn */
 
     pthread_mutex_t lock; /* of what comes back */
     struct pl_operation_queue returned;
@@ -291,6 +293,17 @@ void pl_attachment_tick(struct pl_attachment *attachment)
     pl_attachment_deliver(attachment);
 }
 
+/* Many walks often come back together. If all of them ran in one turn, every short request would wait for them. */
+static void resume_some_walks(struct pl_attachment *attachment)
+{
+    enum { WALKS_IN_A_TURN = 2 };
+
+    for (int i = 0; i < WALKS_IN_A_TURN && attachment->rehearsed.first != NULL; i++)
+        pl_router_returned(attachment->router, pl_operation_queue_pop(&attachment->rehearsed));
+    if (attachment->rehearsed.first != NULL)
+        attachment->wake(attachment->wake_state);
+}
+
 void pl_attachment_deliver(struct pl_attachment *attachment)
 {
     enum { OWNER_BYTES = 768 }; /* of the request that most operations begin */
@@ -307,9 +320,13 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
 
         if (next != NULL) /* another core had it last */
             pl_prefetch(next, sizeof *next + OWNER_BYTES);
-        pl_router_returned(attachment->router, op);
+        if (op->parked != NULL && op->parked->rehearsal != NULL && attachment->wake != NULL)
+            pl_operation_queue_push(&attachment->rehearsed, op);
+        else
+            pl_router_returned(attachment->router, op);
         op = next;
     }
+    resume_some_walks(attachment);
     while (message != NULL) {
         struct pl_message *next = message->next;
 

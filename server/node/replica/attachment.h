@@ -75,7 +75,7 @@ void pl_attachment_flush_parked(struct pl_attachment *attachment);
 /** Without threads: let the shard do the work that is due by the clock, such as an interval's sync. */
 void pl_attachment_tick(struct pl_attachment *attachment);
 
-/** Take the replies that have come back: calls `done` of each. */
+/** Take the replies that have come back: calls `done` of each. Of the parked walks it resumes only a few, and wakes the thread again. */
 void pl_attachment_deliver(struct pl_attachment *attachment);
 
 /**
