@@ -295,6 +295,12 @@ void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op
     (void)op;
 }
 
+void pl_router_refuse_parked(struct pl_operation *op)
+{
+    (void)op;
+    abort(); /* nothing is parked here */
+}
+
 bool pl_router_try_get(struct pl_router *router, struct pl_operation *op)
 {
     (void)router;
