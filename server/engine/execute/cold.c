@@ -3,7 +3,9 @@
 
 #include "engine/execute/read.h"
 #include "engine/records/stream.h"
+#include "engine/records/token.h"
 #include "model/record.h"
+#include "model/token_home.h"
 
 enum { ITEMS_MAX = 32 }; /* behind a local index, that are fetched together */
 
@@ -30,10 +32,14 @@ static bool reads_stream(const struct pl_operation *op)
 }
 
 /* A stream has the mark of its trimming under the sequence number 0. */
-struct pl_bytes pl_cold_key(struct pl_operation *op)
+struct pl_bytes pl_cold_key(struct pl_operation *op, uint32_t partition_count)
 {
     uint8_t key[PL_STREAM_KEY_BYTES];
 
+    if (op->name == PL_OP_LOCATE_TOKEN)
+        return pl_token_key(op->asked.token, op->plan.partition, &op->arena);
+    if (pl_operation_has_token(op))
+        return pl_token_key(op->asked.token, pl_token_partition(op, partition_count), &op->arena);
     if (!reads_stream(op))
         return op->plan.place.key;
     return pl_arena_copy(&op->arena,
@@ -340,7 +346,7 @@ bool pl_rehearsal_fetch(struct pl_snapshot *snapshot, uint32_t partition_count, 
 static size_t count_cold_reads(struct pl_snapshot *snapshot, uint32_t partition_count,
                                struct pl_operation *op)
 {
-    struct pl_store_range range = { .key = pl_cold_key(op) };
+    struct pl_store_range range = { .key = pl_cold_key(op, partition_count) };
     struct pl_rehearsal rehearsal;
 
     if (pl_rehearsal_is_needed(op) && pl_rehearsal_begin(snapshot, partition_count, op, &rehearsal))

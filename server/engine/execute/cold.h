@@ -11,8 +11,8 @@
  * reply, and a failure counts as cached, so that the real read finds it. All functions end the snapshot's walk.
  */
 
-/** The single store key that `op` itself reads, not counting its children. Its data is NULL if there is none, or no memory. */
-struct pl_bytes pl_cold_key(struct pl_operation *op);
+/** The single store key that `op` itself reads, such as its token's, not counting its children. Its data is NULL if there is none, or no memory. */
+struct pl_bytes pl_cold_key(struct pl_operation *op, uint32_t partition_count);
 
 /**
  * The progress of a *rehearsal* of a QUERY, SCAN or RECORDS. That walks over the same records as the real read, but gives no rows, and

@@ -75,6 +75,16 @@ static int decode(struct pl_bytes value, struct pl_token *out)
     return 0;
 }
 
+struct pl_bytes pl_token_key(struct pl_bytes token, uint16_t partition, struct pl_arena *arena)
+{
+    struct key key;
+
+    if (token.len > PL_TRANSACTION_TOKEN_BYTES_MAX)
+        return pl_bytes(NULL, 0);
+    make_key(&key, PL_KIND_TOKEN, partition, pl_key_hash(token), token);
+    return pl_arena_copy(arena, view_of(&key));
+}
+
 int pl_token_find(const struct pl_write_view *view, struct pl_bytes token, uint16_t partition,
                   struct pl_token *out)
 {

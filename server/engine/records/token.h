@@ -36,6 +36,9 @@ struct pl_token {
     struct pl_bytes result; /* a view; empty: none */
 };
 
+/** The store key that pl_token_find() reads, in `arena`. Its data is NULL if the token is too long, and without memory. */
+struct pl_bytes pl_token_key(struct pl_bytes token, uint16_t partition, struct pl_arena *arena);
+
 /** Look up `token`. PL_ECORRUPT: its record is damaged. */
 int pl_token_find(const struct pl_write_view *view, struct pl_bytes token, uint16_t partition,
                   struct pl_token *out);

@@ -157,6 +157,12 @@ void pl_fetcher_submit(struct pl_fetcher *fetcher, struct pl_operation *first, s
     pl_sleeper_unlock_and_wake(&fetcher->sleeper, &fetcher->lock);
 }
 
+void pl_fetcher_count_other(struct pl_fetcher *fetcher)
+{
+    if (fetcher != NULL)
+        atomic_fetch_add_explicit(&fetcher->count, 1, memory_order_relaxed);
+}
+
 uint64_t pl_fetcher_count(struct pl_fetcher *fetcher)
 {
     return fetcher == NULL ? 0 : atomic_load_explicit(&fetcher->count, memory_order_relaxed);

@@ -24,7 +24,10 @@ void pl_fetcher_stop(struct pl_fetcher *fetcher);
 /** Hand over a list of parked operations (node/router/parking.h), linked by `next`. Any thread. */
 void pl_fetcher_submit(struct pl_fetcher *fetcher, struct pl_operation *first, struct pl_operation *last);
 
-/** How many operations it has fetched for. Any thread. NULL is allowed. */
+/** Count an operation whose thread fetches for itself. Any thread. NULL is allowed. */
+void pl_fetcher_count_other(struct pl_fetcher *fetcher);
+
+/** How many operations have been fetched for. Any thread. NULL is allowed. */
 uint64_t pl_fetcher_count(struct pl_fetcher *fetcher);
 
 #endif

@@ -17,13 +17,13 @@ static uint32_t weight_of(const struct pl_operation *op)
 /* ---- what an operation will read ---- */
 
 /* `*next` counts the keys that have been checked: the operation's own, and then those of its children. */
-static uint32_t find_cold_keys(struct pl_snapshot *snapshot, struct pl_operation *op, uint32_t *next,
-                               struct pl_store_range *out)
+static uint32_t find_cold_keys(struct pl_snapshot *snapshot, uint32_t partition_count,
+                               struct pl_operation *op, uint32_t *next, struct pl_store_range *out)
 {
     uint32_t count = 0;
 
     for (; *next <= op->child_count && count < PL_STORE_FETCH_MAX; ++*next) {
-        out[count] = (struct pl_store_range){ .key = *next == 0 ? pl_cold_key(op)
+        out[count] = (struct pl_store_range){ .key = *next == 0 ? pl_cold_key(op, partition_count)
                                                                 : op->children[*next - 1].plan.place.key };
         count += out[count].key.data != NULL && pl_snapshot_is_cold(snapshot, &out[count]);
     }
@@ -55,7 +55,7 @@ static void find_cold(struct pl_parking *parking, struct pl_parked *parked, stru
 {
     uint32_t next = 0;
 
-    parked->range_count = find_cold_keys(snapshot, op, &next, parked->ranges);
+    parked->range_count = find_cold_keys(snapshot, partition_count, op, &next, parked->ranges);
     if (pl_rehearsal_is_needed(op))
         parked->rehearsal = find_cold_walk(snapshot, partition_count, op);
     if (parked->rehearsal != NULL)
@@ -75,7 +75,7 @@ int pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, ui
 {
     struct pl_store_range keys[PL_STORE_FETCH_MAX];
     struct pl_rehearsal rehearsal;
-    uint32_t next = 0, count = find_cold_keys(snapshot, op, &next, keys);
+    uint32_t next = 0, count = find_cold_keys(snapshot, partition_count, op, &next, keys);
     bool has_walk =
         pl_rehearsal_is_needed(op) && pl_rehearsal_begin(snapshot, partition_count, op, &rehearsal);
 
@@ -84,7 +84,7 @@ int pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, ui
         return 0;
     if (!wait->note(wait->context, true))
         return PL_EOVERLOAD;
-    for (; count > 0; count = find_cold_keys(snapshot, op, &next, keys))
+    for (; count > 0; count = find_cold_keys(snapshot, partition_count, op, &next, keys))
         pl_snapshot_fetch(snapshot, keys, count);
     while (has_walk)
         has_walk = pl_rehearsal_fetch(snapshot, partition_count, op, &rehearsal);

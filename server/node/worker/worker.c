@@ -223,12 +223,15 @@ static bool on_disk_wait(void *state, bool begins)
 {
     struct pl_worker *worker = state;
 
-    if (begins && (pl_worker_begin_wait(worker) || worker->limited == NULL))
-        return true;
-    pl_worker_end_wait(worker);
-    if (begins)
+    if (!begins) {
+        pl_fetcher_count_other(worker->pool->options.attachments->replica->fetcher);
+        pl_worker_end_wait(worker);
+    } else if (!pl_worker_begin_wait(worker) && worker->limited != NULL) {
+        pl_worker_end_wait(worker);
         worker->limited->budget.is_abandoned = true;
-    return !begins;
+        return false;
+    }
+    return true;
 }
 
 /* ---- the executor ----------------------------------------------------------------------------------- */

@@ -39,6 +39,8 @@ local function evict()
   assert(code == 0, said)
 end
 
+local function count_cold_requests() return tonumber(control:ask("STATS"):match '"cold_requests":(%d+)') end
+
 local function await_log(text)
   eventually("the log has: " .. text, function() return deployment.node:read_log():find(text, 1, true) end)
 end
@@ -77,6 +79,7 @@ describe("a function that waits for the disk #direct #threads", function()
       local items = {}
       for n = first, first + 24 do items[#items + 1] = { N = n, Pad = ("x"):rep(1900) } end
       assert(deployment.db:batch_write { Things = { put = items } })
+      assert(deployment.db:call("put", { n = 0 }, { token = "old " .. first }))
     end
   end)
 
@@ -110,6 +113,7 @@ describe("a function that waits for the disk #direct #threads", function()
     assert.are.equal("OK 0", control:ask 'CALL read {"n":0}')
     assert.are.equal("OK 0", control:ask "CALL long")
     assert_all_have_read(0)
+    assert(count_cold_requests() >= 8)
   end)
 
   on_disk("leaves a thread for cached items, however many calls wait", function()
@@ -135,6 +139,15 @@ describe("a function that waits for the disk #direct #threads", function()
       end
     end)
   end
+
+  on_disk("does not leave its token to the shard", function()
+    local before = count_cold_requests()
+    send_from_new_clients(24, 'CALL read {"n":0} TOKEN "new %d"')
+    eventually("a token is being fetched", function() return count_cold_requests() > before end)
+    assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
+    surroundings.hold_fetches(disk, false)
+    for _, client in ipairs(clients) do assert.are.equal("OK 0", client:reply()) end
+  end)
 
   on_disk("holds up no other trigger", function()
     send_cold_orders()
