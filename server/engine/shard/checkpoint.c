@@ -403,10 +403,13 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
     pl_shard_pace_worker(shard);
 }
 
-/* A fast writer can add several runs' worth between two ticks. The merges that so large a flush takes would need as much space again. */
-void pl_shard_begin_full_run(struct pl_shard *shard)
+/*
+ * A fast writer can add several runs' worth between two ticks. The merges that so large a flush takes would need as much space again.
+ * Beyond memory, such a writer waits for the flush, so that must not wait for a tick.
+ */
+void pl_shard_begin_urgent_checkpoint(struct pl_shard *shard)
 {
-    if (shard->checkpointer->phase == CHECKPOINT_NONE && pl_shard_memory_fills_run(shard))
+    if (shard->checkpointer->phase == CHECKPOINT_NONE && pl_shard_memory_urges_checkpoint(shard))
         pl_shard_begin_checkpoint(shard, pl_shard_now_ns(shard));
 }
 

@@ -29,7 +29,7 @@ void pl_shard_start_checkpoints(struct pl_shard *shard);
 void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns);
 
 /** Begin a checkpoint if memory holds enough for a sorted run. Call it before each turn of a shard that has runs. */
-void pl_shard_begin_full_run(struct pl_shard *shard);
+void pl_shard_begin_urgent_checkpoint(struct pl_shard *shard);
 
 /** Call this after each sync: a checkpoint ends when its record is durable. */
 void pl_shard_finish_checkpoint(struct pl_shard *shard);

@@ -27,9 +27,10 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+/* Beyond memory, both the flush and the writes wait for the disk. With equal halves, neither rests while the other works. */
 static uint64_t frozen_bytes_max(const struct pl_memory_limits *limits)
 {
-    return limits->share_bytes / 8 * 5;
+    return limits->share_bytes / 8 * (limits->is_beyond_memory ? 4 : 5);
 }
 
 /* A run costs the same for each record however many it has, so it need not be large. */
@@ -51,19 +52,20 @@ static uint64_t flush_disk_bytes_max(const struct pl_store_room *room)
     return FLUSH_DISK_BYTES_MIN + (bytes - smaller(bytes, PL_JOURNAL_SEGMENT_BYTES)) / FLUSH_DISK_DIVISOR;
 }
 
-/* A budget above the default takes its memory from the page cache, so it says nothing about what that can hold. */
-static bool fits_page_cache(const struct pl_shard *shard, uint64_t live_bytes)
+static uint64_t machine_bytes(void)
 {
-    static _Atomic uint64_t machine_bytes; /* reading it opens several files */
-    uint64_t budget_bytes = shard->options.settings.memory_bytes,
-             share_bytes = shard->memory_limits.share_bytes;
-    uint64_t shard_count = shard->options.shard_count == NULL ? 1 : atomic_load(shard->options.shard_count);
+    static _Atomic uint64_t bytes; /* reading it opens several files */
 
-    if (live_bytes > CACHED_SHARES * share_bytes)
-        return false;
-    if (machine_bytes == 0)
-        machine_bytes = pl_machine_memory_bytes();
-    return live_bytes * shard_count + budget_bytes <= machine_bytes / 2;
+    if (bytes == 0)
+        bytes = pl_machine_memory_bytes();
+    return bytes;
+}
+
+/* A budget above the default takes its memory from the page cache, so it says nothing about what that can hold. */
+static bool fits_page_cache(const struct pl_shard *shard, uint64_t live_bytes, uint64_t shard_count)
+{
+    return live_bytes <= CACHED_SHARES * shard->memory_limits.share_bytes &&
+           live_bytes * shard_count + shard->options.settings.memory_bytes <= machine_bytes() / 2;
 }
 
 void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_room *room)
@@ -72,13 +74,15 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
     struct pl_memory_limits *limits = &shard->memory_limits;
     uint64_t spare_bytes = smaller(room->disk_free_bytes, room->map_bytes_max - room->used_bytes);
     uint64_t wanted = smaller(room->live_bytes / STORE_DIVISOR, spare_bytes / DISK_DIVISOR);
+    uint64_t shard_count = options->shard_count == NULL ? 1 : atomic_load(options->shard_count);
 
-    limits->share_bytes = options->settings.memory_bytes /
-                          (options->shard_count == NULL ? 1 : atomic_load(options->shard_count));
+    limits->share_bytes = options->settings.memory_bytes / shard_count;
     if (limits->share_bytes < SHARE_BYTES_MIN)
         limits->share_bytes = SHARE_BYTES_MIN;
     shard->room = *room;
     limits->has_runs = pl_store_runs(shard->files.store).is_used;
+    limits->is_beyond_memory = !limits->has_runs && room->live_bytes > CACHED_SHARES * limits->share_bytes &&
+                               room->live_bytes * shard_count > machine_bytes();
     if (limits->has_runs)
         wanted = run_bytes(shard);
     limits->is_store_large =
@@ -90,7 +94,7 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
     limits->flush_disk_bytes = flush_disk_bytes_max(room);
     pl_store_set_read_around(shard->files.store, !limits->has_runs &&
                                                      room->live_bytes >= READ_AROUND_BYTES_MIN &&
-                                                     fits_page_cache(shard, room->live_bytes));
+                                                     fits_page_cache(shard, room->live_bytes, shard_count));
     pl_journal_keep_spares(shard->files.journal, limits->is_store_large ? limits->checkpoint_bytes : 0);
 }
 
@@ -130,7 +134,7 @@ bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard)
            pl_shard_memory_outgrows_disk(shard);
 }
 
-bool pl_shard_memory_fills_run(const struct pl_shard *shard)
+bool pl_shard_memory_urges_checkpoint(const struct pl_shard *shard)
 {
     return pl_state_active_bytes(shard->state) >= shard->memory_limits.share_bytes / RUN_SHARE_DIVISOR &&
            pl_shard_memory_needs_checkpoint(shard);

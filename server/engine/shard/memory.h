@@ -22,6 +22,8 @@ struct pl_memory_limits {
     uint64_t flush_disk_bytes; /* that one flush into LMDB should need at most */
     bool is_store_large; /* a checkpoint of few writes would write a page for each of them, or a tiny run */
     bool has_runs;
+    bool
+        is_beyond_memory; /* LMDB's tree is larger than the machine's memory. Then at most half of the share is frozen */
 };
 
 /** Compute the limits again, because the store, the free disk space and the number of shards change. */
@@ -31,7 +33,7 @@ void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_ro
 bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard);
 
 /** True if that checkpoint should not wait for a tick, because the writes take as much of the budget as one sorted run may. */
-bool pl_shard_memory_fills_run(const struct pl_shard *shard);
+bool pl_shard_memory_urges_checkpoint(const struct pl_shard *shard);
 
 /** An upper estimate of the disk space that flushing all writes in memory needs. */
 uint64_t pl_shard_memory_disk_bytes(const struct pl_shard *shard);

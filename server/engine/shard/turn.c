@@ -218,8 +218,8 @@ bool pl_shard_turn(struct pl_shard *shard)
             shard)) /* else the queued writes join the batch, or they would wait for another commit */
         pl_shard_seal(shard);
     pl_shard_watch_growth(shard);
-    if (shard->memory_limits.has_runs)
-        pl_shard_begin_full_run(shard);
+    if (shard->memory_limits.has_runs || shard->memory_limits.is_beyond_memory)
+        pl_shard_begin_urgent_checkpoint(shard);
     pl_shard_pace_worker(shard);
     if (shard->member) {
         shard->direct.overtime_ns = 0;

@@ -10,7 +10,7 @@
 enum level { VALUES, LEAVES, BRANCHES }; /* the branches above those are few, and stay cached */
 
 enum {
-    LEAD_PAGES = 32, /* of each lane, before the one below it */
+    LEAD_PAGES = 64, /* of each lane, before the one below it */
     PACED_LEAD_PAGES = 8,
     FIRST_CHECK_KEYS = 4,
     CHECK_KEYS = 32,

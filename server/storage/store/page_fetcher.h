@@ -18,7 +18,7 @@
  * It is only on while the thread is seen to read from the disk, so a flush into a cached tree pays almost nothing. All of this is
  * advice: damage ends it, and the write then finds the same.
  */
-enum { PL_PAGE_FETCHER_LEVELS = 3, PL_PAGE_FETCHER_PAGES_MAX = 128 };
+enum { PL_PAGE_FETCHER_LEVELS = 3, PL_PAGE_FETCHER_PAGES_MAX = 256 };
 
 struct pl_page_fetcher_lane {
     const struct pl_memtable_node *next; /* the first whose page has not been requested; NULL: none */
