@@ -28,7 +28,7 @@ void pl_shard_start_checkpoints(struct pl_shard *shard);
 /** Begin a checkpoint if one is due, or retry one that waits. Call it on each tick. */
 void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns);
 
-/** Begin a checkpoint if memory holds enough for a sorted run. Call it before each turn of a shard that has runs. */
+/** Begin a checkpoint that should not wait for a tick. Call it before each turn of a shard that has runs, or is beyond memory. */
 void pl_shard_begin_urgent_checkpoint(struct pl_shard *shard);
 
 /** Call this after each sync: a checkpoint ends when its record is durable. */

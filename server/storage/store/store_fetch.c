@@ -20,6 +20,7 @@ enum {
     CHECKS_FOR_A_COLD_READ = 32, /* so many checks take about as long as one read from an SSD */
     CHECKS_MAX = 1024,
     MANY_COLD_CHECKS = 256,
+    TOP_CHECKS_REMEMBERED = 8192,
     WALKED_BYTES_MAX = 1 << 20,
     SYSTEM_PAGE_BYTES_MIN = 4096,
 };
@@ -239,6 +240,18 @@ struct request {
     size_t count;
 };
 
+/* Most keys share these few pages, so they need no system call each time. */
+static bool is_top_missing(struct pl_txn *txn, struct run page)
+{
+    uint32_t *known = &txn->cached_tops[page.first % (sizeof txn->cached_tops / sizeof *known)];
+
+    if (++txn->top_check_count % TOP_CHECKS_REMEMBERED == 0)
+        memset(txn->cached_tops, 0, sizeof txn->cached_tops);
+    if (*known != (uint32_t)page.first && !is_missing(&txn->tree, page))
+        *known = (uint32_t)page.first;
+    return *known != (uint32_t)page.first;
+}
+
 /*
  * A rare cold key often has a cold branch too, which a sample would miss. While many keys are cold, lookups keep their branches in the
  * cache, and a second system call for each would lower the rate by a twentieth.
@@ -250,7 +263,7 @@ static bool is_tree_cold(struct pl_txn *txn, struct pl_bytes key)
     if (txn->leaf_sampler.checks_left > MANY_COLD_CHECKS)
         return descend_to_missing(txn, &l, key);
     for (; l.next.count > 0; descend(&txn->tree, &l, key))
-        if (l.level <= PL_STORE_CHECKED_LEVELS && is_missing(&txn->tree, l.next))
+        if (l.level <= PL_STORE_CHECKED_LEVELS ? is_missing(&txn->tree, l.next) : is_top_missing(txn, l.next))
             return true;
     return false;
 }

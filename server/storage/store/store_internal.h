@@ -110,6 +110,9 @@ struct pl_txn {
     const uint8_t
         *found[1 << PL_STORE_FOUND_BITS]; /* nodes of recent searches, by their key's hash; or NULL */
     struct pl_cold_sampler sampler, branch_sampler, leaf_sampler;
+    uint32_t
+        cached_tops[256]; /* numbers of pages above PL_STORE_CHECKED_LEVELS that were cached a moment ago */
+    uint32_t top_check_count;
 };
 
 struct pl_reader {
