@@ -196,7 +196,6 @@ static void a_walk_reads_ahead_in_its_direction(void)
     check_walk(LONG_KEYS, 3, -1);
 }
 
-/* As a flush does. */
 static void a_write_transaction_fetches_between_its_writes(void)
 {
     struct pl_txn *txn;
