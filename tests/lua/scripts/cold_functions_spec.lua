@@ -1,4 +1,5 @@
---- A procedure or trigger that waits for the disk delays only itself. The test holds every read of a cold page for as long as it likes.
+--- A procedure or trigger that waits for the disk delays only itself.
+-- The test holds every read of a cold page for as long as it likes.
 local busy_worker = require "busy_worker"
 local deployments = require "deployments"
 local eventually = require "eventually"
@@ -33,9 +34,11 @@ local function count_threads(name)
   return select(2, server.execute(("cat /proc/%d/task/*/comm"):format(deployment.node.pid)):gsub(name, ""))
 end
 
---- Pages that a server has mapped stay, and its start reads a few MB. So this works only around a start, and for most items.
+--- Pages that a server has mapped stay, and its start reads a few MB.
+-- So this works only around a start, and for most items.
 local function evict()
-  local said, code = server.execute(("find %s -name '*.mdb*' -exec dd if={} iflag=nocache count=0 ';'"):format(deployment.folder))
+  local command = "find %s -name '*.mdb*' -exec dd if={} iflag=nocache count=0 ';'"
+  local said, code = server.execute(command:format(deployment.folder))
   assert(code == 0, said)
 end
 
@@ -73,7 +76,8 @@ describe("a function that waits for the disk #direct #threads", function()
     disk = scratch.directory() .. "/disk"
     surroundings.hold_fetches(disk, false)
     deployments.environment = surroundings.environment(disk)
-    deployment = deployments.open("server", { ["things.lua"] = things(0), ["orders.lua"] = ORDERS, ["notes.lua"] = NOTES },
+    deployment = deployments.open("server",
+      { ["things.lua"] = things(0), ["orders.lua"] = ORDERS, ["notes.lua"] = NOTES },
       "--trigger-threads", "1", "--scrub-every-s", "0", "--memory-mb", "8")
     for first = 1, ITEMS, 25 do
       local items = {}

@@ -15,7 +15,8 @@ local LINES = [[
   end
   return { table = "Lines", partition_key = "id:S", sort_key = "n:N", %s procedures = { p = body } }]]
 local METERED = "throughput = { read = 1, write = 1 },"
-local MIGRATION = [[migrations = { { name = "m", run = function(old) return { id = old.id, n = old.n, migrated = true } end } },]]
+local MIGRATION = [[migrations = {
+  { name = "m", run = function(old) return { id = old.id, n = old.n, migrated = true } end } },]]
 
 local deployment, worker, client, other
 
@@ -128,7 +129,10 @@ describe("the short thread #threads #direct", function()
     assert.are.equal('OK "woken"', client:reply())
   end)
 
-  for what, read in pairs { get = 'db:get("Lines", { id = "a", n = 1 })', query = 'db:query_page("Lines", { id = "a" }).items[1]' } do
+  for what, read in pairs {
+    get = 'db:get("Lines", { id = "a", n = 1 })',
+    query = 'db:query_page("Lines", { id = "a" }).items[1]',
+  } do
     it(("serves others while a %s waits for a few migrated items"):format(what), function()
       local disk, body = scratch.directory() .. "/disk", ("return %s.migrated"):format(read)
       surroundings.hang_disk(disk, false)
