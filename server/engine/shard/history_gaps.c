@@ -395,8 +395,9 @@ static bool notice_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_c
     struct pl_gap_watch *watch = &shard->gap_watch;
     struct pl_history_clock *clock = &shard->evaluator.history;
     int64_t slack_ms = pl_trusted_clock_noise_ms(shard->options.trust);
+    /* A write in this very millisecond gets a later time too. */
     int64_t after_ms =
-        clock->late_since_ms != 0 && clock->late_since_ms < now_ms ? clock->late_since_ms - 1 : now_ms;
+        (clock->late_since_ms != 0 && clock->late_since_ms < now_ms ? clock->late_since_ms : now_ms) - 1;
     int64_t step_ms = watch->ticked_ns == 0
                           ? 0
                           : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
