@@ -589,6 +589,24 @@ static void a_step_back_of_some_milliseconds_leaves_a_gap(void)
     pl_trusted_clock_deinit(&server_clock);
 }
 
+static void a_gap_includes_the_millisecond_in_which_it_is_noticed(void)
+{
+    int64_t noticed_ms;
+
+    begin(RECOVERABLE);
+    restart_as_server(0);
+    pass_seconds(400, 0);
+    CHECK(write_item(1, 1) == 0);
+    r.wall_ms -= 600;
+    noticed_ms = r.wall_ms;
+    pl_shard_tick(r.shard);
+    CHECK(write_item(2, 1) == 0);
+    pass_seconds(10, 0);
+    CHECK(begin_restore("Copy", 0, noticed_ms) == PL_ERESTORETIME);
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
 static void the_correction_of_a_slow_start_leaves_a_gap_until_the_true_time_of_its_writes(void)
 {
     static const int64_t errors_ms[] = { 3000, 20000, HOUR_MS, 365 * PL_DAY_MS };
@@ -1111,6 +1129,7 @@ int main(void)
     RUN(a_pending_gap_outlasts_the_leader_that_found_it);
     RUN(pending_gaps_of_too_many_histories_count_for_all);
     RUN(a_step_back_of_some_milliseconds_leaves_a_gap);
+    RUN(a_gap_includes_the_millisecond_in_which_it_is_noticed);
     RUN(the_correction_of_a_slow_start_leaves_a_gap_until_the_true_time_of_its_writes);
     RUN(a_step_forward_of_a_clock_that_has_held_refuses_only_the_times_of_doubt);
     RUN(a_step_that_was_believed_leaves_a_gap_when_it_is_undone);
