@@ -28,7 +28,7 @@ local STREAMED = [[
 local ORDERS = STREAMED:format("Orders", '"found " .. db:get("Things", { N = record.new.N }).N')
 local NOTES = STREAMED:format("Notes", '"noted " .. record.new.N')
 
-local deployment, disk, control, clients
+local deployment, disk, control, clients, log_start
 
 local function count_threads(name)
   return select(2, server.execute(("cat /proc/%d/task/*/comm"):format(deployment.node.pid)):gsub(name, ""))
@@ -44,8 +44,9 @@ end
 
 local function count_cold_requests() return tonumber(control:ask("STATS"):match '"cold_requests":(%d+)') end
 
+--- All tests share one log, so this looks only at what the current server has written.
 local function await_log(text)
-  eventually("the log has: " .. text, function() return deployment.node:read_log():find(text, 1, true) end)
+  eventually("the log has: " .. text, function() return deployment.node:read_log():find(text, log_start, true) end)
 end
 
 --- Each client names an item of its own.
@@ -59,7 +60,7 @@ local function send_from_new_clients(count, format)
 end
 
 local function send_cold_orders()
-  for n = 9000, 9009 do assert.are.equal("OK", control:ask('PUT Orders {"N":%d}', n)) end
+  for n = 9000, 9009 do assert.are.equal("OK", control:ask('PUT Orders {"N":%d,"V":%d}', n, log_start)) end
 end
 
 local function await_threads(name, count)
@@ -90,13 +91,15 @@ describe("a function that waits for the disk #direct #threads", function()
   before_each(function()
     assert.are.equal(0, deployment.node:stop())
     evict()
+    log_start = #deployment.node:read_log() + 1
     deployment.start()
     evict()
     control, clients = line_client.connect(deployment.node.address), {}
     assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
     for n = 0, 20 do assert.are.equal("OK " .. n, control:ask('CALL read {"n":%d}', n)) end
-    assert.are.equal("OK", control:ask 'PUT Notes {"N":0}')
-    assert.are.equal("OK", control:ask 'PUT Orders {"N":0}')
+    assert.are.equal("OK", control:ask('PUT Notes {"N":0,"V":%d}', log_start))
+    assert.are.equal("OK", control:ask('PUT Orders {"N":0,"V":%d}', log_start))
+    await_log "noted 0" -- a trigger keeps its slot while it reads its own cold stream
     await_log "found 0"
     surroundings.hold_fetches(disk, true)
   end)
