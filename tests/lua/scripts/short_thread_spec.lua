@@ -146,13 +146,13 @@ describe("the short thread #threads #direct", function()
       deployment:reload { ["lines.lua"] = LINES:format(body, MIGRATION) }
       worker:occupy()
       surroundings.hang_disk(disk, true)
-      local runs = worker:metric "limited_runs"
+      local runs, long_calls = worker:metric "limited_runs", worker:metric "long_calls"
       client:send "CALL p"
       for _ = 1, 20 do other:send '#probe CALL probe' end
       eventually("the other calls have run", function() return worker:metric "limited_runs" == runs + 20 end)
       surroundings.hang_disk(disk, false)
       assert.are.equal("OK true", client:reply())
-      assert.are.equal(0, worker:metric "long_calls")
+      assert.are.equal(long_calls, worker:metric "long_calls")
     end)
   end
 

@@ -32,6 +32,7 @@ function busy_worker.connect(address)
 end
 
 --- Returns when the worker is busy. Two probes must see that, because the call itself may have tried the short thread.
+--- Such a try counts in `limited_runs` and `long_calls`, so read those afterwards.
 function busy_worker:occupy()
   count = count + 1
   self.caller:send('CALL occupy {"n":%d}', count)
