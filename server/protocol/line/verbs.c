@@ -379,6 +379,9 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
 
 const struct pl_verb *pl_verb_find(struct pl_bytes word)
 {
+    /* The other frequent verbs are at the start of the table. */
+    if (pl_bytes_equal(word, pl_str(pl_verbs[PL_VERB_CALL].word)))
+        return &pl_verbs[PL_VERB_CALL];
     for (int i = 0; i < PL_VERB_TOTAL; i++)
         if (pl_bytes_equal(word, pl_str(pl_verbs[i].word)))
             return &pl_verbs[i];

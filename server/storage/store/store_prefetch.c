@@ -325,23 +325,38 @@ static enum pl_prefetched tell(const struct pl_store_tree *tree, const struct pl
     return take_value(tree, place->at, stored) ? PL_PREFETCHED_FOUND : PL_PREFETCHED_NOTHING;
 }
 
-/* Search a whole page: `low` becomes the number of its nodes that are not above the key. False: it is not as expected. */
+/*
+ * Search a whole page: `low` becomes the number of its nodes that are not above the key. False: it is not as expected.
+ * Most of a look-up's instructions are in this loop, so it keeps its state in variables, and checks the nodes itself.
+ */
 static bool search_page(const struct pl_store_tree *tree, struct descent *d)
 {
+    const uint8_t *page = d->page;
+    const struct pl_bytes key = d->key;
+    const size_t last_node_at = tree->page_bytes - PL_PAGE_NODE_HEADER_BYTES;
     uint32_t low = d->low, high = d->high;
 
     while (low < high) {
-        uint32_t i = low + (high - low) / 2;
+        uint32_t i = (low + high) / 2;
+        size_t at = pl_page_slot(page, i);
         int order;
 
-        if (!go_to_node(tree, d, i) || !fits(tree, d))
+        if (at < PL_PAGE_HEADER_BYTES || at > last_node_at ||
+            at + pl_page_node_key_len(page + at) > last_node_at)
             return false;
-        order = pl_run_compare(key_of(d->node), d->key);
-        d->exact = order == 0;
-        low = order > 0 ? low : i + 1;
-        high = order > 0 ? i : order == 0 ? low : high;
+        order = pl_run_compare(key_of(page + at), key);
+        if (order == 0) {
+            d->low = i + 1;
+            d->exact = true;
+            return true;
+        }
+        if (order > 0)
+            high = i;
+        else
+            low = i + 1;
     }
     d->low = low;
+    d->exact = false;
     return true;
 }
 
