@@ -48,7 +48,8 @@ void pl_cold_alert_poll(void)
     now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
     if (now_ms < due_ms || !atomic_compare_exchange_strong(&next_poll_ms, &due_ms, now_ms + POLL_MS))
         return;
+    /* The faults before the first look are those of the program's start. */
     if (getrusage(RUSAGE_SELF, &usage) == 0 &&
-        atomic_exchange(&fault_count, usage.ru_majflt) != usage.ru_majflt)
+        atomic_exchange(&fault_count, usage.ru_majflt) != usage.ru_majflt && due_ms != 0)
         atomic_fetch_add(&pl_cold_alert_epoch, 1);
 }

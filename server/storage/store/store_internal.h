@@ -242,8 +242,8 @@ uint32_t pl_store_read_targets(const struct pl_store_tree *tree, const struct pl
                                uint32_t index, int by, uint32_t count);
 
 enum {
-    PL_STORE_CHECKED_LEVELS =
-        2,                   /* those above have a ten-thousandth of the pages, and every read passes them */
+    /* The levels above have a ten-thousandth of the pages, and every read passes them. So they are checked less often. */
+    PL_STORE_CHECKED_LEVELS = 2,
     PL_STORE_DEPTH_MAX = 16, /* that a probe can follow */
 };
 
