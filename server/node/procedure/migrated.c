@@ -232,12 +232,15 @@ static int ignore_row(struct pl_operation *op, struct pl_item item)
     return 0;
 }
 
+/* What to do with a page that is not the last. */
+enum more_pages { MORE_ARE_FINE, MORE_REFUSE_INDEX, MORE_GIVE_UP };
+
 /*
  * A trial of `asked` finds the range of items that `query` needs. `asked` then continues after it, or has no start key at the end.
- * If `refuse_more` is not NULL, it gives the error for a page that is not the last. Returns 1 if items have changed since the trial.
+ * Returns 1 if items have changed since the trial.
  */
 static int migrate_page(struct pl_executor *executor, struct pl_operation *query, struct pl_asked *asked,
-                        int (*refuse_more)(struct pl_executor *executor, struct pl_operation *query))
+                        enum more_pages more)
 {
     struct pl_read_set reads = { .seed = PL_MIGRATION_SLICE_SEED };
     uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock);
@@ -257,8 +260,10 @@ static int migrate_page(struct pl_executor *executor, struct pl_operation *query
         asked->walk.start_key.bytes = pl_arena_copy(&query->arena, trial.reply.last_key.bytes);
         if (asked->walk.start_key.bytes.data == NULL)
             rc = pl_operation_fail(query, PL_ENOMEM, NULL);
-        else if (refuse_more != NULL)
-            rc = refuse_more(executor, query);
+        else if (more == MORE_REFUSE_INDEX)
+            rc = refuse_index(query);
+        else if (more == MORE_GIVE_UP)
+            rc = give_up(executor, query);
     }
     if (rc == 0 && commit_reads(executor, &reads, pl_buf_view(&reads.entries), query) != 0)
         rc = query->reply.rc != 0 ? query->reply.rc : 1;
@@ -275,18 +280,12 @@ static int run_query(struct pl_executor *executor, struct pl_operation *query)
     for (int pass = 0; pass < QUERY_PASSES_MAX && rc == 1; pass++) {
         struct pl_asked asked = query->asked;
 
-        rc = migrate_page(executor, query, &asked, NULL);
+        rc = migrate_page(executor, query, &asked, MORE_ARE_FINE);
     }
     return rc < 0 ? rc : pl_executor_run(executor, query);
 }
 
 /* ---- indexes ------------------------------------------------------------------------------------------ */
-
-static int refuse_rekeyed(struct pl_executor *executor, struct pl_operation *query)
-{
-    (void)executor;
-    return refuse_index(query);
-}
 
 static int walk_collection(struct pl_result_page *page, struct pl_value partition_key)
 {
@@ -304,14 +303,14 @@ static int walk_collection(struct pl_result_page *page, struct pl_value partitio
         .key_condition_text = pl_str("#p = :p"),
         .walk = { .limit = COLLECTION_PAGE_ITEMS, .select = PL_SELECT_COUNT },
     };
-    int (*refuse_more)(struct pl_executor *, struct pl_operation *) = NULL;
+    enum more_pages more = MORE_ARE_FINE;
 
     if (page->is_rekeyed)
-        refuse_more = refuse_rekeyed;
+        more = MORE_REFUSE_INDEX;
     else if (page->executor->budget != NULL) /* it could not finish, so others need not wait for its slice */
-        refuse_more = give_up;
+        more = MORE_GIVE_UP;
     for (int i = 0; i < COLLECTION_PAGES_MAX; i++) {
-        int rc = migrate_page(page->executor, query, &asked, refuse_more);
+        int rc = migrate_page(page->executor, query, &asked, more);
 
         if (rc < 0 || !asked.walk.has_start_key)
             return rc < 0 ? rc : 0;
