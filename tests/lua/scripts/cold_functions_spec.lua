@@ -17,7 +17,7 @@ local function things(version)
   return ([[
     return { table = "Things", partition_key = "N:N", procedures = {
       read = function(db, args) return db:get("Things", { N = args.n }).N + %d end,
-      put = function(db, args) db:put("Things", { N = args.n, V = "put" }) end,
+      put = function(db, args) db:put("Things", { N = args.n, V = "put" }) return args.result end,
       replace = function(db, args) db:put("Things", { N = args.n, V = "replaced" }, { condition = "N > 0" }) end,
       long = function(db) %s return db:get("Things", { N = 0 }).N end } }]]):format(version, busy_worker.OVERRUN)
 end
@@ -25,8 +25,8 @@ end
 local STREAMED = [[
   return { table = "%s", partition_key = "N:N", stream = "new_image", triggers = {
     show = { run = function(records, db) for _, record in ipairs(records) do print(%s) end end } } }]]
-local ORDERS = STREAMED:format("Orders", '"found " .. db:get("Things", { N = record.new.N }).N')
-local NOTES = STREAMED:format("Notes", '"noted " .. record.new.N')
+local ORDERS = STREAMED:format("Orders", '"found " .. db:get("Things", { N = record.new.Thing }).N')
+local NOTES = STREAMED:format("Notes", '"noted " .. record.new.Text')
 
 local deployment, disk, control, clients, log_start
 
@@ -59,9 +59,14 @@ local function send_from_new_clients(count, format)
   end
 end
 
-local function send_cold_orders()
-  for n = 9000, 9009 do assert.are.equal("OK", control:ask('PUT Orders {"N":%d,"V":%d}', n, log_start)) end
+--- The keys are always the same, so only the first orders of a test meet cold streams. `V` makes each put a change.
+local function send_orders(first_thing, step)
+  for n = 0, 9 do
+    assert.are.equal("OK", control:ask('PUT Orders {"N":%d,"Thing":%d,"V":%d}', n, first_thing + step * n, log_start))
+  end
 end
+
+local function send_cold_orders() send_orders(9000, 1) end
 
 local function await_threads(name, count)
   eventually(("there are %d threads %s"):format(count, name), function() return count_threads(name) >= count end)
@@ -84,7 +89,8 @@ describe("a function that waits for the disk #direct #threads", function()
       local items = {}
       for n = first, first + 24 do items[#items + 1] = { N = n, Pad = ("x"):rep(1900) } end
       assert(deployment.db:batch_write { Things = { put = items } })
-      assert(deployment.db:call("put", { n = 0 }, { token = "old " .. first }))
+      -- A start reads one leaf of each partition's tokens. With large results, they fill several.
+      assert(deployment.db:call("put", { n = 0, result = items[1].Pad }, { token = "old " .. first }))
     end
   end)
 
@@ -97,10 +103,10 @@ describe("a function that waits for the disk #direct #threads", function()
     control, clients = line_client.connect(deployment.node.address), {}
     assert.are.equal("OK", control:ask 'PUT Things {"N":0}')
     for n = 0, 20 do assert.are.equal("OK " .. n, control:ask('CALL read {"n":%d}', n)) end
-    assert.are.equal("OK", control:ask('PUT Notes {"N":0,"V":%d}', log_start))
-    assert.are.equal("OK", control:ask('PUT Orders {"N":0,"V":%d}', log_start))
-    await_log "noted 0" -- a trigger keeps its slot while it reads its own cold stream
-    await_log "found 0"
+    assert.are.equal("OK", control:ask('PUT Notes {"N":0,"Text":"early","V":%d}', log_start))
+    send_orders(0, 0)
+    deployment.node:wait_for_triggers "Notes" -- a trigger keeps its slot while it reads its own cold stream
+    deployment.node:wait_for_triggers "Orders"
     surroundings.hold_fetches(disk, true)
   end)
 
@@ -159,10 +165,11 @@ describe("a function that waits for the disk #direct #threads", function()
   on_disk("holds up no other trigger", function()
     send_cold_orders()
     await_threads("pl%-trigger", 2)
-    assert.are.equal("OK", control:ask 'PUT Notes {"N":7}')
-    await_log "noted 7"
+    assert.are.equal("OK", control:ask 'PUT Notes {"N":0,"Text":"late"}')
+    await_log "noted late"
     surroundings.hold_fetches(disk, false)
     await_log "found 9000"
+    deployment.node:wait_for_triggers "Orders" -- or the next server would read these items too early
   end)
 
   on_disk("has extra threads that end when they are idle, and start again #long", function()
