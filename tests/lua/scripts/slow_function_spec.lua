@@ -29,9 +29,10 @@ end }]]
 
 local deployment, client, other
 
+--- The work goes on during a sync. So on a busy disk, it could be over before the test has seen a few writes.
 local function start(count, change, ...)
   deployment = deployments.open("server", { ["usage.lua"] = MODULE:format "",
-    ["visits.lua"] = 'return { table = "Visits", partition_key = "N:N" }' }, ...)
+    ["visits.lua"] = 'return { table = "Visits", partition_key = "N:N" }' }, "--sync", "never", ...)
   deployment:fill("Usage", count, function(n) return { P = 1, N = n, Due = -n, V = 1 } end)
   deployment:reload { ["usage.lua"] = MODULE:format(change) }
   client, other = line_client.connect(deployment.node.address), line_client.connect(deployment.node.address)
