@@ -75,11 +75,15 @@ describe("a request with a token", function()
     assert.are.same({ "DeadlineExceededException", true }, { results[1][3], results[2][1] })
   end)
 
-  for code, time_ms in pairs { WriteRejectedException = NOW_MS + 60000, UnknownOutcomeException = NOW_MS } do
+  for code, case in pairs {
+    WriteRejectedException = { time_ms = NOW_MS + 200000, timeout_ms = 120000 },
+    UnknownOutcomeException = { time_ms = NOW_MS, timeout_ms = 5000 },
+  } do
     it("ends with " .. code .. " after a lost attempt and a refusal, depending on the database's time", function()
-      local node <close> = current { { missed(NOW_MS), CLOSE }, { REFUSED, missed(time_ms) } }
+      local node <close> = current { { missed(NOW_MS), CLOSE }, { REFUSED, missed(case.time_ms) } }
       local db = connect(node)
-      db.session.timeout_ms = 5000
+      db.session.timeout_ms = case.timeout_ms
+      db.session.outwait = function() end -- the mock's time jumps instead
       check.fails(code, "no", db:call("f", nil, { token = code }))
     end)
   end

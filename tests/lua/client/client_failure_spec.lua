@@ -6,6 +6,7 @@ local mock = require "client.mock"
 local perilune = require "perilune"
 local rig = require "client.rig"
 local server = require "server"
+local transport = require "perilune.client.transport"
 
 local CLOSE, UNKNOWN = mock.CLOSE, "UnknownOutcomeException"
 local NOT_LEADER = "ERR NotLeaderException - nobody leads\n"
@@ -207,10 +208,17 @@ describe("a client in an outage", function()
   end)
 
   it("reports a time-out when its attempts have missed their deadlines", function()
-    local replies = {}
-    for i = 1, 100 do replies[i] = missed(NOW_MS + i * 60000) end
-    local node <close> = mock { version = "0.6.0", replies }
-    check.fails("TimeoutException", "timed out", impatient(connect(node), 1000):call("f", nil, { token = "late" }))
+    local node <close> = mock { version = "0.6.0", { missed(NOW_MS), missed(NOW_MS + 200000) } }
+    local db, now_ms, attempts = connect(node), transport.now_ms, 0
+    local attempt = db.session.attempt
+    finally(function() transport.now_ms = now_ms end)
+    -- The time runs out between two attempts. During one, that would leave its outcome unknown.
+    db.session.attempt = function(...)
+      attempt(...)
+      attempts = attempts + 1
+      if attempts == 2 then transport.now_ms = function() return now_ms() + db.session.timeout_ms end end
+    end
+    check.fails("TimeoutException", "timed out", db:call("f", nil, { token = "late" }))
   end)
 
   it("repeats reads and writes with a token while a balancer closes new connections", function()
