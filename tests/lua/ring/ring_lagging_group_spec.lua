@@ -49,7 +49,8 @@ describe("a group that lags #direct", function()
   lazy_setup(function()
     scripts = scratch.scripts { ["cards.lua"] = CARDS:format("", "Days"), ["released.lua"] = busy_worker.MODULE }
     folder, nodes = ring.open("--voters", "3", "--partitions", tostring(PARTITIONS), "--scripts", scripts,
-      "--trigger-threads", "1", "--trigger-time-ms", "120000")
+      "--trigger-threads", "1", "--trigger-time-ms", "120000",
+      "--election-timeout-ms", "5000") -- a paused node must keep its lead
     for _, name in ipairs(NAMES) do
       surroundings.set_clock(("%s/%s.clock"):format(folder, name), 0)
       cut(name)
@@ -66,22 +67,20 @@ describe("a group that lags #direct", function()
   -- A busy machine can use up the budget too, so one run that fits is enough.
   it("does not use up the budget of a run on the short thread that waits for it", function()
     local here, slow = await_leaders()
-    local worker, clients = busy_worker.connect(nodes[here].address), {}
-    finally(function()
-      for _, connection in ipairs { worker, table.unpack(clients) } do connection:close() end
-    end)
-    worker:occupy()
+    local worker = busy_worker.connect(nodes[here].address)
+    local client <close> = line_client.connect(nodes[here].address)
+    finally(function() worker:close() end)
     eventually("a run has fitted", function()
+      worker:occupy()
       local limited_runs, long_calls = worker:metric "limited_runs", worker:metric "long_calls"
       server.pause(nodes[slow].pid)
-      table.insert(clients, line_client.connect(nodes[here].address):send "CALL count")
+      client:send "CALL count"
       server.execute("sleep 0.2; kill -CONT " .. nodes[slow].pid)
       eventually("the run has ended", function() return worker:metric "limited_runs" > limited_runs end)
-      assert.matches("^OK", worker.control:ask "CALL probe") -- by now the short thread has counted that run
+      worker:release()
+      assert.matches("^OK", (client:reply())) -- by now an abandoned run has been counted
       return worker:metric "long_calls" == long_calls
     end)
-    assert.matches("^OK", (clients[#clients]:reply()))
-    worker:release()
   end)
 
   -- The second group hears of the reload, but its requests for the new modules are lost. The run has begun before that.
