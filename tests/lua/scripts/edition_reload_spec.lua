@@ -161,7 +161,7 @@ describe("adding the edition to an example with a backlog #direct", function()
   end
 
   --- The sizes of all tables and indexes after the backlog is handled, and how many records it had.
-  local function run(folder, edition)
+  local function run(folder, edition, has_backlog)
     local deployment = deployments.open("server", variant(folder, nil, true))
     local _ <close> = setmetatable({}, { __close = function() deployment:close() end })
     local db, sizes, handled = deployment.db, {}, 0
@@ -180,7 +180,7 @@ describe("adding the edition to an example with a backlog #direct", function()
           handled = handled + stats.records
         end
       end
-      return true
+      return handled > 0 or not has_backlog -- a run is counted after its commit
     end)
     for _, name in ipairs(db:tables()) do
       sizes[name] = assert(db:count(name))
@@ -191,8 +191,8 @@ describe("adding the edition to an example with a backlog #direct", function()
 
   for name, has_backlog in pairs { chat = true, links = false, sessions = false, shop = true } do
     it("gives the items and entries of " .. name .. " without it", function()
-      local sizes, handled = run("examples/" .. name, 2027)
-      assert.are.same(run("examples/" .. name, nil), sizes)
+      local sizes, handled = run("examples/" .. name, 2027, has_backlog)
+      assert.are.same(run("examples/" .. name, nil, has_backlog), sizes)
       assert.are.equal(has_backlog, handled > 0)
     end)
   end
