@@ -42,6 +42,10 @@ static void insert(struct pl_deleted_ranges *deleted, struct pl_deleted_bucket *
             oldest = &bucket->ranges[i];
     *oldest = range;
     oldest->last_use = ++deleted->use_count;
+    if (bucket->hull.low == NULL || compare(range.low, pl_memtable_key(bucket->hull.low)) < 0)
+        bucket->hull.low = range.low;
+    if (bucket->hull.high == NULL || compare(range.high, pl_memtable_key(bucket->hull.high)) > 0)
+        bucket->hull.high = range.high;
 }
 
 static const struct pl_memtable_node *end_of(const struct pl_deleted_range *range, int by)
@@ -154,7 +158,8 @@ static void note_put(struct pl_deleted_ranges *deleted, struct pl_bytes key)
     if (atomic_fetch_add(&bucket->is_used, 0) == 0)
         return;
     pthread_mutex_lock(&deleted->lock);
-    split(deleted, bucket, key);
+    if (contains(&bucket->hull, key))
+        split(deleted, bucket, key);
     pthread_mutex_unlock(&deleted->lock);
 }
 

@@ -35,6 +35,8 @@ struct pl_deleted_ranges {
             uint64_t version;                          /* from which on it holds */
             uint64_t last_use;
         } ranges[PL_DELETED_RANGES_IN_A_BUCKET];
+        struct pl_deleted_range
+            hull; /* encloses them all. A queue's new rows lie outside, and split nothing */
     } buckets[PL_DELETED_BUCKETS];
 };
 
