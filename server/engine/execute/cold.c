@@ -233,6 +233,9 @@ static int walk_query(struct walk *walk)
         pl_key_seek(&rehearsal->from, &space, op->plan.pk,
                     asked->has_start_key ? op->plan.walk.start_tail : op->plan.walk.low, &prefix_len);
         rehearsal->has_passed_from = asked->has_start_key;
+        if (rehearsal->fronts != NULL &&
+            pl_fronts_skip(rehearsal->fronts, walk->probe.prefix, &rehearsal->from))
+            rehearsal->has_passed_from = false;
     }
     rehearsal->has_begun = rc == GO_ON;
     return rc != GO_ON ? rc : walk_prefix(walk);
@@ -343,25 +346,25 @@ bool pl_rehearsal_fetch(struct pl_snapshot *snapshot, uint32_t partition_count, 
     return go_on(snapshot, partition_count, op, rehearsal, true);
 }
 
-static size_t count_cold_reads(struct pl_snapshot *snapshot, uint32_t partition_count,
-                               struct pl_operation *op)
+static size_t count_cold_reads(struct pl_snapshot *snapshot, struct pl_fronts *fronts,
+                               uint32_t partition_count, struct pl_operation *op)
 {
     struct pl_store_range range = { .key = pl_cold_key(op, partition_count) };
-    struct pl_rehearsal rehearsal;
+    struct pl_rehearsal rehearsal = { .size_bytes = op->asked.walk.page_bytes, .fronts = fronts };
 
-    if (pl_rehearsal_is_needed(op) && pl_rehearsal_begin(snapshot, partition_count, op, &rehearsal))
+    if (pl_rehearsal_is_needed(op) && go_on(snapshot, partition_count, op, &rehearsal, false))
         return PL_REHEARSAL_READS;
     return range.key.data != NULL && pl_snapshot_is_cold(snapshot, &range);
 }
 
-bool pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, uint32_t partition_count,
-                   struct pl_operation *op)
+bool pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, struct pl_fronts *fronts,
+                   uint32_t partition_count, struct pl_operation *op)
 {
     size_t cold;
 
     if (!pl_cold_alert_is_due(alert))
         return false;
-    cold = count_cold_reads(snapshot, partition_count, op);
+    cold = count_cold_reads(snapshot, fronts, partition_count, op);
     pl_cold_alert_note(alert, 1, cold);
     return cold > 0;
 }

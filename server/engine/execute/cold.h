@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_EXECUTE_COLD_H
 #define PL_ENGINE_EXECUTE_COLD_H
 
+#include "engine/records/front.h"
 #include "model/operation.h"
 #include "storage/store/cold_alert.h"
 #include "storage/store/state.h"
@@ -25,6 +26,7 @@ struct pl_rehearsal {
     bool has_started_reads;  /* at the place where it has stopped */
     uint32_t started_leaves; /* see struct pl_page_probe */
     uint64_t row_count, size_bytes;
+    struct pl_fronts *fronts; /* see pl_cold_check() */
 };
 
 /** What a cold rehearsal counts for pl_cold_alert_note(). */
@@ -43,8 +45,11 @@ bool pl_rehearsal_begin(struct pl_snapshot *snapshot, uint32_t partition_count, 
 bool pl_rehearsal_fetch(struct pl_snapshot *snapshot, uint32_t partition_count, const struct pl_operation *op,
                         struct pl_rehearsal *rehearsal);
 
-/** True if an operation without children is cold. It looks only when `alert` is due, which is always after it has found one. */
-bool pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, uint32_t partition_count,
-                   struct pl_operation *op);
+/**
+ * True if an operation without children is cold. It looks only when `alert` is due, which is always after it has found one.
+ * `fronts` are those that the real read will use to skip a queue's deleted rows, or NULL.
+ */
+bool pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, struct pl_fronts *fronts,
+                   uint32_t partition_count, struct pl_operation *op);
 
 #endif

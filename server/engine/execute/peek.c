@@ -54,7 +54,7 @@ int pl_peek_item(struct pl_peek *peek, const struct pl_place *place, struct pl_i
 int pl_peek_query(struct pl_peek *peek, struct pl_operation *query)
 {
     if (!pl_run_budget_spend(peek->overlay.budget, PL_WORK_OF_ROW) ||
-        pl_cold_check(&peek->alert, peek->context.snapshot, peek->context.partition_count, query))
+        pl_cold_check(&peek->alert, peek->context.snapshot, NULL, peek->context.partition_count, query))
         return PL_EOVERLOAD;
     query->asked.is_free = true;
     return pl_read(&peek->context, query);

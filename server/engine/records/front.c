@@ -58,6 +58,17 @@ struct pl_front *pl_fronts_get(struct pl_fronts *fronts, struct pl_bytes prefix)
     return *slot;
 }
 
+bool pl_fronts_skip(struct pl_fronts *fronts, struct pl_bytes prefix, struct pl_key *start)
+{
+    const struct pl_front *front = *slot_of(fronts, prefix);
+
+    if (front == NULL || !pl_bytes_equal(pl_key_view(&front->prefix), prefix) ||
+        is_before(pl_key_view(start), &front->from) || !is_before(pl_key_view(start), &front->first))
+        return false;
+    set_key(start, pl_key_view(&front->first));
+    return true;
+}
+
 bool pl_front_enter(struct pl_front *front, struct pl_bytes start)
 {
     bool is_past = pl_bytes_compare(start, pl_key_view(&front->first)) > 0;

@@ -38,6 +38,9 @@ void pl_fronts_note_put(struct pl_fronts *fronts, struct pl_bytes key);
 /** The collection's front, which knows nothing if it is new. Good until the next call. NULL: there is no memory. */
 struct pl_front *pl_fronts_get(struct pl_fronts *fronts, struct pl_bytes prefix);
 
+/** Move `start` up over the keys that are known to have no record, without changing a front. False: it has not moved. */
+bool pl_fronts_skip(struct pl_fronts *fronts, struct pl_bytes prefix, struct pl_key *start);
+
 /**
  * Begin a walk upwards from the key `start`. If this returns true, the walk may seek `first` instead, and may report
  * what it finds with pl_front_set_first().

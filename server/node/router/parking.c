@@ -67,7 +67,7 @@ static void find_cold(struct pl_parking *parking, struct pl_parked *parked, stru
 bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
                         struct pl_operation *op)
 {
-    return pl_cold_check(&parking->alert, snapshot, partition_count, op);
+    return pl_cold_check(&parking->alert, snapshot, NULL, partition_count, op);
 }
 
 int pl_parking_wait(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/direct_executor.h"
 
+#include "engine/execute/cold.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/records/place.h"
@@ -40,8 +41,8 @@ static bool may_be_locked(const struct pl_direct_view *view, const struct pl_ope
 
 static bool is_cold(struct pl_direct_executor *direct, struct pl_operation *part)
 {
-    return pl_parking_is_cold(&direct->parking, direct->context.snapshot, direct->executor.partition_count,
-                              part);
+    return pl_cold_check(&direct->alert, direct->context.snapshot, direct->overlay.fronts,
+                         direct->executor.partition_count, part);
 }
 
 /* Whether an item of another group is fetched shows only when it is read. */

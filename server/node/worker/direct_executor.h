@@ -3,9 +3,9 @@
 #define PL_NODE_WORKER_DIRECT_EXECUTOR_H
 
 #include "engine/execute/direct.h"
-#include "node/router/parking.h"
 #include "node/worker/eager.h"
 #include "node/worker/prefetch.h"
+#include "storage/store/cold_alert.h"
 
 /**
  * The executor of direct runs (engine/execute/direct.h). It answers each request at once, from what the shard has lent. It
@@ -29,7 +29,7 @@ struct pl_direct_executor {
     const struct pl_direct_view *view;
     struct pl_read_context context;
     struct pl_read_overlay overlay;
-    struct pl_parking parking; /* only to look for cold pages */
+    struct pl_cold_alert alert;
     struct pl_hot_keys *hot_keys;
 };
 

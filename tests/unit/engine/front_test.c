@@ -332,8 +332,37 @@ static void random_queries_find_the_same_without_fronts(void)
     finish(&w);
 }
 
+#define COLLECTION "the collection:"
+
+static bool skips_to(struct pl_fronts *fronts, const char *start, const char *expected)
+{
+    struct pl_key key = { .len = (uint16_t)strlen(start) };
+
+    memcpy(key.bytes, start, key.len);
+    return pl_fronts_skip(fronts, pl_bytes(start, strlen(COLLECTION)), &key) ==
+               (strcmp(start, expected) != 0) &&
+           pl_bytes_equal(pl_key_view(&key), pl_str(expected));
+}
+
+static void a_check_for_cold_pages_skips_only_what_a_query_would_skip(void)
+{
+    struct pl_fronts fronts = { 0 };
+    struct pl_front *front = pl_fronts_get(&fronts, pl_str(COLLECTION));
+    struct pl_bytes first = pl_str(COLLECTION "m");
+
+    CHECK(front != NULL && pl_front_enter(front, pl_str(COLLECTION "c")));
+    pl_front_set_first(front, &first);
+    CHECK(skips_to(&fronts, COLLECTION "c", COLLECTION "m") &&
+          skips_to(&fronts, COLLECTION "d", COLLECTION "m"));
+    CHECK(skips_to(&fronts, COLLECTION "b", COLLECTION "b") &&
+          skips_to(&fronts, COLLECTION "n", COLLECTION "n"));
+    CHECK(skips_to(&fronts, "the Collection:d", "the Collection:d"));
+    pl_fronts_forget(&fronts);
+}
+
 int main(void)
 {
+    RUN(a_check_for_cold_pages_skips_only_what_a_query_would_skip);
     RUN(a_take_neither_walks_over_deletes_nor_sorts);
     RUN(losing_the_lead_forgets_the_fronts);
     RUN(random_queries_find_the_same_without_fronts);

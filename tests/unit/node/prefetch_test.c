@@ -3,6 +3,7 @@
  * The way of a read from a scouting run through a fetch to the real run, with the events that a running ring shows too seldom.
  * The call is in group 1. Group 0 has the item with P = 0, and its index entry. The two shards only hold the messages.
  */
+#include "engine/execute/cold.h"
 #include "engine/records/ownership.h"
 #include "engine/shard/fetches.h"
 #include "engine/shard/internal.h"
@@ -39,8 +40,8 @@ const uint32_t *__wrap_pl_shard_own_epochs(const struct pl_shard *shard);
 uint64_t __wrap_pl_shard_lead_term(const struct pl_shard *shard);
 void __wrap_pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
 bool __wrap_pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
-bool __wrap_pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, uint32_t partition_count,
-                          struct pl_operation *op);
+bool __wrap_pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, struct pl_fronts *fronts,
+                          uint32_t partition_count, struct pl_operation *op);
 
 const uint32_t *__wrap_pl_shard_own_epochs(const struct pl_shard *shard)
 {
@@ -66,10 +67,10 @@ bool __wrap_pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_st
     return f.is_cold;
 }
 
-bool __wrap_pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, uint32_t partition_count,
-                          struct pl_operation *op)
+bool __wrap_pl_cold_check(struct pl_cold_alert *alert, struct pl_snapshot *snapshot, struct pl_fronts *fronts,
+                          uint32_t partition_count, struct pl_operation *op)
 {
-    (void)alert, (void)snapshot, (void)partition_count, (void)op;
+    (void)alert, (void)snapshot, (void)fronts, (void)partition_count, (void)op;
     return f.is_cold;
 }
 
