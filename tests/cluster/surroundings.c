@@ -3,8 +3,10 @@
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <sched.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -28,6 +30,8 @@ EXPORTED ssize_t getrandom(void *bytes, size_t len, unsigned flags);
 EXPORTED ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at);
 EXPORTED ssize_t writev(int fd, const struct iovec *parts, int count);
 EXPORTED int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *out);
+EXPORTED int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*body)(void *),
+                            void *arg);
 EXPORTED int madvise(void *address, size_t len, int advice);
 EXPORTED int fdatasync(int fd);
 EXPORTED int fsync(int fd);
@@ -121,6 +125,18 @@ int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *out)
     for (size_t core = 0; core < around->core_count; core++)
         CPU_SET_S(core, size, out);
     return 0;
+}
+
+int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*body)(void *), void *arg)
+{
+    int (*create)(pthread_t * thread, const pthread_attr_t *attributes, void *(*body)(void *), void *arg);
+
+    if (around != NULL && atomic_load(&around->lacks_threads)) {
+        fputs("a thread was refused\n", stderr);
+        return EAGAIN;
+    }
+    *(void **)&create = dlsym(RTLD_NEXT, "pthread_create");
+    return create(thread, attributes, body, arg);
 }
 
 /* A node draws its number just before its first sync. The bound ends a search that must not find this number. */

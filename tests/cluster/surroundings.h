@@ -30,6 +30,7 @@ struct surroundings {
     _Atomic uint32_t
         stall_us; /* each shard and I/O thread stops for so long at random points, for up to half of its time */
     _Atomic uint32_t holds_fetches; /* a thread that asks for cold pages waits until this is 0 again */
+    _Atomic uint32_t lacks_threads; /* no new thread can be started, and standard error says so */
 };
 
 #endif

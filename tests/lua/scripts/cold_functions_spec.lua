@@ -186,6 +186,24 @@ describe("a function that waits for the disk #direct #threads", function()
     for i, client in ipairs(clients) do assert.are.equal("OK " .. ITEMS - 150 * i, client:reply()) end
   end)
 
+  on_disk("is answered even if no extra thread can be started, and gets one later", function()
+    surroundings.refuse_threads(disk, true)
+    finally(function() surroundings.refuse_threads(disk, false) end)
+    send_from_new_clients(24, 'CALL read {"n":%d}')
+    await_log "a thread was refused"
+    assert.are.equal(PERMANENT_THREADS, count_threads "pl%-procedure")
+    assert_all_have_read(0)
+    surroundings.refuse_threads(disk, false)
+    surroundings.hold_fetches(disk, true)
+    send_from_new_clients(24, 'CALL read {"n":%d}')
+    eventually("an extra thread has started", function()
+      control:send '#later CALL read {"n":0}' -- a failure pauses the attempts for a second
+      return count_threads "pl%-procedure" > PERMANENT_THREADS
+    end)
+    surroundings.hold_fetches(disk, false)
+    for i = 25, #clients do assert.are.equal("OK " .. item_of(i), clients[i]:reply()) end
+  end)
+
   on_disk("has extra threads that run the newest modules", function()
     send_from_new_clients(24, 'CALL read {"n":%d}')
     await_threads("pl%-procedure", 8)

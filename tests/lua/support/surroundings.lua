@@ -31,6 +31,10 @@ function surroundings.hang_disk(path, hangs) write(path, 16, ("I4"):pack(hangs a
 ---@param holds boolean whether a thread that asks for cold pages waits until this is undone
 function surroundings.hold_fetches(path, holds) write(path, 60, ("I4"):pack(holds and 1 or 0)) end
 
+---@param path string
+---@param refuses boolean whether the server's attempts to start a thread fail
+function surroundings.refuse_threads(path, refuses) write(path, 64, ("I4"):pack(refuses and 1 or 0)) end
+
 --- Lead the server's new connections to another port.
 ---@param path string
 ---@param from integer
