@@ -14,7 +14,8 @@ local CARDS = [[
   return { table = "Cards", partition_key = "No:N", migrations = { %s }, procedures = {
     count = function(db)
       local count = db:count("Cards", nil, { unvalidated = true })
-      for _ = 1, 2000000 do end
+      local ends = os.clock() + 0.015
+      repeat until os.clock() > ends
       return count
     end,
     first = function(db, args)
