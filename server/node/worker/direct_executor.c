@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/direct_executor.h"
 
-#include "engine/execute/cold.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/records/place.h"

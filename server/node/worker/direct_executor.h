@@ -2,10 +2,10 @@
 #ifndef PL_NODE_WORKER_DIRECT_EXECUTOR_H
 #define PL_NODE_WORKER_DIRECT_EXECUTOR_H
 
+#include "engine/execute/cold.h"
 #include "engine/execute/direct.h"
 #include "node/worker/eager.h"
 #include "node/worker/prefetch.h"
-#include "storage/store/cold_alert.h"
 
 /**
  * The executor of direct runs (engine/execute/direct.h). It answers each request at once, from what the shard has lent. It
