@@ -73,10 +73,23 @@ static bool mentions(struct origin origin, const char *text)
     return memmem(origin.line.data, origin.line.len, text, strlen(text)) != NULL;
 }
 
+/* If the argument of a call is a string of several lines, Lua 5.4.7 reports the last of them. This adds the others. */
+static struct pl_bytes lines_of_call(struct origin origin)
+{
+    const char *start = origin.line.data, *end = start + origin.line.len;
+
+    for (struct pl_source_scan s = pl_source_scan_begin(origin.file->text); pl_source_scan_next(&s);)
+        if (s.token.data < start && s.token.data + s.token.len > start)
+            start = s.token.data;
+    while (start > origin.file->text.data && start[-1] != '\n')
+        start--;
+    return pl_bytes(start, (size_t)(end - start));
+}
+
 /* Portable code calls (loadstring or load), or keeps that in a variable. `name` is empty if Lua's message has none. */
 static bool calls_load(struct origin origin, struct pl_bytes name)
 {
-    struct pl_bytes text = name.len > 0 ? origin.file->text : origin.line;
+    struct pl_bytes text = name.len > 0 ? origin.file->text : lines_of_call(origin);
     bool is_value = name.len == 0; /* the token is in the called expression, or begins the value of `name` */
 
     for (struct pl_source_scan s = pl_source_scan_begin(text); pl_source_scan_next(&s);) {
