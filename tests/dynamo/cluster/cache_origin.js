@@ -82,6 +82,8 @@ export class Origin {
       await must(this.nodes[0], "RING PAUSE"); // or it would answer each move with another
     }
     if (hasRegion) await this.#startRegion();
+    // The first fetch of a process never ends if its connection closes while Node.js loads its HTTP parser. So it comes before any kill.
+    await fetch(this.nodes[0].endpoint, { method: "HEAD" });
     return this;
   }
 
