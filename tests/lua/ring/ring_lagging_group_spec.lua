@@ -33,20 +33,6 @@ describe("a group that lags #direct", function()
     surroundings.cut_links(("%s/%s.clock"):format(folder, from), ports, only)
   end
 
-  ---@return string ... the leaders of the three groups, when each node leads one
-  local function await_leaders()
-    local groups
-    cluster.wait_until("each node leads a group", function()
-      local now, count = cluster.ask("n1", "RING"), 0
-      groups = now.groups
-      for i, group in ipairs(groups) do
-        if group.leader and group.leader ~= groups[i % #groups + 1].leader then count = count + 1 end
-      end
-      return now.balanced and count == 3, now.step
-    end)
-    return groups[1].leader, groups[2].leader, groups[3].leader
-  end
-
   lazy_setup(function()
     scripts = scratch.scripts { ["cards.lua"] = CARDS:format("", "Days"), ["released.lua"] = busy_worker.MODULE }
     folder, nodes = ring.open("--voters", "3", "--partitions", tostring(PARTITIONS), "--scripts", scripts,
@@ -67,7 +53,7 @@ describe("a group that lags #direct", function()
 
   -- A busy machine can use up the budget too, so one run that fits is enough.
   it("does not use up the budget of a run on the short thread that waits for it", function()
-    local here, slow = await_leaders()
+    local here, slow = ring.wait_for_spread_leaders "n1"
     local worker = busy_worker.connect(nodes[here].address)
     local client <close> = line_client.connect(nodes[here].address)
     finally(function() worker:close() end)
@@ -86,7 +72,7 @@ describe("a group that lags #direct", function()
 
   -- The second group hears of the reload, but its requests for the new modules are lost. The run has begun before that.
   it("ends no subscription whose old code scans what another group has already migrated", function()
-    local meta, lagging, other = await_leaders()
+    local meta, lagging, other = ring.wait_for_spread_leaders "n1"
     local place, key
     for no = 1, 100 do
       key = ('{"No":%d}'):format(no)

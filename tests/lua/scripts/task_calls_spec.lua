@@ -1,7 +1,7 @@
 --- Which failures of db:call a job or webhook can catch.
-local cluster = require "cluster"
 local deployments = require "deployments"
 local eventually = require "eventually"
+local ring = require "ring"
 
 -- A procedure's code, the code of its error, and whether a task can catch that.
 local CASES = {
@@ -46,22 +46,14 @@ local function files(index, migration)
   return made
 end
 
---- A new ring moves its leaders apart, and a change of leader would end a job with another error.
-local function await_spread_leaders()
-  cluster.wait_until("each node leads a group", function()
-    local groups = cluster.ask("n1", "RING").groups
-    local a, b, c = groups[1].leader, groups[2].leader, groups[3].leader
-    return a and b and c and a ~= b and b ~= c and a ~= c
-  end)
-end
-
 for _, kind in ipairs(deployments.KINDS) do
   describe(("a task's call, %s #direct"):format(kind == "ring" and "ring #long" or kind), function()
     local deployment, db
     lazy_setup(function()
       deployment = deployments.open(kind, files("", ""), "--script-time-ms", "100")
       db = deployment.db
-      if kind == "ring" then await_spread_leaders() end
+      -- A new ring moves its leaders apart, and a change of leader would end a job with another error.
+      if kind == "ring" then ring.wait_for_spread_leaders "n1" end
       for no = 1, 2 do assert(db:put("Cards", { Team = "t", No = no, Owner = "ada" })) end
       assert(db:put("Old", { Id = 1 }))
       deployment:reload(files('indexes = { ByOwner = { sort_key = "Owner:S", unique = true } }',

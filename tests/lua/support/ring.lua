@@ -122,6 +122,20 @@ function ring.wait_for_balance(at, count, look)
   return now
 end
 
+--- Wait until a node sees a balanced ring in which each of three nodes leads one group.
+---@param at string
+---@return string ... the leaders of the three groups
+function ring.wait_for_spread_leaders(at)
+  local a, b, c
+  cluster.wait_until("each node leads a group", function()
+    local now = cluster.ask(at, "RING")
+    if not now.balanced or #now.groups < 3 then return false, now.step end
+    a, b, c = now.groups[1].leader, now.groups[2].leader, now.groups[3].leader
+    return a and b and c and a ~= b and b ~= c and a ~= c
+  end)
+  return a, b, c
+end
+
 --- Send a request that may be repeated, until no failover interrupts it. It must not fail.
 ---@param at string
 ---@param request string
