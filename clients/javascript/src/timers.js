@@ -38,6 +38,23 @@ export function sleep(ms, signal) {
 }
 
 /**
+ * Settles as `promise` does, but rejects as soon as the signal aborts.
+ * @template T
+ * @param {Promise<T>} promise
+ * @param {AbortSignal} signal
+ * @returns {Promise<T>}
+ */
+export function unlessAborted(promise, signal) {
+  return new Promise((resolve, reject) => {
+    Promise.resolve(promise).then(resolve, reject);
+    signal.addEventListener("abort", () => reject(signal.reason));
+    if (signal.aborted) {
+      reject(signal.reason);
+    }
+  });
+}
+
+/**
  * @param {string} name
  * @param {number} ms
  */

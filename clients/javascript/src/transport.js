@@ -8,7 +8,7 @@ import {
   responseFailure,
   timeoutFailure,
 } from "./errors.js";
-import { checkTimeout, schedule } from "./timers.js";
+import { checkTimeout, schedule, unlessAborted } from "./timers.js";
 import { parse } from "./values.js";
 
 /**
@@ -135,15 +135,18 @@ export class Transport {
     const stop = new AbortController();
     const cancelStop = schedule(limitMs, signal, () => stop.abort());
     try {
-      const response = await (this.fetch ?? fetch)(url.href, {
+      const sent = (this.fetch ?? fetch)(url.href, {
         method: "POST",
         headers,
         body,
         redirect: "manual",
         signal: stop.signal,
       });
+      // In Node.js 18, fetch can lose its signal in a garbage collection.
+      const response = await unlessAborted(sent, stop.signal);
+      const text = await unlessAborted(response.text(), stop.signal);
       const { status } = response;
-      const outcome = outcomeOf(request, url, status, await response.text());
+      const outcome = outcomeOf(request, url, status, text);
       if (
         status === 401 &&
         this.signer?.correct(signedAt, response.headers?.get("date"))

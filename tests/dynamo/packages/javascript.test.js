@@ -104,6 +104,17 @@ describe("the JavaScript client", () => {
     await assert.rejects(faulty("late", Array(30).fill("late")).call("echo", {}, { timeoutMs: 1000 }), { message: /timed out|in time/ });
   });
 
+  it("keeps its time limits and can be cancelled, also if fetch ignores its signal", async () => {
+    const never = () => new Promise(() => {});
+    for (const fetch of [never, async () => ({ status: 200, text: never })]) {
+      const deaf = connect({ endpoints: server.endpoint, fetch }), cancel = new AbortController();
+      await assert.rejects(deaf.read("echo", {}, { timeoutMs: 100 }), { code: "TimeoutException" });
+      await assert.rejects(deaf.call("echo", {}, { timeoutMs: 100 }), UnknownOutcome);
+      setTimeout(() => cancel.abort(), 20);
+      await assert.rejects(deaf.call("echo", {}, { waitMs: 200_000, signal: cancel.signal }), UnknownOutcome);
+    }
+  });
+
   it("warns once of each option that it ignores", async (t) => {
     const warn = t.mock.method(console, "warn", () => {});
     for (const options of ["U4", "U5", { Token: "U2" }, { token: "known", timeoutMs: 30_000, waitMs: 0, signal: undefined }]) await db.call("echo", {}, options);
