@@ -50,7 +50,9 @@ for _, kind in ipairs(deployments.KINDS) do
   describe(("a task's call, %s #direct"):format(kind == "ring" and "ring #long" or kind), function()
     local deployment, db
     lazy_setup(function()
-      deployment = deployments.open(kind, files("", ""), "--script-time-ms", "100")
+      -- On a busy machine, the slow hook holds a leader up for longer than the default lease, which would end the job.
+      local patience = kind == "ring" and { "--election-timeout-ms", "3000" } or {}
+      deployment = deployments.open(kind, files("", ""), "--script-time-ms", "100", table.unpack(patience))
       db = deployment.db
       -- A new ring moves its leaders apart, and a change of leader would end a job with another error.
       if kind == "ring" then ring.wait_for_spread_leaders "n1" end
