@@ -142,7 +142,8 @@ pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/ring_u
 pl_schedule(crash/stages crash/stages_compressed SECONDS 25)
 pl_schedule(crash/journal_powerloss GROUPS core quick extended)
 pl_schedule(crash/engine_powerloss GROUPS quick extended)
-pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone simulator/region_refused_beside_accepted_add GROUPS slow)
+pl_schedule(simulator/ring_archive simulator/region_unseen_tombstone simulator/region_refused_beside_accepted_add
+            simulator/region_refused_after_joining GROUPS slow)
 pl_schedule(crash/engine_powerloss_concurrent GROUPS sanitized) # in no tier
 
 # Some of the planted bugs are races, which show sooner when each test has a core.

@@ -135,6 +135,7 @@ pl_test(simulator/regions region_simulator)
 pl_test(simulator/region_clocks region_simulator --clocks)
 pl_test(simulator/region_unseen_tombstone region_simulator --clocks 1 1798587429037483)
 pl_test(simulator/region_refused_beside_accepted_add region_simulator --clocks 1 787)
+pl_test(simulator/region_refused_after_joining region_simulator --clocks 1 1799093960868885)
 
 pl_test(simulator/stages_of_shards shard_simulator 20 1 ENV PL_STAGES=1)
 pl_test(simulator/stages_of_ring ring_simulator 8 1 ENV PL_STAGES=1)

@@ -203,12 +203,21 @@ static void join(struct pl_flow *flow)
         refuse_items(flow);
 }
 
-static void refuse_copy(struct pl_flow *flow)
+static void refuse_copy(struct pl_flow *flow, int rc)
 {
-    pl_flow_fail(flow, PL_EINVALID,
+    pl_flow_fail(flow, rc,
                  "%.*s finds another copy of %.*s at the address of %.*s, or a node there has just started: "
                  "run the command at that address",
                  PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->name), PL_SHOWN(flow->region));
+}
+
+/* An earlier attempt may have succeeded. PL_EINVALID would then make the asker undo a table that this one waits for. */
+static int refusal_of_join(const struct pl_flow *flow, const struct pl_region_view *asker)
+{
+    bool is_joining =
+        pl_region_has_incarnation(flow->table) && flow->table->global->state == PL_GLOBAL_JOINING;
+
+    return is_joining && pl_region_is_related(flow->table->global, asker) ? PL_EREGION : PL_EINVALID;
 }
 
 /*
@@ -228,7 +237,7 @@ static void join_if_confirmed(struct pl_flow *flow)
                      PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region), why.text);
     else if (rc == 0 &&
              (view.global.own != asker->global.own || (view.token != 0 && view.token != asker->token)))
-        refuse_copy(flow);
+        refuse_copy(flow, refusal_of_join(flow, asker));
     else
         join(flow);
 }
@@ -257,7 +266,7 @@ static void leave_if_confirmed(struct pl_flow *flow)
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
     else if (view.token != token || view.global.state == PL_GLOBAL_DETACHED)
-        refuse_copy(flow);
+        refuse_copy(flow, PL_EINVALID);
     else
         pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
 }
