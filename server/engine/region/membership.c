@@ -203,21 +203,27 @@ static void join(struct pl_flow *flow)
         refuse_items(flow);
 }
 
-static void refuse_copy(struct pl_flow *flow, int rc)
+static void refuse_copy(struct pl_flow *flow)
 {
-    pl_flow_fail(flow, rc,
+    pl_flow_fail(flow, PL_EINVALID,
                  "%.*s finds another copy of %.*s at the address of %.*s, or a node there has just started: "
                  "run the command at that address",
                  PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->name), PL_SHOWN(flow->region));
 }
 
-/* An earlier attempt may have succeeded. PL_EINVALID would then make the asker undo a table that this one waits for. */
-static int refusal_of_join(const struct pl_flow *flow, const struct pl_region_view *asker)
+/*
+ * The token may change before a request runs again. If its first run has made this table join, a refusal would let the asker undo
+ * a table that this one waits for. The second run changes nothing, so it needs no token.
+ */
+static bool has_wrong_token(const struct pl_flow *flow, const struct pl_region_view *asker,
+                            uint64_t token_at_address)
 {
-    bool is_joining =
-        pl_region_has_incarnation(flow->table) && flow->table->global->state == PL_GLOBAL_JOINING;
+    const struct pl_table *table = flow->table;
 
-    return is_joining && pl_region_is_related(flow->table->global, asker) ? PL_EREGION : PL_EINVALID;
+    if (pl_region_has_incarnation(table) && table->global->state == PL_GLOBAL_JOINING &&
+        pl_region_is_related(table->global, asker))
+        return false;
+    return token_at_address != 0 && token_at_address != asker->token;
 }
 
 /*
@@ -235,9 +241,8 @@ static void join_if_confirmed(struct pl_flow *flow)
     if (rc != 0 && pl_message_flag(&flow->request, "unconfirmed"))
         pl_flow_fail(flow, PL_EREGION, "%.*s cannot confirm the request at the address of %.*s: %s",
                      PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region), why.text);
-    else if (rc == 0 &&
-             (view.global.own != asker->global.own || (view.token != 0 && view.token != asker->token)))
-        refuse_copy(flow, refusal_of_join(flow, asker));
+    else if (rc == 0 && (view.global.own != asker->global.own || has_wrong_token(flow, asker, view.token)))
+        refuse_copy(flow);
     else
         join(flow);
 }
@@ -266,7 +271,7 @@ static void leave_if_confirmed(struct pl_flow *flow)
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
     else if (view.token != token || view.global.state == PL_GLOBAL_DETACHED)
-        refuse_copy(flow, PL_EINVALID);
+        refuse_copy(flow);
     else
         pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
 }
