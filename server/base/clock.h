@@ -25,6 +25,9 @@ struct pl_random {
 struct pl_clock pl_clock_system(void);
 struct pl_random pl_random_system(void);
 
+/** The machine's wall clock, in nanoseconds since 1970. */
+uint64_t pl_clock_system_wall_ns(void);
+
 static inline uint64_t pl_clock_monotonic_ns(const struct pl_clock *clock)
 {
     return clock->monotonic_ns(clock->state);

@@ -147,6 +147,15 @@ describe("EVAL #direct", function()
     assert.does_not.match("boom", process:read_log())
   end)
 
+  -- In a ring, two calls in a row can run in different processes within one millisecond.
+  it("makes ids that sort between those of another process", function()
+    local db <close> = assert(perilune.connect(start().address))
+    for _ = 1, 500 do
+      local before, between, after = perilune.id(), assert(db:eval "return perilune.id()"), perilune.id()
+      assert(before < between and between < after, ("%s, %s, %s"):format(before, between, after))
+    end
+  end)
+
   it("ends at the time limit", function()
     local client <close> = line_client.connect(start("--trigger-time-ms", "50").address)
     assert.matches("^ERR ScriptErrorException EVAL:1: .*50 ms",

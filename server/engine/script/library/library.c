@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/library/library.h"
 
+#include "base/deadline.h"
 #include "base/feature.h"
 #include "engine/script/db/call_keys.h"
 #include "engine/script/library/bind_json.h"
@@ -26,7 +27,7 @@
 enum {
     SLICE_BYTES =
         48 * 1024, /* of work between two checks of the time limit; a multiple of 3 and 4 for base64 */
-    ID_COUNTER_BITS = 12,
+    ID_FRACTION_BITS = 12,   /* of a millisecond */
     ID_AHEAD_MS_MAX = 10000, /* ids keep their order when the clock is set back by less than this */
 };
 
@@ -79,27 +80,37 @@ static int random_bytes(lua_State *L)
 }
 
 /*
- * Milliseconds followed by a counter. The whole process shares it, because consecutive calls may run on different
- * threads within one millisecond.
+ * Milliseconds and their fraction, because consecutive calls may run on different nodes within one millisecond. Only the machine's
+ * clock has a fraction. So it is 0 if the script's clock shows another time, as one that was given or corrected does.
  */
-static uint64_t next_id_stamp(int64_t now_ms)
+static uint64_t id_time(lua_State *L)
+{
+    uint64_t machine_ns = pl_clock_system_wall_ns();
+    uint64_t now_ms = (uint64_t)wall_ms(L);
+    uint64_t fraction_ns = machine_ns / PL_MS_NS == now_ms ? machine_ns % PL_MS_NS : 0;
+
+    return now_ms << ID_FRACTION_BITS | (fraction_ns << ID_FRACTION_BITS) / PL_MS_NS;
+}
+
+/* Counts on from the last stamp if the time has not passed it. All threads share that stamp, because any may run the next call. */
+static uint64_t next_id_stamp(uint64_t least)
 {
     static _Atomic uint64_t last;
-    uint64_t least = (uint64_t)now_ms << ID_COUNTER_BITS, previous = atomic_load(&last), next;
+    uint64_t previous = atomic_load(&last), next;
 
     do {
-        bool continues = previous >= least && (previous - least) >> ID_COUNTER_BITS < ID_AHEAD_MS_MAX;
+        bool continues = previous >= least && (previous - least) >> ID_FRACTION_BITS < ID_AHEAD_MS_MAX;
 
         next = continues ? previous + 1 : least;
     } while (!atomic_compare_exchange_weak(&last, &previous, next));
     return next;
 }
 
-/* A version 7 UUID (RFC 9562): 48 bits of time, the version, the counter, the variant and 62 random bits. */
+/* A version 7 UUID (RFC 9562): 48 bits of milliseconds, the version, their fraction, the variant and 62 random bits. */
 static int id(lua_State *L)
 {
     struct pl_random random = pl_random_system();
-    unsigned long long stamp = next_id_stamp(wall_ms(L)), ms = stamp >> ID_COUNTER_BITS;
+    unsigned long long stamp = next_id_stamp(id_time(L)), ms = stamp >> ID_FRACTION_BITS;
     unsigned long long bits = pl_random_next(&random);
     char text[sizeof "00000000-0000-7000-8000-000000000000"];
 
