@@ -23,7 +23,10 @@ export interface Options {
    * default.
    */
   attemptTimeoutMs?: number;
-  /** Replaces the global `fetch`. It must obey `init.signal`. */
+  /**
+   * Replaces the global `fetch`. It should close its connection when
+   * `init.signal` aborts.
+   */
   fetch?: (url: string, init: FetchInit) => Promise<FetchResponse>;
 }
 

@@ -2,6 +2,7 @@
 // clients/javascript, against one server.
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { freePort } from "../../../bench/support/nodes.mjs";
 import { connect, ExactNumber, Refusal, UnknownOutcome } from "../../../clients/javascript/src/client.js";
 import { security } from "../lib/packages.js";
@@ -110,8 +111,10 @@ describe("the JavaScript client", () => {
       const deaf = connect({ endpoints: server.endpoint, fetch }), cancel = new AbortController();
       await assert.rejects(deaf.read("echo", {}, { timeoutMs: 100 }), { code: "TimeoutException" });
       await assert.rejects(deaf.call("echo", {}, { timeoutMs: 100 }), UnknownOutcome);
-      setTimeout(() => cancel.abort(), 20);
-      await assert.rejects(deaf.call("echo", {}, { waitMs: 200_000, signal: cancel.signal }), UnknownOutcome);
+      const cancelled = deaf.call("echo", {}, { signal: cancel.signal });
+      await setImmediate();
+      cancel.abort();
+      await assert.rejects(Promise.race([cancelled, setImmediate()]), UnknownOutcome);
     }
   });
 
