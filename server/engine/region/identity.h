@@ -11,7 +11,8 @@
  * Every node that starts stores a new random *token* in the table's notes, so two databases that run have different ones. A copy
  * of a process's memory does not start, but must connect again. So the token is also renewed after a link was broken, and before
  * JOIN and LEAVE. These and acknowledgements carry the token, and count only if the address has the same. A database that hears of
- * another token at its own address detaches its table, because nobody pulls its writes.
+ * another token at its own address detaches its table, because nobody pulls its writes. Only a JOIN that is repeated while the
+ * newcomer is still joining needs no token, because it changes nothing.
  *
  * Older releases have no token, and are believed.
  */
