@@ -2,6 +2,7 @@
 #include "engine/shard/dispatch.h"
 
 #include "base/feature.h"
+#include "engine/execute/commit.h"
 #include "engine/records/job_record.h"
 #include "engine/records/progress.h"
 #include "engine/shard/catalog_state.h"
@@ -30,6 +31,14 @@ static int check_size(const struct pl_buf *change)
     return rc == 0 && change->len > PL_JOURNAL_PAYLOAD_MAX ? PL_ELIMIT : rc;
 }
 
+/* The group owns the partition, so PL_EMOVED comes from the feature gate, and the same commit can succeed soon. */
+static int note_feature_wait(struct pl_operation *op, int rc)
+{
+    if (rc == PL_EMOVED && op->plan.commit != NULL)
+        op->plan.commit->awaits_feature = true;
+    return rc;
+}
+
 /* While a node may be too old for the flag, the trigger runs without it. */
 static int allow_flag(struct pl_shard *shard, const struct pl_operation *op)
 {
@@ -47,7 +56,7 @@ int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
     int rc = check_room(shard, op);
 
     if (rc == 0)
-        rc = allow_flag(shard, op);
+        rc = note_feature_wait(op, allow_flag(shard, op));
     return rc != 0 ? rc
                    : pl_progress_update_check(op->asked.progress_update, op->plan.partition,
                                               pl_shard_catalog(shard)->tables, &shard->evaluator.view);
@@ -76,7 +85,7 @@ int pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op)
     int rc = pl_shard_check_progress(shard, op);
 
     if (rc == 0)
-        rc = pl_shard_evaluate_commit(shard, op);
+        rc = note_feature_wait(op, pl_shard_evaluate_commit(shard, op));
     return rc != 0 ? rc : pl_shard_commit_progress(shard, op);
 }
 

@@ -5,7 +5,7 @@
 #include "engine/execute/prepare.h"
 #include "node/procedure/migrated.h"
 
-enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 200, CONTENTION_MS_MAX = 3000 };
+enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 200, COMMIT_WAIT_MS_MAX = 3000 };
 
 static bool take_pause(struct pl_executor *executor, uint32_t *paused_ms)
 {
@@ -79,17 +79,24 @@ int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request
 }
 
 /* A changed table or module gives these errors too, and then waiting does not help. */
-static bool may_be_contention(int rc, uint32_t paused_ms)
+static bool may_be_contention(int rc)
 {
-    return (rc == PL_ECONFLICT || rc == PL_EOVERLOAD) && paused_ms < CONTENTION_MS_MAX;
+    return rc == PL_ECONFLICT || rc == PL_EOVERLOAD;
+}
+
+static bool is_worth_repeating(const struct pl_operation *commit, bool has_added, uint32_t paused_ms)
+{
+    if (commit->reply.rc == PL_ETHROUGHPUT)
+        return true;
+    return paused_ms < COMMIT_WAIT_MS_MAX &&
+           (commit->plan.commit->awaits_feature || (has_added && may_be_contention(commit->reply.rc)));
 }
 
 int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, bool has_added,
                      uint32_t *paused_ms)
 {
-    while ((commit->reply.rc == PL_ETHROUGHPUT ||
-            (has_added && may_be_contention(commit->reply.rc, *paused_ms))) &&
-           take_pause(executor, paused_ms)) {
+    while (is_worth_repeating(commit, has_added, *paused_ms) && take_pause(executor, paused_ms)) {
+        commit->plan.commit->awaits_feature = false;
         commit->reply = (struct pl_reply){ 0 };
         for (uint32_t i = 0; i < commit->child_count; i++)
             commit->children[i].reply = (struct pl_reply){ 0 };

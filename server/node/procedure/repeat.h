@@ -14,7 +14,10 @@
 /** Run a request that is not prepared. Of a batch, only the unprocessed parts are repeated. */
 int pl_repeat_request(struct pl_executor *executor, struct pl_operation *request, uint32_t *paused_ms);
 
-/** `commit` has a reply. Send it again for as long as it is throttled, and with `has_added` for a while after a conflict or overload. */
+/**
+ * `commit` has a reply. Send it again for as long as it is throttled. Do so for up to 3 s while a feature is being enabled for it,
+ * and with `has_added` after a conflict or overload.
+ */
 int pl_repeat_commit(struct pl_executor *executor, struct pl_operation *commit, bool has_added,
                      uint32_t *paused_ms);
 

@@ -793,7 +793,7 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     runner->executor->submit(runner->executor, op);
     unlock(runner);
     runner->executor->wait(runner->executor);
-    if (runner->options.flush != NULL && op->child_count > 0)
+    if (runner->options.flush != NULL && (op->child_count > 0 || commit.awaits_feature))
         pl_repeat_commit(runner->executor, op, runner->has_added, &runner->paused_ms);
     if (op->reply.rc != 0)
         pl_reason_copy(why, op->reply.rc, op->reply.why);
