@@ -425,7 +425,13 @@ describe("a cluster of the previous release #long", function()
     cluster.lead "n1"
     run(server.program .. " restore b --table Things --as Second" .. at)
     cluster.lead "n2"
-    assert.is_nil(select(2, cluster.must "TABLES"):find "incomplete")
+    -- A follower lists the tables from its own copy, which may not have the last rename yet.
+    for _, name in ipairs(NAMES) do
+      cluster.wait_until(name .. " lists only complete tables", function()
+        local tables = nodes[name]:shell("-c", "TABLES")
+        return tables:find('"table":"Second"', 1, true) and not tables:find "incomplete", tables
+      end)
+    end
     for _, name in ipairs { "First", "Second" } do assert.are.equal(1, cluster.ask("n2", "COUNT " .. name).count) end
   end)
 end)
