@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(perilune VERSION 0.6.0 LANGUAGES C)
+project(perilune VERSION 0.7.0 LANGUAGES C)
 
 set(PL_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined or thread")
 set(PL_PROFILE "" CACHE STRING "generate or use: the two steps of a profile-guided build with GCC")

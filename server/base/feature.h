@@ -57,7 +57,8 @@
     X(DEFINITIONS_3, 32, "definitions-3") /* the definition fields and Lua functions that 0.4.0 adds */      \
     X(DEFINITIONS_4, 33, "definitions-4") /* those that 0.5.0 adds, and libraries from LuaRocks */           \
     X(DEFINITIONS_5, 34, "definitions-5") /* those of 0.6.0, inherited fields, and followed additions */     \
-    X(JOB_RESULTS, 35, "job-results")     /* the latest result of each job */
+    X(JOB_RESULTS, 35, "job-results")     /* the latest result of each job */                                \
+    X(RELEASE_7, 36, "release-7")         /* all that 0.7.0 stores or sends, and 0.6.0 would misread */
 
 /* GCC and Clang widen an enum as far as its values need. */
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = UINT64_C(1) << (bit),
