@@ -71,14 +71,23 @@ describe("the released names", function()
     list:write("\n# ", VERSION, "\n", table.concat(missing(today, released), "\n"), "\n")
   end)
 
-  if not lfs.attributes ".git" then return end -- nobody commits to a tarball
+  local previous = release.all[#release.all]
+  -- Nobody commits to a tarball or a shallow clone.
+  if select(2, server.execute("git cat-file -e " .. previous.commit)) ~= 0 then return end
 
-  it("include every name that was ever on the list", function()
-    local ever = {}
-    for name in server.execute("git log -p --no-color --format= -- " .. PATH):gmatch "\n%+(%l[^\n]*)" do
-      ever[name] = true
+  it("include those of the previous release, unless the upgrade has a step for the name", function()
+    local offered = {}
+    local history = server.execute(("git show %s:%s && git log -p --no-color --format= %s.. -- %s | sed -n 's/^+//p'")
+      :format(previous.commit, PATH, previous.commit, PATH))
+    for name in history:gmatch "\n(%l[^\n]*)" do offered[name] = true end
+    assert.is_true(offered["verb PUT"])
+
+    local steps = markdown.read("CHANGELOG.md"):match "\n## (.-)\n## "
+      .. markdown.read("docs/operate/upgrading.md"):match "\n## From (.-)\n## "
+    for _, name in ipairs(missing(offered, released)) do
+      local word = name:match "^flag %S+ (.*)" or name:match "^metric %S+ (%S+)" or name:match "^%S+ (.*)"
+      assert(steps:gsub("%s+", " "):find(word, 1, true), "neither the changelog nor the upgrade's steps name " .. name)
     end
-    assert.are.same({}, missing(ever, released))
   end)
 end)
 
