@@ -101,6 +101,38 @@ describe("generated expressions give the right results", function()
   end
 end)
 
+describe("a function with many constants", function()
+  after_each(scratch.clean)
+
+  local OPERANDS = { "(yes or no)", "(no or yes)", "(no or 6)", "(yes and 12 or 3)", "(no and 12 or 3)",
+    "(f(yes) or f(9))", "(f(no) or f(9))", "(t.yes or t.no)", "(yes or t.yes)", "(no or no or up)", "(yes or yes + 1)",
+    "(yes > 1 and 4 or 8)", "(yes or yes == 1)", "(yes > 1 and 700001)", "(yes or 700002)", "(f(yes) or 1)", "t.yes",
+    "yes", "1", "900001" }
+
+  -- The second form has its operands in variables, which every Lua compiles rightly.
+  local function module_for(operator)
+    local lines = { "local up = 48 local function f(x) return x end return (function() local t = {" }
+    for i = 1, 300 do lines[#lines + 1] = ("%d,"):format(100000 + i) end
+    lines[#lines + 1] = "yes = 20 } local yes, no, wrong, a, b = 5, false, ''"
+    for _, left in ipairs(OPERANDS) do
+      for _, right in ipairs(OPERANDS) do
+        local expression = ("%s %s %s"):format(left, operator, right)
+        lines[#lines + 1] = ("a, b = %s, %s f(64, 64, 64) if (%s) ~= (a %s b) then wrong = wrong .. '%s; ' end")
+          :format(left, right, expression, operator, expression)
+      end
+    end
+    -- This is correct code, with the same instructions as the fault.
+    lines[#lines + 1] = "a, b = f(yes), 2 if not a then a = f(9) b = 1 end return wrong .. (b | a) end)()"
+    return table.concat(lines, "\n")
+  end
+
+  for _, operator in ipairs { "|", "&", "~", "<<", "+", "*", "==", "<" } do
+    it("has the right operands for " .. operator, function()
+      assert.are.equal("7", call_embedded(module_for(operator)))
+    end)
+  end
+end)
+
 describe("the stack of a module", function()
   after_each(scratch.clean)
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/modules/compile.h"
 
+#include "engine/script/modules/skipped_loads.h"
 #include "engine/script/sandbox/sandbox.h"
 
 #include <lauxlib.h>
@@ -51,6 +52,7 @@ static bool undo_repair(uint32_t code[SEQUENCE_LENGTH])
 struct walk {
     char *at;
     bool (*change)(uint32_t code[SEQUENCE_LENGTH]); /* gets each sequence that begins with a jump */
+    bool repairs_loads;
     bool has_changed;
     struct pl_buf *lines; /* gets the lines of the changes. May be NULL */
     size_t listed_line;
@@ -102,6 +104,23 @@ static void skip_variable_names(struct walk *walk)
     }
     for (size_t upvalues = take_size(walk); upvalues > 0; upvalues--)
         skip_string(walk);
+}
+
+/* `locals` is a walk that is at the function's variables. */
+static size_t count_locals(const void *locals, size_t at)
+{
+    struct walk walk = *(const struct walk *)locals;
+    size_t count = 0;
+
+    for (size_t left = take_size(&walk); left > 0; left--) {
+        size_t first, end;
+
+        skip_string(&walk);
+        first = take_size(&walk);
+        end = take_size(&walk);
+        count += first <= at && at < end;
+    }
+    return count;
 }
 
 static bool change_at(struct walk *walk, char *instructions)
@@ -157,6 +176,9 @@ static void walk_function(struct walk *walk)
     for (size_t inner = take_size(walk); inner > 0; inner--)
         walk_function(walk);
     change_code(walk, code, count, first_line);
+    if (walk->repairs_loads)
+        walk->has_changed |=
+            pl_skipped_loads_repair(&(struct pl_dumped_code){ code, count, count_locals, walk });
     skip_variable_names(walk);
 }
 
@@ -194,7 +216,7 @@ int pl_compile(lua_State *L, struct pl_bytes text, const char *name)
         lua_pushstring(L, pl_error_sentence(PL_ENOMEM));
         return LUA_ERRMEM;
     }
-    if (walk_dump(&dump, (struct walk){ .change = repair })) {
+    if (walk_dump(&dump, (struct walk){ .change = repair, .repairs_loads = true })) {
         lua_pop(L, 1);
         status = luaL_loadbufferx(L, dump.data, dump.len, name, "b");
     }
