@@ -22,6 +22,7 @@ add_library(pl_storage_store STATIC
   merge.c
   merge_plan.c
   pacer.c
+  page_cache.c
   page_fetcher.c
   piece.c
   piece_cursor.c

@@ -84,6 +84,19 @@ void pl_checkpoint_close(struct pl_checkpoint *checkpoint)
     free(checkpoint);
 }
 
+int pl_checkpoint_check_format(const char *path, const uint8_t *meta, const uint8_t *other_meta,
+                               struct pl_reason *why)
+{
+    uint32_t version = pl_meta_version(meta);
+
+    if (version == 0 || version == PL_META_VERSION || pl_meta_plausible(other_meta))
+        return 0;
+    return pl_reason_set(why, PL_EFORMAT,
+                         "%s has version %" PRIu32 " of LMDB's file format, and Perilune needs version %d. "
+                         "Use a library of LMDB's 0.9 series, and a store that such a library has written",
+                         path, version, PL_META_VERSION);
+}
+
 /* Reads what LMDB has written, whether or not it is on disk yet. */
 static int read_meta(struct pl_checkpoint *checkpoint, uint64_t txn_id, struct pl_checkpoint_facts *next,
                      struct pl_reason *why)
@@ -94,6 +107,8 @@ static int read_meta(struct pl_checkpoint *checkpoint, uint64_t txn_id, struct p
     for (int i = 0; rc == 0 && i < 2; i++)
         rc = pl_disk_read(checkpoint->disk, checkpoint->file, next->meta[i], PL_CHECKPOINT_META_BYTES,
                           (uint64_t)i * next->page_bytes, NULL, why);
+    if (rc == 0)
+        rc = pl_checkpoint_check_format(pl_store_path(checkpoint->store), next->meta[0], next->meta[1], why);
     if (rc != 0)
         return rc;
     newest = next->meta[pl_meta_txn_id(next->meta[0]) < pl_meta_txn_id(next->meta[1])];

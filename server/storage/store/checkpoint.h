@@ -92,6 +92,10 @@ void pl_checkpoint_write(const struct pl_checkpoint_facts *facts, struct pl_buf 
 int pl_checkpoint_append(struct pl_journal *journal, struct pl_bytes payload, uint64_t index,
                          struct pl_reason *why);
 
+/** PL_EFORMAT: the two meta pages of the store at `path` are in another format of LMDB. Damage is left to other checks. */
+int pl_checkpoint_check_format(const char *path, const uint8_t *meta, const uint8_t *other_meta,
+                               struct pl_reason *why);
+
 /** PL_EFORMAT: written by a newer version. PL_ECORRUPT: no checkpoint at all, or one that contradicts itself. */
 int pl_checkpoint_read(struct pl_bytes payload, struct pl_checkpoint_facts *out, struct pl_reason *why);
 

@@ -2,16 +2,15 @@
 #include "storage/store/footprint.h"
 
 #include "storage/store/page.h"
+#include "storage/store/page_cache.h"
 #include "storage/store/run_list.h"
 #include "storage/store/store_internal.h"
 
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 enum {
-    LEAVES_PER_BRANCH = 64, /* roughly */
-    SYSTEM_PAGE_BYTES_MIN = 4096,
+    LEAVES_PER_BRANCH = 64,   /* roughly */
     DEPTH_MAX = 32,           /* LMDB's limit */
     JOURNAL_RECORD_BYTES = 8, /* what the journal needs beside a key and its value, roughly */
 };
@@ -176,9 +175,7 @@ static bool copy_page(const struct walk *walk, uint64_t page, uint8_t *copy)
 {
     const struct pl_store_tree *tree = &walk->txn->tree;
     off_t offset = (off_t)(page * tree->page_bytes);
-    unsigned char present[PL_PAGE_BYTES_MAX / SYSTEM_PAGE_BYTES_MIN];
-    bool is_cold = mincore((void *)(uintptr_t)(tree->map + offset), tree->page_bytes, present) == 0 &&
-                   (present[0] & 1) == 0;
+    bool is_cold = pl_page_cache_lacks(pl_bytes(tree->map + offset, tree->page_bytes));
     mdb_filehandle_t fd;
     bool is_read;
 

@@ -108,6 +108,14 @@ static inline bool pl_meta_plausible(const uint8_t *meta)
            pl_get_le32(meta + 20) == PL_META_VERSION;
 }
 
+/* The version of LMDB's format, or 0 if this is no meta page. From LMDB 1.0 on, a page's header has 8 more bytes. */
+static inline uint32_t pl_meta_version(const uint8_t *meta)
+{
+    if (pl_get_le32(meta + 16) == PL_META_MAGIC)
+        return pl_get_le32(meta + 20);
+    return pl_get_le32(meta + 24) == PL_META_MAGIC ? pl_get_le32(meta + 28) : 0;
+}
+
 static inline uint32_t pl_meta_page_bytes(const uint8_t *meta)
 {
     return pl_get_le32(meta + PL_META_FREE_TREE);

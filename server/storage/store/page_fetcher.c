@@ -2,9 +2,9 @@
 #include "storage/store/page_fetcher.h"
 
 #include "storage/store/page.h"
+#include "storage/store/page_cache.h"
 #include "storage/store/store_internal.h"
 
-#include <sys/mman.h>
 #include <sys/resource.h>
 
 enum level { VALUES, LEAVES, BRANCHES }; /* the branches above those are few, and stay cached */
@@ -33,8 +33,8 @@ struct run {
 static void request(const struct pl_store_tree *tree, struct run run)
 {
     if (run.count > 0)
-        (void)madvise((void *)(uintptr_t)(tree->map + run.first * tree->page_bytes),
-                      run.count * tree->page_bytes, MADV_WILLNEED);
+        pl_page_cache_request(
+            pl_bytes(tree->map + run.first * tree->page_bytes, run.count * tree->page_bytes));
 }
 
 static void add_page(const struct pl_store_tree *tree, struct run *run, uint64_t page)

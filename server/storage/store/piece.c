@@ -3,6 +3,7 @@
 
 #include "storage/disk/xxh3.h"
 #include "storage/store/guard.h"
+#include "storage/store/page_cache.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,7 +18,6 @@
 enum {
     DIGEST_BYTES = 8,
     VERIFY_AHEAD_BLOCKS = 1024,
-    ADVICE_BYTES_MAX = 128 << 10, /* the kernel reads no more than the device's read-ahead for one call */
 };
 
 /* ---- checksums ---- */
@@ -198,15 +198,6 @@ int pl_piece_read_block(const struct pl_piece *piece, uint32_t block, struct pl_
     return 0;
 }
 
-void pl_piece_read_ahead(struct pl_bytes bytes)
-{
-    size_t before = (uintptr_t)bytes.data % (size_t)sysconf(_SC_PAGESIZE);
-
-    for (size_t at = 0, end = before + bytes.len; at < end; at += ADVICE_BYTES_MAX)
-        (void)madvise((void *)((uintptr_t)bytes.data - before + at),
-                      end - at < ADVICE_BYTES_MAX ? end - at : ADVICE_BYTES_MAX, MADV_WILLNEED);
-}
-
 static int verify(void *arg)
 {
     const struct pl_piece *piece = arg;
@@ -217,7 +208,7 @@ static int verify(void *arg)
 
     for (uint32_t i = 0, count = facts->block_count; i < count; i++) {
         if (i % VERIFY_AHEAD_BLOCKS == 0)
-            pl_piece_read_ahead(
+            pl_page_cache_request(
                 pl_piece_blocks(piece, i, count - i < VERIFY_AHEAD_BLOCKS ? count : i + VERIFY_AHEAD_BLOCKS));
         if (pl_piece_read_block(piece, i, &records) != 0)
             return PL_ECORRUPT;

@@ -114,7 +114,4 @@ struct pl_bytes pl_piece_blocks(const struct pl_piece *piece, uint32_t first, ui
 /** The verified records of a block. PL_ECORRUPT. */
 int pl_piece_read_block(const struct pl_piece *piece, uint32_t block, struct pl_bytes *out);
 
-/** Ask the kernel to read these bytes of a piece, without waiting for them. */
-void pl_piece_read_ahead(struct pl_bytes bytes);
-
 #endif

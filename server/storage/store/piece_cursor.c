@@ -2,6 +2,7 @@
 #include "storage/store/piece_cursor.h"
 
 #include "base/prefetch.h"
+#include "storage/store/page_cache.h"
 #include "storage/store/store_internal.h"
 
 enum {
@@ -186,7 +187,7 @@ static void read_ahead(struct pl_piece_cursor *cursor, uint32_t block, int by)
     else if (bytes.len >= LONG_BLOCK_BYTES)
         wanted = bytes.len;
     if (wanted > done) {
-        pl_piece_read_ahead(pl_bytes(by > 0 ? bytes.data + done : end_of(bytes) - wanted, wanted - done));
+        pl_page_cache_request(pl_bytes(by > 0 ? bytes.data + done : end_of(bytes) - wanted, wanted - done));
         done = wanted;
     }
     cursor->walked_bytes = (uint32_t)walked;

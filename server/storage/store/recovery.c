@@ -300,12 +300,17 @@ static bool is_older(const struct recovery *r, const uint8_t *meta)
 
 static int put_meta_back(struct recovery *r, struct pl_file *file)
 {
-    uint8_t there[2][PL_PAGE_META_BYTES];
+    uint8_t there[2][PL_PAGE_META_BYTES] = { 0 };
+    size_t got;
     int rc = 0;
 
     for (int i = 0; rc == 0 && i < 2; i++)
-        rc = pl_disk_read(r->disk, file, there[i], sizeof there[i], (uint64_t)i * r->facts.page_bytes, NULL,
+        rc = pl_disk_read(r->disk, file, there[i], sizeof there[i], (uint64_t)i * r->facts.page_bytes, &got,
                           r->why);
+    if (rc == 0) /* before the length, which differs in a store that was converted */
+        rc = pl_checkpoint_check_format(r->store_path, there[0], there[1], r->why);
+    if (rc == 0)
+        rc = check_length(r, file);
     if (rc != 0 || memcmp(there, r->facts.meta, sizeof there) == 0)
         return rc;
     if (pl_datadir_is_copy(r->dir) && is_older(r, there[0]) && is_older(r, there[1]))
@@ -326,9 +331,7 @@ static int restore(struct recovery *r)
                              r->store_path);
     if (rc != 0)
         return rc;
-    rc = check_length(r, file);
-    if (rc == 0)
-        rc = put_meta_back(r, file);
+    rc = put_meta_back(r, file);
     pl_disk_close(r->disk, file);
     return rc;
 }

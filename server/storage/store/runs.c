@@ -2,6 +2,7 @@
 #include "storage/store/runs.h"
 
 #include "storage/disk/disk_memory.h"
+#include "storage/store/page_cache.h"
 #include "storage/store/store_internal.h"
 
 #include <errno.h>
@@ -316,7 +317,7 @@ static void read_indexes_ahead(const struct pl_run_list *list)
             struct pl_bytes index = pl_bytes(piece->map + piece->facts.data_bytes,
                                              piece->facts.file_bytes - piece->facts.data_bytes);
 
-            pl_piece_read_ahead(index);
+            pl_page_cache_request(index);
             bytes += index.len;
         }
 }

@@ -84,12 +84,13 @@ int pl_store_error_from_mdb(int rc)
     case MDB_PAGE_NOTFOUND:
     case MDB_CORRUPTED:
     case MDB_INVALID:
-    case MDB_VERSION_MISMATCH:
     case MDB_INCOMPATIBLE:
     case MDB_MAP_RESIZED:
     case MDB_CURSOR_FULL:
     case MDB_PAGE_FULL:
         return PL_ECORRUPT;
+    case MDB_VERSION_MISMATCH:
+        return PL_EFORMAT;
     case MDB_BAD_VALSIZE:
         return PL_EINVALID;
     default:

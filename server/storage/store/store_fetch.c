@@ -2,10 +2,8 @@
 #include "storage/store/store_internal.h"
 
 #include "storage/store/page.h"
+#include "storage/store/page_cache.h"
 #include "storage/store/run_lookup.h"
-
-#include <sys/mman.h>
-#include <unistd.h>
 
 /*
  * A page that is not in the page cache stops the thread that touches it, so one thread reads one page at a time. Here the
@@ -52,24 +50,20 @@ static bool is_in_file(const struct pl_store_tree *tree, struct run run)
     return run.count > 0 && run.first <= tree->last_page && run.count - 1 <= tree->last_page - run.first;
 }
 
+static struct pl_bytes bytes_of(const struct pl_store_tree *tree, struct run run)
+{
+    return pl_bytes(address_of(tree, run.first), (size_t)run.count * tree->page_bytes);
+}
+
 static bool is_missing(const struct pl_store_tree *tree, struct run run)
 {
-    unsigned char present[RUN_PAGES_MAX * (PL_PAGE_BYTES_MAX / SYSTEM_PAGE_BYTES_MIN)];
-    size_t bytes = (size_t)run.count * tree->page_bytes, count = bytes / SYSTEM_PAGE_BYTES_MIN;
-
-    memset(present, 1, count); /* a system with larger pages fills in fewer */
-    if (!is_in_file(tree, run) || mincore(address_of(tree, run.first), bytes, present) != 0)
-        return false;
-    for (size_t i = 0; i < count; i++)
-        if ((present[i] & 1) == 0)
-            return true;
-    return false;
+    return is_in_file(tree, run) && pl_page_cache_lacks(bytes_of(tree, run));
 }
 
 static void start_reading(const struct pl_store_tree *tree, struct run run)
 {
     if (is_in_file(tree, run))
-        (void)madvise(address_of(tree, run.first), (size_t)run.count * tree->page_bytes, MADV_WILLNEED);
+        pl_page_cache_request(bytes_of(tree, run));
 }
 
 static void wait_for(const struct pl_store_tree *tree, struct run run)
@@ -184,27 +178,11 @@ static bool descend_to_missing(struct pl_txn *txn, struct lookup *l, struct pl_b
 
 /* ---- pieces ---- */
 
-/* Only its beginning counts, if it is very long. */
-static bool is_span_missing(struct pl_bytes span)
-{
-    unsigned char present[RUN_PAGES_MAX];
-    size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), before = (uintptr_t)span.data % page_bytes;
-    size_t count = (before + span.len + page_bytes - 1) / page_bytes;
-
-    count = count < RUN_PAGES_MAX ? count : RUN_PAGES_MAX;
-    if (mincore((void *)((uintptr_t)span.data - before), count * page_bytes, present) != 0)
-        return false;
-    for (size_t i = 0; i < count; i++)
-        if ((present[i] & 1) == 0)
-            return true;
-    return false;
-}
-
 static bool check_span(void *arg, struct pl_bytes span)
 {
     bool *is_cold = arg;
 
-    *is_cold = is_span_missing(span);
+    *is_cold = pl_page_cache_lacks(span);
     return !*is_cold;
 }
 
@@ -218,9 +196,9 @@ static bool start_span(void *arg, struct pl_bytes span)
 {
     struct spans *spans = arg;
 
-    if (!is_span_missing(span))
+    if (!pl_page_cache_lacks(span))
         return true;
-    pl_piece_read_ahead(span);
+    pl_page_cache_request(span);
     if (spans->count < sizeof spans->at / sizeof spans->at[0])
         spans->at[spans->count++] = span;
     return true;

@@ -6,6 +6,7 @@
 #include "storage/store/store_internal.h"
 
 #include "storage/store/page.h"
+#include "storage/store/page_cache.h"
 #include "storage/store/run_lookup.h"
 
 #include <sys/mman.h>
@@ -72,7 +73,7 @@ int pl_page_probe_block(struct pl_piece_cursor *cursor, uint32_t block)
     if (probe->starts_reads && facts->record_count > 0 && facts->data_bytes > 0) {
         count = smaller((uint64_t)probe->rows_left * facts->block_count / facts->record_count,
                         ahead_bytes(probe) * facts->block_count / facts->data_bytes);
-        pl_piece_read_ahead(
+        pl_page_cache_request(
             pl_run_lookup_blocks(piece, block, probe->prefix, (uint32_t)count, probe->is_descending));
     }
     return PL_EOVERLOAD;

@@ -2,6 +2,7 @@
 #include "storage/store/recovery.h"
 
 #include "storage/journal/journal_record.h"
+#include "storage/store/page.h"
 #include "storage/store/salvage.h"
 #include "storage/store/store_verifier.h"
 
@@ -550,6 +551,37 @@ static void a_missing_or_short_store_is_refused(void)
     free(bytes);
 }
 
+/* LMDB 1.0 has its magic at 24. A later 0.9 could have another version at 20. */
+static void a_store_in_another_format_is_named_and_left_alone(void)
+{
+    struct small_shard s = shard_at(scratch_fresh("format"));
+
+    CHECK(small_shard_open(&s) == 0 && small_shard_write(&s, 5) == 0);
+    small_shard_close(&s);
+    for (size_t magic_at = 16; magic_at <= 24; magic_at += 8) {
+        size_t len, after_len, page_bytes;
+        unsigned char *sound = scratch_read(store_of(s.path), &len);
+        unsigned char *other = scratch_read(store_of(s.path), &len), *after;
+
+        page_bytes = pl_meta_page_bytes(sound);
+        for (unsigned char *meta = other; meta <= other + page_bytes; meta += page_bytes) {
+            pl_put_le64(meta + 16, 0);
+            pl_put_le32(meta + magic_at, PL_META_MAGIC);
+            pl_put_le32(meta + magic_at + 4, 3);
+        }
+        scratch_write(store_of(s.path), other, len);
+        CHECK(opening(&s) == PL_EFORMAT && strstr(s.why.text, "version 3 of LMDB's") != NULL);
+        after = scratch_read(store_of(s.path), &after_len);
+        CHECK(after_len == len && memcmp(other, after, len) == 0);
+        memcpy(other + page_bytes, sound + page_bytes, page_bytes); /* one such page alone is damage */
+        scratch_write(store_of(s.path), other, len);
+        CHECK(opening(&s) == 0);
+        free(sound);
+        free(other);
+        free(after);
+    }
+}
+
 static void a_store_without_its_journal_is_left_alone(void)
 {
     struct small_shard s = shard_at(scratch_fresh("orphan"));
@@ -643,6 +675,7 @@ int main(void)
     RUN(no_allocation_that_fails_does_harm);
     RUN(parts_that_do_not_belong_together_are_refused);
     RUN(a_missing_or_short_store_is_refused);
+    RUN(a_store_in_another_format_is_named_and_left_alone);
     RUN(a_store_without_its_journal_is_left_alone);
     RUN(damage_to_the_store_is_told_before_lmdb_sees_it);
     RUN(what_cannot_be_applied_stops_the_start);
