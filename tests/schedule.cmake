@@ -98,7 +98,7 @@ pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command
 pl_schedule(lua/server/platform_spec GROUPS long SECONDS 15)
 pl_schedule(dynamo/cluster/browser_chat dynamo/cluster/browser_site SECONDS 40) # too long for CI, which has no browser
 pl_schedule(dynamo/packages/install GROUPS long SECONDS 40) # too long for CI, which has no pip
-pl_schedule(dynamo/packages/balancers dynamo/packages/gunicorn GROUPS long SECONDS 70) # CI has none of these servers
+pl_schedule(dynamo/packages/balancers dynamo/packages/gunicorn dynamo/packages/runtimes GROUPS long SECONDS 70) # CI has none of these servers
 pl_schedule(dynamo/packages/held dynamo/packages/upgrade GROUPS long WEIGHT 6 SECONDS 200 DEADLINE 1800 IN_MEMORY)
 pl_schedule(lua/client/client_deadline_spec SECONDS 12)
 pl_schedule(dynamo/packages/ring GROUPS long WEIGHT 10 SECONDS 90 IN_MEMORY)

@@ -52,6 +52,23 @@ function headersOf({ token, deadline, seen, waitMs = 0 }) {
 }
 
 /**
+ * When a connection drops, the fetch of Deno and Bun sends the request again by
+ * itself. If that copy is refused, the first may still commit, so only the
+ * client may repeat a call. Deno cannot repeat a stream, and Bun repeats only
+ * on a connection that it has kept.
+ * @param {Request} request
+ * @returns {{ body: any, keepalive?: boolean }}
+ */
+function bodyOptionsOf({ token, body }) {
+  if (token && "Deno" in globalThis) {
+    return {
+      body: new Blob([body]).stream().pipeThrough(new TransformStream()),
+    };
+  }
+  return token && "Bun" in globalThis ? { body, keepalive: false } : { body };
+}
+
+/**
  * @param {Request} request
  * @param {URL} url
  * @param {number} status
@@ -138,7 +155,7 @@ export class Transport {
       const sent = (this.fetch ?? fetch)(url.href, {
         method: "POST",
         headers,
-        body,
+        ...bodyOptionsOf(request),
         redirect: "manual",
         signal: stop.signal,
       });
