@@ -338,6 +338,16 @@ static int poll_cancelled(void *state, curl_off_t to_receive, curl_off_t receive
 
 #define SET(client, option, value) (curl.easy_setopt((client)->curl, CURLOPT_##option, value) == CURLE_OK)
 
+/*
+ * Over HTTP/2, a receiver may answer before it has read the body, and then end the stream (RFC 9113, section 8.1). Debian 12's
+ * libcurl reports that as a failure. Only the releases from Debian 13's on get HTTP/2.
+ */
+static bool set_version(struct pl_http_client *client)
+{
+    return curl.version_info(CURLVERSION_NOW)->version_num >= 0x080E00 ||
+           SET(client, HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+}
+
 /* An empty proxy makes libcurl ignore http_proxy and similar environment variables. */
 static bool set_policy(struct pl_http_client *client)
 {
@@ -347,7 +357,7 @@ static bool set_policy(struct pl_http_client *client)
 #endif
     return SET(client, PATH_AS_IS, 1L) && SET(client, FOLLOWLOCATION, 0L) && SET(client, PROXY, "") &&
            SET(client, NOSIGNAL, 1L) && SET(client, USERAGENT, "perilune/" PL_VERSION) &&
-           SET(client, MAXCONNECTS, 1L);
+           SET(client, MAXCONNECTS, 1L) && set_version(client);
 }
 
 /* The options for a proxy fail if libcurl lacks HTTPS proxies. */

@@ -8,6 +8,8 @@ local server = require "server"
 local socket = require "socket"
 
 local NGINX = "build/debian-nginx/usr/sbin/nginx" -- where ./dev unpacks it
+local LIBCURL = table.pack(server.execute "curl --version":match "libcurl/(%d+)%.(%d+)")
+local NEWEST_PROTOCOL = LIBCURL[1] * 100 + LIBCURL[2] >= 814 and "HTTP/2.0" or "HTTP/1.1"
 
 -- Each response is the number of its connection, and the protocol. /slow takes minutes.
 local CONFIGURATION = [[
@@ -57,7 +59,8 @@ local function open(options)
   options.scripts = scratch.scripts { ["calls.lua"] = [[return { table = "Calls", partition_key = "Id:N", jobs = {
     post = { cron = "@yearly", paused = true, run = function(db, http)
       local call = db:get("Calls", { Id = 1 })
-      local ok, message, response = http.request { url = call.Url, body = "x", timeout_ms = call.Timeout }
+      local ok, message, response = http.request { url = call.Url, body = ("x"):rep(call.Bytes),
+        timeout_ms = call.Timeout }
       db:put("Calls", { Id = 2, Body = (ok or response or {}).body, Error = message })
       return true
     end } } }]] }
@@ -65,8 +68,8 @@ local function open(options)
 end
 
 --- Returns the response's body, and the message of a failure.
-local function post(url, timeout_ms)
-  assert(db:put("Calls", { Id = 1, Url = url, Timeout = timeout_ms or 60000 }))
+local function post(url, timeout_ms, bytes)
+  assert(db:put("Calls", { Id = 1, Url = url, Timeout = timeout_ms or 60000, Bytes = bytes or 1 }))
   assert(db:run_job "post")
   local result = db:get("Calls", { Id = 2 })
   return result.Body, result.Error
@@ -89,7 +92,12 @@ describe("outgoing HTTP #direct", function()
   end)
   after_each(scratch.clean)
 
-  for _, kind in ipairs { { "", "HTTP/1.1" }, { "ssl", "HTTP/1.1" }, { "ssl http2", "HTTP/2.0" } } do
+  it("accepts an answer that comes before the receiver has read the body", function()
+    local nginx <close> = start_nginx("ssl http2", "location /early { return 200 early; }")
+    for _ = 1, 20 do assert.are.same({ "early" }, { post(nginx.url .. "/early", nil, 150000) }) end
+  end)
+
+  for _, kind in ipairs { { "", "HTTP/1.1" }, { "ssl", "HTTP/1.1" }, { "ssl http2", NEWEST_PROTOCOL } } do
     local flags, protocol = table.unpack(kind)
 
     it(("uses no connection that the receiver has closed (%s %s)"):format(protocol, flags), function()
