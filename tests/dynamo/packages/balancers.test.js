@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { get } from "node:https";
+import { get, request } from "node:https";
 import { connect } from "node:net";
 import { dirname, resolve } from "node:path";
 import { after, describe, it } from "node:test";
@@ -12,7 +12,7 @@ import { freePort } from "../../../bench/support/nodes.mjs";
 import { folderWith } from "../lib/local.js";
 import { execute, PYTHON, PYTHON_ENV, security } from "../lib/packages.js";
 import { startNode } from "../lib/server.js";
-import { eventually } from "../lib/wait.js";
+import { askNode, eventually } from "../lib/wait.js";
 import { scripts } from "./stage.js";
 
 const WAIT_S = process.env.PL_QUICK ? 2 : 65; // longer than nginx would wait by default
@@ -80,6 +80,20 @@ describe("clients behind a load balancer", { concurrency: true }, () => {
       assert.deepEqual(await runClients(endpoint, name), ["20 20 0\n", "20 20 0\n"]);
       const [outside] = await once(get(new URL("/", endpoint), { ca: readFileSync(ca), agent: false }), "response");
       assert.equal(outside.resume().statusCode, 404);
+    });
+
+  for (const name of Object.keys(BALANCERS))
+    it(`end their wait when they close the connection to ${name}`, async (t) => {
+      const node = await startNode("--scripts", scripts);
+      t.after(() => node.stop());
+      const endpoint = await startBalancer(t, name, (text) => text.replace(/10\.0\.0\.\d:8000/g, new URL(node.endpoint).host));
+      const waiting = async () => (await askNode(node, "STATS")).procedures?.waiting;
+      const headers = { "content-type": "application/json", prefer: "wait=600" };
+      const call = request(`${endpoint}/call/first`, { method: "POST", headers, ca: readFileSync(ca), agent: false });
+      call.on("error", () => {}).end('{"id":"never"}');
+      await eventually(async () => await waiting() === 1);
+      call.destroy();
+      await eventually(async () => await waiting() === 0);
     });
 
   it("point to the proxy when it has changed the header Host", async (t) => {
