@@ -114,7 +114,17 @@ static int tables(lua_State *L)
     return count;
 }
 
+static int upgrade(lua_State *L)
+{
+    return answer(L, pl_call_begin(L, 1, PL_OP_UPGRADE), 0);
+}
+
 const luaL_Reg pl_table_methods[] = {
-    { "create_table", create_table }, { "alter_table", alter_table }, { "drop_table", drop_table },
-    { "describe", describe },         { "tables", tables },           { NULL, NULL },
+    { "create_table", create_table },
+    { "alter_table", alter_table },
+    { "drop_table", drop_table },
+    { "describe", describe },
+    { "tables", tables },
+    { "upgrade", upgrade },
+    { NULL, NULL },
 };

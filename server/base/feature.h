@@ -6,14 +6,17 @@
 #include "base/feature_set.h"
 
 /**
- * A feature is something that an older release would misread or could not run. A database enables a feature
- * when it first uses it, and never disables it. Until then an older release can still open the database.
+ * A feature is something that an older release would misread or could not run. It is never disabled. There are three kinds:
+ *
+ *     the base     always on. An older database gets it when this release first leads it (engine/upgrade/base.h)
+ *     on demand    enabled by its first use, because it costs something or depends on a choice
+ *     the newest   all that this release adds. A new database has it, and an older one gets it only with UPGRADE
  *
  * A set of features is a pl_feature_set. To use a feature, set its bit in `features` of the operation
  * (model/operation.h) or of the changed catalog (engine/catalog/catalog.h). engine/shard/features.c does the rest.
  *
  * X(name, bit, word). Bits and words are stored and sent to other nodes, so they never change. Bit 31 is
- * reserved (base/feature_set.h). The new definition fields and Lua functions of one release share one feature.
+ * reserved (base/feature_set.h). A release adds at most one feature.
  */
 #define PL_FEATURE_MAP(X)                                                                                    \
     X(PROCEDURES, 0, "procedures") /* token records with results; a cluster's modules with procedures */     \
@@ -64,6 +67,16 @@
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = UINT64_C(1) << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };
 #undef PL_FEATURE_BIT
+
+#define PL_FEATURES_ON_DEMAND                                                                                \
+    ((pl_feature_set)(PL_FEATURE_RING | PL_FEATURE_RUNS | PL_FEATURE_COMPRESSION | PL_FEATURE_ARCHIVE |      \
+                      PL_FEATURE_RECOVERY | PL_FEATURE_MIGRATIONS | PL_FEATURE_GLOBAL_TABLES))
+#define PL_FEATURE_NEWEST ((pl_feature_set)PL_FEATURE_RELEASE_7)
+#define PL_FEATURES_BASE  (pl_features_supported() & ~(PL_FEATURES_ON_DEMAND | PL_FEATURE_NEWEST))
+
+/** The error message for whatever needs PL_FEATURE_NEWEST in a database that lacks it. */
+#define PL_FEATURE_NOT_ENABLED                                                                               \
+    "the feature release-7 is not enabled yet: run perilune upgrade once all nodes have release 0.7.0"
 
 /** The set of all features of this release. */
 pl_feature_set pl_features_supported(void);

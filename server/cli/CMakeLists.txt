@@ -18,6 +18,7 @@ add_library(pl_cli STATIC
   key.c
   openapi.c
   project.c
+  upgrade.c
   version.c
   ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
 target_link_libraries(pl_cli PUBLIC pl_cli_archive pl_cli_cluster pl_cli_copy pl_cli_local pl_cli_top pl_cli_transfer)

@@ -28,7 +28,6 @@
 struct check {
     const char *path;
     struct pl_disk system, disk;
-    bool read_only;
     bool member;     /* of a cluster */
     bool has_groups; /* it holds a replica of another group than 0 */
     cJSON *json;
@@ -301,7 +300,7 @@ static int check_contents(struct check *check)
     struct pl_node_options options = { .settings.path = check->path,
                                        .cluster = check->member ? &without_links : NULL,
                                        .no_background_work = true,
-                                       .read_only = check->read_only,
+                                       .read_only = true,
                                        .clock = pl_clock_system(),
                                        .random = pl_random_system(),
                                        .disk = &check->disk };
@@ -338,15 +337,6 @@ static int check_backup(struct check *check)
 
 /* ---- the whole check -------------------------------------------------------------------------------- */
 
-/*
- * True for a directory that cannot be written to: a backup or a snapshot on a read-only mount, or files
- * without write permission. It is checked where it is.
- */
-static bool takes_no_writes(const char *path)
-{
-    return access(path, W_OK) != 0 && (errno == EROFS || errno == EACCES);
-}
-
 static int write_report(struct check *check, struct pl_buf *report)
 {
     pl_json_add_bool(check->json, "ok", !check->faulty);
@@ -355,15 +345,13 @@ static int write_report(struct check *check, struct pl_buf *report)
 
 int pl_check_directory(const char *data_path, struct pl_buf *report, struct pl_reason *why)
 {
-    struct check check = { .path = data_path,
-                           .system = pl_disk_system(),
-                           .read_only = takes_no_writes(data_path),
-                           .json = cJSON_CreateObject(),
-                           .why = why };
+    struct check check = {
+        .path = data_path, .system = pl_disk_system(), .json = cJSON_CreateObject(), .why = why
+    };
     bool is_backup = pl_backup_is_in(data_path);
     int rc;
 
-    check.disk = check.read_only ? pl_disk_read_only(&check.system) : check.system;
+    check.disk = pl_disk_read_only(&check.system);
     rc = is_backup ? check_backup(&check) : check_files(&check);
     if (rc == 0 && !check.faulty && !is_backup)
         rc = check_contents(&check);

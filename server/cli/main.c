@@ -18,6 +18,7 @@
 #include "cli/shell/shell.h"
 #include "cli/top/command.h"
 #include "cli/transfer/commands.h"
+#include "cli/upgrade.h"
 #include "cli/version.h"
 #include "daemon/cache_server.h"
 #include "daemon/server.h"
@@ -168,6 +169,11 @@ static int archive(int count, char **args)
     return pl_archive_main(count, args, find_secret);
 }
 
+static int upgrade(int count, char **args)
+{
+    return pl_upgrade_main(count, args, find_secret);
+}
+
 static int cut_journal(const char *data_path)
 {
     struct pl_reason why = { { 0 } };
@@ -268,8 +274,7 @@ static const struct command commands[] = {
       "perilune node list [--json] | lead NAME | remove NAME... | wait [--connect HOST:PORT,...] [--user ID]",
       "list the nodes of a cluster, choose the leader, remove a node, or wait until one may stop", node },
     { "ring",
-      "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on | "
-      "upgrade] "
+      "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on] "
       "[flags]",
       "show where a cluster keeps its data, or change how its ring spreads it", ring },
     { "region",
@@ -293,6 +298,8 @@ static const struct command commands[] = {
       "copy every change to S3 or a folder, to restore any moment from there", archive },
     { "check", "perilune check [--cut-journal] DATA",
       "verify a backup, or a data directory that is not in use", check },
+    { "upgrade", "perilune upgrade [--connect HOST:PORT,... | --data DIR] [--user ID]",
+      "finish an upgrade: enable what this release adds, and give up the way back", upgrade },
     { "openapi", "perilune openapi --scripts DIR [--script-settings FILE]",
       "print an OpenAPI document for the procedures of Lua modules", pl_openapi_main },
     { "key", "perilune key new ID PERMISSION=NAMES... [--keys-file FILE]",
@@ -344,6 +351,8 @@ static void print_command(const void *subject, FILE *out)
         pl_regions_print_flags(out);
     else if (command->run == archive)
         pl_archive_print_flags(out);
+    else if (command->run == upgrade)
+        pl_upgrade_print_flags(out);
     else if (command->run == pl_copy_main)
         pl_copy_print_flags(out);
     else if (command->run == pl_key_main)

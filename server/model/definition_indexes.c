@@ -251,7 +251,6 @@ static int take_unique(const struct pl_definition_reader *l, const struct pl_def
     const cJSON *json = pl_json_get(object, "unique");
     int rc = pl_definition_take_bool(l, &at, json, &index->is_unique);
 
-    l->table->names_later_fields |= json != NULL;
     if (rc == 0 && index->is_unique && index->global)
         return pl_definition_wrong(l, &at,
                                    "only a local index can be unique, which is one without partition_key");

@@ -145,7 +145,6 @@ static int take_lambda(const struct pl_definition_reader *l, const struct pl_def
     trigger->is_lambda = trigger->deliver = true;
     rc = pl_definition_take_integer(l, at, json, "concurrency", 1, PL_LAMBDA_CONCURRENCY_MAX, &concurrency);
     trigger->concurrency = (uint8_t)concurrency;
-    trigger->names_wait = pl_json_get(json, wait.name) != NULL;
     if (rc == 0)
         rc = pl_definition_take_bool(l, &wait, pl_json_get(json, wait.name), &trigger->waits_for_handler);
     return rc != 0 ? rc
@@ -164,7 +163,6 @@ static int take_ordered(const struct pl_definition_reader *l, const struct pl_de
     rc = pl_definition_take_bool(l, &at, json, &is_ordered);
     if (rc == 0 && !is_ordered && (!trigger->deliver || trigger->is_lambda))
         return pl_definition_wrong(l, &at, "only a trigger with deliver can be unordered");
-    l->table->names_later_fields = true;
     trigger->is_unordered = !is_ordered;
     return rc;
 }

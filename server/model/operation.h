@@ -48,7 +48,8 @@
     X(REGION_ALTER, SCHEMA)                                                                                  \
     X(BACKUPS, READ) /* these two: see recovery.h */                                                         \
     X(RECOVER, SCHEMA)                                                                                       \
-    X(LOCATE_TOKEN, WRITE) /* by the server itself: see token_home.h */
+    X(LOCATE_TOKEN, WRITE) /* by the server itself: see token_home.h */                                      \
+    X(UPGRADE, SCHEMA)     /* enables the newest feature: see base/feature.h */
 
 enum pl_operation_name {
 #define PL_OPERATION_NAME(name, kind) PL_OP_##name,
@@ -76,9 +77,9 @@ enum pl_actor {
     PL_ACTOR_EXPIRY,
     PL_ACTOR_RAW, /* a client's write that skips before_write and triggers; needs PL_FEATURE_RAW_WRITES */
     PL_ACTOR_MIGRATION,     /* no request has it */
-    PL_ACTOR_RAW_MIGRATION, /* skips what PL_ACTOR_RAW skips; needs PL_FEATURE_RAW_MIGRATIONS */
+    PL_ACTOR_RAW_MIGRATION, /* skips what PL_ACTOR_RAW skips */
 
-    /* A procedure that a client or a task has called. They are never stored, and need PL_FEATURE_LIBRARY_2 to be sent. */
+    /* A procedure that a client or a task has called. They are never stored. */
     PL_ACTOR_CLIENT_PROCEDURE = 16,
     PL_ACTOR_TRIGGER_PROCEDURE,
 };

@@ -126,31 +126,6 @@ void pl_table_mark_optional(struct pl_table *table)
     }
 }
 
-static bool is_null(struct pl_item item, struct pl_bytes name)
-{
-    struct pl_value value;
-
-    return pl_item_find(item, name, &value) && value.type == PL_TYPE_NULL;
-}
-
-static bool has_optional_null(const struct pl_key_attribute *attributes, uint8_t count, struct pl_item item)
-{
-    for (uint8_t i = 0; i < count; i++)
-        if (attributes[i].is_optional && is_null(item, attributes[i].name))
-            return true;
-    return false;
-}
-
-bool pl_index_skips_null(const struct pl_index *index, struct pl_item item)
-{
-    const struct pl_vector_index *vector = index->vector;
-
-    return has_optional_null(index->keys.partition, index->keys.partition_count, item) ||
-           has_optional_null(index->keys.sort, index->keys.sort_count, item) ||
-           (vector != NULL && (has_optional_null(vector->filters, vector->filter_count, item) ||
-                               (vector->is_optional && is_null(item, vector->attribute))));
-}
-
 static bool is_name_character(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||

@@ -107,9 +107,6 @@ static inline bool pl_index_is_local(const struct pl_index *index)
 /** The key attribute of that name, or the filter attribute of a vector index. NULL when there is none. */
 const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name);
 
-/** True if the item has a null in an optional key, vector or filter of the index. */
-bool pl_index_skips_null(const struct pl_index *index, struct pl_item item);
-
 /**
  * A *refill* rebuilds a local index in place while it cannot be read, as after a change of its projection. Until then each
  * entry may be of any earlier projection, computed or not. A unique index keeps the counts of its values that way.
@@ -179,9 +176,7 @@ struct pl_trigger {
     bool is_lambda;
     bool partial;           /* the handler may name the records that have failed */
     bool waits_for_handler; /* a call that has not reached the handler is no attempt */
-    bool
-        names_wait; /* only in a module's definition: it has that field, which 0.3.0 refuses with any value */
-    uint8_t concurrency; /* the most calls at once from one node */
+    uint8_t concurrency;    /* the most calls at once from one node */
     struct pl_bytes url; /* followed by a NUL. It may be a secret, so only a module's own definition has it */
 
     /* For global tables. */
@@ -198,7 +193,7 @@ struct pl_migration {
     uint32_t code_hash;         /* of the function with which it runs or has finished; 0: unknown */
     int64_t begun_ms, ended_ms; /* its writes have times between these. Both are 0 if it never had to run */
     /* Only in the definition of a module. An older release refuses the field `raw` even if it is false. */
-    bool is_raw, names_raw;
+    bool is_raw;
 };
 
 struct pl_table {
@@ -230,9 +225,7 @@ struct pl_table {
     struct pl_bytes *conditions; /* names of the conditions a client may name */
     uint32_t condition_count;
     bool has_before_write;
-    bool
-        names_later_fields; /* its JSON has `unique` or `ordered`, which older releases refuse with any value */
-    bool is_attached;       /* `module` only adds functions: see engine/catalog/schema_attach.h */
+    bool is_attached; /* `module` only adds functions: see engine/catalog/schema_attach.h */
     struct pl_declared_types attributes;
     struct pl_bytes module;   /* file name of the Lua module that defines it; empty: made by CREATE */
     struct pl_bytes dynamodb; /* JSON, as it was given: see pl_table_from_json(); empty: none */
@@ -281,7 +274,7 @@ static inline uint32_t pl_table_migration_id(const struct pl_table *table)
     return table->migration_count == 0 ? 0 : table->migrations[table->migration_count - 1].id;
 }
 
-/** The features (base/feature.h) that a release needs to read this definition. */
+/** The features (base/feature.h) beyond the base that this definition needs. */
 pl_feature_set pl_table_features(const struct pl_table *table);
 
 enum {

@@ -196,7 +196,6 @@ static int take_migration(const struct pl_definition_reader *l, const struct pl_
         rc = pl_definition_take_bool(l, &(struct pl_definition_place){ .outer = at, .name = "raw" },
                                      pl_json_get(json, "raw"),
                                      &table->migrations[table->migration_count].is_raw);
-    table->migrations[table->migration_count].names_raw = pl_json_get(json, "raw") != NULL;
     table->migration_count++;
     if (rc == 0 && run != NULL && table->region_count > 0)
         return pl_definition_wrong(l, at, "%.*s " PL_MIGRATION_IN_REGIONS, (int)table->name.len,

@@ -84,70 +84,11 @@ static bool uses_recovery(const struct pl_table *table)
            table->backup.kind != PL_BACKUP_NONE;
 }
 
-static bool uses_later_fields(const struct pl_table *table)
-{
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].is_unique || table->indexes[i].input_count > 0)
-            return true;
-    for (uint32_t i = 0; i < table->trigger_count; i++)
-        if (table->triggers[i].is_unordered)
-            return true;
-    return table->names_later_fields;
-}
-
-/* Without memory the answer is yes. */
-static bool has_stream_tags(const struct pl_table *table)
-{
-    static const char name[] = "stream_tags";
-    cJSON *metadata;
-    bool has_tags;
-
-    if (table->dynamodb.len == 0 ||
-        memmem(table->dynamodb.data, table->dynamodb.len, name, sizeof name - 1) == NULL)
-        return false;
-    metadata = cJSON_ParseWithLength(table->dynamodb.data, table->dynamodb.len);
-    has_tags = metadata == NULL || pl_json_get(metadata, name) != NULL;
-    cJSON_Delete(metadata);
-    return has_tags;
-}
-
 pl_feature_set pl_table_features(const struct pl_table *table)
 {
-    pl_feature_set features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
-
-    if (table->attributes.count > 0)
-        features |= PL_FEATURE_DECLARED_TYPES;
-    if (uses_later_fields(table))
-        features |= PL_FEATURE_DEFINITIONS_2;
-    if (table->is_attached)
-        features |= PL_FEATURE_ATTACH;
-    if (uses_recovery(table))
-        features |= PL_FEATURE_RECOVERY;
-    if (table->history.gap_count > 0)
-        features |= PL_FEATURE_HISTORY_GAPS;
-    if (table->migration_count > 0)
-        features |= PL_FEATURE_MIGRATIONS;
-    for (uint32_t i = 0; i < table->migration_count; i++)
-        if (table->migrations[i].names_raw)
-            features |= PL_FEATURE_RAW_MIGRATIONS;
-    if (table->global != NULL && has_stream_tags(table))
-        features |= PL_FEATURE_STREAM_TAGS;
-    for (uint32_t i = 0; i < table->trigger_count; i++)
-        if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
-            features |= PL_FEATURE_TASKS | (table->triggers[i].is_lambda ? PL_FEATURE_LAMBDA : 0);
-    for (uint32_t i = 0; i < table->trigger_count; i++)
-        if (table->triggers[i].waits_for_handler || table->triggers[i].names_wait)
-            features |= PL_FEATURE_DEFINITIONS_3;
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].version != 0)
-            features |= PL_FEATURE_INDEX_VERSIONS;
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].vector != NULL)
-            features |= PL_FEATURE_VECTORS | (table->indexes[i].rebuild_id != 0 ? PL_FEATURE_INDEX_SKIPS : 0);
-    for (const struct pl_index *index = table->indexes; index < table->indexes + table->index_count; index++)
-        if (pl_index_is_local(index) && index->projection != PL_PROJECT_FUNCTION && index->rebuild_id != 0)
-            features |= PL_FEATURE_DEFINITIONS_3;
-    return features;
+    return (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
+           (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
+           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
 }
 
 static bool has_hashes(const struct pl_table *table)

@@ -224,6 +224,8 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .checkpoint_interval_ms = node->options.checkpoint_interval_ms,
                                         .checkpoint_journal_bytes = node->options.checkpoint_journal_bytes,
                                         .shard_count = &node->shard_count,
+                                        .upgrades_data =
+                                            !node->options.keeps_format && !node->options.read_only,
                                         .has_regions = node->options.settings.regions != NULL,
                                         .purge_period_ms =
                                             (uint32_t)node->options.settings.tombstone_round_ms,

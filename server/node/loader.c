@@ -2,6 +2,9 @@
 #include "node/loader.h"
 
 #include "engine/script/modules/pack.h"
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/upgrade.h"
 #include "node/internal.h"
 
 /* ---- the thread ------------------------------------------------------------------------------------- */
@@ -185,6 +188,21 @@ static int start_alone(struct pl_loader *loader, struct pl_shard *shard, struct 
     return rc;
 }
 
+/* The catalog may just have got the base, and nobody drives the shard yet. */
+static int start_without_modules(struct pl_shard *shard, struct pl_reason *why)
+{
+    struct pl_operation op;
+    int rc;
+
+    if (pl_shard_catalog_is_applied(shard))
+        return 0;
+    pl_operation_init(&op, PL_OP_ALTER);
+    pl_shard_finish_when_durable(shard, &op);
+    rc = finish_load(shard, &op, why);
+    pl_operation_deinit(&op);
+    return rc;
+}
+
 static void start_member(struct pl_loader *loader, struct pl_shard *shard)
 {
     if (loader->scripts.script != NULL) {
@@ -202,8 +220,11 @@ static void start_member(struct pl_loader *loader, struct pl_shard *shard)
 
 int pl_loader_start(struct pl_loader *loader, struct pl_shard *shard, struct pl_reason *why)
 {
-    if (pl_shard_lease(shard) == NULL)
-        return loader->scripts.script == NULL ? 0 : start_alone(loader, shard, why);
+    if (pl_shard_lease(shard) == NULL) {
+        pl_shard_begin_with_base(shard);
+        return loader->scripts.script == NULL ? start_without_modules(shard, why)
+                                              : start_alone(loader, shard, why);
+    }
     if (!loader->host->node->options.no_background_work)
         start_member(loader, shard);
     return 0;

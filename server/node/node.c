@@ -3,6 +3,7 @@
 #include "node/node_clock.h"
 #include "node/node_instance.h"
 
+#include "base/feature.h"
 #include "base/machine.h"
 #include "node/space_meter.h"
 #include "node/stats.h"
@@ -71,6 +72,7 @@ static int open_dir(struct pl_node *node, struct pl_reason *why)
 {
     const struct pl_node_cluster *cluster = &node->cluster;
     struct pl_datadir_options options = { .random = node->options.random,
+                                          .first_features = PL_FEATURES_BASE | PL_FEATURE_NEWEST,
                                           .partition_count = (uint32_t)node->options.settings.partitions };
     int rc = 0;
 

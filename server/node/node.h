@@ -98,11 +98,12 @@ struct pl_node_options {
     uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: see engine/shard/memory.h */
     uint64_t journal_segment_bytes;    /* 0: up to 64 MiB */
     uint64_t transaction_bytes_max;    /* of dirty pages, in one transaction of a flush; 0: 4 MiB */
-    uint64_t map_bytes;       /* of address space that a store takes at first; 0: all that it may ever need */
-    uint32_t reader_count;    /* routers that will attach, and a few more for backups and checks */
-    bool threads;             /* false: everything runs in the caller's thread (embedding) */
-    bool no_background_work;  /* read only: nothing is filled, swept, trimmed or expired */
-    bool read_only;           /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
+    uint64_t map_bytes;      /* of address space that a store takes at first; 0: all that it may ever need */
+    uint32_t reader_count;   /* routers that will attach, and a few more for backups and checks */
+    bool threads;            /* false: everything runs in the caller's thread (embedding) */
+    bool no_background_work; /* read only: nothing is filled, swept, trimmed or expired */
+    bool keeps_format; /* for commands that only read: an older database does not get the base of features */
+    bool read_only;    /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
     struct pl_rescue *rescue; /* with `read_only`: see struct pl_recovery_options */
     struct pl_node *const
         *companions; /* at rest: other nodes that a backup reads too. They outlive this one */

@@ -74,7 +74,7 @@ bool trio_init_many(struct trio *trio, const char *program, const char *const *f
 
         if (!served_init(&node->served, program))
             return false;
-        snprintf(node->name, sizeof node->name, "n%d", i + 1);
+        snprintf(node->name, sizeof node->name, "n%u", (uint8_t)(i + 1));
         served_put_data(&node->served, node->name);
         node->served.listen = find_port();
         node->served.flags = node->flags;

@@ -13,7 +13,7 @@ static void scan(struct pl_bytes text)
     struct pl_imports imports = pl_imports_scan(text, NULL, NULL);
     struct pl_lua_files files = { 0 };
 
-    PL_ASSERT(imports.needs_feature || !imports.requires_files);
+    PL_ASSERT(imports.requires_files || !imports.computes_names);
     PL_ASSERT(pl_lua_files_init(&files, from, 2) == 0);
     PL_ASSERT(files.all[1].is_required == (files.all[0].code_hash != files.all[0].text_hash));
     pl_lua_files_deinit(&files);

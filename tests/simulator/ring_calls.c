@@ -203,7 +203,7 @@ bool ring_call_build(const struct replica *replica, struct ring_call_memory *mem
         build_read(request, memory, op);
         return true;
     }
-    /* So few tellers seldom contend enough to enable the feature. */
+    /* The base may come much later. */
     if (ring->has_shared_adds && memory->call.envelope.group == PL_META_GROUP)
         op->features = PL_FEATURE_SHARED_LOCKS;
     if (request->has_token)

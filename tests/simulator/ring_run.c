@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring_archive.h"
 
+#include "engine/shard/features.h"
+#include "engine/shard/leadership.h"
 #include "engine/two_phase/coordinator.h"
 
 enum {
@@ -53,7 +55,7 @@ struct run {
     bool has_many_commits;     /* the variant RING_MANY_COMMITS */
     bool has_outage;           /* is still to come, and outlasts the waits between groups */
     uint64_t resume_ms;        /* of a ring that is paused */
-    uint64_t upgrade_ms; /* when the operator enables PL_FEATURE_RING_TRANSACTIONS; 0: never, or it is done */
+    uint64_t upgrade_ms;       /* when the meta group enables the base; 0: never, or it is done */
 };
 
 static bool failed(const struct run *run)
@@ -172,6 +174,15 @@ static void disturb_ring(struct run *run)
     }
 }
 
+/* Until then the ring is like one whose meta group a node of the previous release leads. */
+static bool enable_base(struct ring *ring)
+{
+    struct replica *leader = ring_find_leader(ring, PL_META_GROUP);
+
+    return leader != NULL && pl_shard_leads(leader->shard) &&
+           pl_shard_request_features(leader->shard, PL_FEATURES_BASE);
+}
+
 static void give_orders(struct run *run)
 {
     struct ring *ring = &run->ring;
@@ -180,7 +191,7 @@ static void give_orders(struct run *run)
     if (run->upgrade_ms != 0 && run->has_many_commits && ring->has_old_commits)
         run->upgrade_ms = 1;
     if (run->upgrade_ms != 0 && ring->machines.now_ms >= run->upgrade_ms && ring->newest.version != 0 &&
-        ring_order(ring, (struct pl_planner_order){ PL_PLANNER_UPGRADE }))
+        enable_base(ring))
         run->upgrade_ms = 0;
     if (strikes(run, ORDER_MOVE)) {
         order.partition = (uint16_t)chance(run, RING_PARTITIONS);

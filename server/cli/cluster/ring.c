@@ -133,18 +133,6 @@ static int turn_on(struct command *command, struct pl_reason *why)
     return rc;
 }
 
-/* The order is forwarded, so the node that does not know it may be another one. */
-static int upgrade(struct command *command, struct pl_reason *why)
-{
-    int rc = order(command, why);
-
-    if (rc != 0 && pl_admin_has_code(why, PL_ESYNTAX))
-        return pl_reason_set(why, rc,
-                             "a node runs an older release: upgrade all nodes first. "
-                             "perilune node list shows their releases");
-    return rc;
-}
-
 /* ---- waiting ------------------------------------------------------------------------------------------ */
 
 enum state { BUSY, BALANCED, STUCK };
@@ -289,9 +277,6 @@ static const struct action actions[] = {
     { "groups", "GROUPS", 1, "N|auto", set_groups, "OK: perilune ring wait shows the progress." },
     { "pause", "PAUSE", 0, NULL, order, "OK: no partition moves by itself until perilune ring resume." },
     { "resume", "RESUME", 0, NULL, order, "OK" },
-    { "upgrade", "UPGRADE", 0, NULL, upgrade,
-      "OK: the feature ring-transactions is enabled. Releases without it cannot open these directories any "
-      "more." },
     { "on", "ON", 0, NULL, turn_on,
       "OK: the ring is on, and data spreads from the fourth node on. Older releases cannot open these "
       "directories any more." },

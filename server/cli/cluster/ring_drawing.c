@@ -277,9 +277,6 @@ void pl_ring_draw(const cJSON *ring)
     print_hot(ring);
     print_busy(ring);
     print_spares(ring);
-    if (cJSON_HasObjectItem(ring, "can_upgrade"))
-        puts("perilune ring upgrade makes transactions faster. Afterwards you cannot go back to release "
-             "0.2.0.");
     if (cJSON_HasObjectItem(ring, "problem") && !cJSON_HasObjectItem(ring, "step"))
         printf("It is not safe to stop a node: %s.\n", pl_admin_text(ring, "problem"));
     pl_ring_describe_step(ring, &step);

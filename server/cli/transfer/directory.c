@@ -55,6 +55,7 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
                                        .checkpoint_journal_bytes = CHECKPOINT_BYTES,
                                        .transaction_bytes_max = TRANSACTION_BYTES,
                                        .no_background_work = true,
+                                       .keeps_format = !given->writes,
                                        .logger = &directory->logger,
                                        .read_only = given->rescue != NULL ||
                                                     (!given->writes && access(given->path, W_OK) != 0),

@@ -95,15 +95,13 @@ static int make_directory(struct restore *restore, const char *path)
 
     if (rc != 0)
         return rc;
-    rc = pl_datadir_add_features(dir, restore->reader.manifest.features, restore->why);
+    rc = pl_datadir_add_features(dir, PL_FEATURES_BASE | restore->reader.manifest.features, restore->why);
     if (rc == 0)
         rc = pl_recovery_open(&disk, dir, 0, &recovery, NULL, NULL, &files, restore->why);
     if (rc == 0) {
         rc = fill_store(restore, &files);
         pl_recovery_close(&files);
     }
-    if (rc == 0)
-        rc = pl_datadir_add_features(dir, restore->catalog.features, restore->why);
     pl_datadir_close(dir);
     return rc;
 }

@@ -188,7 +188,7 @@ static uint16_t hashed_partition(const struct pl_leg *leg)
     return pl_token_hash_partition(leg->op->asked.token, partition_count(leg->loop));
 }
 
-/* Storing a call's token needs a feature. must_ask_meta_group() has to know that before the procedure has run. */
+/* A leader of 0.6.0 needs the feature to store a token. must_ask_meta_group() has to know that before the procedure has run. */
 static uint16_t locate_call(const struct pl_leg *leg)
 {
     if (may_run_anywhere(leg->op))

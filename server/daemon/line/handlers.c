@@ -140,7 +140,6 @@ static bool run_ring(struct pl_request *request)
     static const int orders[] = { [PL_LINE_RING_MOVE] = PL_PLANNER_MOVE,
                                   [PL_LINE_RING_PAUSE] = PL_PLANNER_PAUSE,
                                   [PL_LINE_RING_RESUME] = PL_PLANNER_RESUME,
-                                  [PL_LINE_RING_UPGRADE] = PL_PLANNER_UPGRADE,
                                   [PL_LINE_RING_GROUPS] = PL_PLANNER_GROUPS };
     const struct pl_line_ring *ring = &request->line.ring;
     struct pl_node_command command = {

@@ -677,7 +677,6 @@ static void visit_ring(struct pl_neighbours *neighbours, const struct pl_roster 
 
     if (asks) {
         request.kind = founds ? PL_RING_FOUND : PL_RING_NEXT_STEP;
-        request.order = (struct pl_planner_order){ .kind = PL_PLANNER_UPGRADE }; /* of a new ring */
         request.ring = roster->ring;
         pl_ring_view_plan(roster, &request.view);
     }

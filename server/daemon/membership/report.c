@@ -575,9 +575,6 @@ static void add_plan(cJSON *ring, const struct pl_roster *roster, const struct p
     if (step.action != PL_PLAN_NOTHING)
         pl_json_add_text(ring, "step", step.text.text);
     pl_json_add_if_true(ring, "stuck", step.is_stuck);
-    pl_json_add_if_true(ring, "can_upgrade",
-                        pl_groups_are_several(roster) &&
-                            (roster->standing.features & PL_FEATURE_RING_TRANSACTIONS) == 0);
     if (!pl_groups_are_several(roster))
         add_verdict(ring, roster);
     else if (pl_groups_check_all(roster, &problem) != 0)

@@ -123,7 +123,6 @@ int pl_catalog_copy(const struct pl_catalog *catalog, struct pl_catalog *out)
         return PL_ENOMEM;
     }
     copy.tables = pl_tables_ref(catalog->tables);
-    copy.may_refill = false;
     *out = copy;
     return 0;
 }
@@ -407,14 +406,12 @@ static int restore_table_record(struct pl_bytes value, struct pl_catalog_restore
         if (own != NULL)
             own->state = PL_GLOBAL_LEAVING; /* see pl_region_was_rolled_back() */
         pl_schema_detach(table, lacks_copy);
-        if (table->trigger_count > 0)
-            restore->features |= PL_FEATURE_HISTORY_GAPS;
+        restore->has_global_triggers |= table->trigger_count > 0;
         table->global->is_dropped = false;
         restore->has_global_tables = true;
     }
     if (table->recovery_days != 0 && table->backup.kind == PL_BACKUP_NONE)
         pl_recovery_add_gap(&table->history, restore->gap);
-    restore->features |= pl_table_features(table);
     pl_buf_append_byte(out, RECORD_TABLE);
     pl_fields_put(out, code_hash, 8);
     pl_table_encode_base(table, out);
@@ -434,17 +431,8 @@ int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct
                               struct pl_buf *out)
 {
     if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0)
-        return restore->has_global_tables && (restore->features & PL_FEATURE_HISTORY_GAPS) != 0
-                   ? restore_unhandled_record(key, value, out)
-                   : 0;
-    if (value.data[0] == RECORD_TABLE)
-        return restore_table_record(value, restore, out);
-    if (value.data[0] != RECORD_FEATURES || value.len != 5)
-        return 0;
-    /* A restore adds only history-gaps, so the record of the upper half stays as it is. */
-    pl_buf_append_byte(out, RECORD_FEATURES);
-    pl_fields_put(out, pl_get_le32(value.data + 1) | pl_features_lower_half(restore->features), 4);
-    return pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
+        return restore->has_global_triggers ? restore_unhandled_record(key, value, out) : 0;
+    return value.data[0] == RECORD_TABLE ? restore_table_record(value, restore, out) : 0;
 }
 
 int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out)

@@ -67,8 +67,6 @@ struct pl_catalog {
     uint64_t modules_hash;   /* pl_pack_hash(); 0: it has no such record */
     size_t modules_bytes;    /* of the packed set */
     pl_feature_set features; /* enabled; pl_shard_adopt_catalog() enables those that were added to a copy */
-    /* Not stored, and false in each copy. Its owner sets it if PL_FEATURE_DEFINITIONS_3 can be enabled now. */
-    bool may_refill;
 };
 
 /** Part of the name of a table that `perilune restore --table` is filling. ALTER can rename only such a table. */
@@ -94,8 +92,8 @@ int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, stru
 struct pl_catalog_restore {
     struct pl_history_gap gap; /* from the backup to its restore */
     /* What the records have shown so far. */
-    pl_feature_set features;
     bool has_global_tables;
+    bool has_global_triggers;
 };
 
 /**

@@ -503,8 +503,7 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
         index->id = old->id;
         index->rebuild_id = pl_catalog_draw_id(catalog, change);
         index->is_rebuilding = true;
-    } else if (catalog->may_refill && continues_rule(old, index)) {
-        catalog->features |= PL_FEATURE_DEFINITIONS_3;
+    } else if (continues_rule(old, index)) {
         index->id = old->id;
         index->state = PL_INDEX_BACKFILLING;
         index->rebuild_id = pl_catalog_draw_id(catalog, change);

@@ -56,8 +56,8 @@ int pl_schema_attach(struct pl_catalog *catalog, const struct pl_table *definiti
 }
 
 /* A table that is being restored gets its module when the restore ends (engine/shard/restores.h). */
-int pl_schema_attach_waiting(struct pl_catalog *catalog, struct pl_script *script, bool may_inherit,
-                             int64_t now_ms, struct pl_buf *change, struct pl_reason *why)
+int pl_schema_attach_waiting(struct pl_catalog *catalog, struct pl_script *script, int64_t now_ms,
+                             struct pl_buf *change, struct pl_reason *why)
 {
     uint32_t count = script == NULL ? 0 : pl_script_table_count(script);
     int rc = 0;
@@ -72,8 +72,7 @@ int pl_schema_attach_waiting(struct pl_catalog *catalog, struct pl_script *scrip
             pl_schema_check_attachable(table, NULL) != 0)
             continue;
         module = pl_script_table(script, table->name);
-        rc = pl_schema_attach(catalog, may_inherit ? definition : pl_table_script_own_definition(module),
-                              pl_table_script_hash(module), now_ms, change, why);
+        rc = pl_schema_attach(catalog, definition, pl_table_script_hash(module), now_ms, change, why);
     }
     return rc;
 }

@@ -25,8 +25,8 @@ int pl_schema_with_functions(const struct pl_table *table, const struct pl_table
 int pl_schema_attach(struct pl_catalog *catalog, const struct pl_table *definition, uint64_t code_hash,
                      int64_t now_ms, struct pl_buf *change, struct pl_reason *why);
 
-/** Attach the modules of `script`, which may be NULL, to tables that have just been created or renamed. For `may_inherit`, see engine/shard/inherited_rules.h. */
-int pl_schema_attach_waiting(struct pl_catalog *catalog, struct pl_script *script, bool may_inherit,
-                             int64_t now_ms, struct pl_buf *change, struct pl_reason *why);
+/** Attach the modules of `script`, which may be NULL, to tables that have just been created or renamed. */
+int pl_schema_attach_waiting(struct pl_catalog *catalog, struct pl_script *script, int64_t now_ms,
+                             struct pl_buf *change, struct pl_reason *why);
 
 #endif

@@ -110,6 +110,7 @@ bool pl_schema_index_follows_migration(const struct pl_table *table, const struc
            (fill_id < migration_id || index->projection == PL_PROJECT_FUNCTION);
 }
 
+/* Nodes of 0.6.0 fill the index at once while the catalog lacks the feature, and all groups must agree. */
 uint32_t pl_schema_due_fill_id(const struct pl_catalog *catalog, const struct pl_table *table,
                                const struct pl_index *index)
 {
@@ -214,7 +215,6 @@ bool pl_schema_has_suspended_migrations(const struct pl_table *backup)
 void pl_schema_resume_migrations(struct pl_catalog *catalog, const struct pl_table *backup,
                                  struct pl_table *target, struct pl_buf *change)
 {
-    catalog->features |= PL_FEATURE_LIVE_MIGRATIONS;
     for (uint32_t i = 0; i < backup->migration_count; i++) {
         const struct pl_migration *from = &backup->migrations[i];
         struct pl_migration *to = &target->migrations[i];

@@ -76,10 +76,8 @@ static int set_global(struct pl_catalog *next, const struct pl_table *current, c
         pl_schema_detach(table, pl_schema_lacks_copy(current));
     if (rc == 0 && pl_schema_lacks_copy(current) && current->global->own != 0 && !pl_schema_lacks_copy(table))
         pl_schema_end_copy(&table->history, now_ms);
-    if (global != NULL && global->has_old_items) {
-        next->features |= PL_FEATURE_HISTORY_GAPS; /* it also stands for `has_old_items` */
+    if (global != NULL && global->has_old_items)
         pl_schema_begin_copy(&table->history, now_ms);
-    }
     if (!keeps_versions)
         table->versions_id = 0;
     if (global != NULL && table->versions_id == 0)

@@ -150,7 +150,6 @@ struct job {
     struct attribute *keys; /* those of the item that are keys of the table or the index, in their order */
     uint32_t key_count;
     uint64_t size_bytes;     /* of the entries so far */
-    bool has_skipped;        /* a null or an overlong key */
     struct pl_bytes keyless; /* the first result that lacks a key; NULL: none does */
     struct pl_buf result_bytes, entry_bytes, key_bytes;
 };
@@ -185,8 +184,6 @@ static int call_function(struct job *job)
                              NAME(job->index->name));
     rc = pl_script_project(work->script, (uint32_t)(defined - definition->indexes), job->item, job->hidden,
                            work->arena, &job->result_bytes, &job->result, &job->kind, job->why);
-    if (rc == 0 && job->kind == PL_PROJECTED_LIST && work->gate != NULL)
-        return work->gate->enable(work->gate, PL_FEATURE_INDEX_LISTS, job->why);
     return rc == PL_EINVALID ? refuse_list(job) : rc;
 }
 
@@ -300,7 +297,6 @@ static int skip_overlong(struct job *job)
     const struct pl_index_work *work = job->work;
     struct pl_reason text;
 
-    job->has_skipped = true;
     if (work->warn == NULL)
         return 0;
     pl_reason_set(&text, 0, "index %.*s/%.*s: an entry is skipped, because its key is too long",
@@ -381,23 +377,16 @@ static void look_for_mistake(struct job *job, const struct pl_computed_entries *
 }
 
 static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
-                   struct pl_hidden_reads *hidden, bool has_skipped, struct pl_computed_entries *out,
-                   struct pl_reason *why)
+                   struct pl_hidden_reads *hidden, struct pl_computed_entries *out, struct pl_reason *why)
 {
     struct attribute keys[4 * PL_KEY_COMPONENTS_MAX];
-    struct job job = { .work = work,
-                       .index = index,
-                       .item = item,
-                       .hidden = hidden,
-                       .why = why,
-                       .keys = keys,
-                       .has_skipped = has_skipped };
+    struct job job = {
+        .work = work, .index = index, .item = item, .hidden = hidden, .why = why, .keys = keys
+    };
     int rc = get_result(&job);
 
     if (rc == 0 && job.kind != PL_PROJECTED_NOTHING)
         rc = add_entries(&job, out);
-    if (rc == 0 && job.has_skipped)
-        rc = pl_index_enable_skips(work, job.kind != PL_PROJECTED_NOTHING && out->count > 0, why);
     if (rc == 0 && job.kind != PL_PROJECTED_NOTHING && work->warn != NULL)
         look_for_mistake(&job, out);
     if (rc != 0 || job.kind == PL_PROJECTED_NOTHING)
@@ -463,7 +452,7 @@ static int compute_with_nulls(const struct pl_index_work *work, const struct pl_
     size_t results_len = work->results != NULL ? work->results->len : 0;
     struct pl_item without_nulls = *item;
     struct pl_buf bytes = { 0 };
-    int rc = compute(work, index, item, hidden, false, out, why), dropped;
+    int rc = compute(work, index, item, hidden, out, why), dropped;
 
     if (rc != PL_ESCRIPT || pl_edition_has_raised(why))
         return rc;
@@ -473,7 +462,7 @@ static int compute_with_nulls(const struct pl_index_work *work, const struct pl_
             work->results->len = results_len;
         if (why != NULL)
             why->text[0] = '\0';
-        rc = compute(work, index, &without_nulls, hidden, true, out, why);
+        rc = compute(work, index, &without_nulls, hidden, out, why);
     }
     pl_buf_deinit(&bytes);
     return dropped < 0 ? dropped : rc;

@@ -36,7 +36,7 @@ int pl_computed_entries_init(struct pl_computed_entries *entries, const struct p
 
 /**
  * Call the function for `item`. After a failure `out` has no entries. If pl_index_cannot_take() the failure, it is about this
- * item. Others are those of the feature gate, PL_ELIMIT during a prepare, PL_ECORRUPT and PL_ENOMEM.
+ * item. Others are PL_ELIMIT during a prepare, PL_ECORRUPT and PL_ENOMEM.
  */
 int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,
                            const struct pl_item *item, struct pl_computed_entries *out,

@@ -270,7 +270,6 @@ static int compute_foreign_entries(struct update *u, const struct pl_item *item)
     int rc;
 
     quiet.warn = NULL;
-    quiet.gate = NULL;
     rc = pl_computed_entries_of(&quiet, u->index, item, &u->old, &unheard);
     return pl_index_cannot_take(rc) ? 0 : rc;
 }

@@ -539,7 +539,6 @@ static int write_effects(struct write *w)
                                   .scratch = &e->scratch,
                                   .change = &e->change,
                                   .capacity = &w->used,
-                                  .gate = e->gate,
                                   .warn = e->logger != NULL ? pl_warn_of_entry : NULL,
                                   .warn_state = e,
                                   .routes = e->routes,

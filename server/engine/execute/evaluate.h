@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/logger.h"
-#include "engine/execute/feature_gate.h"
 #include "engine/execute/item_mistakes.h"
 #include "engine/execute/lock.h"
 #include "engine/records/history_clock.h"
@@ -32,7 +31,6 @@ struct pl_evaluator {
     struct pl_clock clock;                 /* for the expiry of items and the capacity of the table */
     uint64_t collection_bytes_max;         /* engine/records/collection.h */
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
-    struct pl_feature_gate *gate;          /* may be NULL */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
     bool defers_unique;                    /* a transaction checks unique indexes after its last write */
     struct pl_history_clock history;       /* gives writes their times */

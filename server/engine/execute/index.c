@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/index.h"
 
-#include "base/feature.h"
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
@@ -328,40 +327,15 @@ static bool stays(const struct pl_index_work *work, const struct pl_index *index
            share(work->table, keys->sort, keys->sort_count, *before, *after);
 }
 
-/*
- * After a prepare this happens if the index was defined later, and its backfill does the same. Locks cannot wait for a node's
- * upgrade either.
- */
+/* After a prepare this happens if the index was defined later, and its backfill does the same. */
 bool pl_index_leaves_out(const struct pl_index_work *work, int rc)
 {
     if (work->resolved != NULL)
-        return pl_index_cannot_take(rc) || rc == PL_EOVERLOAD;
+        return pl_index_cannot_take(rc);
     if (work->left_out == NULL || !pl_index_cannot_take(rc))
         return false;
     ++*work->left_out;
     return true;
-}
-
-int pl_index_enable_skips(const struct pl_index_work *work, bool has_entry, struct pl_reason *why)
-{
-    bool is_decided = work->is_fill || work->resolved != NULL || work->left_out != NULL;
-    int rc;
-
-    if (work->gate == NULL || (is_decided && !has_entry))
-        return 0; /* an older release leaves such an item out too */
-    rc = work->gate->enable(work->gate, PL_FEATURE_INDEX_SKIPS, why);
-    return rc != 0 && rc != PL_ENOMEM && work->resolved != NULL ? PL_EOVERLOAD : rc;
-}
-
-/* pl_index_entry_of() for an entry that will be stored. */
-static int new_entry(const struct pl_index_work *work, const struct pl_index *index,
-                     const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why)
-{
-    int has = pl_index_entry_of(work, index, item, out, why), rc = 0;
-
-    if ((has == PL_ENOTFOUND || (has == 0 && index->vector != NULL)) && pl_index_skips_null(index, *item))
-        rc = pl_index_enable_skips(work, has == 0, why);
-    return rc != 0 ? rc : has;
 }
 
 static int update_plain(const struct pl_index_work *work, const struct pl_index *index,
@@ -369,11 +343,11 @@ static int update_plain(const struct pl_index_work *work, const struct pl_index 
                         struct pl_index_local_bytes *local, struct pl_reason *why)
 {
     struct pl_index_entry old, new;
-    int has = after == NULL ? PL_ENOTFOUND : new_entry(work, index, after, &new, why), had, rc;
+    int has = after == NULL ? PL_ENOTFOUND : pl_index_entry_of(work, index, after, &new, why), had, rc;
 
     if (has == PL_ENOTFOUND && after != NULL && work->lacks_entry != NULL)
         *work->lacks_entry = true;
-    if ((has == PL_EINVALID || has == PL_EOVERLOAD) && pl_index_leaves_out(work, has))
+    if (has == PL_EINVALID && pl_index_leaves_out(work, has))
         has = PL_ENOTFOUND;
     if (has != 0 && has != PL_ENOTFOUND)
         return has;
@@ -477,7 +451,7 @@ static int fill(const struct pl_index_work *work, const struct pl_index *index, 
 
     if (is_computed(index))
         return fill_computed(work, index, item, why);
-    rc = new_entry(work, index, item, &entry, why);
+    rc = pl_index_entry_of(work, index, item, &entry, why);
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
     rc = pl_index_is_queued(work, index, &entry.place);

@@ -2,7 +2,6 @@
 #ifndef PL_ENGINE_EXECUTE_INDEX_H
 #define PL_ENGINE_EXECUTE_INDEX_H
 
-#include "engine/execute/feature_gate.h"
 #include "engine/records/outbox.h"
 #include "engine/script/script.h"
 #include "model/operation.h"
@@ -29,7 +28,6 @@ struct pl_index_work {
     struct pl_buf *scratch;
     struct pl_buf *change;        /* receives the effects */
     struct pl_capacity *capacity; /* the sum that receives what they cost */
-    struct pl_feature_gate *gate; /* for lists of entries and skipped values; may be NULL */
     bool is_fill;                 /* private: the item is stored already */
 
     /** Receives the warnings about entries that a function has returned, but that the index does not get. May be NULL. */
@@ -108,9 +106,6 @@ int pl_index_is_queued(const struct pl_index_work *work, const struct pl_index *
 int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index *index,
                          const struct pl_place *place, const struct pl_item *before,
                          const struct pl_item *after);
-
-/** An index has skipped a value for which older releases refuse the item. Fails as the feature gate, but a resolve only with PL_EOVERLOAD. */
-int pl_index_enable_skips(const struct pl_index_work *work, bool has_entry, struct pl_reason *why);
 
 /** Making the entries has failed with `rc`. True if the write cannot be refused any more, and goes on without them. */
 bool pl_index_leaves_out(const struct pl_index_work *work, int rc);

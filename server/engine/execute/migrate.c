@@ -434,19 +434,16 @@ bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *ta
 
 int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial)
 {
-    struct pl_feature_gate *gate = writer->evaluator->gate;
     const struct pl_logger *logger = writer->evaluator->logger;
     struct pl_table *copy;
     int rc = pl_table_copy(table, &copy);
 
     if (rc != 0)
         return rc;
-    /* A trial must not draw sequence numbers, count items, log or enable a feature. */
+    /* A trial must not draw sequence numbers, count items or log. */
     copy->stream_id = copy->history.id = copy->collection_id = 0;
-    writer->evaluator->gate = NULL;
     writer->evaluator->logger = NULL;
     rc = take_sample(writer, copy, trial);
-    writer->evaluator->gate = gate;
     writer->evaluator->logger = logger;
     trial->rekeyed_indexes = atomic_load(&copy->rekeyed_indexes);
     pl_table_unref(copy);

@@ -294,22 +294,6 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
 
 /* ---- eager runs --------------------------------------------------------------------------------------- */
 
-/*
- * Enabling a feature would replace the tables in the middle of a run. So the commit must evaluate such a write again.
- */
-struct deferring_gate {
-    struct pl_feature_gate gate;
-    bool is_asked;
-};
-
-static int defer_feature(struct pl_feature_gate *gate, pl_feature_set features, struct pl_reason *why)
-{
-    (void)features;
-    (void)why;
-    pl_container_of(gate, struct deferring_gate, gate)->is_asked = true;
-    return 0;
-}
-
 /* A small record goes into the overlay, so that the evaluation need not search the store again. */
 static int find_stored(struct pl_transact *transact, const struct pl_write_view *view,
                        const struct pl_place *place, struct pl_item *out)
@@ -346,8 +330,6 @@ int pl_transact_stage(struct pl_transact *transact, struct pl_evaluator *evaluat
                       struct pl_operation *write, struct pl_script *script, uint32_t position,
                       struct pl_staged *out)
 {
-    struct deferring_gate deferring = { .gate.enable = defer_feature };
-    struct pl_feature_gate *gate = evaluator->gate;
     struct pl_write_view view = evaluator->view;
     int rc = position == 0 ? clear(transact) : 0;
 
@@ -357,16 +339,14 @@ int pl_transact_stage(struct pl_transact *transact, struct pl_evaluator *evaluat
     PL_ASSERT(position == transact->staged_count);
     transact->scripts_ns = 0; /* the run has a shorter limit of its own */
     evaluator->view = staged_view(transact, &view);
-    evaluator->gate = &deferring.gate;
     share_time(evaluator, transact->shared_ms);
     rc = stage_write(transact, evaluator, write, script, out);
     transact->shared_ms = evaluator->history.shared_ms;
     evaluator->history.is_shared = false;
-    evaluator->gate = gate;
     evaluator->view = view;
     transact->staged_count += rc == 0;
-    out->is_last = deferring.is_asked || transact->change.len > EAGER_BYTES_MAX ||
-                   (rc != 0 && rc != PL_ECONDITION && rc != PL_EREJECTED);
+    out->is_last =
+        transact->change.len > EAGER_BYTES_MAX || (rc != 0 && rc != PL_ECONDITION && rc != PL_EREJECTED);
     return rc;
 }
 

@@ -2,7 +2,6 @@
 #ifndef PL_ENGINE_EXECUTE_WRITER_H
 #define PL_ENGINE_EXECUTE_WRITER_H
 
-#include "base/feature_set.h"
 #include "base/trusted_clock.h"
 #include "engine/execute/evaluate.h"
 #include "storage/journal/journal.h"
@@ -44,11 +43,6 @@ struct pl_writer {
      * `rc` is the result of modifying the copy; unless it is 0, it is only returned. Always takes `next` and `change`.
      */
     int (*change_catalog)(struct pl_writer *writer, int rc, struct pl_catalog *next, struct pl_buf *change);
-    /**
-     * True if the features (base/feature.h) are enabled now. This may replace the catalog's tables. A group that copies the
-     * catalog only asks the meta group, so call it again later.
-     */
-    bool (*enable_features)(struct pl_writer *writer, pl_feature_set features);
     /** pl_schema_stop_fill(), which replaces the catalog's tables. A group that copies the catalog only asks for it, as above. */
     int (*stop_fill)(struct pl_writer *writer, uint32_t fill_id);
     void *state;

@@ -182,13 +182,7 @@ static int fill_index(struct pl_backfill *job, const struct pl_index_work *work,
     why.text[0] = '\0';
     rc = is_rebuild ? pl_index_replace(work, index, &item, false, &why)
                     : pl_index_fill(work, index, &item, &why);
-    if (rc == PL_EMOVED)
-        return PL_STEP_IS_BLOCKED; /* a feature is on its way from another group */
     is_left_out = pl_index_cannot_take(rc);
-    if (rc == PL_EOVERLOAD)
-        pl_log(job->options.logger, PL_LOG_WARN, "an index waits for a feature", "%.*s/%.*s: %s",
-               (int)work->table->name.len, work->table->name.data, (int)index->name.len, index->name.data,
-               why.text);
     if (is_left_out && (!is_rebuild || pl_computed_index_keeps_entries_after(&why)))
         return leave_out(job, work, index, item, is_rebuild, &why);
     if (is_left_out)
@@ -374,7 +368,6 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
                                   .scratch = &scratch,
                                   .change = &change,
                                   .capacity = &capacity,
-                                  .gate = writer->evaluator->gate,
                                   .warn = warn_of_entry,
                                   .warn_state = job,
                                   .routes = writer->evaluator->routes,

@@ -13,7 +13,7 @@
 enum {
     STEP_RECORDS = 256,
     STEP_ITEM_BYTES = 8 << 20,
-    TOMBSTONES_MAX = 1024, /* a marker stays for good and needs a feature, so a small keyspace gets none */
+    TOMBSTONES_MAX = 1024, /* a marker stays for good, so a small keyspace gets none */
 };
 
 bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
@@ -176,10 +176,10 @@ static int sweep_or_discard(struct pl_walk *walk, struct pl_writer *writer)
 
     if (pl_snapshot_get(writer->view->snapshot, marker, &unused) == 0)
         return end_step(walk, writer, 0, &change, false);
-    if (!prefers_marker(walk, writer) || !writer->enable_features(writer, PL_FEATURE_DISCARDS)) {
+    if (!prefers_marker(walk, writer)) {
         int rc = sweep(walk, writer);
 
-        if (rc != PL_ECORRUPT || !writer->enable_features(writer, PL_FEATURE_DISCARDS))
+        if (rc != PL_ECORRUPT)
             return rc;
     }
     pl_change_put(&change, marker, pl_str(""));

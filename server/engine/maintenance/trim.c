@@ -2,7 +2,6 @@
 #include "engine/maintenance/trim.h"
 
 #include "base/deadline.h"
-#include "base/feature.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/backlog.h"
 #include "engine/records/change.h"
@@ -107,20 +106,6 @@ static int hide(struct trimming *t, uint32_t most)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-/*
- * An older release takes a record before the mark for damage. While the feature cannot be enabled, the records stay all
- * the same, and readers can still see them. This replaces the catalog's tables.
- */
-static bool may_hide(struct pl_trim *trim, struct pl_writer *writer)
-{
-    if ((writer->catalog->features & PL_FEATURE_TRIGGER_BACKLOG) != 0)
-        return true;
-    if (trim->has_asked)
-        return false;
-    trim->has_asked = true;
-    return writer->enable_features(writer, PL_FEATURE_TRIGGER_BACKLOG) && writer->renew_view(writer) == 0;
-}
-
 /* The mark is written before the deletes, so that a reader that misses a record learns of it. */
 static int commit(struct pl_writer *writer, const struct trimming *t)
 {
@@ -158,7 +143,7 @@ static int trim_partition(struct pl_trim *trim, struct pl_writer *writer, const 
         rc = pl_stream_trimmed(walk, &t.mark);
     if (t.count > 0 && t.sequences[t.count - 1] > t.mark)
         t.mark = t.sequences[t.count - 1];
-    if (rc == 0 && t.count < old_count && may_hide(trim, writer))
+    if (rc == 0 && t.count < old_count)
         rc = hide(&t, most - t.count);
     if (rc != 0)
         return rc;
@@ -243,7 +228,6 @@ int pl_trim_step(struct pl_trim *trim, struct pl_writer *writer)
         return 0;
     if (trim->stream_id == 0) {
         trim->stream_id = 1;
-        trim->has_asked = false;
         trim->round_ns = pl_clock_monotonic_ns(writer->clock);
     }
     for (int i = 0; i < STEP_SHARDS && left > 0 && rc == 0; i++) {

@@ -18,7 +18,6 @@ struct pl_trim {
     uint32_t retention_ms;
     uint32_t stream_id; /* the round's next stream has this id or a higher one; 0: between two rounds */
     uint32_t partition;
-    bool has_asked;                            /* for PL_FEATURE_TRIGGER_BACKLOG, in this round */
     uint64_t round_ns;                         /* when the last round began; 0: there was none */
     struct pl_trim_holder holder, next_holder; /* as of the last complete round, and of this one so far */
 };

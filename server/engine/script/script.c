@@ -315,11 +315,8 @@ static int load(struct pl_script *script, struct pl_script **out, struct pl_reas
     }
     rc = redact(script, make_state(script, why), why);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
-        if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL) {
+        if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
             rc = name_module(&script->tables[i], why);
-            if (rc == 0)
-                rc = pl_module_keep_own_table(&script->tables[i].module, why);
-        }
     if (rc != 0) {
         pl_script_free(script);
         return rc;
@@ -346,9 +343,6 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
     }
     if (rc == 0)
         *out = script;
-    /* The texts do not show computed names, or what a helper function does with a library. */
-    if (rc == 0)
-        script->files.noted_features = pl_sandbox_noted_features(script->sandbox);
     if (rc == 0) {
         pl_zones_warn(script, &script->files, log);
         pl_repairs_find(&script->files, log);
@@ -465,11 +459,6 @@ const struct pl_table *pl_table_script_definition(const struct pl_table_script *
     return table->module.table;
 }
 
-const struct pl_table *pl_table_script_own_definition(const struct pl_table_script *table)
-{
-    return table->module.own_table != NULL ? table->module.own_table : table->module.table;
-}
-
 uint64_t pl_table_script_hash(const struct pl_table_script *table)
 {
     return table->file->code_hash;
@@ -488,58 +477,6 @@ bool pl_table_script_may_use_terms(const struct pl_table_script *table)
 uint32_t pl_table_script_line(const struct pl_table_script *table, const char *field)
 {
     return pl_source_line_of_field(table->file->text, pl_str(field));
-}
-
-pl_feature_set pl_script_features(const struct pl_script *script)
-{
-    pl_feature_set features =
-        script->files.noted_features | (script->files.needs_definitions_4 ? PL_FEATURE_DEFINITIONS_4 : 0);
-
-    if (pl_script_routine(script, PL_ROUTINE_PROCEDURE, 0) != NULL)
-        features |= PL_FEATURE_PROCEDURES;
-    if (pl_script_routine(script, PL_ROUTINE_JOB, 0) != NULL)
-        features |= PL_FEATURE_TASKS;
-    for (uint32_t i = 0; i < script->file_count; i++) {
-        const struct pl_routines *routines = &script->tables[i].module.routines;
-
-        if (script->tables[i].module.table != NULL)
-            features |= pl_table_features(script->tables[i].module.table);
-        if (script->tables[i].module.table != NULL && script->tables[i].module.table->migrations != NULL)
-            features |= PL_FEATURE_MIGRATIONS; /* even if the list is empty */
-        if (script->tables[i].module.has_edition)
-            features |= PL_FEATURE_DEFINITIONS_4;
-        if (script->tables[i].file->imports.needs_feature)
-            features |= PL_FEATURE_LIBRARY;
-        if (script->tables[i].module.table != NULL && script->tables[i].module.table->attributes.all != NULL)
-            features |= PL_FEATURE_DECLARED_TYPES; /* even if there are none */
-        for (uint32_t j = 0; j < routines->count; j++) {
-            if (routines->all[j].region[0] != '\0')
-                features |= PL_FEATURE_GLOBAL_TABLES;
-            if (routines->all[j].kind == PL_ROUTINE_JOB &&
-                (!routines->all[j].has_schedule || routines->all[j].zone[0] != '\0'))
-                features |= PL_FEATURE_DEFINITIONS_4;
-            if (pl_signature_is_detailed(routines->all[j].signature))
-                features |= PL_FEATURE_DEFINITIONS_4;
-            if (routines->all[j].args.all != NULL)
-                features |= PL_FEATURE_DECLARED_TYPES;
-        }
-        if (routines->all != NULL && routines->count == 0)
-            features |= PL_FEATURE_PROCEDURES; /* an older release refuses even an empty field */
-    }
-    for (uint32_t i = 0; i < script->files.count; i++) {
-        const struct pl_lua_file *file = &script->files.all[i];
-
-        if (file->imports.uses_standard_lua && (file->is_top_level || file->is_required))
-            features |= PL_FEATURE_STANDARD_LUA;
-        if (pl_source_has_assignment(file->text, "on_failure", "\"RETURN\"") ||
-            pl_source_has_assignment(file->text, "on_failure", "'RETURN'"))
-            features |= PL_FEATURE_DEFINITIONS_4;
-        if (file->imports.uses_library_2)
-            features |= PL_FEATURE_LIBRARY_2;
-        if (file->imports.uses_library_3)
-            features |= PL_FEATURE_LIBRARY_3;
-    }
-    return features;
 }
 
 bool pl_script_needs_refresh(const struct pl_script *script)

@@ -52,12 +52,6 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
 /** The definition that these functions were read from: it says which of them exist. */
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table);
 
-/**
- * The same without the fields that it inherits, as releases before PL_FEATURE_DEFINITIONS_5 read it. The same pointer if there are
- * none. It lives as long as the script, so take no reference to it.
- */
-const struct pl_table *pl_table_script_own_definition(const struct pl_table_script *table);
-
 /** The hash of their file's text, and of the files that it may require. */
 uint64_t pl_table_script_hash(const struct pl_table_script *table);
 /** The same with the other modules that its computed indexes follow, if there are any: see engine/shard/code_hash.h. */
@@ -67,9 +61,6 @@ bool pl_table_script_may_use_terms(const struct pl_table_script *table);
 
 /** The line of their file that sets `field`, for error messages. */
 uint32_t pl_table_script_line(const struct pl_table_script *table, const char *field);
-
-/** The features (base/feature.h) that a node needs to run these files. */
-pl_feature_set pl_script_features(const struct pl_script *script);
 
 /**
  * The calls. `arena` and `buf` receive the result's bytes. The result is a view into `*buf`, or into `new` or

@@ -27,7 +27,6 @@ add_library(pl_engine_shard STATIC
   health.c
   history_gaps.c
   index_changes.c
-  inherited_rules.c
   leadership.c
   load.c
   maintain.c
@@ -51,6 +50,7 @@ add_library(pl_engine_shard STATIC
   tokens.c
   transaction.c
   turn.c
+  upgrade.c
   watches.c)
 target_link_libraries(pl_engine_shard PUBLIC pl_engine_verify pl_engine_maintenance pl_engine_move
-  pl_engine_two_phase pl_engine_archive pl_engine_vector)
+  pl_engine_two_phase pl_engine_archive pl_engine_vector pl_engine_upgrade)

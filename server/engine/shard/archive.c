@@ -161,9 +161,6 @@ static int start(struct pl_shard *shard, struct pl_archive_call *call, struct pl
 
     if (is_taken(call))
         return conclude(call, PL_ARCHIVE_IS_TAKEN);
-    rc = pl_shard_check_features(shard, PL_FEATURE_ARCHIVE, why);
-    if (rc != 0)
-        return rc;
     if (!pl_shard_request_features(shard, PL_FEATURE_ARCHIVE))
         return PL_ARCHIVE_WAITS;
     rc = pl_shard_start_stamps(shard, why);

@@ -74,13 +74,12 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
     struct pl_json_writer w = { .out = out };
 
     pl_json_begin_object(&w, NULL);
-    pl_json_put_int(&w, "format", features != 0 ? PL_BACKUP_FORMAT_FEATURES : PL_BACKUP_FORMAT);
+    pl_json_put_int(&w, "format", PL_BACKUP_FORMAT_FEATURES);
     pl_json_put_text(&w, "version", PL_VERSION);
     pl_json_put_int(&w, "at_ms", pl_clock_wall_ms(&shard->options.clock));
     pl_json_put_uint(&w, "partitions", shard->partition_count);
     write_database_id(shard, &w);
-    if (features != 0)
-        pl_features_write_json(features, pl_json_begin_value(&w, "features"));
+    pl_features_write_json(PL_FEATURES_BASE | features, pl_json_begin_value(&w, "features"));
     if ((features & PL_FEATURE_RECOVERY) != 0 && gap_after_ms != INT64_MAX)
         pl_json_put_int(&w, "gap_after_ms", gap_after_ms);
     if (backup->rebuilds_indexes)
@@ -122,17 +121,6 @@ bool pl_backup_find_modules(struct pl_bytes key, struct pl_bytes value, struct p
         return false;
     *packed = pl_bytes(value.data + HASH_BYTES, value.len - HASH_BYTES);
     return true;
-}
-
-/* A release without `require` cannot restore files in subfolders. */
-static pl_feature_set features_of_modules(struct pl_bytes packed)
-{
-    struct pl_script_file file;
-
-    for (size_t offset = 0; pl_pack_next(packed, &offset, &file);)
-        if (memchr(file.name.data, '/', file.name.len) != NULL)
-            return PL_FEATURE_LIBRARY;
-    return 0;
 }
 
 /* ---- opening ---------------------------------------------------------------------------------------- */
@@ -198,31 +186,11 @@ static void add_end_of_archive(struct pl_backup *backup)
         pl_state_transfer_add_record(&backup->extra, key, value);
 }
 
-/* Any token may be a pointer or have one, which an older release would not follow. */
-static pl_feature_set features_of_tokens(const struct pl_backup *backup, const struct pl_shard *shard)
-{
-    struct pl_keyspace space = { PL_KIND_TOKEN, 0, shard->partition_count };
-    pl_feature_set feature = pl_shard_features(shard) & PL_FEATURE_RING_TRANSACTIONS;
-
-    for (uint32_t p = 0; feature != 0 && p < shard->partition_count; p++) {
-        struct pl_bytes key, value;
-        struct pl_key first;
-        int rc;
-
-        pl_key_partition_start(&first, &space, (uint16_t)p, 0);
-        rc = pl_snapshot_seek_in(backup->snapshot, pl_key_view(&first), PL_KEY_KIND_BYTES, &key, &value);
-        if (rc == 0 ? pl_key_in_partition(key, &space, (uint16_t)p) : rc != PL_ENOTFOUND)
-            return feature;
-    }
-    return 0;
-}
-
 static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const struct pl_catalog *catalog,
                       struct pl_buf *manifest, struct pl_reason *why)
 {
     struct pl_bytes modules = pl_shard_packed_modules(shard);
-    pl_feature_set features =
-        catalog->features | features_of_modules(modules) | features_of_tokens(backup, shard);
+    pl_feature_set features = catalog->features;
     int rc = 0;
 
     for (uint32_t i = 0; i < catalog->tables->count && rc == 0; i++)
@@ -254,9 +222,6 @@ static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct
 static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const struct pl_backup_plan *plan,
                         struct pl_catalog *catalog, struct pl_reason *why)
 {
-    /* No backup has records of the first two. For the third, see features_of_tokens(). */
-    const pl_feature_set unneeded =
-        PL_FEATURE_DISCARDS | PL_FEATURE_SHARED_LOCKS | PL_FEATURE_RING_TRANSACTIONS;
     struct pl_buf change = { 0 };
     int rc = plan->catalog.len > 0 ? pl_catalog_sync(plan->catalog, backup->snapshot, catalog, &change, why)
                                    : pl_catalog_load(catalog, backup->snapshot, why);
@@ -268,10 +233,6 @@ static int load_catalog(struct pl_backup *backup, struct pl_shard *shard, const 
     if (rc == 0 && plan->rebuilds_indexes && plan->table.len == 0)
         rc = pl_schema_rebuild_indexes(catalog, plan->catalog.len > 0, &change);
     backup->rebuilds_indexes = change.len > synced_len;
-    if (rc == 0 && (catalog->features & unneeded) != 0) {
-        catalog->features &= ~unneeded;
-        rc = pl_catalog_write_features(catalog, &change);
-    }
     if (rc == 0 && owns(backup, 0))
         rc = pl_backup_overlay_apply(&backup->overlay, pl_buf_view(&change));
     pl_buf_deinit(&change);

@@ -2,7 +2,6 @@
 #include "engine/shard/backup_losses.h"
 
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"
 #include "storage/raft/group_salvage.h"
@@ -136,8 +135,6 @@ static struct pl_rescue_loss range_of(uint32_t first, uint32_t end, struct bound
 
 static bool may_lack_jobs(const struct pl_shard *shard)
 {
-    if (((pl_shard_catalog(shard)->features | pl_shard_features(shard)) & PL_FEATURE_TASKS) == 0)
-        return false;
     for (uint32_t p = 0; p < shard->partition_count; p++)
         if (may_lack(shard, (uint16_t)p, PL_KIND_JOB))
             return true;

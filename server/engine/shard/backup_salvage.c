@@ -260,8 +260,7 @@ static int salvage_partition(const struct pl_backup_salvage *salvage, uint16_t p
     struct pl_buf *report = &shard->options.recovery.rescue->report;
     bool lacks_tokens = may_lack(shard, partition, PL_KIND_TOKEN, 0);
 
-    if ((salvage->catalog->features & PL_FEATURE_TASKS) != 0 && may_lack(shard, partition, PL_KIND_JOB, 0) &&
-        pl_ownership_epoch(salvage->ownership, 0) != 0)
+    if (may_lack(shard, partition, PL_KIND_JOB, 0) && pl_ownership_epoch(salvage->ownership, 0) != 0)
         pl_buf_append_format(report, "partition %u may have lost the state of jobs\n", partition);
     if (pl_ownership_epoch(salvage->ownership, partition) == 0)
         return 0;

@@ -16,7 +16,6 @@ struct pl_catalog_state {
     uint64_t batch; /* which has the newest change */
     bool is_stale;
     struct pl_tables *published; /* NULL once taken */
-    struct pl_tables *pinned;
 };
 
 struct pl_catalog_state *pl_catalog_state_new(void)
@@ -34,7 +33,6 @@ void pl_catalog_state_free(struct pl_catalog_state *state)
     if (state == NULL)
         return;
     pl_tables_unref(state->published);
-    pl_tables_unref(state->pinned);
     pl_catalog_deinit(&state->newest);
     free(state);
 }
@@ -42,12 +40,6 @@ void pl_catalog_state_free(struct pl_catalog_state *state)
 const struct pl_catalog *pl_shard_catalog(const struct pl_shard *shard)
 {
     return &shard->catalog_state->newest;
-}
-
-void pl_shard_pin_tables(struct pl_shard *shard)
-{
-    pl_tables_unref(shard->catalog_state->pinned);
-    shard->catalog_state->pinned = pl_tables_ref(shard->catalog_state->newest.tables);
 }
 
 /* Set the capacity of all tables as the catalog and the settings say, and the floor of later writes' times. */

@@ -20,9 +20,6 @@ void pl_catalog_state_free(struct pl_catalog_state *state);
 /** As of the newest change. The pointer lives as long as the shard, and its contents until the next change. */
 const struct pl_catalog *pl_shard_catalog(const struct pl_shard *shard);
 
-/** Keep the catalog's present `tables` alive until the next call, for callers further up that hold no reference. */
-void pl_shard_pin_tables(struct pl_shard *shard);
-
 /** Load the catalog at the start. A state that is still being transferred has no tables. */
 int pl_shard_load_catalog(struct pl_shard *shard, struct pl_reason *why);
 

@@ -3,7 +3,6 @@
 
 #include "engine/catalog/schema.h"
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
 
@@ -33,21 +32,13 @@ bool pl_code_hash_has_changed(const struct pl_shard *shard, const struct pl_tabl
 }
 
 uint64_t pl_code_hash_choose(const struct pl_shard *shard, const struct pl_table_script *module,
-                             struct pl_catalog *next)
+                             const struct pl_catalog *next)
 {
     const struct pl_table *table = pl_tables_find(next->tables, pl_table_script_definition(module)->name);
     uint64_t own = pl_table_script_hash(module), full = pl_table_script_full_hash(module);
     uint64_t stored = table != NULL ? pl_catalog_code(next, table->id) : 0;
 
-    if (own == full || (stored == own && !has_foreign_edit(shard, module)))
-        return own;
-    if (!shard->member)
-        return full;
-    /* A cluster can have a full hash without the feature if it was founded with a single server's data. */
-    if (pl_shard_check_features(shard, PL_FEATURE_DEFINITIONS_5, &(struct pl_reason){ 0 }) != 0)
-        return stored == full ? full : own;
-    next->features |= PL_FEATURE_DEFINITIONS_5;
-    return full;
+    return stored == own && !has_foreign_edit(shard, module) ? own : full;
 }
 
 int pl_code_hash_follow_edit(const struct pl_shard *shard, const struct pl_table_script *module,
@@ -63,20 +54,18 @@ int pl_code_hash_follow_edit(const struct pl_shard *shard, const struct pl_table
 }
 
 /* An index with a version follows no edit, so it cannot have missed one. */
-static void log_indexes(const struct pl_shard *shard, const struct pl_table *table,
-                        const struct pl_logger *logger)
+static void log_indexes(const struct pl_table *table, const struct pl_logger *logger)
 {
     for (const struct pl_index *index = table->indexes; index < table->indexes + table->index_count; index++)
         if (index->projection == PL_PROJECT_FUNCTION && index->version == 0)
             pl_log(logger, PL_LOG_WARN, "an index may have missed an edit of another module",
                    "table %.*s, index %.*s: its module names a field that another module adds to a standard "
-                   "library. Rebuild the index once: add a comment to %.*s, and reload%s",
-                   NAME(table->name), NAME(index->name), NAME(table->module),
-                   shard->member ? " while all nodes are upgraded and connected" : "");
+                   "library. Rebuild the index once: add a comment to %.*s, and reload",
+                   NAME(table->name), NAME(index->name), NAME(table->module));
 }
 
-void pl_code_hash_log_outdated(const struct pl_shard *shard, struct pl_script *script,
-                               const struct pl_catalog *catalog, const struct pl_logger *logger)
+void pl_code_hash_log_outdated(struct pl_script *script, const struct pl_catalog *catalog,
+                               const struct pl_logger *logger)
 {
     for (uint32_t i = 0; i < pl_script_table_count(script); i++) {
         const struct pl_table *table = pl_tables_find(catalog->tables, pl_script_definition(script, i)->name);
@@ -84,6 +73,6 @@ void pl_code_hash_log_outdated(const struct pl_shard *shard, struct pl_script *s
 
         if (module != NULL && pl_table_script_full_hash(module) != pl_table_script_hash(module) &&
             pl_catalog_code(catalog, table->id) == pl_table_script_hash(module))
-            log_indexes(shard, table, logger);
+            log_indexes(table, logger);
     }
 }

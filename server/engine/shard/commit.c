@@ -93,10 +93,8 @@ static int try_request(struct pl_shard *shard, struct pl_operation *op)
         rc = refresh_table(shard, &parts[i]);
     if (rc == 0 && dry_run->stored == NULL)
         rc = pl_shard_migrate_for(shard, op, parts, count, pl_str(""));
-    shard->evaluator.gate = NULL;
     if (rc == 0)
         rc = pl_transact_dry_run(&shard->transact, &shard->evaluator, op, pl_shard_script(shard));
-    shard->evaluator.gate = &shard->feature_gate;
     for (uint32_t i = 0; i < count; i++)
         shard->stats.conditions_failed += parts[i].reply.rc == PL_ECONDITION;
     return rc;

@@ -19,12 +19,12 @@
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/index_changes.h"
-#include "engine/shard/inherited_rules.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/tokens.h"
+#include "engine/shard/upgrade.h"
 
 /* Members accept each other's wall clocks within this distance. */
 enum { CLOCK_TOLERANCE_MS = 10000 };
@@ -148,13 +148,12 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
     struct pl_writer writer = pl_shard_writer(shard);
     int rc;
 
-    next->may_refill = pl_shard_is_upgraded(shard);
     rc = op->name == PL_OP_RECOVER
              ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
              : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
     if (rc == 0)
-        rc = pl_schema_attach_waiting(next, writer.script, pl_inherited_rules_apply(shard, next),
-                                      pl_clock_wall_ms(writer.clock), change, pl_operation_why(op));
+        rc = pl_schema_attach_waiting(next, writer.script, pl_clock_wall_ms(writer.clock), change,
+                                      pl_operation_why(op));
     if (rc == 0)
         rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                      shard->options.settings.region, shard->options.settings.regions,
@@ -194,7 +193,7 @@ static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
 static int evaluate(struct pl_shard *shard, struct pl_operation *op)
 {
     if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
-        return evaluate_schema(shard, op);
+        return op->name == PL_OP_UPGRADE ? pl_shard_upgrade(shard, op) : evaluate_schema(shard, op);
     if (op->plan.has_waited) {
         op->plan.shared_grants = pl_lock_table_position(pl_shard_locks(shard));
         return 0; /* its router reads */
@@ -217,8 +216,10 @@ static int enable_features(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_catalog next;
     struct pl_buf change = { 0 };
-    int rc = shard->is_meta ? pl_catalog_copy(pl_shard_catalog(shard), &next) : PL_EMOVED;
+    int rc = pl_shard_check_features(shard, op->features, pl_operation_why(op));
 
+    if (rc == 0)
+        rc = shard->is_meta ? pl_catalog_copy(pl_shard_catalog(shard), &next) : PL_EMOVED;
     if (rc != 0)
         return rc;
     next.features |= op->features;

@@ -4,13 +4,12 @@
 
 #include "base/feature_set.h"
 #include "engine/catalog/catalog.h"
-#include "engine/execute/feature_gate.h"
 #include "engine/shard/shard.h"
 
 /*
- * The feature gate (base/feature.h). The first use of a feature takes these steps:
+ * Enabling a feature (base/feature.h) takes these steps:
  *
- *     check all nodes ─▸ write DIR/format ─▸ append the catalog's feature record ─▸ append the data
+ *     write DIR/format ─▸ append the catalog's feature record ─▸ append the data
  *
  * The feature record reaches other directories with the log, a state transfer or a backup. A node writes its own
  * DIR/format when it loads a catalog with a new feature. An older release that is started on a follower just
@@ -20,7 +19,7 @@
 /** The features that the catalog or the data directory has enabled. */
 pl_feature_set pl_shard_features(const struct pl_shard *shard);
 
-/** PL_EINVALID, naming a node, if one of `features` is not enabled and cannot be enabled now. Changes nothing. */
+/** PL_EINVALID if `features` has PL_FEATURE_NEWEST, and the database lacks it. Any other is enabled by its use. Changes nothing. */
 int pl_shard_check_features(const struct pl_shard *shard, pl_feature_set features, struct pl_reason *why);
 
 /** If `next` has new features: check them, write them to DIR/format, and add their record to `change`. */
@@ -36,10 +35,6 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
 bool pl_shard_request_features(struct pl_shard *shard, pl_feature_set features);
 void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body);
 
-/** The function of the shard's own `feature_gate`. */
-int pl_shard_enable_in_evaluation(struct pl_feature_gate *gate, pl_feature_set features,
-                                  struct pl_reason *why);
-
 /** Write the features of a newly loaded catalog to DIR/format. A failure is logged. */
 void pl_shard_record_features(struct pl_shard *shard);
 
@@ -48,8 +43,5 @@ int pl_shard_write_features(struct pl_shard *shard, pl_feature_set features, str
 
 /** At a start, before the state is made: enable compression if the settings ask for it, or the store may have used it. PL_ENOMEM. */
 int pl_shard_open_compression(struct pl_shard *shard);
-
-/** In the meta group: true if all nodes are known to run release 0.4.0 or a later one. It enables nothing. */
-bool pl_shard_is_upgraded(const struct pl_shard *shard);
 
 #endif

@@ -10,7 +10,6 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/dispatch.h"
-#include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
@@ -814,8 +813,6 @@ static int conclude(struct pl_shard *shard, struct pl_gap_question *question)
             ask(shard, question);
         return 1;
     }
-    if (pl_shard_check_features(shard, PL_FEATURE_HISTORY_GAPS, &(struct pl_reason){ 0 }) != 0)
-        return 0;
     return pl_operation_refuse(question->op, PL_ECLOSED,
                                "a time cannot be restored while g%u does not answer: see perilune ring",
                                question->silent[0]);

@@ -1,13 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/index_changes.h"
 
-#include "engine/catalog/schema.h"
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/features.h"
-#include "engine/shard/health.h"
 #include "engine/shard/internal.h"
-#include "engine/shard/leadership.h"
-#include "engine/shard/modules.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
@@ -58,84 +53,4 @@ void pl_shard_log_unfilled_rules(const struct pl_shard *shard)
             if (pl_index_is_rule_paused(&table->indexes[i]))
                 log_pause(shard->options.logger, table, &table->indexes[i]);
     }
-}
-
-/* ---- perilune.terms ----------------------------------------------------------------------------------- */
-
-static bool has_computed_index(const struct pl_table *table)
-{
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].projection == PL_PROJECT_FUNCTION)
-            return true;
-    return false;
-}
-
-/* The next table from `*at` on whose entries may have come from the old function. NULL: there is none. */
-static const struct pl_table *find_outdated(const struct pl_catalog *catalog, struct pl_script *script,
-                                            uint32_t *at)
-{
-    while (script != NULL && *at < pl_script_table_count(script)) {
-        const struct pl_table *definition = pl_script_definition(script, (*at)++), *table;
-
-        if (!has_computed_index(definition) ||
-            !pl_table_script_may_use_terms(pl_script_table(script, definition->name)))
-            continue;
-        table = pl_tables_find(catalog->tables, definition->name);
-        if (table != NULL && table->origin.fill_id == 0 && !pl_catalog_has_current_terms(catalog, table->id))
-            return table;
-    }
-    return NULL;
-}
-
-static bool may_renew(const struct pl_shard *shard)
-{
-    return pl_shard_check_space(shard) == 0 && pl_shard_is_upgraded(shard);
-}
-
-/* A unique index has counted the old terms, so it does not know an item's new value until the rebuild reaches that item. */
-static void log_renewal(const struct pl_logger *logger, const struct pl_table *table)
-{
-    pl_log(logger, PL_LOG_INFO, "indexes are rebuilt after an upgrade",
-           "table %.*s: its module may use perilune.terms, whose results have changed", NAME(table->name));
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].is_unique && table->indexes[i].projection == PL_PROJECT_FUNCTION)
-            log_pause(logger, table, &table->indexes[i]);
-}
-
-int pl_shard_renew_terms(const struct pl_shard *shard, struct pl_script *script,
-                         const struct pl_logger *logger, struct pl_catalog *next, struct pl_buf *change)
-{
-    const struct pl_table *table;
-    uint32_t at = 0;
-    int rc = 0;
-
-    while (rc >= 0 && (table = find_outdated(next, script, &at)) != NULL && may_renew(shard)) {
-        uint32_t id = table->id;
-
-        rc = pl_schema_rebuild_computed(next, table, pl_shard_catalog(shard)->next_id, false, change);
-        if (rc == 1)
-            log_renewal(logger, pl_tables_find_id(next->tables, id));
-        if (rc >= 0)
-            rc = pl_catalog_set_current_terms(next, id, change);
-    }
-    return rc;
-}
-
-/* After a failure, the next tick tries again. */
-void pl_shard_watch_terms(struct pl_shard *shard)
-{
-    struct pl_script *script = pl_shard_script(shard);
-    struct pl_buf change = { 0 };
-    struct pl_catalog next;
-    uint32_t at = 0;
-    int rc;
-
-    if (!shard->is_meta || !pl_shard_leads(shard) || shard->holds_writes ||
-        pl_shard_check_running(shard) != 0 || (shard->member && !pl_shard_has_modules(shard)))
-        return;
-    if (find_outdated(pl_shard_catalog(shard), script, &at) == NULL || !may_renew(shard) ||
-        pl_catalog_copy(pl_shard_catalog(shard), &next) != 0)
-        return;
-    rc = pl_shard_renew_terms(shard, script, shard->options.logger, &next, &change);
-    (void)pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_SHRINK, NULL);
 }

@@ -59,7 +59,6 @@ struct pl_shard {
     bool has_suggested_runs;               /* run_gate.h */
 
     /* Working memory for evaluating writes. The view's snapshot belongs to the shard. */
-    struct pl_feature_gate feature_gate;
     struct pl_evaluator evaluator;
     struct pl_transact transact;
     struct pl_shard_stats stats; /* only the counters of events are kept up to date */

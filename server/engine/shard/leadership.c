@@ -11,6 +11,7 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 #include "engine/shard/state_receiver.h"
+#include "engine/shard/upgrade.h"
 #include "storage/raft/leader_clock.h"
 
 #include <stdlib.h>
@@ -135,10 +136,12 @@ static void begin_to_lead(struct pl_shard *shard, uint64_t term)
     if (!pl_shard_prepare_lead(shard))
         return;
     pl_shard_define_first(shard);
-    if (pl_shard_has_modules(shard) || !shard->is_meta)
+    if (pl_shard_has_modules(shard) || !shard->is_meta) {
         pl_shard_take_lead(shard);
-    else if (pl_shard_lacks_modules(shard))
+        pl_shard_begin_with_base(shard);
+    } else if (pl_shard_lacks_modules(shard)) {
         decline_lead(shard, term);
+    }
 }
 
 /* Until a leader has committed an entry of its own term, it may know of fewer commits than the one before it has made. */

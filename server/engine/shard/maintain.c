@@ -8,7 +8,6 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/cross_group.h"
-#include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
@@ -42,11 +41,6 @@ static int change_catalog(struct pl_writer *writer, int rc, struct pl_catalog *n
     if (rc == 0 && appends)
         writer->last_batch = pl_shard_gathering(writer->state)->number;
     return rc;
-}
-
-static bool enable_features(struct pl_writer *writer, pl_feature_set features)
-{
-    return pl_shard_request_features(writer->state, features);
 }
 
 static int stop_fill(struct pl_writer *writer, uint32_t fill_id)
@@ -94,7 +88,6 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .renew_view = renew_view,
                                .append = append,
                                .change_catalog = change_catalog,
-                               .enable_features = enable_features,
                                .stop_fill = stop_fill,
                                .state = shard };
 }

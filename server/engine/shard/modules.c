@@ -16,12 +16,11 @@
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/index_changes.h"
-#include "engine/shard/inherited_rules.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/state_receiver.h"
-#include "storage/disk/id_mark.h"
+#include "engine/upgrade/terms.h"
 
 #include <stdlib.h>
 
@@ -158,67 +157,14 @@ static int check_jobs(struct pl_shard *shard, const struct pl_script *script, co
     return pl_zones_check_jobs(script, why);
 }
 
-/* A single server's start and a program's db:define() cannot be told from an upgrade alone, so they change nothing. */
-static bool changes_module_with_job(const struct pl_shard *shard, const struct pl_script *script)
-{
-    const struct pl_script *loaded = pl_shard_script(shard);
-    const struct pl_routine *job;
-
-    if (loaded == NULL)
-        return shard->member;
-    for (uint32_t i = 0; (job = pl_script_routine(script, PL_ROUTINE_JOB, i)) != NULL; i++) {
-        const struct pl_routine *old = pl_script_find_routine(loaded, PL_ROUTINE_JOB, pl_str(job->name));
-        uint64_t hash = pl_script_routine_hash(script, job);
-
-        if (hash != 0 && (old == NULL || pl_script_routine_hash(loaded, old) != hash))
-            return true;
-    }
-    return false;
-}
-
-/* Jobs also work without stored results, so an older node or a full disk only postpones the feature. */
-static pl_feature_set features_of_jobs(const struct pl_shard *shard, const struct pl_script *script)
-{
-    const pl_feature_set features = PL_FEATURE_TASKS | PL_FEATURE_JOB_RESULTS;
-    const struct pl_datadir_facts *facts = pl_datadir_facts(shard->options.dir);
-    bool is_new = pl_id_has_mark(shard->member ? facts->cluster : facts->id, PL_ID_MARK_JOB_RESULTS);
-    struct pl_reason unused;
-
-    if (script == NULL || pl_script_routine(script, PL_ROUTINE_JOB, 0) == NULL ||
-        !(is_new || changes_module_with_job(shard, script)))
-        return 0;
-    if (shard->options.recovery.store.read_only || pl_shard_check_space(shard) != 0)
-        return 0;
-    return pl_shard_check_features(shard, features, &unused) == 0 ? features : 0;
-}
-
-/* While an older node remains, an index is filled at once, as that node expects. */
-static pl_feature_set features_of_migrations(struct pl_shard *shard, const struct pl_table *definition,
-                                             const struct pl_table *table)
-{
-    pl_feature_set features = pl_table_features(definition) & PL_FEATURE_RAW_MIGRATIONS;
-    struct pl_reason unused;
-
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (pl_index_fill_id(&table->indexes[i]) >= pl_shard_catalog(shard)->next_id &&
-            pl_schema_index_follows_migration(table, &table->indexes[i]) &&
-            pl_shard_check_features(shard, PL_FEATURE_LIVE_MIGRATIONS, &unused) == 0)
-            return features | PL_FEATURE_LIVE_MIGRATIONS;
-    return features;
-}
-
 static int define_tables(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
                          struct pl_catalog *next, struct pl_buf *change, struct pl_reason *why)
 {
     int rc = check_jobs(shard, script, logger, why);
 
-    if (rc == 0)
-        rc = pl_inherited_rules_enable(shard, script, next, why);
-    next->may_refill = pl_shard_is_upgraded(shard);
-    next->features |= features_of_jobs(shard, script);
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
         const struct pl_table_script *module = pl_script_table(script, pl_script_definition(script, i)->name);
-        const struct pl_table *definition = pl_inherited_rules_definition(shard, module, next);
+        const struct pl_table *definition = pl_table_script_definition(module);
 
         rc = check_change(shard, module, why);
         if (rc == 0 && !is_being_restored(next, definition->name))
@@ -226,12 +172,9 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
         if (rc == 0 && !is_being_restored(next, definition->name))
             rc = pl_code_hash_follow_edit(shard, module, next, change);
-        if (rc == 0 && !definition->is_attached)
-            next->features |=
-                features_of_migrations(shard, definition, pl_tables_find(next->tables, definition->name));
     }
-    if (rc == 0)
-        rc = pl_shard_renew_terms(shard, script, logger, next, change);
+    if (rc == 0 && pl_shard_check_space(shard) == 0)
+        rc = pl_upgrade_renew_terms(script, logger, pl_shard_catalog(shard)->next_id, next, change);
     return rc != 0 ? rc
                    : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
                                              shard->options.settings.region, shard->options.settings.regions,
@@ -367,8 +310,7 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     int rc;
 
     if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash &&
-        !has_stopped_index(pl_shard_catalog(shard)->tables) &&
-        !pl_inherited_rules_are_ignored(script, pl_shard_catalog(shard)))
+        !has_stopped_index(pl_shard_catalog(shard)->tables))
         return 0;
     rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)
@@ -377,10 +319,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     if (rc == 0 && shard->options.has_regions)
         rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
                                      &change);
-    if (rc == 0 && shard->member) {
-        next.features |= pl_script_features(script);
+    if (rc == 0 && shard->member)
         rc = pl_catalog_set_modules(&next, packed, &change);
-    }
     if (rc == 0)
         log_doubts(shard, script, shard->options.logger, next.tables);
     shrinks = pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
@@ -396,11 +336,9 @@ static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
     unload(shard->modules);
     *shard->modules = (struct pl_modules){ .script = script, .hash = hash, .next_id = catalog->next_id };
     if (script != NULL && (!shard->member || pl_shard_has_modules(shard))) {
-        pl_code_hash_log_outdated(shard, script, catalog, shard->options.logger);
+        pl_code_hash_log_outdated(script, catalog, shard->options.logger);
         pl_repairs_log_indexes(script, catalog->tables, first_new_id, shard->options.logger);
     }
-    if (script != NULL && shard->member && pl_shard_has_modules(shard))
-        pl_inherited_rules_log_ignored(script, pl_shard_catalog(shard), shard->options.logger);
 }
 
 /* An elected node takes new modules though it lacks the old ones: else nobody could replace a set that no node can load. */
@@ -414,9 +352,7 @@ static int define_and_lead(struct pl_shard *shard, struct pl_script *script, str
     return rc;
 }
 
-/* A follower checks this too, because the leader that it would forward to may run an older release. */
-static int check_for_cluster(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                             struct pl_reason *why)
+static int check_for_cluster(struct pl_shard *shard, struct pl_bytes packed, struct pl_reason *why)
 {
     uint64_t stored = pl_shard_catalog(shard)->modules_hash;
 
@@ -426,7 +362,7 @@ static int check_for_cluster(struct pl_shard *shard, struct pl_script *script, s
             "this node's scripts directory is empty, so RELOAD would remove all modules of the cluster: "
             "ask a node that has the files. To remove them on purpose, reload a single module "
             "that returns { procedures = {} }");
-    return pl_shard_check_features(shard, pl_script_features(script), why);
+    return 0;
 }
 
 int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
@@ -437,7 +373,7 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
     struct pl_buf copy = { 0 };
 
     if (rc == 0 && shard->member) {
-        rc = check_for_cluster(shard, script, packed, why);
+        rc = check_for_cluster(shard, packed, why);
     } else if (rc == 0) {
         pl_buf_append_bytes(&copy, packed);
         rc = pl_buf_status(&copy);
@@ -467,7 +403,7 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
     int rc = pl_shard_check_running(shard);
 
     if (rc == 0 && shard->member)
-        rc = check_for_cluster(shard, script, packed, why);
+        rc = check_for_cluster(shard, packed, why);
     if (rc == 0 && !pl_shard_leads(shard) && !pl_shard_lacks_modules(shard))
         rc = PL_ENOTLEADER;
     if (rc == 0)
@@ -477,17 +413,16 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
     next.limiters = NULL; /* they would remember the ids of tables that are never created */
     next.modules_bytes = packed.len;
     rc = define_tables(shard, script, logger, &next, &unused, why);
+    if (rc == 0)
+        rc = pl_shard_check_features(shard, next.features, why);
     if (rc == 0 && !pl_schema_shortens_recovery(pl_shard_catalog(shard), &next))
         rc = pl_shard_check_catalog_size(shard, &next, why);
     if (rc == 0) {
         log_doubts(shard, script, logger, next.tables);
-        pl_code_hash_log_outdated(shard, script, &next, logger);
+        pl_code_hash_log_outdated(script, &next, logger);
         pl_repairs_log_indexes(script, next.tables, pl_shard_catalog(shard)->next_id, logger);
-        if (shard->member)
-            pl_inherited_rules_log_ignored(script, &next, logger);
         *tables = pl_tables_ref(next.tables);
-        *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &
-                    ~pl_shard_catalog(shard)->features;
+        *features = next.features & ~pl_shard_catalog(shard)->features;
     }
     pl_buf_deinit(&unused);
     pl_catalog_deinit(&next);

@@ -5,7 +5,6 @@
 #include "engine/catalog/schema_attach.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/code_hash.h"
-#include "engine/shard/inherited_rules.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
 
@@ -27,7 +26,6 @@ static int take_over(struct pl_shard *shard, const struct pl_table *table, struc
         (definition->is_attached ? pl_schema_check_attachable(table, NULL)
                                  : pl_schema_check_keys(table, definition, true, NULL)) != 0)
         return 0;
-    definition = pl_inherited_rules_definition(shard, module, next);
     return pl_schema_create_or_alter(next, definition, pl_code_hash_choose(shard, module, next),
                                      pl_clock_wall_ms(&shard->options.clock), change, why);
 }

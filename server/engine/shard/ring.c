@@ -238,24 +238,10 @@ static int step_in_ring(struct pl_shard *shard, struct pl_ring_request *request,
     return step->action == PL_PLAN_METADATA ? store(shard, &request->ring, &step->text) : 0;
 }
 
-static int upgrade(struct pl_shard *shard, struct pl_reason *why)
-{
-    struct pl_buf change = { 0 };
-    struct pl_catalog next;
-    int rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
-
-    if (rc != 0)
-        return rc;
-    next.features |= PL_FEATURE_RING_TRANSACTIONS;
-    return pl_shard_adopt_catalog(shard, 0, &next, &change, PL_JOURNAL_SHRINK, why);
-}
-
 static int obey(struct pl_shard *shard, struct pl_ring_request *request, struct pl_reason *why)
 {
-    int rc = request->order.kind == PL_PLANNER_UPGRADE ? upgrade(shard, why) : 0;
+    int rc = pl_planner_obey(&request->ring, &request->order, &request->view, why);
 
-    if (rc == 0)
-        rc = pl_planner_obey(&request->ring, &request->order, &request->view, why);
     return rc == 1 ? store(shard, &request->ring, why) : rc;
 }
 
@@ -266,9 +252,6 @@ static int found(struct pl_shard *shard, struct pl_ring_request *request, struct
                  ? pl_planner_found(&request->ring, &members, shard->partition_count, &request->view, why)
                  : PL_EINUSE;
 
-    /* While a node is older or missing, the ring begins without the feature, and `perilune ring` says so. */
-    if (rc == 0 && request->order.kind == PL_PLANNER_UPGRADE)
-        (void)upgrade(shard, &(struct pl_reason){ 0 });
     return rc != 0 ? rc : store(shard, &request->ring, why);
 }
 

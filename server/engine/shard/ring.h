@@ -36,8 +36,8 @@ bool pl_shard_may_have_ring(struct pl_shard *shard);
 struct pl_ring_request {
     /* All but the first are only for the meta group. PL_RING_LOOK completes the request, and takes no step. */
     enum { PL_RING_NEXT_STEP, PL_RING_FOUND, PL_RING_ORDER, PL_RING_LOOK } kind;
-    struct pl_planner_order order; /* PL_RING_FOUND heeds only PL_PLANNER_UPGRADE */
-    struct pl_ring ring;           /* the node's copy. The meta group replaces it with what it has applied */
+    struct pl_planner_order order;
+    struct pl_ring ring; /* the node's copy. The meta group replaces it with what it has applied */
     struct pl_planner_view view;
 };
 

@@ -169,8 +169,6 @@ static int open_evaluator(struct pl_shard *shard)
     shard->evaluator.fence = shard->options.fence;
     shard->evaluator.collection_bytes_max = shard->options.settings.item_collection_bytes;
     shard->evaluator.view.inflight = shard->inflight;
-    shard->feature_gate.enable = pl_shard_enable_in_evaluation;
-    shard->evaluator.gate = &shard->feature_gate;
     shard->evaluator.sequences = &shard->sequences;
     shard->evaluator.run = pl_key_hash(pl_bytes(&shard->seed, sizeof shard->seed)) | 1;
     return pl_snapshot_open(shard->state, &shard->evaluator.view.snapshot);

@@ -81,6 +81,7 @@ struct pl_shard_options {
     atomic_uint *shard_count; /* of the open shards that share `settings.memory_bytes`; NULL: it is alone */
     bool has_regions; /* a new table with `regions` refuses clients until it has joined or was founded */
     uint32_t purge_period_ms; /* between two rounds of purging tombstones; 0: 60000 */
+    bool upgrades_data;       /* see upgrade.h. False for commands that only read */
     bool shrinks_journal;     /* when it is closed cleanly; not for a member */
     struct pl_clock clock;
     struct pl_trusted_clock *trust;       /* of which `clock` is the view; NULL: that is always believed */

@@ -11,7 +11,6 @@
 #include "engine/shard/direct.h"
 #include "engine/shard/dispatch.h"
 #include "engine/shard/health.h"
-#include "engine/shard/index_changes.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/load.h"
@@ -21,6 +20,7 @@
 #include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
+#include "engine/shard/upgrade.h"
 
 #include <stdlib.h>
 
@@ -267,7 +267,7 @@ void pl_shard_tick(struct pl_shard *shard)
     pl_shard_watch_history_gaps(shard, now_ns);
     pl_shard_watch_archive(shard, now_ns);
     pl_shard_report_migrations(shard, now_ns);
-    pl_shard_watch_terms(shard);
+    pl_shard_watch_old_data(shard);
     pl_shard_begin_checkpoint(shard, now_ns);
     pl_shard_tick_pipeline(shard, now_ns);
     pl_maintenance_tick(shard->maintenance, now_ns);

@@ -110,12 +110,8 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
         add_share(attempt, rpcs, turn, op->children[i].plan.partition);
     for (reads = reads_of(op); pl_read_set_take(&reads, &read);)
         add_share(attempt, rpcs, turn, partition_of(&read));
-    for (uint32_t i = 0; i < op->child_count; i++) {
+    for (uint32_t i = 0; i < op->child_count; i++)
         op->children[i].reply = (struct pl_reply){ 0 };
-        /* Without the feature, no module asks who writes, and an older node would reject a procedure as the actor. */
-        if ((turn->writer.catalog->features & PL_FEATURE_LIBRARY_2) == 0)
-            op->children[i].asked.actor = pl_actor_stored(op->children[i].asked.actor);
-    }
     if ((turn->writer.catalog->features & PL_FEATURE_RING_TRANSACTIONS) != 0)
         plan_validation(attempt, rpcs->group, op);
     op->reply.why = NULL;

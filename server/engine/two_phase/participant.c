@@ -16,8 +16,6 @@ enum {
     LOOK_MS = 50,
     CALL_RENEWALS_MAX = 9, /* of its deadline. So a call waits as long for locks as for a worker */
     READ_MS_MAX = 250,     /* for which a router's read keeps writers away, once its batch is applied */
-    CONTENTION_MS = 1000,
-    CONTENTION_PREPARES = 16, /* in that time, whose ADDs have met a lock. Then shared locks are enabled */
     IN_MEMORY_BYTES_MAX = 1 << 20, /* of intents and effects, so that the commit has room for them */
     LOCK_BYTES_MAX =
         16 << 20, /* of one prepare's records: a resolve may have to write them again, with effects */
@@ -48,11 +46,6 @@ struct pl_participant {
     struct reader *readers;
     uint64_t waits, prepares, shared_adds;
     uint64_t look_ns;
-    struct {
-        uint64_t end_ns;
-        uint32_t prepares;
-        bool wants_feature;
-    } contention;
     struct pl_buf keys, intents, change; /* scratch */
     struct pl_holds holds;
 };
@@ -105,37 +98,6 @@ static uint32_t choose_shared(const struct pl_participant *participant, const st
         return 0;
     return pl_shared_lock_choose(turn->writer.view, participant->options.locks, turn->writer.catalog->tables,
                                  op);
-}
-
-static bool has_commuting_write(const struct pl_operation *op)
-{
-    for (const struct pl_operation *child = op->children; child < op->children + op->child_count; child++)
-        if (pl_write_commutes(child, child->plan.table))
-            return true;
-    return false;
-}
-
-/* A feature ends the way back to older releases, so it is enabled only in a ring that gains from it. */
-static void note_contention(struct pl_participant *participant, const struct pl_leader_turn *turn,
-                            const struct pl_operation *op)
-{
-    if (has_shared_locks(turn) || !has_commuting_write(op))
-        return;
-    if (turn->now_ns >= participant->contention.end_ns) {
-        participant->contention.end_ns = turn->now_ns + CONTENTION_MS * PL_MS_NS;
-        participant->contention.prepares = 0;
-    }
-    if (++participant->contention.prepares == CONTENTION_PREPARES)
-        participant->contention.wants_feature = true;
-}
-
-/* While a node is older or missing, this has no effect, and lasting contention asks again. */
-static void ask_for_feature(struct pl_participant *participant, struct pl_leader_turn *turn)
-{
-    if (!participant->contention.wants_feature || turn->is_blocked || !turn->may_write(turn))
-        return;
-    participant->contention.wants_feature = false;
-    (void)turn->writer.enable_features(&turn->writer, PL_FEATURE_SHARED_LOCKS);
 }
 
 /* It may take `*request`, and leave NULL. Without memory the read is only more likely to be repeated. */
@@ -470,8 +432,6 @@ static bool begin_prepare(struct pl_participant *participant, struct pl_leader_t
         run_prepare(participant, turn, waiter);
         return false;
     }
-    if (verdict != PL_LOCK_FREE)
-        note_contention(participant, turn, &prepare->op);
     if (verdict == PL_LOCK_DIE || participant->waiter_count == WAITERS_MAX) {
         answer(
             participant, turn, waiter,
@@ -656,7 +616,6 @@ static bool serve_waiters(struct pl_participant *participant, struct pl_leader_t
 
 bool pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
-    ask_for_feature(participant, turn);
     pl_holds_step(&participant->holds, turn);
     remove_finished_readers(participant, turn);
     if (!participant->holds.has_changed && turn->now_ns < participant->look_ns && !turn->is_stopping)

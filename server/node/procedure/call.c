@@ -163,9 +163,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
     if (runner->failure != 0 && rc != PL_EREJECTED && rc != PL_EINPROGRESS && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);
-    if (rc == 0 && op->asked.token.data != NULL)
-        op->features |= PL_FEATURE_PROCEDURES;
-    else if (rc == 0 && runner->buffer.count > 0)
+    if (rc == 0 && op->asked.token.data == NULL && runner->buffer.count > 0)
         op->plan.partition = runner->buffer.writes[0].plan.partition;
     rc = pl_runner_hand_over(runner, op, rc, &why);
     pl_crash_set_context(outer);

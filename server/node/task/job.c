@@ -47,8 +47,7 @@ static int load(struct pl_job *job, struct pl_job_record *out)
 }
 
 /* The record gets the latest result that this node knows. */
-static int store_using(struct pl_job *job, struct pl_job_record *record, pl_feature_set features,
-                       struct pl_reason *why)
+static int store_result(struct pl_job *job, struct pl_job_record *record, struct pl_reason *why)
 {
     struct pl_job_update update = { .name = pl_str(job->routine->name) };
     struct pl_operation op;
@@ -58,7 +57,6 @@ static int store_using(struct pl_job *job, struct pl_job_record *record, pl_feat
     record->latest = job->memory.latest;
     update.record = *record;
     pl_operation_init(&op, PL_OP_UPDATE_JOB);
-    op.features = features;
     op.plan.partition = partition_of(job);
     op.asked.job_update = &update;
     rc = pl_executor_run(job->task->options.executor, &op);
@@ -74,12 +72,7 @@ static int store(struct pl_job *job, struct pl_job_record *record, enum pl_job_s
                  struct pl_reason *why)
 {
     record->state = state;
-    return store_using(job, record, PL_FEATURE_TASKS, why);
-}
-
-static int store_result(struct pl_job *job, struct pl_job_record *record, struct pl_reason *why)
-{
-    return store_using(job, record, 0, why);
+    return store_result(job, record, why);
 }
 
 static bool lacks_result(const struct pl_job *job, const struct pl_job_record *record)
@@ -206,8 +199,8 @@ int pl_job_step(struct pl_job *job, struct pl_job_result *result, struct pl_reas
     struct pl_job_record record;
     int rc = load(job, &record);
 
-    /* A reload may just have enabled the feature. */
-    if (rc == 0 && job->stores_results && lacks_result(job, &record))
+    /* The last attempt to store the result may have failed. */
+    if (rc == 0 && lacks_result(job, &record))
         rc = store_result(job, &record, why);
     if (!job->routine->has_schedule || job->routine->paused ||
         pl_job_belongs_elsewhere(job->routine, job->task->options.settings)) {

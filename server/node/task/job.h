@@ -17,8 +17,8 @@
  */
 
 /**
- * What a node knows of a job's latest result. That is more than the record has while the database lacks PL_FEATURE_JOB_RESULTS,
- * or cannot write. Each finished run raises the record's version, which shows when another node has a newer result.
+ * What a node knows of a job's latest result. That is more than the record has while the database cannot write.
+ * Each finished run raises the record's version, which shows when another node has a newer result.
  */
 struct pl_job_memory {
     uint64_t version; /* of the record, as this node last read or stored it */
@@ -31,7 +31,6 @@ struct pl_job {
     struct pl_script *script;
     const struct pl_routine *routine; /* in `script` */
     const char *node;                 /* this node's name */
-    bool stores_results;              /* the data directory has PL_FEATURE_JOB_RESULTS */
     struct pl_job_memory memory;      /* updated by the calls below, also if they fail */
 };
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/jobs.h"
 
-#include "base/feature.h"
 #include "model/json/tree.h"
 #include "node/task/job.h"
 
@@ -312,11 +311,6 @@ static struct pl_replica *replica_of(const struct pl_jobs *jobs)
     return jobs->options->attachments->replica;
 }
 
-static bool stores_results(const struct pl_jobs *jobs)
-{
-    return (pl_datadir_features(replica_of(jobs)->dir) & PL_FEATURE_JOB_RESULTS) != 0;
-}
-
 /* NULL: no record can be read. */
 static struct pl_snapshot *open_snapshot(const struct pl_jobs *jobs)
 {
@@ -394,8 +388,7 @@ static int begin_job(struct pl_job_entry *entry, const struct pl_trigger_context
     *job = (struct pl_job){ .task = context->task,
                             .snapshot = context->snapshot,
                             .script = context->script,
-                            .node = pl_datadir_facts(replica_of(entry->jobs)->dir)->name,
-                            .stores_results = stores_results(entry->jobs) };
+                            .node = pl_datadir_facts(replica_of(entry->jobs)->dir)->name };
     pthread_mutex_lock(&entry->jobs->lock);
     if (has_record)
         entry->memory = (struct pl_job_memory){ record.version, *find_latest(entry, &record) };
@@ -536,7 +529,7 @@ static void report_job(const struct pl_job_entry *entry, struct pl_snapshot *sna
 {
     cJSON *rows = pl_json_get(report, "rows");
     struct pl_job_record record;
-    bool is_stored = read_record(entry, snapshot, &record) && stores_results(entry->jobs);
+    bool is_stored = read_record(entry, snapshot, &record);
     const struct pl_job_latest *latest = find_latest(entry, &record);
 
     if (latest->exists && !record.latest.exists)

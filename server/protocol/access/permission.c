@@ -222,6 +222,7 @@ int pl_access_require_operation(struct pl_access *access, struct pl_operation *o
     case PL_OP_PURGE_DEAD_LETTERS:
         return pl_access_require(access, PL_PERMISSION_ADMIN, op->asked.table_name);
     case PL_OP_RUN_JOB:
+    case PL_OP_UPGRADE:
         return pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
     default:
         return pl_access_require(access, PL_PERMISSION_UNKNOWN, PL_EVERYTHING);

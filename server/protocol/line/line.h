@@ -57,7 +57,6 @@ struct pl_line {
             PL_LINE_RING_MOVE,
             PL_LINE_RING_PAUSE,
             PL_LINE_RING_RESUME,
-            PL_LINE_RING_UPGRADE,
             PL_LINE_RING_GROUPS
         } action;
         uint16_t partition, group; /* of MOVE */

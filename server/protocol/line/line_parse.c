@@ -502,9 +502,8 @@ static int take_where(struct pl_line_parser *p)
 static int take_ring(struct pl_line_parser *p)
 {
     static const char *const words[] = {
-        [PL_LINE_RING_WHERE] = "WHERE",    [PL_LINE_RING_ON] = "ON",         [PL_LINE_RING_MOVE] = "MOVE",
-        [PL_LINE_RING_PAUSE] = "PAUSE",    [PL_LINE_RING_RESUME] = "RESUME", [PL_LINE_RING_GROUPS] = "GROUPS",
-        [PL_LINE_RING_UPGRADE] = "UPGRADE"
+        [PL_LINE_RING_WHERE] = "WHERE", [PL_LINE_RING_ON] = "ON",         [PL_LINE_RING_MOVE] = "MOVE",
+        [PL_LINE_RING_PAUSE] = "PAUSE", [PL_LINE_RING_RESUME] = "RESUME", [PL_LINE_RING_GROUPS] = "GROUPS",
     };
     struct pl_line_ring *ring = &p->line->ring;
 

@@ -210,7 +210,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_RING] = {
         .word = "RING", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_RING }, .flags = PL_VERB_CHANGES,
-        .grammar = "RING [LEADERS | WHERE table {key} | MOVE partition group | PAUSE | RESUME | GROUPS n|AUTO | ON | UPGRADE]",
+        .grammar = "RING [LEADERS | WHERE table {key} | MOVE partition group | PAUSE | RESUME | GROUPS n|AUTO | ON]",
         .summary = "show which nodes store the partitions or one key, or change how the ring spreads them",
         .example = "RING",
     },
@@ -252,6 +252,12 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "reload the Lua modules; if the new ones have an error, the old ones stay active. "
                    "CHECK only lists what would be created, rebuilt or discarded",
         .example = "RELOAD",
+    },
+    [PL_VERB_UPGRADE] = {
+        .word = "UPGRADE", .kind = PL_VERB_OPERATION, .operation = PL_OP_UPGRADE, .flags = PL_VERB_NO_PIPELINE,
+        .grammar = "UPGRADE",
+        .summary = "enable what this release adds, once all nodes have it; the previous release cannot open the data afterwards",
+        .example = "UPGRADE",
     },
     [PL_VERB_CHECK] = {
         .word = "CHECK", .kind = PL_VERB_ADMIN, .permission = PL_PERMISSION_ADMIN,

@@ -37,6 +37,7 @@ enum pl_verb_name {
     PL_VERB_REGION,
     PL_VERB_STATS,
     PL_VERB_RELOAD,
+    PL_VERB_UPGRADE,
     PL_VERB_CHECK,
     PL_VERB_BACKUP,
     PL_VERB_ARCHIVE,

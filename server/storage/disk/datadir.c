@@ -564,7 +564,8 @@ static int plan_member(const struct pl_datadir_options *options, struct pl_datad
 static int plan(const struct pl_datadir_options *options, struct pl_datadir_facts *facts,
                 struct pl_reason *why)
 {
-    facts->format = PL_DATADIR_FORMAT;
+    facts->features = options->joins ? 0 : options->first_features;
+    facts->format = pl_datadir_format_of(facts);
     facts->shard_count = options->shard_count != 0 ? options->shard_count : SHARDS_DEFAULT;
     facts->partition_count = options->partition_count != 0 ? options->partition_count : PARTITIONS_DEFAULT;
     draw_id(&options->random, facts->id);

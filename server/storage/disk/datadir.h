@@ -64,10 +64,11 @@ struct pl_datadir_facts {
 };
 
 struct pl_datadir_options {
-    uint32_t shard_count;     /* for a new directory; 0: 1. Cannot be changed later */
-    uint32_t partition_count; /* for a new directory; 0: 64. A power of two up to 4096 */
-    bool must_exist;          /* PL_ENOTFOUND instead of making one */
-    struct pl_random random;  /* where a new directory's id comes from, and a new cluster's */
+    uint32_t shard_count;          /* for a new directory; 0: 1. Cannot be changed later */
+    uint32_t partition_count;      /* for a new directory; 0: 64. A power of two up to 4096 */
+    pl_feature_set first_features; /* of a new directory, unless it joins a cluster */
+    bool must_exist;               /* PL_ENOTFOUND instead of making one */
+    struct pl_random random;       /* where a new directory's id comes from, and a new cluster's */
     /**
      * Not 0: it is a member's of a cluster, with this number. PL_DATADIR_ANY_NODE: with the one that it has; a new
      * one founds a cluster, as node 1. What the directory says already must agree with the rest.

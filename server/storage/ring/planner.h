@@ -84,8 +84,7 @@ struct pl_planner_order {
         PL_PLANNER_MOVE,  /* `partition` to `group` */
         PL_PLANNER_PAUSE, /* also cancels the moves under way */
         PL_PLANNER_RESUME,
-        PL_PLANNER_GROUPS,  /* `count` in the whole ring; 0: as the nodes say */
-        PL_PLANNER_UPGRADE, /* enables PL_FEATURE_RING_TRANSACTIONS */
+        PL_PLANNER_GROUPS, /* `count` in the whole ring; 0: as the nodes say */
     } kind;
     uint16_t node, partition, group, count;
 };

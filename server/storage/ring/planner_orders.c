@@ -245,8 +245,6 @@ static int obey(struct pl_ring_plan *plan, const struct pl_planner_order *order,
         return set_paused(plan->ring, order->kind == PL_PLANNER_PAUSE);
     case PL_PLANNER_GROUPS:
         return set_groups(plan, order->count, why);
-    case PL_PLANNER_UPGRADE:
-        return 1; /* the shard enables the feature, and the new version shows when that is committed */
     }
     return pl_reason_set(why, PL_EINVALID, "the ring does not know this command");
 }

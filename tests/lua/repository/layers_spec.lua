@@ -33,6 +33,7 @@ local FOLDERS = {
   { "engine/execute", "storage/journal", "storage/store", "engine/script", "engine/records" },
   { "engine/vector", "storage/store", "engine/records", "engine/execute" },
   { "engine/catalog", "storage/store", "engine/script", "engine/records", "engine/execute" },
+  { "engine/upgrade", "engine/script", "engine/catalog" },
   { "engine/verify", "engine/records", "engine/execute" },
   { "engine/maintenance", "storage/store", "engine/records", "engine/execute", "engine/catalog" },
   { "engine/move", "storage/raft", "storage/ring", "engine/records", "engine/execute", "engine/catalog" },
@@ -41,7 +42,7 @@ local FOLDERS = {
   { "engine/region", "engine/catalog" },
   { "engine/shard", "storage/disk", "storage/store", "storage/raft", "storage/ring", "engine/script",
     "engine/records", "engine/execute", "engine/catalog", "engine/verify", "engine/maintenance",
-    "engine/move", "engine/outbox", "engine/two_phase", "engine/archive", "engine/vector" },
+    "engine/move", "engine/outbox", "engine/two_phase", "engine/archive", "engine/vector", "engine/upgrade" },
 
   { "node/router", "storage/disk", "storage/store", "storage/raft", "engine/records", "engine/execute" },
   { "node/procedure", "engine/script", "engine/records", "engine/execute" },

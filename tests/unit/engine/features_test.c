@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* The feature gate of a shard. lua/cluster/upgrade_spec.lua tests it against the previous release. */
+/* How a shard enables features. lua/cluster/upgrade_spec.lua tests it against the previous release. */
 #include "copy_rig.h"
 
+#include "engine/shard/catalog_state.h"
 #include "fault_disk.h"
 
 enum { TURNS = 1000 };
@@ -101,26 +102,42 @@ static int check_nodes(void *state, const struct pl_members *members, pl_feature
     return (features & ~*supported) == 0 ? 0 : pl_reason_set(why, PL_EINVALID, "a node is too old");
 }
 
-static void only_the_first_use_needs_all_nodes(void)
+static void an_older_database_gets_the_newest_feature_only_with_upgrade(void)
 {
     pl_feature_set supported = 0;
     struct rig r;
 
     begin_member(&r);
     r.options.feature_check = (struct pl_feature_check){ .run = check_nodes, .state = &supported };
+    r.options.upgrades_data = true;
     reopen(&r, true);
     wait_for_lead(&r);
     CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
-    CHECK(put_using(&r, PL_FEATURE_TASKS) == PL_EINVALID);
-    CHECK(facts_on_disk(&r).format == PL_DATADIR_FORMAT_MEMBER);
+    CHECK(facts_on_disk(&r).features == PL_FEATURES_BASE);
+    CHECK(put_using(&r, PL_FEATURE_NEWEST) == PL_EINVALID);
+    CHECK(schema(&r, PL_OP_UPGRADE, "", "") == PL_EINVALID);
+    supported = PL_FEATURE_NEWEST;
+    CHECK(put_using(&r, PL_FEATURE_NEWEST) == PL_EINVALID && facts_on_disk(&r).features == PL_FEATURES_BASE);
     check_agreement(&r, 0);
-    supported = PL_FEATURE_TASKS;
-    CHECK(put_using(&r, PL_FEATURE_TASKS) == 0);
+    CHECK(schema(&r, PL_OP_UPGRADE, "", "") == 0);
+    CHECK(facts_on_disk(&r).features == (PL_FEATURES_BASE | PL_FEATURE_NEWEST));
     supported = 0;
     reopen(&r, false);
     wait_for_lead(&r);
-    CHECK(put_using(&r, PL_FEATURE_TASKS) == 0);
-    CHECK(put_using(&r, PL_FEATURE_TASKS | PL_FEATURE_LIBRARY) == PL_EINVALID);
+    CHECK(put_using(&r, PL_FEATURE_NEWEST) == 0 && schema(&r, PL_OP_UPGRADE, "", "") == 0);
+    end(&r);
+}
+
+static void an_upgrade_that_a_crash_has_interrupted_is_finished_at_the_next_lead(void)
+{
+    struct rig r;
+
+    begin_member(&r);
+    CHECK(pl_datadir_add_features(r.options.dir, PL_FEATURE_NEWEST, &r.why) == 0);
+    r.options.upgrades_data = true;
+    reopen(&r, false);
+    wait_for_lead(&r);
+    CHECK(pl_shard_catalog(r.shard)->features == (PL_FEATURES_BASE | PL_FEATURE_NEWEST));
     end(&r);
 }
 
@@ -140,27 +157,10 @@ static void a_follower_records_features_from_a_state_transfer_and_from_the_log(v
     end_pair(&pair);
 }
 
-static void a_feature_above_31_is_checked_stored_and_copied_like_any_other(void)
+static void a_feature_above_31_is_stored_and_copied_like_any_other(void)
 {
     const pl_feature_set both = PL_FEATURE_TASKS | PL_FEATURE_DEFINITIONS_3;
-    pl_feature_set supported = UINT32_MAX;
     struct pair pair;
-    struct rig r;
-
-    begin_member(&r);
-    r.options.feature_check = (struct pl_feature_check){ .run = check_nodes, .state = &supported };
-    reopen(&r, true);
-    wait_for_lead(&r);
-    CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
-    CHECK(put_using(&r, PL_FEATURE_DEFINITIONS_3) == PL_EINVALID && facts_on_disk(&r).features == 0);
-    supported = PL_FEATURE_DEFINITIONS_3;
-    CHECK(put_using(&r, PL_FEATURE_DEFINITIONS_3) == 0);
-    supported = 0;
-    reopen(&r, false);
-    wait_for_lead(&r);
-    CHECK(put_using(&r, PL_FEATURE_DEFINITIONS_3) == 0); /* the catalog has it, so no node is asked */
-    CHECK(facts_on_disk(&r).features == PL_FEATURE_DEFINITIONS_3);
-    end(&r);
 
     begin_pair(&pair, 5);
     CHECK(put_using(&pair.leader, PL_FEATURE_DEFINITIONS_3) == 0);
@@ -197,9 +197,10 @@ int main(void)
 {
     RUN(a_feature_is_on_disk_before_the_data_that_needs_it);
     RUN(nothing_is_written_when_the_feature_cannot_be_recorded);
-    RUN(only_the_first_use_needs_all_nodes);
+    RUN(an_older_database_gets_the_newest_feature_only_with_upgrade);
+    RUN(an_upgrade_that_a_crash_has_interrupted_is_finished_at_the_next_lead);
     RUN(a_follower_records_features_from_a_state_transfer_and_from_the_log);
-    RUN(a_feature_above_31_is_checked_stored_and_copied_like_any_other);
+    RUN(a_feature_above_31_is_stored_and_copied_like_any_other);
     RUN(a_follower_that_cannot_record_a_feature_goes_on_and_records_it_later);
     return test_summary();
 }

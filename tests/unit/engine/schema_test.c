@@ -172,7 +172,6 @@ static struct pl_table *with_unique_index(enum pl_projection_kind projection)
 static void start_backfill(enum pl_projection_kind projection)
 {
     start("{\"table\":\"Things\",\"partition_key\":\"p:S\",\"sort_key\":\"k:S\"}");
-    catalog.may_refill = true;
     alter(with_unique_index(projection));
 }
 
@@ -187,7 +186,7 @@ static void a_rebuild_does_not_turn_a_first_backfill_into_a_refill(void)
     CHECK(catalog.garbage_count == 1 && catalog.garbage[0].id == id);
     CHECK(pl_schema_stop_fill(&catalog, pl_index_fill_id(&find()->indexes[0]), &change) == 0);
     alter(with_unique_index(PL_PROJECT_FUNCTION)); /* as the next start does */
-    CHECK((catalog.features & PL_FEATURE_DEFINITIONS_3) == 0);
+    CHECK(!pl_index_has_all_counts(&find()->indexes[0]));
     end();
 }
 

@@ -20,7 +20,7 @@ static struct node {
 static struct pl_buf stored;
 static int64_t now_s;
 static int runs, write_rc;
-static bool has_feature; /* PL_FEATURE_JOB_RESULTS */
+static bool is_full;
 static void (*during_run)(void);
 static struct pl_job_result result;
 
@@ -70,15 +70,12 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
         op->reply.rc = executor == &leader->executor ? write_rc : PL_EUNSURE;
         return;
     }
-    CHECK((op->features & ~PL_FEATURE_TASKS) == 0);
-    op->reply.rc =
-        executor == &leader->executor ? pl_job_update_check(op->asked.job_update, 0, NULL) : PL_ENOTLEADER;
+    op->reply.rc = executor != &leader->executor ? PL_ENOTLEADER
+                   : is_full                     ? PL_EFULL
+                                                 : pl_job_update_check(op->asked.job_update, 0, NULL);
     if (op->reply.rc == 0) {
-        struct pl_job_update update = *op->asked.job_update;
-
-        update.record.latest.exists = update.record.latest.exists && has_feature;
         pl_buf_clear(&stored);
-        pl_job_update_append(&update, 0, &stored);
+        pl_job_update_append(op->asked.job_update, 0, &stored);
     }
 }
 
@@ -132,7 +129,6 @@ static int step(struct node *node, int64_t at_s)
 {
     now_s = at_s;
     result = (struct pl_job_result){ 0 };
-    node->job.stores_results = has_feature;
     return pl_job_step(&node->job, &result, NULL);
 }
 
@@ -154,7 +150,7 @@ static void begin(void)
     pl_buf_clear(&stored);
     leader = &a;
     runs = write_rc = 0;
-    has_feature = false;
+    is_full = false;
     CHECK(waits_until(&a, NOON_S - 10, NOON_S));
 }
 
@@ -262,7 +258,6 @@ static int request(struct node *node)
 static void failures_are_counted_across_leaders_and_requests(void)
 {
     begin();
-    has_feature = true;
     write_rc = PL_EINVALID;
     CHECK(runs_for(&a, NOON_S, NOON_S));
     leader = &b;
@@ -278,19 +273,22 @@ static void a_remembered_result_lasts_until_a_run_ends_elsewhere(void)
 {
     begin();
     write_rc = PL_EINVALID;
-    CHECK(request(&a) == 0);
+    is_full = true;
+    CHECK(request(&a) == PL_EFULL);
+    is_full = false;
     leader = &b;
     CHECK(waits_until(&b, now_s, NOON_S) && latest_at(&a).failure_streak == 1 && !latest_at(&b).exists);
     write_rc = 0;
-    CHECK(request(&b) == 0 && !latest_at(&a).exists && latest_at(&b).exists);
+    CHECK(request(&b) == 0 && latest_at(&a).exists && latest_at(&a).failure_streak == 0);
 }
 
 static void a_result_that_is_only_remembered_is_stored_by_the_next_step(void)
 {
     begin();
     write_rc = PL_EINVALID;
-    CHECK(request(&a) == 0);
-    has_feature = true;
+    is_full = true;
+    CHECK(request(&a) == PL_EFULL);
+    is_full = false;
     CHECK(waits_until(&a, now_s, NOON_S) && latest_at(&b).failure_streak == 1);
 }
 

@@ -39,7 +39,6 @@ struct rig {
     bool knows_token;
     uint64_t batch;
     uint32_t replies;
-    uint32_t feature_requests; /* none is granted */
 };
 
 static inline void rig_require(bool condition)
@@ -67,13 +66,6 @@ static inline int rig_append(struct pl_writer *writer, uint16_t partition, struc
     pl_outbox_note(rig->outbox, change, rig->turn.now_ns);
     rig->batch++;
     return pl_snapshot_renew(rig->evaluator.view.snapshot);
-}
-
-static inline bool rig_enable_features(struct pl_writer *writer, pl_feature_set features)
-{
-    (void)features;
-    ((struct rig *)writer->state)->feature_requests++;
-    return false;
 }
 
 static inline bool rig_may_write(const struct pl_leader_turn *turn)
@@ -190,7 +182,6 @@ static inline void rig_open(struct rig *rig, uint16_t group)
                                                      .partition_count = RIG_PARTITIONS,
                                                      .epochs = rig->epochs,
                                                      .append = rig_append,
-                                                     .enable_features = rig_enable_features,
                                                      .state = rig },
                                          .term = 1,
                                          .now_ns = 1000000,

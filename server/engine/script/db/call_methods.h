@@ -9,7 +9,7 @@ extern const luaL_Reg pl_item_methods[];        /* put get update delete */
 extern const luaL_Reg pl_page_methods[];        /* query scan query_page scan_page count */
 extern const luaL_Reg pl_batch_methods[];       /* batch_get batch_write */
 extern const luaL_Reg pl_transaction_methods[]; /* transact */
-extern const luaL_Reg pl_table_methods[];       /* create_table alter_table drop_table describe tables */
+extern const luaL_Reg pl_table_methods[]; /* create_table alter_table drop_table describe tables upgrade */
 extern const luaL_Reg pl_dead_letter_methods[]; /* dead_letters replay_.. purge_dead_letters run_triggers */
 
 /** db:search, which is among the page methods. */

@@ -232,47 +232,17 @@ static const luaL_Reg members[] = {
     { "setting", NULL },
     { "number", NULL },
     { "version", NULL },
-    { NULL, NULL },
-};
-
-/* These need PL_FEATURE_LIBRARY_2. */
-static const luaL_Reg later_members[] = {
     { "writer", writer },
     { "refuse", pl_refusal_raise },
     { "lower", pl_unicode_lower },
     { "words", pl_unicode_words },
-    { NULL, NULL },
-};
-
-/* These need PL_FEATURE_LIBRARY_3. */
-static const luaL_Reg latest_members[] = {
     { "terms", pl_unicode_terms },
     { NULL, NULL },
 };
 
-static bool is_among(const luaL_Reg *list, struct pl_bytes name)
-{
-    for (const luaL_Reg *member = list; member->name != NULL; member++)
-        if (pl_bytes_equal(name, pl_str(member->name)))
-            return true;
-    return false;
-}
-
-pl_feature_set pl_library_feature(struct pl_bytes name)
-{
-    if (pl_bytes_equal(name, pl_str("time")))
-        return PL_FEATURE_DEFINITIONS_4;
-    return is_among(members, name)          ? PL_FEATURE_LIBRARY
-           : is_among(later_members, name)  ? PL_FEATURE_LIBRARY_2
-           : is_among(latest_members, name) ? PL_FEATURE_LIBRARY_3
-                                            : 0;
-}
-
 void pl_library_push(lua_State *L, lua_CFunction setting)
 {
     luaL_newlib(L, members);
-    luaL_setfuncs(L, later_members, 0);
-    luaL_setfuncs(L, latest_members, 0);
     pl_bind_number_open(L);
     pl_bind_item_open(L);
     pl_bind_value_open(L);

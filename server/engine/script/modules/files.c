@@ -238,52 +238,6 @@ static void follow_requires(struct search *search, uint32_t module)
     }
 }
 
-static bool means_rock(const struct pl_lua_files *files, struct pl_bytes name)
-{
-    const struct pl_lua_file *file = pl_lua_files_find(files, NULL, name);
-
-    return file != NULL && file->is_rock && !pl_bytes_equal(name, pl_str("perilune"));
-}
-
-/* As in require("pl." .. name). */
-static bool is_folder_of_rock(const struct pl_lua_files *files, struct pl_bytes prefix)
-{
-    for (uint32_t i = 0; prefix.data[prefix.len - 1] == '.' && i < files->count; i++)
-        if (files->all[i].is_rock && after_name(&files->all[i], prefix) != NULL)
-            return true;
-    return false;
-}
-
-/* A folder of an older release may have both computed names and unused rocks, so those two are no evidence. */
-static bool names_rock(const struct pl_lua_files *files, const struct pl_lua_file *file)
-{
-    struct pl_bytes names = file->required_names, name, token;
-
-    while (pl_lua_file_take_name(&names, &name))
-        if (means_rock(files, name))
-            return true;
-    for (size_t at = 0;
-         file->imports.computes_names && (token = pl_source_next_token(file->text, &at)).len > 0;)
-        if (pl_source_unquote(token, &name) && name.len > 0 &&
-            (means_rock(files, name) || is_folder_of_rock(files, name)))
-            return true;
-    return false;
-}
-
-/* LuaRocks also installs tests and examples, elsewhere in its tree. */
-static bool needs_definitions_4(const struct pl_lua_files *files)
-{
-    for (const struct pl_lua_file *file = files->all; file < files->all + files->count; file++) {
-        if (!(file->is_top_level || file->is_required) || file->problem != NULL ||
-            pl_bytes_has_prefix(pl_str(file->name), pl_str("lua_modules/")))
-            continue;
-        if (file->imports.uses_time || pl_imports_need_definitions_4(file->text) ||
-            (files->has_rocks && names_rock(files, file)))
-            return true;
-    }
-    return false;
-}
-
 /* ---- the set ----------------------------------------------------------------------------------------- */
 
 int pl_lua_files_init(struct pl_lua_files *files, const struct pl_script_file *from, uint32_t count)
@@ -304,7 +258,6 @@ int pl_lua_files_init(struct pl_lua_files *files, const struct pl_script_file *f
     for (uint32_t i = 0; rc == 0 && i < count; i++)
         if (files->all[i].is_top_level && files->all[i].imports.requires_files)
             follow_requires(&search, i);
-    files->needs_definitions_4 = rc == 0 && needs_definitions_4(files);
     return rc;
 }
 

@@ -4,7 +4,6 @@
 
 #include "base/arena.h"
 #include "base/error.h"
-#include "base/feature_set.h"
 #include "engine/script/modules/imports.h"
 
 /** A Lua file as it was read. `name` is relative to the scripts directory: "messages.lua", "lib/mail.lua". */
@@ -42,8 +41,6 @@ struct pl_lua_files {
     struct pl_lua_file *all;
     uint32_t count;
     bool has_rocks;
-    bool needs_definitions_4;      /* PL_FEATURE_DEFINITIONS_4 */
-    pl_feature_set noted_features; /* while the files first ran: see pl_sandbox_note_feature() */
 };
 
 /** Fill the empty set `files` with copies of `from`. It must be deinitialized after PL_ENOMEM too. */

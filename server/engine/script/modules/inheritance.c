@@ -64,33 +64,27 @@ static bool can_inherit(lua_State *L, int definition, const char *name)
     return strcmp(name, "conditions") == 0 && lua_istable(L, -1) && are_valid_conditions(L);
 }
 
-/* The copy of the definition is on top of the stack. */
-static bool inherit(lua_State *L, int definition, const char *name)
+static void inherit(lua_State *L, int definition, const char *name)
 {
     int copy = lua_gettop(L);
-    bool inherits = !has_own_field(L, copy, name) && pl_contents_try_field(L, definition, name) != LUA_TNIL &&
-                    can_inherit(L, copy, name);
 
-    if (inherits)
+    if (!has_own_field(L, copy, name) && pl_contents_try_field(L, definition, name) != LUA_TNIL &&
+        can_inherit(L, copy, name))
         lua_setfield(L, copy, name);
     lua_settop(L, copy);
-    return inherits;
 }
 
-struct pl_inherited pl_inheritance_push_definition(lua_State *L, int index)
+void pl_inheritance_push_definition(lua_State *L, int index)
 {
-    struct pl_inherited inherited = { 0 };
-
     index = lua_absindex(L, index);
     luaL_checkstack(L, STACK_SLOTS, NULL);
     if (!has_parent(L, index)) {
         lua_pushvalue(L, index);
-        return inherited;
+        return;
     }
     pl_contents_push_own(L, index);
-    inherited.before_write = inherit(L, index, "before_write");
-    inherited.conditions = inherit(L, index, "conditions");
-    return inherited;
+    inherit(L, index, "before_write");
+    inherit(L, index, "conditions");
 }
 
 /* ---- the fields that are ignored -------------------------------------------------------------------- */

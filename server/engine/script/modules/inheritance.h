@@ -6,17 +6,14 @@
 
 #include <lua.h>
 
-/**
+/*
  * What a definition gets through __index. It inherits only the two fields that guard writes. Releases up to 0.5.0 read no
  * inherited field, and any other could make an upgrade start work, change items or stop a module from loading. So those only
  * cause a warning. Both functions run the script's __index, and take an error there for an absent field.
  */
-struct pl_inherited {
-    bool before_write, conditions;
-};
 
 /** Push the definition at `index` as a table that has the inherited fields itself. May raise. */
-struct pl_inherited pl_inheritance_push_definition(lua_State *L, int index);
+void pl_inheritance_push_definition(lua_State *L, int index);
 
 /**
  * Warn of the ignored fields in the definition at `index`, at any depth. Call this after the definition has been read, because

@@ -423,9 +423,9 @@ bool pl_module_is_definition(lua_State *L, int index)
 /* The module's table is the only value on the stack. */
 static int take_module(lua_State *L, struct run *run)
 {
-    struct pl_inherited inherited = pl_inheritance_push_definition(L, 1);
     bool is_first_run = !run->module->is_read;
 
+    pl_inheritance_push_definition(L, 1);
     if (is_first_run && (read_definition(L, run) != 0 || keep_table(run) != 0))
         return 0;
     lua_settop(L, 2);
@@ -433,8 +433,6 @@ static int take_module(lua_State *L, struct run *run)
     if (is_first_run && run->module->has_edition && pl_sandbox_of(L) != NULL)
         pl_lint_edition(L, run->file, run->module->table);
     lua_settop(L, 2);
-    if (is_first_run)
-        run->module->inherited = inherited;
     run->module->is_read = true;
     if (run->module->table != NULL)
         find_functions(L, run->module);
@@ -506,32 +504,10 @@ int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_f
     return end_run(&run, out_of_memory(&run)); /* nothing else raises there */
 }
 
-/* pl_table_copy() would lose the fields that only a module's definition has, and refuses an attached one, which has no keys. */
-int pl_module_keep_own_table(struct pl_module *module, struct pl_reason *why)
-{
-    struct pl_table *own;
-
-    if (!module->inherited.before_write && !module->inherited.conditions)
-        return 0;
-    own = malloc(sizeof *own);
-    if (own == NULL)
-        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
-    *own = *module->table;
-    atomic_init(&own->digest, 0);
-    atomic_init(&own->properties, 0);
-    if (module->inherited.before_write)
-        own->has_before_write = false;
-    if (module->inherited.conditions)
-        own->condition_count = 0;
-    module->own_table = own;
-    return 0;
-}
-
 void pl_module_deinit(struct pl_module *module)
 {
     if (module->table != NULL)
         pl_table_unref(module->table);
-    free(module->own_table);
     free(module->routines.all);
     pl_arena_deinit(&module->routines.arena);
     free(module->conditions);

@@ -17,9 +17,6 @@ struct pl_module {
     bool has_edition;       /* edition.h */
     struct pl_table *table; /* owned reference; NULL: the module has only routines */
     struct pl_routines routines;
-    struct pl_inherited inherited;
-    /* `table` without the inherited fields, or NULL if there are none. It borrows all its parts from `table`. */
-    struct pl_table *own_table;
     int before_write;
     int *conditions;
     int *projects;
@@ -45,9 +42,6 @@ int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_f
 
 /** True if the value at `index` is meant as a definition, and not as shared code. May raise. */
 bool pl_module_is_definition(lua_State *L, int index);
-
-/** Make `own_table`, if the module needs one. Call it once, when `table` is complete. Fails only with PL_ENOMEM. */
-int pl_module_keep_own_table(struct pl_module *module, struct pl_reason *why);
 
 /** Free the module. Its references end with their state. */
 void pl_module_deinit(struct pl_module *module);

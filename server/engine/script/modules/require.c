@@ -97,7 +97,6 @@ static void push_globals(lua_State *L, const struct pl_lua_file *file)
     pl_environment_push(L);
     if (!file->is_rock)
         return;
-    pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     pl_stand_ins_add(L);
     lua_pushvalue(L, -1);
     lua_pushlightuserdata(L, (void *)file);

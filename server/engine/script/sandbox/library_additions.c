@@ -153,7 +153,6 @@ static void merge(lua_State *L, int to, const struct addition *new)
     int rival = push_rival(L, to, new);
 
     if (rival != 0) {
-        pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_5);
         if (rank_of(L, rival) < rank_of(L, new->file))
             return;
         set_entry(L, to, new->full_name, new->file);

@@ -42,10 +42,8 @@ static int assign(lua_State *L)
 
     push_library(L);
     lua_pushvalue(L, KEY);
-    if (lua_rawget(L, LIBRARY) != LUA_TNIL && lua_rawequal(L, OWN_VALUE, VALUE)) {
-        pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
+    if (lua_rawget(L, LIBRARY) != LUA_TNIL && lua_rawequal(L, OWN_VALUE, VALUE))
         return 0; /* as in: table.unpack = table.unpack or unpack */
-    }
     if (!lua_isnil(L, OWN_VALUE) || !lua_toboolean(L, NAME) || lua_type(L, KEY) != LUA_TSTRING)
         return luaL_error(L, "a library cannot be changed");
     /* Lua would not find a metamethod behind the proxy. */
@@ -55,7 +53,6 @@ static int assign(lua_State *L)
     pl_variables_push_additions(L);
     pl_library_additions_set(L, ADDITIONS, NAME, KEY);
     pl_foreign_additions_note(L, KEY);
-    pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     return 0;
 }
 
@@ -65,8 +62,6 @@ int pl_library_proxy_next(lua_State *L)
 
     lua_settop(L, KEY);
     push_library(L);
-    if (lua_toboolean(L, NAME))
-        pl_sandbox_note_feature(L, PL_FEATURE_DEFINITIONS_4);
     lua_pushvalue(L, KEY);
     if (lua_isnil(L, KEY) || lua_rawget(L, LIBRARY) != LUA_TNIL) {
         lua_pushvalue(L, KEY);

@@ -63,7 +63,6 @@ struct pl_sandbox {
     int huge_strings;
     bool worn;
     bool has_weak_table;
-    pl_feature_set noted_features;
     size_t own_bytes; /* bytes held when everything was loaded; 0: not yet */
 
     bool is_maintained;  /* pl_sandbox_maintain() is running */
@@ -724,16 +723,6 @@ bool pl_sandbox_note_weak_table(lua_State *L)
 
     s->has_weak_table = true;
     return is_first;
-}
-
-void pl_sandbox_note_feature(lua_State *L, pl_feature_set feature)
-{
-    pl_sandbox_of(L)->noted_features |= feature;
-}
-
-pl_feature_set pl_sandbox_noted_features(const struct pl_sandbox *sandbox)
-{
-    return sandbox->noted_features;
 }
 
 struct pl_sandbox *pl_sandbox_of(lua_State *L)

@@ -111,10 +111,6 @@ unsigned pl_sandbox_swap_draws(lua_State *L, unsigned draws);
 /** A script has asked for a weak table, which errors about memory mention from now on. True the first time. */
 bool pl_sandbox_note_weak_table(lua_State *L);
 
-/** A script has done something that releases without `feature` cannot do. `L` belongs to a sandbox. Never raises. */
-void pl_sandbox_note_feature(lua_State *L, pl_feature_set feature);
-pl_feature_set pl_sandbox_noted_features(const struct pl_sandbox *sandbox);
-
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *sandbox);
 /** The sum over all sandboxes of this process, exact to about a megabyte for each. Any thread may ask. */
 size_t pl_sandbox_total_bytes(void);
