@@ -726,6 +726,11 @@ function database:alter_table(table, changes) end
 ---@return string? sentence
 ---@return string? code
 function database:drop_table(table) end
+--- Enable what this release adds in a directory of an earlier one, which cannot open it afterwards. Only for an embedded database.
+---@return { enabled: string[] }?
+---@return string? sentence
+---@return string? code
+function database:upgrade() end
 ---@param table string
 ---@return table? definition and figures
 ---@return string? sentence

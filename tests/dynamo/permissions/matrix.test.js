@@ -131,6 +131,7 @@ const LINES = [
   ["INVALIDATE", ["write *"]],
   ["RELOAD", [SERVER]],
   ["RELOAD CHECK", [SERVER]],
+  ["UPGRADE", [SERVER]],
   ["CHECK", [SERVER]],
   ["ARCHIVE INFO", [SERVER]],
   ["BACKUP", ["read *"]],

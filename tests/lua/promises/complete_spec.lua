@@ -22,6 +22,7 @@ local WITHOUT_COLUMN = {
   ["it only reports"] = "version help top TABLES DESCRIBE NODES STATS HEALTH METRICS PROBLEMS HELP",
   ["it concerns only one connection"] = "PING HELLO AUTH WHOAMI ORDER SYNC QUIT CLIENTS",
   ["it changes only what is logged"] = "CONFIG",
+  ["it only records a feature, and changes no definition or item"] = "upgrade UPGRADE",
   ["it touches no existing database"] = "new local key secret openapi",
 }
 
