@@ -704,7 +704,8 @@ function database:run_due() end
 ---@field procedures? table<string, perilune.procedure|perilune.procedure_definition>
 ---@field jobs? table<string, perilune.job_definition>
 
----Create or update a table, procedures and jobs, whose functions are closures. Only for an embedded database.
+---Create or update a table, procedures and jobs, whose functions are closures.
+--- Only for an embedded database.
 ---@param definition perilune.table_definition|perilune.routines
 ---@return true?
 ---@return string? message

@@ -142,10 +142,10 @@ describe("a backup", function()
   end)
 
   it("carries the enabled features into a restored directory", function()
-    at:run("perilune backup $AT before && perilune check before", '{"backup":{"format":1,"at_ms":')
-    at:ask 'PUT Things {"Id":0} RAW'
-    at:run("perilune backup $AT b && perilune check b", '"format":4,"features":["raw-writes"]')
-    at:run("perilune restore b new && cat new/format", "feature raw-writes")
+    at:ask 'ALTER Things {"recovery_days":1}'
+    at:run "perilune backup $AT b"
+    assert.matches('"format":4,"features":%[.*"recovery".*"release%-7"', at:run "perilune check b")
+    at:run("perilune restore b new && cat new/format", "feature recovery")
   end)
 
   it("fails the check when one of its files is missing", function()
@@ -172,9 +172,9 @@ describe("a backup", function()
     local cases = {
       { blocks:sub(1, -13), manifest }, { blocks:sub(second), manifest }, { blocks, flip(manifest, 1) },
       { blocks, flip(manifest, manifest:find "Inbox") },
-      { blocks, (manifest:gsub('"format":1', '"format":2')), "has format 2, and this version reads format 1" },
-      { blocks, (manifest:gsub('"format":1', '"format":4,"features":["time-travel"]')), "the feature time-travel" },
-      { blocks, (manifest:gsub('"format":1', '"format":4')) },
+      { blocks, (manifest:gsub('"format":4', '"format":2')), "has format 2, and this version reads format 1" },
+      { blocks, (manifest:gsub('"raw%-writes"', '"time-travel"')), "the feature time-travel" },
+      { blocks, (manifest:gsub('"features":%b[],', "")) },
     }
     for _, i in ipairs { 1, 4, second + 5, #blocks // 2, #blocks } do
       cases[#cases + 1] = { flip(blocks, i), manifest }
@@ -351,7 +351,7 @@ describe("a cluster #direct", function()
     at:fails("perilune import Things rows --data " .. member, "write through a running node")
     at:run("perilune backup rest --data " .. member)
     for _, backup in ipairs { follower, "rest" } do
-      at:run(("rm -rf new && perilune restore %s new && perilune check new"):format(backup), '"format":2')
+      at:run(("rm -rf new && perilune restore %s new && perilune check new"):format(backup), '"format":4')
       at:run("perilune export --data new" .. SAME)
       at:run(("cmp new/scripts/users.lua '%s/users.lua' && ! grep -rq 'needs a Name' new/data"):format(CHAT))
     end

@@ -92,7 +92,7 @@ describe("a directory with an unfinished flush #direct", function()
     bench:serve "killed"
     assert.are.equal(200, count(bench:items "Things", "round 2"))
     bench:stop()
-    assert.matches("\nformat 2\n", bench:read "killed/format")
+    assert.not_matches("unfinished", bench:read "killed/format")
   end)
 
   it("can have its journal cut again after a clean stop", function()

@@ -99,7 +99,6 @@ describe("the Lua modules of a cluster", function()
     trio.write_modules("n1", { ["lib/version"] = 'return "second"' })
     must("RELOAD", "n1")
     is_in_force "second"
-    cluster.wait_for("n3", "enabled a feature: library")
     trio.write_modules("n2", { none = "return { procedures = {} }" })
     must("RELOAD", "n2")
     says(trio.ask('PUT Things {"P":0}', "n2").error, "is not loaded")

@@ -1,5 +1,4 @@
 --- What the `project` function of a global index may return as a list, and its limits.
-local markdown = require "markdown"
 local scratch = require "scratch"
 
 local TOO_MANY = "the item has too many entries in the index ByTag of Posts: the limit is 1000 entries and 4 MB"
@@ -61,20 +60,17 @@ describe("a list of index entries", function()
     open "return post.Entries"
     assert(put { Rank = "r", Entries = { { Tag = long }, { Tag = "t" }, { Tag = "u", Rank = long } } })
     assert.are.equal(1, count())
-    assert.matches("feature index%-skips", markdown.read(path .. "/format"))
     assert.matches('but one entry has "' .. ("é"):rep(29) .. "...",
       select(2, put { Rank = long, Entries = { { Tag = "t" } } }), 1, true)
     assert.matches("within the key limits", select(2, put { Rank = "r", Entries = { Tag = long } }))
   end)
 
-  it("is no entry if it is empty, unlike {}, and only then needs no feature", function()
+  it("is no entry if it is empty, unlike {}", function()
     open "return ({ {}, perilune.list(), { {} } })[post.Form]"
     for form, entries in ipairs { 1, 0, 1 } do
-      assert.is_nil(markdown.read(path .. "/format"):find "feature")
       assert(put { Tag = "t", Rank = "r", Form = form })
       assert.are.equal(entries, count())
     end
-    assert.matches("feature index%-lists", markdown.read(path .. "/format"))
   end)
 
   it("has up to 1,000 entries and 4 MB, where equal keys count once", function()
@@ -156,14 +152,6 @@ describe("a list of index entries", function()
       local source = [[return db:count("Posts/ByTag", { Tag = "t" }, { filter = 'Padding = "p"' })]]
       assert.are.same({ 60 }, { db:eval(source) })
       assert.are_not.equal("finished", db:describe("Posts").migration_state.next.state)
-    end)
-
-    it("enables no feature in RELOAD CHECK", function()
-      open(GENERATED)
-      assert(put { Count = 0 })
-      write_migration(GENERATED, "post.Count = 2")
-      assert(db:check_reload())
-      assert.is_nil(markdown.read(path .. "/format"):find "index%-lists")
     end)
   end)
 

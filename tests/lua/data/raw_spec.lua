@@ -35,7 +35,7 @@ describe("a raw write", function()
     at:ask 'PUT Orders {"Id":1,"Shop":"a"} RAW\nPUT Orders {"Id":2,"Shop":"a"} RAW\nDEL Orders {"Id":2} RAW'
     at:ask 'PUT Orders {"Id":3,"Valid":true}'
     at:kill()
-    at:run("perilune check data", '"format":4,"features":["raw-writes"')
+    at:run "perilune check data"
     at:serve("data", "--scripts", at.folder .. "/scripts")
     at.server:wait_for_triggers "Orders"
     assert.are.equal('{"Id":3}', at:items "Seen")
@@ -77,8 +77,6 @@ describe("a raw write", function()
     end
     at:ask 'UPDATE Seen {"Id":1} SET RAW = RAW + 1'
     assert.matches('{"RAW":2}', at:ask 'GET Seen {"Id":1} SELECT RAW')
-    assert.does_not.match("\nfeature raw%-writes\n", at:read "data/format")
     at:ask 'DEL Seen {"Id":1} IF Id < RAW RAW'
-    assert.matches("\nformat 4\n.*\nfeature raw%-writes\n", at:read "data/format")
   end)
 end)

@@ -50,7 +50,6 @@ describe("the settings of a global table", function()
     wait_for_both({ "ByB", "shared" }, { "ByA", "Near" })
     says(regions.ask("eu", "DESCRIBE Things"), "shop")
     assert.is_nil(regions.ask("us", "DESCRIBE Things"):find "shop")
-    cluster.wait_for("eu", "stream-tags") -- the feature, because a leader of an older release would share these
   end)
 
   it("take the later of two changes of one setting, and log the loss", function()

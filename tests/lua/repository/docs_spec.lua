@@ -123,6 +123,7 @@ function workspace:localize(text)
   for _, command in ipairs { "export", "import", "backup" } do
     text = text:gsub("perilune " .. command .. " ", "%0--connect 127.0.0.1:7890 ")
   end
+  text = text:gsub("perilune upgrade%f[%z\n]", "%0 --connect 127.0.0.1:7890")
   text = text:gsub("redis%-cli ", "%0-s redis.socket ")
   return (text:gsub("127%.0%.0%.1([: ])(%d+)", function(between, port)
     return "127.0.0.1" .. between .. (ports[port] or port)

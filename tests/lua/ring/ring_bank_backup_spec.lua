@@ -107,7 +107,7 @@ local function back_up(...)
   local result = run("restore", folder .. "/backup", folder .. "/restored")
   assert.is_nil(result:find "faults" or result:find "as of", result)
   says(result, "the backup was made at")
-  says(run("check", folder .. "/backup"), '"format":1')
+  says(run("check", folder .. "/backup"), '"format":4')
   return sum(run("export", "--data", folder .. "/restored", "Accounts", "-")), said
 end
 

@@ -25,23 +25,12 @@ local function start_groups(model)
   return nodes
 end
 
--- Groups count from 0, which is the one that enables features.
+-- Groups count from 0.
 local function post_in(group)
   local number, id = cluster.ask("n1", "RING").groups[group + 1].partitions[1], "p"
   while partition.of(id, PARTITIONS) ~= number do id = id .. "p" end
   return { Id = id, Tags = { { Name = "t", Rank = "1" }, { Name = "u", Rank = "1" } } }
 end
-
-local DRAFTS = [[return { table = "Drafts", partition_key = "Id:S", stream = "new_image", triggers = {
-  publish = { batch = 1, retries = 0, run = function(records, db) db:put("Posts", records[1].new) end } } }]]
-
-local FIRST_WRITES = {
-  ["a put in another group"] = function(db) return db:put("Posts", post_in(1)) and db:put("Posts", post_in(2)) end,
-  ["a call across other groups"] = function(db) return db:call("put_all", { posts = { post_in(1), post_in(2) } }) end,
-  ["a transaction across groups"] = function(db)
-    return db:transact { { put = "Posts", item = post_in(0) }, { put = "Posts", item = post_in(2) } }
-  end,
-}
 
 describe("an index with lists (PL_SEED=" .. seed .. ") #direct", function()
   before_each(function() math.randomseed(seed) end)
@@ -119,49 +108,5 @@ describe("an index with lists (PL_SEED=" .. seed .. ") #direct", function()
       model:check(us)
       model:check(eu)
     end
-  end)
-
-  for name, write in pairs(FIRST_WRITES) do
-    it("enables its feature unnoticed with " .. name .. " #long", function()
-      local model = tagged.new()
-      model:define(1)
-      finally(ring.close)
-      local db <close> = assert(perilune.connect(start_groups(model).n1.address))
-      assert(write(db))
-      assert.are.equal(4, db:count "Posts/ByTag")
-      cluster.wait_for("n2", "enabled a feature: index-lists")
-    end)
-  end
-
-  it("waits with its backfill, and refuses writes, while the feature cannot be enabled", function()
-    local model = tagged.new()
-    local _, nodes = ring.open("--voters", "3", "--partitions", "2", flags(model))
-    finally(ring.close)
-    ring.start_in_zones(3)
-    ring.wait_for_balance("n1", 3)
-    local db <close> = assert(perilune.connect(nodes.n1.address))
-    model.posts.a = { Id = "a", Tags = { { Name = "t", Rank = "1" }, { Name = "u", Rank = "1" } } }
-    assert(db:put("Posts", model.posts.a))
-    scratch.write_scripts(model.scripts, { ["drafts.lua"] = DRAFTS })
-    ring.must("n1", "RELOAD")
-    cluster.stop "n3"
-    for _, at in ipairs { "n1", "n2" } do
-      cluster.wait_until(at .. " misses n3", function() return cluster.row(at, "n3").state == "missing" end)
-    end
-    model:define(1)
-    ring.must("n1", "RELOAD")
-    cluster.wait_until("the backfill says why it waits", function()
-      return cluster.logs():find "an index waits for a feature"
-    end)
-    scratch.refused("RequestLimitExceeded", "the feature index-lists cannot be enabled while node n3 is missing: " ..
-      "start, replace or remove that node first", db:put("Posts", { Id = "b", Tags = model.posts.a.Tags }))
-    model.posts.c = { Id = "c", Tags = model.posts.a.Tags }
-    assert(db:put("Drafts", model.posts.c))
-    cluster.wait_until("the trigger says why it waits", function()
-      return cluster.logs():find "a trigger waits[^\n]*index%-lists"
-    end)
-    ring.start "n3"
-    cluster.wait_until("the trigger has written", function() return db:get("Posts", { Id = "c" }) end)
-    model:await(db)
   end)
 end)

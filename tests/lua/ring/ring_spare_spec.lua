@@ -51,7 +51,7 @@ describe("a node without data #long", function()
     ask "CHECK"
     says(run("export", "--connect", spare.address, "Things"), '"b"')
     run("backup", "--connect", spare.address, folder .. "/backup")
-    says(run("check", folder .. "/backup"), '"features":["procedures"]')
+    says(run("check", folder .. "/backup"), '"ok":true')
     run("restore", folder .. "/backup", folder .. "/restored")
     restored = assert(server.start(folder .. "/log", "--data", folder .. "/restored"))
     says(restored:shell("-c", "COUNT Things"), '"count":2')

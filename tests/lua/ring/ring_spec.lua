@@ -71,7 +71,7 @@ describe("a ring", function()
     for _, expect_records in ipairs(tails) do expect_records() end
     expect_items(spare)
     assert.are.equal(0, select(2, server.run("backup", "--connect", nodes[spare].address, folder .. "/backup")))
-    says(server.run("check", folder .. "/backup"), '"format":1')
+    says(server.run("check", folder .. "/backup"), '"format":4')
     for _, name in ipairs { "n4", "n3", "n2", "n1" } do cluster.stop(name) end
   end)
 

@@ -244,16 +244,6 @@ describe("an eager run #threads #direct", function()
     assert.matches('"v":' .. calls .. "}", rows[1])
   end)
 
-  it("enables the feature that its write needs", function()
-    start('db:put("Lines", { id = "a", n = 1, v = args.null }, { returns = "ALL_OLD" })',
-      'attributes = { v = "N?" }, indexes = { ByV = { sort_key = "v:N" } },')
-    call_until("eager_runs", function(reply) assert.are.equal("OK", reply) end)
-    local function features() return (server.execute("cat " .. folder .. "/data/format")) end
-    assert.is_nil(features():find "index%-skips")
-    assert.are.equal("OK", client:ask 'CALL p {"null":null}')
-    eventually("the feature is stored", function() return features():find "index%-skips" end)
-  end)
-
   it("is woken by a change of the item whose condition has failed", function()
     start(ADD .. [[if args.i or db:delete("Lines", { id = "b", n = 1 }, { condition = "v = 1" }) then return 1 end
       db:wait()]])

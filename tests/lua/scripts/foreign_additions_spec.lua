@@ -83,11 +83,7 @@ for _, kind in ipairs { "embedded", "server", "ring" } do
         await_slug "b-!"
       end)
 
-      if kind == "ring" then -- a start does not read a cluster's files
-        return it("has enabled the feature", function()
-          assert.matches("definitions-5", server.execute(("cat %s/n1/format"):format(deployment.folder)), 1, true)
-        end)
-      end
+      if kind == "ring" then return end -- a start does not read a cluster's files
       it("follows an edit that only a start reads", function()
         scratch.write_scripts(deployment.scripts, { ["helpers.lua"] = helpers "c" })
         deployment:crash()
@@ -188,7 +184,6 @@ describe("such an index whose stored hash covers only its own files #direct", fu
     local said, code = server.execute(("%s backup --connect %s %s/copy && %s check %s/copy")
       :format(server.program, node.address, folder, PREVIOUS or server.program, folder))
     assert.are.equal(0, code, said)
-    assert.is_nil(read "data/format":find "definitions%-5")
   end)
 
   it("is named in a warning, whose advice rebuilds it", function()

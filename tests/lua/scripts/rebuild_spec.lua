@@ -279,13 +279,12 @@ describe("a computed index", function()
     assert.is_true(db:check().ok)
   end)
 
-  it("without a version is rebuilt by each change, which needs no feature", function()
+  it("without a version is rebuilt by each change", function()
     open "a"
     assert.are.equal("a", values_after_reload("a", "", "a comment"))
     assert.are.equal("b", values_after_reload "b")
     db = scratch.reopen(db, path, { scripts = scripts })
     assert.are.same({}, db:check_reload().changes)
-    assert.is_nil(server.execute("cat " .. path .. "/format"):find "feature")
   end)
 
   it("of a closure follows its version too", function()

@@ -152,8 +152,7 @@ describe("RELOAD CHECK", function()
       "create index Things New readable=false", "discard index Things Gone", "discard ttl Things",
       "discard backlog Things narrows dead_letters=0 records=2",
       "discard trigger Things waits dead_letters=0 records=3",
-      "discard procedure - old", "create job - nightly", "enable feature - index-versions",
-      "enable feature - job-results",
+      "discard procedure - old", "create job - nightly",
     }, changes())
     assert.are.same(before, state())
     assert.is_nil(markdown.read(folder .. "/log"):find "discarded")

@@ -149,10 +149,8 @@ describe("a trigger on a server #direct", function()
     local is_hidden
     for _ in polling() do
       is_hidden = first:stats("Things").triggers.sum.lag_ms > 1000
-        and running:read_log():find("enabled a feature: trigger-backlog", 1, true)
       if is_hidden then break end
     end
-    assert.matches("warn%a* +enabled a feature: trigger%-backlog", running:read_log():lower())
     assert.is_truthy(is_hidden)
     running:kill()
     write(false)

@@ -68,7 +68,7 @@ describe("a single server #direct", function()
 
   it("enables the feature only with START, and has one destination until OFF", function()
     start()
-    assert.matches('"features":%[%],"groups":%[0%],"destination":null,"number":0', must "ARCHIVE INFO")
+    assert.matches('"groups":%[0%],"destination":null,"number":0', must "ARCHIVE INFO")
     assert.are.equal('{"state":"off"}', must "ARCHIVE PAGE 0")
     assert.are.equal('{"state":"ok"}', must "ARCHIVE OFF")
     assert.not_matches("archive", must "ARCHIVE INFO")
@@ -78,7 +78,7 @@ describe("a single server #direct", function()
     assert.are.equal('{"state":"ok"}', must("ARCHIVE DONE 0 first 5 %s 1", cursor))
     assert.are.equal('{"state":"stale","number":5}', must("ARCHIVE DONE 0 first 4 %s 1", cursor))
     assert.are.equal('{"state":"gone"}', must "ARCHIVE LOG 1 new")
-    assert.matches('"features":%["archive"%].*"destination":"first","number":5', must "ARCHIVE INFO")
+    assert.matches('"features":%[.*"archive".*"destination":"first","number":5', must "ARCHIVE INFO")
     must "ARCHIVE OFF"
     assert.are.equal('{"state":"off"}', read_log(cursor))
     must "ARCHIVE START 0 second"

@@ -264,7 +264,7 @@ describe("a server with a wrong clock", function()
   end)
 
   for _, is_online in ipairs { true, false } do
-    it(("passes a gap that it cannot store on to an %s backup"):format(is_online and "online" or "offline"), function()
+    it(("passes a gap on to an %s backup"):format(is_online and "online" or "offline"), function()
       local function start(ahead_s)
         db:stop()
         set_clock(ahead_s)
@@ -280,9 +280,7 @@ describe("a server with a wrong clock", function()
       db:must 'PUT Things {"Id":3}'
       start(3600)
       db:must 'PUT Things {"Id":2}' -- by the clock of the next start, this is in the future
-      server.execute(("mkdir %s/data/format.new"):format(folder)) -- so no feature can be enabled
       start(60)
-      server.execute(("timeout 60 sh -c 'until test -s %s/data/clock; do sleep 0.1; done'"):format(folder))
       start(7200)
       if is_online then run("backup saved --connect " .. db.node.address) end
       db:stop()

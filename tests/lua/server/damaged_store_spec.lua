@@ -130,9 +130,7 @@ describe("a damaged store #direct", function()
         return store.is_sound(client) and server.run("backup", "--connect", running.address, folder .. "/saved")
           :find "backed up 20 items"
       end)
-      says(server.execute("cat " .. data .. "/format"), "feature discards")
       assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
-      assert.is_nil(server.execute("cat " .. folder .. "/restored/format"):find "feature")
     end)
 
     it("in " .. name .. " is listed by PROBLEMS", function()

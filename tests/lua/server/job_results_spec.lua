@@ -11,7 +11,6 @@ describe("a job's latest result #direct", function()
 
   local function send(request) return (running:shell("-c", request)) end
   local function define(jobs) scratch.write_scripts(scripts, { ["jobs.lua"] = job_results.module(jobs) }) end
-  local function has_feature() return server.execute("cat " .. folder .. "/data/format"):find "job%-results" ~= nil end
 
   local function restart()
     if running then running:kill() end
@@ -77,15 +76,6 @@ describe("a job's latest result #direct", function()
       assert.are.equal(step[2], job_results.gauge(running, "mail"))
       assert.are.equal(step[2] ~= nil, job_results.listed(running).mail ~= nil)
     end
-  end)
-
-  it("needs its feature only once a new directory has a job, also if a restart adds it", function()
-    define {}
-    restart()
-    assert.is_false(has_feature())
-    define { mail = "" }
-    restart()
-    assert.is_true(has_feature())
   end)
 
   it("is stored on a full disk, which PROBLEMS lists until there is space #long", function()

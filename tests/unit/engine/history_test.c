@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Point-in-time recovery and backups in one shard. A restored table must equal a dump that was taken at its time. */
 #include "engine/records/history.h"
+#include "engine/shard/internal.h"
 
 #include "engine/execute/prepare_transaction.h"
 #include "engine/shard/backup.h"
@@ -500,24 +501,17 @@ static void a_start_that_regions_dispute_refuses_only_the_times_that_may_lack_wr
     pl_trusted_clock_deinit(&server_clock);
 }
 
-static int refuse_rename(void *state, const char *from, const char *to, struct pl_reason *why)
-{
-    (void)state;
-    (void)to;
-    return pl_reason_set(why, PL_EFULL, "%s does not fit", from);
-}
-
 static void a_gap_that_cannot_be_stored_yet_is_refused_after_its_times_have_passed(void)
 {
     begin(RECOVERABLE);
     restart_as_server(3000);
     pass_seconds(1, 0);
     CHECK(write_item(1, 1) == 0);
-    r.disk.rename = refuse_rename; /* so the feature cannot be enabled */
+    r.shard->holds_writes = true; /* as during a backup's barrier */
     pass_seconds(60, -3000);
     CHECK(table("Things")->history.gap_count == 0);
     CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
-    r.disk = pl_disk_system();
+    r.shard->holds_writes = false;
     pass_seconds(1, 0);
     crash();
     CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
@@ -537,16 +531,16 @@ static void a_pending_gap_outlasts_the_leader_that_found_it(void)
     restart_as_server(3000);
     pass_seconds(1, 0);
     CHECK(write_item(1, 1) == 0);
-    r.disk.rename = refuse_rename;
+    r.shard->holds_writes = true;
     pass_seconds(60, -3000);
     sent = pl_gap_list_decode(pl_bytes(bytes, pl_gap_list_encode(&pending.list, bytes)));
     pending.list.count = 0;
     pl_pending_gaps_update(&pending, &sent, r.tables);
     crash();
-    r.disk.rename = refuse_rename;
+    r.shard->holds_writes = true;
     CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
     CHECK(table("Things")->history.gap_count == 0);
-    r.disk = pl_disk_system();
+    r.shard->holds_writes = false;
     pass_seconds(1, 0);
     pl_pending_gaps_update(&pending, &sent, r.tables);
     CHECK(pending.list.count == 0 && begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
