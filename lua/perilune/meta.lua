@@ -618,7 +618,7 @@ function database:tail(table, options) end
 ---@field region? string               the only region in which it is scheduled
 
 ---@class perilune.trigger_definition
----@field atomic? boolean             `run` never uses autocommit mode. True by default in the edition
+---@field atomic? boolean             `true` is accepted, and has no effect
 ---@field on? ("insert"|"modify"|"remove"|"conflict")[]
 ---@field from? "here"|"all"          in a global table: whose writes it gets. "here" by default
 ---@field region? string              the only region in which it runs

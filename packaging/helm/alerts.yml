@@ -233,13 +233,6 @@ groups:
           summary: "Every delivery of trigger {{ $labels.trigger }} of {{ $labels.table }} has failed for {{ $value | humanizeDuration }}"
           description: STATS of the table has the error. Fix the receiver, or pause the trigger before its records become dead letters.
 
-      - alert: PeriluneTriggerInvalidRequests
-        expr: sum by (job, table, trigger) (increase(perilune_trigger_invalid_requests_total[15m])) > 0
-        labels: { severity: warning }
-        annotations:
-          summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} goes on after invalid requests"
-          description: It may take a missing table for a missing item. STATS of the table has the error. With atomic = true, it retries instead.
-
       - alert: PeriluneDeadLetters
         expr: sum by (job, table, trigger) (perilune_trigger_dead_letters) > 0
         for: 5m

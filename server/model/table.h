@@ -169,7 +169,7 @@ struct pl_trigger {
     bool has_filter;
     bool deliver;      /* its function is `deliver`, a task that may use the network, instead of `run` */
     bool paused;       /* it does not run, and keeps its position in the stream */
-    bool atomic;       /* `run` never falls back to autocommit mode */
+    bool atomic;       /* it has no effect, and is only stored for 0.6.0 */
     bool is_unordered; /* a record that `deliver` fails on is retried apart from the others */
 
     /* For `lambda`, which is a kind of `deliver`. */

@@ -11,6 +11,7 @@
  */
 enum {
     PL_TRANSACTION_CHILDREN_MAX = 100,
+    PL_TRANSACTION_WRITES_MAX = 10000,  /* of a Lua function */
     PL_TRANSACTION_BYTES_MAX = 4 << 20, /* of the request; of a TRANSACT_GET's items */
     PL_TRANSACTION_TOKEN_MAX = 36,      /* characters */
     PL_TRANSACTION_TOKEN_BYTES_MAX = 4 * PL_TRANSACTION_TOKEN_MAX,

@@ -363,7 +363,10 @@ static const struct kind *take_operation(struct pl_wire_reader *r, uint64_t allo
 
 static void take_children(struct pl_wire_reader *r, const struct kind *kind, struct pl_operation *op)
 {
-    uint32_t count = (uint32_t)pl_wire_take_number(r, kind->children_max);
+    /* That is one group's part of a function's commit (engine/two_phase/attempt.c). */
+    bool is_large = op->name == PL_OP_TRANSACT_WRITE && (op->features & PL_FEATURE_RELEASE_7) != 0;
+    uint32_t count =
+        (uint32_t)pl_wire_take_number(r, is_large ? PL_TRANSACTION_WRITES_MAX : kind->children_max);
 
     op->children = pl_wire_alloc(r, count, sizeof *op->children);
     for (uint32_t i = 0; op->children != NULL && i < count && r->rc == 0; i++) {

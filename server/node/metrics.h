@@ -124,8 +124,6 @@ struct pl_host;
     X(records, COUNTER, TRIGGER, ALWAYS, "Records that the trigger has processed.")                          \
     X(failures, COUNTER, TRIGGER, ALWAYS, "Failed runs of the trigger.")                                     \
     X(conflicts, COUNTER, TRIGGER, ALWAYS, "Runs that conflicted with other writes.")                        \
-    X(autocommit_runs, COUNTER, TRIGGER, ALWAYS, "Runs in autocommit mode.")                                 \
-    X(invalid_requests, COUNTER, TRIGGER, ALWAYS, "Invalid requests that returned nil to the trigger.")      \
     X(trimmed, COUNTER, TRIGGER, ALWAYS, "Always 0: records are kept until a trigger handles them.")         \
     X(paused, FLAG, TRIGGER, ALWAYS, "1 if the trigger is paused.")                                          \
     X(waiting, GAUGE, TRIGGER, ALWAYS, "Slots that wait to retry.")                                          \

@@ -57,11 +57,11 @@ return {
   end,
 
   triggers = {
-    -- An article can have more comments than one transaction can delete. A retry that repeats a delete does no harm.
-    clean_up = { on = { "remove" }, atomic = false, run = function(records, db)
-      for _, record in ipairs(records) do
-        for name, keys in pairs { Comments = "Article, Id", Favourites = "Article, User" } do
-          for key in db:query(name, { Article = record.keys.Id }, { project = keys }) do db:delete(name, key) end
+    -- An article can have more comments than one transaction can delete. With `deliver`, each delete commits by itself.
+    clean_up = { on = { "remove" }, deliver = function(record, db)
+      for name, keys in pairs { Comments = "Article, Id", Favourites = "Article, User" } do
+        for key in db:query(name, { Article = record.keys.Id }, { project = keys, consistent = true }) do
+          db:delete(name, key)
         end
       end
     end },

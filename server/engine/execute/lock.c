@@ -227,32 +227,17 @@ static bool read_key(struct pl_bytes key, uint16_t *partition, struct pl_lock_id
     return true;
 }
 
-void pl_lock_record_put(struct pl_buf *change, const struct pl_lock_record *record, uint32_t partition_count)
+void pl_lock_record_put(struct pl_buf *change, const struct pl_lock_record *record)
 {
     uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
     size_t begun = pl_change_begin_put(
         change, pl_lock_record_key(bytes, PL_KIND_LOCK, record->partition, record->prepare));
-    struct pl_fields keys = { .rest = record->keys }, intents = { .rest = record->intents };
-    struct pl_lock_key key;
-    size_t keys_begun;
 
     pl_lock_id_put(change, record->attempt);
     pl_priority_put(change, record->priority);
     pl_fields_put(change, record->coordinator, 2);
-    keys_begun = pl_fields_begin_sized(change);
-    while (pl_lock_key_take(&keys, &key))
-        if (pl_key_partition(key.pk_hash, partition_count) == record->partition)
-            pl_lock_key_put(change, key);
-    pl_fields_end_sized(change, keys_begun);
-    while (pl_fields_remain(&intents)) {
-        uint16_t partition = pl_fields_take_u16(&intents);
-        struct pl_bytes body = pl_fields_take_sized(&intents);
-
-        if (partition != record->partition)
-            continue;
-        pl_fields_put(change, partition, 2);
-        pl_fields_put_sized(change, body);
-    }
+    pl_fields_put_sized(change, record->keys);
+    pl_buf_append_bytes(change, record->intents);
     pl_change_end_put(change, begun);
 }
 

@@ -115,8 +115,8 @@ struct pl_lock_record {
     struct pl_bytes keys, intents;
 };
 
-/** Append the effect that stores the record. Keys and intents of other partitions are left out. */
-void pl_lock_record_put(struct pl_buf *change, const struct pl_lock_record *record, uint32_t partition_count);
+/** Append the effect that stores the record. */
+void pl_lock_record_put(struct pl_buf *change, const struct pl_lock_record *record);
 /** PL_ECORRUPT. */
 int pl_lock_record_read(struct pl_bytes key, struct pl_bytes value, struct pl_lock_record *out);
 

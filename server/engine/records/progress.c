@@ -114,21 +114,6 @@ static int check_letters(struct pl_bytes effects, const struct pl_write_view *vi
     return rc == PL_ENOTFOUND ? PL_EINUSE : rc;
 }
 
-/* Of two workers that try the same addition, only one gets its mark. */
-static int check_absent(struct pl_bytes effects, const struct pl_write_view *view)
-{
-    struct pl_effect effect;
-    struct pl_bytes value;
-
-    while (pl_change_take(&effects, &effect) == 1) {
-        int rc = pl_write_view_get(view, effect.key, &value);
-
-        if (rc != PL_ENOTFOUND)
-            return rc == 0 ? PL_EINUSE : rc;
-    }
-    return 0;
-}
-
 static struct pl_bytes first_effect(struct pl_bytes effects)
 {
     struct pl_bytes rest = effects;
@@ -148,9 +133,8 @@ int pl_progress_update_check(const struct pl_progress_update *progress_update, u
 
     if (!is_there(progress_update, tables))
         return PL_ENOTFOUND;
-    rc = progress_update->only_creates ? check_absent(progress_update->effects, view) : 0;
-    if (rc == 0 && progress_update->needed_key.len > 0)
-        rc = pl_write_view_get(view, progress_update->needed_key, &value);
+    rc = progress_update->needed_key.len > 0 ? pl_write_view_get(view, progress_update->needed_key, &value)
+                                             : 0;
     if (rc != 0)
         return rc == PL_ENOTFOUND ? PL_EINUSE : rc;
     if (progress_update->needs_retry)

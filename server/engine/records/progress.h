@@ -22,8 +22,8 @@
 enum { PL_PROGRESS_SLOTS_MAX = 10, PL_PROGRESS_KEY_BYTES = 2 + 1 + 4 + 8 + 1 };
 
 /**
- * As `failing_since_ms`: a run in autocommit mode has stored additions for the record `sequence` + 1, which therefore must not
- * run again. To an older release this is a record that has failed for very long, and that gets one more try.
+ * As `failing_since_ms`: a run of 0.6.0 or older, which committed in parts, has stored additions for the record `sequence` + 1.
+ * That record must not run again.
  */
 enum { PL_PROGRESS_PARTLY_APPLIED = 1 };
 
@@ -63,7 +63,7 @@ void pl_progress_put(struct pl_buf *change, uint16_t partition, uint32_t trigger
  * happens or nothing.
  *
  * PL_ENOTFOUND: the trigger no longer exists. PL_EINUSE: the slot does not stand at `from`, because somebody
- * else has moved it, a dead letter is gone, or a mark exists. Otherwise a child's failure, with its sentence.
+ * else has moved it, or a dead letter is gone. Otherwise a child's failure, with its sentence.
  */
 struct pl_progress_update {
     uint32_t table_id, trigger_id;
@@ -75,9 +75,8 @@ struct pl_progress_update {
     bool needs_letters;      /* the effects replace or delete dead letters, which must still be there */
     bool
         needs_retry; /* the first effect deletes a retry (engine/execute/retry.h), which must still be there */
-    bool only_deletes; /* so the effects need no disk space */
-    bool only_creates; /* the effects store marks (addition_mark.h), none of which may be there yet */
-    struct pl_bytes needed_key; /* of a dead letter that must still be there; empty: none */
+    bool only_deletes;          /* so the effects need no disk space */
+    struct pl_bytes needed_key; /* of a record that must still be there; empty: none */
 };
 
 /** Is the update allowed, as of the newest change? 0, PL_ENOTFOUND, PL_EINUSE, or a failure of the store. */

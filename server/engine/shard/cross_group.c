@@ -409,7 +409,7 @@ static void release_reply(struct pl_outbox_waiter *waiter, const struct pl_leade
         pl_shard_finish(turn->writer.state, pl_container_of(waiter, struct held_reply, waiter)->op);
 }
 
-/* Jobs, and triggers in autocommit mode, also send writes of single items. The flag is only for those of clients. */
+/* Jobs and webhooks also send writes of single items. The flag is only for those of clients. */
 static uint32_t index_wait_ms(const struct pl_shard *shard, const struct pl_operation *op)
 {
     const uint64_t *flag = shard->options.settings.index_wait_ms;

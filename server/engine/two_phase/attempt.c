@@ -1,16 +1,22 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/two_phase/attempt.h"
 
+#include "base/feature.h"
 #include "engine/catalog/catalog.h"
 #include "model/token_home.h"
+#include "model/transaction.h"
 #include "model/wire.h"
 
 #include <stdlib.h>
+
+enum { SEARCHED_SHARES_MAX = 32 }; /* a transaction that may have more finds them by their partition */
 
 void pl_attempt_deinit(struct pl_attempt *attempt)
 {
     free(attempt->shares);
     free(attempt->parts);
+    free(attempt->positions);
+    attempt->positions = NULL;
     attempt->shares = NULL;
     attempt->parts = NULL;
     attempt->share_count = attempt->part_count = 0;
@@ -18,6 +24,9 @@ void pl_attempt_deinit(struct pl_attempt *attempt)
 
 struct pl_attempt_share *pl_attempt_share(const struct pl_attempt *attempt, uint16_t partition)
 {
+    if (attempt->positions != NULL)
+        return attempt->positions[partition] == 0 ? NULL
+                                                  : &attempt->shares[attempt->positions[partition] - 1];
     for (uint32_t i = 0; i < attempt->share_count; i++)
         if (attempt->shares[i].partition == partition)
             return &attempt->shares[i];
@@ -41,19 +50,42 @@ static uint32_t child_count(const struct pl_attempt *attempt, const struct pl_op
 
 /* ---- planning ----------------------------------------------------------------------------------------- */
 
-static void add_share(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
-                      const struct pl_leader_turn *turn, uint16_t partition)
+/* Returns the part that has the partition. */
+static struct pl_attempt_part *add_share(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
+                                         const struct pl_leader_turn *turn, uint16_t partition)
 {
-    uint16_t group = pl_rpc_queue_owner(rpcs, turn->writer.epochs, partition), part = 0;
+    const struct pl_attempt_share *share = pl_attempt_share(attempt, partition);
+    uint16_t group, part = 0;
 
-    if (pl_attempt_share(attempt, partition) != NULL)
-        return;
+    if (share != NULL)
+        return &attempt->parts[share->part];
+    group = pl_rpc_queue_owner(rpcs, turn->writer.epochs, partition);
     while (part < attempt->part_count && attempt->parts[part].group != group)
         part++;
     if (part == attempt->part_count)
         attempt->parts[attempt->part_count++] = (struct pl_attempt_part){ .group = group };
     attempt->shares[attempt->share_count++] =
         (struct pl_attempt_share){ .partition = partition, .part = part };
+    if (attempt->positions != NULL)
+        attempt->positions[partition] = (uint16_t)attempt->share_count;
+    return &attempt->parts[part];
+}
+
+/* A leader of 0.6.0 would drop a longer prepare as malformed. Only a function has so many writes. */
+static int check_part_sizes(const struct pl_attempt *attempt, uint16_t own_group,
+                            const struct pl_leader_turn *turn, struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < attempt->part_count; i++) {
+        if (attempt->parts[i].child_count <= PL_TRANSACTION_CHILDREN_MAX ||
+            attempt->parts[i].group == own_group ||
+            (turn->writer.catalog->features & PL_FEATURE_RELEASE_7) != 0)
+            continue;
+        op->plan.commit->exceeds_limit = op->plan.commit->awaits_upgrade = true;
+        return pl_operation_refuse(op, PL_ELIMIT,
+                                   "a transaction can make at most 100 writes in another group until the "
+                                   "database is upgraded: run perilune upgrade");
+    }
+    return 0;
 }
 
 bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored)
@@ -104,10 +136,13 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
     pl_attempt_deinit(attempt);
     attempt->shares = calloc(most, sizeof *attempt->shares);
     attempt->parts = calloc(most, sizeof *attempt->parts);
-    if (attempt->shares == NULL || attempt->parts == NULL)
+    if (most > SEARCHED_SHARES_MAX)
+        attempt->positions = calloc(turn->writer.partition_count, sizeof *attempt->positions);
+    if (attempt->shares == NULL || attempt->parts == NULL ||
+        (most > SEARCHED_SHARES_MAX && attempt->positions == NULL))
         return PL_ENOMEM;
     for (uint32_t i = 0; i < child_count(attempt, op); i++)
-        add_share(attempt, rpcs, turn, op->children[i].plan.partition);
+        add_share(attempt, rpcs, turn, op->children[i].plan.partition)->child_count++;
     for (reads = reads_of(op); pl_read_set_take(&reads, &read);)
         add_share(attempt, rpcs, turn, partition_of(&read));
     for (uint32_t i = 0; i < op->child_count; i++)
@@ -119,7 +154,7 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
     attempt->catalog_version = turn->writer.catalog->tables->catalog_version;
     attempt->failure = 0;
     attempt->out_of_time = false;
-    return 0;
+    return check_part_sizes(attempt, rpcs->group, turn, op);
 }
 
 /* ---- preparing ---------------------------------------------------------------------------------------- */
@@ -135,7 +170,8 @@ static int copy_part(const struct pl_attempt *attempt, uint32_t part, const stru
 {
     pl_operation_init(out, op->name == PL_OP_TRANSACT_GET ? PL_OP_TRANSACT_GET : PL_OP_TRANSACT_WRITE);
     out->asked.report = PL_CAPACITY_INDEXES;
-    out->children = malloc((1 + op->child_count) * sizeof *out->children);
+    out->features = attempt->parts[part].child_count > PL_TRANSACTION_CHILDREN_MAX ? PL_FEATURE_RELEASE_7 : 0;
+    out->children = malloc((1 + attempt->parts[part].child_count) * sizeof *out->children);
     for (uint32_t i = 0; out->children != NULL && i < child_count(attempt, op); i++)
         if (is_in_part(attempt, op->children[i].plan.partition, part))
             pl_prepare_message_copy_child(&out->children[out->child_count++], &op->children[i]);

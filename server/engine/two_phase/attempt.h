@@ -19,6 +19,7 @@ struct pl_attempt_share {
 struct pl_attempt_part {
     uint16_t group;
     enum { PL_PART_UNSENT, PL_PART_SENT, PL_PART_ANSWERED } state;
+    uint32_t child_count;
     bool only_validates; /* see struct pl_prepare_message */
 };
 
@@ -33,6 +34,8 @@ struct pl_attempt {
     struct pl_attempt_share *shares;
     struct pl_attempt_part *parts;
     uint32_t share_count, part_count;
+    uint16_t
+        *positions; /* by partition: 1 + the position of its share. NULL unless the transaction is large */
     uint32_t first; /* 1 + the partition whose group is asked before the others; 0: none */
 
     uint32_t repeats; /* of its prepares or resolves */
@@ -51,7 +54,10 @@ enum { PL_ATTEMPT_DOUBT_REPEATS = 8 };
 
 void pl_attempt_deinit(struct pl_attempt *attempt);
 
-/** Find the operation's shares and their groups, and forget earlier answers. PL_ENOMEM. */
+/**
+ * Find the operation's shares and their groups, and forget earlier answers. PL_ENOMEM. PL_ELIMIT: another group has over 100 of
+ * its writes, and the database lacks PL_FEATURE_RELEASE_7.
+ */
 int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
                     const struct pl_leader_turn *turn, struct pl_operation *op);
 

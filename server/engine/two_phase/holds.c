@@ -241,7 +241,7 @@ static int write_intents(struct pl_holds *holds, struct pl_leader_turn *turn, st
     if (*is_complete)
         pl_change_delete(change, key);
     else
-        pl_lock_record_put(change, &record, writer->partition_count);
+        pl_lock_record_put(change, &record);
     rc = pl_buf_status(change);
     return rc != 0 ? rc
                    : writer->append(writer, record.partition, pl_buf_view(change),

@@ -46,7 +46,7 @@ struct pl_participant {
     struct reader *readers;
     uint64_t waits, prepares, shared_adds;
     uint64_t look_ns;
-    struct pl_buf keys, intents, change; /* scratch */
+    struct pl_buf keys, intents, change, pieces, record_intents; /* scratch */
     struct pl_holds holds;
 };
 
@@ -178,6 +178,25 @@ static struct waiter *dequeue(struct pl_participant *participant, struct waiter 
     return waiter;
 }
 
+static int compare_keys(const void *a, const void *b)
+{
+    return memcmp(a, b, PL_LOCK_KEY_BYTES);
+}
+
+/* Each lock of a waiter is compared with all others of its item, so thousands of writes to one item must have one lock. */
+static void drop_repeated_keys(struct pl_buf *keys)
+{
+    size_t len = PL_LOCK_KEY_BYTES;
+
+    qsort(keys->data, keys->len / PL_LOCK_KEY_BYTES, PL_LOCK_KEY_BYTES, compare_keys);
+    for (size_t at = len; at < keys->len; at += PL_LOCK_KEY_BYTES)
+        if (compare_keys(keys->data + len - PL_LOCK_KEY_BYTES, keys->data + at) != 0) {
+            memmove(keys->data + len, keys->data + at, PL_LOCK_KEY_BYTES);
+            len += PL_LOCK_KEY_BYTES;
+        }
+    keys->len = len;
+}
+
 /* Leaves the operation's keys in `participant->keys`. NULL: no memory. */
 static struct pl_lock_request *request_of(struct pl_participant *participant, const struct pl_operation *op,
                                           enum pl_lock_mode read_mode, struct pl_priority priority)
@@ -186,6 +205,9 @@ static struct pl_lock_request *request_of(struct pl_participant *participant, co
     pl_lock_keys_of(op, read_mode, &participant->keys);
     if (pl_buf_status(&participant->keys) != 0)
         return NULL;
+    if (op->child_count >
+        PL_SHARED_LOCK_WRITES_MAX) /* check_waiter() needs the order only for shared locks */
+        drop_repeated_keys(&participant->keys);
     return pl_lock_request_new(pl_buf_view(&participant->keys), priority);
 }
 
@@ -297,13 +319,67 @@ static uint16_t partition_of(const struct pl_leader_turn *turn, const struct pl_
     return pl_key_partition(lock->key.pk_hash, turn->writer.partition_count);
 }
 
-static bool is_first_of_partition(const struct pl_leader_turn *turn, const struct pl_lock *lock)
-{
-    const struct pl_lock *first = lock->request->locks;
+/* A lock or an intent, with the partition whose record gets it. */
+struct piece {
+    uint16_t partition;
+    uint32_t position;          /* among all pieces, so that sorting keeps the order of the writes */
+    const struct pl_lock *lock; /* NULL: it is an intent */
+    struct pl_bytes intent;
+};
 
-    while (partition_of(turn, first) != partition_of(turn, lock))
-        first++;
-    return first == lock;
+static int compare_pieces(const void *a, const void *b)
+{
+    const struct piece *left = a, *right = b;
+
+    return left->partition != right->partition ? left->partition - right->partition
+                                               : (int)left->position - (int)right->position;
+}
+
+static int sort_pieces(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                       const struct pl_lock_request *request)
+{
+    struct pl_fields in = { .rest = pl_buf_view(&participant->intents) };
+    struct pl_buf *pieces = &participant->pieces;
+    struct pl_intent intent;
+    uint32_t count = 0;
+
+    pl_buf_clear(pieces);
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
+        pl_buf_append(pieces, (&(struct piece){ partition_of(turn, lock), count++, lock }),
+                      sizeof(struct piece));
+    for (struct pl_bytes from = in.rest; pl_intent_take(&in, &intent); from = in.rest) {
+        struct piece piece = { intent.partition, count++, NULL, pl_bytes(from.data, from.len - in.rest.len) };
+
+        pl_buf_append(pieces, &piece, sizeof piece);
+    }
+    if (pl_buf_status(pieces) == 0 && count > 1)
+        qsort(pieces->data, count, sizeof(struct piece), compare_pieces);
+    return pl_buf_status(pieces);
+}
+
+/* Append a copy of `record` for each partition of the sorted pieces to `participant->change`. */
+static int put_records(struct pl_participant *participant, struct pl_lock_record record)
+{
+    const struct piece *pieces = (const void *)participant->pieces.data;
+    struct pl_buf *keys = &participant->keys, *intents = &participant->record_intents;
+    size_t count = participant->pieces.len / sizeof *pieces;
+
+    for (size_t i = 0; i < count;) {
+        pl_buf_clear(keys);
+        pl_buf_clear(intents);
+        for (record.partition = pieces[i].partition; i < count && pieces[i].partition == record.partition;
+             i++)
+            if (pieces[i].lock != NULL)
+                pl_lock_key_put(keys, pieces[i].lock->key);
+            else
+                pl_buf_append_bytes(intents, pieces[i].intent);
+        if (pl_buf_status(keys) != 0 || pl_buf_status(intents) != 0)
+            return PL_ENOMEM;
+        record.keys = pl_buf_view(keys);
+        record.intents = pl_buf_view(intents);
+        pl_lock_record_put(&participant->change, &record);
+    }
+    return pl_buf_status(&participant->change);
 }
 
 /* Such an attempt ends with this leadership, so its locks need not outlast that. Call this after the evaluation. */
@@ -323,28 +399,17 @@ static bool may_lock_in_memory(const struct pl_participant *participant, const s
 static int store_locks(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
                        struct pl_lock_id id)
 {
-    const struct pl_lock_request *request = waiter->request;
     struct pl_prepare_message *prepare = waiter->prepare;
-    struct pl_buf *keys = &participant->keys, *change = &participant->change;
+    struct pl_buf *change = &participant->change;
     struct pl_lock_record record = { .coordinator = prepare->coordinator,
                                      .prepare = id,
                                      .attempt = prepare->attempt,
-                                     .priority = prepare->priority,
-                                     .intents = pl_buf_view(&participant->intents) };
+                                     .priority = prepare->priority };
 
     if (prepare->only_validates)
         return 0;
-    pl_buf_clear(keys);
     pl_buf_clear(change);
-    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
-        pl_lock_key_put(keys, lock->key);
-    record.keys = pl_buf_view(keys);
-    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
-        record.partition = partition_of(turn, lock);
-        if (is_first_of_partition(turn, lock))
-            pl_lock_record_put(change, &record, turn->writer.partition_count);
-    }
-    if (pl_buf_status(keys) != 0 || pl_buf_status(change) != 0)
+    if (sort_pieces(participant, turn, waiter->request) != 0 || put_records(participant, record) != 0)
         return PL_ENOMEM;
     if (prepare->purpose == PL_PREPARE_RESERVATION || id.retry == PL_PREPARE_IN_MEMORY)
         return pl_holds_reserve(&participant->holds, turn, pl_buf_view(change));
@@ -400,6 +465,7 @@ static void run_prepare(struct pl_participant *participant, struct pl_leader_tur
     if (participant->change.capacity > LOCK_BYTES_MAX / 16) {
         pl_buf_deinit(&participant->change);
         pl_buf_deinit(&participant->intents);
+        pl_buf_deinit(&participant->record_intents);
     }
 }
 
@@ -668,5 +734,7 @@ void pl_participant_free(struct pl_participant *participant)
     pl_buf_deinit(&participant->keys);
     pl_buf_deinit(&participant->intents);
     pl_buf_deinit(&participant->change);
+    pl_buf_deinit(&participant->pieces);
+    pl_buf_deinit(&participant->record_intents);
     free(participant);
 }

@@ -17,7 +17,7 @@ struct pl_hit {
 };
 
 enum { PL_HITS_DEFAULT = 10, PL_HITS_MAX = 100, PL_HITS_BYTES_MAX = 16 << 20 };
-/* The limit of a search that completes an earlier page, from which a transaction's writes have removed hits. It has `walk.page_bytes`. */
+/* The limit of a search that completes an earlier page, from which a transaction's writes have removed hits. It has `walk.page_bytes`, and only 0.6.0 sends it. */
 enum { PL_HITS_INTERNAL_MAX = 2 * PL_HITS_MAX };
 
 /** Negative if `a` comes first, and 0 for the same item with the same score. */

@@ -521,8 +521,7 @@ int pl_perilune_begin_transaction(struct pl_perilune *db, uint32_t conflicts)
     delete_expired(db);
     end_snapshot(db);
     if (rc == 0)
-        db->transaction = pl_runner_begin(
-            &db->runner, &(struct pl_runner_options){ .conflicts = conflicts, .fails_on_error = true });
+        db->transaction = pl_runner_begin(&db->runner, &(struct pl_runner_options){ .conflicts = conflicts });
     return rc;
 }
 

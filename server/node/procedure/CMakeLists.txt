@@ -1,7 +1,4 @@
 add_library(pl_node_procedure STATIC
-  additions.c
-  appends.c
-  autocommit.c
   call.c
   fetch.c
   guesses.c
@@ -12,8 +9,8 @@ add_library(pl_node_procedure STATIC
   page_rows.c
   profile.c
   read_ahead.c
-  repeat.c
   run_lock.c
   runner.c
-  write_buffer.c)
+  write_buffer.c
+  write_chains.c)
 target_link_libraries(pl_node_procedure PUBLIC pl_engine_execute)

@@ -137,8 +137,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .wants_snapshot = pl_procedure_call_of(op)->has_only_read,
                                          .is_live = pl_call_is_live(op),
                                          .waits_for_indexes = pl_call_is_live(op),
-                                         .strict = true,
-                                         .fails_on_error = true };
+                                         .strict = true };
     struct pl_routine_call arguments = {
         .args = op->asked.item, .arena = &op->arena, .buf = scratch, .budget = runner->executor->budget
     };
@@ -157,8 +156,6 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     if (options.wait != NULL)
         begin_run(options.wait);
     rc = call_function(op, script, eval, &db, arguments, &why);
-    if (runner->overlooked.text[0] != '\0' && pl_script_procedure_has_edition(script, op->asked.procedure))
-        runner->overlooked.text[0] = '\0';
     rc = pl_runner_outcome(runner, rc, &why);
     /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
     if (runner->failure != 0 && rc != PL_EREJECTED && rc != PL_EINPROGRESS && !pl_operation_is_eval(op))

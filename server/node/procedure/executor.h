@@ -27,7 +27,6 @@ struct pl_executor {
     bool (*fetch_items)(struct pl_executor *executor, struct pl_operation *request);
     /** Like `wait`, but other runs go on meanwhile, and the budget does not count it. Only a limited run has this. */
     void (*wait_suspended)(struct pl_executor *executor);
-    uint64_t patience_ms;             /* for how long one request may be repeated (repeat.h) */
     struct pl_script_log *script_log; /* may be NULL */
     struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads, and in a direct run */
     struct pl_run_lock *slice_lock;   /* the pool's (migrated.c). NULL like `run_lock` */

@@ -16,14 +16,6 @@ int pl_result_page_keep(struct pl_arena *arena, struct pl_bytes *bytes)
     return bytes->data == NULL ? PL_ENOMEM : 0;
 }
 
-bool pl_result_page_is_key_of(struct pl_bytes key, const struct pl_operation *write)
-{
-    size_t pk_len = write->plan.pk.len;
-
-    return pl_bytes_has_prefix(key, write->plan.pk) &&
-           pl_bytes_equal(pl_bytes(key.data + pk_len, key.len - pk_len), write->plan.tail);
-}
-
 int pl_result_page_preview(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
                            int (*take)(void *state, struct pl_item entry, struct pl_item item))
 {
@@ -123,11 +115,6 @@ int pl_result_page_receive(struct pl_result_page *page)
     return rc != 0 ? rc : page->kind->receive(page);
 }
 
-void pl_result_page_remove(struct pl_result_page *page, const struct pl_operation *write)
-{
-    page->kind->remove(page, write);
-}
-
 int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count)
 {
     return page->kind->take(page, rows, count);
@@ -136,11 +123,6 @@ int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint
 int pl_result_page_add(struct pl_result_page *page, const struct pl_item *items, uint32_t count)
 {
     return page->kind->add(page, items, count);
-}
-
-bool pl_result_page_is_short(const struct pl_result_page *page)
-{
-    return page->kind->is_short(page);
 }
 
 int pl_result_page_close(struct pl_result_page *page, int rc)

@@ -40,11 +40,13 @@ int pl_result_page_open(struct pl_result_page *page, struct pl_executor *executo
 /** Call this when `stored` has its reply. Returns its failure, if it has one. */
 int pl_result_page_receive(struct pl_result_page *page);
 
+/* The next two functions, and pl_result_page_is_short(), are only for a query of a table or of a local index. */
+
 /** Whether the item of a prepared write can have a row on the page. More exact once it is received. */
 bool pl_result_page_may_have(const struct pl_result_page *page, const struct pl_operation *write);
 
-/** Remove the rows of that item. */
-void pl_result_page_remove(struct pl_result_page *page, const struct pl_operation *write);
+/** Remove the rows of the items with these encoded sort keys. It sorts `tails`. */
+void pl_result_page_remove(struct pl_result_page *page, struct pl_bytes *tails, uint32_t tail_count);
 
 /** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
 int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);

@@ -29,17 +29,6 @@ static int receive_hits(struct pl_result_page *page)
     return pl_buf_status(&page->rows);
 }
 
-static void remove_hit(struct pl_result_page *page, const struct pl_operation *write)
-{
-    uint32_t count;
-    struct pl_hit *hits = hits_of(page, &count);
-
-    for (uint32_t i = count; i-- > 0;)
-        if (pl_result_page_is_key_of(hits[i].key, write))
-            hits[i] = hits[--count];
-    page->rows.len = count * sizeof *hits;
-}
-
 static int take_hits(struct pl_result_page *page, struct pl_item **rows, uint32_t *count)
 {
     const struct pl_hit *hits = hits_of(page, count);
@@ -83,22 +72,6 @@ static int add_hits(struct pl_result_page *page, const struct pl_item *items, ui
     return rc != 0 ? rc : pl_result_page_preview(page, NULL, 0, NULL);
 }
 
-/* An added hit that is farther than the last stored one does not count, because an item that was not read may be nearer. */
-static bool is_short(const struct pl_result_page *page)
-{
-    uint32_t count, sure_count = 0;
-    const struct pl_hit *hits = hits_of(page, &count);
-    struct pl_hit last = { 0 };
-
-    if (page->stored.reply.count < pl_hits_wanted(&page->stored))
-        return false;
-    for (struct pl_bytes rest = page->stored.reply.text; pl_hits_take(&rest, &last);)
-        continue;
-    for (uint32_t i = 0; i < count; i++)
-        sure_count += pl_hit_compare(&hits[i], &last) <= 0;
-    return sure_count < pl_hits_wanted(&page->parsed);
-}
-
 static int compare_hits(const void *a, const void *b)
 {
     return pl_hit_compare(a, b);
@@ -116,10 +89,6 @@ static int give_hits(struct pl_result_page *page)
     return pl_hits_set_reply(page->request, hits, count < wanted ? count : wanted);
 }
 
-const struct pl_result_page_kind pl_result_page_of_hits = { .open = open_hits,
-                                                            .receive = receive_hits,
-                                                            .remove = remove_hit,
-                                                            .take = take_hits,
-                                                            .add = add_hits,
-                                                            .is_short = is_short,
-                                                            .give = give_hits };
+const struct pl_result_page_kind pl_result_page_of_hits = {
+    .open = open_hits, .receive = receive_hits, .take = take_hits, .add = add_hits, .give = give_hits
+};

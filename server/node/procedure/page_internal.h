@@ -8,10 +8,8 @@
 struct pl_result_page_kind {
     int (*open)(struct pl_result_page *page);
     int (*receive)(struct pl_result_page *page);
-    void (*remove)(struct pl_result_page *page, const struct pl_operation *write);
     int (*take)(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);
     int (*add)(struct pl_result_page *page, const struct pl_item *items, uint32_t count);
-    bool (*is_short)(const struct pl_result_page *page);
     int (*give)(struct pl_result_page *page); /* the rows and the reply, to the request */
 };
 
@@ -23,8 +21,5 @@ int pl_result_page_preview(struct pl_result_page *page, const struct pl_item *it
 
 /** Replace the view by a copy in `arena`. PL_ENOMEM. */
 int pl_result_page_keep(struct pl_arena *arena, struct pl_bytes *bytes);
-
-/** Whether `key` is the encoded primary key of the prepared write. */
-bool pl_result_page_is_key_of(struct pl_bytes key, const struct pl_operation *write);
 
 #endif

@@ -86,8 +86,6 @@ bool pl_result_page_may_have(const struct pl_result_page *page, const struct pl_
 {
     const struct pl_plan *plan = &page->parsed.plan;
 
-    if (page->parsed.name != PL_OP_QUERY || (plan->index != NULL && plan->index->global))
-        return write->plan.table->id == plan->table->id;
     return write->plan.table->id == plan->table->id && pl_bytes_equal(write->plan.pk, plan->pk) &&
            (plan->index != NULL ||
             covers(page, &(struct row){ .pk = write->plan.pk, .tail = write->plan.tail }));
@@ -153,15 +151,23 @@ static int add_rows(struct pl_result_page *page, const struct pl_item *items, ui
     return rc != 0 ? rc : pl_result_page_preview(page, items, count, take_new);
 }
 
-/* A computed index may have several entries for one item. */
-static void remove_rows(struct pl_result_page *page, const struct pl_operation *write)
+static int compare_tails(const void *a, const void *b)
 {
-    size_t count;
+    return pl_bytes_compare(*(const struct pl_bytes *)a, *(const struct pl_bytes *)b);
+}
+
+void pl_result_page_remove(struct pl_result_page *page, struct pl_bytes *tails, uint32_t tail_count)
+{
+    size_t count, pk_len = page->parsed.plan.pk.len;
     struct row *rows = rows_of(page, &count);
 
-    for (size_t i = count; i-- > 0;)
-        if (pl_result_page_is_key_of(rows[i].item_key, write))
+    qsort(tails, tail_count, sizeof *tails, compare_tails);
+    for (size_t i = count; i-- > 0;) {
+        struct pl_bytes tail = pl_bytes(rows[i].item_key.data + pk_len, rows[i].item_key.len - pk_len);
+
+        if (bsearch(&tail, tails, tail_count, sizeof *tails, compare_tails) != NULL)
             rows[i] = rows[--count];
+    }
     page->rows.len = count * sizeof *rows;
 }
 
@@ -271,16 +277,12 @@ static int give(struct pl_result_page *page)
     return rc != 0 ? rc : give_reply(page);
 }
 
-static bool is_short(const struct pl_result_page *page)
+bool pl_result_page_is_short(const struct pl_result_page *page)
 {
     return page->stored.reply.has_last_key && page->stored.reply.scanned == page->stored.asked.walk.limit &&
            page->rows.len / sizeof(struct row) < page->parsed.asked.walk.limit;
 }
 
-const struct pl_result_page_kind pl_result_page_of_rows = { .open = open_rows,
-                                                            .receive = receive_rows,
-                                                            .remove = remove_rows,
-                                                            .take = take_rows,
-                                                            .add = add_rows,
-                                                            .is_short = is_short,
-                                                            .give = give };
+const struct pl_result_page_kind pl_result_page_of_rows = {
+    .open = open_rows, .receive = receive_rows, .take = take_rows, .add = add_rows, .give = give
+};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "node/procedure/runner_internal.h"
+#include "node/procedure/runner.h"
 
 #include "base/deadline.h"
 #include "engine/execute/prepare.h"
@@ -7,12 +7,10 @@
 #include "engine/execute/wait.h"
 #include "engine/records/place.h"
 #include "model/refusal.h"
-#include "model/vector/hits.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/guesses.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/page.h"
-#include "node/procedure/repeat.h"
 #include "node/procedure/run_lock.h"
 
 enum { EXCLUSIVE_AFTER_CONFLICTS = 2 };
@@ -106,9 +104,9 @@ static bool fetches_items(const struct pl_runner *runner)
 /* A failure of the dry run itself, such as a refused earlier write, fails the run. */
 static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
 {
-    struct pl_operation op, *writes[PL_WRITE_BUFFER_SLOTS];
+    struct pl_operation op;
     struct pl_dry_run asked = {
-        .writes = writes, .request = request, .images = images, .read_set = &runner->reads
+        .writes = runner->buffer.found, .request = request, .images = images, .read_set = &runner->reads
     };
     struct pl_commit commit = { .dry_run = &asked, .claim = claim_tables(runner, request) };
     uint32_t count;
@@ -117,8 +115,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
 
     /* The parts name different items, so no write is found twice. */
     for (uint32_t i = 0; i < count; i++)
-        asked.write_count +=
-            pl_write_buffer_find(&runner->buffer, &parts[i].plan.place, writes + asked.write_count);
+        asked.write_count = pl_write_buffer_find(&runner->buffer, &parts[i].plan.place, asked.write_count);
     pl_operation_init(&op, PL_OP_DRY_RUN);
     op.plan.commit = &commit;
     op.plan.partition = parts[0].plan.partition;
@@ -175,18 +172,12 @@ static int settle(struct pl_runner *runner, struct pl_operation *request, const 
 static int make_room(struct pl_runner *runner, struct pl_operation *request, const struct pl_operation *write,
                      const struct pl_item *image)
 {
-    bool has_room = pl_write_buffer_has_room(&runner->buffer, write, image);
-
-    if (runner->options.flush != NULL)
-        return has_room && pl_write_buffer_find(&runner->buffer, &write->plan.place, NULL) == 0
-                   ? 0
-                   : pl_runner_flush(runner);
-    if (has_room ||
+    if (pl_write_buffer_has_room(&runner->buffer, write, image) ||
         (!runner->options.can_split && pl_write_buffer_can_combine(&runner->buffer, write, image)))
         return 0;
     return exceed_limit(runner, request,
-                        runner->buffer.count == PL_TRANSACTION_CHILDREN_MAX
-                            ? "a transaction can make at most 100 writes"
+                        runner->buffer.count == PL_TRANSACTION_WRITES_MAX
+                            ? "a transaction can make at most 10000 writes: divide the work, or use a job"
                             : "a transaction can write at most 4 MB");
 }
 
@@ -216,7 +207,7 @@ static int add_to_buffer(struct pl_runner *runner, struct pl_operation *request,
 
     if (rc == 0)
         rc = pl_write_buffer_add(&runner->buffer, arena, write, image, site);
-    return rc == 0 && runner->buffer.count > PL_TRANSACTION_CHILDREN_MAX
+    return rc == 0 && runner->buffer.count > PL_WRITE_BUFFER_UNCOMBINED_MAX && !runner->options.can_split
                ? combine_updates(runner, arena, request, site)
                : rc;
 }
@@ -241,7 +232,7 @@ static bool creates_nothing(const struct pl_operation *write, struct pl_item ima
     return write->name == PL_OP_UPDATE && image.bytes.data == NULL && write->plan.table->global != NULL;
 }
 
-int pl_runner_buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+static int buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
     struct pl_item images[PL_TRANSACTION_CHILDREN_MAX];
     bool is_blind = pl_write_is_blind(request);
@@ -281,7 +272,7 @@ static int run_get(struct pl_runner *runner, struct pl_operation *get)
     rc = pl_migrate_and_run(runner->executor, get);
     if (rc != 0)
         return rc;
-    if (reads_at_shard || pl_write_buffer_find(&runner->buffer, &get->plan.place, NULL) > 0)
+    if (reads_at_shard || pl_write_buffer_has_item(&runner->buffer, &get->plan.place))
         return dry_run(runner, get, NULL);
     return check_read_set(runner, get);
 }
@@ -326,24 +317,14 @@ static bool can_be_validated(struct pl_runner *runner, const struct pl_operation
 /* A loop sees the writes that were made before it began, so that it does not meet the rows that its own body writes. */
 static uint32_t count_visible_writes(const struct pl_runner *runner, const struct pl_operation *walk)
 {
-    const struct pl_write_buffer *buffer = &runner->buffer;
     struct pl_iteration *loop = walk->asked.iteration;
-    uint32_t count = buffer->count;
 
-    if (loop != NULL && loop->run_seed != runner->reads.seed)
-        *loop = (struct pl_iteration){ .run_seed = runner->reads.seed, .write_count = buffer->added_count };
-    while (count > 0 && ((loop != NULL && buffer->notes[count - 1].number >= loop->write_count) ||
-                         !pl_bytes_equal(buffer->writes[count - 1].plan.table->name, walk->asked.table_name)))
-        count--;
-    return count;
-}
-
-static bool is_written_again(const struct pl_operation *write, const struct pl_operation *end)
-{
-    for (const struct pl_operation *later = write + 1; later < end; later++)
-        if (pl_place_equal(&later->plan.place, &write->plan.place))
-            return true;
-    return false;
+    if (loop == NULL)
+        return runner->buffer.added_count;
+    if (loop->run_seed != runner->reads.seed)
+        *loop = (struct pl_iteration){ .run_seed = runner->reads.seed,
+                                       .write_count = runner->buffer.added_count };
+    return loop->write_count;
 }
 
 /* An update may move an item within an index. If a loop saw that, it would meet the item twice or never. */
@@ -358,61 +339,76 @@ static struct pl_item watch_image(struct pl_write_buffer *buffer, const struct p
     return pl_write_buffer_image(buffer, position, loop->write_count);
 }
 
-static int merge_writes(struct pl_runner *runner, struct pl_result_page *page, uint32_t write_count)
+/* Keep those of `positions` whose items can have a row on the page, and return their number. */
+static uint32_t narrow(const struct pl_runner *runner, const struct pl_result_page *page, uint32_t *positions,
+                       uint32_t count)
 {
-    const struct pl_operation *writes = runner->buffer.writes, *end = writes + write_count;
-    struct pl_item items[PL_WRITE_BUFFER_SLOTS];
-    uint32_t count = 0;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        if (pl_result_page_may_have(page, &runner->buffer.writes[positions[i]]))
+            positions[kept++] = positions[i];
+    return kept;
+}
+
+static int replace_rows(struct pl_runner *runner, struct pl_result_page *page, const uint32_t *positions,
+                        uint32_t count)
+{
+    struct pl_item *items = pl_arena_alloc(&page->parsed.arena, count * sizeof *items);
+    struct pl_bytes *tails = pl_arena_alloc(&page->parsed.arena, count * sizeof *tails);
+    uint32_t item_count = 0;
+
+    if (items == NULL || tails == NULL)
+        return PL_ENOMEM;
+    for (uint32_t i = count; i-- > 0;) {
+        const struct pl_operation *write = &runner->buffer.writes[positions[i]];
+        int rc = settle(runner, page->request, write);
+
+        if (rc != 0)
+            return rc;
+        tails[i] = write->plan.tail;
+        items[item_count] = watch_image(&runner->buffer, page, positions[i]);
+        item_count += items[item_count].bytes.len > 0;
+    }
+    pl_result_page_remove(page, tails, count);
+    return item_count == 0 ? 0 : pl_result_page_add(page, items, item_count);
+}
+
+/* Each write may remove a row, and the page must still be full. In a computed index it may remove many, so each pass reads more. */
+static int merge_writes(struct pl_runner *runner, struct pl_result_page *page, struct pl_buf *found,
+                        uint32_t pass)
+{
+    uint32_t *positions = (void *)found->data;
+    uint32_t count = narrow(runner, page, positions, (uint32_t)(found->len / sizeof *positions));
     int rc;
 
+    if (page->stored.asked.walk.limit > 0)
+        page->stored.asked.walk.limit += count << pass;
     pl_migrate_and_run(runner->executor, &page->stored);
     rc = pl_result_page_receive(page);
-    for (const struct pl_operation *write = writes; write < end && rc == 0; write++) {
-        if (!pl_result_page_may_have(page, write) || is_written_again(write, end))
-            continue;
-        rc = settle(runner, page->request, write);
-        pl_result_page_remove(page, write);
-        items[count] = watch_image(&runner->buffer, page, (uint32_t)(write - writes));
-        count += items[count].bytes.len > 0;
-    }
-    return rc != 0 || count == 0 ? rc : pl_result_page_add(page, items, count);
+    if (rc != 0)
+        return rc;
+    count = narrow(runner, page, positions, count);
+    return count == 0 ? 0 : replace_rows(runner, page, positions, count);
 }
 
-/* Each write may remove a row, and the page must still be full. In a computed index it may remove many. */
-static void widen(const struct pl_runner *runner, struct pl_result_page *page, uint32_t write_count,
-                  uint32_t pass)
-{
-    struct pl_asked *asked = &page->stored.asked;
-    uint32_t more = 0;
-
-    for (uint32_t i = 0; i < write_count; i++)
-        more += pl_result_page_may_have(page, &runner->buffer.writes[i]);
-    if (page->request->name != PL_OP_SEARCH) {
-        asked->walk.limit += asked->walk.limit > 0 ? more << pass : 0;
-        return;
-    }
-    /* Hits can be large, so more are read only when they are needed. */
-    *asked = page->request->asked;
-    asked->walk.page_bytes = pass > 0; /* allows PL_HITS_INTERNAL_MAX */
-    asked->walk.limit = pl_hits_wanted(page->request) + (pass > 0 ? more : 0);
-}
-
-/* The passes end, because a page of rows has a limit in bytes, and a second search is never short. */
-static int read_with_writes(struct pl_runner *runner, struct pl_operation *walk, uint32_t write_count)
+/* The passes end, because a page has a limit in bytes. */
+static int read_with_writes(struct pl_runner *runner, struct pl_operation *query, uint32_t write_count)
 {
     enum { SHORT = 1 };
     int rc = SHORT;
 
     for (uint32_t pass = 0; rc == SHORT; pass++) {
+        struct pl_buf found = { 0 };
         struct pl_result_page page;
 
-        rc = pl_result_page_open(&page, runner->executor, walk);
+        rc = pl_result_page_open(&page, runner->executor, query);
         if (rc == 0) {
-            widen(runner, &page, write_count, pass);
-            rc = merge_writes(runner, &page, write_count);
+            pl_write_buffer_find_collection(&runner->buffer, page.parsed.plan.table, page.parsed.plan.pk,
+                                            write_count, &found);
+            rc = pl_buf_status(&found) != 0 ? PL_ENOMEM : merge_writes(runner, &page, &found, pass);
         }
-        /* The wider search has over 16 MB, or has reached a node of an older release. */
-        runner->exceeds_limit |= pass > 0 && page.stored.reply.rc == PL_EINVALID;
+        pl_buf_deinit(&found);
         rc = pl_result_page_close(&page, rc == 0 && pl_result_page_is_short(&page) ? SHORT : rc);
     }
     return rc;
@@ -463,6 +459,8 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
     uint32_t write_count = count_visible_writes(runner, walk);
     int rc = wait_for_earlier_commits(runner, walk);
 
+    if (write_count > 0 && !pl_write_buffer_has_table(&runner->buffer, walk->asked.table_name, write_count))
+        write_count = 0;
     if (rc != 0)
         return rc;
     runner->has_scan |= walk->name != PL_OP_QUERY;
@@ -471,10 +469,6 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
         runner->options.wait->must_poll = true;
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
-    if (write_count > 0 && runner->options.scans_own_writes) {
-        rc = read_with_writes(runner, walk, write_count);
-        return rc != 0 ? rc : check_read_set(runner, walk);
-    }
     rc = pl_migrate_and_run(runner->executor, walk);
     if (rc == 0 && write_count > 0)
         rc = exceed_limit(runner, walk,
@@ -483,8 +477,9 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
     if (rc == 0 && runner->options.strict && !walk->asked.unvalidated) {
         pl_operation_refuse(
             walk, 0,
-            "a procedure that writes cannot rely on a scan, a table's count or a global index, because "
-            "concurrent writes to them are not detected: use db:get, or pass unvalidated = true");
+            "a %s that writes cannot rely on a scan, a table's count or a global index, because "
+            "concurrent writes to them are not detected: use db:get, or pass unvalidated = true",
+            runner->options.actor == PL_ACTOR_TRIGGER ? "trigger" : "procedure");
         pl_commit_explain(walk, site, PL_EINVALID, &runner->unvalidated);
     }
     return rc;
@@ -502,8 +497,6 @@ static int forbid(struct pl_runner *runner, struct pl_operation *request, struct
 
 static int dispatch(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
-    if (runner->options.flush != NULL && !pl_write_is_blind(request) && request->name != PL_OP_CALL)
-        return pl_runner_run_alone(runner, request, site);
     switch (request->name) {
     case PL_OP_GET:
         return run_get(runner, request);
@@ -522,8 +515,7 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
         if (runner->options.is_live)
             return forbid(runner, request, site,
                           "a live read cannot write: use a plain call for this procedure");
-        return runner->options.additions != NULL ? pl_runner_buffer_write_once(runner, request, site)
-                                                 : pl_runner_buffer_write(runner, request, site);
+        return buffer_write(runner, request, site);
     default:
         return forbid(runner, request, site,
                       request->name == PL_OP_CALL
@@ -532,37 +524,7 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
     }
 }
 
-static void warn(const struct pl_runner *runner, const struct pl_operation *request, int rc,
-                 struct pl_call_site site)
-{
-    struct pl_reason message;
-
-    if (pl_write_is_blind(request) || request->name == PL_OP_TRANSACT_WRITE)
-        return; /* its error can still fail the run, through the callback `refused` */
-    pl_commit_explain(pl_commit_find_refused(request, rc), site, cause_of(request, rc), &message);
-    runner->options.warn(runner->options.state, message.text);
-}
-
-/* Whoever only asks for `returns` or `capacity` may not expect a refusal. */
-static void note_refusal(struct pl_runner *runner, const struct pl_operation *write, struct pl_call_site site)
-{
-    /* Only its name and message, because the warning needs file and line however the write was refused. */
-    struct pl_operation named = { .name = write->name,
-                                  .asked.table_name = write->asked.table_name,
-                                  .reply.why = write->reply.why };
-
-    if (runner->overlooked.text[0] == '\0' && write->asked.condition_text.len == 0 &&
-        write->asked.condition_name.len == 0 && !write->asked.expects_refusal)
-        pl_commit_explain(&named, site, PL_EREJECTED, &runner->overlooked);
-}
-
-/* A function could mistake these errors for an absent item or a failed condition. A read gets PL_ESCRIPT from a migration. */
-static bool is_no_answer(const struct pl_operation *request, int cause)
-{
-    return pl_runner_is_transient(cause) || cause == PL_EUNSURE || cause == PL_ECORRUPT ||
-           (cause == PL_ESCRIPT && pl_operation_kind(request->name) == PL_OPERATION_READ);
-}
-
+/* A function may handle only a failed condition or a refusal. It could mistake any other error for an absent item. */
 static void note_error(void *state, const struct pl_operation *request, int rc, struct pl_call_site site)
 {
     struct pl_runner *runner = state;
@@ -573,15 +535,8 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
         (runner->options.is_live &&
          pl_prepare_met_other_tables(request, rc, runner->executor->tables(runner->executor))))
         fail_run(runner, request, PL_EOVERLOAD, site);
-    else if (runner->exceeds_limit || is_no_answer(request, cause) ||
-             (runner->options.fails_on_error && !is_refusal))
+    else if (runner->exceeds_limit || !is_refusal)
         fail_run(runner, request, rc, site);
-    else if (cause == PL_EREJECTED && runner->is_noted) /* by now the binding has looked at `on_failure` */
-        note_refusal(runner, pl_commit_find_refused(request, rc), site);
-    else if ((cause == PL_EINVALID || cause == PL_ENOTABLE) && runner->options.warn != NULL &&
-             runner->failure == 0 && !runner->is_noted)
-        warn(runner, request, rc, site);
-    runner->is_noted = false;
 }
 
 static void note_guesses(struct pl_guesses *guesses, struct pl_operation *request, struct pl_call_site site)
@@ -601,7 +556,6 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     int rc;
 
     runner->paused_ms = 0;
-    runner->is_noted = false;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
     request->reply.rc = rc;
     if (runner->executor->excused_ns >= PL_MS_NS) {
@@ -610,12 +564,9 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     }
     if (rc == 0 && runner->executor->guesses != NULL)
         note_guesses(runner->executor->guesses, request, site);
-    if (rc == 0 && runner->options.additions != NULL)
-        pl_additions_note_reads(runner->options.additions, request);
     if (rc == 0)
         return 0;
     note_error(runner, request, rc, site);
-    runner->is_noted = true;
     if (runner->failure == 0)
         return rc;
     runner->aborted = true;
@@ -683,18 +634,17 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
     runner->options = *options;
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = runner->has_scan = false;
-    runner->has_unvalidated = runner->has_written = runner->has_added = runner->is_noted = false;
+    runner->has_unvalidated = runner->awaits_upgrade = false;
     runner->failure = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     executor->migration_wait_ns = executor->excused_ns = executor->suspended_ns = 0;
-    runner->unvalidated.text[0] = runner->overlooked.text[0] = '\0';
+    runner->unvalidated.text[0] = '\0';
     runner->reads.seed = choose_seed(runner);
     /* A run that fails or waits may still be validated, so every other one is exclusive. */
     if (options->wants_snapshot && options->conflicts % 2 == 0 &&
         has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))
         pin_snapshot(runner);
-    if (executor->run_lock != NULL && runner->pinned_tables == NULL && options->flush == NULL &&
-        !is_spread(runner))
+    if (executor->run_lock != NULL && runner->pinned_tables == NULL && !is_spread(runner))
         runner->lock_generation =
             pl_run_lock_acquire(executor->run_lock, options->conflicts >= EXCLUSIVE_AFTER_CONFLICTS);
     return (struct pl_db_callbacks){ .run = run_request,
@@ -715,9 +665,6 @@ int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
         return pl_reason_copy(why, runner->failure, &runner->why);
     if (rc == 0 && runner->buffer.count > 0 && runner->unvalidated.text[0] != '\0')
         return pl_reason_set(why, PL_EINVALID, "%s", runner->unvalidated.text);
-    if (rc == 0 && runner->overlooked.text[0] != '\0')
-        pl_script_log_once(runner->executor->script_log, "a function commits after a refused write",
-                           pl_str("Lua"), runner->overlooked.text);
     runner->paused_ms = 0;
     return runner->pinned_tables != NULL ? conclude_snapshot(runner, rc, why) : rc;
 }
@@ -793,11 +740,10 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     runner->executor->submit(runner->executor, op);
     unlock(runner);
     runner->executor->wait(runner->executor);
-    if (runner->options.flush != NULL && (op->child_count > 0 || commit.awaits_feature))
-        pl_repeat_commit(runner->executor, op, runner->has_added, &runner->paused_ms);
     if (op->reply.rc != 0)
         pl_reason_copy(why, op->reply.rc, op->reply.why);
     runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;
+    runner->awaits_upgrade = commit.awaits_upgrade;
     if (runner->options.history != NULL)
         *runner->options.history = commit.history;
     op->plan.commit = NULL;

@@ -4,7 +4,6 @@
 
 #include "engine/execute/commit.h"
 #include "engine/script/db/bind_db.h"
-#include "node/procedure/additions.h"
 #include "node/procedure/executor.h"
 #include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
@@ -40,24 +39,8 @@ struct pl_runner_options {
     bool wants_snapshot;               /* the last run wrote nothing */
     bool is_live;                      /* a live read: a write fails the run */
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
-    bool fails_on_error;    /* the function may handle only a failed condition or a refusal by before_write */
     bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
-    bool scans_own_writes;  /* a scan, search or global index shows the buffered writes, instead of failing */
     bool can_split; /* the caller divides a run with too many writes, so repeated updates are not combined */
-    /*
-     * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit
-     * and name different items. Any other request calls this to commit them, and then runs by itself (repeat.h).
-     * `adds`: these writes, or that request, have the run's first addition without a mark. Then there may be no writes.
-     */
-    int (*flush)(void *state, bool adds, struct pl_reason *why);
-    /* Needed in autocommit mode, and in any run of a record that has marks (autocommit.c). Otherwise NULL. */
-    struct pl_additions *additions;
-    const struct pl_clock *clock; /* for the times of marks */
-    /* In autocommit mode: store or remove `additions->wanted`, in one change with the buffered writes. */
-    int (*change_marks)(void *state, bool stores, struct pl_reason *why);
-    /* Gets the message of an invalid request whose error the function may overlook. May be NULL. */
-    void (*warn)(void *state, const char *message);
-    void *state;
 };
 
 /** For live_read.c, which notices results that change without a cause. */
@@ -73,16 +56,10 @@ struct pl_runner {
     struct pl_write_buffer buffer;
     struct pl_read_set reads;
     bool exceeds_limit;   /* the run or its commit failed only because it does not fit into a transaction */
+    bool awaits_upgrade;  /* it would fit after `perilune upgrade` (engine/execute/commit.h) */
     bool has_dry_run;     /* the run has made one */
     bool has_scan;        /* or a search */
     bool has_unvalidated; /* it has made a read that the commit does not validate */
-    bool has_written;     /* in autocommit mode: a write is committed, or may be */
-    bool has_added;       /* such a write has an addition without a mark, which a second run would repeat */
-    /*
-     * The first refusal of a write without a condition, of which pl_runner_outcome() warns; empty: none. The caller empties it
-     * for a function in the edition, which goes on only if it has asked to.
-     */
-    struct pl_reason overlooked;
 
     /* Private. */
     struct pl_arena arena;           /* of the buffered writes, unless the options have one */
@@ -94,7 +71,6 @@ struct pl_runner {
     uint64_t awaited_tables;         /* those of them whose earlier writes are all applied */
     int failure;                     /* makes the run fail, whatever the function does */
     uint32_t paused_ms;              /* of the current request */
-    bool is_noted; /* the last request has failed, and the callback `failed` is about to report it again */
     struct pl_read_ahead ahead;
     struct pl_reason why;           /* of `failure` */
     struct pl_reason unvalidated;   /* the error if a strict run writes; empty: it may write */

@@ -7,20 +7,64 @@
 
 #include <stdlib.h>
 
+enum { FIRST_CAPACITY = 128 };
+
+/* Call this before the writes from `position` on move or leave. */
+static void unlink_from(struct pl_write_buffer *buffer, uint32_t position)
+{
+    for (int scope = 0; scope < PL_WRITE_SCOPE_COUNT; scope++)
+        if (buffer->chains[scope].count > position)
+            pl_write_chains_truncate(&buffer->chains[scope], position);
+}
+
+static void free_memory(struct pl_write_buffer *buffer)
+{
+    for (int scope = 0; scope < PL_WRITE_SCOPE_COUNT; scope++)
+        pl_write_chains_deinit(&buffer->chains[scope]);
+    free(buffer->writes);
+    free(buffer->notes);
+    free(buffer->found);
+    *buffer = (struct pl_write_buffer){ 0 };
+}
+
 void pl_write_buffer_clear(struct pl_write_buffer *buffer)
 {
     for (uint32_t i = 0; i < buffer->count; i++)
         pl_operation_deinit(&buffer->writes[i]);
     buffer->count = buffer->added_count = buffer->distinct_count = 0;
     buffer->size_bytes = 0;
+    if (buffer->capacity > FIRST_CAPACITY)
+        free_memory(buffer); /* each worker would otherwise keep megabytes */
+    else
+        unlink_from(buffer, 0);
 }
 
 void pl_write_buffer_deinit(struct pl_write_buffer *buffer)
 {
     pl_write_buffer_clear(buffer);
-    free(buffer->writes);
-    buffer->writes = NULL;
+    free_memory(buffer);
 }
+
+static int grow(struct pl_write_buffer *buffer)
+{
+    uint32_t capacity = buffer->capacity == 0 ? FIRST_CAPACITY : 2 * buffer->capacity;
+    struct pl_operation *writes = realloc(buffer->writes, capacity * sizeof *writes);
+    struct pl_write_note *notes = realloc(buffer->notes, capacity * sizeof *notes);
+    struct pl_operation **found = realloc(buffer->found, capacity * sizeof(struct pl_operation *));
+
+    buffer->writes = writes != NULL ? writes : buffer->writes;
+    buffer->notes = notes != NULL ? notes : buffer->notes;
+    buffer->found = found != NULL ? found : buffer->found;
+    if (writes == NULL || notes == NULL || found == NULL)
+        return PL_ENOMEM;
+    for (int scope = 0; scope < PL_WRITE_SCOPE_COUNT; scope++)
+        if (pl_write_chains_reserve(&buffer->chains[scope], capacity) != 0)
+            return PL_ENOMEM;
+    buffer->capacity = capacity;
+    return 0;
+}
+
+/* ---- adding ----------------------------------------------------------------------------------------- */
 
 static uint64_t size_of(const struct pl_operation *write, const struct pl_item *image)
 {
@@ -36,7 +80,7 @@ static uint64_t size_of(const struct pl_operation *write, const struct pl_item *
 bool pl_write_buffer_has_room(const struct pl_write_buffer *buffer, const struct pl_operation *write,
                               const struct pl_item *image)
 {
-    return buffer->count == 0 || (buffer->count < PL_TRANSACTION_CHILDREN_MAX &&
+    return buffer->count == 0 || (buffer->count < PL_TRANSACTION_WRITES_MAX &&
                                   buffer->size_bytes + size_of(write, image) <= PL_TRANSACTION_BYTES_MAX);
 }
 
@@ -115,7 +159,7 @@ static void move_update(struct pl_operation *to, struct pl_operation *from)
 /* Later updates are combined, which frees a moved one but not a copy. */
 static bool is_worth_copying(const struct pl_write_buffer *buffer, const struct pl_operation *write)
 {
-    return buffer->added_count <= PL_TRANSACTION_CHILDREN_MAX && write->plan.update != NULL &&
+    return buffer->added_count <= PL_TRANSACTION_WRITES_MAX && write->plan.update != NULL &&
            pl_update_is_simple(write->plan.update);
 }
 
@@ -130,9 +174,7 @@ int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, 
     uint64_t size_bytes = size_of(write, image);
     int rc = 0;
 
-    if (buffer->writes == NULL)
-        buffer->writes = calloc(PL_WRITE_BUFFER_SLOTS, sizeof *buffer->writes);
-    if (buffer->writes == NULL || !copy_bytes(arena, site.file, &site.file))
+    if ((buffer->count == buffer->capacity && grow(buffer) != 0) || !copy_bytes(arena, site.file, &site.file))
         return PL_ENOMEM;
     buffer->notes[buffer->count] =
         (struct pl_write_note){ .number = buffer->added_count++, .is_update = is_update(write) };
@@ -149,23 +191,108 @@ int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, 
     return 0;
 }
 
-uint32_t pl_write_buffer_find(const struct pl_write_buffer *buffer, const struct pl_place *place,
-                              struct pl_operation **out)
+/* ---- searching -------------------------------------------------------------------------------------- */
+
+static uint64_t hash_of_place(const struct pl_place *place)
 {
-    uint32_t count = 0;
+    return pl_key_hash(place->key) + (place->full.len > 0 ? pl_key_hash(place->full) : 0);
+}
 
-    for (uint32_t i = 0; i < buffer->count; i++) {
-        struct pl_operation *write = &buffer->writes[i];
+static uint64_t hash_of(const struct pl_operation *write, enum pl_write_scope scope)
+{
+    if (scope == PL_WRITES_OF_ITEM)
+        return hash_of_place(&write->plan.place);
+    return scope == PL_WRITES_OF_TABLE ? pl_key_hash(write->plan.table->name)
+                                       : pl_key_hash(write->plan.pk) + write->plan.table->id;
+}
 
-        if (!pl_place_equal(&write->plan.place, place))
-            continue;
-        if (write->plan.is_final)
-            count = 0;
-        if (out != NULL)
-            out[count] = write;
-        count++;
+/* The chains of at least the first `count` writes. */
+static const struct pl_write_chains *link_up_to(struct pl_write_buffer *buffer, enum pl_write_scope scope,
+                                                uint32_t count)
+{
+    struct pl_write_chains *chains = &buffer->chains[scope];
+
+    while (chains->count < count)
+        pl_write_chains_push(chains, hash_of(&buffer->writes[chains->count], scope));
+    return chains;
+}
+
+/* From position `at` backwards, the first write of the item at `place`, or -1. Different items may have the same hash. */
+static int32_t seek_item(const struct pl_write_buffer *buffer, const struct pl_place *place, int32_t at)
+{
+    while (at >= 0 && !pl_place_equal(&buffer->writes[at].plan.place, place))
+        at = buffer->chains[PL_WRITES_OF_ITEM].links[at].earlier;
+    return at;
+}
+
+/* The write of the same item before the one at `position`, or -1. */
+static int32_t find_earlier(struct pl_write_buffer *buffer, uint32_t position)
+{
+    return seek_item(buffer, &buffer->writes[position].plan.place,
+                     link_up_to(buffer, PL_WRITES_OF_ITEM, position + 1)->links[position].earlier);
+}
+
+static int32_t find_last(struct pl_write_buffer *buffer, const struct pl_place *place)
+{
+    if (buffer->count == 0)
+        return -1;
+    return seek_item(
+        buffer, place,
+        pl_write_chains_find(link_up_to(buffer, PL_WRITES_OF_ITEM, buffer->count), hash_of_place(place)));
+}
+
+bool pl_write_buffer_has_item(struct pl_write_buffer *buffer, const struct pl_place *place)
+{
+    return find_last(buffer, place) >= 0;
+}
+
+uint32_t pl_write_buffer_find(struct pl_write_buffer *buffer, const struct pl_place *place, uint32_t first)
+{
+    uint32_t end = first;
+
+    for (int32_t at = find_last(buffer, place); at >= 0;
+         at = buffer->writes[at].plan.is_final ? -1 : find_earlier(buffer, (uint32_t)at))
+        buffer->found[end++] = &buffer->writes[at];
+    for (uint32_t low = first, high = end; low + 1 < high; low++) {
+        struct pl_operation *newer = buffer->found[low];
+
+        buffer->found[low] = buffer->found[--high];
+        buffer->found[high] = newer;
     }
-    return count;
+    return end;
+}
+
+bool pl_write_buffer_has_table(struct pl_write_buffer *buffer, struct pl_bytes name, uint32_t added_count)
+{
+    const struct pl_write_chains *chains = link_up_to(buffer, PL_WRITES_OF_TABLE, buffer->count);
+    int32_t at = buffer->count == 0 ? -1 : pl_write_chains_find(chains, pl_key_hash(name));
+
+    while (at >= 0 && (buffer->notes[at].number >= added_count ||
+                       !pl_bytes_equal(buffer->writes[at].plan.table->name, name)))
+        at = chains->links[at].earlier;
+    return at >= 0;
+}
+
+static bool is_written_again(struct pl_write_buffer *buffer, int32_t position, uint32_t added_count)
+{
+    const struct pl_write_link *links = link_up_to(buffer, PL_WRITES_OF_ITEM, buffer->count)->links;
+
+    for (int32_t at = links[position].later; at >= 0 && buffer->notes[at].number < added_count;
+         at = links[at].later)
+        if (pl_place_equal(&buffer->writes[at].plan.place, &buffer->writes[position].plan.place))
+            return true;
+    return false;
+}
+
+void pl_write_buffer_find_collection(struct pl_write_buffer *buffer, const struct pl_table *table,
+                                     struct pl_bytes pk, uint32_t added_count, struct pl_buf *out)
+{
+    const struct pl_write_chains *chains = link_up_to(buffer, PL_WRITES_OF_PARTITION_KEY, buffer->count);
+
+    for (int32_t at = pl_write_chains_find(chains, pl_key_hash(pk) + table->id); at >= 0;
+         at = chains->links[at].earlier)
+        if (buffer->notes[at].number < added_count && !is_written_again(buffer, at, added_count))
+            pl_buf_append(out, &at, sizeof at);
 }
 
 /* ---- repeated updates ------------------------------------------------------------------------------- */
@@ -174,12 +301,12 @@ bool pl_write_buffer_find_repeat(struct pl_write_buffer *buffer, struct pl_write
 {
     for (; buffer->distinct_count < buffer->count; buffer->distinct_count++) {
         uint32_t later = buffer->distinct_count;
+        int32_t earlier = buffer->notes[later].is_update ? find_earlier(buffer, later) : -1;
 
-        for (uint32_t i = later; buffer->notes[later].is_update && i-- > 0;)
-            if (pl_place_equal(&buffer->writes[i].plan.place, &buffer->writes[later].plan.place)) {
-                *out = (struct pl_write_repeat){ i, later };
-                return true;
-            }
+        if (earlier >= 0) {
+            *out = (struct pl_write_repeat){ (uint32_t)earlier, later };
+            return true;
+        }
     }
     return false;
 }
@@ -191,7 +318,7 @@ bool pl_write_buffer_can_combine(struct pl_write_buffer *buffer, const struct pl
 
     return buffer->size_bytes + size_of(write, image) <= PL_TRANSACTION_BYTES_MAX &&
            (pl_write_buffer_find_repeat(buffer, &unused) ||
-            (is_update(write) && pl_write_buffer_find(buffer, &write->plan.place, NULL) > 0));
+            (is_update(write) && pl_write_buffer_has_item(buffer, &write->plan.place)));
 }
 
 /* A before_write must see each step, because it may refuse a value in between. */
@@ -251,9 +378,31 @@ int pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_arena *are
     } else {
         return 0;
     }
+    unlink_from(buffer, repeat.later);
     memmove(later, later + 1, after_count * sizeof *later);
     memmove(buffer->notes + repeat.later, buffer->notes + repeat.later + 1,
             after_count * sizeof *buffer->notes);
     buffer->count--;
     return 1;
+}
+
+/* Each write moves to the end of those that stay, where combining it moves no others. */
+void pl_write_buffer_fold(struct pl_write_buffer *buffer, bool (*can_fold)(const struct pl_operation *write))
+{
+    uint32_t count = buffer->count;
+
+    unlink_from(buffer, 0);
+    buffer->count = buffer->distinct_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t later = buffer->count++;
+        int32_t earlier;
+
+        if (later != i) {
+            buffer->writes[later] = buffer->writes[i];
+            buffer->notes[later] = buffer->notes[i];
+        }
+        earlier = can_fold(&buffer->writes[later]) ? find_earlier(buffer, later) : -1;
+        if (earlier >= 0 && can_fold(&buffer->writes[earlier]))
+            pl_write_buffer_combine(buffer, NULL, (struct pl_write_repeat){ (uint32_t)earlier, later });
+    }
 }

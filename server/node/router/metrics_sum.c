@@ -29,8 +29,6 @@ static const struct rule {
     { "failing_ms", OF_GROUP, LARGEST },
     { "trimmed", OF_GROUP },
     { "conflicts", OF_GROUP },
-    { "autocommit_runs", OF_GROUP },
-    { "invalid_requests", OF_GROUP },
     { "lag_ms", OF_RUN, LARGEST },
     { "regions", OF_NODE },
     { "clock_ahead_ms", OF_RUN, LARGEST },

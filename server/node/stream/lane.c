@@ -390,11 +390,3 @@ void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *wh
     else
         cut(lane, lane->first + (first ? 1 : count / 2));
 }
-
-void pl_lane_failed_partly(struct pl_lane *lane, const char *error)
-{
-    lane->partly_applied = lane->records[lane->first].record.sequence;
-    lane->attempts++;
-    lane->lost = 1;
-    pl_reason_set(keep_error(lane), 0, PL_LANE_PARTLY_APPLIED "%s", error);
-}

@@ -32,7 +32,7 @@ enum {
     PL_LANE_ENDS_MAX = 64,
 };
 
-/** The error of a dead letter begins with this if its run has stored additions. Stored letters are recognized by it, so it cannot change. */
+/** The error of a dead letter begins with this if a run of 0.6.0 or older has stored additions. Stored letters are recognized by it, so it cannot change. */
 #define PL_LANE_PARTLY_APPLIED "partly applied, so a replay would repeat its additions: "
 #define PL_LANE_INTERRUPTED    PL_LANE_PARTLY_APPLIED "the run was interrupted in autocommit mode"
 
@@ -120,8 +120,6 @@ void pl_lane_passed(struct pl_lane *lane, uint32_t end);
  */
 void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *why, uint64_t now_ns,
                     int64_t wall_ms, int64_t retention_ms, uint64_t chance);
-/** The record at the front has failed with `error` after it has stored additions. It becomes a dead letter without a retry. */
-void pl_lane_failed_partly(struct pl_lane *lane, const char *error);
 /**
  * Free the held records while the lane pauses. They are read again from the stream, behind `position`.
  * Attempts are remembered: the record that they belong to is then run alone. Not while records wait to become

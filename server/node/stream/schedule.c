@@ -154,9 +154,8 @@ static bool is_same(const struct pl_trigger_source *source, const struct pl_tabl
            same_events(pl_table_trigger_by_id(source->table, a->id), pl_table_trigger_by_id(table, b->id)) &&
            a->batch == b->batch && a->batch_window_ms == b->batch_window_ms && a->retries == b->retries &&
            a->max_age_s == b->max_age_s && a->parallel == b->parallel && a->deliver == b->deliver &&
-           a->paused == b->paused && a->atomic == b->atomic && a->from_all == b->from_all &&
-           a->is_lambda == b->is_lambda && a->concurrency == b->concurrency &&
-           a->is_unordered == b->is_unordered;
+           a->paused == b->paused && a->from_all == b->from_all && a->is_lambda == b->is_lambda &&
+           a->concurrency == b->concurrency && a->is_unordered == b->is_unordered;
 }
 
 static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)
@@ -164,8 +163,6 @@ static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *fro
     atomic_store(&to->runs, atomic_load(&from->runs));
     atomic_store(&to->records, atomic_load(&from->records));
     atomic_store(&to->conflicts, atomic_load(&from->conflicts));
-    atomic_store(&to->autocommit_runs, atomic_load(&from->autocommit_runs));
-    atomic_store(&to->invalid_requests, atomic_load(&from->invalid_requests));
     atomic_store(&to->failures, atomic_load(&from->failures));
     atomic_store(&to->dead_letters, atomic_load(&from->dead_letters));
 }
@@ -715,8 +712,6 @@ bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, uint6
     *out = (struct pl_schedule_report){ .runs = atomic_load(&entry->stats.runs),
                                         .records = atomic_load(&entry->stats.records),
                                         .conflicts = atomic_load(&entry->stats.conflicts),
-                                        .autocommit_runs = atomic_load(&entry->stats.autocommit_runs),
-                                        .invalid_requests = atomic_load(&entry->stats.invalid_requests),
                                         .failures = atomic_load(&entry->stats.failures),
                                         .dead_letters = atomic_load(&entry->stats.dead_letters) };
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)

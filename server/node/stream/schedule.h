@@ -88,11 +88,10 @@ void pl_schedule_release(struct pl_schedule *schedule, struct pl_schedule_entry 
 
 /** The state of a trigger. */
 struct pl_schedule_report {
-    uint64_t runs, records, failures, dead_letters, conflicts, autocommit_runs,
-        invalid_requests; /* since the start */
-    uint64_t waiting;     /* lanes that pause after a failure */
-    uint64_t failing_ms;  /* for which every delivery has failed */
-    int64_t oldest_ms;    /* the time of the oldest record that is held and not done; 0: there is none */
+    uint64_t runs, records, failures, dead_letters, conflicts; /* since the start */
+    uint64_t waiting;                                          /* lanes that pause after a failure */
+    uint64_t failing_ms;                                       /* for which every delivery has failed */
+    int64_t oldest_ms; /* the time of the oldest record that is held and not done; 0: there is none */
 };
 bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, uint64_t now_ns,
                         struct pl_schedule_report *out);

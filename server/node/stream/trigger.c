@@ -33,7 +33,6 @@ struct pl_trigger_source pl_trigger_source_of(struct pl_table *table, const stru
 void pl_trigger_context_deinit(struct pl_trigger_context *context)
 {
     pl_runner_deinit(&context->runner);
-    pl_additions_clear(&context->additions);
     pl_buf_deinit(&context->effects);
     pl_buf_deinit(&context->scratch);
 }

@@ -27,7 +27,7 @@
 
 /** What a trigger has done since the server started. */
 struct pl_trigger_stats {
-    atomic_uint_fast64_t runs, records, failures, dead_letters, conflicts, autocommit_runs, invalid_requests;
+    atomic_uint_fast64_t runs, records, failures, dead_letters, conflicts;
     struct pl_failure_streak failed_deliveries; /* begins again when the trigger is changed */
 };
 
@@ -67,7 +67,6 @@ struct pl_trigger_commit {
     /* Private. */
     struct pl_commit commit;
     struct pl_progress_update progress_update;
-    bool has_rejoin_record;
 };
 
 /** What a worker lends to its steps. All of it belongs to the worker, or may be used by any thread. */
@@ -91,7 +90,6 @@ struct pl_trigger_context {
     struct pl_script_log *script_log; /* why functions fail, and what they wait for */
     /* Its scratch memory. */
     struct pl_buf effects, scratch;
-    struct pl_additions additions; /* of the current run */
 };
 
 void pl_trigger_context_deinit(struct pl_trigger_context *context);
@@ -112,11 +110,12 @@ struct pl_trigger_lane {
     uint8_t parallel;     /* the slots of the partition, which may be those of an earlier definition */
     bool is_for_retries;  /* it is no slot, but runs the partition's retries (engine/execute/retry.h) */
     bool has_found_retry; /* it has stored or seen one; the schedule resets this */
-    bool may_have_marks;  /* false: none of the records that it has yet to pass has marks of additions */
-    bool replaces_slots;  /* for pl_trigger_load() */
-    uint32_t epoch;       /* in which the group owns the partition. In any other, the lane does nothing */
-    bool loaded;          /* it knows its checkpoint */
-    uint64_t passed;      /* how far the lane of the trigger's previous definition had come, saved or not */
+    bool
+        may_have_marks; /* false: none of the records that it has yet to pass has marks (engine/records/addition_mark.h) */
+    bool replaces_slots; /* for pl_trigger_load() */
+    uint32_t epoch;      /* in which the group owns the partition. In any other, the lane does nothing */
+    bool loaded;         /* it knows its checkpoint */
+    uint64_t passed;     /* how far the lane of the trigger's previous definition had come, saved or not */
     uint32_t
         window_max; /* records in a run: halved by a conflict or limit, doubled by a success. 0: no limit */
     uint32_t conflicts; /* in a row */
@@ -158,7 +157,7 @@ bool pl_trigger_is_failure(int rc);
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why);
 
-/** True if the run of this dead letter has stored additions, which a replay would repeat. */
+/** True if a run of 0.6.0 or older for this dead letter has stored additions, which a replay would repeat. */
 bool pl_trigger_is_partly_applied(const struct pl_dead_letter *letter);
 
 /** Append to `context->effects` the removal of the dead letter and of its marks. PL_EIO, PL_ECORRUPT, PL_ENOMEM. */

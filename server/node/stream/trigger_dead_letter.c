@@ -119,14 +119,23 @@ static int try_replay(struct pl_trigger_run *run, const struct pl_dead_letter *l
     return rc;
 }
 
+/* A dead letter of 0.6.0 can have marks although its error does not say so. Its first replay only changes that error. */
+static int check_marks(struct pl_trigger_run *run, const struct pl_dead_letter *letter, struct pl_reason *why)
+{
+    struct pl_marked_record record = { letter->partition, run->source->trigger.id, letter->sequence };
+    uint64_t marked = 0;
+    int rc = pl_trigger_is_partly_applied(letter) ? 0 : pl_trigger_find_marks(run->context, record, &marked);
+
+    if (rc != 0 || marked != letter->sequence)
+        return rc;
+    return pl_reason_set(why, PL_EREJECTED, PL_LANE_PARTLY_APPLIED "%.*s", (int)letter->error.len,
+                         letter->error.data);
+}
+
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why)
 {
-    struct pl_trigger_run run = { .context = context,
-                                  .source = source,
-                                  .letter = letter,
-                                  .partition = letter->partition,
-                                  .has_marks = !source->trigger.deliver };
+    struct pl_trigger_run run = { .context = context, .source = source, .partition = letter->partition };
     struct pl_lane_record record = { .value = letter->record };
     int rc = pl_dead_letter_record(letter, source->table->stream_id, &record.record);
 
@@ -134,13 +143,15 @@ int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigge
         return pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
     if (record.record.cascade_depth >= PL_LANE_DEPTH_MAX)
         record.record.cascade_depth = 0; /* somebody has replayed it by hand: the cascade begins again */
-    do
-        rc = try_replay(&run, letter, &record, why);
-    while (!source->trigger.deliver && pl_trigger_run_again(&run, rc, why));
+    rc = check_marks(&run, letter, why);
+    if (rc == 0)
+        do
+            rc = try_replay(&run, letter, &record, why);
+        while (!source->trigger.deliver && pl_trigger_run_again(&run, rc));
     if (rc == 0)
         return 0;
     pl_script_redact(context->script, why);
-    if (pl_trigger_is_partly_applied(letter) || pl_trigger_run_is_partly_applied(&run, rc)) {
+    if (pl_trigger_is_partly_applied(letter)) {
         struct pl_reason cause = *why;
 
         pl_reason_set(why, rc, PL_LANE_PARTLY_APPLIED "%s", pl_reason_text(&cause, rc));

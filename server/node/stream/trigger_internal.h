@@ -4,6 +4,7 @@
 
 #include "base/trusted_clock.h"
 #include "engine/execute/retry.h"
+#include "engine/records/addition_mark.h"
 #include "node/stream/trigger.h"
 
 /**
@@ -14,8 +15,8 @@
  *     trigger_checkpoint.c   loads and moves the checkpoint
  *     trigger_failure.c      what follows an error, and the log
  *     trigger_window.c       the step of a `run` trigger
- *     trigger_run.c          one run of its Lua function, and the fallback to autocommit mode
- *     trigger_marks.c        remembers the additions of a run in autocommit mode
+ *     trigger_run.c          one run of its Lua function
+ *     trigger_marks.c        finds the records that 0.6.0 has left partly applied
  *     trigger_deliver.c      the step of a `deliver` trigger, such as a webhook
  *     trigger_lambda.c       the step of a `lambda` trigger
  *     trigger_retry.c        the retries of an unordered `deliver` trigger
@@ -120,17 +121,11 @@ void pl_trigger_fail(struct pl_trigger_context *context, const struct pl_trigger
 struct pl_trigger_run {
     struct pl_trigger_context *context;
     const struct pl_trigger_source *source;
-    struct pl_trigger_lane *lane;        /* NULL in a replay */
-    const struct pl_dead_letter *letter; /* of a replay */
     uint16_t partition;
     uint32_t conflicts; /* of earlier runs, in a row */
     struct pl_commit_history history;
     uint32_t lone_conflicts;          /* those of them that had a single record */
     struct pl_trigger_commit *commit; /* not NULL: the run may leave its commit there */
-    bool autocommit;
-    bool is_flagged;        /* by pl_trigger_flag_record() */
-    bool has_marks;         /* it has a single record, and that may have marks of additions */
-    bool has_rejoin_record; /* the last window had a record that is from a rejoin */
 };
 
 /** Run the lane's window and commit it, or leave the commit in `context->commit`. */
@@ -150,38 +145,25 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
 
 /** Whether a run or its commit failed with `rc` only because it conflicted or was too large. Counts conflicts. */
 bool pl_trigger_run_did_not_fit(struct pl_trigger_run *run, int rc);
-/** The run of a single record has ended with `rc`. True: repeat it now, perhaps in autocommit mode. */
-bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, struct pl_reason *why);
+/** The run of a single record has ended with `rc`. True: it has had a conflict, and may run again now. */
+bool pl_trigger_run_again(struct pl_trigger_run *run, int rc);
 
 /** Prepare `record` for a Lua function. `out` has views into the record, and into what is appended to `keys`. */
 int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
                            struct pl_buf *keys, struct pl_script_record *out);
 
-/* ---- the additions of `run` triggers ---------------------------------------------------------------- */
+/* ---- partly applied records ------------------------------------------------------------------------- */
 
-/**
- * Commit the buffered writes of a run in autocommit mode, and flag its record as partly applied, in the checkpoint or
- * the dead letter. So the record does not run again if this node stops, or loses the partition, before the run ends.
- */
-int pl_trigger_flag_record(struct pl_trigger_run *run, struct pl_reason *why);
+/** The first record from `from` on that has marks, or UINT64_MAX. PL_EIO, PL_ECORRUPT. */
+int pl_trigger_find_marks(struct pl_trigger_context *context, struct pl_marked_record from,
+                          uint64_t *sequence);
 
-/** Set `run->has_marks`, and shorten the lane's window so that a record with marks runs alone. */
-int pl_trigger_find_marks(struct pl_trigger_run *run);
-
-/** Prepare `context->additions` for a call of the function. */
-int pl_trigger_load_marks(struct pl_trigger_run *run);
-
-/** The runner's callback `change_marks`. `state` is the run. */
-int pl_trigger_change_marks(void *state, bool stores, struct pl_reason *why);
+/** Keep the lane from running a record that has marks. After 0, its first record may have become `partly_applied`. */
+int pl_trigger_stop_at_marks(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                             struct pl_trigger_lane *at);
 
 /** Append the removal of all marks of the record to `context->effects`. */
 int pl_trigger_delete_marks(struct pl_trigger_context *context, struct pl_marked_record record);
-
-/** pl_trigger_finish_records() for a run that has marks, which the same change removes. */
-int pl_trigger_finish_marked(struct pl_trigger_run *run, struct pl_reason *why);
-
-/** True if the run has failed with `rc` after an addition that a retry would store again. */
-bool pl_trigger_run_is_partly_applied(const struct pl_trigger_run *run, int rc);
 
 /* ---- `deliver` and `lambda` triggers ---------------------------------------------------------------- */
 

@@ -5,44 +5,12 @@
  * The step of a `run` trigger. The function gets a window of the lane's records (trigger_run.c), and its writes are
  * committed together with the checkpoint behind them.
  *
- * A window that conflicts or is too large for one transaction is halved. A single record that still does not fit runs
- * in autocommit mode, where its writes are committed as they come.
+ * A window that conflicts or is too large for one transaction is halved. A single record that is too large fails
+ * like any other. One that keeps conflicting, or that needs `perilune upgrade`, waits without using up a retry.
  */
 
 enum { SAME_WINDOW_CONFLICTS_MAX = 4 };
 enum { BEHIND_MS = 30 }; /* the age of its next record from which a lane does not wait for its commit */
-
-/* If a mark has stopped the run, the earlier failure is what the operator has to fix. So the error names both. */
-static void fail_partly(struct pl_trigger_run *run, int rc, struct pl_reason *why)
-{
-    struct pl_lane *lane = &run->lane->lane;
-    struct pl_reason error;
-
-    pl_script_redact(run->context->script, why);
-    if (run->context->additions.would_repeat && lane->attempts > 0)
-        pl_reason_set(&error, rc, "%s. The attempt before this one failed: %s", why->text,
-                      pl_lane_error(lane));
-    else
-        pl_reason_set(&error, rc, "%s", pl_reason_text(why, rc));
-    pl_lane_failed_partly(lane, error.text);
-    if (run->source->stats != NULL)
-        pl_trigger_count(&run->source->stats->failures, 1);
-    pl_trigger_log(run->context, run->source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
-}
-
-/* The run's earlier writes are stored. All additions among them have marks, so a retry is safe. */
-static void fail_in_autocommit(struct pl_trigger_run *run, int rc, struct pl_reason *why)
-{
-    struct pl_trigger_context *context = run->context;
-    struct pl_trigger_lane *at = run->lane;
-
-    if (run->is_flagged)
-        (void)pl_trigger_save_position(context, run->source, at, NULL); /* the addition itself has failed */
-    pl_trigger_fail(context, run->source, at, rc, true, why);
-    if (context->runner.has_written && at->lane.lost == 0)
-        pl_trigger_log(context, run->source, PL_LOG_WARN,
-                       "a trigger will repeat writes that it has committed", pl_reason_text(why, rc));
-}
 
 /* The place behind the last record before `sequence`. */
 static uint32_t place_before(const struct pl_lane *lane, uint32_t end, uint64_t sequence)
@@ -70,7 +38,6 @@ static int leave_commit(struct pl_trigger_run *run, const struct pl_trigger_lane
 
     left->progress_update =
         pl_trigger_lane_update(run->source, at, pl_lane_sequence(&at->lane, pl_lane_end(&at->lane)));
-    left->has_rejoin_record = run->has_rejoin_record;
     left->op.asked.progress_update = &left->progress_update;
     left->op.plan.partition = at->partition;
     left->op.plan.commit = &left->commit;
@@ -101,12 +68,10 @@ static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bo
         pl_runner_end(runner);
         pl_lane_shorten(lane, good);
         return 0;
-    } else if (run->has_marks) {
-        rc = pl_trigger_finish_marked(run, why);
     } else if (may_leave_commit(run)) {
         rc = leave_commit(run, at, why);
     } else {
-        rc = pl_trigger_finish_records(run->context, run->source, at, good, run->autocommit, why);
+        rc = pl_trigger_finish_records(run->context, run->source, at, good, false, why);
     }
     *named = rc == 0 && good < end;
     return *named ? pl_reason_set(why, PL_EREJECTED, "the function named the record as failed") : rc;
@@ -130,15 +95,13 @@ static bool end_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, u
     bool did_not_fit;
 
     run->commit = NULL;
-    while (size == 1 && pl_trigger_run_again(run, rc, why))
+    while (size == 1 && pl_trigger_run_again(run, rc))
         rc = try_window(run, at, &named, why);
     did_not_fit = size > 1 && pl_trigger_run_did_not_fit(run, rc);
     if (did_not_fit)
         at->window_max = may_win_next_run(run, rc) ? at->window_max : size / 2;
-    else if (rc != 0 && pl_trigger_run_is_partly_applied(run, rc))
-        fail_partly(run, rc, why);
-    else if (rc != 0 && run->autocommit)
-        fail_in_autocommit(run, rc, why);
+    else if (rc == PL_ELIMIT && run->context->runner.awaits_upgrade)
+        pl_trigger_pause(run->context, run->source, at, rc, why);
     else if (rc != 0)
         pl_trigger_fail(run->context, run->source, at, rc, named, why);
     else if (at->window_max == size)
@@ -162,11 +125,10 @@ static bool run_window(struct pl_trigger_context *context, const struct pl_trigg
 {
     struct pl_trigger_run run = { .context = context,
                                   .source = source,
-                                  .lane = at,
                                   .partition = at->partition,
                                   .conflicts = at->conflicts,
                                   .history = at->history };
-    int rc = at->may_have_marks ? pl_trigger_find_marks(&run) : 0;
+    int rc = at->may_have_marks ? pl_trigger_stop_at_marks(context, source, at) : 0;
     uint32_t size = pl_lane_end(&at->lane) - at->lane.first;
     struct pl_reason why;
     bool named = false;
@@ -175,6 +137,8 @@ static bool run_window(struct pl_trigger_context *context, const struct pl_trigg
         pl_trigger_pause(context, source, at, rc, NULL);
         return false;
     }
+    if (at->lane.partly_applied == at->lane.records[at->lane.first].record.sequence)
+        return false; /* the next step makes it a dead letter */
     if (at->window_max != 0 && size > at->window_max) {
         size = at->window_max;
         pl_lane_shorten(&at->lane, at->lane.first + size);
@@ -196,12 +160,9 @@ void pl_trigger_step_run(struct pl_trigger_context *context, const struct pl_tri
 void pl_trigger_finish_window(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                               struct pl_trigger_lane *at, const struct pl_trigger_commit *commit)
 {
-    struct pl_trigger_run run = { .context = context,
-                                  .source = source,
-                                  .lane = at,
-                                  .partition = at->partition,
-                                  .history = commit->commit.history,
-                                  .has_rejoin_record = commit->has_rejoin_record };
+    struct pl_trigger_run run = {
+        .context = context, .source = source, .partition = at->partition, .history = commit->commit.history
+    };
     uint32_t end = pl_lane_end(&at->lane), size = end - at->lane.first;
     struct pl_reason why = { .text = "" };
     int rc = commit->op.reply.rc;
@@ -211,6 +172,7 @@ void pl_trigger_finish_window(struct pl_trigger_context *context, const struct p
     else
         pl_reason_set(&why, rc, "%s", pl_reply_sentence(&commit->op.reply));
     context->runner.exceeds_limit = commit->commit.exceeds_limit;
+    context->runner.awaits_upgrade = commit->commit.awaits_upgrade;
     if (end_window(&run, at, size, rc, false, &why) && is_spread(context))
         pl_trigger_step_run(context, source, at);
 }

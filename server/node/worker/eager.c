@@ -26,7 +26,7 @@ static bool stop(struct pl_eager *eager)
  */
 static bool follow(struct pl_eager *eager, struct pl_operation *writes, uint32_t count)
 {
-    if (eager->is_stopped || count != eager->buffer->added_count ||
+    if (eager->is_stopped || count != eager->buffer->added_count || count > PL_WRITE_BUFFER_UNCOMBINED_MAX ||
         count < eager->count + eager->awaits_write)
         return stop(eager);
     if (eager->awaits_write)
@@ -172,7 +172,7 @@ bool pl_eager_find_stored(struct pl_eager *eager, const struct pl_operation *get
     struct history history = { 0 };
 
     if (eager->is_stopped || buffer->count == 0 || get->plan.table->has_before_write ||
-        pl_write_buffer_find(buffer, &get->plan.place, NULL) == 0)
+        !pl_write_buffer_has_item(buffer, &get->plan.place))
         return false;
     if (!follow(eager, buffer->writes, buffer->count) || !can_stage_for(eager, get) ||
         stage_buffer(eager, get, &history, NULL) != 0 || eager->is_stopped)

@@ -25,7 +25,7 @@ struct pl_eager {
     struct pl_arena *arena; /* the call's */
     bool is_stopped;
     uint32_t count; /* so many writes at the front of the buffer are staged */
-    struct pl_staged staged[PL_WRITE_BUFFER_SLOTS];
+    struct pl_staged staged[PL_WRITE_BUFFER_UNCOMBINED_MAX + 1];
     /* The last request is staged, and the runner adds it to the buffer only afterwards. */
     bool awaits_write;
     struct pl_capacity awaited_capacity;

@@ -57,8 +57,6 @@ static void add_work(struct pl_triggers *triggers, const struct pl_trigger_sourc
     pl_json_add_number(json, "failing_ms", report.failing_ms);
     pl_json_add_number(json, "trimmed", 0);
     pl_json_add_number(json, "conflicts", report.conflicts);
-    pl_json_add_number(json, "autocommit_runs", report.autocommit_runs);
-    pl_json_add_number(json, "invalid_requests", report.invalid_requests);
     add_lag(triggers, source, span, snapshot, json);
 }
 

@@ -368,9 +368,6 @@ static bool pin(struct pl_executor *executor, bool pins)
 int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state)
 {
     const struct pl_workers_options *options = &worker->pool->options;
-    /* Without threads the whole program waits with the request. */
-    uint64_t patience_ms =
-        options->threads ? options->settings->task_time_ms : options->settings->trigger_time_ms;
     int rc;
 
     worker->notify = notify;
@@ -383,7 +380,6 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                               .pause = pause_function,
                               .pin = pin,
                               .fetch_items = options->threads ? fetch_items : NULL,
-                              .patience_ms = patience_ms,
                               .script_log = options->script_log,
                               .run_lock = options->threads ? options->run_lock : NULL,
                               .slice_lock = options->threads ? &worker->pool->slice_lock : NULL,

@@ -17,7 +17,7 @@ const FIRST_RESULTS = {
   typescript: "build/clients",
   realtime: "build/live",
   "db:batch_get": "reference/db",
-  "ERR ValidationException orders.lua:7: a transaction can make at most 100 writes": "troubleshoot/lua",
+  "ERR ValidationException orders.lua:7: a transaction can make at most 10000 writes": "troubleshoot/lua",
 };
 
 async function serveSite() {

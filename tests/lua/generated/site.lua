@@ -88,14 +88,6 @@ local function rows_of(db, source, run, i)
   return db:query(source, { P = run.key .. (i == 1 and "a" or "b") }, { consistent = true })
 end
 
-function Site:seed_again(run)
-  local program = self.suite.programs[run.id]
-  for i, each in ipairs(program.tables) do
-    for item in rows_of(self.db, each.name, run, i) do assert(self.db:delete(each.name, { P = item.P, N = item.N })) end
-  end
-  program.seed(self.db, run)
-end
-
 --- What a program has seen, and then its items and their entries in local indexes.
 local function result_of(db, program, run, seen)
   local lines = {}

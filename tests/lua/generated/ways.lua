@@ -8,21 +8,9 @@
 
 local NOTE = 'db:put("Notes", { Key = run.key, Seen = programs[run.id](db, run) })\n'
 
--- A token is not allowed in a function transaction.
-local LEAVE_TRANSACTION = 'db:transact({ { delete = "Notes", key = { Key = run.key } } }, { token = perilune.id() })\n'
-
 local PASS_GATE = 'assert(db:get("Notes", { Key = "gate " .. run.key }, { consistent = true }), "the gate is closed")\n'
 
 local FAIL_ONCE_ON_THIS_THREAD = 'if not has_failed[run.key] then has_failed[run.key] = true error "once more" end\n'
-
-local FAIL_AFTER_GUARDED_ADDITION = [[assert(not db:transact {
-  { put = "Notes", item = { Key = "receipt " .. run.key }, condition = "attribute_not_exists(#k)",
-    names = { k = "Key" }, on_failure = "RETURN" },
-  { update = "Notes", key = { Key = "sum " .. run.key }, expression = "ADD Hits 1" },
-}, "once more")
-]]
-
-local ADD_WITHOUT_GUARD = 'db:update("Notes", { Key = "sum " .. run.key }, "ADD Hits 1")\n'
 
 local function for_records(statements)
   return "function(records, db) for _, record in ipairs(records) do local run = record.new\n" .. statements .. "end end"
@@ -41,7 +29,6 @@ local function start_triggers(site, runs, way)
   for _, run in ipairs(runs) do assert(site.db:put(way.id, run)) end
 end
 
---- A first attempt in autocommit mode has changed the items, so they are put back before the replay.
 local function replay(site, runs, way)
   local db, trigger = site.db, way.id .. "/start"
   start_triggers(site, runs, way)
@@ -49,10 +36,7 @@ local function replay(site, runs, way)
     local items = assert(db:dead_letters(trigger, { limit = #runs })).items
     return #items == #runs and items
   end)
-  for _, run in ipairs(runs) do
-    if not run.is_transaction then site:seed_again(run) end
-    assert(db:put("Notes", { Key = "gate " .. run.key }))
-  end
+  for _, run in ipairs(runs) do assert(db:put("Notes", { Key = "gate " .. run.key })) end
   for _, letter in ipairs(letters) do
     assert(letter.error:find "the gate is closed", letter.error)
     local result = assert(db:replay_dead_letters(trigger, letter.id))
@@ -77,14 +61,8 @@ local ways = {
     each = function(db, program, run) return db:eval(("return (%s)(db, args)"):format(program.source), run) end },
   { name = "as triggers that are retried", flags = "is_transaction", all = start_triggers,
     trigger = { run = for_records(NOTE .. FAIL_ONCE_ON_THIS_THREAD), parallel = "10" } },
-  { name = "as triggers that are retried in autocommit mode", flags = "", all = start_triggers,
-    trigger = { run = for_records(LEAVE_TRANSACTION .. FAIL_AFTER_GUARDED_ADDITION .. NOTE), parallel = "10",
-      batch = "1", atomic = "false" } },
   { name = "as triggers that are replayed", flags = "is_transaction", all = replay,
     trigger = { run = for_records(NOTE .. PASS_GATE), retries = "0" } },
-  { name = "as triggers that are replayed in autocommit mode", flags = "", all = replay,
-    trigger = { run = for_records(LEAVE_TRANSACTION .. ADD_WITHOUT_GUARD .. NOTE .. PASS_GATE), retries = "0",
-      atomic = "false" } },
   { name = "as webhooks", flags = "may_call", all = start_triggers,
     trigger = { deliver = "function(record, db) local run = record.new\n" .. NOTE .. "end" } },
   { name = "as a job", flags = "may_call", all = run_job,

@@ -73,7 +73,7 @@ local function triggers(form)
     aging_too = { max_age = 3600, first = FAIL },
     slots = { parallel = 4, first = FAIL },
     large = { atomic = true, retries = 0,
-      first = "for i = 1, 101 do db:put('Seen', { Who = 'large', What = NAME .. i }) end" },
+      first = "for i = 1, 10001 do db:put('Seen', { Who = 'large', What = NAME .. i }) end" },
     hook = { deliver = webhook "hook" },
     unordered = { deliver = webhook "unordered", ordered = false },
     overtaking = { deliver = webhook "overtaking", ordered = false },

@@ -1,5 +1,5 @@
 --- A `deliver` trigger writes to another group than the one that has its record and its progress. A restore keeps their
--- order only if their stamps do. Jobs and triggers in autocommit mode send their requests in the same way.
+-- order only if their stamps do. Jobs and webhooks send their requests in the same way.
 local archive = require "archive"
 local cluster = require "cluster"
 local ring = require "ring"

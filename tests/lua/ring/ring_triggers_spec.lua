@@ -24,7 +24,7 @@ local TALLY = {
     blind = { on = { "insert" }, parallel = 2, retries = 0, run = function(records, db)
       for _, r in ipairs(records) do db:update("Totals", { P = "blind" .. r.sequence % 2 }, "ADD N 1") end
     end },
-    careful = { on = { "insert" }, atomic = true, retries = 0, run = function(records, db)
+    careful = { on = { "insert" }, retries = 0, run = function(records, db)
       for _, key in ipairs { "left", "right" } do
         db:put("Totals", { P = key, N = (db:get("Totals", { P = key }) or { N = 0 }).N + #records })
       end
@@ -225,30 +225,6 @@ describe("triggers in a ring", function()
     settle_without_failures "Things"
     says(must("n1", ('GET Totals {"P":"%s"} CONSISTENT'):format(key_at.n2)), '"Sent":true')
     assert.are.equal(1, total("Totals", key_at.n2))
-  end)
-
-  -- The addition needs the feature trigger-backlog, and the index needs index-lists. Only g0 can enable them.
-  it("go on in autocommit mode while a feature is enabled for them", function()
-    found(1, scratch.scripts { ["totals.lua"] = module "Totals", ["things.lua"] = module("Things", [[
-      once = { atomic = false, run = function(records, db)
-        local key = records[1].keys
-        db:transact({ { put = "Totals", item = { P = perilune.id() } } }, { token = perilune.id() })
-        db:update("Totals", key, "ADD N 1")
-        db:get("Totals", key)
-        db:put("Tagged", key)
-      end },
-    ]]), ["tagged.lua"] = [[return { table = "Tagged", partition_key = "P:S", indexes = {
-      ByTag = { partition_key = "Tag:S", project = function() return { { Tag = "a" }, { Tag = "b" } } end } } }]],
-    }, "--voters", "1")
-    regroup(2)
-    local i = 1
-    while cluster.ask("n1", ('RING WHERE Things {"P":"k%d"}'):format(i)).group == "g0" do i = i + 1 end
-    put(i, i)
-    settle_without_failures "Things"
-    assert.are.same({ 2, 1, 1 }, { count_of "Totals", total("Totals", "k" .. i), count_of "Tagged" })
-    for _, feature in ipairs { "trigger-backlog", "index-lists" } do
-      cluster.wait_for("n1", "enabled a feature: " .. feature)
-    end
   end)
 
   it("replay each dead letter once while partitions move #long", function()

@@ -105,20 +105,6 @@ describe("an interrupted run", function()
     end)
   end
 
-  it("of a trigger repeats no id that it has stored", function()
-    open { ["copies.lua"] = 'return { table = "Copies", partition_key = "Id:S" }', ["t.lua"] = [[
-      local prefix, count = perilune.id(), 0
-      return { table = "Things", partition_key = "N:N", stream = "keys_only", triggers = { copy = {
-        run = function(_, db)
-          for _ = 1, 150 do count = count + 1 db:put("Copies", { Id = prefix .. count }) end
-        end } } }]] }
-    for n = 1, 4 do
-      assert(db:put("Things", { N = n }))
-      db:run_due()
-      assert.are.equal(150 * n, db:count "Copies")
-    end
-  end)
-
   it("is undone beside a large table, also in the files that it has required", function()
     local spoil = "n = n + 100 require('lib.box').n = 2 require('lib.late').n = 2"
     local look = "n = n + 1 return { n, require('lib.box').n, require('lib.box').loads }"
@@ -234,9 +220,9 @@ describe("an interrupted run", function()
       local db <close> = assert(require("perilune").open { memory = true })
       assert(db:create_table { table = "Copies", partition_key = "N:N" })
       assert(db:define { table = "Things", partition_key = "N:N", stream = "new_image", triggers = { copy = {
-        run = function(records) for n = 1, records[1].new.N do db:put("Copies", { N = n }) end end } } })
+        retries = 0, run = function(records) for n = 1, records[1].new.N do db:put("Copies", { N = n }) end end } } })
       for _, n in ipairs(arg) do assert(db:put("Things", { N = tonumber(n) })) db:run_due() end]] }
-    for writes, warnings in pairs { ["50"] = 0, ["150 160"] = 1 } do
+    for writes, warnings in pairs { ["50"] = 0, ["10001 10002"] = 1 } do
       local said, code = server.execute(("$PL_LUA %s/program.lua %s 2>&1"):format(folder, writes))
       assert.are.same({ 0, warnings }, { code, (select(2, said:gsub("a closure was interrupted", ""))) }, said)
     end

@@ -139,19 +139,15 @@ describe("a function transaction on a server #threads", function()
     assert.are.equal("OK", client:ask 'GET Out {"id":"a"}')
   end)
 
-  for atomic, autocommit_runs in pairs { [false] = 1, [true] = 0 } do
-    it("falls back to autocommit after ten conflicts, depending on atomic = " .. tostring(atomic), function()
-      start(([[triggers = { t = { atomic = %s, retries = 0, run = function(_, db)
-        db:update("Out", { id = "a" }, "ADD n 1") lose(db) end } }]]):format(atomic))
-      tick()
-      client:ask(INSERT)
-      tick_until("STATS Lines", "runs", 11)
-      assert.are.equal(autocommit_runs, metric("STATS Lines", "autocommit_runs"))
-      assert.are.equal(autocommit_runs, count_in_log "autocommit mode")
-      assert.are.equal(0, metric("STATS Lines", "dead_letters"))
-      assert.are.equal(atomic and "OK" or 'OK {"id":"a","n":1}', client:ask 'GET Out {"id":"a"}')
-    end)
-  end
+  it("keeps a trigger's record without using a retry after ten conflicts", function()
+    start [[triggers = { t = { retries = 0, run = function(_, db)
+      db:update("Out", { id = "a" }, "ADD n 1") lose(db) end } }]]
+    tick()
+    client:ask(INSERT)
+    tick_until("STATS Lines", "runs", 11)
+    assert.are.equal(0, metric("STATS Lines", "dead_letters"))
+    assert.are.equal("OK", client:ask 'GET Out {"id":"a"}')
+  end)
 
   it("keeps the order of a pipeline", function()
     start_procedure 'db:put("Out", { id = "a", n = db:get("Out", { id = "a" }).n * 2 })'

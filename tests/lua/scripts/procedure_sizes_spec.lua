@@ -152,11 +152,9 @@ for _, kind in ipairs(deployments.KINDS) do
         db:count("Lines/All", { P = "moved", R = perilune.between(301, 360) }, { consistent = true }))
     end)
 
-    it("may update each of 100 items many times, but not 101", function()
+    it("may update each of 100 items many times", function()
       assert(db:call("add", { P = "a", times = 1000, items = 100, updates = { "ADD N 1, M 0.5" } }))
       scratch.same({ P = "a7", K = 0, N = 10, M = 5 }, row "a7")
-      refused("at most 100 writes", "add", { P = "b", times = 202, items = 101, updates = { "ADD N 1" } })
-      assert.is_nil(row "b1")
     end)
 
     it("combines different updates of one item in their order", function()

@@ -230,7 +230,7 @@ describe("db:transact with a function", function()
     assert.are.equal(problem, select(2, pcall(put_then, function() error(problem) end)))
     assert_fails("ValidationException", "procedure_spec.lua", put_then(function() db:put("Things", {}) end))
     assert_fails("ValidationException", "only items", put_then(function() db:drop_table "Lines" end))
-    assert_fails("LimitExceededException", "100 writes", put_then(function()
+    assert_fails("LimitExceededException", "10000 writes", put_then(function()
       while true do db:put("Things", { id = "c" }) end
     end))
     assert.error_matches(function() put_then(put_then) end, "already open")

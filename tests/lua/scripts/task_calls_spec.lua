@@ -6,7 +6,7 @@ local ring = require "ring"
 -- A procedure's code, the code of its error, and whether a task can catch that.
 local CASES = {
   raises = { 'error "bad data"', "ScriptErrorException", true },
-  too_large = { 'for i = 1, 101 do db:put("Notes", { Id = "n" .. i }) end', "LimitExceededException", true },
+  too_large = { 'for i = 1, 10001 do db:put("Notes", { Id = "n" .. i }) end', "LimitExceededException", true },
   invalid = { 'db:put("Notes", { Id = 1 })', "ValidationException", true },
   unmet = { 'db:delete("Notes", { Id = "x" }, { condition = "N = 1" })', "ConditionalCheckFailedException", true },
   hungry = { 'local t = {} for i = 1, 1e4 do t[i] = ("x"):rep(1e6) end', "ScriptErrorException" },

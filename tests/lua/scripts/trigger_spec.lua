@@ -77,22 +77,20 @@ describe("a trigger", function()
 
   it("has a db like a program's: conditions, queries, transactions, misuse", function()
     open [[ t = { on = { "insert" }, run = function(records, db)
-      local ok, sentence, code = db:put("Copies", { id = "x" }, { condition = "attribute_exists(id)" })
-      local missing, why = db:get("Nowhere", { id = "x" })
+      local ok, sentence, code = db:put("Copies", { id = "x" },
+        { condition = "attribute_exists(id)", on_failure = "RETURN" })
       local misuse = pcall(db.put, db, "Copies", 1)
       assert(db:update("Copies", { id = "n" }, "SET n = 1", { returns = "ALL_NEW" }).n == 1)
       assert(db:transact({ { put = "Copies", item = { id = "t" } } }))
       local found = 0
       for item in db:query("Copies", { id = "n" }) do found = found + item.n end
-      db:put("Copies", { id = "answers", ok = ok == nil, code = code, missing = missing == nil, why = why,
+      db:put("Copies", { id = "answers", ok = ok == nil, code = code,
                          misuse = misuse, found = found, t = db:get("Copies", { id = "t" }) ~= nil })
     end } ]]
     put("a")
     local answers = assert(db:get("Copies", { id = "answers" }))
     assert.is_true(answers.ok)
     assert.are.equal("ConditionalCheckFailedException", answers.code)
-    assert.is_true(answers.missing)
-    assert.matches("not found", answers.why)
     assert.is_false(answers.misuse)
     assert.are.equal(1, answers.found)
     assert.is_true(answers.t)

@@ -1,8 +1,7 @@
---- A trigger never takes a temporary failure for an answer, and an overlooked refusal is logged.
+--- A trigger never takes a temporary failure for an answer.
 local deployments = require "deployments"
-local server = require "server"
 
--- Each request gives 1 if it has worked. With more than 100 writes the record runs in autocommit mode.
+-- Each request gives 1 if it has worked.
 local MODULES = {
   ["out.lua"] = 'return { table = "Out", partition_key = "Id:S" }',
   ["events.lua"] = [[
@@ -25,15 +24,9 @@ local MODULES = {
       triggers = { t = { retries = 0, run = function(records, db)
         for _, r in ipairs(records) do
           db:update("Out", r.keys, "ADD Runs 1")
-          for i = 1, r.new.Writes do db:delete("Out", { Id = "none" .. i }) end
           db:update("Out", r.keys, { set = { Answer = requests[r.new.Request](db, r.new.Id) or 0 } })
         end
       end } } }]],
-  ["strict.lua"] = [[return { table = "Strict", partition_key = "Id:S", before_write = function() return nil, "no" end,
-    procedures = {
-      overlooks = function(db) db:put("Strict", { Id = "a" }, { returns = "ALL_OLD" }) end,
-      expects = function(db) db:put("Strict", { Id = "a" }, { condition = "attribute_not_exists(Id)" }) end,
-      gives_up = function(db) return db:put("Strict", { Id = "a" }, { returns = "ALL_OLD" }) end } }]],
 }
 local ACCESS = { get = "read", count = "read", batch_get = "read", put = "write", blind = "write", transact = "write",
   batch_put = "write" }
@@ -59,36 +52,20 @@ for _, kind in ipairs(deployments.KINDS) do
     lazy_teardown(function() at:close() end)
 
     for _, request in ipairs { "get", "count", "batch_get", "put", "blind", "transact", "batch_put" } do
-      for _, writes in ipairs { 0, 101 } do
-        -- An embedding program waits inside the request, and cannot lift the limit. So its debt is a short one.
-        local waits = kind == "embedded" and writes > 0
-        if not waits or request == "put" then
-          it(("repeats %s after %d writes, and takes effect once"):format(request, writes), function()
-            local name, access = request .. writes, ACCESS[request]
-            create_in_debt(name, access, waits and 302 or 396)
-            assert(db:put("Events", { Id = name, Request = request, Writes = writes }))
-            at:await("it is throttled", function()
-              return db:stats(name).throughput[access].throttled > 1 or (db:get("Out", { Id = name }) or {}).Answer
-            end)
-            assert(db:alter_table(name, { throughput = require("perilune").null }))
-            local out = at:await("it has its answer", function()
-              local found = db:get("Out", { Id = name })
-              return found and found.Answer and found
-            end)
-            assert.are.same({ 1, 1, 0 }, { out.Answer, out.Runs, db:stats("Events").triggers.t.failures })
-          end)
-        end
-      end
+      it(("repeats %s, and takes effect once"):format(request), function()
+        local name, access = request, ACCESS[request]
+        create_in_debt(name, access, 396)
+        assert(db:put("Events", { Id = name, Request = request }))
+        at:await("it is throttled", function()
+          return db:stats(name).throughput[access].throttled > 1 or (db:get("Out", { Id = name }) or {}).Answer
+        end)
+        assert(db:alter_table(name, { throughput = require("perilune").null }))
+        local out = at:await("it has its answer", function()
+          local found = db:get("Out", { Id = name })
+          return found and found.Answer and found
+        end)
+        assert.are.same({ 1, 1, 0 }, { out.Answer, out.Runs, db:stats("Events").triggers.t.failures })
+      end)
     end
   end)
 end
-
-describe("a function that commits after before_write has refused a write #direct", function()
-  it("is logged once, unless the write had a condition", function()
-    local at = deployments.open("server", MODULES)
-    finally(function() at:close() end)
-    for _, name in ipairs { "expects", "gives_up", "overlooks", "overlooks" } do at.db:call(name) end
-    assert.matches("^[^\n]*strict.lua:3: put to Strict: no\n$",
-      (server.execute(("grep 'commits after a refused write' %s/log"):format(at.folder))))
-  end)
-end)

@@ -14,10 +14,11 @@ local STEPS = {
   { 'db:update("Cells", A, "ADD n :v", { values = { v = v } })', "c[A] = (c[A] or 0) + v" },
   { "put(A, (get(A) * 3 + get(B) + v) % 1009)", "c[A] = ((c[A] or 0) * 3 + (c[B] or 0) + v) % 1009" },
   { 'if v % 5 == 0 then db:delete("Cells", A) end', "if v % 5 == 0 then c[A] = nil end" },
-  { 'if not db:update("Cells", A, "ADD n -9", { condition = "n > 200" }) then put(B, v) end',
+  { 'if not db:update("Cells", A, "ADD n -9", { condition = "n > 200", on_failure = "RETURN" }) then put(B, v) end',
     "if (c[A] or 0) > 200 then c[A] = c[A] - 9 else c[B] = v end" },
   { 'put(B, db:update("Cells", A, "ADD n 1", { returns = "ALL_NEW" }).n)', "c[A] = (c[A] or 0) + 1 c[B] = c[A]" },
-  { 'db:transact { { check = "Cells", key = A, condition = "n < 500" }, { delete = "Cells", key = B } }',
+  { 'db:transact { { check = "Cells", key = A, condition = "n < 500", on_failure = "RETURN" },' ..
+    ' { delete = "Cells", key = B } }',
     "if c[A] and c[A] < 500 then c[B] = nil end" },
   { 'if #records > 1 and math.random(20) == 1 then error "by chance" end', "" },
 }
@@ -52,7 +53,7 @@ describe("a trigger's transaction", function()
     it("gives the result of a serial model, with seed " .. seed .. " #threads", function()
       math.randomseed(seed)
       local body, apply = random_trigger()
-      local fields = ("retries = 0, atomic = true, batch = %d, parallel = %d"):format(math.random(40), math.random(2))
+      local fields = ("retries = 0, batch = %d, parallel = %d"):format(math.random(40), math.random(2))
       local scripts = scratch.scripts { ["cells.lua"] = CELLS, ["events.lua"] = EVENTS:format(fields, body) }
       local folder, records = scratch.directory(), 120
       local running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts,
@@ -82,44 +83,4 @@ describe("a trigger's transaction", function()
       assert.are.equal(0, running:stop())
     end)
   end
-
-  -- One batch of four records, each of which adds 1 to a sum as often as it says.
-  local function add_up(atomic)
-    local db = scratch.open { partitions = 1, scripts = scratch.scripts { ["cells.lua"] = CELLS,
-      ["events.lua"] = EVENTS:format("retries = 0, atomic = " .. tostring(atomic), [[
-        for i = 1, r.new.times do
-          db:update("Cells", { id = "sum" }, "ADD n 1")
-          db:put("Cells", { id = "other" .. i })
-        end
-        assert(not r.new.bad)]]) } }
-    assert(db:batch_write { Events = { put = { { id = 1, times = 60 }, { id = 2, times = 150 },
-      { id = 3, times = 7, bad = true }, { id = 4, times = 60 } } } })
-    for _ in polling() do
-      if not db:run_triggers() then break end
-    end
-    local stats = db:stats("Events").triggers.t
-    return { db:get("Cells", { id = "sum" }).n, stats.autocommit_runs, stats.dead_letters }
-  end
-
-  it("runs only the record that is too large in autocommit mode, and only once", function()
-    assert.are.same({ 270, 1, 1 }, add_up(false))
-  end)
-
-  it("completes a run that first makes room in a full collection", function()
-    local db = scratch.open { item_collection_bytes = 3000, scripts = scratch.scripts {
-      ["events.lua"] = EVENTS:format("retries = 0", [[db:delete("Full", { p = "p", s = "old" })
-        assert(db:put("Full", { p = "p", s = "new", text = ("x"):rep(2000) }, { returns = "ALL_OLD" }))]]) } }
-    assert(db:create_table { table = "Full", partition_key = "p:S", sort_key = "s:S",
-      indexes = { ByRank = { sort_key = "r:N" } } })
-    assert(db:put("Full", { p = "p", s = "old", text = ("x"):rep(2000) }))
-    assert(db:put("Events", { id = 1 }))
-    for _ in polling() do
-      if not db:run_triggers() then break end
-    end
-    assert.are.same({ "new" }, scratch.list(db:scan "Full", "s"))
-  end)
-
-  it("fails that record if the trigger is atomic", function()
-    assert.are.same({ 120, 0, 2 }, add_up(true))
-  end)
 end)

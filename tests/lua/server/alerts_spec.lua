@@ -23,8 +23,6 @@ tests:
       - { series: 'perilune_archive_lag_seconds{job="healthy"}', values: 4x5 }
       - { series: 'perilune_archive_kept_bytes{job="dead"}', values: 2000000000x5 }
       - { series: 'perilune_archive_kept_bytes{job="healthy"}', values: 60000000x5 }
-      - { series: 'perilune_trigger_invalid_requests_total{job="failing"}', values: 0 0 0 0 1 1 }
-      - { series: 'perilune_trigger_invalid_requests_total{job="fixed"}', values: 0 1 1 1 1 1 }
       - { series: 'perilune_index_has_duplicates{job="stopped"}', values: 0 0 0 1 1 1 }
       - { series: 'perilune_index_has_duplicates{job="corrected"}', values: 1 1 1 0 0 0 }
       - { series: 'perilune_job_failing{job="from_the_start"}', values: 1x400 }
@@ -52,9 +50,6 @@ tests:
       - expr: count by (job) (ALERTS{alertname="PeriluneIndexHasDuplicates",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{job="stopped"}', value: 1 }]
-      - expr: count by (job) (ALERTS{alertname="PeriluneTriggerInvalidRequests",alertstate="firing"})
-        eval_time: 25m
-        exp_samples: [{ labels: '{job="failing"}', value: 1 }]
       - expr: count by (job) (ALERTS{alertname=~"PeriluneArchive.*",alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{job="dead"}', value: 2 }]

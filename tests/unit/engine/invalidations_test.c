@@ -87,7 +87,7 @@ static void a_write_lock_reports_its_item(void)
 
     begin();
     pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &(struct pl_table){ .id = TABLE }, NULL));
-    pl_lock_record_put(&change, &(struct pl_lock_record){ .intents = pl_buf_view(&intents) }, PARTITIONS);
+    pl_lock_record_put(&change, &(struct pl_lock_record){ .intents = pl_buf_view(&intents) });
     pl_buf_deinit(&intents);
     apply();
     CHECK(read_on() == 1 && is_at(0, pl_scope_of_item(TABLE, pl_str("a"), pl_str("tail"))));

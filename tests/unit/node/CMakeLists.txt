@@ -47,10 +47,6 @@ pl_unit_test(trigger_test pl_node_embed pl_protocol_line)
 target_link_options(trigger_test PRIVATE -Wl,--wrap=pl_shard_append,--wrap=pl_shard_run_sync,--wrap=pl_trigger_step
                     -Wl,--wrap=pl_shard_update_progress,--wrap=pl_router_run)
 
-pl_unit_test(trigger_marks_test pl_node_embed pl_protocol_line)
-target_link_options(trigger_marks_test PRIVATE
-                    -Wl,--wrap=pl_shard_append,--wrap=pl_shard_update_progress,--wrap=pl_trigger_load_marks)
-
 pl_mutant(read_without_lease node_lease_test)
 pl_mutant(metadata_decides router_test)
 pl_mutant(one_too_many feed_test)

@@ -79,7 +79,7 @@ static void a_lock_record(void)
     pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &(struct pl_table){ .id = 12 }, NULL));
     record.keys = pl_buf_view(&keys);
     record.intents = pl_buf_view(&intents);
-    pl_lock_record_put(&change, &record, 16);
+    pl_lock_record_put(&change, &record);
     effect = only_put(&change);
     CHECK(is(effect.key, "0009 1d 00000000" PREPARE));
     CHECK(is(effect.value, ATTEMPT "0201000000000000 0403000000000000 0a00 33000000" LOCK_KEYS INTENTS));
