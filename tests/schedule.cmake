@@ -92,7 +92,7 @@ pl_schedule(lua/cluster/ lua/ring/ lua/regions/ GROUPS ci)
 pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/cache_histories dynamo/cluster/follower
             dynamo/cluster/groups dynamo/cluster/regions dynamo/cluster/spare dynamo/permissions/matrix lua/ring/ring_space_spec
             WEIGHT 4 SECONDS 120)
-pl_schedule(lua/scripts/large_transaction_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
+pl_schedule(lua/scripts/large_transaction_spec lua/scripts/trigger_order_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
 pl_schedule(lua/scripts/trigger_once_spec lua/ring/ring_acknowledged_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
 pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 270)
 pl_schedule(lua/server/platform_spec GROUPS long SECONDS 15)
@@ -111,7 +111,7 @@ pl_schedule(lua/server/sockets_spec SECONDS 10)
 pl_schedule(lua/server/diagnosis_spec SECONDS 15 IN_MEMORY)
 pl_schedule(lua/ring/ring_job_results_spec GROUPS long SECONDS 90)
 pl_schedule(lua/ring/ring_tokens_spec GROUPS long SECONDS 60)
-pl_schedule(lua/ring/ring_migration_upgrade_spec SECONDS 40)
+pl_schedule(lua/ring/ring_migration_upgrade_spec lua/ring/trigger_upgrade_spec SECONDS 40)
 pl_schedule(lua/ring/ring_unique_spec GROUPS long WEIGHT 4 SECONDS 60)
 pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility/ GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
@@ -138,7 +138,7 @@ pl_schedule(cluster/kills cluster/order cluster/moves disturbed GROUPS long ALON
 
 # Simulated clusters and power losses. Their campaigns try many more seeds.
 pl_schedule(simulator/ crash/ GROUPS long WEIGHT 5 SECONDS 10 DEADLINE 1800)
-pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/ring_uneven simulator/regions simulator/region_clocks GROUPS slow extended)
+pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/ring_uneven simulator/ring_large simulator/regions simulator/region_clocks GROUPS slow extended)
 pl_schedule(crash/stages crash/stages_compressed SECONDS 25)
 pl_schedule(crash/journal_powerloss GROUPS core quick extended)
 pl_schedule(crash/engine_powerloss GROUPS quick extended)

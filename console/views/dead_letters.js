@@ -28,10 +28,10 @@ export function showDeadLetters(table, trigger, { query, signal }) {
     isReplaying = true;
     report("", "Replaying…");
     try {
-      const { replayed, failed, error, skipped, warning } = (await line(`${request} REPLAY ${id}`)).result;
-      const notes = skipped > 0 ? [`${skipped} ${warning}.`] : [];
+      const { replayed, failed, error, skipped, overtaken, warning } = (await line(`${request} REPLAY ${id}`)).result;
+      const notes = warning ? [`${skipped ?? overtaken} ${warning}.`] : [];
       if (failed > 0) report("warn", `${plural(replayed, "dead letter")} replayed, and ${failed} failed again.`, error, ...notes);
-      else if (skipped > 0) report("warn", `${plural(replayed, "dead letter")} replayed.`, ...notes);
+      else if (warning) report("warn", `${plural(replayed, "dead letter")} replayed.`, ...notes);
       else report("good", `${plural(replayed, "dead letter")} replayed.`);
     } catch (error) {
       fill(outcome, problem(error));

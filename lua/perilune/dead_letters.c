@@ -12,14 +12,14 @@
  * The records that triggers could not handle, named "table/trigger":
  *
  *     db:dead_letters(name, { limit =, after = })    { items = {..}, last_key = {..} }
- *     db:replay_dead_letters(name, id)               { replayed =, failed =, error = }    without an id: all
+ *     db:replay_dead_letters(name, id, { force = })  { replayed =, failed =, error = }    without an id: all
  *     db:purge_dead_letters(name, id)                { purged = }
  *     db:run_job(name)                               true
  *     db:stop_job(name)                              { stopped = }
  *     db:run_triggers()                              ms until one is due, 0 when one is now, or nil
  *     db:run_due()                                   the same, with expiry and interval syncs
  */
-enum { SOURCE = 2, OPTIONS };
+enum { SOURCE = 2, OPTIONS, ID = OPTIONS, REPLAY_OPTIONS };
 
 static int take_source(lua_State *L, struct pl_call *call)
 {
@@ -58,11 +58,13 @@ static int change(lua_State *L, enum pl_operation_name name)
     struct pl_call *call;
     int rc;
 
-    pl_diagnostics_take_arguments(L, OPTIONS);
+    pl_diagnostics_take_arguments(L, name == PL_OP_REPLAY_DEAD_LETTERS ? REPLAY_OPTIONS : ID);
     call = pl_call_begin(L, 1, name);
     rc = take_source(L, call);
-    if (rc == 0 && luaL_optstring(L, OPTIONS, NULL) != NULL)
-        rc = pl_call_text(L, OPTIONS, call, "dead letter's id", &call->op->asked.dead_letter);
+    if (rc == 0 && luaL_optstring(L, ID, NULL) != NULL)
+        rc = pl_call_text(L, ID, call, "dead letter's id", &call->op->asked.dead_letter);
+    if (rc == 0 && name == PL_OP_REPLAY_DEAD_LETTERS)
+        rc = pl_options_read(L, REPLAY_OPTIONS, PL_LUA_BIT(FORCE), call);
     if (rc == 0)
         rc = pl_call_run(L, call);
     return rc != 0 ? pl_call_fail_reply(L, call, rc) : pl_lua_json_push_report(L, call->op->reply.text);

@@ -670,10 +670,12 @@ function database:dead_letters(source, options) end
 ---Run them again. Those that succeed are deleted.
 ---@param source string
 ---@param id? string                  one of them; all when absent
----@return { replayed: integer, failed: integer, error?: string, skipped?: integer, warning?: string }?
+---@param options? { force?: boolean } `force` also runs those that a later record has overtaken
+---@return { replayed: integer, failed: integer, error?: string, skipped?: integer, overtaken?: integer,
+---          warning?: string }?
 ---@return string? sentence
 ---@return string? code
-function database:replay_dead_letters(source, id) end
+function database:replay_dead_letters(source, id, options) end
 ---@param source string
 ---@param id? string
 ---@return { purged: integer }?

@@ -209,7 +209,8 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
     if (pl_definition_is_function(json))
         return pl_definition_wrong(l, at, "expected a table such as { run = ... }, found a function");
     if (!cJSON_IsObject(json))
-        return pl_definition_expected(l, at, "an object with the trigger's function under \"run\"", json);
+        return pl_definition_expected(
+            l, at, "an object with the trigger's function under \"run\", or \"drop\"", json);
     rc = pl_definition_check_fields(l, at, json, known);
     if (rc == 0)
         rc = pl_definition_take_text(l, at, json->string, PL_TABLE_NAME_MAX, &trigger->name);
@@ -233,6 +234,20 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
     return rc;
 }
 
+static bool is_dropped(const struct pl_definition_reader *l, const cJSON *trigger)
+{
+    return l->functions && cJSON_IsString(trigger) && strcmp(trigger->valuestring, "drop") == 0;
+}
+
+static bool has_trigger(const struct pl_definition_reader *l, const cJSON *triggers)
+{
+    const cJSON *child = triggers->child;
+
+    while (child != NULL && is_dropped(l, child))
+        child = child->next;
+    return child != NULL;
+}
+
 int pl_definition_take_triggers(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place at = { .name = "triggers" };
@@ -243,21 +258,26 @@ int pl_definition_take_triggers(const struct pl_definition_reader *l, const cJSO
         return 0;
     if (!pl_definition_is_object(json))
         return pl_definition_expected(l, &at, "an object with a trigger under each name", json);
-    if (json->child != NULL && table->stream == PL_STREAM_OFF && !table->is_attached)
+    if (has_trigger(l, json) && table->stream == PL_STREAM_OFF && !table->is_attached)
         return pl_definition_wrong(
             l, &at,
             "triggers run from the stream, and this table has none: give it one, such as "
             "stream = \"new_and_old_images\"");
     rc = pl_definition_take_room(l, json, sizeof *table->triggers, &table->triggers);
+    if (rc == 0)
+        rc = pl_definition_take_room(l, json, sizeof *table->dropped_triggers, &table->dropped_triggers);
     if (rc != 0)
         return rc;
     for (const cJSON *child = json->child; child != NULL; child = child->next) {
         struct pl_definition_place here = { .outer = &at, .name = child->string };
 
-        rc = take_trigger(l, &here, child, &table->triggers[table->trigger_count]);
+        if (is_dropped(l, child))
+            rc = pl_definition_take_text(l, &here, child->string, PL_TABLE_NAME_MAX,
+                                         &table->dropped_triggers[table->dropped_trigger_count++]);
+        else
+            rc = take_trigger(l, &here, child, &table->triggers[table->trigger_count++]);
         if (rc != 0)
             return rc;
-        table->trigger_count++;
     }
     return pl_definition_sort(l, &at, table->triggers, table->trigger_count, sizeof *table->triggers);
 }

@@ -188,6 +188,7 @@ struct pl_asked {
     bool deferrable;
     union {
         bool unvalidated; /* in a function transaction: the read does not join the read set */
+        bool is_forced;   /* REPLAY_DEAD_LETTERS: overtaken ones too, as 0.6.0 always does */
         bool
             shows_duplicate; /* PUT, UPDATE, CALL: the sender wants `reply.duplicate`. Older nodes ignore it */
         bool expects_refusal; /* set after a function's write was refused: it has `on_failure` */

@@ -169,6 +169,7 @@ struct pl_trigger {
     bool has_filter;
     bool deliver;      /* its function is `deliver`, a task that may use the network, instead of `run` */
     bool paused;       /* it does not run, and keeps its position in the stream */
+    bool is_omitted;   /* by its module. Then it is paused (engine/catalog/schema_triggers.h) */
     bool atomic;       /* it has no effect, and is only stored for 0.6.0 */
     bool is_unordered; /* a record that `deliver` fails on is retried apart from the others */
 
@@ -222,6 +223,8 @@ struct pl_table {
     uint32_t index_count;
     struct pl_trigger *triggers;
     uint32_t trigger_count;
+    struct pl_bytes *dropped_triggers; /* only in a module's definition: the names that it gives as "drop" */
+    uint32_t dropped_trigger_count;
     struct pl_bytes *conditions; /* names of the conditions a client may name */
     uint32_t condition_count;
     bool has_before_write;

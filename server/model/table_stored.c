@@ -68,6 +68,7 @@ enum {
 enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
 enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX };
 #define UNORDERED (UINT32_C(1) << 31)
+#define OMITTED   (UINT32_C(1) << 30) /* it needs PL_FEATURE_RELEASE_7 */
 
 static bool uses_regions(const struct pl_table *table)
 {
@@ -220,7 +221,8 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u32(out, trigger->batch_window_ms);
     put_u64(out, (uint64_t)trigger->retries);
     put_u64(out, (uint64_t)trigger->max_age_s);
-    put_u32(out, trigger->parallel | (trigger->is_unordered ? UNORDERED : 0));
+    put_u32(out, trigger->parallel | (trigger->is_unordered ? UNORDERED : 0) |
+                     (trigger->is_omitted ? OMITTED : 0));
     if (trigger->is_lambda) {
         pl_buf_append_byte(out, (trigger->partial ? PARTIAL : 0) |
                                     (trigger->waits_for_handler ? WAITS_FOR_HANDLER : 0));
@@ -573,7 +575,8 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->max_age_s = (int64_t)take_u64(d);
     trigger->parallel = take_u32(d);
     trigger->is_unordered = (trigger->parallel & UNORDERED) != 0;
-    trigger->parallel &= ~UNORDERED;
+    trigger->is_omitted = (trigger->parallel & OMITTED) != 0;
+    trigger->parallel &= ~(UNORDERED | OMITTED);
     trigger->is_lambda = (flags & LAMBDA) != 0;
     if (!trigger->is_lambda)
         return;

@@ -107,8 +107,7 @@ void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *lo
                          const struct pl_table *table, const struct pl_trigger *trigger,
                          const struct pl_trigger *kept)
 {
-    log_loss(loss, logger, table, trigger,
-             kept == NULL ? "was removed or renamed" : "listens to fewer events");
+    log_loss(loss, logger, table, trigger, kept == NULL ? "was dropped" : "listens to fewer events");
 }
 
 /* The records of writes that wait for their commit are in no snapshot yet. They may belong to any table. */

@@ -41,6 +41,8 @@ static const char *state_of(const struct pl_trigger *trigger, const cJSON *stats
 {
     bool is_late = pl_json_get_number(stats, "lag_ms", 0) > LAG_MS_MAX + trigger->batch_window_ms;
 
+    if (trigger->is_omitted)
+        return "omitted";
     if (pl_json_get(stats, "lag_ms") == NULL)
         return "unknown";
     if (pl_json_get(stats, "paused") != NULL)

@@ -115,6 +115,8 @@ static void compare_triggers(struct report *r, struct pl_table *before, const st
 
         if (old == NULL)
             add_change(r, "create", "trigger", after, after->triggers[i].name);
+        else if (after->triggers[i].is_omitted && !old->is_omitted)
+            add_change(r, "pause", "trigger", after, old->name);
         else if (after->triggers[i].atomic && !old->atomic &&
                  pl_script_has_edition(r->new_script, after->name))
             add_atomic(r, before, old);

@@ -1015,6 +1015,22 @@ return {
     end,
   },
   {
+    name = "kept_letters", format = 4, scripts = "kept_letters", -- an omitted trigger, and letters that are tracked
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      tell(stage, 'PUT Prices {"Id":"tea"}\nPUT Prices {"Id":"milk"}\nPUT Prices {"Id":"tea","Cents":2}')
+      await(stage, 'GET Shop {"Id":"tea"}', "Cents")
+      assert(os.execute(("sed -i '/^  mail =/d' %s/scripts/prices.lua"):format(stage.folder)))
+      tell(stage, "RELOAD")
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + 48 * HOUR_MS)
+      say "DEADLETTERS Prices/mail REPLAY ALL"
+      all(say, 'PUT Shop {"Id":"open"}\nDEADLETTERS Prices/copy REPLAY ALL\nSCAN Shop')
+    end,
+  },
+  {
     name = "history_gap", format = 4, -- a write by a clock that was an hour ahead
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

@@ -75,6 +75,7 @@ target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 pl_test(simulator/ring ring_simulator)
 pl_test(simulator/ring_uneven ring_simulator --uneven)
+pl_test(simulator/ring_large ring_simulator --large)
 pl_test(simulator/ring_coverage ring_simulator --coverage 300 1)
 
 # Errors in what clients are shown, which need uneven speeds or clients that react.

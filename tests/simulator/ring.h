@@ -107,6 +107,7 @@ enum ring_note {
     X(OWN_IN_SKEW, "such commits by a wrong clock")                                                          \
     X(OWN_UPGRADED, "such commits in a ring that had committed without the feature")                         \
     X(OWN_RESTORED, "such commits in restores")                                                              \
+    X(LARGE_COMMITS, "functions and steps that have committed up to 10,000 writes")                          \
     X(PREPARES, "lock records")                                                                              \
     X(SHARED_PREPARES, "of them with amounts to add")                                                        \
     X(MOVED_AMOUNTS, "such records that were copied in a move")                                              \
@@ -289,6 +290,7 @@ struct ring_request {
     } kind;
     int16_t reads[RING_REGISTERS];  /* the version that it has seen or requires, or RING_UNREAD */
     uint8_t writes[RING_REGISTERS]; /* how many versions it adds */
+    uint16_t bulk, stored_bulk; /* further items that it puts, all over the ring; those that were committed */
     bool has_token;
     bool has_own_items; /* they were written with its COMMIT record */
     bool only_adds;     /* its writes may share their locks, so they need not be in the serial order */
@@ -470,6 +472,7 @@ struct ring {
     uint32_t torn;            /* of 1000 changes of the metadata or a replica, the power goes in so many */
     bool is_resting;          /* clients only verify */
     bool is_silent;           /* not even that */
+    bool has_bulk;            /* some functions and steps are large */
     bool has_backup;          /* a barrier was accepted since then */
     bool has_old_commits;     /* across groups, without PL_FEATURE_RING_TRANSACTIONS */
     uint32_t handoffs;
@@ -742,6 +745,7 @@ enum ring_variant {
     RING_WITH_ARCHIVE,
     RING_MANY_COMMITS, /* also with an archive */
     RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
+    RING_LARGE,        /* some commits have thousands of writes */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

@@ -5,7 +5,7 @@
 
 #include <stdarg.h>
 
-enum { READ_SEED = 28, TOKEN_BYTES = 16, TEXT_BYTES = 80 };
+enum { READ_SEED = 28, TOKEN_BYTES = 16, TEXT_BYTES = 80, CHILDREN_MAX = 8 /* without the bulk */ };
 
 static __attribute__((format(printf, 2, 3))) struct pl_bytes text(struct pl_operation *op, const char *format,
                                                                   ...)
@@ -75,11 +75,9 @@ static void ask_to_write(const struct ring *ring, struct pl_operation *op, int a
 
 static struct pl_operation *add_child(struct pl_operation *op, enum pl_operation_name name)
 {
-    enum { CHILDREN_MAX = 8 };
-
-    if (op->child_count == 0)
+    if (op->children == NULL)
         op->children = pl_arena_alloc(&op->arena, CHILDREN_MAX * sizeof *op->children);
-    if (op->children == NULL || op->child_count == CHILDREN_MAX)
+    if (op->children == NULL)
         abort();
     pl_operation_init(&op->children[op->child_count], name);
     return &op->children[op->child_count++];
@@ -113,9 +111,30 @@ static void build_transaction(const struct ring *ring, unsigned number, struct p
             add_action(ring, op, a, number);
 }
 
+/* These items are no accounts, because they lack W. */
+static void add_bulk(uint16_t number, unsigned count, const struct pl_tables *tables, struct pl_operation *op)
+{
+    for (unsigned i = 0; i < count; i++) {
+        struct pl_operation *child = add_child(op, PL_OP_PUT);
+        char item[TEXT_BYTES];
+
+        snprintf(item, sizeof item, "{\"P\":%u,\"S\":%u,\"Bulk\":%u}", RING_BRANCHES + i, number, number);
+        child->asked.table_name = pl_str(RING_ACCOUNTS_TABLE);
+        ring_read_item(child, item);
+        if (pl_prepare(child, tables, RING_PARTITIONS) != 0)
+            abort();
+    }
+}
+
 void ring_call_add_writes(const struct ring *ring, uint16_t number, const struct pl_tables *tables,
                           struct pl_operation *op)
 {
+    unsigned bulk = ring->history.requests[number].bulk;
+
+    op->children = pl_arena_alloc(&op->arena, (CHILDREN_MAX + bulk) * sizeof *op->children);
+    if (op->children == NULL)
+        abort();
+    add_bulk(number, bulk, tables, op);
     for (int a = 0; a < RING_ACCOUNTS; a++)
         for (int i = 0; i < ring->history.requests[number].writes[a]; i++) {
             struct pl_operation *child = add_child(op, PL_OP_UPDATE);

@@ -138,6 +138,9 @@ void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes v
     if (key.data[2] == PL_KIND_ITEM && pl_record_find(value, pl_str(""), &item) &&
         ring_account_of(item) < RING_ACCOUNTS)
         note_account(ring, item);
+    if (ring->has_bulk && key.data[2] == PL_KIND_ITEM && pl_record_find(value, pl_str(""), &item) &&
+        ring_number_in(item, "Bulk") != 0)
+        ring->history.requests[ring_number_in(item, "Bulk")].stored_bulk++;
     if (key.data[2] == PL_KIND_STREAM && pl_stream_record_read(key, value, &record) == 0 && record.has_new &&
         ring_account_of(record.new) < RING_ACCOUNTS)
         check_images(ring, &record);
@@ -179,6 +182,10 @@ static void check_request(struct ring *ring, const struct ring_request *request)
     for (int r = 0; r < RING_REGISTERS && has_happened(request); r++)
         if (request->writes[r] > 0 && count_writes(&ring->history.registers[r], number) != request->writes[r])
             RING_FAIL(ring, "request %u (kind %d) lacks its write of register %d", number, request->kind, r);
+    if (request->stored_bulk != (has_happened(request) ? request->bulk : 0))
+        RING_FAIL(ring, "request %u has stored %u of its %u further items", number, request->stored_bulk,
+                  request->bulk);
+    ring->events[RING_LARGE_COMMITS] += request->stored_bulk > 0;
     ring->events[RING_COMMITTED] += request->has_effects;
     ring->events[RING_UNCONFIRMED] += request->has_effects && !request->has_succeeded;
 }

@@ -179,8 +179,12 @@ static bool enable_base(struct ring *ring)
 {
     struct replica *leader = ring_find_leader(ring, PL_META_GROUP);
 
-    return leader != NULL && pl_shard_leads(leader->shard) &&
-           pl_shard_request_features(leader->shard, PL_FEATURES_BASE);
+    if (leader == NULL || !pl_shard_leads(leader->shard))
+        return false;
+    if (!ring->has_bulk)
+        return pl_shard_request_features(leader->shard, PL_FEATURES_BASE);
+    return pl_shard_write_features(leader->shard, PL_FEATURE_NEWEST, NULL) == 0 &&
+           pl_shard_request_features(leader->shard, PL_FEATURES_BASE | PL_FEATURE_NEWEST);
 }
 
 static void give_orders(struct run *run)
@@ -777,6 +781,7 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
         abort();
     run->ring.machines.needs_admission = variant == RING_WITH_OLD_COPIES;
     run->ring.has_shared_adds = variant == RING_SHARED_ADDS;
+    run->ring.has_bulk = variant == RING_LARGE;
     run->ring.is_uneven = variant == RING_UNEVEN;
     begin(run, seed, variant, folder);
     if (variant == RING_UNEVEN)

@@ -2,6 +2,7 @@
 #include "ring.h"
 
 #include "engine/execute/leader_turn.h"
+#include "model/transaction.h"
 
 enum {
     RESERVATION_MS = 1000,
@@ -83,6 +84,18 @@ static void draw_reader(struct ring *ring, struct ring_call *call, struct ring_r
     }
 }
 
+/* Most are small enough for a run to have many. Only with a write of an account does the history know when one takes effect. */
+static void draw_bulk(struct ring *ring, struct ring_request *request)
+{
+    unsigned count = 0;
+
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        count += request->writes[a];
+    if (count > 0 && ring_chance(ring, 4) == 0)
+        request->bulk = (uint16_t)(ring_chance(ring, 16) == 0 ? PL_TRANSACTION_WRITES_MAX - count
+                                                              : 300 + ring_chance(ring, 700));
+}
+
 /* It may write nothing, or one account twice. */
 static void draw_function(struct ring *ring, struct ring_teller *teller, struct ring_request *request)
 {
@@ -101,6 +114,8 @@ static void draw_function(struct ring *ring, struct ring_teller *teller, struct 
         teller->call.read_count = 0;
     for (uint64_t count = ring_chance(ring, 4), left = 2; count > 0 && left > 0; count--, left--)
         request->writes[choose_account(ring)]++;
+    if (ring->has_bulk)
+        draw_bulk(ring, request);
     teller->call.is_direct = request->kind == RING_FUNCTION && ring_chance(ring, 3) == 0;
     if (teller->call.is_direct && teller->call.read_count > 1 && ring_chance(ring, 4) != 0)
         teller->call.read_count = 1; /* a direct run can read only its own group */
@@ -247,6 +262,7 @@ static void run_again(struct ring *ring, struct ring_teller *teller)
            RING_PARTITIONS * sizeof request->reads[0]);
     request->has_token = last->has_token;
     request->only_adds = last->only_adds;
+    request->bulk = last->bulk;
     adopt(ring, teller, request);
 }
 
@@ -383,6 +399,8 @@ static bool is_expected(const struct ring *ring, const struct ring_call *call)
         return true; /* it may have waited for several in a row */
     if (call->rc == PL_EFULL || call->rc == PL_ECLOSED || call->rc == PL_EINPROGRESS)
         return call->sent_ms < ring->calm_ms;
+    if (call->rc == PL_ELIMIT) /* until its coordinator has heard of the upgrade */
+        return ring->history.requests[call->request].bulk > 0;
     if (call->rc == 0 || is_refusal(call->rc) || call->rc == PL_EUNSURE)
         return true;
     if (call->is_repeated) /* but a direct run is abandoned before its token is looked up */

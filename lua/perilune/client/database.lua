@@ -53,7 +53,7 @@ end
 local ARGUMENT_COUNTS = {
   put = 3, get = 3, delete = 3, update = 4, query = 3, query_page = 3, scan = 2, scan_page = 2, count = 3,
   batch_get = 2, batch_write = 2, transact = 2, call = 3, eval = 3, create_table = 1, alter_table = 2, drop_table = 1,
-  describe = 1, dead_letters = 2, replay_dead_letters = 2, purge_dead_letters = 2, run_job = 1, stop_job = 1,
+  describe = 1, dead_letters = 2, replay_dead_letters = 3, purge_dead_letters = 2, run_job = 1, stop_job = 1,
   search = 3,
 }
 

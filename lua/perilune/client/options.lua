@@ -84,7 +84,7 @@ local RULES = {
   put = text, update = text, delete = text, check = text, get = text,
   item = any_table, key = any_table, expression = update, raw = flag,
 
-  from = text, wait_ms = integer(0, 600000),
+  from = text, wait_ms = integer(0, 600000), force = flag,
 
   user = text, secret = text, database = text, timeout_ms = duration, silence_ms = integer(1500, 600000),
   tls = flag, tls_ca = text, tls_name = text, route = flag,

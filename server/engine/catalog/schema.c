@@ -5,6 +5,7 @@
 #include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
+#include "engine/catalog/schema_triggers.h"
 #include "model/enforcement.h"
 
 #include <cjson/cJSON.h>
@@ -101,7 +102,7 @@ static int read_patched(const struct pl_table *table, const cJSON *json, struct 
         patched->stream == PL_STREAM_OFF)
         rc = pl_reason_set(why, PL_EINVALID,
                            "stream: the triggers of %.*s read it, and would lose their unhandled records. "
-                           "When their lag_records is 0, remove them there and reload",
+                           "When their lag_records is 0, give them as \"drop\" there and reload",
                            NAME(table->module));
     else if (patched != NULL)
         rc = pl_schema_with_functions(patched, table, out);
@@ -596,21 +597,20 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
                               struct pl_reason *why)
 {
     const struct pl_table *current = pl_tables_find(catalog->tables, definition->name);
-    struct pl_table *completed;
-    int rc;
+    struct pl_arena arena = { 0 };
+    struct pl_table completed;
+    int rc = pl_schema_keep_omitted_triggers(current, definition, &arena, &completed);
 
-    if (definition->is_attached)
-        return pl_schema_attach(catalog, definition, code_hash, now_ms, change, why);
-    if (current == NULL)
-        return pl_schema_create(catalog, definition, code_hash, now_ms, change, why);
-    rc = pl_table_copy(definition, &completed);
-    if (rc != 0)
-        return rc;
     /* A rollback to an older module must not discard the history, which is needed most after a bad deployment. */
-    if (definition->recovery_days == 0 && !definition->switches_recovery_off)
-        completed->recovery_days = current->recovery_days;
-    rc = pl_schema_alter(catalog, current, completed, code_hash, now_ms, change, why);
-    pl_table_unref(completed);
+    if (current != NULL && definition->recovery_days == 0 && !definition->switches_recovery_off)
+        completed.recovery_days = current->recovery_days;
+    if (rc == 0 && definition->is_attached)
+        rc = pl_schema_attach(catalog, &completed, code_hash, now_ms, change, why);
+    else if (rc == 0 && current == NULL)
+        rc = pl_schema_create(catalog, definition, code_hash, now_ms, change, why);
+    else if (rc == 0)
+        rc = pl_schema_alter(catalog, current, &completed, code_hash, now_ms, change, why);
+    pl_arena_deinit(&arena);
     return rc;
 }
 

@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { FORMAT = 1, HEAD_BYTES = 1 + 4 + 8 + 2, ID_AT = 3, SEQUENCE_AT = 7 };
+enum { FORMAT = 1, TRACKED_FORMAT = 2, HEAD_BYTES = 1 + 4 + 8 + 2, ID_AT = 3, SEQUENCE_AT = 7 };
 
 /* ---- as stored -------------------------------------------------------------------------------------- */
 
@@ -22,7 +22,7 @@ struct pl_bytes pl_dead_letter_key(uint8_t key[PL_DEAD_LETTER_KEY_BYTES], uint16
 
 void pl_dead_letter_encode(const struct pl_dead_letter *letter, struct pl_buf *out)
 {
-    uint8_t head[HEAD_BYTES] = { FORMAT };
+    uint8_t head[HEAD_BYTES] = { letter->is_tracked ? TRACKED_FORMAT : FORMAT };
     size_t error_len =
         letter->error.len < PL_DEAD_LETTER_ERROR_MAX ? letter->error.len : PL_DEAD_LETTER_ERROR_MAX;
 
@@ -59,7 +59,8 @@ int pl_dead_letter_read(struct pl_bytes key, struct pl_bytes value, struct pl_de
 {
     size_t error_len;
 
-    if (key.len != PL_DEAD_LETTER_KEY_BYTES || value.len < HEAD_BYTES || value.data[0] != FORMAT)
+    if (key.len != PL_DEAD_LETTER_KEY_BYTES || value.len < HEAD_BYTES ||
+        (value.data[0] != FORMAT && value.data[0] != TRACKED_FORMAT))
         return PL_ECORRUPT;
     error_len = (uint8_t)value.data[13] | (size_t)(uint8_t)value.data[14] << 8;
     if (value.len - HEAD_BYTES < error_len)
@@ -67,6 +68,7 @@ int pl_dead_letter_read(struct pl_bytes key, struct pl_bytes value, struct pl_de
     *out = (struct pl_dead_letter){ .partition = pl_get_be16(key.data),
                                     .sequence = pl_get_be64(key.data + SEQUENCE_AT),
                                     .attempts = pl_get_le32(value.data + 1),
+                                    .is_tracked = value.data[0] == TRACKED_FORMAT,
                                     .failed_ms = (int64_t)pl_get_le64(value.data + 5),
                                     .error = pl_bytes(value.data + HEAD_BYTES, error_len),
                                     .record = pl_bytes(value.data + HEAD_BYTES + error_len,

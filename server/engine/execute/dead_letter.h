@@ -13,12 +13,13 @@
  *     value   01 ▸ attempts u32 ▸ failed at ms u64 ▸ error length u16 ▸ error ▸ the record, as in the stream
  *                                                                                             (little-endian)
  *
- * Its name is "partition-sequence", such as "12-4711".
+ * The value of a tracked letter begins with 02, and needs PL_FEATURE_RELEASE_7. Its name is "partition-sequence", such as "12-4711".
  */
 struct pl_dead_letter {
     uint16_t partition;
     uint64_t sequence;
     uint32_t attempts; /* 0: it was never run */
+    bool is_tracked;   /* it was stored with a record of engine/records/fresh_letter.h */
     int64_t failed_ms;
     struct pl_bytes error;
     struct pl_bytes record; /* for pl_dead_letter_record() */

@@ -6,6 +6,7 @@ add_library(pl_engine_records STATIC
   collection.c
   counters.c
   early_expiry.c
+  fresh_letter.c
   front.c
   history.c
   inflight.c

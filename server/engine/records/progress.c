@@ -2,6 +2,7 @@
 #include "engine/records/progress.h"
 
 #include "engine/records/change.h"
+#include "engine/records/fresh_letter.h"
 
 enum { FORMAT = 1, VALUE_BYTES = 2 + 8, FAILING_FORMAT = 2, FAILING_VALUE_BYTES = VALUE_BYTES + 8 };
 enum { ID_AT = 3, SEQUENCE_AT = 7, SLOT_AT = 15 };
@@ -109,7 +110,7 @@ static int check_letters(struct pl_bytes effects, const struct pl_write_view *vi
     int rc = 0;
 
     while (rc == 0 && pl_change_take(&effects, &effect) == 1)
-        if (effect.kind != PL_EFFECT_COUNT)
+        if (effect.kind != PL_EFFECT_COUNT && !pl_fresh_letter_is_key(effect.key))
             rc = pl_write_view_get(view, effect.key, &value);
     return rc == PL_ENOTFOUND ? PL_EINUSE : rc;
 }

@@ -542,6 +542,8 @@ static void push_records(lua_State *L, struct call *call)
         push_record(L, call, &batch->records[i]);
         if (passes(L, call))
             lua_rawseti(L, -2, ++batch->handled);
+        else if (batch->is_filtered != NULL)
+            batch->is_filtered[i] = true;
     }
     pl_record_guard_list(L);
     lua_replace(L, 1);

@@ -104,6 +104,7 @@ struct pl_script_batch {
     const struct pl_script_http *http; /* not NULL: call deliver(record, db, http) with the only record */
     bool only_filters;                 /* for a `lambda` trigger, which has no other function */
     /* Out, with 0. */
+    bool *is_filtered;    /* zeroes, or NULL. It becomes true for each record that the filter rejects */
     uint32_t handled;     /* records that the filter let pass */
     uint64_t failed_from; /* the lowest sequence that the function named as failed; 0: none */
 };

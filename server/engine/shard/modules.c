@@ -7,6 +7,7 @@
 #include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
+#include "engine/catalog/schema_triggers.h"
 #include "engine/script/diagnostics/repairs.h"
 #include "engine/script/modules/pack.h"
 #include "engine/script/modules/zones.h"
@@ -102,8 +103,10 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
     const struct pl_table *definition = pl_table_script_definition(module);
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
     struct pl_reason problem;
-    int rc;
+    int rc = pl_schema_check_omitted_triggers(pl_shard_catalog(shard), current, definition, &problem);
 
+    if (rc != 0)
+        return locate(module, "triggers", rc, &problem, why);
     if (current == NULL)
         return 0;
     if (definition->is_attached) {

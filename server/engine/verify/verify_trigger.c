@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/retry.h"
+#include "engine/records/fresh_letter.h"
 #include "engine/records/job_record.h"
 #include "engine/records/progress.h"
 #include "engine/verify/verify.h"
@@ -55,7 +56,8 @@ static int walk_partition(struct walk *walk, uint16_t partition)
                             PL_KEY_KIND_BYTES, &key, &value);
 
     while (rc == 0 && key.len > prefix && memcmp(key.data, first, prefix) == 0) {
-        if (!is_progress(key, value) && !is_letter(walk, key, value) && !is_retry(walk, key, value))
+        if (!is_progress(key, value) && !is_letter(walk, key, value) && !is_retry(walk, key, value) &&
+            !pl_fresh_letter_is_key(key))
             pl_verify_fault(walk->verify, "%.*s/%.*s: partition %u: a record of the trigger is malformed",
                             NAME(walk->table->name), NAME(walk->trigger->name), partition);
         rc = pl_snapshot_next(walk->verify->snapshot, &key, &value);

@@ -4,6 +4,7 @@ add_library(pl_node_stream STATIC
   feed.c
   lag.c
   lane.c
+  overtaken.c
   position.c
   record_json.c
   schedule.c

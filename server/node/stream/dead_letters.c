@@ -3,6 +3,7 @@
 
 #include "base/crash.h"
 #include "model/json/json.h"
+#include "node/stream/overtaken.h"
 
 enum { PURGE_LETTERS_MAX = 500, PURGE_BYTES_MAX = 256 << 10 };
 
@@ -18,7 +19,8 @@ struct work {
     uint64_t sequence;
     struct pl_dead_letter letter;
     struct pl_buf bytes; /* a copy of the dead letter, because no snapshot is held while the function runs */
-    uint64_t done, failed, skipped;
+    struct pl_letter_search search;
+    uint64_t done, failed, skipped, overtaken;
     struct pl_dead_letter last; /* the place of the last of those */
     struct pl_reason why;       /* the first failure's */
 };
@@ -28,6 +30,9 @@ static int begin(struct work *work)
     struct pl_bytes name = work->op->asked.dead_letter;
     int rc;
 
+    if (work->op->name == PL_OP_REPLAY_DEAD_LETTERS && work->source->trigger.is_omitted)
+        return pl_operation_refuse(work->op, PL_EINVALID,
+                                   "the table's module omits this trigger: put it back and reload first");
     work->span = pl_run_span(&work->op->asked.run, work->context->partition_count);
     work->alone = name.len > 0;
     if (work->alone && !pl_dead_letter_parse_name(name, &work->partition, &work->sequence))
@@ -79,15 +84,40 @@ static int find(struct work *work)
 
 /* ---- replaying -------------------------------------------------------------------------------------- */
 
+/* An unordered trigger has declared that the order of its records does not matter. */
+static bool keeps_order(const struct work *work)
+{
+    return !work->op->asked.is_forced && !work->source->trigger.is_unordered;
+}
+
+/* 1: the letter is overtaken, and counted. */
+static int pass_if_overtaken(struct work *work)
+{
+    bool is_overtaken = false;
+    int rc = keeps_order(work) ? pl_letter_is_overtaken(&work->search, work->context, work->source,
+                                                        &work->letter, &is_overtaken)
+                               : 0;
+
+    if (rc == 0 && is_overtaken)
+        rc = pl_trigger_check_epochs(work->context, work->span, work->epochs);
+    if (rc != 0 || !is_overtaken)
+        return rc;
+    work->last = work->letter;
+    work->overtaken++;
+    return 1;
+}
+
 /* Count failures of the record or the function. Any other failure ends the walk. */
 static int replay_one(struct work *work)
 {
     struct pl_reason why = { .text = "" };
     struct pl_crash_context running = { "trigger", work->source->table->name, work->source->trigger.name };
     const struct pl_crash_context *outer = pl_crash_set_context(&running);
-    int rc = pl_trigger_replay(work->context, work->source, &work->letter, &why);
+    int rc = pl_trigger_replay(work->context, work->source, &work->letter, keeps_order(work), &why);
 
     pl_crash_set_context(outer);
+    if (rc == PL_EINUSE && pass_if_overtaken(work) == 1)
+        return 0;
     if (rc != 0 && !pl_trigger_is_failure(rc))
         return pl_operation_refuse(work->op, rc, "%s", pl_reason_text(&why, rc));
     work->last = work->letter;
@@ -108,9 +138,11 @@ static int replay(struct work *work)
             work->skipped++;
             continue;
         }
-        rc = replay_one(work);
-        if (rc != 0 || work->alone)
-            return rc;
+        rc = pass_if_overtaken(work);
+        if (rc == 0)
+            rc = replay_one(work);
+        if (rc < 0 || work->alone)
+            return rc < 0 ? rc : 0;
         if (work->context->is_ending(work->context->state))
             return pl_operation_refuse(work->op, PL_ECLOSED,
                                        "the server ends: %llu were replayed, the others are kept",
@@ -161,6 +193,13 @@ static int purge(struct work *work)
 
 /* ---- the reply -------------------------------------------------------------------------------------- */
 
+#define SKIPPED_WARNING                                                                                      \
+    "partly applied dead letters were skipped, because a replay would repeat their additions: replay or "    \
+    "purge each by its id"
+#define OVERTAKEN_WARNING                                                                                    \
+    "overtaken dead letters were kept, because the trigger has handled a later record of their item: purge " \
+    "them, or replay them with FORCE if the order does not matter"
+
 static int answer(struct work *work)
 {
     struct pl_operation *op = work->op;
@@ -178,9 +217,12 @@ static int answer(struct work *work)
         pl_json_write_string(out, pl_str(work->why.text));
     }
     if (work->skipped > 0)
-        pl_buf_append_format(out, ",\"skipped\":%llu,\"warning\":\"%s\"", (unsigned long long)work->skipped,
-                             "partly applied dead letters were skipped, because a replay would repeat their "
-                             "additions: replay or purge each by its id");
+        pl_buf_append_format(out, ",\"skipped\":%llu", (unsigned long long)work->skipped);
+    if (work->overtaken > 0)
+        pl_buf_append_format(out, ",\"overtaken\":%llu", (unsigned long long)work->overtaken);
+    if (work->skipped + work->overtaken > 0)
+        pl_buf_append_format(out, ",\"warning\":\"%s\"",
+                             work->skipped > 0 ? SKIPPED_WARNING : OVERTAKEN_WARNING);
     pl_buf_append_byte(out, '}');
     op->reply.text = pl_buf_view(out);
     return pl_buf_status(out);
@@ -229,5 +271,6 @@ void pl_dead_letters_run(struct pl_trigger_context *context, const struct pl_tri
     else if (rc == PL_ENOTLEADER || rc == PL_EINUSE || rc == PL_EMOVED)
         rc = interrupt(&work, rc);
     op->reply.rc = rc == 0 ? answer(&work) : rc;
+    pl_letter_search_deinit(&work.search);
     pl_buf_deinit(&work.bytes);
 }

@@ -9,6 +9,7 @@
  *
  *     {"replayed":2,"failed":1,"error":"messages.lua:12: ..."}        the first error
  *     {"replayed":2,"failed":0,"skipped":1,"warning":"..."}           only its id replays a partly applied one
+ *     {"replayed":2,"failed":0,"overtaken":1,"warning":"..."}         only `asked.is_forced` replays one (overtaken.h)
  *     {"purged":3}
  *
  * PL_EINVALID: `asked.dead_letter` is not the name of a dead letter; PL_ENOTFOUND: there is no such one. They

@@ -40,6 +40,7 @@ enum {
 struct pl_lane_record {
     struct pl_bytes value; /* as in the stream */
     struct pl_stream_record record;
+    bool is_filtered; /* the filter has rejected it in its last run. The driver sets this */
 };
 
 struct pl_lane {

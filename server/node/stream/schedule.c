@@ -154,8 +154,9 @@ static bool is_same(const struct pl_trigger_source *source, const struct pl_tabl
            same_events(pl_table_trigger_by_id(source->table, a->id), pl_table_trigger_by_id(table, b->id)) &&
            a->batch == b->batch && a->batch_window_ms == b->batch_window_ms && a->retries == b->retries &&
            a->max_age_s == b->max_age_s && a->parallel == b->parallel && a->deliver == b->deliver &&
-           a->paused == b->paused && a->from_all == b->from_all && a->is_lambda == b->is_lambda &&
-           a->concurrency == b->concurrency && a->is_unordered == b->is_unordered;
+           a->paused == b->paused && a->is_omitted == b->is_omitted && a->from_all == b->from_all &&
+           a->is_lambda == b->is_lambda && a->concurrency == b->concurrency &&
+           a->is_unordered == b->is_unordered;
 }
 
 static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)

@@ -112,10 +112,11 @@ struct pl_trigger_lane {
     bool has_found_retry; /* it has stored or seen one; the schedule resets this */
     bool
         may_have_marks; /* false: none of the records that it has yet to pass has marks (engine/records/addition_mark.h) */
-    bool replaces_slots; /* for pl_trigger_load() */
-    uint32_t epoch;      /* in which the group owns the partition. In any other, the lane does nothing */
-    bool loaded;         /* it knows its checkpoint */
-    uint64_t passed;     /* how far the lane of the trigger's previous definition had come, saved or not */
+    bool may_have_fresh_letters; /* false: none of its items has one (engine/records/fresh_letter.h) */
+    bool replaces_slots;         /* for pl_trigger_load() */
+    uint32_t epoch;  /* in which the group owns the partition. In any other, the lane does nothing */
+    bool loaded;     /* it knows its checkpoint */
+    uint64_t passed; /* how far the lane of the trigger's previous definition had come, saved or not */
     uint32_t
         window_max; /* records in a run: halved by a conflict or limit, doubled by a success. 0: no limit */
     uint32_t conflicts; /* in a row */
@@ -152,15 +153,15 @@ bool pl_trigger_is_failure(int rc);
 
 /**
  * Run the dead letter once more. It is deleted when that succeeds, and kept with its new error after pl_trigger_is_failure().
- * PL_EINUSE: it is gone already, and the buffered writes were not made.
+ * PL_EINUSE: it is gone already, or it `must_be_fresh` and was overtaken meanwhile. Then the buffered writes were not made.
  */
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                      const struct pl_dead_letter *letter, struct pl_reason *why);
+                      const struct pl_dead_letter *letter, bool must_be_fresh, struct pl_reason *why);
 
 /** True if a run of 0.6.0 or older for this dead letter has stored additions, which a replay would repeat. */
 bool pl_trigger_is_partly_applied(const struct pl_dead_letter *letter);
 
-/** Append to `context->effects` the removal of the dead letter and of its marks. PL_EIO, PL_ECORRUPT, PL_ENOMEM. */
+/** Append to `context->effects` the removal of the dead letter and of its other records. PL_EIO, PL_ECORRUPT, PL_ENOMEM. */
 int pl_trigger_delete_dead_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                                   const struct pl_dead_letter *letter);
 /** Make the change of `context->effects`, on dead letters of one partition. PL_EINUSE: one of them is gone. */

@@ -44,11 +44,9 @@ struct pl_progress_update pl_trigger_lane_update(const struct pl_trigger_source 
     return progress_update;
 }
 
-int pl_trigger_move_lane(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                         const struct pl_trigger_lane *at, uint64_t to, struct pl_reason *why)
+int pl_trigger_move_lane(struct pl_trigger_context *context, const struct pl_trigger_lane *at,
+                         struct pl_progress_update progress_update, struct pl_reason *why)
 {
-    struct pl_progress_update progress_update = pl_trigger_lane_update(source, at, to);
-
     progress_update.effects = pl_buf_view(&context->effects);
     return pl_trigger_move(context, at->partition, &progress_update, why);
 }
@@ -59,7 +57,7 @@ int pl_trigger_save_position(struct pl_trigger_context *context, const struct pl
     int rc;
 
     pl_buf_clear(&context->effects);
-    rc = pl_trigger_move_lane(context, source, at, at->lane.position, why);
+    rc = pl_trigger_move_lane(context, at, pl_trigger_lane_update(source, at, at->lane.position), why);
     if (rc == 0)
         at->lane.saved = at->lane.position;
     else if (rc == PL_EINUSE || rc == PL_EUNSURE)
@@ -83,17 +81,25 @@ int pl_trigger_finish_records(struct pl_trigger_context *context, const struct p
                               struct pl_reason *why)
 {
     uint64_t to = pl_lane_sequence(&at->lane, end);
+    struct pl_progress_update update = pl_trigger_lane_update(source, at, to);
     int rc;
 
-    if (context->runner.buffer.count == 0 && context->runner.reads.item_count == 0 && !had_effects) {
+    pl_buf_clear(&context->effects);
+    if (at->may_have_fresh_letters &&
+        (rc = pl_trigger_overtake_letters(context, source, at, end, why)) != 0) {
+        pl_runner_end(&context->runner);
+        return rc;
+    }
+    if (context->runner.buffer.count == 0 && context->runner.reads.item_count == 0 && !had_effects &&
+        context->effects.len == 0) {
         pl_runner_end(&context->runner);
         if (pl_trigger_is_past_retention(context, source, &at->lane.records[at->lane.first].record))
             at->lane.must_save = true;  /* only then can trimming delete it */
         pl_lane_passed(&at->lane, end); /* it did not use the database, so a second run would do no harm */
         return 0;
     }
-    pl_buf_clear(&context->effects);
-    rc = pl_trigger_move_lane(context, source, at, to, why);
+    update.only_deletes = true;
+    rc = pl_trigger_move_lane(context, at, update, why);
     if (rc == 0)
         pl_lane_done(&at->lane, end, to);
     return rc;
@@ -171,7 +177,7 @@ static void start_lane(const struct pl_trigger_context *context, const struct pl
         at->lane.partly_applied = checkpoint->sequence + 1;
     else
         at->lane.failing_since_ms = checkpoint->failing_since_ms;
-    at->may_have_marks = true;
+    at->may_have_marks = at->may_have_fresh_letters = true;
     at->loaded = true;
 }
 

@@ -76,6 +76,7 @@ void pl_trigger_step_deliver(struct pl_trigger_context *context, const struct pl
     bool delivered = false;
     int rc = pl_trigger_deliver(context, source, &at->lane.records[at->lane.first].record, &delivered, &why);
 
+    at->lane.records[at->lane.first].is_filtered = !delivered;
     if (rc == 0)
         rc = pl_trigger_finish_records(context, source, at, at->lane.first + 1, delivered, &why);
     if (rc != 0)

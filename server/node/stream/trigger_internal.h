@@ -5,6 +5,7 @@
 #include "base/trusted_clock.h"
 #include "engine/execute/retry.h"
 #include "engine/records/addition_mark.h"
+#include "engine/records/fresh_letter.h"
 #include "node/stream/trigger.h"
 
 /**
@@ -76,9 +77,9 @@ int pl_trigger_move(struct pl_trigger_context *context, uint16_t partition,
 struct pl_progress_update pl_trigger_lane_update(const struct pl_trigger_source *source,
                                                  const struct pl_trigger_lane *at, uint64_t to);
 
-/** Commit that update with `context->effects`, as pl_trigger_move() does. The caller then tells the lane. */
-int pl_trigger_move_lane(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                         const struct pl_trigger_lane *at, uint64_t to, struct pl_reason *why);
+/** Commit such an update with `context->effects`, as pl_trigger_move() does. The caller then tells the lane. */
+int pl_trigger_move_lane(struct pl_trigger_context *context, const struct pl_trigger_lane *at,
+                         struct pl_progress_update progress_update, struct pl_reason *why);
 
 /** Write the checkpoint alone. The lane keeps its records and its pause. */
 int pl_trigger_save_position(struct pl_trigger_context *context, const struct pl_trigger_source *source,
@@ -140,8 +141,8 @@ void pl_trigger_finish_window(struct pl_trigger_context *context, const struct p
  * Call the function with `records`. 0: the run is still open in `context->runner`, and `batch` says which record
  * it named as failed. After a failure the run has ended.
  */
-int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_record *records,
-                           uint32_t record_count, struct pl_script_batch *batch, struct pl_reason *why);
+int pl_trigger_run_records(struct pl_trigger_run *run, struct pl_lane_record *records, uint32_t record_count,
+                           struct pl_script_batch *batch, struct pl_reason *why);
 
 /** Whether a run or its commit failed with `rc` only because it conflicted or was too large. Counts conflicts. */
 bool pl_trigger_run_did_not_fit(struct pl_trigger_run *run, int rc);
@@ -200,10 +201,23 @@ struct pl_trigger_invocation {
 
 /** Post as many of `records` to the trigger's `lambda` as fit into one event. After 0, at least one is done. */
 int pl_trigger_invoke(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                      const struct pl_lane_record *records, uint32_t count, struct pl_trigger_invocation *out,
+                      struct pl_lane_record *records, uint32_t count, struct pl_trigger_invocation *out,
                       struct pl_reason *why);
 
 /* ---- dead letters ----------------------------------------------------------------------------------- */
+
+/** The key that a fresh letter of this record, or this letter, has. Both use `context->scratch`. PL_ENOMEM, PL_ECORRUPT. */
+int pl_trigger_name_record(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                           const struct pl_stream_record *record, struct pl_fresh_letter *out);
+int pl_trigger_name_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                           const struct pl_dead_letter *letter, struct pl_fresh_letter *out);
+
+/**
+ * The lane's records before `end` are handled. Append to the empty `context->effects` that they overtake the dead letters of their items.
+ * PL_EOVERLOAD: those are too many for one change. Then some are overtaken, the open run has ended, and the records must run again.
+ */
+int pl_trigger_overtake_letters(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                                struct pl_trigger_lane *at, uint32_t end, struct pl_reason *why);
 
 /** Store the lane's window as dead letters, and pass it in the same change. */
 void pl_trigger_step_dead_letters(struct pl_trigger_context *context, const struct pl_trigger_source *source,

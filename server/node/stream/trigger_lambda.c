@@ -21,7 +21,7 @@ struct batch {
     const struct pl_trigger_source *source;
     struct pl_table_script *module;
     const struct pl_trigger *trigger; /* the module's own, which has the URL */
-    const struct pl_lane_record *records;
+    struct pl_lane_record *records;
     uint32_t count,
         sent_count; /* the records that the event covers, and those of them that the filter has let pass */
     struct pl_buf event;
@@ -92,6 +92,7 @@ static int add_record(struct batch *batch, const struct pl_stream_json_source *s
     bool passes = true;
     int rc = batch->trigger->has_filter ? run_filter(batch, record, &passes, why) : 0;
 
+    batch->records[batch->count].is_filtered = !passes;
     if (rc != 0 || !passes)
         return rc;
     pl_buf_clear(&batch->context->scratch);
@@ -197,7 +198,7 @@ static int send_event(const struct batch *batch, struct pl_trigger_invocation *o
 }
 
 int pl_trigger_invoke(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                      const struct pl_lane_record *records, uint32_t count, struct pl_trigger_invocation *out,
+                      struct pl_lane_record *records, uint32_t count, struct pl_trigger_invocation *out,
                       struct pl_reason *why)
 {
     struct batch batch = { .context = context, .source = source, .records = records };

@@ -48,8 +48,9 @@ void pl_trigger_set_aside(struct pl_trigger_context *context, const struct pl_tr
 
     pl_buf_clear(&context->effects);
     put_retry(context, source, lane);
-    rc = pl_buf_status(&context->effects) != 0 ? PL_ENOMEM
-                                               : pl_trigger_move_lane(context, source, at, to, NULL);
+    rc = pl_buf_status(&context->effects) != 0
+             ? PL_ENOMEM
+             : pl_trigger_move_lane(context, at, pl_trigger_lane_update(source, at, to), NULL);
     at->has_found_retry = true;
     if (rc == 0)
         pl_lane_done(lane, lane->first + 1, to);

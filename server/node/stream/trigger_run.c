@@ -97,10 +97,10 @@ static bool can_fold(const struct pl_operation *write)
     return write->plan.table->stream_id == 0 && pl_write_commutes(write, write->plan.table);
 }
 
-int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_record *records,
-                           uint32_t record_count, struct pl_script_batch *batch, struct pl_reason *why)
+int pl_trigger_run_records(struct pl_trigger_run *run, struct pl_lane_record *records, uint32_t record_count,
+                           struct pl_script_batch *batch, struct pl_reason *why)
 {
-    struct pl_script_record *shown = calloc(record_count, sizeof *shown);
+    struct pl_script_record *shown = calloc(record_count, sizeof *shown + sizeof(bool));
     struct pl_runner *runner = &run->context->runner;
     struct pl_runner_options options = { .arena = run->commit != NULL ? &run->commit->op.arena : NULL,
                                          .actor = PL_ACTOR_TRIGGER,
@@ -119,8 +119,12 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                        .count = record_count,
                                        .source = { run->context->database_id, run->source->table->stream_id,
                                                    run->partition } };
-    if (rc == 0)
+    if (rc == 0) {
+        batch->is_filtered = (bool *)(shown + record_count);
         rc = pl_runner_outcome(runner, call_function(run, batch, &db, why), why);
+        for (uint32_t i = 0; i < record_count; i++)
+            records[i].is_filtered = batch->is_filtered[i];
+    }
     if (rc == 0 && has_rejoin_record(records, record_count) && may_write_twice(&runner->buffer))
         rc = pl_reason_set(why, PL_EREJECTED, PL_STREAM_REJOIN_ERROR);
     if (rc != 0)

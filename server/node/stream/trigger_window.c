@@ -68,7 +68,7 @@ static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bo
         pl_runner_end(runner);
         pl_lane_shorten(lane, good);
         return 0;
-    } else if (may_leave_commit(run)) {
+    } else if (may_leave_commit(run) && !at->may_have_fresh_letters) {
         rc = leave_commit(run, at, why);
     } else {
         rc = pl_trigger_finish_records(run->context, run->source, at, good, false, why);

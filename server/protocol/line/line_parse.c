@@ -396,13 +396,14 @@ static int take_dead_letters(struct pl_line_parser *p)
         if (!from)
             return 0;
     }
-    if (!from && pl_line_take_keyword(p, "ALL"))
-        return p->at == p->end ? 0 : pl_line_expected(p, "the end of the line");
-    op->asked.dead_letter = pl_line_word_at(p->at, p->end);
-    if (op->asked.dead_letter.len == 0)
-        return pl_line_expected(p, from ? "a dead letter's id" : "a dead letter's id, or ALL");
-    p->at += op->asked.dead_letter.len;
-    return 0;
+    if (from || !pl_line_take_keyword(p, "ALL")) {
+        op->asked.dead_letter = pl_line_word_at(p->at, p->end);
+        if (op->asked.dead_letter.len == 0)
+            return pl_line_expected(p, from ? "a dead letter's id" : "a dead letter's id, or ALL");
+        p->at = pl_line_skip_space(p->at + op->asked.dead_letter.len, p->end);
+    }
+    op->asked.is_forced = op->name == PL_OP_REPLAY_DEAD_LETTERS && pl_line_take_keyword(p, "FORCE");
+    return op->asked.dead_letter.len > 0 || p->at == p->end ? 0 : pl_line_expected(p, "the end of the line");
 }
 
 static int take_node(struct pl_line_parser *p)

@@ -197,7 +197,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "DEADLETTERS", .kind = PL_VERB_OPERATION, .operation = PL_OP_REPLAY_DEAD_LETTERS,
         .arguments = { PL_ARGUMENT_SOURCE, PL_ARGUMENT_DEAD_LETTERS }, .clauses = BIT(LIMIT) | BIT(AFTER),
         .flags = PL_VERB_NO_PIPELINE,
-        .grammar = "DEADLETTERS table/trigger [FROM id] [AFTER {id}] [LIMIT n] | REPLAY id|ALL | PURGE id|ALL",
+        .grammar = "DEADLETTERS table/trigger [FROM id] [AFTER {id}] [LIMIT n] | REPLAY id|ALL [FORCE] | PURGE id|ALL",
         .summary = "list, replay or delete the records that a trigger failed to process",
         .example = "DEADLETTERS Messages/welcome LIMIT 10",
     },

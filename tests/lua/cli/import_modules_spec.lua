@@ -20,6 +20,6 @@ describe("an import into a directory #direct", function()
       return said
     end
     assert.does_not.match("warn", import(modules "triggers = { start = { run = function() end } }"))
-    assert.matches("trigger start was removed or renamed: 1 unhandled", import(modules ""))
+    assert.matches("trigger start was dropped: 1 unhandled", import(modules 'triggers = { start = "drop" }'))
   end)
 end)

@@ -16,7 +16,8 @@ local ORDERS = [[
       db:update("Out", key, "ADD N 1", { condition = "attribute_not_exists(Lock)", on_failure = "RETURN" })
     end,
     marked = function(db, key)
-      db:update("Out", key, "ADD N 1 SET Done = true", { condition = "attribute_not_exists(Done)", on_failure = "RETURN" })
+      db:update("Out", key, "ADD N 1 SET Done = true",
+        { condition = "attribute_not_exists(Done)", on_failure = "RETURN" })
     end,
     plain = function(db, key) db:put("Out", { Id = key.Id, N = 1 }) end,
   }
@@ -29,12 +30,20 @@ local ORDERS = [[
     end }
   end
   return { table = "Orders", partition_key = "Id:S", stream = "keys_only", triggers = {
-    flagged = trigger "guarded", marked = trigger "marked", given_up = trigger("marked", 0), plain = trigger "plain" } }]]
+    flagged = trigger "guarded", marked = trigger "marked", given_up = trigger("marked", 0),
+    plain = trigger "plain" } }]]
 
 local MODULES = {
   ["out.lua"] = [[return { table = "Out", partition_key = "Id:S", procedures = {
     fill = function(db, args) for i = 1, args.count do db:put("Out", { Id = "filled" .. i }) end end } }]],
   ["orders.lua"] = ORDERS,
+  ["prices.lua"] = [[return { table = "Prices", partition_key = "Id:S", stream = "new_image", triggers = { copy = {
+    retries = 0, parallel = 2, run = function(records, db)
+      for _, r in ipairs(records) do
+        assert(r.new.N == 3 or db:get("Out", { Id = "open" }), "closed")
+        db:put("Out", r.new)
+      end
+    end } } }]],
   ["news.lua"] = [[return { table = "News", partition_key = "Id:S", stream = "keys_only", triggers = { send = {
     retries = 0, run = function(_, db) for i = 1, 1000 do db:put("Out", { Id = "sent" .. i }) end end } } }]],
 }
@@ -46,6 +55,10 @@ local function out(db, id) return db:get("Out", { Id = id }, { consistent = true
 --- In 0.6.0. The guards are removed afterwards, so that only the server can prevent a second addition.
 local function begin_records(db)
   assert(db:put("Orders", { Id = "a" }))
+  for n = 1, 3 do
+    for i = 1, n == 3 and 10 or 20 do assert(db:put("Prices", { Id = "price" .. i, N = n })) end
+  end
+  eventually("the prices are handled", function() return stats(db, "Prices", "copy").lag_records == 0 end)
   for _, name in ipairs { "flagged", "marked", "given_up", "plain" } do
     eventually(name .. " has failed", function() return (stats(db, "Orders", name).failures or 0) > 0 end)
   end
@@ -67,6 +80,10 @@ local function finish_records(db)
   for _, id in ipairs { "guarded", "marked", "marked0", "plain" } do assert.are.equal(1, out(db, id).N, id) end
   assert.are.equal(1, db:replay_dead_letters("Orders/marked", db:dead_letters("Orders/marked").items[1].id).replayed)
   assert.are.equal(2, out(db, "marked").N)
+
+  local reply = assert(db:replay_dead_letters "Prices/copy")
+  assert.are.same({ 20, 20 }, { reply.replayed, reply.overtaken })
+  for i = 1, 20 do assert.are.equal(i <= 10 and 3 or 2, out(db, "price" .. i).N) end
 end
 
 describe("the triggers of a database from 0.6.0 #direct #upgrade", function()
@@ -82,6 +99,14 @@ describe("the triggers of a database from 0.6.0 #direct #upgrade", function()
     local db = connect(node)
     finish_records(db)
     assert(db:call("fill", { count = 1000 }))
+
+    local news = 'return { table = "News", partition_key = "Id:S", stream = "keys_only", triggers = { %s } }'
+    for _, triggers in ipairs { "", 'send = "drop"' } do
+      scratch.write_scripts(scripts, { ["news.lua"] = news:format(triggers) })
+      assert.matches("news.lua:1: .*send.*perilune upgrade", select(2, db:reload()))
+    end
+    assert.are.equal(0, select(2, server.run("upgrade", "--connect", node.address)))
+    assert(db:reload())
   end)
 
   it("repeat no addition in a ring, and wait with large transactions for `perilune upgrade`", function()

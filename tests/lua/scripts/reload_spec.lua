@@ -64,7 +64,7 @@ describe("a reload", function()
       for _ in polling() do
         if running:shell("-c", "STATS Things"):find('"dead_letters":3') then break end
       end
-      define [[narrows = { paused = true, on = { "remove" }, run = error }, stays = { paused = true, run = error }]]
+      define [[narrows = { paused = true, on = { "remove" }, run = error }, waits = "drop", fails = "drop"]]
       if how == "RELOAD" then
         running:shell("-c", "RELOAD")
       else
@@ -78,9 +78,9 @@ describe("a reload", function()
         sums[reason] = { sum[1] + records, sum[2] + letters }
       end
       assert.are.same({
-        ["fails was removed or renamed"] = { 0, 3 },
+        ["fails was dropped"] = { 0, 3 },
         ["narrows listens to fewer events"] = { 2, 0 },
-        ["waits was removed or renamed"] = { 3, 0 },
+        ["waits was dropped"] = { 3, 0 },
       }, sums)
     end)
   end
@@ -111,7 +111,8 @@ describe("RELOAD CHECK", function()
       ["a.lua"] = [[return { table = "Things", partition_key = "P:N", stream = "keys_only", ttl = "Until",
         indexes = { Gone = { partition_key = "G:S" }, Keyed = { partition_key = "K:S" },
           Same = { partition_key = "S:S" }, Computed = { partition_key = "C:S", project = function() end } },
-        triggers = { waits = { paused = true, run = error }, narrows = { paused = true, run = error } },
+        triggers = { waits = { paused = true, run = error }, narrows = { paused = true, run = error },
+          forgotten = { paused = true, run = error } },
         procedures = { old = error, setting = function() return require("perilune").setting "key" end } }]],
       ["b.lua"] = [[return { table = "Guarded", partition_key = "P:N", before_write = error }]],
     }
@@ -134,7 +135,7 @@ describe("RELOAD CHECK", function()
         indexes = { New = { partition_key = "N:S" }, Keyed = { partition_key = "K2:S" },
           Same = { partition_key = "S:S" },
           Computed = { partition_key = "C:S", version = 1, project = function() end } },
-        triggers = { narrows = { paused = true, on = { "remove" }, run = error } },
+        triggers = { narrows = { paused = true, on = { "remove" }, run = error }, waits = "drop" },
         procedures = { setting = error }, jobs = { nightly = { cron = "0 3 * * *", run = error } } }]],
       ["c.lua"] = [[assert(require("perilune").setting "key" == "new")
         return { table = "Fresh", partition_key = "P:N", stream = "keys_only", ttl = "Until",
@@ -150,7 +151,7 @@ describe("RELOAD CHECK", function()
       "discard module Guarded b.lua writable=false",
       "alter table Things", "rebuild index Things Computed readable=true", "rebuild index Things Keyed readable=false",
       "create index Things New readable=false", "discard index Things Gone", "discard ttl Things",
-      "discard backlog Things narrows dead_letters=0 records=2",
+      "pause trigger Things forgotten", "discard backlog Things narrows dead_letters=0 records=2",
       "discard trigger Things waits dead_letters=0 records=3",
       "discard procedure - old", "create job - nightly",
     }, changes())

@@ -31,7 +31,8 @@ local READS = [[
 
 local MODULES = {
   ["out.lua"] = 'return { table = "Out", partition_key = "Id:S" }',
-  ["docs.lua"] = 'return { table = "Docs", partition_key = "Id:N", indexes = { ByTeam = { partition_key = "Team:N" } } }',
+  ["docs.lua"] = [[return { table = "Docs", partition_key = "Id:N",
+    indexes = { ByTeam = { partition_key = "Team:N" } } }]],
   ["sales.lua"] = SALES:format(2, 3),
   ["reads.lua"] = READS,
 }

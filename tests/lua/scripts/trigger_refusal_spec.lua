@@ -89,25 +89,20 @@ describe("a write of a trigger that is refused", function()
     run [[
       local told = { id = "told" }
       local function tell(name, result, _, code) told[name] = result == nil and code end
-      tell("condition", db:put("Copise", { id = "x" }, { condition = "attribute_exists(id)" }))
-      tell("returns", db:delete("Copise", { id = "x" }, { returns = "ALL_OLD" }))
-      tell("capacity", db:update("Ledger", { id = "x" }, "SET bad = true", { capacity = {} }))
-      tell("batch", db:batch_write({ Copise = { put = { { id = "x" } } } }, { capacity = {} }))
+      tell("condition", db:put("Copies", { id = "x" }, { condition = "attribute_exists(id)", on_failure = "RETURN" }))
+      tell("capacity", db:update("Ledger", { id = "x" }, "SET bad = true", { capacity = {}, on_failure = "RETURN" }))
       tell("transaction", db:transact { { put = "Copies", item = { id = "x" } },
-        { check = "Copies", key = { id = "y" }, condition = "attribute_exists(id)" } })
-      tell("reading", db:transact { { get = "Copise", key = { id = "x" } } })
+        { check = "Copies", key = { id = "y" }, condition = "attribute_exists(id)", on_failure = "RETURN" } })
       db:put("Copies", told) ]]
     scratch.same({}, errors())
-    scratch.same({ id = "told", condition = "ResourceNotFoundException", returns = "ResourceNotFoundException",
-      capacity = "WriteRejectedException", batch = "ResourceNotFoundException",
-      transaction = "TransactionCanceledException", reading = "ResourceNotFoundException" },
+    scratch.same({ id = "told", condition = "ConditionalCheckFailedException",
+      capacity = "WriteRejectedException", transaction = "TransactionCanceledException" },
       db:get("Copies", { id = "told" }))
   end)
 
   it("is none when nothing was to be written", function()
     run [[ db:batch_write {}
            db:batch_write { Copies = { put = {} } }
-           db:transact {}
            db:put("Copies", { id = "after" }) ]]
     scratch.same({}, errors())
     assert.is_truthy(db:get("Copies", { id = "after" }))

@@ -1,6 +1,5 @@
 --- A trigger's run commits once, whatever it reads, repeats or fails at.
 local line_client = require "line_client"
-local polling = require "polling"
 local scratch = require "scratch"
 local server = require "server"
 

@@ -67,6 +67,7 @@ end
 -- ---- dead letters and jobs ------------------------------------------------------------------------------
 
 local listing_options = options.accepting "limit after"
+local replay_options = options.accepting "force"
 
 local function dead_letters_of(source)
   if not syntax.source(source):find("/", 1, true) then failure.misuse "expected table/trigger" end
@@ -91,8 +92,9 @@ function administration.dead_letters(source, given)
   }
 end
 
-function administration.replay_dead_letters(source, id)
-  return { line = dead_letters_of(source) .. " REPLAY " .. selection(id), writes = true, results = report }
+function administration.replay_dead_letters(source, id, given)
+  local force = replay_options(given).force and " FORCE" or ""
+  return { line = dead_letters_of(source) .. " REPLAY " .. selection(id) .. force, writes = true, results = report }
 end
 
 function administration.purge_dead_letters(source, id)

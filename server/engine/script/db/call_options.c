@@ -403,6 +403,9 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
     case PL_LUA_DESCENDING:
         op->asked.walk.descending = take_flag(L, "descending");
         break;
+    case PL_LUA_FORCE:
+        op->asked.is_forced = take_flag(L, "force");
+        break;
     case PL_LUA_CONSISTENT:
         op->asked.consistent = take_flag(L, "consistent");
         break;

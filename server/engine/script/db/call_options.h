@@ -34,6 +34,7 @@
     X(CAPACITY, "capacity")       /* a table, to which the units used are added */                           \
     X(TOKEN, "token")             /* a transaction's: repeating it within ten minutes changes nothing */     \
     X(WAIT_MS, "wait_ms")         /* of a call: for how long its procedure may wait */                       \
+    X(FORCE, "force")             /* of a replay: overtaken dead letters too */                              \
     /* In an item of a transaction: the action with its table, and its arguments. */                         \
     X(PUT, "put")                                                                                            \
     X(UPDATE, "update")                                                                                      \

@@ -1,0 +1,1 @@
+return { table = "Shop", partition_key = "Id:S" }
