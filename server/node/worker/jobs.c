@@ -485,6 +485,7 @@ static void add_stats(const struct pl_job_entry *entry, struct pl_snapshot *snap
     pl_json_add_number(json, "runs", entry->runs);
     pl_json_add_number(json, "failures", entry->failures);
     pl_json_add_bool(json, "running", entry->busy);
+    pl_json_add_if_true(json, "paused", entry->is_paused);
     if (has_next)
         pl_json_add_number(json, "next_at", (double)next_s);
     if (latest->exists)
