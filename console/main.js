@@ -3,7 +3,7 @@
 import { askServer, events, importLater, session, signInWithoutKey, signOut } from "./lib/api.js";
 import { afterPaint, fill, h, loadFile, storage } from "./lib/dom.js";
 import { button, editedDialog, select } from "./lib/forms.js";
-import { address, currentRoute, go } from "./lib/route.js";
+import { address, currentRoute, endLayer, go, pushAddress } from "./lib/route.js";
 import { empty, load } from "./lib/states.js";
 
 /**
@@ -51,7 +51,7 @@ function drawFrame(current) {
   fill(part("server"), server.version && [`Perilune ${server.version}`, server.node, server.region].filter(Boolean).join(" · "));
 }
 
-/** @param {string} reason */
+/** @param {string} reason why the server has refused the key, or "" if the user signs out */
 function leave(reason) {
   signOut();
   // The workbench's texts can have the values of items.
@@ -61,6 +61,7 @@ function leave(reason) {
   }
   signedOutReason = reason;
   lastTable = "";
+  if (reason) hasStarted = false; // the server may have been started again with other settings
   go();
 }
 
@@ -109,7 +110,6 @@ async function content(signal) {
 async function show() {
   leaving.abort();
   const { signal } = (leaving = new AbortController()), main = part("view"), hadFocus = main.contains(document.activeElement);
-  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   await load(main, signal, () => content(signal));
   const wanted = main.querySelector("[autofocus]") ?? (hadFocus && main);
   if (!signal.aborted && wanted instanceof HTMLElement) wanted.focus({ preventScroll: true });
@@ -130,8 +130,9 @@ part("skip").addEventListener("click", () => {
 });
 addEventListener("hashchange", ({ oldURL }) => {
   // The address has changed already, and no browser lets a page prevent that for its back button.
-  if (editedDialog() && !confirm("There are unsaved edits. Discard them?")) history.pushState(null, "", oldURL);
-  else show();
+  if (editedDialog() && !confirm("There are unsaved edits. Discard them?")) return pushAddress(oldURL);
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  if (!endLayer()) show();
 });
 addEventListener("beforeunload", (event) => editedDialog() && event.preventDefault());
 document.documentElement.dataset.theme = theme.value;

@@ -9,16 +9,28 @@ const TRIES_PER_NODE = 8;
 /** A signature covers the path as the server sees it, without the prefix of a proxy. */
 const SIGNED_PATHS = { lines: "/console/lines", api: "/" };
 
-export const LOST = "ConnectionLost";
+/** The server refuses a key in AWS's words, which SDKs expect. These name the cause. @type {[RegExp, string][]} */
+const KEY_REFUSALS = [
+  [/^UnrecognizedClient/, "The server has no access key with this ID."],
+  [/^InvalidSignature.*signature we calculated/, "This is not the secret of the access key."],
+  [/^MissingAuthenticationToken/, "The server now needs an access key."],
+];
+
+const LOST = "ConnectionLost";
 
 export class ApiError extends Error {
   /** @param {string} code @param {string} message @param {any[]} [rows] that came before the error */
   constructor(code, message, rows = []) {
     super(message);
     this.code = code;
-    this.rows = rows;
+    /** What a module has refused with, if the request had ELSE REFUSAL. @type {{ code?: string, data?: unknown } | undefined} */
+    this.refusal = code === "WriteRejectedException" ? rows.at(-1)?.refusal : undefined;
+    this.rows = this.refusal ? rows.slice(0, -1) : rows;
   }
 }
+
+/** Whether no reply came, so that a write may or may not have happened. @param {unknown} error */
+export const isLost = (error) => error instanceof ApiError && error.code === LOST;
 
 /**
  * @typedef {object} Server
@@ -63,6 +75,9 @@ function setConnected(connected) {
   if (!connected) scheduleHeartbeat();
   events.dispatchEvent(new Event(connected ? "back" : "lost"));
 }
+
+/** Calls `listener` when the connection is lost, and when it is back. @param {AbortSignal} signal @param {() => void} listener */
+export const onConnection = (signal, listener) => ["lost", "back"].forEach((name) => events.addEventListener(name, listener, { signal }));
 
 /** @param {URL} url @param {RequestInit} options */
 async function post(url, options) {
@@ -131,8 +146,9 @@ async function postSigned(path, headers, body, signal) {
   return post(url, { headers: sign(key, { host: url.host, path: SIGNED_PATHS[path], headers, body }, now()), body, signal });
 }
 
-/** @param {string} code @param {string} message @param {any[]} [rows] */
-function refusal(code, message, rows) {
+/** @param {string} code @param {string} said by the server @param {any[]} [rows] */
+function refusal(code, said, rows) {
+  const message = KEY_REFUSALS.find(([pattern]) => pattern.test(`${code} ${said}`))?.[1] ?? said;
   if (session.permissions && /^(UnrecognizedClient|InvalidSignature|MissingAuthenticationToken)/.test(code)) {
     signOut();
     events.dispatchEvent(new CustomEvent("signedout", { detail: message }));

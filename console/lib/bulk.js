@@ -8,28 +8,26 @@ const THROTTLED_MS_MAX = 600_000;
 /** Of the read throughput. The rest is left to the table's other readers. */
 const SHARE = 0.75;
 
-/** @param {number} ms @param {AbortSignal} signal */
-async function pause(ms, signal) {
-  await new Promise((resolve) => setTimeout(resolve, ms));
-  signal.throwIfAborted();
-}
+/** @param {number} ms */
+const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**
- * Sends a request again while it is throttled.
+ * Sends a request again while it is throttled. The signal does not abandon a request that was sent, so the caller learns what it did.
  * @param {string} text
  * @param {AbortSignal} signal
  * @param {() => void} onThrottle
  */
 export async function patiently(text, signal, onThrottle) {
   for (let pauseMs = 100, waitedMs = 0; ; waitedMs += pauseMs, pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    signal.throwIfAborted();
     try {
-      return await line(text, { signal });
+      return await line(text);
     } catch (error) {
       const isThrottled = error instanceof ApiError && /^(ProvisionedThroughputExceeded|Throttling|RequestLimitExceeded)/.test(error.code);
       if (!isThrottled || waitedMs > THROTTLED_MS_MAX) throw error;
     }
     onThrottle();
-    await pause(pauseMs, signal);
+    await pause(pauseMs);
   }
 }
 
@@ -47,11 +45,12 @@ export async function* allPages(table, request, signal, onThrottle) {
   let after, limit = rate && 1, wasThrottled = false;
   do {
     const { rows, result } = await patiently(`${asLine({ ...request, limit, after })} CAPACITY TOTAL`, signal, () => ((wasThrottled = true), onThrottle()));
+    signal.throwIfAborted();
     yield rows;
     after = result.next;
     if (!rate) continue;
     const seconds = result.capacity.total / rate;
     limit = Math.max(1, Math.min(4 * limit, Math.floor(result.scanned / seconds)));
-    if (wasThrottled) await pause((1000 * seconds) / SHARE, signal);
+    if (wasThrottled) await pause((1000 * seconds) / SHARE);
   } while (after);
 }

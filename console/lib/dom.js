@@ -55,6 +55,15 @@ export function fill(target, ...children) {
   if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
 }
 
+/** Scrolls the outcome of an action into sight, if it is not. @param {Element} element */
+export const reveal = (element) => element.scrollIntoView({ block: "nearest" });
+
+/** Like `fill`, for the outcome of an action, which may be far from its button. @param {Element} target @param {...Child} children */
+export function announce(target, ...children) {
+  fill(target, ...children);
+  reveal(target);
+}
+
 /** Resolves when the browser has drawn what the page has now. A hidden tab draws nothing, so it waits until it is shown. */
 export const afterPaint = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
 
@@ -112,7 +121,7 @@ export function dataTable(label, columns, rows) {
       h("tbody", {}, rows.map((cells) => h("tr", {}, cells.map((cell, i) => h("td", { class: classOf(i) }, cell)))))));
 }
 
-/** Reports a success for a few seconds. @param {string} text */
+/** For a few seconds, reports a success, or an error that has no other place. @param {string} text */
 export function toast(text) {
   const element = h("p", {}, text);
   document.getElementById("toasts")?.replaceChildren(element);

@@ -33,3 +33,6 @@ export function duration(ms) {
 
 /** In the browser's time zone, as `2026-01-31 14:05:09`. @param {number} ms since 1970 */
 export const time = (ms) => new Date(Number(ms)).toLocaleString("sv-SE");
+
+/** As `2026-01-31 14:05:09.250`, for a time that the user may have to enter. @param {number} ms since 1970 */
+export const exactTime = (ms) => `${time(ms)}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;

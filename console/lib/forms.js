@@ -1,20 +1,46 @@
 // SPDX-License-Identifier: MIT
 // Buttons, fields, forms and dialogs.
-import { fill, h, uniqueId } from "./dom.js";
+import { isLost } from "./api.js";
+import { announce, fill, h, toast, uniqueId } from "./dom.js";
 import { problem } from "./states.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 /** @typedef {import("./dom.js").Attributes} Attributes */
 
 /**
- * @param {string} label
+ * A listener that acts once for a double click, and not again while `action` is at work. The second click of a double click is ignored
+ * even by another button, because the first one may have put that under the pointer.
  * @param {(() => unknown) | "submit"} action
+ */
+const clickOnce = (action) => async (/** @type {MouseEvent} */ event) => {
+  const element = /** @type {Element} */ (event.currentTarget);
+  if (event.detail > 1 || element.hasAttribute("aria-busy")) return event.preventDefault();
+  if (action === "submit") return;
+  element.setAttribute("aria-busy", "true");
+  try {
+    await action();
+  } finally {
+    element.removeAttribute("aria-busy");
+  }
+};
+
+/** A key that is held down must not act again. In a text area, a plain Enter may add lines. @param {KeyboardEvent} event */
+function ignoreHeldEnter(event) {
+  if (event.key !== "Enter" || !event.repeat || (event.target instanceof HTMLTextAreaElement && !event.ctrlKey && !event.metaKey)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+addEventListener("keydown", ignoreHeldEnter, { capture: true });
+
+/**
+ * @param {string} label
+ * @param {(() => unknown) | "submit"} action if it returns a promise, the button ignores clicks until that settles
  * @param {{ kind?: "primary" | "danger" | "quiet", denied?: string, name?: string }} [options]
  *   `denied` disables the button, and is the reason. `name` replaces the label for screen readers
  */
 export function button(label, action, { kind, denied, name } = {}) {
   const attributes = { type: action === "submit" && !denied ? "submit" : "button", class: kind, "aria-label": name };
-  if (!denied) return h("button", { ...attributes, onclick: action !== "submit" && (() => action()) }, label);
+  if (!denied) return h("button", { ...attributes, onclick: clickOnce(action) }, label);
   // The attribute `disabled` would keep the keyboard, and so the reason, away from the button.
   const id = uniqueId();
   return h("span", { class: "denied" },
@@ -100,7 +126,7 @@ function showFieldError({ control, message }) {
 
 /**
  * A form that keeps its input when `submit` fails. It shows a FieldError beside its control, and any other error above the buttons.
- * Its method `attempt` runs another action in the same way.
+ * Its method `attempt` runs another action in the same way, and `idle` resolves when no action is at work.
  * @param {Child} content
  * @param {Child} buttons
  * @param {() => unknown} submit
@@ -108,26 +134,36 @@ function showFieldError({ control, message }) {
 export function form(content, buttons, submit) {
   const errors = h("div", { class: "errors" });
   const element = h("form", { novalidate: true }, h("div", { class: "content" }, content), errors, buttons && h("div", { class: "actions" }, buttons));
+  let running = Promise.resolve();
+  /** @param {Error} error */
+  function showError(error) {
+    if (error.name === "AbortError") return;
+    if (!element.isConnected) toast(error.message); // its dialog was closed meanwhile
+    else if (error instanceof FieldError && element.contains(error.control)) showFieldError(error);
+    else announce(errors, problem(error));
+  }
   /** @param {() => unknown} action */
-  async function attempt(action) {
-    if (element.hasAttribute("aria-busy")) return;
+  async function run(action) {
     element.setAttribute("aria-busy", "true");
     clearErrors(element);
     fill(errors);
     try {
       await action();
     } catch (error) {
-      if (error instanceof FieldError && element.contains(error.control)) showFieldError(error);
-      else if (/** @type {Error} */ (error).name !== "AbortError") fill(errors, problem(error));
+      showError(/** @type {Error} */ (error));
     } finally {
       element.removeAttribute("aria-busy");
     }
+  }
+  /** @param {() => unknown} action */
+  function attempt(action) {
+    if (!element.hasAttribute("aria-busy")) running = run(action);
   }
   element.addEventListener("submit", (event) => {
     event.preventDefault();
     attempt(submit);
   });
-  return Object.assign(element, { attempt });
+  return Object.assign(element, { attempt, idle: () => running });
 }
 
 /**
@@ -144,6 +180,9 @@ export function dialog(title, ...children) {
   element.showModal();
   return element;
 }
+
+/** @param {HTMLDialogElement} element @returns {Promise<unknown>} */
+export const whenClosed = (element) => new Promise((resolve) => element.addEventListener("close", resolve));
 
 /** Whether each guarded dialog has unsaved edits. @type {WeakMap<HTMLDialogElement, () => boolean>} */
 const editChecks = new WeakMap();
@@ -171,37 +210,47 @@ export function guardEdits(element, isEdited) {
   element.addEventListener("close", () => removeEventListener("keydown", onKey));
 }
 
+/** @typedef {(closed: AbortSignal) => unknown} Submit the signal fires when the dialog closes, for work that Cancel should stop */
+
 /**
- * A dialog with a form, which stays open until `submit` succeeds.
- * @param {{ title: string, content: Child, action: string, kind?: "primary" | "danger", submit: () => unknown }} options
- * @returns {Promise<boolean>} false if it was cancelled
+ * A dialog with a form, which stays open until `submit` succeeds. Cancel cannot call back a request, so the result waits for its reply.
+ * @param {{ title: string, content: Child, action: string, kind?: "primary" | "danger", submit: Submit }} options
+ * @returns {Promise<boolean>} whether `submit` has succeeded, or may have because its reply was lost
  */
-export function formDialog({ title, content, action, kind = "primary", submit }) {
-  return new Promise((resolve) => {
-    const buttons = [button("Cancel", () => element.close()), button(action, "submit", { kind })];
-    const element = dialog(title, form(content, buttons, async () => {
-      await submit();
-      resolve(true);
-      element.close();
-    }));
-    element.addEventListener("close", () => resolve(false));
-    // The name that confirms a deletion is not worth keeping.
-    if (kind !== "danger") guardEdits(element, () => [...element.querySelectorAll("input")].some(({ type, value, defaultValue }) => type === "text" && value !== defaultValue));
+export async function formDialog({ title, content, action, kind = "primary", submit }) {
+  const closing = new AbortController(), buttons = [button("Cancel", () => element.close()), button(action, "submit", { kind })];
+  let hasActed = false;
+  const body = form(content, buttons, async () => {
+    try {
+      await submit(closing.signal);
+    } catch (error) {
+      hasActed ||= isLost(error);
+      throw error;
+    }
+    hasActed = true;
+    element.close();
   });
+  const element = dialog(title, body);
+  // The name that confirms a deletion is not worth keeping.
+  if (kind !== "danger") guardEdits(element, () => [...element.querySelectorAll("input")].some(({ type, value, defaultValue }) => type === "text" && value !== defaultValue));
+  await whenClosed(element);
+  closing.abort();
+  await body.idle();
+  return hasActed;
 }
 
 /**
  * Asks for the name of what is about to be destroyed, and then runs `submit`.
- * @param {{ title: string, warning: Child, name: string, action: string, submit: () => unknown }} options
+ * @param {{ title: string, warning: Child, name: string, action: string, submit: Submit }} options
  */
 export function confirmByName({ title, warning, name, action, submit }) {
   const typed = input();
   return formDialog({
     title, action, kind: "danger",
     content: [h("p", {}, warning), field(`Type ${name} to confirm`, typed)],
-    submit() {
+    submit(closed) {
       if (typed.value.trim() !== name) throw new FieldError(typed, `This is not ${name}.`);
-      return submit();
+      return submit(closed);
     },
   });
 }

@@ -12,6 +12,7 @@ import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js
  * @property {string} test a key of TESTS
  * @property {Value[]} values
  * @property {boolean} [nested] whether the name is a path, such as `Lines[0].Price`
+ * @property {boolean} [loose] whether the value also stands for the string that is written the same. Only for a test with `joins`
  */
 
 /**
@@ -32,16 +33,24 @@ import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js
  * @property {boolean} [consistent]
  */
 
-/** @typedef {{ label: string, operands: number, write: (path: string, ...values: string[]) => string }} Test */
+/**
+ * @typedef {object} Test
+ * @property {string} label
+ * @property {number} operands
+ * @property {(path: string, ...values: string[]) => string} write
+ * @property {"OR" | "AND"} [joins] how it is repeated for a value of several types, if that has a meaning
+ */
+
+/** @param {string} sign @param {string} label @param {Test["joins"]} [joins] @returns {[string, Test]} */
+const comparison = (sign, label, joins) => [sign, { label, operands: 1, joins, write: (path, value) => `${path} ${sign} ${value}` }];
 
 /** @type {Map<string, Test>} */
 export const TESTS = new Map(/** @type {[string, Test][]} */ ([
-  ...Object.entries({ "=": "=", "<>": "≠", "<": "<", "<=": "≤", ">": ">", ">=": "≥" })
-    .map(([sign, label]) => [sign, /** @type {Test} */ ({ label, operands: 1, write: (path, value) => `${path} ${sign} ${value}` })]),
+  comparison("=", "=", "OR"), comparison("<>", "≠", "AND"), comparison("<", "<"), comparison("<=", "≤"), comparison(">", ">"), comparison(">=", "≥"),
   ["between", { label: "between", operands: 2, write: (path, low, high) => `${path} BETWEEN ${low} AND ${high}` }],
   ["begins", { label: "begins with", operands: 1, write: (path, value) => `begins_with(${path}, ${value})` }],
-  ["contains", { label: "contains", operands: 1, write: (path, value) => `contains(${path}, ${value})` }],
-  ["lacks", { label: "does not contain", operands: 1, write: (path, value) => `NOT contains(${path}, ${value})` }],
+  ["contains", { label: "contains", operands: 1, joins: "OR", write: (path, value) => `contains(${path}, ${value})` }],
+  ["lacks", { label: "does not contain", operands: 1, joins: "AND", write: (path, value) => `NOT contains(${path}, ${value})` }],
   ["exists", { label: "exists", operands: 0, write: (path) => `attribute_exists(${path})` }],
   ["missing", { label: "does not exist", operands: 0, write: (path) => `attribute_not_exists(${path})` }],
 ]));
@@ -81,7 +90,8 @@ export function expressionsOf({ set = [], remove = [], where, filter, condition 
   };
   const all = (/** @type {Term[]} */ terms = []) => terms.map((term) => {
     const path = term.nested ? term.name.replace(/(?<=^|\.)[^.[]+/g, name) : name(term.name);
-    return /** @type {Test} */ (TESTS.get(term.test)).write(path, ...term.values.map(value));
+    const { write, joins } = /** @type {Test} */ (TESTS.get(term.test)), written = write(path, ...term.values.map(value));
+    return term.loose && joins ? `(${written} ${joins} ${write(path, value(textOf(term.values[0])))})` : written;
   }).join(" AND ");
   const update = [
     set.length > 0 && `SET ${set.map(([target, given]) => `${name(target)} = ${value(given)}`).join(", ")}`,
@@ -109,6 +119,9 @@ export function asLine(request) {
     names && `NAMES ${toJson(names)}`, values && `VALUES ${toJson(values)}`,
   ].filter(Boolean).join(" ");
 }
+
+/** The line that counts all results of a scan or query. @param {Request} request */
+export const asCount = ({ verb, table, index, where, filter, consistent }) => `COUNT${asLine({ verb, table, index, where, filter, consistent }).slice(verb.length)}`;
 
 /** @param {string} character */
 const luaEscape = (character) => `\\${String(character.charCodeAt(0)).padStart(3, "0")}`;

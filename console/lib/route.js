@@ -35,11 +35,47 @@ export function go(to = location.hash) {
   else location.hash = to;
 }
 
+/** The dialog that has an address of its own, if one is open, and the address of the view below it. @type {{ below: string, end: AbortController } | undefined} */
+let layer;
+
+/** For each change of the address. Returns whether that has only closed the layer, so that the view can stay as it is. */
+export function endLayer() {
+  const ended = layer;
+  layer = undefined;
+  ended?.end.abort();
+  return ended?.below === location.hash;
+}
+
+/** Adds an entry to the history, which knows the address before it. @param {string} to @param {object} [state] */
+export const pushAddress = (to, state) => history.pushState({ ...state, previous: location.hash }, "", to);
+
 /**
  * Changes the address to that of what the view already shows.
  * @param {string} to
- * @param {{ replace?: boolean }} [options] with `replace`, the back button skips the previous address
+ * @param {{ replace?: boolean, state?: object }} [options] with `replace`, the back button skips the previous address.
+ *   `state` is in `history.state` whenever the user returns here, even after a reload
  */
-export function remember(to, { replace = false } = {}) {
-  if (to !== location.hash) history[replace ? "replaceState" : "pushState"](null, "", to);
+export function remember(to, { replace = false, state } = {}) {
+  endLayer();
+  if (replace || to === location.hash) history.replaceState({ ...history.state, ...state }, "", to);
+  else pushAddress(to, state);
+}
+
+/**
+ * Gives a dialog an address of its own while it is open. The back button then closes it, and leaves the view below as it is.
+ * @param {{ below: string, to: string }} addresses of the view, and of the dialog
+ * @param {(left: AbortSignal) => Promise<unknown>} open resolves when the dialog has closed. The signal fires when its address is left
+ */
+export async function inLayer({ below, to }, open) {
+  // The browser may still be going back from the previous dialog.
+  if (layer) await new Promise((resolve) => layer?.end.signal.addEventListener("abort", resolve));
+  if (location.hash !== to || history.state?.previous !== below) {
+    remember(below, { replace: true });
+    pushAddress(to, history.state);
+  }
+  const { signal } = (layer = { below, end: new AbortController() }).end;
+  await open(signal);
+  if (signal.aborted) return;
+  if (history.state?.previous === below) history.back();
+  else remember(below, { replace: true });
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MIT
 // What a view shows while it loads, when it has nothing, and when it has failed.
-import { ApiError, LOST, events, session } from "./api.js";
+import { ApiError, events, isLost, session } from "./api.js";
 import { fill, h } from "./dom.js";
+import { toJson } from "./values.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -10,11 +11,17 @@ export const loading = () => h("p", { class: "state loading", role: "status" }, 
 /** @param {string} title @param {...Child} children a hint, or a button that helps */
 export const empty = (title, ...children) => h("div", { class: "state" }, h("p", { class: "title" }, title), ...children);
 
+/** @param {ApiError} error */
+const detailsOf = ({ code, refusal }) => [
+  h("p", { class: "code" }, code, refusal?.code !== undefined && `, refused with the code ${refusal.code}`),
+  refusal?.data !== undefined && h("pre", {}, toJson(refusal.data, "")),
+];
+
 /** The message of an error, with its code. @param {unknown} error @param {...Child} children */
 export const problem = (error, ...children) =>
   h("div", { class: "notice bad", role: "alert" },
     h("p", {}, error instanceof Error ? error.message : String(error)),
-    error instanceof ApiError && h("p", { class: "code" }, error.code),
+    error instanceof ApiError && detailsOf(error),
     ...children);
 
 /** @param {unknown} error @param {() => unknown} retry */
@@ -43,7 +50,7 @@ export async function load(target, signal, produce, { keep = false } = {}) {
   } catch (error) {
     if (!isCurrent()) return;
     fill(target, failed(error, retry));
-    if (error instanceof ApiError && error.code === LOST) events.addEventListener("back", retry, { once: true, signal });
+    if (isLost(error)) events.addEventListener("back", retry, { once: true, signal });
   } finally {
     if (newestLoads.get(target) === ticket) target.removeAttribute("aria-busy");
   }
@@ -63,7 +70,7 @@ export async function poll(signal, pauseMs, work, onError) {
     try {
       if (!document.hidden && session.connected) await work();
     } catch (error) {
-      if (!signal.aborted && !(error instanceof ApiError && error.code === LOST)) onError(error);
+      if (!signal.aborted && !isLost(error)) onError(error);
     }
   }
 }

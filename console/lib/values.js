@@ -62,6 +62,21 @@ export function parseJson(text) {
   return unmark(JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, mark)));
 }
 
+/** Like `parseJson`, for what the user has typed. It refuses a repeated key, of which `JSON.parse` would keep only the last value. @param {string} text */
+export function parseInput(text) {
+  const value = parseJson(text);
+  /** The keys so far of each object that is open. @type {Set<string>[]} */
+  const open = [];
+  for (const [token, string, colon] of text.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
+    if (token === "{") open.unshift(new Set());
+    if (token === "}") open.shift();
+    if (!colon) continue;
+    if (open[0].has(JSON.parse(string))) throw new Error(`The key ${string} appears twice in one object. Remove or rename one.`);
+    open[0].add(JSON.parse(string));
+  }
+  return value;
+}
+
 /**
  * Like `JSON.stringify`, but numbers keep their digits.
  * @param {Value} value
@@ -150,7 +165,7 @@ export function parseValue(type, text) {
   if (!syntax.test(text.trim())) throw new Error(advice);
   // The server's message would not say which of an item's numbers it means.
   if (type === "N" && text.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "").length > 38) throw new Error("A number has at most 38 significant digits.");
-  if (type === "L" || type === "M") return type === "M" ? mapOf(parseJson(text)) : parseJson(text);
+  if (type === "L" || type === "M") return type === "M" ? mapOf(parseInput(text)) : parseInput(text);
   if (type.length !== 2) return scalarOf(type, text);
   const members = /** @type {Value[]} */ (parseJson(text));
   if (members.some((member) => typeOf(member) !== (type === "NS" ? "N" : "S"))) throw new Error(advice);

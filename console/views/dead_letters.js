@@ -2,7 +2,7 @@
 // The dead letters of a trigger, at `#/live/TABLE/TRIGGER`.
 import { denial, line } from "../lib/api.js";
 import { checkedName } from "../lib/catalog.js";
-import { card, fill, h, heading } from "../lib/dom.js";
+import { announce, card, h, heading } from "../lib/dom.js";
 import { plural, time } from "../lib/format.js";
 import { button, confirmByName } from "../lib/forms.js";
 import { showRecord } from "../lib/record.js";
@@ -20,7 +20,7 @@ export function showDeadLetters(table, trigger, { query, signal }) {
   let isReplaying = false;
 
   /** @param {string} tone @param {...string} texts */
-  const report = (tone, ...texts) => fill(outcome, h("div", { class: `notice ${tone}` }, texts.map((text) => h("p", {}, text))));
+  const report = (tone, ...texts) => announce(outcome, h("div", { class: `notice ${tone}` }, texts.map((text) => h("p", {}, text))));
 
   /** @param {string} id or ALL */
   async function replay(id) {
@@ -34,22 +34,27 @@ export function showDeadLetters(table, trigger, { query, signal }) {
       else if (warning) report("warn", `${plural(replayed, "dead letter")} replayed.`, ...notes);
       else report("good", `${plural(replayed, "dead letter")} replayed.`);
     } catch (error) {
-      fill(outcome, problem(error));
+      announce(outcome, problem(error));
     }
     isReplaying = false;
     await refresh();
   }
 
+  /** Where the number is known, it is part of the words. */
+  const allLetters = () => line(`STATS ${table}`, { signal })
+    .then(({ result }) => `${result.counts_incomplete ? "at least " : ""}${plural(result.triggers[trigger].dead_letters, "dead letter")}`)
+    .catch(() => "these dead letters");
+
   /** @param {string} id or ALL */
-  const purge = (id) => confirmByName({
-    title: id === "ALL" ? "Purge all dead letters" : `Purge the dead letter ${id}`,
-    warning: `The trigger will never handle ${id === "ALL" ? "these records" : "this record"}. This cannot be undone.`,
-    name: trigger, action: "Purge",
-    async submit() {
-      report("good", `${plural((await line(`${request} PURGE ${id}`)).result.purged, "dead letter")} purged.`);
-      refresh();
-    },
-  });
+  async function purge(id) {
+    const hasPurged = await confirmByName({
+      title: id === "ALL" ? "Purge all dead letters" : `Purge the dead letter ${id}`,
+      warning: `This deletes ${id === "ALL" ? await allLetters() : "a dead letter"}, which the trigger will then never handle. It cannot be undone.`,
+      name: trigger, action: "Purge",
+      submit: async () => report("good", `${plural((await line(`${request} PURGE ${id}`)).result.purged, "dead letter")} purged.`),
+    });
+    if (hasPurged) refresh();
+  }
 
   /** @param {any} letter */
   const showLetter = (letter) => showRecord(letter,

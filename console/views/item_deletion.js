@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 // The dialogs that delete the selected items, or all results of a search. Each resolves to whether it may have deleted any.
-import { ApiError } from "../lib/api.js";
+import { ApiError, line } from "../lib/api.js";
 import { allPages, patiently } from "../lib/bulk.js";
 import { keysOf } from "../lib/catalog.js";
 import { fill, h, toast } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { confirmByName, formDialog } from "../lib/forms.js";
-import { asLine } from "../lib/requests.js";
+import { asCount, asLine } from "../lib/requests.js";
 import { pick, toJson } from "../lib/values.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
@@ -33,28 +33,27 @@ const newKeys = (items, names, seen) => items.map((item) => pick(item, names)).f
  * @param {Description} table
  * @param {{ condition: Term[], mayRepeat: boolean }} options with `mayRepeat`, an item can be on several pages
  * @param {(signal: AbortSignal, onThrottle: () => void) => AsyncIterable<Item[]> | Item[][]} pages
- * @param {(status: HTMLElement, submit: () => Promise<void>) => Promise<boolean>} ask opens the dialog. Closing it stops the work
+ * @param {(status: HTMLElement, submit: import("../lib/forms.js").Submit) => Promise<boolean>} ask opens the dialog. Closing it stops the work
  */
 async function deleteInDialog(table, { condition, mayRepeat }, pages, ask) {
-  const names = keysOf(table).all.map(({ name }) => name), status = h("span", { class: "hint progress", role: "status" }), cancel = new AbortController();
+  const names = keysOf(table).all.map(({ name }) => name), status = h("span", { class: "hint progress", role: "status" });
   let deleted = 0, kept = 0, hasBegun = false;
   const onThrottle = () => fill(status, `Deleted ${plural(deleted, "item")}. Waiting for the table's throughput…`);
-  const send = (/** @type {string} */ text) => patiently(text, cancel.signal, onThrottle);
   const report = (/** @type {number} */ more) => fill(status, `Deleted at least ${plural((deleted += more), "item")} so far.`);
 
-  /** @param {Item[]} keys */
-  async function deleteBatch(keys) {
-    const { result } = await send(`BATCH WRITE ${toJson({ [table.table]: { delete: keys } })}`);
+  /** @param {Item[]} keys @param {AbortSignal} signal */
+  async function deleteBatch(keys, signal) {
+    const { result } = await patiently(`BATCH WRITE ${toJson({ [table.table]: { delete: keys } })}`, signal, onThrottle);
     const left = result?.unprocessed?.[table.table].delete ?? [];
     report(keys.length - left.length);
     if (left.length === keys.length) throw new Error("The server has deleted none of the next items. Try again.");
-    if (left.length > 0) await deleteBatch(left);
+    if (left.length > 0) await deleteBatch(left, signal);
   }
 
-  /** A batch cannot have conditions. @param {Item[]} keys */
-  async function deleteMatching(keys) {
+  /** A batch cannot have conditions. @param {Item[]} keys @param {AbortSignal} signal */
+  async function deleteMatching(keys, signal) {
     const terms = [{ name: names[0], test: "exists", values: [] }, ...condition];
-    const outcomes = await Promise.allSettled(keys.map((subject) => send(asLine({ verb: "DEL", table: table.table, subject, condition: terms }))));
+    const outcomes = await Promise.allSettled(keys.map((subject) => patiently(asLine({ verb: "DEL", table: table.table, subject, condition: terms }), signal, onThrottle)));
     const errors = outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
     const failure = errors.find((error) => !(error instanceof ApiError && error.code === "ConditionalCheckFailedException"));
     report(keys.length - errors.length);
@@ -62,16 +61,16 @@ async function deleteInDialog(table, { condition, mayRepeat }, pages, ask) {
     kept += errors.length;
   }
 
-  await ask(status, async () => {
+  const isDone = await ask(status, async (closed) => {
     const seen = new Set(), remove = condition.length > 0 ? deleteMatching : deleteBatch;
     [deleted, kept, hasBegun] = [0, 0, true];
-    for await (const items of pages(cancel.signal, onThrottle)) {
+    for await (const items of pages(closed, onThrottle)) {
       const keys = newKeys(items, names, mayRepeat ? seen : new Set());
-      for (let i = 0; i < keys.length; i += BATCH_ITEMS) await remove(keys.slice(i, i + BATCH_ITEMS));
+      for (let i = 0; i < keys.length; i += BATCH_ITEMS) await remove(keys.slice(i, i + BATCH_ITEMS), closed);
     }
     toast(`Deleted ${plural(deleted, "item")}${kept > 0 ? `. Skipped ${plural(kept, "item")} whose own attributes do not match the search.` : ""}`);
   });
-  cancel.abort();
+  if (hasBegun && !isDone) toast(`Stopped after deleting ${plural(deleted, "item")}`);
   return hasBegun;
 }
 
@@ -85,17 +84,33 @@ export function deleteSelected(table, rows, request) {
   }));
 }
 
-/** @param {Description} table @param {Request} request */
-export function deleteAll(table, request) {
+/**
+ * Says how many results a search has. A count could use up a provisioned table's throughput, so there it says only what is known.
+ * @param {Description} table
+ * @param {Request} search
+ * @param {number} shown the number of results on the screen
+ * @param {AbortSignal} signal
+ */
+function showCount(table, search, shown, signal) {
+  const amount = (/** @type {number} */ n) => (isComputed(table, search) ? plural(n, "index entry", "index entries") : plural(n, "item"));
+  const element = h("strong", { role: "status" }, `That is at least ${amount(shown)}.`);
+  // If the count fails, the sentence above is still true.
+  if (!table.throughput) line(asCount(search), { signal }).then(({ result }) => fill(element, `That is ${amount(result.count)} now.`), () => {});
+  return element;
+}
+
+/** @param {Description} table @param {Request} request @param {number} shown the number of results on the screen */
+export function deleteAll(table, request, shown) {
   const isWhole = request.verb === "SCAN" && !request.index && !request.filter?.length;
   const search = { ...request, limit: undefined, after: undefined }, consistent = !(request.index && table.indexes[request.index].partition_key);
-  const options = { condition: conditionOf(table, request), mayRepeat: isComputed(table, request) };
+  const options = { condition: conditionOf(table, request), mayRepeat: isComputed(table, request) }, counting = new AbortController();
   return deleteInDialog(table, options, (signal, onThrottle) => allPages(table, { ...search, consistent }, signal, onThrottle), (status, submit) => confirmByName({
     title: isWhole ? `Empty ${table.table}` : "Delete all results", name: table.table, action: "Delete", submit,
     warning: [
       isWhole ? "This deletes every item of the table." : ["This deletes the results on all pages of ", h("code", {}, asLine(search)), "."],
+      " ", showCount(table, { ...search, consistent }, shown, counting.signal),
       Boolean(request.index && request.filter?.length) && " An item is deleted only if its own attributes meet the filter.",
       " Cancel stops the work, but brings nothing back.", status,
     ],
-  }));
+  })).finally(() => counting.abort());
 }

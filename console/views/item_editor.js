@@ -2,14 +2,17 @@
 // The dialog that shows, changes, creates and deletes an item.
 //
 // A save or a delete has the condition `@=`: the stored item is exactly the one that was shown. After a conflict, the user can
-// choose to compare only the edited attributes.
-import { ApiError, denial, line } from "../lib/api.js";
+// merge the edits into the stored item, or choose to compare only the edited attributes.
+import { ApiError, denial, isLost, line } from "../lib/api.js";
 import { keysOf } from "../lib/catalog.js";
-import { dataTable, fill, h, toast } from "../lib/dom.js";
-import { FieldError, button, dialog, form, formDialog, guardEdits, segments } from "../lib/forms.js";
-import { columnsOf, showValue } from "../lib/grid.js";
+import { isEqual } from "../lib/difference.js";
+import { fill, h, toast } from "../lib/dom.js";
+import { FieldError, button, dialog, form, formDialog, guardEdits, segments, whenClosed } from "../lib/forms.js";
+import { columnsOf } from "../lib/grid.js";
+import { merge } from "../lib/merge.js";
 import { asLine, unchanged } from "../lib/requests.js";
-import { attribute, pick, same, toJson } from "../lib/values.js";
+import { attribute, pick, toJson } from "../lib/values.js";
+import { hasEdits, showChanges } from "./item_conflict.js";
 import { showRequest } from "./item_export.js";
 import { attributeFields, jsonFields } from "./item_fields.js";
 
@@ -21,25 +24,20 @@ const CHANGES_MAX = 100;
 // As the argument of a condition, an item has one more level.
 const TOO_DEEP = "Nothing was written. The editor handles up to 31 levels of nesting. The workbench handles 32, which is the limit.";
 
-/** The names of the attributes that differ. @param {Item} a @param {Item} b */
-const differences = (a, b) => columnsOf([a, b]).filter((name) => !same(attribute(a, name), attribute(b, name)));
+/** @param {ApiError} error */
+const isConflict = (error) => error.code === "ConditionalCheckFailedException";
 
-/** @param {Item} shown @param {Item} stored @param {Item} edited */
-function conflictTable(shown, stored, edited) {
-  const cell = (/** @type {Item} */ item, /** @type {string} */ name) => showValue(attribute(item, name)) ?? h("span", { class: "muted" }, "absent");
-  const isMine = (/** @type {string} */ name) => !same(attribute(shown, name), attribute(edited, name));
-  return dataTable("Changes by somebody else", ["Attribute", "When you opened it", "Now", "Yours"], differences(shown, stored).map((name) =>
-    [h("span", { class: "value" }, name), cell(shown, name), cell(stored, name), isMine(name) ? cell(edited, name) : h("span", { class: "muted" }, "unchanged")]));
-}
+/** The names of the attributes that differ. @param {Item} a @param {Item} b */
+const differences = (a, b) => columnsOf([a, b]).filter((name) => !isEqual(attribute(a, name), attribute(b, name)));
 
 /**
- * Resolves when the dialog closes, to whether the stored item may differ from that in the grid.
+ * Resolves when the dialog closes.
  * @param {import("../lib/catalog.js").Description} description
  * @param {Item | undefined} key without one, the item is new
  * @param {AbortSignal} signal
- * @returns {Promise<boolean>}
+ * @param {() => unknown} onChange is called if the stored item may differ from that in the grid, once the dialog has closed and its write has ended
  */
-export async function editItem(description, key, signal) {
+export async function editItem(description, key, signal, onChange) {
   const table = description.table, keyAttributes = keysOf(description).all, keys = keyAttributes.map(({ name }) => name), denied = denial("write", table);
   const reading = (/** @type {Item} */ item) => /** @type {Request} */ ({ verb: "GET", table, subject: pick(item, keys), consistent: true });
   const readStored = async (/** @type {Item} */ item) => (await line(asLine(reading(item)), { signal })).result;
@@ -48,6 +46,8 @@ export async function editItem(description, key, signal) {
   signal.throwIfAborted();
   if (key && !shown) throw new Error(`The item ${toJson(key)} does not exist any more.`);
   let hasChanged = false;
+  /** A write whose reply was lost, with the item that it stores unless it deletes. The next write may meet its change. @type {{ item?: Item } | undefined} */
+  let unanswered;
   /** @type {import("./item_fields.js").Fields} */
   let fields;
   const body = h("div"), notice = h("div", { class: "errors" }), buttons = h("div", { class: "actions editor-actions" }), title = h("span");
@@ -79,6 +79,7 @@ export async function editItem(description, key, signal) {
   /** @param {Item | undefined} stored @param {Item} item */
   function restart(stored, item) {
     shown = stored;
+    unanswered = undefined;
     fill(notice);
     draw(item);
     /** @type {HTMLElement | null} */ (body.querySelector("textarea:not([readonly], [hidden], :disabled)") ?? body.querySelector("textarea"))?.focus();
@@ -100,43 +101,61 @@ export async function editItem(description, key, signal) {
   async function saveOnlyEdits(before) {
     const item = fields.read(), request = saving(item);
     if (request?.verb !== "UPDATE") throw new Error(`This needs between 1 and ${CHANGES_MAX} edited attributes.`);
-    await write({ ...request, expected: undefined, condition: unchanged(before, [keys[0], ...differences(before, item)]) }, "Saved the item");
+    await write({ ...request, expected: undefined, condition: unchanged(before, [keys[0], ...differences(before, item)]) }, item);
   }
 
-  /** @param {Item} before @param {Item | undefined} stored */
-  function showConflict(before, stored) {
-    const edits = differences(before, draft() ?? before), areApart = stored && edits.length > 0 && !differences(before, stored).some((name) => edits.includes(name));
-    const merged = () => {
-      const edited = fields.read(), mine = differences(before, edited);
-      return Object.fromEntries([...Object.entries(stored ?? {}).filter(([name]) => !mine.includes(name)), ...Object.entries(pick(edited, mine))]);
-    };
+  /** The browser itself sends a request again if a connection breaks, so even a first save can meet its own write. @param {Item} base @param {Item | undefined} theirs */
+  function causeOfConflict(base, theirs) {
+    if (unanswered) return "This item has changed since you opened it, perhaps by your own save, whose reply was lost. This attempt wrote nothing.";
+    if (theirs && hasEdits({ base, mine: draft() ?? base, theirs }))
+      return "The stored item has your edits already. Either your save has arrived twice, or somebody else has made the same change.";
+    return `Somebody else has ${theirs ? "changed" : "deleted"} this item since you opened it. Nothing was written.`;
+  }
+
+  /** @param {Item} base @param {Item | undefined} theirs */
+  function showConflict(base, theirs) {
+    const mine = draft() ?? base, edits = differences(base, mine), cause = causeOfConflict(base, theirs);
+    const areApart = theirs && edits.length > 0 && !differences(base, theirs).some((name) => edits.includes(name));
     hasChanged = true;
+    if (!element.open) throw new Error(cause);
     fill(notice, h("div", { class: "notice warn", role: "alert" },
-      h("p", {}, `Somebody else has ${stored ? "changed" : "deleted"} this item since you opened it. Nothing was written.`),
-      stored && conflictTable(before, stored, draft() ?? before),
-      h("div", { class: "actions" }, stored
-        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(stored, merged()))),
-          areApart && button("Write only the attributes that I edited", () => editor.attempt(() => saveOnlyEdits(before))),
-          button("Discard my edits", () => restart(stored, stored))]
+      h("p", {}, cause),
+      theirs && showChanges({ base, mine, theirs }),
+      h("div", { class: "actions" }, theirs
+        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(theirs, merge({ base, mine: fields.read(), theirs }).item))),
+          areApart && button("Write only the attributes that I edited", () => editor.attempt(() => saveOnlyEdits(base))),
+          button("Discard my edits", () => restart(theirs, theirs))]
         : button("Edit it as a new item", () => editor.attempt(() => restart(undefined, fields.read()))))));
     notice.querySelector("button")?.focus();
   }
 
-  /** Closes the dialog if the write succeeds. @param {Request} request @param {string} done */
-  async function write(request, done) {
+  /** The error as the form should show it. @param {ApiError} error */
+  function explained(error) {
+    if (shown && /^Nesting Levels/.test(error.message)) return new Error(TOO_DEEP, { cause: error });
+    const isTaken = isConflict(error), message = isTaken ? "An item with this key exists already." : error.message;
+    const control = /^(Validation|Serialization|WriteRejected|Conditional)/.test(error.code) && fields.controlOf(isTaken ? keys[keys.length - 1] : error.message);
+    return control ? new FieldError(control, message) : new ApiError(error.code, message);
+  }
+
+  /** Whether a write only repeats one whose reply was lost, and which has succeeded. @param {Item | undefined} mine @param {Item | undefined} theirs */
+  function wasStoredBefore(mine, theirs) {
+    if (!unanswered || !isEqual(unanswered.item, mine)) return false;
+    return mine && theirs ? hasEdits({ base: shown ?? {}, mine, theirs }) : mine === theirs;
+  }
+
+  /** Closes the dialog if the write succeeds. @param {Request} request @param {Item | undefined} mine the item that it stores, unless it deletes */
+  async function write(request, mine) {
     try {
       await line(`${asLine(request)} ELSE ALL_OLD`);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      const isConflict = error.code === "ConditionalCheckFailedException";
-      if (isConflict && shown) return showConflict(shown, error.rows[0]);
-      if (shown && /^Nesting Levels/.test(error.message)) throw new Error(TOO_DEEP, { cause: error });
-      const control = /^(Validation|Serialization|WriteRejected|Conditional)/.test(error.code) && fields.controlOf(isConflict ? keys[keys.length - 1] : error.message);
-      const message = isConflict ? "An item with this key exists already." : error.message;
-      throw control ? new FieldError(control, message) : new ApiError(error.code, message);
+      if (isLost(error)) [hasChanged, unanswered] = [true, { item: mine }];
+      const wasDone = isConflict(error) && wasStoredBefore(mine, error.rows[0]);
+      if (!wasDone && isConflict(error) && shown) return showConflict(shown, error.rows[0]);
+      if (!wasDone) throw explained(error);
     }
     hasChanged = true;
-    toast(done);
+    toast(!mine ? "Deleted the item" : shown ? "Saved the item" : "Created the item");
     element.close();
   }
 
@@ -148,7 +167,7 @@ export async function editItem(description, key, signal) {
       h("p", {}, "The item ", h("code", {}, toJson(subject)), " will be deleted."),
       h("div", {}, button("Copy as…", () => showRequest(request))),
     ];
-    if (await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} })) await write(request, "Deleted the item");
+    if (await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} })) await write(request, undefined);
   }
 
   /** The edited item, unless it has a mistake. */
@@ -161,8 +180,8 @@ export async function editItem(description, key, signal) {
   }
 
   const editor = form([notice, body], buttons, async () => {
-    const request = denied ? undefined : saving(fields.read());
-    if (request) await write(request, shown ? "Saved the item" : "Created the item");
+    const item = denied ? undefined : fields.read(), request = item && saving(item);
+    if (request) await write(request, item);
     else element.close();
   });
   const element = dialog(title, h("div", { class: "editor-mode" }, mode.element), editor);
@@ -174,5 +193,6 @@ export async function editItem(description, key, signal) {
     return !item || differences(shown ?? {}, item).some((name) => shown || !keys.includes(name) || item[name] !== "");
   });
   restart(shown, shown ?? {});
-  return new Promise((resolve) => element.addEventListener("close", () => resolve(hasChanged)));
+  await whenClosed(element);
+  editor.idle().then(() => hasChanged && onChange());
 }

@@ -78,15 +78,14 @@ function saveFile(name, text) {
 export async function download(table, request, page) {
   const keys = keysOf(table).all.map(({ name }) => name);
   const scope = select({ all: "All results", page: `This page (${plural(page.length, "item")})` }), format = select({ csv: "CSV", jsonl: "JSON lines" });
-  const status = h("p", { class: "hint", role: "status" }), cancel = new AbortController();
+  const status = h("p", { class: "hint", role: "status" });
   await formDialog({
     title: "Download items", action: "Download",
     content: [field("Items", scope), field("Format", format, "perilune import reads both, with all types. In CSV, text that looks like a formula gets an apostrophe."), status],
-    async submit() {
-      const items = scope.value === "page" ? page : await readAll(table, request, cancel.signal, status);
+    async submit(closed) {
+      const items = scope.value === "page" ? page : await readAll(table, request, closed, status);
       saveFile(`${request.table}.${format.value}`, format.value === "csv" ? toCsv(items, keys) : items.map((item) => `${toJson(item)}\n`).join(""));
       toast(`Downloaded ${plural(items.length, "item")}`);
     },
   });
-  cancel.abort();
 }

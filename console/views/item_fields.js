@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { FieldError, button, input, select } from "../lib/forms.js";
 import { columnsOf } from "../lib/grid.js";
-import { TYPE_NAMES, attribute, editableText, fromTyped, isObject, isTyped, mapValues, parseJson, parseValue, toJson, typeOf } from "../lib/values.js";
+import { TYPE_NAMES, attribute, editableText, fromTyped, isObject, isTyped, mapValues, parseInput, parseJson, parseValue, toJson, typeOf } from "../lib/values.js";
 
 /** @typedef {import("../lib/values.js").Item} Item */
 /** @typedef {import("../lib/values.js").Type} Type */
@@ -34,7 +34,7 @@ function saveOnEnter(event) {
   const area = /** @type {HTMLTextAreaElement} */ (event.target), isPlain = !(event.shiftKey || event.ctrlKey || event.metaKey || event.isComposing);
   if (event.key !== "Enter" || !isPlain || area.readOnly || area.value.includes("\n")) return;
   event.preventDefault();
-  area.form?.requestSubmit();
+  if (!event.repeat) area.form?.requestSubmit();
 }
 
 /**
@@ -47,13 +47,20 @@ function attributeRow(firstName, firstValue, { keys, isNew, readonly }, remove) 
   const key = keys.find((one) => one.name === firstName), firstType = firstValue === undefined ? undefined : typeOf(firstValue);
   // A text area would turn carriage returns into newlines.
   const isQuoted = firstType === "S" && firstValue.includes("\r");
-  const name = input(firstName, { "aria-label": "Attribute", placeholder: "Name", readonly: readonly || Boolean(key), oninput: label });
-  const type = select(TYPE_NAMES, key?.type ?? firstType, { disabled: readonly || Boolean(key), onchange: label });
+  const name = input(firstName, { "aria-label": "Attribute", placeholder: "Name", readonly: readonly || Boolean(key), oninput: label, onkeydown: goToValue });
+  const type = select(TYPE_NAMES, key?.type ?? firstType, { disabled: readonly || Boolean(key), onchange: label, onkeydown: goToValue });
   const text = firstValue === undefined ? "" : isQuoted ? toJson(firstValue) : editableText(firstValue);
   const value = textArea(text, { readonly: readonly || (Boolean(key) && !isNew), hidden: text.length > SHOWN_CHARACTERS, onkeydown: saveOnEnter });
   const reveal = button(`Show ${count(text.length)} characters`, () => (unhide(), value.focus()));
   const unhide = () => (reveal.remove(), (value.hidden = false));
   type.addEventListener("change", unhide);
+  /** Enter would save the attribute before it has a value. @param {KeyboardEvent} event */
+  function goToValue(event) {
+    if (event.key !== "Enter" || event.isComposing || value.value !== "" || value.disabled) return;
+    event.preventDefault();
+    event.stopPropagation();
+    value.focus();
+  }
   const shown = { name: name.value, value: value.value };
   const removal = h("button", { type: "button", class: "quiet", onclick: remove }, "✕");
   function label() {
@@ -144,7 +151,7 @@ export function jsonFields(item, { keys, readonly }) {
       " DynamoDB's typed JSON works too.")),
     read() {
       try {
-        const value = parseJson(text.value);
+        const value = parseInput(text.value);
         if (isObject(value)) return plainItem(value, keys[0].name);
         throw new Error("An item is a JSON object.");
       } catch (error) {

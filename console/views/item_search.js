@@ -3,7 +3,7 @@
 import { keysOf } from "../lib/catalog.js";
 import { fill, h, uniqueId } from "../lib/dom.js";
 import { FieldError, button, checkbox, choice, field, input, segments, select } from "../lib/forms.js";
-import { TESTS } from "../lib/requests.js";
+import { TESTS, asLine } from "../lib/requests.js";
 import { TYPE_NAMES, membersOf, parseValue, textOf, typeOf } from "../lib/values.js";
 
 /** @typedef {import("../lib/requests.js").Request} Request */
@@ -12,6 +12,8 @@ import { TYPE_NAMES, membersOf, parseValue, textOf, typeOf } from "../lib/values
 
 const KEY_TESTS = ["=", "<", "<=", ">", ">=", "between", "begins"];
 const FILTER_TYPES = /** @type {Type[]} */ (["S", "N", "B", "BOOL", "NULL"]);
+/** Text that could also be a number or a boolean. */
+const AMBIGUOUS = /^(true|false|-?(0|[1-9]\d*)(\.\d+)?)$/;
 const LEARNED_MAX = 1000;
 const PATH = /^[^.[\]]+(\.[^.[\]]+|\[\d+\])+$/;
 
@@ -30,18 +32,20 @@ function operandFields(test, label, term) {
   /** @param {Type} type */
   const read = (type) => used().map((control) => {
     try {
+      if (control.value === "" && test.value === "between") throw new Error("Enter both ends of the range, or choose ≤ or ≥.");
+      if (type === "NULL" && !/^(null)?$/.test(control.value)) throw new Error("The type Null has no value. Empty this field, or choose another type.");
       return parseValue(type, control.value);
     } catch (error) {
       throw new FieldError(control, /** @type {Error} */ (error).message);
     }
   });
-  return { elements, first: controls[0], read };
+  return { elements, first: controls[0], read, texts: () => used().map((control) => control.value) };
 }
 
 /** @param {import("../lib/catalog.js").Key} key @param {boolean} isPartition @param {Term} [term] */
 function keyRow({ name, type }, isPartition, term) {
   const test = testSelect(isPartition ? ["="] : KEY_TESTS.filter((one) => one !== "begins" || type !== "N"), term?.test, `Comparison of ${name}`);
-  const { elements, first, read } = operandFields(test, isPartition ? name : "Value", term);
+  const { elements, first, read, texts } = operandFields(test, isPartition ? name : "Value", term);
   first.setAttribute("aria-label", name);
   first.placeholder = `${isPartition ? "partition key" : "sort key, optional"} (${TYPE_NAMES[/** @type {Type} */ (type)].toLowerCase()})`;
   return {
@@ -50,56 +54,71 @@ function keyRow({ name, type }, isPartition, term) {
     /** @returns {Term[]} */
     read() {
       if (first.value === "" && isPartition) throw new FieldError(first, "A query needs a value of the partition key. A scan does not.");
-      return first.value === "" ? [] : [{ name, test: test.value, values: read(/** @type {Type} */ (type)) }];
+      return texts().some(Boolean) ? [{ name, test: test.value, values: read(/** @type {Type} */ (type)) }] : [];
     },
   };
 }
 
+/** @typedef {Map<string, Set<Type>>} Learned the types that each name has had so far, except for null */
+
+/** @param {Learned} learned @param {string} name @param {import("../lib/values.js").Value} value */
+function learnType(learned, name, value) {
+  if (!learned.has(name) && learned.size < LEARNED_MAX) learned.set(name, new Set());
+  if (value !== null) learned.get(name)?.add(typeOf(value));
+}
+
 /**
  * Notes the types inside a map or a list. All elements of a list share the path `name[0]`.
- * @param {Map<string, Type>} paths @param {string} path @param {import("../lib/values.js").Value} value
+ * @param {Learned} paths @param {string} path @param {import("../lib/values.js").Value} value
  */
 function learnPaths(paths, path, value) {
   const type = typeOf(value);
   for (const [name, member] of Object.entries(type === "M" ? membersOf(value) : type === "L" ? value : {})) {
     const inner = type === "L" ? `${path}[0]` : `${path}.${name}`;
-    if (paths.size >= LEARNED_MAX) return;
-    if (member !== null) paths.set(inner, typeOf(member));
+    learnType(paths, inner, member);
     learnPaths(paths, inner, member);
   }
 }
 
+/** @param {Set<Type> | undefined} types */
+const onlyType = (types) => (types?.size === 1 ? [...types][0] : undefined);
+
 /**
- * @param {{ seen: Map<string, Type>, paths: Map<string, Type> }} learned the attributes of the items so far, and the paths inside them
+ * @param {{ seen: Learned, paths: Learned }} learned the attributes of the items so far, and the paths inside them
  * @param {string} list the ID of their names
  * @param {() => void} remove
  * @param {Term} [term]
  */
 function filterRow({ seen, paths }, list, remove, term) {
   const types = Object.fromEntries(FILTER_TYPES.map((one) => [one, TYPE_NAMES[one]]));
-  const type = select(types, term?.values.length ? typeOf(term.values[0]) : "S", { "aria-label": "Type of the value" });
-  const test = testSelect([...TESTS.keys()], term?.test, "Comparison"), { elements, first, read } = operandFields(test, "Value", term);
-  let isTypeChosen = Boolean(term);
-  /** A set or a list is searched for one of its members. If no item so far has the attribute, the value decides. */
-  function guessType() {
-    const path = name.value.replace(/\[\d+\]/g, "[0]"), own = seen.get(name.value) ?? paths.get(path);
-    const known = (own === "L" ? paths.get(`${path}[0]`) : own)?.replace(/^([SNB])S$/, "$1");
-    if (known && known in types) type.value = known;
-    else if (!isTypeChosen) type.value = /^-?(0|[1-9]\d*)(\.\d+)?$/.test(first.value) && test.value !== "begins" ? "N" : "S";
+  const type = select({ "": "Any type", ...types }, term?.values.length && !term.loose ? typeOf(term.values[0]) : "", { "aria-label": "Type of the value" });
+  const test = testSelect([...TESTS.keys()], term?.test, "Comparison"), { elements, first, read, texts } = operandFields(test, "Value", term);
+  let isTypeChosen = false;
+  /** Proposes the type that all items so far have. A set or a list is searched for one of its members. */
+  function proposeType() {
+    const path = name.value.replace(/\[\d+\]/g, "[0]"), own = onlyType(seen.get(name.value) ?? paths.get(path));
+    const known = (own === "L" ? onlyType(paths.get(`${path}[0]`)) : own)?.replace(/^([SNB])S$/, "$1");
+    if (!isTypeChosen) type.value = known && known in types ? known : "";
   }
-  const name = input(term?.name, { list, placeholder: "Name, or Address.City", oninput: guessType });
+  /** Without a type, 10115 stands for both the number and the string. These have different orders, so a range needs a type. */
+  function readValues() {
+    if (type.value) return { values: read(/** @type {Type} */ (type.value)) };
+    if (test.value === "begins" || !texts().some((text) => AMBIGUOUS.test(text))) return { values: read("S") };
+    if (!TESTS.get(test.value)?.joins) throw new FieldError(type, `Choose the type of ${name.value}, because numbers and strings are ordered differently.`);
+    return { values: read(/\d/.test(first.value) ? "N" : "BOOL"), loose: true };
+  }
+  const name = input(term?.name, { list, placeholder: "Name, or Address.City", oninput: proposeType });
   type.addEventListener("change", () => (isTypeChosen = true));
-  first.addEventListener("input", () => isTypeChosen || guessType());
   return {
     element: h("div", { class: "fields", role: "group", "aria-label": "Filter" }, field("Filter by attribute", name), test, elements, type,
       button("Remove", remove, { kind: "quiet", name: "Remove the filter" })),
     name, control: first,
     /** @returns {Term[]} */
     read() {
-      if (name.value === "" && first.value === "") return [];
+      if (name.value === "" && test.value === "=" && first.value === "") return [];
       if (name.value === "") throw new FieldError(name, "Name the attribute to compare.");
       const nested = name.value === term?.name ? term.nested : PATH.test(name.value) && !seen.has(name.value);
-      return [{ name: name.value, test: test.value, values: read(/** @type {Type} */ (type.value)), ...(nested && { nested }) }];
+      return [{ name: name.value, test: test.value, ...readValues(), ...(nested && { nested }) }];
     },
   };
 }
@@ -110,7 +129,7 @@ function filterRow({ seen, paths }, list, remove, term) {
  * @param {import("../lib/dom.js").Child} actions for the end of the first row
  */
 export function searchFields(table, first, actions) {
-  /** @type {Map<string, Type>} */
+  /** @type {Learned} */
   const seen = new Map(), paths = new Map();
   const names = h("datalist", { id: uniqueId() }), keys = h("div", { class: "key-rows" }), filters = h("div", { class: "stack" });
   const verb = segments("Kind of read", { SCAN: "Scan", QUERY: "Query" }, first.verb, drawKeys);
@@ -151,18 +170,29 @@ export function searchFields(table, first, actions) {
     return row;
   }
 
+  /** @returns {Request} */
+  const read = () => ({
+    verb: verb.value() === "QUERY" ? "QUERY" : "SCAN", table: table.table, index: index(),
+    where: keyRows.flatMap((row) => row.read()), filter: [...filterRows].flatMap((row) => row.read()),
+    descending: descending.checked && !descendingChoice.hidden, consistent: consistent.checked && !consistentChoice.hidden,
+  });
+
   const add = button("Add filter", () => addFilter().name.focus(), { kind: "quiet" });
   drawKeys();
   first.filter?.forEach(addFilter);
   return {
     element: [h("div", { class: "actions" }, verb.element, source, descendingChoice, consistentChoice, add, h("div", { class: "actions push" }, actions)), keys, filters, names],
 
-    /** @returns {Request} */
-    read: () => ({
-      verb: verb.value() === "QUERY" ? "QUERY" : "SCAN", table: table.table, index: index(),
-      where: keyRows.flatMap((row) => row.read()), filter: [...filterRows].flatMap((row) => row.read()),
-      descending: descending.checked && !descendingChoice.hidden, consistent: consistent.checked && !consistentChoice.hidden,
-    }),
+    read,
+
+    /** The search as a line, or undefined while a field has a mistake. */
+    written() {
+      try {
+        return asLine(read());
+      } catch {
+        return undefined;
+      }
+    },
 
     /** Where the server's messages belong. With several rows, it is not known which one is meant. @returns {[RegExp, HTMLElement | undefined][]} */
     suspects: () => [
@@ -175,7 +205,7 @@ export function searchFields(table, first, actions) {
     /** Offers the attributes of these items in the filters. @param {import("../lib/values.js").Item[]} items */
     learn(items) {
       for (const [name, value] of items.flatMap(Object.entries)) {
-        if (seen.size < LEARNED_MAX && (value !== null || !seen.has(name))) seen.set(name, typeOf(value));
+        learnType(seen, name, value);
         learnPaths(paths, name, value);
       }
       fill(names, [...seen.keys(), ...paths.keys()].sort().map((value) => h("option", { value })));

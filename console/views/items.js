@@ -2,12 +2,12 @@
 // The items of a table, a page at a time, at `#/items/TABLE`. The address also has the search, the page and the open item.
 import { denial, importLater, line } from "../lib/api.js";
 import { keysOf, withTable } from "../lib/catalog.js";
-import { fill, h, heading } from "../lib/dom.js";
+import { announce, fill, h, heading } from "../lib/dom.js";
 import { count, duration, plural } from "../lib/format.js";
 import { blame, button, choice, form, select } from "../lib/forms.js";
 import { columnsOf, grid } from "../lib/grid.js";
 import { TESTS, asLine } from "../lib/requests.js";
-import { address, remember } from "../lib/route.js";
+import { address, inLayer, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
 import { attribute, isObject, parseJson, pick, toJson } from "../lib/values.js";
 import { columnSettings } from "./item_columns.js";
@@ -56,7 +56,7 @@ function fromAddress(table, query) {
   return { request, item: json("item", isObject) };
 }
 
-/** @param {Request} request @param {Item} [item] the key of the open item */
+/** @param {Request} request @param {Item} [item] the key of the open item, which is empty for a new one */
 const addressOf = ({ table, index, where, filter, after, limit, descending, consistent }, item) => address(["items", table], {
   index, where: where?.length ? toJson(where) : "", filter: filter?.length ? toJson(filter) : "", descending: descending ? "1" : "",
   consistent: consistent ? "1" : "", size: limit === DEFAULT_PAGE_SIZE ? "" : String(limit), after: after && toJson(after), item: item && toJson(item),
@@ -100,10 +100,11 @@ function showItems(table, { query, signal }) {
   const name = table.table, keys = keysOf(table).all.map((key) => key.name), start = fromAddress(table, query);
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("You cannot read these items", h("p", {}, denial("read", name))))];
   const results = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
-  const showError = (/** @type {unknown} */ error) => void fill(errors, problem(error));
+  const showError = (/** @type {unknown} */ error) => void announce(errors, problem(error));
   let request = start.request, isEditing = false;
-  /** Where the pages before this one began. @type {(Item | undefined)[]} */
-  let earlier = [];
+  /** Where the pages before this one began, with null for the first. @type {(Item | null)[]} */
+  let earlier = parseJson(history.state?.earlier ?? "[]");
+  const rememberPage = () => remember(addressOf(request), { state: { earlier: toJson(earlier) } });
   const columns = columnSettings(name), denied = denial("write", name);
   const hasVectors = Object.values(table.indexes ?? {}).some((index) => index.vector);
 
@@ -115,35 +116,41 @@ function showItems(table, { query, signal }) {
   }
 
   /** An eventually consistent read could miss the write that was just made. */
-  const showWritten = () => inPlace(() => refresh(!(request.index && table.indexes[request.index].partition_key)));
+  const showWritten = () => signal.aborted || inPlace(() => refresh(!(request.index && table.indexes[request.index].partition_key)));
 
-  /** @param {Item} [key] without one, the item is new */
+  /** @param {Item} key empty for a new item */
   async function edit(key) {
-    if (isEditing) return; // a double click
+    if (isEditing) return; // a click on another row, while this item loads
     isEditing = true;
     fill(errors);
-    if (key) remember(addressOf(request, key), { replace: true });
-    const hasChanged = await importEditor().then(({ editItem }) => editItem(table, key, signal)).catch(showError);
+    await inLayer({ below: addressOf(request), to: addressOf(request, key) }, (left) => importEditor()
+      .then(({ editItem }) => editItem(table, Object.keys(key).length > 0 ? key : undefined, left, showWritten))
+      .catch((error) => left.aborted || showError(error)));
     isEditing = false;
-    if (signal.aborted) return;
-    remember(addressOf(request), { replace: true });
-    if (hasChanged) await showWritten();
+  }
+
+  /** Opens a dialog about all results, unless the form shows another search than the one that has found them. @param {() => Promise<unknown>} open */
+  function withAllResults(open) {
+    fill(errors);
+    if (results.hasAttribute("aria-busy")) return showError("The search is still running. Wait for its results.");
+    return search.written() === searched ? open().catch(showError) : showError("The search above has changed since these results were read. Run it first.");
   }
 
   /** A checkbox for each item, and the buttons that delete. @param {Item[]} items */
   function selection(items) {
-    const search = request, action = h("span");
+    const found = request, action = h("span");
     const boxes = new Map(items.map((item) => [item, h("input", { type: "checkbox", "aria-label": `Select ${labelOf(pick(item, keys))}`, onchange: draw })]));
     const all = h("input", { type: "checkbox", onchange: () => (boxes.forEach((box) => (box.checked = all.checked)), draw()) });
+    const removeAll = () => importDeletion().then(async ({ deleteAll }) => (await deleteAll(table, found, items.length)) && showWritten());
     function draw() {
       const chosen = items.filter((item) => boxes.get(item)?.checked);
-      const remove = () => importDeletion()
-        .then(({ deleteAll, deleteSelected }) => (chosen.length > 0 ? deleteSelected(table, chosen, search) : deleteAll(table, search)))
-        .then((hasChanged) => void (hasChanged && !signal.aborted && showWritten()), showError);
+      const removeChosen = () => importDeletion().then(async ({ deleteSelected }) => (await deleteSelected(table, chosen, found)) && showWritten(), showError);
       const showNearest = () => importNearest().then((nearest) => nearest.showNearest(table, pick(chosen[0], keys), signal), showError);
       all.checked = chosen.length === items.length;
       all.indeterminate = chosen.length > 0 && !all.checked;
-      fill(action, button(chosen.length > 0 ? `Delete ${count(chosen.length)} selected…` : "Delete all…", remove, { kind: chosen.length > 0 ? "danger" : "quiet" }),
+      fill(action,
+        chosen.length > 0 ? button(`Delete ${count(chosen.length)} selected…`, removeChosen, { kind: "danger" })
+          : button("Delete all…", () => withAllResults(removeAll), { kind: "quiet" }),
         hasVectors && chosen.length === 1 && button("Nearest items", showNearest, { kind: "quiet" }));
     }
     draw();
@@ -182,7 +189,8 @@ function showItems(table, { query, signal }) {
   /** @param {Page} page */
   function toolbar({ items, next, scanned, units, ms }) {
     const turn = (/** @type {Partial<Request>} */ change) => {
-      remember(addressOf((request = { ...request, ...change })));
+      request = { ...request, ...change };
+      rememberPage();
       return refresh();
     };
     const size = select(Object.fromEntries(PAGE_SIZES.map((n) => [n, `${n} a page`])), String(request.limit),
@@ -193,11 +201,11 @@ function showItems(table, { query, signal }) {
       h("p", { class: "muted", role: "status" }, [plural(items.length, "item"), scanned > items.length && `${count(scanned)} scanned`,
         plural(units, "read unit"), duration(ms)].filter(Boolean).join(" · ")),
       h("div", { class: "actions push" },
-        button("Copy as…", () => importExport().then(({ showRequest }) => showRequest(request), showError), { kind: "quiet" }),
-        button("Download", () => importExport().then(({ download }) => download(table, request, items), showError), { kind: "quiet" }),
+        button("Copy as…", () => withAllResults(async () => (await importExport()).showRequest(request)), { kind: "quiet" }),
+        button("Download", () => withAllResults(async () => (await importExport()).download(table, request, items)), { kind: "quiet" }),
         size,
-        pager(request.after && earlier.length === 0 ? "First" : "Previous", request.after, () => turn({ after: earlier.pop() })),
-        pager("Next", next, () => (earlier.push(request.after), turn({ after: next })))));
+        pager(request.after && earlier.length === 0 ? "First" : "Previous", request.after, () => turn({ after: earlier.pop() ?? undefined })),
+        pager("Next", next, () => (earlier.push(request.after ?? null), turn({ after: next })))));
   }
 
   /** @param {boolean} [consistent] @param {(error: any) => undefined} [onError] @returns {Promise<void>} */
@@ -212,10 +220,14 @@ function showItems(table, { query, signal }) {
   }
 
   const search = searchFields(table, request, button("Run", "submit", { kind: "primary" }));
+  /** What the form showed when its search was run. */
+  let searched = search.written();
   const searchForm = form(search.element, null, async () => {
     request = { ...search.read(), limit: request.limit };
+    searched = search.written();
     earlier = [];
-    remember(addressOf(request));
+    rememberPage();
+    fill(errors);
     let refusal;
     await refresh(false, (error) => {
       if (!/^(Validation|Serialization)/.test(error.code)) throw error;
@@ -225,7 +237,7 @@ function showItems(table, { query, signal }) {
   });
   refresh().then(() => void (start.item && !signal.aborted && edit(start.item)));
   return [
-    heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit(), { denied })),
+    heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit({}), { denied })),
     h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,
   ];
 }

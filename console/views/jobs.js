@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The jobs of all modules, at `#/live?tab=jobs`.
 import { askThisNode, denial, line, session } from "../lib/api.js";
-import { badge, card, dataTable, fill, h, toast } from "../lib/dom.js";
+import { announce, badge, card, dataTable, fill, h, toast } from "../lib/dom.js";
 import { count, time } from "../lib/format.js";
 import { button } from "../lib/forms.js";
 import { refreshing } from "../lib/refreshing.js";
@@ -17,14 +17,14 @@ export function showJobs(signal) {
   /** @param {string} request @param {string} done */
   async function send(request, done) {
     fill(errors);
-    await line(request).then(() => toast(done), (error) => fill(errors, problem(error)));
+    await line(request).then(() => toast(done), (error) => announce(errors, problem(error)));
     await jobs.refresh();
   }
 
   /** @param {[string, any]} entry */
   const row = ([name, job]) => [
     name,
-    job.running ? badge("running", "accent") : job.last_error ? badge("failed", "bad") : badge("idle"),
+    job.running ? badge("running", "accent") : job.paused ? badge("paused", "warn") : job.last_error ? badge("failed", "bad") : badge("idle"),
     count(job.runs), count(job.failures), job.last_due && time(job.last_due * 1000), job.next_at && time(job.next_at * 1000),
     job.last_error && h("p", { class: "failure" }, job.last_error),
     job.running ? button("Stop", () => send(`JOB ${name} STOP`, `${name} has stopped.`), { kind: "quiet", name: `Stop ${name}` })

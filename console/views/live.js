@@ -44,10 +44,16 @@ function migrationCard({ migration_state = {}, migration, items }) {
   return rows.length > 0 && card("Migrations", null, dataTable("Migrations", ["Name", "State", "Progress", "Error"], rows));
 }
 
-/** @param {State} state */
+/** The server counts one error once for each of its effects, such as a failed run and a dead letter. These share a row. @param {State} state */
 function errorCard({ errors = [] }) {
-  const rows = errors.map((/** @type {any} */ error) => [error.function, h("p", { class: "failure" }, error.error), count(error.times), time(error.last_at * 1000)]);
-  return rows.length > 0 && card("Errors of Lua functions", null, dataTable("Errors", ["Function", "Error", ...numbers("Times"), "Last"], rows));
+  /** @type {Map<string, any[]>} */
+  const groups = new Map();
+  for (const one of errors) groups.set(`${one.function} ${one.error}`, [...(groups.get(`${one.function} ${one.error}`) ?? []), one]);
+  const rows = [...groups.values()].map((group) => [
+    group[0].function, h("p", { class: "failure" }, group[0].error),
+    group.map(({ event, times }) => h("p", {}, `${count(times)} × ${event}`)), time(1000 * Math.max(...group.map((one) => one.last_at))),
+  ]);
+  return rows.length > 0 && card("Errors of Lua functions", null, dataTable("Errors", ["Function", "Error", "Effect", "Last"], rows));
 }
 
 /** @param {Description} table @param {import("../lib/route.js").View} view */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 // The procedures of all modules, and a form that calls one, at `#/procedures/NAME`.
-import { denial, session } from "../lib/api.js";
+import { denial, isLost, session } from "../lib/api.js";
 import { listProcedures } from "../lib/catalog.js";
-import { card, dataTable, fill, h, heading } from "../lib/dom.js";
+import { card, dataTable, fill, h, heading, reveal } from "../lib/dom.js";
 import { FieldError, button, field, form, input } from "../lib/forms.js";
 import { address } from "../lib/route.js";
 import { blankOf, rulesOf } from "../lib/schema.js";
@@ -15,6 +15,9 @@ import { runLine, showReply } from "./workbench_results.js";
 
 /** @type {Record<string, unknown>} */
 const BLANKS = { S: "", N: 0, B: { $binary: "" }, BOOL: false, NULL: null, L: [], M: {}, SS: { $set: [""] }, NS: { $set: [0] }, BS: { $set: [{ $binary: "" }] } };
+
+/** A page on plain HTTP has no `crypto.randomUUID`. */
+const randomToken = () => crypto.getRandomValues(new Uint32Array(3)).join("-");
 
 /** @param {Procedure} procedure */
 function showArguments({ args }) {
@@ -38,7 +41,7 @@ function showList(procedures, chosen) {
 /** @param {Procedure} procedure @param {HTMLElement} replies @param {AbortSignal} signal */
 function callForm(procedure, replies, signal) {
   const required = Object.entries(procedure.args ?? {}).filter(([, type]) => !type.endsWith("?"));
-  const name = input(procedure.name), token = input("", { placeholder: "none" });
+  const name = input(procedure.name), token = input("", { placeholder: "automatic" });
   const args = h("textarea", { rows: 6, spellcheck: "false", autofocus: procedure.name !== "" },
     toJson(procedure.args_schema ? blankOf(procedure.args_schema) : Object.fromEntries(required.map(([argument, type]) => [argument, BLANKS[type]])), ""));
   function readArguments() {
@@ -55,20 +58,28 @@ function callForm(procedure, replies, signal) {
   let stopFollowing = () => {};
   function startFollowing() {
     const text = readCall();
+    if (token.value) throw new FieldError(token, "Follow only reads, and takes no token. Empty this field.");
     stopFollowing();
     stopFollowing = follow(replies, text, signal);
+  }
+  /** The last call, if its reply was lost. A repeat has the same token, so it cannot write again. @type {{ text: string, token: string } | undefined} */
+  let unanswered;
+  async function call() {
+    const text = readCall(), reply = h("section", { class: "card reply" });
+    const sent = { text, token: token.value || (unanswered?.text === text ? unanswered.token : randomToken()) };
+    stopFollowing();
+    fill(replies, reply);
+    const error = await showReply(reply, { text, title: text, keys: [] }, () => runLine(`${text} TOKEN ${toJson(sent.token)} ELSE REFUSAL`, signal));
+    unanswered = isLost(error) ? sent : undefined;
+    if (unanswered) reply.append(h("p", {}, "Call it again with the same arguments to get its result. Within ten minutes, it will not run twice."));
+    reveal(reply);
   }
   const rules = [...rulesOf(procedure.args_schema, ""), ...rulesOf(procedure.result_schema, "(result)")];
   const element = form([
     field("Procedure", name), field("Arguments as JSON", args, procedure.args && "An argument whose type has a question mark is optional."),
     rules.length > 0 && dataTable("Declared types", ["Value", "Must be"], rules),
     field("Token", token, "A call that is repeated with the same token runs only once."),
-  ], [button("Call", "submit", { kind: "primary" }), button("Follow", () => { element.attempt(startFollowing); })], async () => {
-    const text = `${readCall()}${token.value && ` TOKEN ${toJson(token.value)}`}`, reply = h("section", { class: "card reply" });
-    stopFollowing();
-    fill(replies, reply);
-    await showReply(reply, { text, title: text, keys: [] }, () => runLine(text, signal));
-  });
+  ], [button("Call", "submit", { kind: "primary" }), button("Follow", () => { element.attempt(startFollowing); })], call);
   args.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && element.requestSubmit());
   return element;
 }

@@ -3,7 +3,7 @@
 import { denial, line, may, now, session } from "../lib/api.js";
 import { checkedName, describe, listTables } from "../lib/catalog.js";
 import { badge, card, dataTable, h, heading, toast } from "../lib/dom.js";
-import { count, plural, time } from "../lib/format.js";
+import { count, exactTime, plural, time } from "../lib/format.js";
 import { FieldError, blame, button, checkbox, choice, confirmByName, field, formDialog, input, select } from "../lib/forms.js";
 import { refreshing } from "../lib/refreshing.js";
 import { address, go } from "../lib/route.js";
@@ -13,6 +13,7 @@ import { empty, load } from "../lib/states.js";
 /** @typedef {{ id: number, name: string, table: string, type: string, state: string, created_ms: number, expires_ms?: number, earliest_ms?: number }} Backup */
 
 const POLL_MS = 2000;
+const DAY_MS = 86_400_000;
 /** Each table takes a request, so only so many are asked about at once. */
 const TABLES_MAX = 50;
 const ACTIONS = { title: h("span", { class: "unseen" }, "Actions"), number: true };
@@ -26,16 +27,13 @@ function nameIn(control) {
   return control.value.trim();
 }
 
-/** @param {number} ms @returns {string} the value of an input for a local time */
-const localTime = (ms) => `${time(ms).replace(" ", "T")}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;
-
 /**
  * @param {string} table
  * @param {{ backup?: Backup, window?: { earliest_ms: number, latest_ms: number } }} source with a window, a time can be chosen
  */
 function restore(table, { backup, window }) {
   const name = input(`${table}-restored`), latest = checkbox(), inUtc = h("span");
-  const at = input(localTime(window?.latest_ms ?? 0), { type: "datetime-local", step: "0.001" }), chosenMs = () => new Date(at.value).getTime();
+  const at = input(exactTime(window?.latest_ms ?? 0).replace(" ", "T"), { type: "datetime-local", step: "0.001" }), chosenMs = () => new Date(at.value).getTime();
   // When summer time ends, a local time occurs twice.
   const showUtc = () => (inUtc.textContent = Number.isNaN(chosenMs()) ? "" : `This is ${new Date(chosenMs()).toISOString()}. `);
   at.addEventListener("input", showUtc);
@@ -45,7 +43,7 @@ function restore(table, { backup, window }) {
     title: backup ? `Restore ${backup.name}` : `Restore ${table} to a time`, action: "Restore",
     content: [
       window && [
-        field("Time, in your time zone", at, [inUtc, `The earliest is ${time(window.earliest_ms)}.`]),
+        field("Time, in your time zone", at, [inUtc, `The earliest is ${exactTime(window.earliest_ms)}.`]),
         choice("The latest state instead", latest),
       ],
       field("Name of the new table", name, "It gets the keys, indexes and items, but no stream, expiry or Lua functions."),
@@ -96,12 +94,17 @@ function backupRow(backup, after) {
   ];
 }
 
+/** The server does not know a dropped table once its last backup is gone. @param {string} request @param {AbortSignal} signal @returns {Promise<Backup[]>} */
+const listBackups = (request, signal) => line(request, { signal }).then(({ result }) => result.backups, (error) => {
+  if (error.code === "ResourceNotFoundException") return [];
+  throw error;
+});
+
 /** @param {string[]} tables @param {string | undefined} only @param {AbortSignal} signal */
 function backupCard(tables, only, signal) {
   const seesAll = /** @type {const} */ (["read", "write", "replicate"]).some((permission) => may(permission));
   const requests = only || !seesAll ? (only ? [only] : tables.slice(0, TABLES_MAX)).map((table) => `RECOVERY LIST ${table}`) : ["RECOVERY LIST"];
-  /** @returns {Promise<Backup[]>} */
-  const read = async () => (await Promise.all(requests.map((request) => line(request, { signal })))).flatMap(({ result }) => result.backups);
+  const read = async () => (await Promise.all(requests.map((request) => listBackups(request, signal)))).flat();
   /** @type {(changed: Promise<boolean>) => Promise<unknown>} */
   const after = async (changed) => (await changed) && backups.refresh();
   const backups = refreshing(signal, POLL_MS * Math.ceil(Math.max(requests.length, 1) / 5), read, (all) => all.length === 0 ? empty("There are no backups")
@@ -114,8 +117,9 @@ function backupCard(tables, only, signal) {
 function windowRow({ table, recovery, recovery_days, state }) {
   const settings = h("a", { href: address(["tables", table]) }, table);
   if (!recovery) return [settings, badge(state === "active" ? "off" : state), null, null];
-  const open = () => restore(table, { window: { ...recovery, latest_ms: now() } });
-  return [settings, badge(plural(recovery_days, "day"), "good"), time(recovery.earliest_ms),
+  // The window has moved on since the table was described.
+  const open = () => restore(table, { window: { earliest_ms: Math.max(recovery.earliest_ms, now() - recovery_days * DAY_MS), latest_ms: now() } });
+  return [settings, badge(plural(recovery_days, "day"), "good"), exactTime(recovery.earliest_ms),
     button("Restore", open, { kind: "quiet", name: `Restore ${table} to a time`, denied: restoreDenial(table) })];
 }
 

@@ -36,7 +36,8 @@ function keyForm(done) {
     session.server.pairs && field("Region", region),
   ];
   return form(fields, button("Sign in", "submit", { kind: "primary" }), async () => {
-    await signIn({ id: wordOf(id), secret: secret.value, region: wordOf(region) }).catch(blame([[/signature/i, secret], [/token|key/i, id]]));
+    // Copying a secret often adds white space.
+    await signIn({ id: wordOf(id), secret: secret.value.trim(), region: wordOf(region) }).catch(blame([[/secret/, secret], [/access key/, id]]));
     done();
   });
 }
@@ -50,7 +51,8 @@ async function pairForm(done, signal) {
     element.requestSubmit();
   };
   async function drawPairs() {
-    const { pairs = [] } = await askServer();
+    const { keys, pairs = [] } = await askServer();
+    if (keys) return done(); // which shows the form for a key
     if (JSON.stringify(pairs) === drawn) return;
     drawn = JSON.stringify(pairs);
     fill(used,

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MIT
 // The dialogs that create, change and drop a table. Each resolves to whether it did.
 import { denial, line, now } from "../lib/api.js";
+import { describe } from "../lib/catalog.js";
 import { h, toast } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { FieldError, blame, checkbox, choice, confirmByName, field, formDialog, input, select } from "../lib/forms.js";
 import { address, go } from "../lib/route.js";
-import { numberOf, toJson } from "../lib/values.js";
+import { TYPE_NAMES, numberOf, toJson } from "../lib/values.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
 
@@ -19,7 +20,7 @@ export const STREAMS = {
 /** @param {string} label @param {string} [placeholder] */
 function keyFields(label, placeholder) {
   const name = input("", { placeholder }), type = select({ S: "String", N: "Number", B: "Binary" }, "S", { "aria-label": `Type of the ${label.toLowerCase()}` });
-  return { name, element: h("div", { class: "fields" }, field(label, name), type), written: () => name.value.trim() && `${name.value.trim()}:${type.value}` };
+  return { name, type, element: h("div", { class: "fields" }, field(label, name), type), written: () => name.value.trim() && `${name.value.trim()}:${type.value}` };
 }
 
 /** The fields of a definition that can be changed later. @param {Description} table */
@@ -28,7 +29,8 @@ function settingFields(table) {
   const days = input(String(table.recovery_days ?? ""), { inputmode: "numeric", placeholder: "none" }), protection = checkbox(table.deletion_protection);
   return {
     element: [
-      field("Expiry attribute", ttl, "An item is deleted once this attribute, in seconds since 1970, is in the past."),
+      field("Expiry attribute", ttl, "An item is deleted once this attribute, in seconds since 1970, is in the past. " +
+        "It never expires if the value is not a number, or is more than five years in the past. A time in milliseconds is in the far future."),
       field("Stream", stream),
       field("Days of recovery", days, "How far back the table can be restored, from 1 to 35. Lowering it discards the older history."),
       choice("Protect the table from being dropped", protection),
@@ -67,13 +69,51 @@ export function createTable() {
   });
 }
 
-/** Asks for the table's name, unless it is certain that no item expires at once. @param {string} table @param {string} attribute */
-async function confirmExpiry(table, attribute) {
+/** @param {string} table @param {string} condition about `#a` @param {string} attribute @param {AbortSignal} signal @returns {Promise<number>} */
+const countWhere = async (table, condition, attribute, signal) =>
+  Number((await line(`COUNT ${table} FILTER ${condition} CONSISTENT NAMES ${toJson({ "#a": attribute })}`, { signal })).result.count);
+
+/**
+ * If there is a warning, throws unless the user confirms it with the table's name.
+ * @param {string} table
+ * @param {{ title: string, action: string, warning: string | false }} question
+ * @param {AbortSignal} closed of the dialog that asks, which may have been cancelled during a long count
+ */
+async function confirmWarning(table, { title, action, warning }, closed) {
+  closed.throwIfAborted();
+  if (warning && !(await confirmByName({ title, warning, name: table, action, submit() {} }))) throw new Error("Nothing was changed.");
+}
+
+/** Asks first, unless it is certain that no item expires at once. @param {string} table @param {string} attribute @param {AbortSignal} closed */
+async function confirmExpiry(table, attribute, closed) {
   const seconds = Math.ceil(now() / 1000);
-  const warning = await line(`COUNT ${table} FILTER #time BETWEEN ${seconds - EXPIRY_SECONDS_MAX} AND ${seconds} CONSISTENT NAMES ${toJson({ "#time": attribute })}`).then(
-    ({ result }) => result.count > 0 && `This deletes ${plural(result.count, "item")} at once, because the time in ${toJson(attribute)} is in the past.`,
+  const warning = await countWhere(table, `#a BETWEEN ${seconds - EXPIRY_SECONDS_MAX} AND ${seconds}`, attribute, closed).then(
+    (count) => count > 0 && `This deletes ${plural(count, "item")} at once, because the time in ${toJson(attribute)} is in the past.`,
     (error) => `This deletes all items whose time in ${toJson(attribute)} is in the past. They could not be counted: ${error.message}`);
-  return !warning || confirmByName({ title: "Let these items expire?", warning, name: table, action: "Delete expired items", submit() {} });
+  await confirmWarning(table, { title: "Let these items expire?", action: "Delete expired items", warning }, closed);
+}
+
+/**
+ * An index leaves out the items whose key attribute has another type, and writes of those then fail. So a type that no item has is refused,
+ * and one that only some have needs a confirmation.
+ * @param {string} table
+ * @param {ReturnType<typeof keyFields>} key
+ * @param {AbortSignal} closed
+ */
+async function checkKeyType(table, { name, type }, closed) {
+  const attribute = name.value.trim(), fits = `attribute_type(#a, "${type.value}")`, typeName = TYPE_NAMES[/** @type {"S" | "N" | "B"} */ (type.value)];
+  async function findMisfits() {
+    const misfits = await countWhere(table, `attribute_exists(#a) AND NOT ${fits}`, attribute, closed);
+    if (misfits === 0) return false;
+    const fact = `In ${plural(misfits, "item")}, ${attribute} has another type than ${typeName}.`;
+    if (await countWhere(table, fits, attribute, closed) === 0) throw new FieldError(type, `${fact} The index would be empty. Choose the type that the items have.`);
+    return `${fact} The index leaves such items out, and writes that keep the other type will fail.`;
+  }
+  const warning = await findMisfits().catch((error) => {
+    if (error instanceof FieldError) throw error;
+    return `If ${attribute} has another type than ${typeName} in an item, writes of that item will fail. The items could not be checked: ${error.message}`;
+  });
+  await confirmWarning(table, { title: "Add the index anyway?", action: "Add anyway", warning }, closed);
 }
 
 /** @param {Description} table */
@@ -81,10 +121,9 @@ export function changeSettings(table) {
   const settings = settingFields(table);
   return formDialog({
     title: `Settings of ${table.table}`, action: "Save", content: settings.element,
-    async submit() {
+    async submit(closed) {
       const changes = settings.changes();
-      // The dialog may also have been closed during a long count.
-      if (changes.ttl && !((await confirmExpiry(table.table, changes.ttl)) && settings.element[0].isConnected)) throw new Error("Nothing was changed.");
+      if (changes.ttl) await confirmExpiry(table.table, changes.ttl, closed);
       if (Object.keys(changes).length > 0) await line(`ALTER ${table.table} ${toJson(changes)}`).catch(blame(settings.suspects));
     },
   });
@@ -102,10 +141,11 @@ export function addIndex(table) {
   return formDialog({
     title: `Add an index to ${table.table}`, action: "Add",
     content: [field("Name", name), partition.element, sort.element, field("The index stores", project), namesField],
-    async submit() {
+    async submit(closed) {
       const index = name.value.trim();
-      // ALTER would merge the two definitions.
-      if (Object.hasOwn(table.indexes ?? {}, index)) throw new FieldError(name, `The table already has an index ${index}.`);
+      for (const key of [partition, sort]) if (key.written()) await checkKeyType(table.table, key, closed);
+      // ALTER would merge the two definitions, and somebody may have added an index since this dialog opened.
+      if (Object.hasOwn((await describe(table.table, closed)).indexes ?? {}, index)) throw new FieldError(name, `The table already has an index ${index}.`);
       const definition = withoutEmpty({
         partition_key: partition.written(), sort_key: sort.written(), throughput: partition.written() && table.throughput,
         project: project.value === "list" ? names.value.split(",").map((part) => part.trim()).filter(Boolean) : project.value,

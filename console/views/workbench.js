@@ -7,7 +7,7 @@ import { fill, h, storage } from "../lib/dom.js";
 import { time } from "../lib/format.js";
 import { button, input } from "../lib/forms.js";
 import { address, go, remember } from "../lib/route.js";
-import { splitLines, splitPartiql, verbOf } from "../lib/statements.js";
+import { linesOfError, splitLines, splitPartiql, verbOf } from "../lib/statements.js";
 import { empty, problem } from "../lib/states.js";
 import { runLine, runPartiql, showReply } from "./workbench_results.js";
 
@@ -38,7 +38,7 @@ const LANGUAGES = new Map([
   }],
   ["lua", {
     title: "Lua", hint: "The code runs on the server as one transaction, with the variable db. What it prints and returns appears below.",
-    split: (source) => (source.trim() ? [{ text: `EVAL ${JSON.stringify(source)}`, line: 0 }] : []), run: runLine,
+    split: (source) => (source.trim() ? [{ text: `EVAL ${JSON.stringify(source)}`, parts: [] }] : []), run: runLine,
     example: (table, key) => (table
       ? `local keys = perilune.list {}\nfor item in db:scan("${table}", { limit = 10 }) do\n  keys[#keys + 1] = item[${JSON.stringify(key)}]\nend\nreturn keys`
       : "return 1 + 1"),
@@ -74,17 +74,17 @@ function historyPanel(choose) {
   };
 }
 
-/** Marks a line, and puts the message below it, until the next edit. @param {any} editor @param {number} line @param {string} [message] */
-function markError(editor, line, message) {
-  const handle = editor.addLineClass(Math.min(line, editor.lastLine()), "wrap", "failed-line");
-  const widget = message && editor.addLineWidget(handle, h("p", { class: "line-error" }, message));
+/** Marks lines, and puts the message below the first, until the next edit. @param {any} editor @param {number[]} lines @param {string} [message] */
+function markError(editor, lines, message) {
+  const handles = lines.map((line) => editor.addLineClass(Math.min(line, editor.lastLine()), "wrap", "failed-line"));
+  const widget = message && editor.addLineWidget(handles[0], h("p", { class: "line-error" }, message));
   const clear = () => {
-    editor.removeLineClass(handle, "wrap", "failed-line");
+    for (const handle of handles) editor.removeLineClass(handle, "wrap", "failed-line");
     if (widget) widget.clear();
     editor.off("change", clear);
   };
   editor.on("change", clear);
-  editor.scrollIntoView({ line: editor.getLineNumber(handle), ch: 0 }, 40);
+  editor.scrollIntoView({ line: editor.getLineNumber(handles[0]), ch: 0 }, 40);
   return clear;
 }
 
@@ -120,7 +120,7 @@ export async function show({ path: [name = "line"], query, signal }) {
     const verbs = await known.verbs(), stray = statements.find(({ text }) => !verbs.includes(verbOf(text)));
     if (!stray) return true;
     const message = verbs.length > 0 ? `There is no verb ${verbOf(stray.text)}. To continue a request, indent the line.` : "The server did not list its verbs.";
-    unmark = markError(editor, firstLine + stray.line);
+    unmark = markError(editor, [firstLine + stray.parts[0].line]);
     fill(results, problem(`Nothing was sent. ${message}`));
     return false;
   }
@@ -137,14 +137,15 @@ export async function show({ path: [name = "line"], query, signal }) {
     fill(results);
     stop.hidden = false;
     const tables = await known.tables(), checked = (await checkVerbs(statements, firstLine)) ? statements : [];
-    for (const [i, { text, line }] of checked.entries()) {
-      const target = results.appendChild(h("section", { class: "card reply" }));
+    for (const [i, statement] of checked.entries()) {
+      const { text } = statement, target = results.appendChild(h("section", { class: "card reply" }));
       const words = text.split(/[^\w.-]+/), table = tables.find((row) => words.includes(row.table));
       const keys = [table?.partition_key, table?.sort_key].flatMap(parseKeys).map((key) => key.name);
       const error = await showReply(target, { text, title: name === "lua" ? "Result" : text, keys }, () => send(text, stopped));
       if (!error) continue;
       const [, number, message] = (name === "lua" && /\bEVAL:(\d+): (.*)/s.exec(error.message)) || [];
-      if (number || name !== "lua") unmark = markError(editor, firstLine + line + Number(number ?? 1) - 1, message);
+      const lines = number ? [Number(number) - 1] : linesOfError(statement, error.message);
+      if (lines.length > 0) unmark = markError(editor, lines.map((line) => firstLine + line), message);
       if (i + 1 < statements.length) results.append(h("p", { class: "muted" }, "The statements after this one were not run."));
       break;
     }

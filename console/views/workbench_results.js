@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Runs one statement of the workbench, and shows its reply.
 import { ApiError, call, line } from "../lib/api.js";
+import { describe } from "../lib/catalog.js";
 import { fill, h } from "../lib/dom.js";
 import { count, duration, plural } from "../lib/format.js";
 import { button, confirmByName, segments } from "../lib/forms.js";
@@ -28,7 +29,8 @@ async function confirmed(text) {
   const [, table, purged, replica] = /^(?:#\S+\s+)?(?:DROP\s+(\S+)|DEADLETTERS\s+\S+\/(\S+)\s+PURGE\b|REGION\s+REMOVE\s+(\S+)\s+\S+\s.*\bDROP\b)/.exec(text) ?? [];
   const dropped = table ?? replica;
   if (!dropped && !purged) return true;
-  const warning = dropped ? `This deletes the table and all its items${replica ? " in that region" : ""}.` : "This deletes dead letters without running them again.";
+  const items = table ? await describe(table).then((found) => plural(found.items, "item"), () => "items") : "items";
+  const warning = dropped ? `This deletes the table and its ${items}${replica ? " in that region" : ""}.` : "This deletes dead letters without running them again.";
   return confirmByName({ title: text, warning, name: dropped ?? purged, action: dropped ? "Drop" : "Purge", submit() {} });
 }
 

@@ -7,7 +7,7 @@ import { after, before, it } from "node:test";
 import { sign } from "../dynamo/lib/console.js";
 import { makeFolder, secretOf } from "../dynamo/lib/keys.js";
 import { startLocal } from "../dynamo/lib/local.js";
-import { startNode, startSpare } from "../dynamo/lib/server.js";
+import { BINARY, run as runProgram, startNode, startSpare } from "../dynamo/lib/server.js";
 import { cellsOf, errorOf, eventually, inspect, open, press, run, runInWorkbench, serve, signIn, suite, visit } from "./browser.js";
 
 /** The reason for which a button is disabled. */
@@ -31,9 +31,11 @@ suite("access", () => {
       page.on("request", (request) => sent.push(request.url(), request.headers(), request.postData()));
       await run(server, 'CREATE Other {"partition_key":"p:S"}', "root");
       await signIn(page, "root", "wrong");
-      assert.match(await errorOf(page.getByLabel("Secret")), /signature/);
+      assert.match(await errorOf(page.getByLabel("Secret")), /^This is not the secret/);
+      await signIn(page, "nobody");
+      assert.match(await errorOf(page.getByLabel("Access key ID")), /no access key with this ID/);
       if (start !== startSpare) await inspect(page, "sign-in");
-      await signIn(page, "root");
+      await signIn(page, "root", `${secretOf("root")} `);
       await press(page, "Create table");
       await page.getByLabel("Name", { exact: true }).fill("Mine");
       await page.getByLabel("Partition key", { exact: true }).fill("p");
@@ -79,10 +81,23 @@ suite("access", () => {
     await page.getByLabel("Value of p").fill("unsaved");
     await page.route("**/lines", (route) => route.fulfill({ body: "ERR UnrecognizedClientException The key is unknown.\n" }));
     await press(page, "Save");
-    await page.getByRole("dialog").getByText("The key is unknown.").waitFor();
+    await page.getByRole("dialog").getByText("The server has no access key with this ID.").waitFor();
     assert.equal(await page.getByLabel("Value of p").inputValue(), "unsaved");
     await press(page, "Cancel");
     await page.getByRole("heading", { name: "Sign in" }).waitFor();
+  });
+
+  it("stops following while the server is down, and asks for a secret when it is back with keys", async (t) => {
+    const first = await startNode(), page = await open(t, first, "", { expected: /ERR_CONNECTION|ERR_EMPTY_RESPONSE|status of 503/ });
+    await run(first, 'CREATE Feed {"partition_key":"p:S","stream":"keys_only"}');
+    await visit(page, "#/live/Feed");
+    await page.getByText("following", { exact: true }).waitFor();
+    await first.stop();
+    await page.getByText("interrupted", { exact: true }).waitFor();
+    await serve(runProgram(BINARY, ["serve", "--in-memory", "--listen", "127.0.0.1:0", "--http", new URL(first.endpoint).host, ...folder.flags]));
+    await page.getByText("The server now needs an access key.").waitFor();
+    await signIn(page, "root");
+    await page.getByRole("link", { name: "MineLua" }).waitFor();
   });
 
   it("lets you choose a pair in perilune local", async (t) => {

@@ -180,6 +180,37 @@ export const cellsOf = (page, name) => page.locator(`table[aria-label="${name}"]
 /** @param {string} name its whole label */
 export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
 
+/** Waits until no dialog is left. One is hidden at once, but removed only when the view has reacted, and an item's address goes last. */
+export const closed = (page) => eventually(() => page.evaluate(() => Boolean(document.querySelector("dialog")) || /[?&]item=/.test(location.hash)), false);
+
+/** Handles the next request whose line, or else address, matches. @param {RegExp} pattern */
+function onceFor(page, pattern, handle) {
+  let isUsed = false;
+  return page.route("**/*", (route) => {
+    if (isUsed || !pattern.test(route.request().postData() ?? route.request().url())) return route.fallback();
+    isUsed = true;
+    return handle(route);
+  });
+}
+
+/** @param {(route: any) => Promise<() => Promise<void>>} begin returns what finishes the request */
+async function hold(page, pattern, begin) {
+  let arrive;
+  const arrived = new Promise((resolve) => (arrive = resolve));
+  await onceFor(page, pattern, (route) => arrive(begin(route)));
+  return { release: async () => (await arrived)() };
+}
+
+/** A slow link: the next matching request reaches the server only at `release()`. */
+export const holdRequest = (page, pattern) => hold(page, pattern, async (route) => () => route.fallback());
+
+/** A slow link: the server answers the next matching request at once, but the page gets the reply only at `release()`. */
+export const holdReply = (page, pattern) => hold(page, pattern, (route) => route.fetch().then((response) => () => route.fulfill({ response })));
+
+/** The server runs the next matching request, and then the connection breaks. The browser logs LOST_REPLY. */
+export const loseReply = (page, pattern) => onceFor(page, pattern, (route) => route.fetch().then(() => route.abort("connectionreset")));
+export const LOST_REPLY = /ERR_CONNECTION_RESET/;
+
 /** The message beside a field, once there is one. */
 export async function errorOf(control) {
   const read = (element) => element.ownerDocument.getElementById(element.getAttribute("aria-errormessage"))?.textContent;

@@ -3,6 +3,8 @@
 import "./tables.js";
 import "./items.js";
 import "./grid.js";
+import "./searches.js";
+import "./conflicts.js";
 import "./deletion.js";
 import "./workbench.js";
 import "./statements.js";

@@ -5,12 +5,11 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { startServer } from "../dynamo/lib/server.js";
-import { HOSTILE, cellsOf, errorOf, eventually, inspect, press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
+import { HOSTILE, cellsOf, closed, errorOf, eventually, inspect, press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
 
 suite("the grid", () => {
   const at = sharedPage(startServer);
   const countOf = async (table) => (await resultOf(at.server, `COUNT ${table} CONSISTENT`)).count;
-  const closed = () => eventually(() => at.page.locator("dialog").count(), 0);
   const numbered = (length, item) => Array.from({ length }, (_, i) => ({ Id: `k${100 + i}`, ...item(i) }));
 
   async function showNew(table, items, definition = {}) {
@@ -25,7 +24,7 @@ suite("the grid", () => {
   async function confirm(name) {
     await at.page.getByLabel(`Type ${name} to confirm`).fill(name);
     await at.page.keyboard.press("Enter");
-    await closed();
+    await closed(at.page);
   }
 
   it("tells similar values apart, and widens, hides and dates columns", async () => {
@@ -137,7 +136,7 @@ suite("the grid", () => {
     await inspect(page, "copy-python");
     await press(page, "Close");
     await press(page, "Save");
-    await closed();
+    await closed(at.page);
     await assertStored();
   });
 

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { after, before, it } from "node:test";
 import { jsonOf, send } from "../dynamo/lib/console.js";
 import { BINARY, startServer } from "../dynamo/lib/server.js";
-import { HOSTILE, answerOnLeaving, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
+import { HOSTILE, answerOnLeaving, cellsOf, closed, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
 
 const DIGITS = "12345678901234567890123456789012345678";
 const ALL_TYPES = `"Big":${DIGITS},"Tiny":-0.${DIGITS},"Bytes":{"$binary":"AP8iXA=="},"Strings":{"$set":["a","b'c"]},"Numbers":{"$set":[1,${DIGITS}]},` +
@@ -15,8 +15,6 @@ const ALL_TYPES = `"Big":${DIGITS},"Tiny":-0.${DIGITS},"Bytes":{"$binary":"AP8iX
 
 const addressOf = (table, key) => `#/items/${table}?${new URLSearchParams({ item: JSON.stringify(key) })}`;
 const valueOf = (page, name) => page.getByLabel(`Value of ${name}`, { exact: true });
-/** A dialog is hidden at once, but removed only when the view has reacted. */
-const closed = (page) => eventually(() => page.locator("dialog").count(), 0);
 
 /** The words of a command, as a shell would pass them. */
 const wordsOf = (command) => execFileSync("bash", ["-c", `aws() { printf '%s\\0' "$@"; }; ${command}`], { encoding: "utf8" }).split("\0").slice(0, -1);
@@ -93,6 +91,7 @@ suite("items", () => {
     await page.getByLabel("Table or index").selectOption("Index ByState");
     await page.getByLabel("State", { exact: true }).fill("open");
     await page.getByLabel("No", { exact: true }).fill("");
+    await page.getByRole("textbox", { name: "Up to" }).fill("");
     await press(page, "Run");
     await eventually(numbers, [300, 200, 100]);
     await page.getByRole("link", { name: 'Open "u2",200' }).press("Enter");
@@ -158,13 +157,13 @@ suite("items", () => {
     await press(first, "Save");
     await closed(first);
     await press(second, "Save");
-    await eventually(() => cellsOf(second, "Changes by somebody else"), [["A", "a", HOSTILE, "unchanged"]]);
+    await eventually(() => cellsOf(second, "Changes of the stored item"), [["A", "a", HOSTILE, "unchanged"]]);
     assert.match(await stored("shared"), /"B":"b","C":"c"/);
     await inspect(second, "conflict");
     await press(second, "Keep my edits on top of theirs");
     await run(server, 'UPDATE Things {"Id":"shared"} SET D = 1');
     await press(second, "Save");
-    await eventually(() => cellsOf(second, "Changes by somebody else"), [["D", "absent", "1", "unchanged"]]);
+    await eventually(() => cellsOf(second, "Changes of the stored item"), [["D", "absent", "1", "unchanged"]]);
     await press(second, "Keep my edits on top of theirs");
     await press(second, "Save");
     await closed(second);
@@ -198,7 +197,7 @@ suite("items", () => {
     });
     await press(page, "Delete");
     await press(page.getByRole("dialog", { name: "Delete this item?" }), "Delete");
-    await eventually(() => cellsOf(page, "Changes by somebody else"), [["Late", "absent", "2", "unchanged"]]);
+    await eventually(() => cellsOf(page, "Changes of the stored item"), [["Late", "absent", "2", "unchanged"]]);
     assert.equal(await stored("raced"), 'OK {"A":1,"Id":"raced","Late":2}');
   });
 
@@ -209,10 +208,10 @@ suite("items", () => {
     await valueOf(page, "a1000").fill("2");
     await run(server, 'UPDATE Things {"Id":"wide"} SET a1399 = 3');
     await valueOf(page, "a1000").press("Control+Enter");
-    await eventually(() => cellsOf(page, "Changes by somebody else"), [["a1399", "1", "3", "unchanged"]]);
+    await eventually(() => cellsOf(page, "Changes of the stored item"), [["a1399", "1", "3", "unchanged"]]);
     await run(server, 'UPDATE Things {"Id":"wide"} REMOVE Long');
     await valueOf(page, "a1000").press("Control+Enter");
-    await eventually(async () => (await cellsOf(page, "Changes by somebody else")).length, 2);
+    await eventually(async () => (await cellsOf(page, "Changes of the stored item")).length, 2);
     await page.getByText("Discard my edits").click();
     await page.getByLabel("JSON", { exact: true }).check();
     await json.fill(JSON.stringify({ ...wide(4), Long: undefined }));

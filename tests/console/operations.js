@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { ask, jsonOf } from "../dynamo/lib/console.js";
 import { makeFolder, secretOf, until } from "../dynamo/lib/keys.js";
+import { folderWith } from "../dynamo/lib/local.js";
 import { BINARY, startGroups, startNode, startSpare } from "../dynamo/lib/server.js";
 import { HOSTILE, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
 
@@ -111,11 +112,26 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.deepEqual([first.length, new Set([...first, ...(await keys())]).size], [100, 120]);
   });
 
+  it("shows the newest records after a backlog", async () => {
+    await send('CREATE Backlog {"partition_key":"n:N","stream":"new_image"}');
+    const page = await at.show("#/live/Backlog");
+    await press(page, "Pause");
+    for (let from = 0; from < 3000; from += 100) {
+      await send(`EVAL "for n = ${from + 1}, ${from + 100} do db:put('Backlog', { n = n, text = ('x'):rep(1000) }) end"`);
+      const written = Date.now();
+      await until(() => Date.now() > written + 2); // records have their time in milliseconds
+    }
+    await press(page, "Resume");
+    await page.getByText("3,000 records, of which the newest 100 are shown").waitFor();
+    assert.deepEqual((await textsOf(page, ".record-head .value-N")).map(Number).sort(), Array.from({ length: 100 }, (_, i) => 2901 + i));
+  });
+
   it("reads, replays and purges dead letters", async () => {
     for (const id of ["a", "b", "c", "d"]) await send(`PUT Orders {"Id":"${id}","Fails":${QUOTED}}`);
     const page = await at.show("#/live/Orders"), letters = page.locator(".record");
     await eventually(async () => (await rowOf(page, "Triggers", "mail"))[3], "4 to read");
-    await until(async () => (await cellsOf(page, "Errors"))[0]?.[1].endsWith(HOSTILE));
+    await until(async () => /failed.*dead letter/.test((await cellsOf(page, "Errors"))[0]?.[2]));
+    assert.deepEqual((await cellsOf(page, "Errors")).map(([, error]) => error.endsWith(HOSTILE)), [true]);
     await page.getByRole("link", { name: "4 dead letters of mail" }).click();
     await eventually(() => letters.count(), 4);
     assert.ok((await textsOf(page, ".failure"))[0].endsWith(HOSTILE));
@@ -132,6 +148,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await letters.first().getByRole("button", { name: "Replay" }).click();
     await eventually(() => letters.count(), 2);
     await press(page, "Purge all");
+    await page.getByText("This deletes 2 dead letters").waitFor();
     await confirm(page, "mail", "Purge");
     await page.getByText("There are no dead letters").waitFor();
     assert.equal((await resultOf(at.server, "STATS Orders")).triggers.mail.dead_letters, 0);
@@ -245,7 +262,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await press(page.getByRole("dialog"), "Restore");
     await page.waitForURL(/#\/tables\/Notes-restored$/);
     await eventually(async () => (await ask(at.server, "SCAN Notes-restored CONSISTENT"))[0], `ROW {"Id":${DIGITS}}`);
-    await visit(page, "#/recovery");
+    await visit(page, "#/recovery/Notes");
     await press(page, "Delete first");
     await confirm(page, "first", "Delete");
     await page.getByText("There are no backups").waitFor();
@@ -278,6 +295,14 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await press(page.getByRole("dialog"), "Restore");
     assert.match(await errorOf(name), /exists/);
     await restoreAs("Before");
+
+    await visit(page, "#/recovery/Stock");
+    await press(page, "Restore Stock to a time");
+    const [, day, clock] = /The earliest is (\S+) (\S+)\./.exec(await page.getByText("The earliest is").innerText());
+    await choose(Date.parse(`${day}T${clock}+09:00`));
+    await name.fill("Earliest");
+    await press(page.getByRole("dialog"), "Restore");
+    await page.waitForURL(/#\/tables\/Earliest$/);
 
     await send("DROP Stock");
     await visit(page, "#/recovery");
@@ -354,6 +379,34 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.ok(await page.locator(".verdict").isVisible());
     await refuse("HEALTH");
     await page.locator(".verdict").waitFor({ state: "hidden" });
+  });
+});
+
+suite("a ring of four nodes", () => {
+  it("shows on Health that a node has stopped, and who leads its groups now", async (t) => {
+    const secret = join(folderWith({}), "secret"), nodes = [];
+    execFileSync(BINARY, ["secret", secret]);
+    const add = async (zone, ...flags) => nodes.push(await startNode("--name", `n${nodes.length + 1}`, "--zone", zone, "--peer", "127.0.0.1:0",
+      "--cluster-secret", secret, "--ring", "--groups", "2", "--partitions", "8", ...flags));
+    await add("a", "--bootstrap-expect", "1");
+    for (const zone of ["b", "c", "d"]) await add(zone, "--join", nodes[0].peer);
+    const ringAt = async (node) => jsonOf((await ask(node, "RING LEADERS")).at(-1).replace(/^ERR.*/, "{}"));
+    await until(async () => (await ringAt(nodes[0])).balanced && jsonOf((await ask(nodes[0], "HEALTH")).at(-1)).safe);
+
+    // The node that stops leads g0, which keeps the list of nodes.
+    const { leader } = (await ringAt(nodes[0])).groups[0], [stopped] = nodes.splice(Number(leader.slice(1)) - 1, 1);
+    const page = await open(t, nodes.at(-1), "#/health");
+    t.after(() => Promise.all([stopped, ...nodes].map((node) => node.stop())));
+    await page.locator(".verdict.good").waitFor();
+    await stopped.stop();
+    await page.getByText(`${leader} is missing`, { exact: true }).first().waitFor();
+    await eventually(async () => (await cellsOf(page, "Groups")).filter(([, now]) => now === leader || now === "none"), []);
+    const states = () => page.locator(".node > .badges:first-child").evaluateAll((all) => all.map(({ children: [name, state] }) => `${name.textContent} ${state.textContent}`));
+    await eventually(states, ["n1", "n2", "n3", "n4"].map((name) => `${name} ${name === leader ? "missing" : "up"}`));
+    await assertSameVerdict(page, nodes.at(-1));
+    await page.getByText(new RegExp(`This list is incomplete: .*${leader}`)).waitFor();
+    await page.getByText("There are no global tables.").waitFor();
+    await inspect(page, "health-stopped");
   });
 });
 

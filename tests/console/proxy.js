@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The console under a path prefix, behind a proxy's login, and behind a load balancer.
+// The console under a path prefix, behind a proxy's login or TLS, and behind a load balancer.
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { ask } from "../dynamo/lib/check.js";
@@ -11,14 +11,16 @@ import { LOGIN, startNginx } from "./nginx.js";
 const LONG = { skip: Boolean(process.env.PL_QUICK) };
 
 suite("behind nginx", () => {
-  for (const key of [undefined, "root"]) {
-    it(`works under a prefix and a login, ${key ? "with" : "without"} keys`, LONG, async (t) => {
+  // With keys and TLS, the console may be opened under a name that is not loopback's.
+  for (const [key, hasTls, host] of [[undefined], ["root"], ["root", true, "foreign.test"]]) {
+    it(`works under a prefix and a login, ${key ? "with" : "without"} keys${hasTls ? ", over TLS" : ""}`, LONG, async (t) => {
       const folder = makeFolder({}), server = await serve(startNode(...(key ? folder.flags : [])));
       t.after(() => folder.remove());
       await run(server, 'CREATE Products {"partition_key":"Id:S"}', key);
       await run(server, 'PUT Products {"Id":"mug","Stock":12}', key);
-      const proxy = await serve(startNginx([server], { asksLogin: true }));
-      const page = await open(t, proxy, "#/workbench/partiql", { key, httpCredentials: LOGIN });
+      const proxy = await serve(startNginx([server], { asksLogin: true, hasTls }));
+      const page = await open(t, proxy, "#/workbench/partiql", { key, host, httpCredentials: LOGIN, ignoreHTTPSErrors: true });
+      const base = proxy.endpoint.replace("127.0.0.1", host ?? "127.0.0.1");
       await runInWorkbench(page, "UPDATE Products SET Stock = 77 WHERE Id = 'mug'; SELECT * FROM Products");
       await eventually(() => cellsOf(page, "Rows"), [["mug", "77"]]);
 
@@ -30,8 +32,8 @@ suite("behind nginx", () => {
       assert.equal((await resultOf(server, 'GET Products {"Id":"mug"}', key)).Stock, 78);
       await press(page, "Copy as…");
       await page.getByRole("radio", { name: "AWS CLI" }).check();
-      await page.getByText(`--endpoint-url ${proxy.endpoint}/ `).waitFor();
-      assert.equal((await page.goto(`${proxy.endpoint}/console`)).url(), `${proxy.endpoint}/console/`);
+      await page.getByText(`--endpoint-url ${base}/ `).waitFor();
+      assert.equal((await page.goto(`${base}/console`)).url(), `${base}/console/`);
     });
   }
 

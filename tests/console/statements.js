@@ -12,7 +12,7 @@ suite("statements", () => {
     await run(server, 'CREATE Notes {"partition_key":"id:N"}', "root");
     await run(server, 'PUT Notes {"id":5,"name":"five","n":1}', "root");
     return server;
-  }, { key: "root" });
+  }, { key: "root", expected: /status of 400/ });
   const stored = (id) => resultOf(at.server, `GET Notes {"id":${id}}`, "root");
   const show = async (language) => (await visit(at.page, `#/workbench/${language}`), at.page);
 
@@ -24,6 +24,23 @@ suite("statements", () => {
     await runInWorkbench(page, '  PUT Notes {\n    "id":6\n  }\n  DEL Notes {"id":5}\n    IF n = 99');
     await page.getByText("ConditionalCheckFailedException").waitFor();
     assert.deepEqual(await stored(6), { id: 6 });
+  });
+
+  it("marks the line of a mistake in a statement of several lines, or all of them if the server names no place", async () => {
+    const marked = () => at.page.locator(".failed-line .CodeMirror-linenumber").allTextContents();
+    for (const [language, text, lines] of [
+      ["line", 'PING\nPUT Notes {\n  "é": "üüüüüüüüüü",\n  # a comment\n  "a" 1,\n  "id": 1\n}', [5]],
+      ["line", "SCAN Notes\n  FILTER a = 1\n  AND b = = 2\n  LIMIT 1", [3]],
+      ["line", 'SCAN Notes\n  FILTER a = 1\n  AND b = {"a" 1}\n  LIMIT 1', [3]],
+      ["line", "SCAN Notes\n  LIMIT 1\n  CONSISTANT", [3]],
+      ["line", "SCAN Notes\n  FILTER a = :x\n  LIMIT 1", [2]],
+      ["line", 'PUT Notes\n  {"id": "text"}', [1, 2]],
+      ["partiql", "\nSELECT *\nFROM Notes\nWHERE foo(id)", [4]],
+      ["partiql", "SELECT *\nFORM Notes", [1, 2]],
+    ]) {
+      await runInWorkbench(await show(language), text);
+      await eventually(marked, lines.map(String));
+    }
   });
 
   it("knows PartiQL's comments, reads on until an item matches, and trusts only Perilune's answers", async () => {
