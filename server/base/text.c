@@ -7,31 +7,12 @@
 
 /* ---- encodings and line ends -------------------------------------------------------------------------- */
 
-const char *pl_text_foreign_encoding(struct pl_bytes text)
-{
-    static const struct {
-        struct pl_bytes mark;
-        const char *name;
-    } marks[] = {
-        { { "\xFF\xFE\0\0", 4 }, "UTF-32" },
-        { { "\0\0\xFE\xFF", 4 }, "UTF-32" },
-        { { "\xFF\xFE", 2 }, "UTF-16" },
-        { { "\xFE\xFF", 2 }, "UTF-16" },
-    };
-
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
-        if (pl_bytes_has_prefix(text, marks[i].mark))
-            return marks[i].name;
-    return text.len >= 2 && (text.data[0] == '\0') != (text.data[1] == '\0') ? "UTF-16" : NULL;
-}
-
 int pl_text_clean(char *text, size_t *len, struct pl_reason *why)
 {
-    const char *encoding = pl_text_foreign_encoding(pl_bytes(text, *len));
     size_t from = pl_bytes_has_prefix(pl_bytes(text, *len), pl_str("\xEF\xBB\xBF")) ? 3 : 0, to = 0;
 
-    if (encoding != NULL)
-        return pl_reason_set(why, PL_ECONFIG, "the file is %s: please save it as UTF-8", encoding);
+    if (*len > 0 && memchr(text, '\0', *len) != NULL)
+        return pl_reason_set(why, PL_ECONFIG, PL_TEXT_NOT_UTF8);
     while (from < *len) {
         char c = text[from++];
 

@@ -8,18 +8,13 @@
 
 /** What people write by hand: text files as the editors of all systems save them, and names with typing errors. */
 
-/**
- * Remove the byte-order mark of UTF-8 and make each line end (CR LF, CR) a line feed, in place: the text
- * never grows. PL_ECONFIG: the text is UTF-16 or UTF-32, as the sentence says ("the file is UTF-16: ..."),
- * and is unchanged.
- */
-int pl_text_clean(char *text, size_t *len, struct pl_reason *why);
+#define PL_TEXT_NOT_UTF8 "the file is not UTF-8: please save it as UTF-8"
 
 /**
- * The encoding that the first bytes of a text show. NULL: it may be UTF-8. A text without a mark is taken to
- * begin with ASCII.
+ * Remove the byte-order mark of UTF-8 and make each line end (CR LF, CR) a line feed, in place: the text
+ * never grows. PL_ECONFIG, with PL_TEXT_NOT_UTF8: it has a zero byte, which no text in UTF-8 needs, and is unchanged.
  */
-const char *pl_text_foreign_encoding(struct pl_bytes text);
+int pl_text_clean(char *text, size_t *len, struct pl_reason *why);
 
 /** The first line, from 1, with bytes that are not UTF-8. 0: there is none. */
 uint32_t pl_text_line_of_other_encoding(struct pl_bytes text);

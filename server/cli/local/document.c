@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/local/document.h"
 
-#include "cli/format/input.h"
+#include "base/text.h"
+#include "cli/format/file.h"
 #include "cli/format/json_scan.h"
 #include "model/json/tree.h"
 
@@ -331,32 +332,13 @@ static void parse(struct parser *p)
     cJSON_Delete(json);
 }
 
-/* A text that cannot be converted stays as it is, and its parser reports the mistake. */
-static void convert_to_utf8(const char *path, struct pl_buf *text)
-{
-    struct pl_input input;
-    struct pl_reason why;
-    int rc = pl_input_open(&input, path, NULL, &why);
-
-    while (rc == 0 && !input.ended)
-        rc = pl_input_fill(&input, &why);
-    if (rc == 0) {
-        pl_buf_clear(text);
-        pl_buf_append_bytes(text, pl_input_buffered(&input));
-    }
-    pl_input_close(&input);
-}
-
-/* Windows PowerShell saves the output of a command in UTF-16. */
 int pl_document_read_text(const char *path, struct pl_buf *out, struct pl_reason *why)
 {
-    char real[PATH_MAX];
     int rc = pl_file_read(path, PL_DOCUMENT_BYTES_MAX, out, why);
+    bool is_gzip = pl_bytes_has_prefix(pl_buf_view(out), pl_str("\x1F\x8B")); /* it can only have items */
 
-    if (rc == 0 && out->len >= 2 &&
-        (memcmp(out->data, "\xff\xfe", 2) == 0 || memcmp(out->data, "\xfe\xff", 2) == 0) &&
-        pl_file_resolve(path, real)) /* a pipe cannot be read twice */
-        convert_to_utf8(path, out);
+    if (rc == 0 && out->len > 0 && !is_gzip && memchr(out->data, '\0', out->len) != NULL)
+        rc = pl_reason_set(why, PL_ECONFIG, "%s: " PL_TEXT_NOT_UTF8, path);
     pl_buf_append_byte(out, '\0');
     return rc != 0 ? rc : pl_buf_status(out);
 }

@@ -29,7 +29,7 @@ struct pl_element {
 
 enum { PL_DOCUMENT_BYTES_MAX = 64 << 20 };
 
-/** Fill the empty `out` with a file's text in UTF-8, and a zero byte. Fails as pl_file_read(). */
+/** Fill the empty `out` with a file's text, and a zero byte. Fails as pl_file_read(), or with PL_ECONFIG if the text has one. */
 int pl_document_read_text(const char *path, struct pl_buf *out, struct pl_reason *why);
 
 /**

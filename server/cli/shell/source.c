@@ -71,15 +71,13 @@ static int read_more(struct pl_source *source, struct pl_reason *why)
     return 0;
 }
 
-/* Some editors and shells of Windows write UTF-16. */
-static int refuse_foreign_encoding(const struct pl_source *source, struct pl_reason *why)
+/* Otherwise each line of such a file would get an error of its own. */
+static int refuse_zero_bytes(const struct pl_source *source, struct pl_reason *why)
 {
-    const char *encoding = source->line > 0 ? NULL : pl_text_foreign_encoding(pl_buf_view(&source->input));
-
-    if (encoding == NULL)
+    if (source->line > 0 || memchr(source->input.data, '\0', source->input.len) == NULL)
         return 0;
-    return pl_reason_set(why, PL_ESYNTAX, "cannot read %s: it is %s; please save it as UTF-8",
-                         source->name == NULL ? "stdin" : source->name, encoding);
+    return pl_reason_set(why, PL_ESYNTAX, "cannot read %s: " PL_TEXT_NOT_UTF8,
+                         source->name == NULL ? "stdin" : source->name);
 }
 
 /* The line's end: a line feed or a carriage return. Its first `scanned` bytes have none. NULL: not there yet. */
@@ -113,7 +111,7 @@ static enum pl_source_state peek_line(struct pl_source *source, bool wait, struc
         }
         if (!wait && would_wait(source))
             return PL_SOURCE_NOT_YET;
-        if (read_more(source, why) != 0 || refuse_foreign_encoding(source, why) != 0)
+        if (read_more(source, why) != 0 || refuse_zero_bytes(source, why) != 0)
             return PL_SOURCE_FAILED;
     }
     start = source->input.data + source->taken_bytes;

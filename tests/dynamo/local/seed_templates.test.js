@@ -314,13 +314,13 @@ Resources:
     { "sea-ferries": "p:S Again(p:S ALL) NEW_AND_OLD_IMAGES until" });
 });
 
-test("reads a description with warm throughput and removed limits, as Windows PowerShell saves it", async (t) => {
+test("reads a description with warm throughput and removed limits, with a byte-order mark and CR LF", async (t) => {
   const WarmThroughput = { ReadUnitsPerSecond: 12000, WriteUnitsPerSecond: 4000, Status: "ACTIVE" };
   const index = (IndexName, MaxWriteRequestUnits) => ({
     IndexName, IndexStatus: "ACTIVE", KeySchema: KEYS.KeySchema, Projection: { ProjectionType: "ALL" }, WarmThroughput,
     OnDemandThroughput: { MaxReadRequestUnits: -1, MaxWriteRequestUnits },
   });
-  const saved = (value) => Buffer.from(`\ufeff${JSON.stringify(value, null, 4).replaceAll("\n", "\r\n")}\r\n`, "utf16le");
+  const saved = (value) => Buffer.from(`\ufeff${JSON.stringify(value, null, 4).replaceAll("\n", "\r\n")}\r\n`);
   const server = await start(t, treeWith({
     "ports-table.json": saved({ Table: {
       TableName: "Ports", TableStatus: "ACTIVE", ...KEYS, WarmThroughput, BillingModeSummary: { BillingMode: "PAY_PER_REQUEST" },

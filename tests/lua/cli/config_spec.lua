@@ -44,7 +44,7 @@ describe("perilune.conf", function()
 
   it("is refused with the cause when it is no UTF-8", function()
     for text, cause in pairs {
-      ["\xFF\xFEs\0y\0n\0c\0"] = "perilune.conf: the file is UTF-16: please save it as UTF-8",
+      ["\xFF\xFEs\0y\0n\0c\0"] = "perilune.conf: the file is not UTF-8: please save it as UTF-8",
       ["\ndata = caf\xE9\n"] = "perilune.conf:2: the value is not UTF-8: please save the file as UTF-8",
     } do
       write("perilune.conf", text)

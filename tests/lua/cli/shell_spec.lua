@@ -150,11 +150,10 @@ END]])
     end
     write("old", "PING\nPUT Foreign {\"Id\":2,\"Text\":\"caf\xE9\"}")
     assert.are.equal("OK\nERR SerializationException the line is not well-formed UTF-8 (old:2)\n", (shell "--file old"))
-    for wide, encoding in pairs { ["\xFF\xFEP\0I\0N\0G\0\n\0"] = "UTF-16", ["P\0I\0N\0G\0\n\0"] = "UTF-16",
-      ["\xFF\xFE\0\0P\0\0\0"] = "UTF-32" } do
+    for _, wide in ipairs { "\xFF\xFEP\0I\0N\0G\0\n\0", "P\0I\0N\0G\0\n\0", "\xFF\xFE\0\0P\0\0\0" } do
       write("wide", wide)
       local said, code = shell "--file wide"
-      assert.are.equal(("cannot read wide: it is %s; please save it as UTF-8\n"):format(encoding), said)
+      assert.are.equal("cannot read wide: the file is not UTF-8: please save it as UTF-8\n", said)
       assert.are.equal(1, code)
     end
   end)

@@ -174,7 +174,7 @@ describe("perilune serve", function()
     end)
 
     it("says that a file is not saved as UTF-8", function()
-      refuses_module("\xFF\xFEr\0e\0", { "notes.lua: the file is UTF-16: please save it as UTF-8" })
+      refuses_module("\xFF\xFEr\0e\0", { "notes.lua: the file is not UTF-8: please save it as UTF-8" })
       refuses_module('return {\n  table = "Caf\xE9",\n}\n', { "notes.lua:2: the file is not UTF-8" })
     end)
 

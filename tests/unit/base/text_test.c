@@ -32,16 +32,10 @@ static void a_mark_is_taken_off_the_beginning_alone(void)
     CHECK(CLEAN("\xEF\xBB") == 0 && len == 2);
 }
 
-static void other_encodings_are_named(void)
+static void a_zero_byte_is_refused(void)
 {
-    CHECK(CLEAN("\xFF\xFE"
-                "a\0") == PL_ECONFIG &&
-          strstr(why.text, "is UTF-16") != NULL);
-    CHECK(CLEAN("\xFE\xFF\0a") == PL_ECONFIG && strstr(why.text, "is UTF-16") != NULL);
-    CHECK(CLEAN("\xFF\xFE\0\0a\0\0\0") == PL_ECONFIG && strstr(why.text, "is UTF-32") != NULL);
-    CHECK(CLEAN("\0\0\xFE\xFF\0\0\0a") == PL_ECONFIG && strstr(why.text, "is UTF-32") != NULL);
-    CHECK(CLEAN("a\0b\0") == PL_ECONFIG && strstr(why.text, "is UTF-16") != NULL);
-    CHECK(CLEAN("\0a\0b") == PL_ECONFIG && strstr(why.text, "is UTF-16") != NULL && len == 4);
+    CHECK(CLEAN("\xFE\xFF\0a") == PL_ECONFIG && strstr(why.text, "is not UTF-8") != NULL);
+    CHECK(CLEAN("a\0\r\0") == PL_ECONFIG && IS("a\0\r\0"));
 }
 
 static void the_line_of_another_encoding_is_found(void)
@@ -101,7 +95,7 @@ int main(void)
     RUN(a_field_takes_what_fits);
     RUN(every_line_end_becomes_a_line_feed);
     RUN(a_mark_is_taken_off_the_beginning_alone);
-    RUN(other_encodings_are_named);
+    RUN(a_zero_byte_is_refused);
     RUN(the_line_of_another_encoding_is_found);
     RUN(a_distance_counts_typing_errors);
     return test_summary();

@@ -371,7 +371,6 @@ static void a_file_that_cannot_be_read_is_refused_with_the_cause(void)
     static const struct {
         const char *text, *sentence;
     } cases[] = {
-        { "\xFF\xFE#", "the file is UTF-16: please save it as UTF-8" },
         { "\n\ndata = caf\xE9\n", ":3: the value is not UTF-8: please save the file as UTF-8" },
         { "data = \"a\n", ":1: the value begins with \" and does not end with it" },
         { "data = '\n", ":1: the value begins with ' and does not end with it" },
@@ -406,7 +405,7 @@ static void a_zero_byte_is_no_end_of_a_file(void)
     CHECK(fd >= 0 && write(fd, "data = a\0b\n", 11) == 11);
     close(fd);
     CHECK(read_config(LIST("--config", path), NOTHING) == PL_ECONFIG);
-    CHECK_MSG(strstr(why.text, "the file has a zero byte") != NULL, "%s", why.text);
+    CHECK_MSG(strstr(why.text, "the file is not UTF-8") != NULL, "%s", why.text);
     unlink(path);
 }
 

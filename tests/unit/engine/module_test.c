@@ -346,7 +346,7 @@ static void text_that_lua_cannot_read_is_named(void)
     static const struct {
         const char *text, *sentence;
     } cases[] = {
-        { "\xFF\xFE-", "a.lua: the file is UTF-16: please save it as UTF-8" },
+        { "\xFF\xFE-", "a.lua:1: the file is not UTF-8: please save it as UTF-8" },
         { "\n\nreturn 'caf\xE9'", "a.lua:3: the file is not UTF-8: please save it as UTF-8" },
         { "-- \xC2\xA0\nlocal a = '\xC2\xA0'\nreturn\xC2\xA0{}",
           "a.lua:3: Lua reads only ASCII outside of strings, found an invisible U+00A0" },
