@@ -86,6 +86,8 @@ static int read_shifted_clock(clockid_t clock, struct timespec *out)
 
     if (around != NULL && (clock == CLOCK_REALTIME || clock == CLOCK_BOOTTIME))
         out->tv_sec += atomic_load(&around->suspended_s);
+    if (around != NULL && clock == CLOCK_MONOTONIC_COARSE)
+        out->tv_sec += atomic_load(&around->skipped_s);
     out->tv_sec += ahead_ms / 1000 - 1 + ns / 1000000000;
     out->tv_nsec = ns % 1000000000;
     return rc;

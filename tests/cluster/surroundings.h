@@ -31,6 +31,8 @@ struct surroundings {
         stall_us; /* each shard and I/O thread stops for so long at random points, for up to half of its time */
     _Atomic uint32_t holds_fetches; /* a thread that asks for cold pages waits until this is 0 again */
     _Atomic uint32_t lacks_threads; /* no new thread can be started, and standard error says so */
+    _Atomic uint32_t
+        skipped_s; /* added to the coarse monotonic clock, by which commands measure their waits */
 };
 
 #endif

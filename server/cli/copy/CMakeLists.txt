@@ -9,6 +9,7 @@ add_library(pl_cli_copy STATIC
   endpoint.c
   follow.c
   items.c
+  migrations.c
   progress_file.c
   rejections.c
   report.c

@@ -51,7 +51,7 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [FOLLOW] = { "--follow", "", "also copy changes, until the source's stream is disabled and fully read",
                  0 },
     [UNTIL_QUIET] = { "--until-quiet", "SECONDS", "end --follow after this long without a change", 0 },
-    [NO_SCAN] = { "--no-scan", "", "with --follow: copy only the items that change from now on", 0 },
+    [NO_SCAN] = { "--no-scan", "", "with --follow: copy only the items that the stream has records of", 0 },
     [SEGMENTS] = { "--segments", "N", "scan this many parts of a table in parallel [4]", 0 },
     [RATE] = { "--rate", "N", "copy or compare at most this many items a second", 0 },
     [VERIFY] = { "--verify", "", "compare the tables instead, and print the keys that differ", 0 },

@@ -4,6 +4,7 @@
 #include "cli/copy/advice.h"
 #include "cli/copy/compare.h"
 #include "cli/copy/definition.h"
+#include "cli/copy/migrations.h"
 #include "cli/copy/sample.h"
 #include "cli/copy/schema.h"
 #include "cli/transfer/progress.h"
@@ -53,6 +54,8 @@ int pl_copy_conclude(struct pl_copy_table *table, struct pl_reason *why)
         rc = compare_all(table, why);
     if (rc == 0)
         rc = pl_copy_schema_describe_both(table, why);
+    if (rc == 0)
+        rc = pl_copy_migrations_check(table, why); /* one may have begun meanwhile */
     if (rc != 0)
         return rc;
     pl_copy_definition_compare(table);

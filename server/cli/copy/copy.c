@@ -7,6 +7,7 @@
 #include "cli/copy/definition.h"
 #include "cli/copy/follow.h"
 #include "cli/copy/items.h"
+#include "cli/copy/migrations.h"
 #include "cli/copy/progress_file.h"
 #include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
@@ -87,6 +88,8 @@ static int plan(struct pl_copy_table *table, struct pl_reason *why)
 {
     int rc = table->sides[PL_COPY_TARGET].description == NULL ? 0 : pl_copy_schema_check_target(table, why);
 
+    if (rc == 0)
+        rc = pl_copy_migrations_check(table, why);
     if (rc == 0)
         rc = pl_copy_progress_resume(table, why);
     if (rc == 0)
@@ -208,11 +211,16 @@ static int repeat_failed_writes(struct pl_copy_table *table, struct pl_reason *w
 /* The check describes both sides again, so it can also find a new index. */
 static int finish(struct pl_copy_table *table, struct pl_reason *why)
 {
-    int rc = pl_copy_sample_check(table, why);
+    int rc;
 
+    if (pl_copy_follow_awaits_writes(table, pl_progress_now_ms())) {
+        pl_copy_follow_announce_wait(table);
+        return 0;
+    }
+    rc = pl_copy_sample_check(table, why);
     if (rc == 0)
         rc = repeat_failed_writes(table, why);
-    if (rc != 0 || has_index_to_add(table))
+    if (rc != 0 || has_index_to_add(table) || table->in_doubt.count > 0)
         return rc;
     pl_copy_sample_give_up(table);
     enter(table, PL_COPY_FINISHED);
@@ -267,6 +275,18 @@ static bool is_quiet_at(const struct pl_copy *copy, uint64_t at_ms)
     return copy->options.quiet_s != 0 && at_ms >= copy->active_ms + (uint64_t)copy->options.quiet_s * 1000;
 }
 
+/* --until-quiet ends the copy only when no write can arrive later. */
+static bool can_end_quietly(struct pl_copy *copy, uint64_t at_ms)
+{
+    bool can_end = is_quiet_at(copy, at_ms);
+
+    for (size_t i = 0; i < copy->table_count && is_quiet_at(copy, at_ms); i++) {
+        can_end &= !pl_copy_follow_awaits_writes(&copy->tables[i], at_ms);
+        pl_copy_follow_announce_wait(&copy->tables[i]);
+    }
+    return can_end;
+}
+
 static bool are_all_finished(const struct pl_copy *copy)
 {
     for (size_t i = 0; i < copy->table_count; i++)
@@ -281,22 +301,23 @@ static int run_rounds(struct pl_copy *copy, struct pl_reason *why)
     copy->active_ms = copy->shown_ms = pl_progress_now_ms();
     while (!pl_cancel_was_requested()) {
         uint64_t begun_ms = pl_progress_now_ms(), spent_ms;
+        bool is_last = can_end_quietly(copy, begun_ms);
         int rc;
 
         /* The last round must not miss a new shard, or a restore. */
-        for (size_t i = 0; i < copy->table_count && is_quiet_at(copy, begun_ms); i++) {
+        for (size_t i = 0; i < copy->table_count && is_last; i++) {
             copy->tables[i].next_listing_ms = 0;
             copy->tables[i].wants_check |= copy->tables[i].phase != PL_COPY_FINISHED;
         }
         copy->has_backlog = false;
         rc = for_each_table(copy, advance, why);
-        if (rc == 0 && is_quiet_at(copy, begun_ms))
+        if (rc == 0 && is_last && can_end_quietly(copy, begun_ms))
             rc = for_each_table(copy, repeat_failed_writes, why);
         if (rc == PL_ETRIMMED)
             (void)pl_copy_progress_save(copy, NULL);
         if (rc == 0 && copy->has_unsaved_progress)
             rc = pl_copy_progress_save(copy, why);
-        if (rc != 0 || are_all_finished(copy) || is_quiet_at(copy, begun_ms))
+        if (rc != 0 || are_all_finished(copy) || (is_last && can_end_quietly(copy, begun_ms)))
             return rc;
         pl_copy_report_progress(copy);
         spent_ms = pl_progress_now_ms() - begun_ms;

@@ -22,11 +22,10 @@
  * A follower of Perilune 0.5.0 or older can show a record before its leader has applied the write. A consistent get would then
  * lack it, and a record with only keys cannot prove that. So such keys are read in transactions, which wait for writes in flight.
  *
- * A record is skipped only if it was read before the scan began, so a wrong clock cannot hide a change. Only --no-scan must
- * trust the records' times.
+ * A record is skipped only if it was read before the scan began, so a wrong clock cannot hide a change. --no-scan skips none.
  *
  * A write that has failed without a clear refusal is *in doubt*: it may still arrive, after a newer one. So its key is refreshed
- * once more later.
+ * two minutes later, and the copy does not end before that.
  *
  * Exit code 0 means that the target has every change that the command was asked to copy. write.h guards each write, sample.h
  * notices a restored side, and conclusion.h compares all items if anything is in question.
@@ -114,13 +113,13 @@ struct pl_copy_shard {
     char sequence
         [PL_COPY_SHARD_TEXT_MAX]; /* of the last record if `has_record`, or else where the shard starts */
     bool has_record, is_finished;
-    bool is_before_start; /* all of its records so far are older than the copy, and no scan has begun */
     struct pl_copy_anchor anchor;
 
     /* These are not saved. */
     struct pl_buf iterator; /* a JSON string; empty: none */
     bool is_listed, is_closed;
     bool starts_at_horizon; /* its next iterator is for the oldest record */
+    bool is_before_start;   /* all of its records so far are older than the copy, and no scan has begun */
     bool may_be_trimmed;    /* a new copy is still skipping its old records, whose loss is no gap */
 };
 
@@ -140,6 +139,7 @@ struct pl_copy_schema {
     char id
         [PL_COPY_ID_MAX]; /* differs from that of a later table with this name; empty: the table does not exist */
     cJSON *description;
+    bool is_perilune; /* as far as its responses show: a proxy may replace the header that names the server */
     char ttl_attribute[PL_COPY_ID_MAX]; /* empty: none */
 };
 
@@ -156,10 +156,10 @@ struct pl_copy_table {
     char stream_arn[PL_COPY_ID_MAX]; /* empty: no stream is followed */
     struct pl_copy_shard *shards;
     size_t shard_count;
-    int64_t started_ms, followed_ms;
+    int64_t followed_ms;
     uint64_t scanned_count, changed_count, rejected_count, different_count;
     uint64_t unrepaired_count;    /* items that differed when --repair read them back */
-    struct pl_copy_rows in_doubt; /* keys, which may repeat */
+    struct pl_copy_rows in_doubt; /* keys, which may repeat. Without a stream, only the first */
     struct pl_copy_rejections rejections;
     struct pl_copy_sampled sample[PL_COPY_SAMPLE_SLOTS];
 
@@ -172,10 +172,12 @@ struct pl_copy_table {
     uint64_t warnings_hash;   /* of the differences between the definitions that were last printed */
 
     uint64_t doubted_ms;                        /* monotonic: when `in_doubt` last grew */
+    uint64_t announced_doubt_ms;                /* `doubted_ms`, when the wait for it was last printed */
     uint64_t next_listing_ms, next_indexing_ms; /* monotonic */
-    bool is_stream_disabled, has_skipped_records, is_adding_index;
+    bool is_stream_disabled, is_adding_index;
     bool
         reads_in_transactions; /* the records whose keys are being copied may be ahead of the source's leader */
+    int64_t started_ms;        /* of a new copy, by the source's clock */
     int64_t lag_ms;            /* of the last round */
     int64_t copying_since_ms;     /* the time of the oldest record whose key is being copied; 0: none */
     struct pl_copy_rows suspects; /* keys that have differed once, and will be read again */

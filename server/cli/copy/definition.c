@@ -37,9 +37,6 @@ bool pl_copy_definition_rewrites_items(const struct pl_copy_table *table)
 static void compare_own_fields(const cJSON *source, const cJSON *target, const char *index,
                                struct pl_buf *warnings)
 {
-    static const char migrations_hint[] =
-        ". They would run again on the copied items, so let them finish at the source, "
-        "and remove them from the module before the target loads it";
     const cJSON *fields = own_fields(source), *field;
 
     cJSON_ArrayForEach(field, fields)
@@ -47,8 +44,8 @@ static void compare_own_fields(const cJSON *source, const cJSON *target, const c
         if (!cJSON_IsString(field) || pl_json_contains(own_fields(target), field->valuestring))
             continue;
         if (index == NULL)
-            warn(warnings, "the target lacks the source's %s, which DynamoDB's API cannot copy%s",
-                 field->valuestring, strcmp(field->valuestring, "migrations") == 0 ? migrations_hint : "");
+            warn(warnings, "the target lacks the source's %s, which DynamoDB's API cannot copy",
+                 field->valuestring);
         else
             warn(warnings, "the index %s is %s only in the source, because DynamoDB's API cannot copy that",
                  index, strcmp(field->valuestring, "project") == 0 ? "computed" : field->valuestring);

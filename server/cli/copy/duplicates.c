@@ -216,7 +216,7 @@ static int write_items(void *state, struct pl_swap *const *items, size_t count,
 
     client->is_in_doubt = false;
     rc = transact(job, items, count, &duplicate, why);
-    for (size_t i = 0; i < count && client->is_in_doubt && pl_copy_follows(job->table); i++)
+    for (size_t i = 0; i < count && client->is_in_doubt; i++)
         if (pl_copy_items_doubt(job->table, items[i]->note, NULL) != 0)
             return PL_ENOMEM;
     if (rc == PL_EREJECTED && duplicate.len > 0)

@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "cli/client/json_member.h"
-#include "cli/copy/advice.h"
 #include "cli/copy/compare.h"
 #include "cli/copy/items.h"
 #include "cli/copy/sample.h"
@@ -24,8 +23,8 @@ enum {
     BACKLOG_BYTES = 128 << 10,     /* after a page of this size, more records are probably waiting */
     ITERATOR_TRIES_MAX = 10,
     DOUBT_MS = 2 * 60000, /* how long a write in doubt gets to arrive */
-    DOUBT_MS_MIN = 5000,  /* the same, when the copy must wait for it */
     DOUBTS_MAX = 10000,
+    PAUSE_STEP_MS = 250,
     EXPLANATION_MS = 30000, /* how long the record of a change gets to appear, once the copy has caught up */
 };
 
@@ -166,7 +165,8 @@ int pl_copy_follow_begin(struct pl_copy_table *table, struct pl_reason *why)
     for (size_t i = 0; i < table->shard_count; i++) {
         struct pl_copy_shard *shard = &table->shards[i];
 
-        shard->is_before_start = shard->may_be_trimmed = true;
+        shard->may_be_trimmed = true;
+        shard->is_before_start = table->copy->options.scans;
         shard->is_finished =
             shard->is_closed && table->copy->options.scans; /* the scan will see all of its changes */
     }
@@ -204,7 +204,6 @@ struct page {
     int64_t oldest_ms; /* the time of its first record; 0: it has none */
     struct pl_copy_anchor last;
     size_t bytes;
-    bool has_skipped_records;
     bool may_be_unapplied; /* a consistent get may lack the writes of its records */
 };
 
@@ -311,10 +310,8 @@ static int read_record(const struct pl_copy_table *table, struct page *page, str
     at_ms = stated_ms >= 1 && stated_ms < (double)now_ms ? (int64_t)stated_ms : now_ms;
     if (page->oldest_ms == 0)
         page->oldest_ms = at_ms;
-    if (shard->is_before_start && at_ms < table->started_ms - START_MARGIN_MS) {
-        page->has_skipped_records = true;
+    if (shard->is_before_start && at_ms < table->started_ms - START_MARGIN_MS)
         return 0;
-    }
     shard->is_before_start = shard->may_be_trimmed = false;
     return pl_copy_rows_add(&page->keys, &row);
 }
@@ -465,18 +462,36 @@ static int refresh_pages(struct reading *reading, struct pl_reason *why)
     return rc;
 }
 
+bool pl_copy_follow_awaits_writes(const struct pl_copy_table *table, uint64_t at_ms)
+{
+    return table->in_doubt.count > 0 && table->phase != PL_COPY_FINISHED &&
+           at_ms < table->doubted_ms + DOUBT_MS;
+}
+
+void pl_copy_follow_announce_wait(struct pl_copy_table *table)
+{
+    if (!pl_copy_follow_awaits_writes(table, pl_progress_now_ms()) ||
+        table->announced_doubt_ms == table->doubted_ms)
+        return;
+    table->announced_doubt_ms = table->doubted_ms;
+    pl_progress_note("%s: waiting up to two minutes, because a failed write may still arrive",
+                     table->sides[PL_COPY_SOURCE].name);
+}
+
 int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason *why)
 {
-    uint64_t age_ms = pl_progress_now_ms() - table->doubted_ms;
     struct pl_copy_rows keys = table->in_doubt;
     int rc;
 
-    if (keys.count == 0 || table->phase == PL_COPY_FINISHED)
+    if (keys.count == 0 || table->phase == PL_COPY_FINISHED ||
+        pl_copy_follow_awaits_writes(table, pl_progress_now_ms()))
         return 0;
+    if (!pl_copy_follows(table)) {
+        pl_copy_rows_deinit(&table->in_doubt);
+        return 0;
+    }
     pl_progress_note("%s: copying some items again, because a failed write may have arrived late",
                      table->sides[PL_COPY_SOURCE].name);
-    if (age_ms < DOUBT_MS_MIN)
-        pl_cancel_sleep(DOUBT_MS_MIN - age_ms);
     /* These keys have no record that shows a delete. That is safe only while the source does not look restored. */
     pl_copy_sample_give_up(table);
     for (size_t i = 0; i < keys.count; i++)
@@ -486,17 +501,6 @@ int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason 
     rc = refresh_distinct(table, &keys, why);
     pl_copy_rows_deinit(&keys);
     return rc;
-}
-
-static void note_skipped_records(struct pl_copy_table *table)
-{
-    if (!table->has_skipped_records && !table->copy->options.scans) {
-        pl_progress_note("%s: warning: --no-scan skips changes from more than five minutes before its start, "
-                         "and the stream has some. Check the target with --verify",
-                         table->sides[PL_COPY_SOURCE].name);
-        pl_copy_advise_verify(table);
-    }
-    table->has_skipped_records = true;
 }
 
 static int64_t oldest_of(const struct reading *reading)
@@ -541,8 +545,6 @@ static int follow_shards(struct reading *reading, int64_t *lag_ms, struct pl_rea
         }
         if (page->shard->is_finished)
             reading->table->next_listing_ms = 0; /* it has children, or the stream has ended */
-        if (page->has_skipped_records)
-            note_skipped_records(reading->table);
         copy->has_backlog |= page->bytes >= BACKLOG_BYTES;
         pl_copy_rows_deinit(&page->keys);
     }
@@ -565,9 +567,14 @@ int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why)
     table->lag_ms = lag_ms;
     if (rc == 0 && lag_ms < EXPLANATION_MS / 2 && pl_progress_now_ms() - table->checked_ms > EXPLANATION_MS)
         pl_copy_sample_give_up(table);
-    if (rc == 0 &&
-        (table->in_doubt.count >= DOUBTS_MAX ||
-         (pl_progress_now_ms() - table->doubted_ms >= DOUBT_MS && !pl_copy_sample_has_unexplained(table))))
+    /* New writes could keep adding keys in doubt, so they pause once there are many. */
+    while (rc == 0 && table->in_doubt.count >= DOUBTS_MAX &&
+           pl_copy_follow_awaits_writes(table, pl_progress_now_ms())) {
+        pl_copy_follow_announce_wait(table);
+        pl_cancel_sleep(PAUSE_STEP_MS);
+        rc = pl_cancel_was_requested() ? PL_ECANCELLED : 0;
+    }
+    if (rc == 0 && (table->in_doubt.count >= DOUBTS_MAX || !pl_copy_sample_has_unexplained(table)))
         rc = pl_copy_follow_resolve_doubts(table, why);
     return rc;
 }

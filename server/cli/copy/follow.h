@@ -18,7 +18,13 @@ void pl_copy_follow_stop_skipping(struct pl_copy_table *table);
  */
 int pl_copy_follow_step(struct pl_copy_table *table, struct pl_reason *why);
 
-/** Refresh the keys in doubt, and forget them. First waits until the last such write is a few seconds old. */
+/** True if a write in doubt may still arrive at the monotonic time `at_ms`. */
+bool pl_copy_follow_awaits_writes(const struct pl_copy_table *table, uint64_t at_ms);
+
+/** If so, say once that the copy waits for it. */
+void pl_copy_follow_announce_wait(struct pl_copy_table *table);
+
+/** Refresh the keys in doubt, and forget them. Does nothing while their writes may still arrive. */
 int pl_copy_follow_resolve_doubts(struct pl_copy_table *table, struct pl_reason *why);
 
 /** Read the anchors of the newest shards again. `*out` becomes false if one is gone, although it was not trimmed. */

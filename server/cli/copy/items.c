@@ -444,18 +444,20 @@ static int write_rows(struct pl_copy_table *table, struct pl_copy_client *client
 int pl_copy_items_doubt(struct pl_copy_table *table, struct pl_bytes item, struct pl_reason *why)
 {
     struct pl_copy_row row = { 0 };
-    int rc;
+    int rc = 0;
 
     pthread_mutex_lock(&table->copy->lock);
     table->doubted_ms = pl_progress_now_ms();
-    rc = pl_copy_row_set_key(&row, table, item, &table->in_doubt.arena, why);
-    if (rc == 0)
-        rc = pl_copy_rows_add(&table->in_doubt, &row);
+    /* Without a stream a key gets only one version. The copy must still wait, and one key tells that to a resumed one. */
+    if (pl_copy_follows(table) || table->in_doubt.count == 0) {
+        rc = pl_copy_row_set_key(&row, table, item, &table->in_doubt.arena, why);
+        if (rc == 0)
+            rc = pl_copy_rows_add(&table->in_doubt, &row);
+    }
     pthread_mutex_unlock(&table->copy->lock);
     return rc;
 }
 
-/* Without --follow a key gets only one version, so a late write does no harm. */
 static int write_batch(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
 {
     const struct batches *all = state;
@@ -466,7 +468,7 @@ static int write_batch(void *state, size_t index, struct pl_copy_worker *worker,
 
     client->is_in_doubt = false;
     rc = write_rows(all->table, client, rows, count, why);
-    if (!client->is_in_doubt || !pl_copy_follows(all->table))
+    if (!client->is_in_doubt)
         return rc;
     for (const struct pl_copy_row *row = rows; row < rows + count && rc == 0; row++)
         rc = pl_copy_items_doubt(all->table, row->key, why);

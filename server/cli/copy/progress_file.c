@@ -162,8 +162,6 @@ static int read_lists(struct pl_copy_table *table, const cJSON *segments, const 
             return PL_ENOMEM;
         shard->has_record = is_set(each, "has_record");
         shard->is_finished = is_set(each, "finished");
-        /* A scan may have begun after the last save. */
-        shard->is_before_start = is_set(each, "before_start") && !table->copy->options.scans;
         pl_text_fill(shard->anchor.sequence, sizeof shard->anchor.sequence,
                      pl_json_get_text(each, "anchor", ""));
         shard->anchor.hash = read_hash(each, "anchor_hash");
@@ -182,7 +180,6 @@ static int read_position(struct pl_copy_table *table, const cJSON *saved, struct
         cJSON_GetArraySize(segments) > PL_COPY_SEGMENTS_MAX)
         return invalid(table->copy, why);
     pl_text_fill(table->stream_arn, sizeof table->stream_arn, pl_json_get_text(saved, "stream_arn", ""));
-    table->started_ms = (int64_t)natural(saved, "started_ms");
     table->followed_ms = (int64_t)natural(saved, "followed_ms");
     table->scanned_count = natural(saved, "scanned");
     table->changed_count = natural(saved, "changed");
@@ -298,7 +295,6 @@ static void write_lists(cJSON *saved, const struct pl_copy_table *table)
         pl_json_add_text(shard, "sequence", table->shards[i].sequence);
         pl_json_add_if_true(shard, "has_record", table->shards[i].has_record);
         pl_json_add_if_true(shard, "finished", table->shards[i].is_finished);
-        pl_json_add_if_true(shard, "before_start", table->shards[i].is_before_start);
         pl_json_add_text(shard, "anchor", table->shards[i].anchor.sequence);
         write_hash(shard, "anchor_hash", table->shards[i].anchor.hash);
     }
@@ -315,7 +311,6 @@ static void write_position(cJSON *saved, const struct pl_copy_table *table)
     pl_json_add_if_true(saved, "must_compare", table->must_compare);
     pl_json_add_if_true(saved, "ended", table->copy->has_ended);
     pl_json_add_text(saved, "stream_arn", table->stream_arn);
-    pl_json_add_number(saved, "started_ms", (double)table->started_ms);
     pl_json_add_number(saved, "followed_ms", (double)table->followed_ms);
     pl_json_add_number(saved, "scanned", (double)table->scanned_count);
     pl_json_add_number(saved, "changed", (double)table->changed_count);

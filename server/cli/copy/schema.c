@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cli/aws/reply.h"
+#include "cli/copy/migrations.h"
 #include "cli/transfer/progress.h"
 
 #include <sys/param.h>
@@ -70,6 +71,10 @@ int pl_copy_schema_describe(struct pl_copy_table *table, enum pl_copy_side side,
     cJSON *response;
     int rc = pl_copy_client_call_tree(client, "DescribeTable", request_for(table, side), &response, why);
 
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        schema->is_perilune =
+            pl_bytes_equal(pl_aws_reply_header(&client->http, "Server"), pl_str("Perilune")) ||
+            (rc == 0 && pl_json_get(pl_json_get(response, "Table"), "PeriluneFields") != NULL);
     /* A table that is being deleted may already have lost items. */
     if (rc == 0 && pl_copy_schema_is_deleting(pl_json_get(response, "Table"))) {
         cJSON_Delete(response);
@@ -242,6 +247,7 @@ static int create_table(const struct pl_copy_table *table, struct pl_reason *why
 
     pl_json_add_text(request, "BillingMode", "PAY_PER_REQUEST");
     define(request, request, source, source);
+    pl_copy_migrations_define(table, request);
     cJSON_ArrayForEach(index, indexes)
     {
         define(request, pl_json_add_object(list, NULL), source, index);
@@ -304,6 +310,8 @@ int pl_copy_schema_create(struct pl_copy_table *table, struct pl_reason *why)
         rc = wait_until_active(table, why);
     if (rc == 0)
         rc = pl_copy_schema_check_target(table, why);
+    if (rc == 0)
+        rc = pl_copy_migrations_check(table, why);
     if (rc == 0 && !table->copy->options.compares)
         rc = pl_copy_schema_check_empty(table, why);
     if (rc == 0 && table->sides[PL_COPY_SOURCE].ttl_attribute[0] != '\0' && target->ttl_attribute[0] == '\0')

@@ -13,6 +13,8 @@
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
+static const struct pl_dynamo_shape migration_names = { .kind = PL_DYNAMO_LIST,
+                                                        .element = &pl_dynamo_string };
 static const struct pl_dynamo_member members[] = {
     { "TableName", &pl_dynamo_new_table_name, false }, /* its absence has another sentence */
     { "AttributeDefinitions", &pl_dynamo_attribute_definitions, true },
@@ -32,6 +34,7 @@ static const struct pl_dynamo_member members[] = {
     { "ResourcePolicy", &pl_dynamo_string, false },
     { "GlobalTableSettingsReplicationMode", &pl_dynamo_string, false },
     { "GlobalTableSourceArn", &pl_dynamo_string, false },
+    { "PeriluneMigrations", &migration_names, false },
 };
 static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("CreateTableInput", members);
 
@@ -412,6 +415,19 @@ static void write_metadata(struct pl_dynamo_request *request)
     pl_buf_append_byte(metadata.out, '}');
 }
 
+/* A migration that has only a name counts as finished. */
+static void write_migrations(struct pl_buf *out, const struct pl_dynamo_node *names)
+{
+    if (names == NULL || names->first == NULL)
+        return;
+    pl_buf_append_bytes(out, pl_str(",\"migrations\":["));
+    for (const struct pl_dynamo_node *name = names->first; name != NULL; name = name->next) {
+        pl_buf_append_bytes(out, pl_str("{\"name\":"));
+        pl_json_write_string(out, name->text);
+        pl_buf_append_bytes(out, pl_str(name->next != NULL ? "}," : "}]"));
+    }
+}
+
 static void write_definition(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *in = request->input, *stream = pl_dynamo_get(in, "StreamSpecification");
@@ -432,6 +448,7 @@ static void write_definition(struct pl_dynamo_request *request)
     }
     if (pl_dynamo_get_bool(in, "DeletionProtectionEnabled"))
         pl_buf_append_bytes(out, pl_str(",\"deletion_protection\":true"));
+    write_migrations(out, pl_dynamo_get(in, "PeriluneMigrations"));
     write_indexes(out, in);
     write_metadata(request);
     pl_buf_append_byte(out, '}');

@@ -295,6 +295,21 @@ static void write_own_index_fields(struct pl_buf *out, const struct pl_index *in
     write_own_fields(out, fields, sizeof fields / sizeof fields[0]);
 }
 
+/* `perilune copy` passes the finished ones to CreateTable, so that they do not run again on the copied items. */
+static void write_migrations(struct pl_buf *out, const struct pl_table *table, bool finished)
+{
+    const char *opening = finished ? ",\"PeriluneMigrations\":[" : ",\"PeriluneUnfinishedMigrations\":[";
+    bool first = true;
+
+    for (uint32_t i = 0; i < table->migration_count; i++) {
+        if ((table->migrations[i].id == 0) != finished)
+            continue;
+        write_text(out, first ? opening : ",", table->migrations[i].name);
+        first = false;
+    }
+    pl_buf_append(out, "]", !first);
+}
+
 static void write_own_table_fields(struct pl_buf *out, const struct pl_table *table)
 {
     const char *fields[] = {
@@ -304,6 +319,8 @@ static void write_own_table_fields(struct pl_buf *out, const struct pl_table *ta
     };
 
     write_own_fields(out, fields, sizeof fields / sizeof fields[0]);
+    write_migrations(out, table, true);
+    write_migrations(out, table, false);
 }
 
 static void write_index_state(const struct description *d, const struct pl_index *index)

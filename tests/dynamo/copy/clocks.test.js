@@ -2,11 +2,11 @@
 // No wrong clock makes `perilune copy` succeed wrongly. PL_SEED chooses the histories, and PL_ROUNDS their number.
 import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { BINARY, run, startNode } from "../lib/server.js";
-import { call, create, disableStream, enableTtl, folder, inSeconds, item, items, killCommands, put, scan, start, STREAM } from "./command.js";
+import { call, create, disableStream, enableTtl, folder, inSeconds, item, items, killCommands, newSurroundings, put, scan, start, STREAM } from "./command.js";
 import { startProxy } from "./proxy.js";
 
 const SEED = Number(process.env.PL_SEED ?? 1), ROUNDS = Number(process.env.PL_ROUNDS ?? (process.env.PL_QUICK ? 4 : 16));
@@ -14,13 +14,12 @@ const KEYS = 120, HOUR_S = 3600, OFFSETS_S = [0, 0, 90, 400, HOUR_S, 9 * HOUR_S]
 const server = await startNode("--partitions", "1");
 after(() => (killCommands(), server.stop()));
 
-/** A wall clock for the processes that get its `variables`: see tests/cluster/surroundings.h. */
+/** A wall clock for the processes that get its `variables`. */
 function newClock(aheadS) {
-  const file = join(mkdtempSync(join(folder, "clock-")), "surroundings");
-  const set = (seconds, flag = "r+") => writeFileSync(file, BigInt64Array.of(BigInt(seconds * 1000)), { flag });
-  const LD_PRELOAD = resolve(dirname(BINARY), "tests/cluster/surroundings.so");
-  set(aheadS, "w");
-  return { set, variables: { LD_PRELOAD, PL_SURROUNDINGS: file, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` } };
+  const variables = newSurroundings();
+  const set = (seconds) => writeFileSync(variables.PL_SURROUNDINGS, BigInt64Array.of(BigInt(seconds * 1000)), { flag: "r+" });
+  set(aheadS);
+  return { set, variables };
 }
 
 /** `host` is its own, so nothing takes its port during a restart. */

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import * as sdk from "@aws-sdk/client-dynamodb";
@@ -27,14 +27,31 @@ export const start = (from, to, words, variables, program = COMMAND) =>
 export const runInShell = (line, variables) =>
   launch("sh", ["-c", `exec ${line}`], { PATH: `${dirname(resolve(COMMAND))}:${process.env.PATH}`, ...variables });
 
+export const WAITS = /waiting up to two minutes/g;
+
+/** Variables that give a process its own clocks: see tests/cluster/surroundings.h. */
+export function newSurroundings() {
+  const file = join(mkdtempSync(join(folder, "clock-")), "surroundings");
+  writeFileSync(file, Buffer.alloc(72));
+  const LD_PRELOAD = resolve(dirname(BINARY), "tests/cluster/surroundings.so");
+  return { LD_PRELOAD, PL_SURROUNDINGS: file, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` };
+}
+
+/** The wait for a failed write passes at once, unless the test sets `command.skipsWaits` to false. */
 function launch(program, words, variables) {
   const inherited = Object.entries(process.env).filter(([name]) => !/^AWS_|_proxy$/i.test(name));
-  const env = { ...Object.fromEntries(inherited), HOME: folder, ...variables };
+  const env = { ...Object.fromEntries(inherited), HOME: folder, ...newSurroundings(), ...variables };
   const child = spawn(program, words, { cwd: folder, env, timeout: 240_000 * Number(process.env.PL_TIME_FACTOR ?? 1) });
   const ended = once(child, "close");
   const command = {
     out: "",
     err: "",
+    skipsWaits: true,
+    skip(seconds) {
+      const SKIPPED_S_AT = 68, surroundings = readFileSync(env.PL_SURROUNDINGS);
+      surroundings.writeUInt32LE(surroundings.readUInt32LE(SKIPPED_S_AT) + seconds, SKIPPED_S_AT);
+      writeFileSync(env.PL_SURROUNDINGS, surroundings, { flag: "r+" });
+    },
     async until(holds) {
       await eventually(async () => (await holds()) || assert.equal(child.exitCode, null, command.err));
       return command;
@@ -56,7 +73,10 @@ function launch(program, words, variables) {
   };
   children.add(child);
   child.stdout.setEncoding("utf8").on("data", (text) => (command.out += text));
-  child.stderr.setEncoding("utf8").on("data", (text) => (command.err += text));
+  child.stderr.setEncoding("utf8").on("data", (text) => {
+    command.err += text;
+    if (command.skipsWaits && text.match(WAITS)) command.skip(120);
+  });
   return command;
 }
 

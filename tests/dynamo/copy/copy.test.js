@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { DescribeStreamCommand } from "@aws-sdk/client-dynamodb-streams";
 import { must } from "../cluster/cache_origin.js";
 import { BINARY, startNode } from "../lib/server.js";
@@ -206,14 +207,31 @@ test("corrects a failed write that arrives after a newer one, also after a resta
   await assertEqual(name);
 })));
 
-test("--no-scan warns if it starts too late for some changes", async (t) => {
+for (const [name, flags] of [["Awaited", ""], ["AwaitedQuietly", "--follow --until-quiet 1 "]])
+  test(`ends only two minutes after a failed write, also after a restart: ${name}`, async (t) => {
+    await create(source, name, items(2), STREAM);
+    let hasFailed;
+    const proxy = await startProxy(t, target, { BatchWriteItem: (_, forward) => (hasFailed ? forward() : ((hasFailed = true), failure("ServiceUnavailable"))) });
+    const waiting = () => Object.assign(start(source, proxy, `${flags}--progress ${name} ${name}`), { skipsWaits: false }).says(/waiting up to two minutes/);
+    const first = await waiting();
+    await first.until(() => readLines(name)[0].tables[name].in_doubt.length > 0);
+    await first.interrupt();
+    const command = await waiting();
+    command.skip(80);
+    assert.equal(await Promise.race([command.ended, setTimeout(2000, "waits")]), "waits");
+    command.skip(40);
+    await command.exits(0);
+    await assertEqual(name);
+  });
+
+test("--no-scan copies the changes from long before its start", async (t) => {
   await create(source, "Missed", items(1), STREAM);
   await create(target, "Missed");
   const proxy = await startProxy(t, source, {
     DescribeTable: (_input, forward, _request, response) => (response.setHeader("Date", new Date(Date.now() + 600_000).toUTCString()), forward()),
   });
-  const command = await start(proxy, target, "--follow --no-scan --until-quiet 1 Missed").exits(0, /warning: --no-scan skips/);
-  assert.match((await command.followAdvice().exits(1)).out, /"missing"/);
+  await start(proxy, target, "--follow --no-scan --until-quiet 1 Missed").exits(0);
+  await assertEqual("Missed");
 });
 
 for (const [name, pattern, cause] of [

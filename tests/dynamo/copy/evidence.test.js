@@ -247,11 +247,22 @@ describe("advice", { concurrency: 4 }, () => {
     await source.load("");
     await put(source, "Prices", [item(1, { n: { N: "3" } })]);
     await migrate(source);
-    await start(source, target, "Prices").exits(0, /source's migrations.*remove them from the module before the target loads it/);
-    await target.load("");
+    await start(source, target, "Prices").exits(0);
+    await migrate(target);
+    assert.deepEqual(await scan(target, "Prices"), [item(1, { n: { N: "300" } })]);
+
+    await create(target, "Given");
+    const { err } = await start(source, target, "Prices=Given").exits(1, /would run again/);
+    assert.deepEqual(await scan(target, "Given"), []);
+    await must(target, err.match(/ALTER .*/)[0]);
+    await start(source, target, "Prices=Given").exits(0);
+
+    const older = await startProxy(t, source, { DescribeTable: async (_, forward) => ({ Table: { ...(await forward()).Table, PeriluneMigrations: undefined } }) });
+    await start(older, target, "Prices=Never").exits(1, /Upgrade the source first/);
+    await source.load('migrations = { { name = "stuck", run = function() error "no" end } }');
+    await start(source, target, "Prices=Never").exits(1, /migration stuck is unfinished/);
+    await assert.rejects(scan(target, "Never"), { name: "ResourceNotFoundException" });
     await start(source, target, "--verify Prices").exits(0);
-    await migrate(target); // which the advice prevents
-    assert.deepEqual(await scan(target, "Prices"), [item(1, { n: { N: "30000" } })]);
   });
 
   test("follows a repair that reads back other items than it wrote", async () => {
